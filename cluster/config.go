@@ -12,49 +12,48 @@ import (
 	"moniker/transport"
 )
 
-// Config is what a node is made of. Network, disk and clock are passed in, so that tests
-// can replace them.
+// Config configures a Node. The network, disk and clock are injected, so that tests can replace them.
 type Config struct {
 	Name      string
 	Release   string   // the version of the program, for operators; may be empty
-	Level     uint64   // the newest feature level that the node knows; zero is fsm.Newest, and tests lower it
+	Level     uint64   // highest feature level that the node supports; zero means fsm.Newest; tests lower it
 	Cluster   string   // the cluster's id
 	Peer, SSH string   // addresses for other nodes and for users
-	Found     bool     // this node founds the cluster: on an empty store it becomes the first voter
-	Hints     []string // addresses at which other members may be, for a node that does not know where they have moved
+	Found     bool     // whether this node bootstraps the cluster, becoming the first voter if its store is empty
+	Hints     []string // addresses to try when the other members are no longer at their known addresses
 	Shared    Shared   // the configuration that all nodes share; may be zero
 
-	Port      func(removed, stranger func(nodeID string) bool) (*transport.Port, error) // for transport.Config
+	Port      func(removed, stranger func(nodeID string) bool) (*transport.Port, error) // opens the peer port; the two predicates go into transport.Config
 	Self      id.Node
 	Authority *transport.Authority // nil on a node that cannot admit others
 	HostKeys  HostKeys             // the SSH host keys, which a new node gets when it joins
-	Members   []id.Node            // Joined.Members; a new node accepts them until it has received the members from the leader
-	// KeepHostKeys stores new host keys, so that the next process has them. It may be nil.
+	Members   []id.Node            // from Joined.Members; the peers that a new node accepts until the leader has sent it the member list
+	// KeepHostKeys persists new host keys, so that they survive a restart. It may be nil.
 	KeepHostKeys func(HostKeys) error
-	// KeepCA does the same for new certificates and the key of their CA, and stores all of them or
-	// none. authority is nil if this node shall not have the key. KeepCA may be nil.
+	// KeepCA atomically persists new certificates and the key of their CA. authority is nil if this node must not
+	// hold the CA key. KeepCA may be nil.
 	KeepCA func(c transport.Credentials, authority *transport.Authority) error
 
-	Archive ArchiveStore // nil for a node without an archive; Run closes it, as it does Store
+	Archive ArchiveStore // nil for a node without an archive; Run closes both Archive and Store
 
-	// Space measures the disk of Store and Archive. It may be nil.
+	// Space measures the free space on the disk that holds Store and Archive. It may be nil.
 	Space func() store.Space
 
 	Store  store.Store
 	Clock  Clock
-	Random func() uint64 // for incarnations
+	Random func() uint64 // source of incarnation numbers
 	Logger hclog.Logger
 	Tune   func(*raft.Config) // changes raft's settings in tests; may be nil
 
-	// Inspect gives tests the running raft. It may be nil.
+	// Inspect is a test hook that is called with the raft instance once it has started. It may be nil.
 	Inspect func(*raft.Raft)
 
-	// Committed gets the time from sending a command of this node until it was applied here. It must
-	// not block, and may be nil.
+	// Committed is called with the latency of each of this node's commands, from first sending it to applying it
+	// locally. It must not block, and may be nil.
 	Committed func(time.Duration)
 }
 
-// Validate returns an error that names a missing field.
+// Validate returns an error if a required field is missing.
 func (c Config) Validate() error {
 	switch {
 	case c.Name == "" || c.Cluster == "" || c.Self == "":

@@ -1,75 +1,69 @@
 // Package cluster runs one node: raft, the leader's clock and batcher,
 // this node's stream of commands, membership, and the feed of events.
 //
-// # What it promises
+// # Guarantees
 //
-//   - What Propose or a Seat answers with success is in every later state. Callers
-//     complete when their own node has applied the command, so they read their own
-//     writes.
-//   - A command takes effect once, however many leaders die while it is sent.
+//   - If Propose or a Seat reports that a command succeeded, every later state includes the command. A call returns
+//     only after the caller's own node has applied the command, so callers read their own writes.
+//   - A command takes effect only once, no matter how many leaders fail while it is in flight.
 //   - ErrUnsent means that a command never takes effect. ErrUnknown means that it may
 //     or may not have been applied: the caller stopped waiting, the node stopped, or a
 //     snapshot replaced the entry with the answer.
-//   - Cluster time advances at most as fast as the leader's monotonic clock, and at
-//     most one second a turn, so that no stall, jump or change of leader ends a
-//     lease early.
-//   - After Read returns, View shows all that was acknowledged anywhere before Read
-//     was called.
+//   - Cluster time advances no faster than the leader's monotonic clock, and by at most one second per iteration of
+//     the batcher. A stall, clock jump or leader change therefore cannot make a lease expire early.
+//   - After Read returns, View shows every write that any node acknowledged before Read was called.
 //   - Applying an entry does no I/O and never waits for a reader.
-//   - A node decides itself how it may act for its users (Health), by a clock that
-//     includes sleep, and wakes their seats when that changes.
+//   - Each node decides locally whether it may act for its users (see Health), using a clock that keeps counting
+//     during system sleep. It wakes the users' seats when its health changes.
 //   - A removed node serves no users, and the others keep a majority without it.
-//   - While a majority of the voters runs and can talk, commands are accepted, whatever the
-//     other nodes do. A node whose raft configuration is stale does not lead.
-//   - A node that cannot trust its store, or whose state differs from the majority's,
-//     stops: Run returns why.
+//   - Commands are accepted as long as a majority of the voters is up and connected, whatever the other nodes do. A
+//     node whose raft configuration is stale does not lead.
+//   - A node stops if it cannot trust its store or if its state differs from the majority's. Run returns the reason.
 //
-// # What it does not know
+// # Out of scope
 //
-// SSH, terminals, what a chat command is, and the wall clock, except to stamp
-// entries and to let messages expire. Clock, network and stores are handed to it, so
-// that whole clusters run in virtual time.
+// The package knows nothing about SSH, terminals or chat commands. It uses the wall clock only to timestamp entries
+// and to expire messages. The clock, network and stores are injected, so that entire clusters can run in virtual
+// time.
 //
-// # Parts
+// # Components
 //
-// Node (node.go) wires the packages in internal, and api.go has its methods. Each package has a doc with
-// its invariants, and imports only packages above it here. Where it needs one below, Node gives it a hook.
+// Node (node.go) wires the internal packages together, and api.go holds its methods. Each package documents its
+// invariants and imports only packages listed above it. If a package needs one that is listed below it, Node passes
+// it a hook.
 //
-//	base         who this node is, its clock and log, errors, ways to wait
-//	raftlog      the levels of raft's own lines in the log
-//	replica      the state machine as raft calls it, the feed of events, snapshots
-//	view         who leads, who votes and who is a member, without a lock
-//	timing       time-outs that suit the disks and links
-//	peer         addresses of other nodes, and the messages to them
-//	roster       which nodes may connect
-//	archiver     writes the archive, and fills its gaps from other nodes
-//	raftguard    starts raft, and has every guard against its faults
+//	base         node description, clock, logger, errors, concurrency helpers
+//	raftlog      adjusts the levels of raft's own log messages
+//	replica      the raft.FSM implementation, the event feed, snapshots
+//	view         lock-free access to the leader, voters and members
+//	timing       timeouts that adapt to disk and network latency
+//	peer         addresses of other nodes, and RPCs to them
+//	roster       decides which nodes may connect
+//	archiver     writes the archive, and backfills its gaps from other nodes
+//	raftguard    starts raft, and works around its known faults
 //	leader       the batcher and cluster time, forwarding, reads, handover
-//	failover     replaces a leader that is gone, before raft's time-outs
-//	outbox       this node's numbered commands, until it has applied them
+//	failover     replaces a failed leader before raft's timeouts fire
+//	outbox       holds this node's numbered commands until it has applied them
 //	incarnation  this node's lease, its users' seats, its health
 //	integrity    stops a node whose state has diverged or was rolled back
-//	survey       status, measurements, other clusters
+//	survey       status, latency measurements, detection of other clusters
 //	retention    proposes which messages expire
 //	scrub        removes erased text from this node's files
-//	secrets      SSH host keys and the CA, outside the log
+//	secrets      replicates SSH host keys and the CA outside the log
 //	join         admits new nodes
-//	membership   changes raft's configuration, removal, search, feature level
+//	membership   raft configuration changes, removal, discovery, feature level
 //
-// Package archive has the SQLite file of the archive.
-// Package store has the other files. epoch.go reads and writes them while no node runs. Package fake has
-// what the tests of the parts share.
+// Package archive manages the archive's SQLite file, and package store manages the other files. epoch.go reads and
+// writes those files while the node is stopped. Package fake holds the test helpers that the components share.
 //
 // # One message, from end to end
 //
-// bob presses Enter on n2. His Seat (incarnation) proposes Post as number 9 of n2's
-// stream (outbox). The Forwarder (leader) hands it to n3, which leads, in a one-way
-// frame (peer). n3's batcher puts it into an entry with a stamp and gives that to raft.
-// Two of three disks have it: raft commits. Every node's Machine (replica) applies the
-// entry to its State, appends the event Said to its feed, and wakes the readers. On n2
-// the answer to number 9 completes bob's post. Sessions drain the feed from their own
-// cursors and write. If n3 dies before, n2 sends 9 again to the next leader.
+// bob presses Enter on n2. His Seat (incarnation) proposes a Post as command 9 of n2's stream (outbox). The Forwarder
+// (leader) sends the command to the leader, n3, in a one-way frame (peer). n3's batcher puts it into a timestamped
+// entry and submits the entry to raft. Raft commits the entry once two of the three nodes have stored it. Every
+// node's Machine (replica) applies the entry to its State, appends a Said event to its feed, and wakes the readers.
+// On n2, the answer to command 9 completes bob's post. Each session reads the feed from its own cursor and writes the
+// message to its client. If n3 fails before the commit, n2 resends command 9 to the next leader.
 //
-// docs/design.md and docs/membership.md have the decisions and their reasons, and docs/raft.md the
-// traps of Raft.
+// docs/design.md and docs/membership.md explain the design decisions. docs/raft.md lists the pitfalls of Raft.
 package cluster

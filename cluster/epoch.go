@@ -19,30 +19,30 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Remains is what the store of a stopped node has.
+// Remains is the data that ReadStore recovers from the store of a stopped node.
 type Remains struct {
-	State *fsm.State // with all entries of the log
-	Alone bool       // raft counts no vote but this node's, so it can continue as it is
-	// Term and Index are those of the last entry. Of two nodes, the one with the higher term has all
-	// accepted entries of the other, even if its index is lower. The index decides between equal terms.
+	State *fsm.State // the state after applying every entry in the log
+	Alone bool       // this node is the only voter, so it can continue without recovery
+	// Term and Index identify the last log entry. When two nodes are compared, the node with the higher term has all
+	// of the other's committed entries, even if its index is lower. The index breaks ties between equal terms.
 	Term  uint64
 	Index id.Index
 	// NeverJoined is true if the cluster began empty and certainly never had a second member.
 	NeverJoined bool
-	// Known has the newest entry that each other node is known to have applied.
+	// Known maps each other node to the highest index that it is known to have applied.
 	Known map[id.Node]id.Index
-	// Archive has the rows and erasures of the entries after the snapshot.
+	// Archive holds the archive rows and erasures produced by the entries after the snapshot.
 	Archive Sequel
 }
 
 // LaterChanges holds the changes in an archive that are newer than the state of its node.
 type LaterChanges struct {
-	Messages int64          // which the sequel erases
-	Undo     archival.Batch // rows that undo the edits of older messages, for the sequel
+	Messages int64          // number of messages that are newer than the state; the Sequel erases them
+	Undo     archival.Batch // rows that undo later edits of older messages; to be added to the Sequel
 	Erased   archival.Batch // deletions and erasures, for fsm.State.RepeatErasures
 }
 
-// Later reads what an archive has from after the state.
+// Later returns the changes in the archive that are newer than r.State.
 func (r Remains) Later(ctx context.Context, a ArchiveStore) (later LaterChanges, err error) {
 	last, end := archival.End(r.State.Applied()), archival.End(math.MaxInt64)
 	for at := last; err == nil && end.After(at); {
@@ -50,7 +50,7 @@ func (r Remains) Later(ctx context.Context, a ArchiveStore) (later LaterChanges,
 		b, at, err = a.Changes(ctx, at, end, 1<<20)
 		later.Erased.Erasures = append(later.Erased.Erasures, b.Erasures...)
 		for _, row := range b.Rows {
-			was, known := r.State.History().Find(row.Place, row.ID) // only a message of the state can be edited
+			was, known := r.State.History().Find(row.Place, row.ID) // only messages that are still in memory can be edited
 			switch {
 			case row.Deleted():
 				later.Erased.Rows = append(later.Erased.Rows, row)
@@ -58,7 +58,7 @@ func (r Remains) Later(ctx context.Context, a ArchiveStore) (later LaterChanges,
 				later.Messages++
 			case known && was.Text != row.Text:
 				row.Message = was
-				row.Version.Sub += math.MaxUint32 / 4 // after all events of its entry
+				row.Version.Sub += math.MaxUint32 / 4 // sorts after all events of the entry that made the edit
 				later.Undo.Rows = append(later.Undo.Rows, row)
 			}
 		}
@@ -66,8 +66,8 @@ func (r Remains) Later(ctx context.Context, a ArchiveStore) (later LaterChanges,
 	return later, err
 }
 
-// Sequel is the rows and erasures of some entries. The archive of a stopped node or of a backup needs it to
-// continue with a later state, such as that of a new epoch.
+// Sequel holds the archive rows and erasures of a range of log entries. Applying it brings the archive of a stopped
+// node or a backup up to date with a later state, such as the first state of a new epoch.
 type Sequel struct {
 	Entries archival.Range
 	archival.Batch
@@ -75,15 +75,17 @@ type Sequel struct {
 	recovered bool // the archive may have rows of entries that the state has never applied
 }
 
-// SequelOf returns the empty sequel that begins after a state.
+// SequelOf returns an empty Sequel that starts after the last entry applied to s.
 func SequelOf(s *fsm.State) Sequel {
 	return Sequel{Entries: archival.Range{After: s.Applied(), Through: s.Applied()}}
 }
 
-// Extend adds what has changed until the state s. So the jump of the index in a new epoch is no gap.
+// Extend appends the changes in b and extends the entry range to the last entry applied to s. This keeps the index
+// jump at the start of a new epoch from counting as a gap.
 //
-// The sequel of Remains also erases all messages in that jump. The archive may be newer than the log, and the rights
-// to such messages are unknown. The erasure does not depend on the archive's coverage, which may be unreadable.
+// For the Sequel in Remains, Extend also erases all messages in the skipped index range. Such messages exist if the
+// archive is newer than the log, and it is unknown who may read them. The erasure does not depend on the archive's
+// coverage, which may be unreadable.
 func (q *Sequel) Extend(b archival.Batch, s *fsm.State) {
 	if q.recovered && s.Applied() > q.Entries.Through {
 		at := id.Event{Index: s.Applied()}
@@ -94,7 +96,7 @@ func (q *Sequel) Extend(b archival.Batch, s *fsm.State) {
 	q.Entries.Through = s.Applied()
 }
 
-// Coverage returns what becomes of an archive's coverage with the sequel.
+// Coverage returns the coverage that results from applying q to an archive with coverage c.
 func (q *Sequel) Coverage(c archival.Coverage) archival.Coverage {
 	c.Gaps = c.Gaps.With(archival.Range{After: c.Through, Through: q.Entries.Through})
 	c.Through = q.Entries.Through
@@ -108,7 +110,7 @@ func (q *Sequel) Code(x *wire.Coder) {
 	q.Batch.Code(x)
 }
 
-func (q *Sequel) record(c archival.Changes, s *fsm.State) {
+func (q *Sequel) appendChanges(c archival.Changes, s *fsm.State) {
 	if c.Begins { // no earlier entry has rows
 		q.Entries.After = 0
 	}
@@ -120,12 +122,11 @@ func (q *Sequel) record(c archival.Changes, s *fsm.State) {
 	q.Extend(c.Batch, s)
 }
 
-// ReadStore reads the store of node self, which must not run. It applies every entry of the
-// log, also those that this node never knew to be committed: any of them may have been
-// acknowledged, and with the majority gone nobody else can tell. progress is called with
-// the entries applied so far and their number.
+// ReadStore reads the store of the node self, which must be stopped. It applies every entry in the log, including
+// entries that the node never saw committed. Any of those may have been acknowledged, and there is no way to find out
+// once the majority is lost. progress is called with the number of entries applied so far and the total.
 func ReadStore(ctx context.Context, s store.Store, self id.Node, progress func(done, all uint64)) (Remains, error) {
-	state, from, err := newestSnapshot(s)
+	state, from, err := restoreNewestSnapshot(s)
 	if err != nil {
 		return Remains{}, err
 	}
@@ -134,7 +135,7 @@ func ReadStore(ctx context.Context, s store.Store, self id.Node, progress func(d
 		return Remains{}, fmt.Errorf("read the log: %w", err)
 	}
 	servers, first := from.Configuration.Servers, from.Index+1
-	left := Remains{State: state, Term: from.Term, Index: id.Index(from.Index), Alone: true, Archive: SequelOf(state)}
+	remains := Remains{State: state, Term: from.Term, Index: id.Index(from.Index), Alone: true, Archive: SequelOf(state)}
 	configured := from.ConfigurationIndex
 	for index := first; index <= last && ctx.Err() == nil; index++ {
 		var l raft.Log
@@ -143,37 +144,38 @@ func ReadStore(ctx context.Context, s store.Store, self id.Node, progress func(d
 		}
 		switch l.Type {
 		case raft.LogCommand:
-			// The comparison with the leader's state helps no more, because nobody else is left.
+			// Skip the divergence check against the leader's state, because no other node is left to recover from.
 			out, err := state.ApplyUnchecked(id.Index(index), l.Term, l.Data)
 			if err != nil {
 				return Remains{}, err
 			}
-			left.Archive.record(out.Archive, state)
+			remains.Archive.appendChanges(out.Archive, state)
 		case raft.LogConfiguration:
 			servers, configured = raft.DecodeConfiguration(l.Data).Servers, index
 		}
-		left.Term, left.Index = l.Term, id.Index(index)
+		remains.Term, remains.Index = l.Term, id.Index(index)
 		progress(index-first+1, last-first+1)
 	}
 	known, err := integrity.NewWitness(s.Stable)
 	if err != nil {
 		return Remains{}, err
 	}
-	left.Known = known.Known()
-	left.Archive.recovered = true
+	remains.Known = known.AppliedIndexes()
+	remains.Archive.recovered = true
 	for _, server := range servers {
-		left.Alone = left.Alone && (server.Suffrage != raft.Voter || id.Node(server.ID) == self)
+		remains.Alone = remains.Alone && (server.Suffrage != raft.Voter || id.Node(server.ID) == self)
 	}
-	// The state forgets removed members in the end. After that, only raft's first configuration proves
-	// that there were none.
+	// The state eventually forgets removed members. From then on, the only proof that no member was ever removed is
+	// that raft still has its initial configuration.
 	noneForgotten := configured <= 1 || id.Duration(state.Time()) < member.KeepRemoved
-	left.NeverJoined = state.Epoch() == 0 && state.Members().Len() <= 1 && noneForgotten
-	return left, ctx.Err()
+	remains.NeverJoined = state.Epoch() == 0 && state.Members().Len() <= 1 && noneForgotten
+	return remains, ctx.Err()
 }
 
-// newestSnapshot returns the newest snapshot that can be restored, as raft does at a start.
-// The log reaches back to the oldest one. Without a snapshot the state is empty.
-func newestSnapshot(s store.Store) (*fsm.State, raft.SnapshotMeta, error) {
+// restoreNewestSnapshot returns the state from the newest snapshot that can be restored, as raft does at startup.
+// Falling back is safe because the log reaches back to the oldest snapshot. If there is no snapshot, the state is
+// empty.
+func restoreNewestSnapshot(s store.Store) (*fsm.State, raft.SnapshotMeta, error) {
 	all, err := s.Snapshots.List()
 	if err != nil {
 		return nil, raft.SnapshotMeta{}, fmt.Errorf("list the snapshots: %w", err)
@@ -197,9 +199,9 @@ func newestSnapshot(s store.Store) (*fsm.State, raft.SnapshotMeta, error) {
 	return fsm.New(), raft.SnapshotMeta{}, nil
 }
 
-// WriteStore writes the store of a new epoch into a folder without one. The state must
-// come from fsm.State.BeginEpoch, so it has one node, and that node can start with the
-// folder. WriteStore reads the store back, and returns an error unless it has the same state.
+// WriteStore creates the store of a new epoch in dir, which must not contain a store yet. The state must come from
+// fsm.State.NextEpoch, so it has a single member, which can then start from dir. WriteStore reads the store back and
+// returns an error if the state differs.
 func WriteStore(dir string, s *fsm.State) error {
 	self := s.Members().Members()[0]
 	origin := store.Origin{Index: uint64(s.Applied()), Term: s.Term(), Server: string(self.ID), Addr: self.Peer}
@@ -207,19 +209,19 @@ func WriteStore(dir string, s *fsm.State) error {
 	if err := store.Create(dir, owner, origin, func(w io.Writer) error { return WriteSnapshot(w, s.Image()) }); err != nil {
 		return err
 	}
-	if err := checkStore(dir, owner, s); err != nil {
-		return fmt.Errorf("the new data cannot be read back: %v", err) // without the store's advice, which is for a member
+	if err := verifyStore(dir, owner, s); err != nil {
+		return fmt.Errorf("the new data cannot be read back: %v", err) // not %w, because the advice attached to store errors applies only to existing members
 	}
 	return nil
 }
 
-// checkStore returns an error unless a node would start from the store in dir with the state want.
-func checkStore(dir, owner string, want *fsm.State) error {
+// verifyStore returns an error unless the store in dir restores to a state equal to want.
+func verifyStore(dir, owner string, want *fsm.State) error {
 	disk, err := store.Open(dir, owner, false, hclog.NewNullLogger())
 	if err != nil {
 		return err
 	}
-	got, _, err := newestSnapshot(disk)
+	got, _, err := restoreNewestSnapshot(disk)
 	if err == nil && got.Digest() != want.Digest() {
 		err = errors.New("it differs from what was written")
 	}

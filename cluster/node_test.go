@@ -13,28 +13,28 @@ import (
 	"moniker/fsm/member"
 )
 
-// The leader must not wait for the reconciler's next look.
+// Adding a member wakes the reconciler at once, so the leader does not wait for the next periodic check.
 func TestNewMemberWakesTheReconciler(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		env, looks := fake.Env("me", fake.NewClock()), make(chan struct{}, 9)
+		env, checks := fake.Env("me", fake.NewClock()), make(chan struct{}, 9)
 		m := replica.New(env)
 		n := &Node{
-			env:    env,
-			peers:  new(peer.Peers),
-			keeper: incarnation.NewKeeper(incarnation.NewSeats(env, m, outbox.New(env.Clock, nil, nil)), nil, nil, nil, incarnation.Hooks{}),
-			reconciler: membership.NewReconciler(env, nil, m, nil, nil, membership.Hooks{OpenTerm: func() (uint64, bool) {
-				looks <- struct{}{}
+			env:     env,
+			peers:   new(peer.Peers),
+			renewer: incarnation.NewRenewer(incarnation.NewSeats(env, m, outbox.New(env.Clock, nil, nil)), nil, nil, nil, incarnation.Hooks{}),
+			reconciler: membership.NewReconciler(env, nil, m, nil, nil, membership.Hooks{EstablishedTerm: func() (uint64, bool) {
+				checks <- struct{}{}
 				return 0, false
 			}}),
 		}
 		log := fake.NewLog(t, m, "me")
 		log.Register("me", 1)
-		m.Hooks.Applied = n.applied
+		m.Hooks.Applied = n.onApplied
 		go n.reconciler.Run(t.Context())
-		log.Add(1, "other", member.NonVoter)
+		log.AddMember(1, "other", member.NonVoter)
 		synctest.Wait()
-		if len(looks) != 1 {
-			t.Errorf("the reconciler has looked %d times", len(looks))
+		if len(checks) != 1 {
+			t.Errorf("the reconciler has looked %d times", len(checks))
 		}
 	})
 }

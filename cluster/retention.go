@@ -7,9 +7,9 @@ import (
 	"moniker/fsm"
 )
 
-// CostOfSize returns how many messages of an archive a value of retention.bytes erases now. With an error it erases
-// at least so many. view is Node.View.
+// CostOfSize returns how many messages would be erased from the archive if retention.bytes were set to limit. If it
+// returns an error, the count is a lower bound. Pass Node.View as view.
 func CostOfSize(ctx context.Context, a retention.Archive, view func(func(*fsm.State)), limit int64) (int64, error) {
 	open := fsm.Query(view, func(s *fsm.State) retention.OpenRooms { return retention.OpenRoomsOf(s) })
-	return retention.CostOfSize(ctx, a, open, limit)
+	return retention.CountMessagesOverLimit(ctx, a, open, limit)
 }

@@ -14,43 +14,43 @@ import (
 
 const tablet = id.Fingerprint("SHA256:tablet")
 
-// admitOnly lists the first keys of some users, and turns the allowlist on.
-func (st *story) admitOnly(users ...visitor) {
+// enableAllowlistFor adds the first key of each user to the allowlist and enables the allowlist.
+func (st *harness) enableAllowlistFor(users ...testUser) {
 	st.t.Helper()
 	for _, v := range users {
-		st.ok(newA, Allow{Identity: v.who})
+		st.mustApply(upgradedIncA, Allow{Identity: v.who})
 	}
-	st.ok(newA, SetSetting{setting.Allowlist, 1, ""})
+	st.mustApply(upgradedIncA, SetSetting{setting.Allowlist, 1, ""})
 }
 
-// listedAlice returns a cluster with an allowlist, which admits the first key of alice and her phone.
-func listedAlice(t *testing.T, level uint64) (*story, visitor) {
-	st := storyAt(t, level)
-	v := st.visitor("alice", ForUser)
-	st.admitOnly(v)
-	st.ok(newA, AssignKey{Who: alice, Key: phone})
+// newAllowlistHarness returns a cluster whose allowlist admits alice's first key and her phone key.
+func newAllowlistHarness(t *testing.T, level uint64) (*harness, testUser) {
+	st := newHarnessAtLevel(t, level)
+	v := st.logIn("alice", ForUser)
+	st.enableAllowlistFor(v)
+	st.mustApply(upgradedIncA, AssignKey{Who: alice, Key: phone})
 	return st, v
 }
 
-func listedKeys(s *State) (all []id.Fingerprint) {
+func allowlistedKeys(s *State) (all []id.Fingerprint) {
 	for _, a := range s.ListedKeys() {
 		all = append(all, a.Who.First())
 	}
 	return all
 }
 
-// admitted returns the keys that are not refused at a login. It tries them on a copy of the state.
-func (st *story) admitted(keys ...id.Fingerprint) (all []id.Fingerprint) {
+// keysThatCanLogIn attempts a login with each key on a copy of the state, and returns the keys that succeed.
+func (st *harness) keysThatCanLogIn(keys ...id.Fingerprint) (all []id.Fingerprint) {
 	st.t.Helper()
 	try := *st
-	try.next = map[id.Incarnation]uint64{newB: st.next[newB]}
-	try.reload()
+	try.next = map[id.Incarnation]uint64{upgradedIncB: st.next[upgradedIncB]}
+	try.reloadFromSnapshot()
 	var logins []Proposal
 	for i, key := range keys {
 		who, _ := try.s.Keys().Who(key)
-		logins = append(logins, try.proposal(newB, by(sess(newB, uint64(1+i)), who, key, string(who))))
+		logins = append(logins, try.nextProposal(upgradedIncB, attachWithKey(sessionID(upgradedIncB, uint64(1+i)), who, key, string(who))))
 	}
-	for i, a := range try.entry(logins...).Answers {
+	for i, a := range try.applyEntry(logins...).Answers {
 		switch a.Code {
 		case OK:
 			all = append(all, keys[i])
@@ -62,109 +62,110 @@ func (st *story) admitted(keys ...id.Fingerprint) (all []id.Fingerprint) {
 	return all
 }
 
-// admits checks that the list shows exactly these keys, and that only they can log in.
-func (st *story) admits(want ...id.Fingerprint) {
+// wantAllowedKeys checks that the allowlist contains exactly these keys, and that only they can log in.
+func (st *harness) wantAllowedKeys(want ...id.Fingerprint) {
 	st.t.Helper()
-	listed, admitted := listedKeys(st.s), st.admitted(alice.First(), bob.First(), phone, tablet)
+	listed, admitted := allowlistedKeys(st.s), st.keysThatCanLogIn(alice.First(), bob.First(), phone, tablet)
 	if !slices.Equal(listed, want) || !slices.Equal(admitted, want) {
 		st.t.Fatalf("%v are listed and %v can log in, want %v", listed, admitted, want)
 	}
 }
 
-func TestLostKeyStaysOutWhenAnotherIsListed(t *testing.T) {
+func TestAllowAdmitsOnlyNamedKeyFromLevel4(t *testing.T) {
 	for level, want := range map[uint64][]id.Fingerprint{3: {alice.First(), phone}, 4: {phone}} {
-		st, _ := listedAlice(t, level)
-		st.admits(alice.First(), phone)
-		st.ok(newA, Disallow{Identity: phone.Own()})
-		st.admits()
-		st.ok(newA, Allow{Identity: phone.Own()})
-		st.admits(want...)
+		st, _ := newAllowlistHarness(t, level)
+		st.wantAllowedKeys(alice.First(), phone)
+		st.mustApply(upgradedIncA, Disallow{Identity: phone.Own()})
+		st.wantAllowedKeys()
+		st.mustApply(upgradedIncA, Allow{Identity: phone.Own()})
+		st.wantAllowedKeys(want...)
 	}
 }
 
-func TestOneKeyIsUnlisted(t *testing.T) {
-	st, _ := listedAlice(t, 4)
-	st.ok(newA, DisallowKey{phone, bob})
-	st.told(turn.NotAllowed)
+func TestDisallowKeyRemovesOnlyThatKey(t *testing.T) {
+	st, _ := newAllowlistHarness(t, 4)
+	st.mustApply(upgradedIncA, DisallowKey{phone, bob})
+	st.wantEvents(turn.NotAllowed)
 	if e := st.last.Events[0]; e.Identity != alice || e.Key != string(phone) || e.By != bob {
 		t.Errorf("the event is %+v", e)
 	}
-	st.admits(alice.First())
-	st.refused(newA, DisallowKey{Key: phone}, NotThere)
+	st.wantAllowedKeys(alice.First())
+	st.wantRefused(upgradedIncA, DisallowKey{Key: phone}, NotThere)
 }
 
-func TestRemovedKeyDoesNotNameItsUser(t *testing.T) {
+func TestAllowlistCommandsRejectRevokedKey(t *testing.T) {
 	for _, level := range []uint64{3, 4} {
-		st, _ := listedAlice(t, level)
-		st.ok(newA, RevokeKey{Who: alice, Key: phone})
-		st.refused(newA, Disallow{Identity: phone.Own()}, NotThere)
-		st.refused(newA, Allow{Identity: phone.Own()}, KeyDenied)
-		st.admits(alice.First())
+		st, _ := newAllowlistHarness(t, level)
+		st.mustApply(upgradedIncA, RevokeKey{Who: alice, Key: phone})
+		st.wantRefused(upgradedIncA, Disallow{Identity: phone.Own()}, NotThere)
+		st.wantRefused(upgradedIncA, Allow{Identity: phone.Own()}, KeyDenied)
+		st.wantAllowedKeys(alice.First())
 	}
 }
 
-func TestUnlistedKeyBringsNoOtherKeyIn(t *testing.T) {
+func TestDisallowedKeyCannotAddAnotherKey(t *testing.T) {
 	proof := keyring.Proof{1}
 	for _, unlist := range []Command{DisallowKey{Key: alice.First()}, Disallow{Identity: alice}} {
-		st, thief := listedAlice(t, 4)
-		thief.ok(OpenCode{Proof: proof})
-		st.ok(newA, unlist)
-		st.ok(newA, Allow{Identity: phone.Own()})
-		st.refused(newA, AddKey{tablet, proof}, NoSuchCode)
-		thief.refused(OpenCode{Proof: proof}, NotAllowed) // its node has not ended the session yet
-		st.admits(phone)
+		st, thief := newAllowlistHarness(t, 4)
+		thief.mustApply(OpenCode{Proof: proof})
+		st.mustApply(upgradedIncA, unlist)
+		st.mustApply(upgradedIncA, Allow{Identity: phone.Own()})
+		st.wantRefused(upgradedIncA, AddKey{tablet, proof}, NoSuchCode)
+		thief.wantRefused(OpenCode{Proof: proof}, NotAllowed) // the node has not yet ended the thief's session
+		st.wantAllowedKeys(phone)
 	}
 }
 
-func TestFullListTakesTheNewKeyOfAListedUser(t *testing.T) {
-	st, _ := listedAlice(t, 4)
-	st.ok(newA, SetSetting{setting.LimitAllowed, 2, ""})
-	st.refused(newA, Allow{Identity: bob}, TooMany)
-	st.ok(newA, AssignKey{Who: alice, Key: tablet})
-	st.admits(alice.First(), phone, tablet)
+func TestFullAllowlistAcceptsNewKeyOfListedUser(t *testing.T) {
+	st, _ := newAllowlistHarness(t, 4)
+	st.mustApply(upgradedIncA, SetSetting{setting.LimitAllowed, 2, ""})
+	st.wantRefused(upgradedIncA, Allow{Identity: bob}, TooMany)
+	st.mustApply(upgradedIncA, AssignKey{Who: alice, Key: tablet})
+	st.wantAllowedKeys(alice.First(), phone, tablet)
 }
 
-// The keys of a user who is forgotten for lack of room stay listed, and each of them can add keys again.
-func TestUsersCannotGrowTheListWithoutBound(t *testing.T) {
+// When a user is evicted, their keys stay on the allowlist and can each add more keys. The memory limit must still
+// bound the list.
+func TestUsersCannotGrowAllowlistWithoutBound(t *testing.T) {
 	const memory = 32 << 10
-	st := storyAt(t, 4)
-	st.ok(newA, SetSetting{setting.LimitAllowed, 1, ""})
-	st.ok(newA, SetSetting{setting.LimitPeople, 10, ""})
-	st.ok(newA, SetSetting{setting.LimitPeopleBytes, memory, ""})
+	st := newHarnessAtLevel(t, 4)
+	st.mustApply(upgradedIncA, SetSetting{setting.LimitAllowed, 1, ""})
+	st.mustApply(upgradedIncA, SetSetting{setting.LimitPeople, 10, ""})
+	st.mustApply(upgradedIncA, SetSetting{setting.LimitPeopleBytes, memory, ""})
 	key := func(i uint64) id.Fingerprint { return id.Fingerprint(fmt.Sprint("SHA256:", i)) }
-	st.ok(newA, Allow{Identity: alice})
+	st.mustApply(upgradedIncA, Allow{Identity: alice})
 	for i := uint64(1); i < 1000; i++ {
-		s, who := sess(newA, i), key(i).Own()
-		if i%12 == 0 { // the other users have displaced her since her last visit
+		s, who := sessionID(upgradedIncA, i), key(i).Own()
+		if i%12 == 0 { // alice has been evicted by other users since her last login
 			who = alice
 		}
-		token := st.do(newA, Attach{Session: s, Identity: who, Nick: nick("x")}).Token
+		token := st.applyCommand(upgradedIncA, Attach{Session: s, Identity: who, Nick: nick("x")}).Token
 		if who == alice {
-			st.do(newA, OpenCode{s, token, keyring.Proof{1}})
-			st.do(newA, AddKey{key(i), keyring.Proof{1}})
+			st.applyCommand(upgradedIncA, OpenCode{s, token, keyring.Proof{1}})
+			st.applyCommand(upgradedIncA, AddKey{key(i), keyring.Proof{1}})
 		}
-		st.do(newA, Release{Session: s})
-		st.pass(id.Second)
+		st.applyCommand(upgradedIncA, Release{Session: s})
+		st.advanceTime(id.Second)
 	}
 	if n := st.s.Bans().AllowedLen(); n < 20 || n > memory/ban.AllowanceCost {
 		t.Errorf("the list has %d keys", n)
 	}
 }
 
-func TestUpgradeKeepsTheNotesOfTheList(t *testing.T) {
-	st, _ := listedAlice(t, 3)
-	st.ok(newA, Allow{alice, "her note", bob})
+func TestUpgradePreservesAllowlistNotes(t *testing.T) {
+	st, _ := newAllowlistHarness(t, 3)
+	st.mustApply(upgradedIncA, Allow{alice, "her note", bob})
 	want, _ := st.s.Listing(phone)
-	st.ok(newA, RevokeKey{Who: alice, Key: alice.First()})
-	st.ok(newA, Allow{Identity: tablet.Own()})
-	st.ok(newA, ReserveName{Nick: nick("bob"), Owner: bob})
-	st.ok(newA, AssignKey{Who: bob, Key: tablet}) // its entry admits no key from now on
-	st.admits(phone)
-	st.pass(id.Second)
+	st.mustApply(upgradedIncA, RevokeKey{Who: alice, Key: alice.First()})
+	st.mustApply(upgradedIncA, Allow{Identity: tablet.Own()})
+	st.mustApply(upgradedIncA, ReserveName{Nick: nick("bob"), Owner: bob})
+	st.mustApply(upgradedIncA, AssignKey{Who: bob, Key: tablet}) // the tablet's own allowlist entry stops having any effect
+	st.wantAllowedKeys(phone)
+	st.advanceTime(id.Second)
 	erased := st.s.Erased()
-	st.ok(0, RaiseLevel{Level: 4})
-	st.told(turn.LevelRaised)
-	st.admits(phone)
+	st.mustApply(0, RaiseLevel{Level: 4})
+	st.wantEvents(turn.LevelRaised)
+	st.wantAllowedKeys(phone)
 	want.Who = phone.Own()
 	if got, _ := st.s.Listing(phone); got != want {
 		t.Errorf("the entry is %+v, want %+v", got, want)
@@ -174,10 +175,10 @@ func TestUpgradeKeepsTheNotesOfTheList(t *testing.T) {
 	}
 }
 
-func TestLevel3RefusesWhatLevel4Adds(t *testing.T) {
-	st, _ := listedAlice(t, 3)
+func TestLevel4CommandsAreRefusedAtLevel3(t *testing.T) {
+	st, _ := newAllowlistHarness(t, 3)
 	for _, c := range []Command{DisallowKey{Key: phone}, JoinTeam{Nick: nick("alice"), Owner: alice}, LeaveTeam{Who: alice}} {
-		st.refused(newA, c, NeedsLevel)
+		st.wantRefused(upgradedIncA, c, NeedsLevel)
 	}
-	st.refused(newA, SetSetting{setting.Forget, 0, ""}, BadValue)
+	st.wantRefused(upgradedIncA, SetSetting{setting.Forget, 0, ""}, BadValue)
 }

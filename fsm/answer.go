@@ -12,63 +12,63 @@ import (
 // Code is the result of a command. Numbers are append-only.
 type Code uint16
 
-// Outcomes. All but OK are refusals: deterministic, and nothing was changed.
+// Result codes. Every code except OK is a refusal. A refusal is deterministic and leaves the state unchanged.
 const (
 	OK           Code = iota + 1
 	Stale             // the incarnation has ended; its commands never run
-	Superseded        // Register: the node has another incarnation than Replaces
+	Superseded        // Register: the node's current incarnation differs from Replaces
 	Denied            // the node is not a member, or was removed
 	NoSession         // the session does not exist
-	Fenced            // the name has another token
-	BadName           // a name, room or address that is empty, too long or malformed
-	Taken             // another identity has the name, or one that looks like it
+	Fenced            // the fencing token is not the nickname's current token
+	BadName           // a nickname, room name or address is empty, too long or malformed
+	Taken             // another identity owns the nickname or a look-alike
 	TooMany           // a limit is reached (Refusal.Limit)
 	TooLong           // a text is over its limit (Refusal.Limit)
 	NotInRoom         // the identity is not in the room
-	NoSuchName        // the name is free
+	NoSuchName        // the nickname has no owner
 	NoSuchNode        // there is no such member
 	NoSuchToken       // the join token is unknown, used, or has expired
 	NotThere          // there is nothing to remove
-	Exists            // it exists and differs
+	Exists            // a conflicting record already exists
 	BadValue          // the setting cannot have this value (Refusal.Why)
 	LastVoter         // the cluster would be left without a voter
-	InUse             // the name has a live session; PartSafely: the room has messages and no other member
-	NotTheirs         // the name has another owner than expected
+	InUse             // the nickname has a live session; PartSafely: the room has messages and no other member
+	NotTheirs         // the nickname's owner is not the expected identity
 	KeyDenied         // the key was removed from its identity
 	NotByKey          // the key belongs to another identity
-	NoSuchCode        // the code is wrong, used, or has expired
+	NoSuchCode        // the code for adding a key is wrong, used or expired
 	LastKey           // the identity would have no key left
 	KeyTaken          // the key belongs to an identity with several keys, or to an operator
 	NotAuthor         // another identity wrote the message
 	TooOld            // the message is too old to be changed (Refusal.Limit)
 	NoGuests          // guests are not allowed
-	NoKey             // guests cannot have or keep this
-	Barred            // the identity is banned there (Refusal.Ban)
-	Silenced          // the identity is muted there (Refusal.Ban)
+	NoKey             // the feature requires an SSH key, so it is not available to guests
+	Barred            // the identity is banned from the room or the cluster (Refusal.Ban)
+	Silenced          // the identity is muted in the room or the cluster (Refusal.Ban)
 	TooSoon           // the room is in slow mode (Refusal.Wait)
 	Uninvited         // the room is private and the identity is not invited
 	NotOperator       // the identity is not an operator of the room
 	LastOperator      // the room would have no operator left
-	IsOperator        // this cannot be done to an operator of the cluster
+	IsOperator        // the target is a cluster operator and is exempt from the command
 	NotAllowed        // the key is not on the allowlist
-	Alike             // another room looks like it (Refusal.Room)
-	Outdated          // Register: the node does not know the feature level of the state
-	HeldBack          // RaiseLevel: a member does not know the level
-	NeedsLevel        // the cluster is not at the command's feature level yet (Refusal.Limit); nodes refuse it before they propose it
-	Full              // the state has no room for more about people (limit.all.people.bytes)
-	Unwanted          // operators refuse the name
-	Unregistered      // only users with a registered name may do that
-	ReadOnly          // only the operators of the room write in it
-	Unwelcome         // the other user takes no private messages from the identity (Refusal.Why)
-	OfTeam            // the name belongs to the team, and only LeaveTeam takes it from its owner
-	NoForget          // the setting forget is 0
+	Alike             // another room has a look-alike name (Refusal.Room)
+	Outdated          // Register: the node does not support the state's feature level
+	HeldBack          // RaiseLevel: a member does not support the requested level
+	NeedsLevel        // the command needs a higher feature level (Refusal.Limit); nodes check this before proposing
+	Full              // the memory limit for user data is reached (limit.all.people.bytes)
+	Unwanted          // operators have blocked the nickname
+	Unregistered      // the action requires a registered nickname
+	ReadOnly          // only room operators may post in the room
+	Unwelcome         // the recipient does not accept direct messages from the sender (Refusal.Why)
+	OfTeam            // the nickname belongs to the team, and only LeaveTeam can release it
+	NoForget          // users may not erase themselves, because the setting forget is 0
 
-	codes // one more than the last code
+	codeEnd // one more than the last code
 )
 
 // Codes returns all codes, so that tests can check that each one is handled.
 func Codes() (all []Code) {
-	for c := OK; c < codes; c++ {
+	for c := OK; c < codeEnd; c++ {
 		all = append(all, c)
 	}
 	return all
@@ -76,7 +76,7 @@ func Codes() (all []Code) {
 
 // String returns a short text for logs.
 func (c Code) String() string {
-	words := [...]string{
+	texts := [...]string{
 		OK: "ok", Stale: "its incarnation has ended", Superseded: "another incarnation is registered", Denied: "no member",
 		NoSession: "no such session", Fenced: "stale token", BadName: "malformed", Taken: "another's", TooMany: "limit reached",
 		TooLong: "too long", NotInRoom: "not in the room", NoSuchName: "nobody has it", NoSuchNode: "no such node",
@@ -94,20 +94,20 @@ func (c Code) String() string {
 		ReadOnly: "the room is read-only", Unwelcome: "not welcome in private",
 		OfTeam: "a name of the team", NoForget: "users cannot erase themselves",
 	}
-	if int(c) < len(words) && words[c] != "" {
-		return words[c]
+	if int(c) < len(texts) && texts[c] != "" {
+		return texts[c]
 	}
 	return "unknown code"
 }
 
-// Refusal holds the details that the user is told beside the code.
+// Refusal holds the details of a refused command, which are shown to the user along with the Code.
 type Refusal struct {
-	Rival lease.Status // Taken: the conflicting name
-	Limit int64        // TooMany, TooLong, NeedsLevel
-	Why   string       // BadValue; Unwelcome: the value of the preference private; TooSoon: set by ForgetSelf
-	Ban   ban.Ban      // Barred, Silenced
-	Wait  id.Duration  // TooSoon: the shortest time to wait
-	Room  string       // Alike: the other room; empty if the identity may not know of it
+	Rival lease.Status // for Taken: the conflicting nickname
+	Limit int64        // for TooMany, TooLong and TooOld: the limit; for NeedsLevel: the required level
+	Why   string       // the reason for BadValue and for ForgetSelf's TooSoon; for Unwelcome: the recipient's "private" preference
+	Ban   ban.Ban      // for Barred and Silenced: the ban or mute that applies
+	Wait  id.Duration  // for TooSoon: the minimum time to wait
+	Room  string       // for Alike: the look-alike room; empty if it is hidden from the user
 	// Setting is setting.LimitSessions in the answer of TooManySessions, and empty in all others.
 	Setting setting.Name
 }
@@ -119,12 +119,12 @@ type Answer struct {
 	Number  uint64
 	Verdict stream.Verdict
 	Code    Code
-	Event   id.Event // the event that reports it, if any
-	Token   id.Token // the token of the name concerned, if any
+	Event   id.Event // the event that the command emitted, if any
+	Token   id.Token // the fencing token of the affected nickname, if any
 	Refusal *Refusal
 }
 
-// encode writes a for the rolling hash.
+// encode writes the fields of the answer that are part of the rolling hash.
 func (a *Answer) encode(x *wire.Coder) {
 	wire.Byte(x, &a.Verdict)
 	wire.Uint(x, &a.Code)
@@ -134,11 +134,11 @@ func (a *Answer) encode(x *wire.Coder) {
 
 func refuse(c Code) Answer { return Answer{Code: c} }
 
-func tooMany(limit int64) Answer { return Answer{Code: TooMany, Refusal: &Refusal{Limit: limit}} }
+func refuseTooMany(limit int64) Answer { return Answer{Code: TooMany, Refusal: &Refusal{Limit: limit}} }
 
-// TooManySessions returns the refusal of a command or bot whose user has limit sessions already.
+// TooManySessions returns the refusal for an exec command or bot whose user has already reached the session limit.
 func TooManySessions(limit int64) Answer {
 	return Answer{Code: TooMany, Refusal: &Refusal{Limit: limit, Setting: setting.LimitSessions}}
 }
 
-func done(at id.Event) Answer { return Answer{Code: OK, Event: at} }
+func okWithEvent(at id.Event) Answer { return Answer{Code: OK, Event: at} }

@@ -14,16 +14,16 @@ import (
 	"moniker/fsm/turn"
 )
 
-// Outcome is the result of an entry.
+// Outcome is the result of applying a log entry.
 type Outcome struct {
 	Answers []Answer // one per proposal, in order
 	Events  []turn.Event
 
-	// Overtaken has the terminals whose user has read further at another one. Read positions emit no
-	// event. It is not part of the hash, and may have a session twice.
+	// Overtaken lists the terminal sessions whose user has read further in another session. It exists because read
+	// positions emit no event. It is not part of the hash and may contain duplicates.
 	Overtaken []id.Session
 
-	// Archive has the entry's rows and erasures. It is not part of the hash.
+	// Archive holds the rows and erasures that the entry adds to the archive. It is not part of the hash.
 	Archive archival.Changes
 }
 
@@ -37,13 +37,13 @@ func (d Diverged) Error() string {
 	return fmt.Sprintf("fsm: this replica has diverged from the leader: at entry %d its hash is %016x, the leader's %016x", d.Index, d.Have, d.Wants)
 }
 
-// tx is what a command can use while it runs.
+// tx is the context in which a command runs: the state, the current log entry and the proposing incarnation.
 type tx struct {
 	*State
 	*turn.Turn
 	from      id.Incarnation
-	overtaken []id.Session     // see Outcome
-	changes   archival.Changes // see Outcome.Archive
+	overtaken []id.Session     // collected for Outcome.Overtaken
+	changes   archival.Changes // collected for Outcome.Archive
 }
 
 // Apply applies the entry at index, which raft appended in term. It returns an error, and
@@ -54,8 +54,8 @@ func (s *State) Apply(index id.Index, term uint64, data []byte) (Outcome, error)
 	return s.apply(index, term, data, true)
 }
 
-// ApplyUnchecked is Apply without the comparison with the leader's state, for a caller
-// that knows of the difference and goes on. The effect of the entry is the same.
+// ApplyUnchecked applies an entry without comparing the replica's hash with the leader's. It is for callers that know
+// of a divergence and choose to continue. The entry has the same effect as with Apply.
 func (s *State) ApplyUnchecked(index id.Index, term uint64, data []byte) (Outcome, error) {
 	return s.apply(index, term, data, false)
 }
@@ -68,7 +68,7 @@ func (s *State) apply(index id.Index, term uint64, data []byte, check bool) (Out
 	if err != nil {
 		return Outcome{}, fmt.Errorf("entry %d: %w", index, err)
 	}
-	if err := s.compare(e.Check); check && err != nil {
+	if err := s.checkDivergence(e.Check); check && err != nil {
 		return Outcome{}, err
 	}
 	for _, p := range e.Proposals {
@@ -77,7 +77,7 @@ func (s *State) apply(index id.Index, term uint64, data []byte, check bool) (Out
 		}
 	}
 	s.meta.applied = index
-	s.takeStamp(e.Stamp, term)
+	s.advanceClusterTime(e.Stamp, term)
 	s.turn.Begin(index, s.meta.now, s.meta.wall)
 	out := Outcome{Answers: make([]Answer, len(e.Proposals))}
 	t := &tx{State: s, Turn: &s.turn}
@@ -87,14 +87,13 @@ func (s *State) apply(index id.Index, term uint64, data []byte, check bool) (Out
 	out.Events = s.turn.Events
 	out.Overtaken = t.overtaken
 	out.Archive = t.changes
-	s.roll(data, out)
+	s.updateRollingHash(data, out)
 	return out, nil
 }
 
-// takeStamp advances cluster time if the stamp was made in the entry's term and is not
-// earlier. The stamp of a former leader, or one that lags, changes nothing. The commands
-// run in either case.
-func (s *State) takeStamp(st Stamp, term uint64) {
+// advanceClusterTime sets cluster time from an entry's stamp. It ignores a stamp that was made in a different term or
+// that would move time backwards. The entry's commands run in either case.
+func (s *State) advanceClusterTime(st Stamp, term uint64) {
 	if st.Term != term || st.Now < s.meta.now {
 		return
 	}
@@ -103,13 +102,14 @@ func (s *State) takeStamp(st Stamp, term uint64) {
 	s.meta.wall = st.Wall
 }
 
-// execute runs a proposal, unless its stream says that it ran before or is out of turn.
+// execute runs a proposal, unless it is a duplicate, is out of order in its stream, or comes from an incarnation that
+// has ended.
 func (s *State) execute(t *tx, p Proposal) Answer {
 	t.from = p.From
-	before := len(t.Events)
+	firstEvent := len(t.Events)
 	if p.Number == 0 {
 		a := p.Command.run(t)
-		t.followUp(before)
+		t.propagateEvents(firstEvent)
 		a.From, a.Verdict = p.From, stream.Next
 		return a
 	}
@@ -120,25 +120,25 @@ func (s *State) execute(t *tx, p Proposal) Answer {
 		a.Code = Stale
 		return a
 	case stream.Gap, stream.Repeat:
-		t.repeated(known.Event)
+		t.markErasedOnRetry(known.Event)
 		return a
 	}
-	s.lease.Heard(t.Turn, p.From, t.ttl())
+	s.lease.Heard(t.Turn, p.From, t.leaseTTL())
 	r := p.Command.run(t)
 	s.streams.Note(t.Turn, p.From, stream.Answer{Code: uint16(r.Code), Event: r.Event, Token: r.Token})
-	t.followUp(before)
+	t.propagateEvents(firstEvent)
 	r.From = p.From
 	r.Number = p.Number
 	r.Verdict = stream.Next
 	return r
 }
 
-// followUp does what a command's events imply in other tables. It closes the streams of
-// ended incarnations, notes when people left and which @here reached them, clears their away and idle marks, withdraws
-// the commands of bots that are gone, forgets guests, and adds changes of ownership to the
-// ownership log, or removes those of a person who is erased.
-func (t *tx) followUp(before int) {
-	for _, e := range t.Events[before:] {
+// propagateEvents updates the other tables for the events that a command emitted, starting at index firstEvent. It
+// closes the streams of ended incarnations. For users who left, it records the time and the @here mentions that
+// reached them, clears their away and idle status, withdraws their bot commands and deletes guest records. It also
+// appends ownership changes to the ownership log, and removes the log entries of erased users.
+func (t *tx) propagateEvents(firstEvent int) {
+	for _, e := range t.Events[firstEvent:] {
 		switch e.Kind {
 		case turn.NodeDown:
 			t.streams.Close(t.Turn, e.Session.Incarnation)
@@ -149,11 +149,11 @@ func (t *tx) followUp(before int) {
 			}
 			t.presence.ClearIdle(t.Turn, e.Session)
 		case turn.Freed, turn.Reserved:
-			if !t.hasName(e.Identity) {
+			if !t.hasActiveNick(e.Identity) {
 				t.presence.ClearAway(t.Turn, e.Identity)
 				t.bots.Withdraw(t.Turn, e.Identity)
 			}
-			t.forgetGuest(e.Identity)
+			t.deleteDepartedGuest(e.Identity)
 		case turn.Forgotten:
 			t.ownerLog.Forget(t.Turn, e.Identity)
 		}
@@ -168,8 +168,8 @@ func (t *tx) followUp(before int) {
 	}
 }
 
-// compare returns Diverged if this replica has another hash than the leader at c.Index.
-func (s *State) compare(c Check) error {
+// checkDivergence returns Diverged if this replica's hash at c.Index differs from the leader's.
+func (s *State) checkDivergence(c Check) error {
 	if have, ok := s.CheckAt(c.Index); ok && have.Hash != c.Hash {
 		return Diverged{Index: c.Index, Have: have.Hash, Wants: c.Hash}
 	}
@@ -186,9 +186,9 @@ func (s *State) CheckAt(index id.Index) (c Check, ok bool) {
 	return s.meta.hashes[i], true
 }
 
-// roll adds the entry, its answers, its events and the rows it changed to the rolling
+// updateRollingHash adds the entry, its answers, its events and the rows it changed to the rolling
 // hash.
-func (s *State) roll(data []byte, out Outcome) {
+func (s *State) updateRollingHash(data []byte, out Outcome) {
 	e := &s.scratch
 	e.Reset()
 	for i := range out.Answers {
@@ -204,7 +204,7 @@ func (s *State) roll(data []byte, out Outcome) {
 	h.Write(s.turn.Journal.Bytes())
 	h.Sum(s.meta.hash[:0])
 	s.meta.hashes = append(s.meta.hashes, Check{Index: s.meta.applied, Hash: binary.BigEndian.Uint64(s.meta.hash[:])})
-	if len(s.meta.hashes) > hashesKept {
-		s.meta.hashes = s.meta.hashes[len(s.meta.hashes)-hashesKept:]
+	if len(s.meta.hashes) > maxRecentHashes {
+		s.meta.hashes = s.meta.hashes[len(s.meta.hashes)-maxRecentHashes:]
 	}
 }

@@ -12,78 +12,84 @@ import (
 	"moniker/fsm/turn"
 )
 
-// From feature level 3 on, each node keeps all messages in an archive. The state does not know what that
-// holds. It only says in each Outcome what has changed, through the two functions below.
+// From feature level 3, each node stores all messages in an archive. The state machine cannot read the archive. It
+// only reports changes in each Outcome, through archiveMessage and archiveErasure.
 
-// archiveLevel is the feature level from which on there is an archive.
+// archiveLevel is the feature level that introduced the archive.
 const archiveLevel = 3
 
-// HasArchive reports whether the nodes keep an archive.
+// HasArchive reports whether the feature level is high enough for the nodes to maintain an archive.
 func (s *State) HasArchive() bool { return s.meta.level >= archiveLevel }
 
-// archive hands a message to the archives, as the event version has left it.
-func (t *tx) archive(place string, m history.Message, version id.Event) {
+// archiveMessage queues a new or changed message for the archives. version identifies the event that created or
+// changed the message.
+func (t *tx) archiveMessage(place string, m history.Message, version id.Event) {
 	if t.HasArchive() {
 		t.changes.Rows = append(t.changes.Rows, archival.Row{Place: place, Version: version, Message: m})
 	}
-	if version != m.ID && !t.hasReacted() {
-		t.textErased()
+	if version != m.ID && !t.isLastEventReaction() {
+		t.markTextErased()
 	}
 }
 
-// erase hands an erasure to the archives. The caller removes the same messages from the state.
-func (t *tx) erase(e archival.Erasure) {
+// archiveErasure queues an erasure for the archives. The caller must remove the same messages from the state.
+func (t *tx) archiveErasure(e archival.Erasure) {
 	if t.HasArchive() {
 		t.changes.Erasures = append(t.changes.Erasures, e)
 	}
-	t.textErased()
+	t.markTextErased()
 }
 
-// hasReacted reports whether the newest event of this entry is about a reaction, which changes no text.
-func (t *tx) hasReacted() bool {
+// isLastEventReaction reports whether the newest event of this entry adds or removes a reaction. Such an event
+// changes no text.
+func (t *tx) isLastEventReaction() bool {
 	kind := t.Events[len(t.Events)-1].Kind
 	return kind == turn.Reacted || kind == turn.Unreacted
 }
 
-// Erased returns the newest entry that has erased or replaced text, or zero. The log up to that entry and
-// older snapshots have such text, and each node removes it from its files within the setting erase.within.
+// Erased returns the index of the newest entry that erased or replaced text, or zero if there is none. Older
+// snapshots and the log up to that index still contain the text. Each node removes it from its files within the
+// duration set by erase.within.
 func (s *State) Erased() id.Index { return s.meta.erased }
 
-// textErased records that this entry or an earlier one has text that the state does not keep. The functions
-// archive and erase call it. A command calls it itself for text that is in no archive.
-func (t *tx) textErased() {
+// markTextErased records that the log up to this entry contains text that has been removed from the state.
+// archiveMessage and archiveErasure call it. Commands call it directly for text that is not archived.
+func (t *tx) markTextErased() {
 	if t.HasArchive() && t.meta.erased != t.meta.applied {
 		t.meta.erased = t.meta.applied
 		t.meta.codeErased(t.Journal.Put(table.Erased))
 	}
 }
 
-// repeated is called for the repeat of a command that made an event. If text was erased since, the repeat
-// may have brought it into the log again.
-func (t *tx) repeated(first id.Event) {
+// markErasedOnRetry handles a retried command, given the event of its first execution. If any text was erased since
+// that event, it marks this entry as containing erased text, because the retry may have written the text to the log
+// again.
+func (t *tx) markErasedOnRetry(first id.Event) {
 	if first.Index != 0 && first.Index <= t.meta.erased {
-		t.textErased()
+		t.markTextErased()
 	}
 }
 
-// lastEvent returns the newest event of this entry, or the position before its first one.
+// lastEvent returns the ID of the newest event of this entry. If the entry has no events yet, it returns the position
+// just before the first event.
 func (t *tx) lastEvent() id.Event { return id.Event{Index: t.Index, Sub: uint32(len(t.Events))} }
 
-// beginArchive seeds the archives with the history, and leaves a floor where the limits may have cut it.
-func (t *tx) beginArchive(at id.Event) {
+// seedArchive seeds the archives with the in-memory history. It records a low watermark wherever the limits may have
+// evicted older messages.
+func (t *tx) seedArchive(at id.Event) {
 	t.changes.Begins, t.changes.Seed = true, t.Logs()
 	if oldest, full := t.HistoryBegins(); full {
-		t.erase(archival.Erasure{Version: at, Through: oldest.ID.Previous()})
+		t.archiveErasure(archival.Erasure{Version: at, Through: oldest.ID.Previous()})
 	}
 	for _, l := range t.changes.Seed {
-		if t.HistoryCut(l.Place, id.Event{}) { // the floor is its own version, so that a copy can take them in pages
-			floor := l.Messages[0].ID.Previous()
-			t.erase(archival.Erasure{Version: floor, Place: l.Place, Through: floor})
+		if t.HistoryCut(l.Place, id.Event{}) { // each watermark gets a distinct version, so that an archive copy can page through them
+			watermark := l.Messages[0].ID.Previous()
+			t.archiveErasure(archival.Erasure{Version: watermark, Place: l.Place, Through: watermark})
 		}
 	}
 }
 
-// Logs returns the messages that the state has. The work grows with the number of places only.
+// Logs returns the in-memory messages of every place. Its cost depends only on the number of places.
 func (s *State) Logs() (all []archival.Log) {
 	for _, place := range s.history.Keys() {
 		all = append(all, archival.Log{Place: place, Messages: s.history.Last(place, math.MaxInt)})
@@ -91,12 +97,12 @@ func (s *State) Logs() (all []archival.Log) {
 	return all
 }
 
-// KnownErasures returns the erasures up to an event that the state can still tell, for an archive that has lost them: those of
-// the last people who were forgotten, and of the rooms that keep nothing.
+// KnownErasures reconstructs erasures up to the given event, for an archive that has lost them. The state can only
+// reconstruct the erasures of recently erased users and of rooms that retain no messages.
 func (s *State) KnownErasures(through id.Event) (all []archival.Erasure) {
 	for _, key := range s.forgotten.Keys() {
 		who := id.Identity(key)
-		if e, _ := s.forgotten.Of(who); who != forgotten.AnyUser && !e.ID.After(through) {
+		if e, _ := s.forgotten.LastErasure(who); who != forgotten.AnyUser && !e.ID.After(through) {
 			all = append(all, archival.Erasure{Version: e.ID, Who: who, Through: e.ID})
 		}
 	}
@@ -108,15 +114,16 @@ func (s *State) KnownErasures(through id.Event) (all []archival.Erasure) {
 	return all
 }
 
-// Readable returns the messages of a place that a user may read, and false if they may read none. Every
-// query of an archive for a user is made of such spans.
+// Readable returns the range of messages in a place that a user may read, and false if they may read none. Every
+// archive query on behalf of a user is built from these ranges.
 func (s *State) Readable(who id.Identity, place string) (archival.Span, bool) {
 	r, _ := s.rooms.Room(place)
 	return archival.Span{Place: place, After: r.Made}, room.MayRead(who, place, s.rooms.In(place, who))
 }
 
-// MayForget returns what ForgetPerson would erase, and its answer. The first identity is the person. The others
-// are those that the person's further keys had before they were added, and may have left messages.
+// MayForget is a dry run of ForgetPerson. It returns the identities that would be erased, and the answer. The first
+// identity is the user's own. The rest are the former identities of keys that were added to the user, because those
+// identities may have posted messages.
 func (s *State) MayForget(named id.Identity) ([]id.Identity, Answer) {
 	who, admitted := s.keys.Who(named.First())
 	switch a, newer := RefuseNewer(ForgetPerson{}, s.meta.level); {
@@ -126,7 +133,7 @@ func (s *State) MayForget(named id.Identity) ([]id.Identity, Answer) {
 		return nil, refuse(BadName)
 	case !admitted && who != named:
 		return nil, refuse(KeyDenied)
-	case s.operator(who):
+	case s.isClusterOperator(who):
 		return nil, refuse(IsOperator)
 	}
 	all := []id.Identity{who}
@@ -138,28 +145,29 @@ func (s *State) MayForget(named id.Identity) ([]id.Identity, Answer) {
 	return all, Answer{Code: OK}
 }
 
-// Forgotten reports whether a user was erased after they got the name with a token. A session with that token
-// must not be attached again. Only the latest erasures are recorded.
+// Forgotten reports whether a user was erased after the given fencing token was granted. If so, a session with that
+// token must not be reattached. Only the most recent erasures are recorded.
 func (s *State) Forgotten(who id.Identity, token id.Token) bool {
-	e, _ := s.forgotten.Of(who)
+	e, _ := s.forgotten.LastErasure(who)
 	return token != 0 && token <= e.Token
 }
 
-// ForgottenSince is Forgotten for a user who was erased after an event.
+// ForgottenSince reports whether a user was erased after the given event.
 func (s *State) ForgottenSince(who id.Identity, at id.Event) bool {
 	if who == forgotten.AnyUser || at.IsZero() {
 		return false
 	}
-	e, _ := s.forgotten.Of(who)
+	e, _ := s.forgotten.LastErasure(who)
 	return e.ID.After(at)
 }
 
-// Redact returns an event of the feed as a late reader may get it, or nil if it is of a person who was erased
-// since. The events by which that person has left stay. For the text of a message, the history decides.
+// Redact returns a feed event without the details of users who have since been erased. It is for readers that lag
+// behind. It returns nil if the event is about an erased user, except for the departure events that the erasure
+// itself emitted. Callers must check the text of a message against the history separately.
 func (s *State) Redact(e *turn.Event) *turn.Event {
 	since := e.ID
 	switch e.Kind {
-	case turn.SettingSet, turn.MotdSet: // the state keeps what operators have done
+	case turn.SettingSet, turn.MotdSet: // the state retains operators' actions after an erasure
 		return e
 	case turn.Detached, turn.Freed, turn.RoomParted, turn.NotAllowed:
 		since = archival.End(e.ID.Index)
@@ -167,19 +175,19 @@ func (s *State) Redact(e *turn.Event) *turn.Event {
 	if s.ForgottenSince(e.Identity, since) || s.ForgottenSince(e.To, since) {
 		return nil
 	}
-	by, answers := s.ForgottenSince(e.By, since), s.ForgottenSince(e.Answers, since)
-	if !by && !answers {
+	actorErased, repliedToErased := s.ForgottenSince(e.By, since), s.ForgottenSince(e.Answers, since)
+	if !actorErased && !repliedToErased {
 		return e
 	}
-	now := *e
-	now.Answers = ""
-	if by {
-		now.By = ""
-		now.ByNick = ""
-		now.Old = ""
-		if e.Kind != turn.Cleared { // its text is a number
-			now.Text = ""
+	redacted := *e
+	redacted.Answers = ""
+	if actorErased {
+		redacted.By = ""
+		redacted.ByNick = ""
+		redacted.Old = ""
+		if e.Kind != turn.Cleared { // the text of a Cleared event is only a count
+			redacted.Text = ""
 		}
 	}
-	return &now
+	return &redacted
 }

@@ -13,9 +13,9 @@ import (
 	"moniker/fsm/wire"
 )
 
-// RoomKick removes somebody from a room, or withdraws an invitation, on behalf of an
-// operator of the room. It is refused for operators of the cluster and in the lobby, where
-// people without another room go.
+// RoomKick removes a user from a room, or withdraws their invitation, on behalf of a room operator. Cluster operators
+// cannot be kicked. The command is also refused in the lobby, because the lobby is the fallback for users who have no
+// other room.
 type RoomKick struct {
 	Session id.Session
 	Token   id.Token
@@ -27,22 +27,22 @@ type RoomKick struct {
 // Kind implements Command.
 func (RoomKick) Kind() Kind { return KindRoomKick }
 
-func (c RoomKick) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c RoomKick) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	wire.String(x, &c.Reason, ban.MaxReason)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c RoomKick) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c RoomKick) run(t *tx) Answer {
-	by, a, ok := t.roomOperator(c.Session, c.Token, c.Room)
+	by, a, ok := t.authorizeRoomOperator(c.Session, c.Token, c.Room)
 	seat := room.Participant{Place: c.Room, Who: c.Who}
 	_, invited := t.rooms.Invitation(seat)
 	switch {
@@ -51,37 +51,37 @@ func (c RoomKick) run(t *tx) Answer {
 	case c.Room == room.Lobby:
 		return refuse(BadName)
 	case invited:
-		return done(t.rooms.Withdraw(t.Turn, seat, t.nickOf(c.Who), by, c.Reason))
+		return okWithEvent(t.rooms.Withdraw(t.Turn, seat, t.lastNick(c.Who), by, c.Reason))
 	case !t.rooms.In(c.Room, c.Who):
 		return refuse(NotThere)
-	case t.operator(c.Who):
+	case t.isClusterOperator(c.Who):
 		return refuse(IsOperator)
 	}
-	return done(t.removeFromRoom(c.Room, c.Who, turn.Kicked, by, c.Reason))
+	return okWithEvent(t.removeFromRoom(c.Room, c.Who, turn.Kicked, by, c.Reason))
 }
 
-// removeFromRoom removes an identity from a room on behalf of another.
-func (t *tx) removeFromRoom(name string, who id.Identity, why turn.Why, by room.Actor, reason string) id.Event {
-	nick := t.nickOf(who)
+// removeFromRoom removes a user from a room on behalf of the given actor.
+func (t *tx) removeFromRoom(name string, who id.Identity, cause turn.Why, by room.Actor, reason string) id.Event {
+	nick := t.lastNick(who)
 	at := t.leaveRoom(room.Departure{
-		Participant: room.Participant{Place: name, Who: who}, Nick: nick, Why: why, By: by.Who, ByNick: by.Nick, Reason: reason,
+		Participant: room.Participant{Place: name, Who: who}, Nick: nick, Why: cause, By: by.Who, ByNick: by.Nick, Reason: reason,
 	})
 	t.ensureInRoom(who, nick)
-	t.notifyOffline(who, people.PutOut{Place: name, Barred: why == turn.Barred, Deleted: why == turn.RoomGone, By: by.Who, ByNick: by.Nick, Reason: reason})
+	t.queueOfflineNotice(who, people.PutOut{Place: name, Barred: cause == turn.Barred, Deleted: cause == turn.RoomGone, By: by.Who, ByNick: by.Nick, Reason: reason})
 	return at
 }
 
-// notifyOffline records a kick or ban, to be shown at the identity's next login. In a full
-// state it does not.
-func (t *tx) notifyOffline(who id.Identity, p people.PutOut) {
+// queueOfflineNotice records a kick or ban of an offline user, to be shown at their next login. It does nothing if
+// the memory limit for user data is reached.
+func (t *tx) queueOfflineNotice(who id.Identity, p people.PutOut) {
 	p.Wall = t.Wall
-	if !t.lease.Present(who) && !t.full() {
+	if !t.lease.Present(who) && !t.isUserDataFull() {
 		t.people.AddNotice(t.Turn, who, p)
 	}
 }
 
-// News returns the kicks and bans to show at an identity's login. It leaves out those from a room
-// whose name a newer room has, because the user would take them for news of that room.
+// News returns the kicks and bans to show when a user logs in. It omits notices from a room whose name has since been
+// reused, because they would appear to be about the new room.
 func (s *State) News(who id.Identity) []people.PutOut {
 	p, _ := s.people.Get(who)
 	return slices.DeleteFunc(slices.Clone(p.News), func(n people.PutOut) bool {
@@ -90,28 +90,27 @@ func (s *State) News(who id.Identity) []people.PutOut {
 	})
 }
 
-// MaxBan is the longest time after which a ban or mute can end by itself.
+// MaxBan is the maximum duration of a temporary ban or mute.
 const MaxBan = 3650 * id.Day
 
-// RoomBan bans or mutes somebody in a room on behalf of an operator of the room. It
-// replaces an earlier row. A banned member leaves the room. The command is refused for
-// operators of the cluster and for oneself. Nobody can be banned from the lobby alone, and
-// guests can only be muted.
+// RoomBan bans or mutes a user in a room on behalf of a room operator. It replaces an existing ban or mute of the
+// same kind. A banned member is removed from the room. The target cannot be a cluster operator or the sender. In the
+// lobby, and for guests, only mutes are allowed.
 type RoomBan struct {
 	Session id.Session
 	Token   id.Token
 	Room    string
 	What    ban.Kind
 	Who     id.Identity
-	For     id.Duration // zero: until somebody lifts it
+	For     id.Duration // the duration; zero means until it is lifted
 	Reason  string
 }
 
 // Kind implements Command.
 func (RoomBan) Kind() Kind { return KindRoomBan }
 
-func (c RoomBan) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c RoomBan) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	wire.Byte(x, &c.What)
 	wire.String(x, &c.Who, lease.MaxIdentity)
@@ -120,14 +119,14 @@ func (c RoomBan) fields(x *wire.Coder) Command {
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c RoomBan) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c RoomBan) run(t *tx) Answer {
-	by, a, ok := t.roomOperator(c.Session, c.Token, c.Room)
+	by, a, ok := t.authorizeRoomOperator(c.Session, c.Token, c.Room)
 	if !ok {
 		return a
 	}
@@ -135,18 +134,18 @@ func (c RoomBan) run(t *tx) Answer {
 		return refuse(NoSuchName)
 	}
 	b := ban.Ban{
-		ID: ban.Key{Place: c.Room, Kind: c.What, Subject: string(c.Who)}, Nick: t.nickOf(c.Who),
+		ID: ban.Key{Place: c.Room, Kind: c.What, Subject: string(c.Who)}, Nick: t.lastNick(c.Who),
 		By: by.Who, ByNick: by.Nick, Reason: c.Reason,
 	}
 	switch {
 	case c.Who == by.Who || ban.Network(string(c.Who)) || (c.Room == room.Lobby && c.What == ban.Out):
 		return refuse(BadName)
-	case c.Who.Guest() && c.What == ban.Out: // the next guest of this name is somebody else
+	case c.Who.Guest() && c.What == ban.Out: // the next guest with this nickname is a different identity
 		return refuse(NoKey)
-	case t.operator(c.Who):
+	case t.isClusterOperator(c.Who):
 		return refuse(IsOperator)
 	}
-	at, a, ok := t.ban(b, c.For, setting.LimitRoomBans)
+	at, a, ok := t.putBan(b, c.For, setting.LimitRoomBans)
 	if !ok || c.What == ban.Mute {
 		return a
 	}
@@ -157,30 +156,30 @@ func (c RoomBan) run(t *tx) Answer {
 	case t.rooms.In(c.Room, c.Who):
 		t.removeFromRoom(c.Room, c.Who, turn.Barred, by, c.Reason)
 	case invited:
-		t.notifyOffline(c.Who, people.PutOut{Place: c.Room, Barred: true, By: by.Who, ByNick: by.Nick, Reason: c.Reason})
+		t.queueOfflineNotice(c.Who, people.PutOut{Place: c.Room, Barred: true, By: by.Who, ByNick: by.Nick, Reason: c.Reason})
 	}
-	return done(at)
+	return okWithEvent(at)
 }
 
-// ban adds or replaces a row, within the limit of its place.
-func (t *tx) ban(b ban.Ban, span id.Duration, limit setting.Name) (id.Event, Answer, bool) {
-	if (b.ID.Kind != ban.Out && b.ID.Kind != ban.Mute) || span < 0 || span > MaxBan {
+// putBan adds or replaces a ban or mute. It refuses a new one if the place has reached the given limit.
+func (t *tx) putBan(b ban.Ban, duration id.Duration, limit setting.Name) (id.Event, Answer, bool) {
+	if (b.ID.Kind != ban.Out && b.ID.Kind != ban.Mute) || duration < 0 || duration > MaxBan {
 		return id.Event{}, refuse(BadName), false
 	}
 	if _, replaces := t.bans.Get(b.ID); !replaces && int64(t.bans.Size(b.ID.Place)) >= t.setting.Get(limit) {
-		return id.Event{}, tooMany(t.setting.Get(limit)), false
+		return id.Event{}, refuseTooMany(t.setting.Get(limit)), false
 	}
-	if b.ID.Place != "" && t.full() {
+	if b.ID.Place != "" && t.isUserDataFull() {
 		return id.Event{}, refuse(Full), false
 	}
-	if span > 0 {
-		b.Until = t.Now.Add(span)
+	if duration > 0 {
+		b.Until = t.Now.Add(duration)
 	}
 	at := t.bans.Put(t.Turn, b)
-	return at, done(at), true
+	return at, okWithEvent(at), true
 }
 
-// RoomUnban lifts a ban or mute of RoomBan.
+// RoomUnban lifts a ban or mute that RoomBan created.
 type RoomUnban struct {
 	Session id.Session
 	Token   id.Token
@@ -192,47 +191,47 @@ type RoomUnban struct {
 // Kind implements Command.
 func (RoomUnban) Kind() Kind { return KindRoomUnban }
 
-func (c RoomUnban) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c RoomUnban) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	wire.Byte(x, &c.What)
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c RoomUnban) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c RoomUnban) run(t *tx) Answer {
-	by, a, ok := t.roomOperator(c.Session, c.Token, c.Room)
+	by, a, ok := t.authorizeRoomOperator(c.Session, c.Token, c.Room)
 	if !ok {
 		return a
 	}
-	b, there := t.bans.Get(ban.Key{Place: c.Room, Kind: c.What, Subject: string(c.Who)})
-	if !there {
+	b, exists := t.bans.Get(ban.Key{Place: c.Room, Kind: c.What, Subject: string(c.Who)})
+	if !exists {
 		return refuse(NotThere)
 	}
-	return done(t.bans.End(t.Turn, b, turn.ByOperator, by.Who, by.Nick))
+	return okWithEvent(t.bans.End(t.Turn, b, turn.ByOperator, by.Who, by.Nick))
 }
 
-// Ban bans an identity or a network from the cluster, or mutes an identity everywhere, on
-// behalf of an operator. It replaces an earlier row. The sessions of a banned identity
-// end. Operators cannot be banned, so that somebody can always lift a ban.
+// Ban bans an identity or a network from the cluster, or mutes an identity everywhere, on behalf of an operator. It
+// replaces an existing ban or mute of the same kind. The sessions of a banned identity end. Operators cannot be
+// banned, so that they can always lift a ban.
 type Ban struct {
 	What    ban.Kind
 	Subject string      // an identity, or a network in the form of ban.Network
-	For     id.Duration // zero: until somebody lifts it
+	For     id.Duration // the duration; zero means until it is lifted
 	Reason  string
-	By      id.Identity // empty if it came through the node's socket
+	By      id.Identity // the operator; empty if the command came through the node's admin socket
 }
 
 // Kind implements Command.
 func (Ban) Kind() Kind { return KindBan }
 
-func (c Ban) fields(x *wire.Coder) Command {
+func (c Ban) codeFields(x *wire.Coder) Command {
 	wire.Byte(x, &c.What)
 	wire.String(x, &c.Subject, ban.MaxSubject)
 	wire.Int(x, &c.For)
@@ -247,60 +246,60 @@ func (c Ban) run(t *tx) Answer {
 		return refuse(BadName)
 	}
 	if !network {
-		is, a, ok := t.banSubject(who, c.What)
+		resolved, a, ok := t.resolveBanSubject(who, c.What)
 		if !ok {
 			return a
 		}
-		who = is
+		who = resolved
 	}
 	b := ban.Ban{
-		ID: ban.Key{Kind: c.What, Subject: string(who)}, Nick: t.nickOf(who), By: c.By, ByNick: t.nickOf(c.By), Reason: c.Reason,
+		ID: ban.Key{Kind: c.What, Subject: string(who)}, Nick: t.lastNick(who), By: c.By, ByNick: t.lastNick(c.By), Reason: c.Reason,
 	}
-	_, a, ok := t.ban(b, c.For, setting.LimitBans)
+	_, a, ok := t.putBan(b, c.For, setting.LimitBans)
 	if ok && c.What == ban.Out && !network {
-		t.endSessions(who, c.By)
+		t.endBannedSessions(who, c.By)
 	}
 	return a
 }
 
-// banSubject returns the identity that an operator means by any of its keys, or a refusal.
-// A guest can be muted but not banned, because the next connection is another identity.
-func (t *tx) banSubject(who id.Identity, what ban.Kind) (id.Identity, Answer, bool) {
-	_, here := t.people.Get(who)
+// resolveBanSubject resolves any key of a user to the identity to ban, or returns a refusal. A guest can be muted but
+// not banned, because each guest connection has a new identity.
+func (t *tx) resolveBanSubject(who id.Identity, what ban.Kind) (id.Identity, Answer, bool) {
+	_, known := t.people.Get(who)
 	switch {
 	case who.Guest() && what == ban.Out:
 		return "", refuse(NoKey), false
-	case who.Guest() && !here:
+	case who.Guest() && !known:
 		return "", refuse(NotThere), false
 	case who.Guest():
 		return who, Answer{}, true
 	}
-	who, a, ok := t.person(who)
-	if ok && t.operator(who) {
+	who, a, ok := t.resolveUser(who)
+	if ok && t.isClusterOperator(who) {
 		return "", refuse(IsOperator), false
 	}
 	return who, a, ok
 }
 
-// endSessions ends all sessions of a banned identity. Its names are in grace.
-func (t *tx) endSessions(who, by id.Identity) {
+// endBannedSessions ends all sessions of a banned identity. Its nicknames enter their grace period.
+func (t *tx) endBannedSessions(who, by id.Identity) {
 	for _, sid := range t.lease.Of(who) {
 		s, _ := t.lease.Session(sid)
-		t.lease.Kick(t.Turn, s, t.keep(), turn.Barred, by)
+		t.lease.Kick(t.Turn, s, t.nickExpiryPeriods(), turn.Barred, by)
 	}
 }
 
-// Unban lifts a ban or mute of Ban. Subject may be any key of the identity.
+// Unban lifts a ban or mute that Ban created. Subject may be any key of the identity.
 type Unban struct {
 	What    ban.Kind
 	Subject string
-	By      id.Identity // empty if it came through the node's socket
+	By      id.Identity // the operator; empty if the command came through the node's admin socket
 }
 
 // Kind implements Command.
 func (Unban) Kind() Kind { return KindUnban }
 
-func (c Unban) fields(x *wire.Coder) Command {
+func (c Unban) codeFields(x *wire.Coder) Command {
 	wire.Byte(x, &c.What)
 	wire.String(x, &c.Subject, ban.MaxSubject)
 	wire.String(x, &c.By, lease.MaxIdentity)
@@ -308,13 +307,13 @@ func (c Unban) fields(x *wire.Coder) Command {
 }
 
 func (c Unban) run(t *tx) Answer {
-	b, there := t.bans.Get(ban.Key{Kind: c.What, Subject: c.Subject})
-	if !there {
-		who, _, _ := t.person(id.Identity(c.Subject))
-		b, there = t.bans.Get(ban.Key{Kind: c.What, Subject: string(who)})
+	b, exists := t.bans.Get(ban.Key{Kind: c.What, Subject: c.Subject})
+	if !exists {
+		who, _, _ := t.resolveUser(id.Identity(c.Subject))
+		b, exists = t.bans.Get(ban.Key{Kind: c.What, Subject: string(who)})
 	}
-	if !there {
+	if !exists {
 		return refuse(NotThere)
 	}
-	return done(t.bans.End(t.Turn, b, turn.ByOperator, c.By, t.nickOf(c.By)))
+	return okWithEvent(t.bans.End(t.Turn, b, turn.ByOperator, c.By, t.lastNick(c.By)))
 }

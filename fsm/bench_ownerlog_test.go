@@ -13,24 +13,24 @@ import (
 	"moniker/fsm/turn"
 )
 
-// BenchmarkAttachWithOwnerLog measures the Attach of a new person with an ownership log
-// that is full, at the lowest limit, 20,000 and 200,000 changes. "worst" is the slowest
-// entry of 256 commands.
+// BenchmarkAttachWithOwnerLog measures the Attach of a new user when the ownership log is full, with limits of 100,
+// 20,000 and 200,000 changes. The metric worst-us is the time of the slowest log entry, each of which has 256
+// commands.
 func BenchmarkAttachWithOwnerLog(b *testing.B) {
 	for _, limit := range []int64{100, 20_000, 200_000} {
 		b.Run(fmt.Sprint("limit.trail=", limit), func(b *testing.B) {
-			st := newStory(b)
-			st.set(setting.LimitTrail, limit)
-			st.set(setting.LimitAllNames, 2_000_000)
-			st.set(setting.LimitAllSessions, 2_000_000)
-			st.set(setting.LimitPeople, 2_000_000)
+			st := newHarness(b)
+			st.setSetting(setting.LimitTrail, limit)
+			st.setSetting(setting.LimitAllNames, 2_000_000)
+			st.setSetting(setting.LimitAllSessions, 2_000_000)
+			st.setSetting(setting.LimitPeople, 2_000_000)
 			n := 0
 			entry := func() []byte {
 				var body []byte
 				for range MaxBatch {
-					a := somebody(n)
+					a := attachForUser(n)
 					n++
-					body = st.proposal(a.Session.Incarnation, a).Encode(body)
+					body = st.nextProposal(a.Session.Incarnation, a).Encode(body)
 				}
 				st.index++
 				return EncodeEntry(nil, Stamp{Term: 1, Check: st.s.Check()}, MaxBatch, body)
@@ -53,13 +53,13 @@ func BenchmarkAttachWithOwnerLog(b *testing.B) {
 				apply(data)
 				worst = max(worst, time.Since(began))
 			}
-			perCommand(b, b.N)
+			reportTimePerCommand(b, b.N)
 			b.ReportMetric(float64(worst.Microseconds()), "worst-us")
 		})
 	}
 }
 
-// BenchmarkOwnerLogAdd measures one change in a full log.
+// BenchmarkOwnerLogAdd measures adding one change to a full ownership log.
 func BenchmarkOwnerLogAdd(b *testing.B) {
 	for _, all := range []int{20_000, 200_000, 1_000_000} {
 		b.Run(fmt.Sprint(all), func(b *testing.B) {
@@ -89,8 +89,8 @@ func BenchmarkOwnerLogAdd(b *testing.B) {
 	}
 }
 
-// BenchmarkOwnerLogOfOneBusyName measures a name that changes all the time. Outdated
-// positions are dropped now and then, all at once.
+// BenchmarkOwnerLogOfOneBusyName measures adding changes for a single nickname whose ownership changes constantly.
+// This includes the occasional pause in which the log drops all stale positions.
 func BenchmarkOwnerLogOfOneBusyName(b *testing.B) {
 	for _, others := range []int{20_000, 200_000, 1_000_000} {
 		b.Run(fmt.Sprint(others), func(b *testing.B) {
@@ -126,13 +126,13 @@ func BenchmarkOwnerLogOfOneBusyName(b *testing.B) {
 func BenchmarkSnapshotWithOwnerLog(b *testing.B) {
 	for _, limit := range []int64{100, 20_000, 200_000} {
 		b.Run(fmt.Sprint("limit.trail=", limit), func(b *testing.B) {
-			st := crowded(b, 2*MaxBatch)
-			st.set(setting.LimitTrail, limit)
-			for n := 2 * MaxBatch; n < crowd; n += MaxBatch {
+			st := newPopulatedHarness(b, 2*MaxBatch)
+			st.setSetting(setting.LimitTrail, limit)
+			for n := 2 * MaxBatch; n < benchUsers; n += MaxBatch {
 				var body []byte
 				for i := range MaxBatch {
-					a := somebody(n + i)
-					body = st.proposal(a.Session.Incarnation, a).Encode(body)
+					a := attachForUser(n + i)
+					body = st.nextProposal(a.Session.Incarnation, a).Encode(body)
 				}
 				st.index++
 				if _, err := st.s.Apply(st.index, 1, EncodeEntry(nil, Stamp{Term: 1, Check: st.s.Check()}, MaxBatch, body)); err != nil {

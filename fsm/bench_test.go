@@ -8,11 +8,11 @@ import (
 	"moniker/fsm/setting"
 )
 
-const crowd = 100_000
+const benchUsers = 100_000
 
-// crowded returns a state with n people attached through both nodes.
-func crowded(b *testing.B, n int) *story {
-	st := newStory(b)
+// newPopulatedHarness returns a cluster with n logged-in users, spread over both nodes.
+func newPopulatedHarness(b *testing.B, n int) *harness {
+	st := newHarness(b)
 	var body []byte
 	count := 0
 	flush := func() {
@@ -27,7 +27,7 @@ func crowded(b *testing.B, n int) *story {
 		body, count = body[:0], 0
 	}
 	for i := range n {
-		body = st.proposal([]id.Incarnation{incA, incB}[i%2], somebody(i)).Encode(body)
+		body = st.nextProposal([]id.Incarnation{incA, incB}[i%2], attachForUser(i)).Encode(body)
 		count++
 		if count == MaxBatch {
 			flush()
@@ -40,33 +40,33 @@ func crowded(b *testing.B, n int) *story {
 	return st
 }
 
-// somebody returns the Attach of person i.
-func somebody(i int) Attach {
+// attachForUser returns the Attach command for the i-th benchmark user.
+func attachForUser(i int) Attach {
 	name := fmt.Sprintf("somebody%06d", i)
-	n := like(name, "s"+name, "t"+name)
+	n := nickWithSkeletons(name, "s"+name, "t"+name)
 	n.Display = "S" + name[1:]
 	who := id.Identity(fmt.Sprintf("SHA256:%043d", i))
-	return Attach{Session: sess([]id.Incarnation{incA, incB}[i%2], uint64(i/2+1)), Identity: who, Nick: n}
+	return Attach{Session: sessionID([]id.Incarnation{incA, incB}[i%2], uint64(i/2+1)), Identity: who, Nick: n}
 }
 
-// perCommand reports the time per command of a batch.
-func perCommand(b *testing.B, entries int) {
+// reportTimePerCommand reports the time per command of a batch.
+func reportTimePerCommand(b *testing.B, entries int) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(entries*MaxBatch), "ns/command")
 }
 
 func BenchmarkApplyAttach(b *testing.B) {
 	b.ReportAllocs()
-	var st *story
-	const room = 300 // entries until a new state is used
+	var st *harness
+	const entriesPerState = 300 // the state is reset after this many entries
 	for n := 0; b.Loop(); n++ {
 		b.StopTimer()
-		if n%room == 0 {
-			st = newStory(b)
+		if n%entriesPerState == 0 {
+			st = newHarness(b)
 		}
 		var body []byte
 		for i := range MaxBatch {
-			a := somebody(n%room*MaxBatch + i)
-			body = st.proposal(a.Session.Incarnation, a).Encode(body)
+			a := attachForUser(n%entriesPerState*MaxBatch + i)
+			body = st.nextProposal(a.Session.Incarnation, a).Encode(body)
 		}
 		st.index++
 		data := EncodeEntry(nil, Stamp{Term: 1, Check: st.s.Check()}, MaxBatch, body)
@@ -75,21 +75,21 @@ func BenchmarkApplyAttach(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
-	perCommand(b, b.N)
+	reportTimePerCommand(b, b.N)
 }
 
-// Known owners return to their names and leave again.
+// BenchmarkApplyReturn measures known users who log in with a nickname that they already own, and then disconnect.
 func BenchmarkApplyReturn(b *testing.B) {
-	st := crowded(b, 20_000)
+	st := newPopulatedHarness(b, 20_000)
 	b.ReportAllocs()
 	for n := 0; b.Loop(); n++ {
 		b.StopTimer()
 		var body []byte
 		for i := range MaxBatch / 2 {
-			a := somebody((n*MaxBatch/2 + i) % 20_000)
+			a := attachForUser((n*MaxBatch/2 + i) % 20_000)
 			a.Session.Number += 1 << 20
-			body = st.proposal(a.Session.Incarnation, a).Encode(body)
-			body = st.proposal(a.Session.Incarnation, Detach{Session: a.Session}).Encode(body)
+			body = st.nextProposal(a.Session.Incarnation, a).Encode(body)
+			body = st.nextProposal(a.Session.Incarnation, Detach{Session: a.Session}).Encode(body)
 		}
 		st.index++
 		data := EncodeEntry(nil, Stamp{Term: 1, Check: st.s.Check()}, MaxBatch, body)
@@ -99,22 +99,22 @@ func BenchmarkApplyReturn(b *testing.B) {
 			b.Fatal(err, out.Answers[7])
 		}
 	}
-	perCommand(b, b.N)
+	reportTimePerCommand(b, b.N)
 }
 
-func benchmarkPost(b *testing.B, line bool) {
-	st := crowded(b, 10_000)
+func benchmarkPost(b *testing.B, withIdempotencyKey bool) {
+	st := newPopulatedHarness(b, 10_000)
 	b.ReportAllocs()
 	for n := 0; b.Loop(); n++ {
 		b.StopTimer()
 		var body []byte
 		for i := range MaxBatch {
-			a := somebody((n*MaxBatch + i) % 10_000)
+			a := attachForUser((n*MaxBatch + i) % 10_000)
 			p := Post{Session: a.Session, Token: st.s.Lease().Name(a.Nick.Key).Token, Room: "#lobby", Text: "a line of some sixty bytes, as people write them on any day"}
-			if line {
+			if withIdempotencyKey {
 				p.Line = fmt.Sprint(n, i)
 			}
-			body = st.proposal(a.Session.Incarnation, p).Encode(body)
+			body = st.nextProposal(a.Session.Incarnation, p).Encode(body)
 		}
 		st.index++
 		data := EncodeEntry(nil, Stamp{Term: 1, Check: st.s.Check()}, MaxBatch, body)
@@ -124,21 +124,22 @@ func benchmarkPost(b *testing.B, line bool) {
 			b.Fatal(err, out.Answers[7])
 		}
 	}
-	perCommand(b, b.N)
+	reportTimePerCommand(b, b.N)
 }
 
 func BenchmarkApplyPost(b *testing.B)         { benchmarkPost(b, false) }
 func BenchmarkApplyPostWithLine(b *testing.B) { benchmarkPost(b, true) }
 
-// The first entry after an image copies the shards that it writes to.
+// BenchmarkApplyPostAfterImage measures the first entry after an Image is created, which must copy every shard that
+// it modifies.
 func BenchmarkApplyPostAfterImage(b *testing.B) {
-	st := crowded(b, crowd)
+	st := newPopulatedHarness(b, benchUsers)
 	for n := 0; b.Loop(); n++ {
 		b.StopTimer()
 		var body []byte
 		for i := range MaxBatch {
-			a := somebody((n*MaxBatch + i) % crowd)
-			body = st.proposal(a.Session.Incarnation, Post{Session: a.Session, Token: st.s.Lease().Name(a.Nick.Key).Token, Room: "#lobby", Text: "x"}).Encode(body)
+			a := attachForUser((n*MaxBatch + i) % benchUsers)
+			body = st.nextProposal(a.Session.Incarnation, Post{Session: a.Session, Token: st.s.Lease().Name(a.Nick.Key).Token, Room: "#lobby", Text: "x"}).Encode(body)
 		}
 		st.index++
 		data := EncodeEntry(nil, Stamp{Term: 1, Check: st.s.Check()}, MaxBatch, body)
@@ -152,7 +153,7 @@ func BenchmarkApplyPostAfterImage(b *testing.B) {
 }
 
 func BenchmarkImage(b *testing.B) {
-	st := crowded(b, crowd)
+	st := newPopulatedHarness(b, benchUsers)
 	b.ReportAllocs()
 	for b.Loop() {
 		st.s.Image()
@@ -160,7 +161,7 @@ func BenchmarkImage(b *testing.B) {
 }
 
 func BenchmarkImageEncode(b *testing.B) {
-	im := crowded(b, crowd).s.Image()
+	im := newPopulatedHarness(b, benchUsers).s.Image()
 	for b.Loop() {
 		b.SetBytes(int64(len(im.Encode())))
 	}
@@ -168,7 +169,7 @@ func BenchmarkImageEncode(b *testing.B) {
 }
 
 func BenchmarkRestore(b *testing.B) {
-	data := crowded(b, crowd).s.Image().Encode()
+	data := newPopulatedHarness(b, benchUsers).s.Image().Encode()
 	b.SetBytes(int64(len(data)))
 	for b.Loop() {
 		if _, err := Restore(data); err != nil {
@@ -178,16 +179,17 @@ func BenchmarkRestore(b *testing.B) {
 }
 
 func BenchmarkDue(b *testing.B) {
-	st := crowded(b, crowd)
+	st := newPopulatedHarness(b, benchUsers)
 	for b.Loop() {
 		st.s.Due()
 		st.s.Restless()
 	}
 }
 
-// One Tick ends a node with half of the people and starts to clean up.
+// BenchmarkTickEndsANode measures the Tick that expires the lease of a node with half of all users and starts
+// removing its sessions.
 func BenchmarkTickEndsANode(b *testing.B) {
-	data := crowded(b, crowd).s.Image().Encode()
+	data := newPopulatedHarness(b, benchUsers).s.Image().Encode()
 	for b.Loop() {
 		b.StopTimer()
 		s, err := Restore(data)
@@ -203,16 +205,16 @@ func BenchmarkTickEndsANode(b *testing.B) {
 	}
 }
 
-// The limit of people is reached, so some arrivals make the state forget others.
+// BenchmarkForgettingPeople measures logins of new users at the user limit, where some logins evict other users.
 func BenchmarkForgettingPeople(b *testing.B) {
-	st := crowded(b, 20_000)
-	st.ok(incA, SetSetting{setting.LimitPeople, 20_000, alice})
+	st := newPopulatedHarness(b, 20_000)
+	st.mustApply(incA, SetSetting{setting.LimitPeople, 20_000, alice})
 	for n := uint64(1); b.Loop(); n++ {
 		i := int(n)
 		st.index++
-		a := Attach{Session: sess(incA, 1<<20+n), Identity: id.Identity(fmt.Sprintf("SHA256:new%d", i)), Nick: nick(fmt.Sprintf("new%d", i))}
-		body := st.proposal(incA, a).Encode(nil)
-		body = st.proposal(incA, Release{Session: a.Session}).Encode(body)
+		a := Attach{Session: sessionID(incA, 1<<20+n), Identity: id.Identity(fmt.Sprintf("SHA256:new%d", i)), Nick: nick(fmt.Sprintf("new%d", i))}
+		body := st.nextProposal(incA, a).Encode(nil)
+		body = st.nextProposal(incA, Release{Session: a.Session}).Encode(body)
 		if _, err := st.s.Apply(st.index, 1, EncodeEntry(nil, Stamp{Term: 1}, 2, body)); err != nil {
 			b.Fatal(err)
 		}

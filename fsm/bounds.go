@@ -9,31 +9,32 @@ import (
 	"moniker/fsm/setting"
 )
 
-// The state is bounded in bytes from feature level 2 on. Each table belongs to one of three
-// groups, and TestTablesFitInMemory adds up the most that all can take. A new table must join
-// a group, and stand in that test:
+// From feature level 2, the size of the state in bytes is bounded. Each table belongs to one of three groups, and
+// TestTablesFitInMemory adds up their maximum sizes. A new table must be assigned to a group and added to that test:
 //
 //   - The history. limit.all.history.bytes bounds it, and the oldest messages are dropped.
-//   - What is kept about people: PeopleBytes lists these tables. limit.all.people.bytes
-//     bounds them together, because the limits of each alone allow many gigabytes. Ticks
-//     forget those who have been gone for longest. If that is not enough, newcomers and
-//     whatever a user would add are refused. A command that adds rows asks full.
+//   - User data, which consists of the tables that PeopleBytes lists. limit.all.people.bytes bounds their total size,
+//     because their individual limits allow many gigabytes. Ticks evict the users who have been offline longest. If
+//     that is not enough, new users and additions by existing users are refused. A command that adds rows must check
+//     isUserDataFull.
 //   - Small tables, which have limits of their own.
 
-// drops is how many rows a command removes at most because a limit was lowered or the level
-// raised. The next commands and Ticks remove the rest. It is enough for any message: so many
-// of the smallest ones are larger than the largest one.
-const drops = 256
+// maxEvictedRows is the maximum number of rows that one command evicts after a limit was lowered or the feature level
+// raised. Later commands and Ticks evict the rest. Evicting this many of the smallest messages frees enough space for
+// the largest message.
+const maxEvictedRows = 256
 
-// forgottenAtOnce is how many people are forgotten at once. Each may be in many rooms.
-const forgottenAtOnce = 16
+// maxEvictedUsers is the maximum number of users that are evicted at once. It is small because each user may be in
+// many rooms.
+const maxEvictedUsers = 16
 
-// most returns drops, or zero for no bound at level 1.
-func (s *State) most() int {
+// evictionLimit returns the maximum number of rows that one command may evict. At level 1 it returns zero, which
+// means unlimited.
+func (s *State) evictionLimit() int {
 	if s.meta.level < 2 {
 		return 0
 	}
-	return drops
+	return maxEvictedRows
 }
 
 func (s *State) historyLimits() history.Limits {
@@ -42,18 +43,18 @@ func (s *State) historyLimits() history.Limits {
 		PlaceBytes:    int(s.setting.Get(setting.LimitRoomBytes)),
 		AllMessages:   int(s.setting.Get(setting.LimitAllMessages)),
 		AllBytes:      int(s.setting.Get(setting.LimitAllBytes)),
-		Drops:         s.most(),
+		Drops:         s.evictionLimit(),
 	}
 }
 
-// HistoryBegins returns the oldest message of all places, and whether the limits for all places may have
-// dropped older ones.
+// HistoryBegins returns the oldest in-memory message across all places, and whether the global history limits may
+// have evicted older messages.
 func (s *State) HistoryBegins() (oldest history.Message, full bool) {
 	return s.history.Begins(s.historyLimits())
 }
 
-// HistoryCut reports whether the limits may have dropped messages of a place that came after an event. It is
-// false for a place that has no message left.
+// HistoryCut reports whether the history limits may have evicted messages of a place that are newer than the given
+// event. It returns false for a place that has no messages left.
 func (s *State) HistoryCut(place string, after id.Event) bool {
 	return s.history.Cut(place, after, s.historyLimits())
 }
@@ -62,67 +63,68 @@ func (s *State) ownerLogLimits() boundedlog.Limits {
 	return boundedlog.Limits{
 		PerKey: int(s.setting.Get(setting.LimitNameTrail)),
 		All:    int(s.setting.Get(setting.LimitTrail)),
-		Drops:  s.most(),
+		Drops:  s.evictionLimit(),
 	}
 }
 
-// learnedLimit returns the share of limit.all.people.bytes for the records of LearnHostKey. They need a limit
-// of their own, because a key that has never had a session is not forgotten with a user.
-func (s *State) learnedLimit() int { return int(s.setting.Get(setting.LimitPeopleBytes)) / 16 }
+// learnedHostKeysLimit returns the share of limit.all.people.bytes that the records of LearnHostKey may use. They
+// need their own limit, because evicting users does not remove the record of a key that never had a session.
+func (s *State) learnedHostKeysLimit() int { return int(s.setting.Get(setting.LimitPeopleBytes)) / 16 }
 
-// PeopleBytes returns about how much memory everything takes that is kept about people.
+// PeopleBytes returns the approximate memory size of all user data.
 func (s *State) PeopleBytes() int {
 	return s.lease.Bytes() + s.people.Bytes() + s.rooms.Bytes() + s.profiles.Bytes() +
-		s.presence.Bytes() + s.keys.Bytes() + s.bans.Bytes() + s.bots.Bytes() + s.learned.Bytes() + s.excessListBytes()
+		s.presence.Bytes() + s.keys.Bytes() + s.bans.Bytes() + s.bots.Bytes() + s.learned.Bytes() + s.excessAllowlistBytes()
 }
 
-// excessListBytes returns about how much memory the entries over limit.allowed take, which users add with their keys.
-func (s *State) excessListBytes() int {
-	if !s.listsKeys() {
+// excessAllowlistBytes returns the approximate memory size of the allowlist entries beyond limit.allowed. Such
+// entries are created when listed users add keys.
+func (s *State) excessAllowlistBytes() int {
+	if !s.hasPerKeyAllowlist() {
 		return 0
 	}
 	return max(0, s.bans.AllowedLen()-int(s.setting.Get(setting.LimitAllowed))) * ban.AllowanceCost
 }
 
-// makeRoomForAll raises limit.all.people.bytes if what was kept before there was this limit
-// leaves less than a quarter of it free, so that the upgrade keeps nobody out.
-func (t *tx) makeRoomForAll(by id.Identity) {
-	if most := int64(t.PeopleBytes()) / 3 * 4; most > t.setting.Get(setting.LimitPeopleBytes) {
-		t.setting.Set(t.Turn, setting.Row{Name: setting.LimitPeopleBytes, Value: most, By: by, Wall: t.Wall})
+// raiseUserDataLimit raises limit.all.people.bytes if the existing user data leaves less than a quarter of it free.
+// This ensures that the upgrade that introduces the limit locks no user out.
+func (t *tx) raiseUserDataLimit(by id.Identity) {
+	if limit := int64(t.PeopleBytes()) / 3 * 4; limit > t.setting.Get(setting.LimitPeopleBytes) {
+		t.setting.Set(t.Turn, setting.Row{Name: setting.LimitPeopleBytes, Value: limit, By: by, Wall: t.Wall})
 	}
 }
 
-// full reports whether users cannot add anything that is kept about people.
-func (s *State) full() bool {
+// isUserDataFull reports whether user data has reached limit.all.people.bytes.
+func (s *State) isUserDataFull() bool {
 	return s.meta.level >= 2 && s.PeopleBytes() >= int(s.setting.Get(setting.LimitPeopleBytes))
 }
 
-// namesFull reports whether an identity with a name cannot take another one. It may be longer
-// than the one that is left.
-func (s *State) namesFull(who id.Identity, n lease.Nick) bool {
-	return s.full() && len(s.lease.Owned(who)) > 0 && s.lease.Name(n.Key).State == lease.Free
+// isTooFullForNewNick reports whether the user data limit prevents an identity that already owns a nickname from
+// claiming a free one. This includes renames, because the new nickname may be longer than the old one.
+func (s *State) isTooFullForNewNick(who id.Identity, n lease.Nick) bool {
+	return s.isUserDataFull() && len(s.lease.Owned(who)) > 0 && s.lease.Name(n.Key).State == lease.Free
 }
 
-// crowded reports whether people should be forgotten. An eighth of the memory stays free for
-// newcomers.
-func (s *State) crowded() bool {
-	most := int(s.setting.Get(setting.LimitPeopleBytes))
-	return s.people.Len() > int(s.setting.Get(setting.LimitPeople)) || s.PeopleBytes() > most-most/8
+// shouldEvictUsers reports whether the number of users or the size of their data calls for eviction. An eighth of the
+// memory limit is reserved for new users.
+func (s *State) shouldEvictUsers() bool {
+	limit := int(s.setting.Get(setting.LimitPeopleBytes))
+	return s.people.Len() > int(s.setting.Get(setting.LimitPeople)) || s.PeopleBytes() > limit-limit/8
 }
 
-// overLimits reports whether trim has something to remove.
-func (s *State) overLimits() bool {
+// isOverLimits reports whether trimToLimits has anything to remove.
+func (s *State) isOverLimits() bool {
 	_, gone := s.people.LongestGone()
-	return (gone && s.crowded()) || s.history.Over(s.historyLimits()) || s.ownerLog.Over(s.ownerLogLimits()) ||
-		s.learned.Bytes() > s.learnedLimit()
+	return (gone && s.shouldEvictUsers()) || s.history.Over(s.historyLimits()) || s.ownerLog.Over(s.ownerLogLimits()) ||
+		s.learned.Bytes() > s.learnedHostKeysLimit()
 }
 
-// trim removes up to budget rows that are over the limits for the whole state.
-func (t *tx) trim(budget int) {
+// trimToLimits evicts rows that exceed the global limits. budget bounds the number of rows.
+func (t *tx) trimToLimits(budget int) {
 	emptied, budget := t.history.Trim(t.Turn, t.historyLimits(), budget)
-	t.outgrown(emptied)
+	t.handleEvictedConversations(emptied)
 	_, budget = t.ownerLog.Trim(t.Turn, t.ownerLogLimits(), budget)
-	budget = t.learned.Trim(t.Turn, t.learnedLimit(), budget)
-	for n := forgottenAtOnce; n > 0 && budget > 0 && t.crowded() && t.forgetLongestGone(1); n-- {
+	budget = t.learned.Trim(t.Turn, t.learnedHostKeysLimit(), budget)
+	for n := maxEvictedUsers; n > 0 && budget > 0 && t.shouldEvictUsers() && t.evictOldestUsers(1); n-- {
 	}
 }

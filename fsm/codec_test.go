@@ -30,8 +30,8 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files anew")
 
-// specimens returns one command of every kind with all fields set.
-func specimens() []Command {
+// sampleCommands returns one command of every kind with all fields set.
+func sampleCommands() []Command {
 	s := id.Session{Incarnation: 0xA1B2C3D4E5F60718, Number: 300}
 	reads := []Position{{300, "#lobby", id.Event{Index: 1 << 20, Sub: 3}}}
 	n := lease.Nick{Display: "Alice", Key: "alice", Skeletons: [2]string{"aiice", "a1ice"}}
@@ -39,7 +39,7 @@ func specimens() []Command {
 		LeaderStart{"SHA256:n"}, Tick{}, Found{"c", "SHA256:n", "n1", "p:1", "s:2", 0},
 		Register{"SHA256:n", 7, 6, "p:1", "s:2", 1}, Renew{7, 500, reads}, Exit{7},
 		Attach{s, "SHA256:a", n, "SHA256:k", "", 0}, Claim{s, n}, Release{s, reads}, Detach{s, nil, 0},
-		Post{s, 1<<48 + 71, "#lobby", "", "SHA256:b", true, "hi\nthere", "l1", Markdown, id.Event{}}, join(s, 71, "#r"), Part{s, 71, "#r"},
+		Post{s, 1<<48 + 71, "#lobby", "", "SHA256:b", true, "hi\nthere", "l1", Markdown, id.Event{}}, joinCommand(s, 71, "#r"), Part{s, 71, "#r"},
 		SetSetting{setting.LeaseTTL, -5, "SHA256:a"}, AddOperator{"SHA256:a", "note", "SHA256:b"}, RemoveOperator{"SHA256:a"},
 		MakeToken{"t", [32]byte{1, 31: 9}, member.NonVoter, id.Hour, "SHA256:a"}, RevokeToken{"t"},
 		AddMember{"t", "SHA256:n", "n2", "p:1", "s:2"}, SetRole{"SHA256:n", member.Voter}, RemoveMember{"SHA256:n"},
@@ -73,115 +73,115 @@ func specimens() []Command {
 	}
 }
 
-// propose returns c as a valid proposal.
-func propose(c Command) Proposal {
+// sampleProposal wraps c in a valid proposal with a fixed incarnation and sequence number.
+func sampleProposal(c Command) Proposal {
 	p := Proposal{From: 0xA1B2C3D4E5F60718, Command: c}
-	if !c.Kind().outside() {
+	if !c.Kind().isUnsequenced() {
 		p.Number = 200
 	}
 	return p
 }
 
-func specimenEntry() []byte {
+func sampleEntry() []byte {
 	var body []byte
-	for _, c := range specimens()[:3] {
-		body = propose(c).Encode(body)
+	for _, c := range sampleCommands()[:3] {
+		body = sampleProposal(c).Encode(body)
 	}
 	stamp := Stamp{Term: 3, Now: 1_000_000, Wall: -1, Check: Check{Index: 41, Hash: 0x0123456789ABCDEF}}
 	return EncodeEntry(nil, stamp, 3, body)
 }
 
-// specimenState returns a state of level 1 with a row in every table.
-func specimenState(t testing.TB) *State { return specimenStory(t).s }
+// sampleState returns a state of level 1 with a row in every table.
+func sampleState(t testing.TB) *State { return newLevel1SampleHarness(t).s }
 
-func specimenStory(t testing.TB) *story {
-	st := newStory(t)
-	st.pass(id.Second)
-	st.set(setting.LimitNames, 3)
-	st.ok(incA, AddOperator{alice, "her key", ""})
-	st.ok(incA, MakeToken{ID: "t2", Role: member.NonVoter, TTL: id.Hour, By: alice})
-	s := sess(incA, 1)
-	tok := st.attach(s, alice, like("alice", "aiice", "a1ice")).Token
-	st.attach(sess(incB, 1), bob, nick("bob"))
-	st.attach(sess(incB, 2), bob, nick("bo"))
-	st.ok(incB, Detach{Session: sess(incB, 2)})
-	st.ok(incA, join(s, tok, "#r"))
-	st.ok(incA, SetTopic{s, tok, "#r", "greetings"})
-	st.ok(incA, SetPrivate{s, tok, "#r", true})
-	st.ok(incA, SetSlow{s, tok, "#r", id.Minute})
-	st.ok(incA, Invite{s, tok, "#r", bob})
-	st.ok(incA, RoomBan{s, tok, "#r", ban.Mute, bob, id.Hour, "later"})
-	st.ok(incA, Ban{ban.Out, "192.0.2.0/24", 0, "scans", alice})
-	st.ok(incA, Allow{bob, "a friend", alice})
-	st.ok(incA, SetMotd{"disks are changed at noon", alice})
-	st.ok(incA, Post{Session: s, Token: tok, Room: "#r", Text: "hello", Line: "l1"})
-	said := id.Event{Index: st.index, Sub: 1}
-	st.ok(incA, Amend{s, tok, "#r", said, "hello all"})
-	st.ok(incA, React{s, tok, "#r", said, "+1", true})
-	st.ok(incA, Post{Session: s, Token: tok, To: "bo", Text: "psst", Emote: true})
-	st.ok(incA, SetOwn{s, tok, profile.Bell, profile.Off})
-	st.ok(incA, SetOwn{s, tok, profile.Bio, "keeps the disks of n3"})
-	st.ok(incA, SetIgnored{s, tok, bob, true})
-	st.ok(incA, SetAway{s, tok, true, "lunch"})
-	st.ok(incA, SetIdle{s, true, id.Second})
-	st.ok(incA, OpenCode{s, tok, keyring.Proof{1}})
-	st.ok(incB, AddKey{"SHA256:phone", keyring.Proof{1}})
-	st.ok(incB, Attach{sess(incB, 3), alice, like("alice", "aiice", "a1ice"), "SHA256:phone", "", 0})
-	st.ok(incA, OpenCode{s, tok, keyring.Proof{2}})
-	st.ok(0, Renew{Incarnation: incA, Counter: 1, Reads: []Position{{1, "#r", id.Event{Index: st.index, Sub: 1}}}})
-	st.ok(0, Register{Node: nodeB, Incarnation: 77, Replaces: incB, Version: 1})
+func newLevel1SampleHarness(t testing.TB) *harness {
+	st := newHarness(t)
+	st.advanceTime(id.Second)
+	st.setSetting(setting.LimitNames, 3)
+	st.mustApply(incA, AddOperator{alice, "her key", ""})
+	st.mustApply(incA, MakeToken{ID: "t2", Role: member.NonVoter, TTL: id.Hour, By: alice})
+	s := sessionID(incA, 1)
+	tok := st.attach(s, alice, nickWithSkeletons("alice", "aiice", "a1ice")).Token
+	st.attach(sessionID(incB, 1), bob, nick("bob"))
+	st.attach(sessionID(incB, 2), bob, nick("bo"))
+	st.mustApply(incB, Detach{Session: sessionID(incB, 2)})
+	st.mustApply(incA, joinCommand(s, tok, "#r"))
+	st.mustApply(incA, SetTopic{s, tok, "#r", "greetings"})
+	st.mustApply(incA, SetPrivate{s, tok, "#r", true})
+	st.mustApply(incA, SetSlow{s, tok, "#r", id.Minute})
+	st.mustApply(incA, Invite{s, tok, "#r", bob})
+	st.mustApply(incA, RoomBan{s, tok, "#r", ban.Mute, bob, id.Hour, "later"})
+	st.mustApply(incA, Ban{ban.Out, "192.0.2.0/24", 0, "scans", alice})
+	st.mustApply(incA, Allow{bob, "a friend", alice})
+	st.mustApply(incA, SetMotd{"disks are changed at noon", alice})
+	st.mustApply(incA, Post{Session: s, Token: tok, Room: "#r", Text: "hello", Line: "l1"})
+	posted := id.Event{Index: st.index, Sub: 1}
+	st.mustApply(incA, Amend{s, tok, "#r", posted, "hello all"})
+	st.mustApply(incA, React{s, tok, "#r", posted, "+1", true})
+	st.mustApply(incA, Post{Session: s, Token: tok, To: "bo", Text: "psst", Emote: true})
+	st.mustApply(incA, SetOwn{s, tok, profile.Bell, profile.Off})
+	st.mustApply(incA, SetOwn{s, tok, profile.Bio, "keeps the disks of n3"})
+	st.mustApply(incA, SetIgnored{s, tok, bob, true})
+	st.mustApply(incA, SetAway{s, tok, true, "lunch"})
+	st.mustApply(incA, SetIdle{s, true, id.Second})
+	st.mustApply(incA, OpenCode{s, tok, keyring.Proof{1}})
+	st.mustApply(incB, AddKey{"SHA256:phone", keyring.Proof{1}})
+	st.mustApply(incB, Attach{sessionID(incB, 3), alice, nickWithSkeletons("alice", "aiice", "a1ice"), "SHA256:phone", "", 0})
+	st.mustApply(incA, OpenCode{s, tok, keyring.Proof{2}})
+	st.mustApply(0, Renew{Incarnation: incA, Counter: 1, Reads: []Position{{1, "#r", id.Event{Index: st.index, Sub: 1}}}})
+	st.mustApply(0, Register{Node: nodeB, Incarnation: 77, Replaces: incB, Version: 1})
 	return st
 }
 
-// level2Specimen returns a state of level 2 with a row in every table of that level.
-func level2Specimen(t testing.TB) *story {
-	st := specimenStory(t)
-	st.upgrade(nodeA, 78, incA)
-	st.upgrade(nodeB, 79, 77)
-	st.ok(0, RaiseLevel{Level: 2})
-	st.ok(78, BeginAct{Who: alice, Address: "192.0.2.7", Command: "ban add mallory"})
-	at := st.attach(sess(78, 5), alice, like("alice", "aiice", "a1ice"))
-	st.ok(78, KeepDraft{sess(78, 5), at.Token, draft.Text{Place: "#r", Lines: []string{"half a li"}}})
-	st.ok(78, SetBot{sess(78, 5), at.Token, true, []bot.Command{{Name: "remind", Usage: "TIME TEXT", Help: "say TEXT after TIME"}}})
-	st.ok(78, RefuseName{like("mallory", "maiiory"), alice})
-	st.ok(78, Attach{sess(78, 6), alice, like("alice", "aiice", "a1ice"), "", "192.0.2.7", 0})
-	st.ok(78, SetRegistered{sess(78, 5), at.Token, "#r", true})
-	st.ok(78, RemoveMember{nodeB})
+// newLevel2SampleHarness returns a state of level 2 with a row in every table of that level.
+func newLevel2SampleHarness(t testing.TB) *harness {
+	st := newLevel1SampleHarness(t)
+	st.upgradeNode(nodeA, 78, incA)
+	st.upgradeNode(nodeB, 79, 77)
+	st.mustApply(0, RaiseLevel{Level: 2})
+	st.mustApply(78, BeginAct{Who: alice, Address: "192.0.2.7", Command: "ban add mallory"})
+	at := st.attach(sessionID(78, 5), alice, nickWithSkeletons("alice", "aiice", "a1ice"))
+	st.mustApply(78, KeepDraft{sessionID(78, 5), at.Token, draft.Text{Place: "#r", Lines: []string{"half a li"}}})
+	st.mustApply(78, SetBot{sessionID(78, 5), at.Token, true, []bot.Command{{Name: "remind", Usage: "TIME TEXT", Help: "say TEXT after TIME"}}})
+	st.mustApply(78, RefuseName{nickWithSkeletons("mallory", "maiiory"), alice})
+	st.mustApply(78, Attach{sessionID(78, 6), alice, nickWithSkeletons("alice", "aiice", "a1ice"), "", "192.0.2.7", 0})
+	st.mustApply(78, SetRegistered{sessionID(78, 5), at.Token, "#r", true})
+	st.mustApply(78, RemoveMember{nodeB})
 	return st
 }
 
-// level3Specimen returns a state of level 3 with a row in every table of that level.
-func level3Specimen(t testing.TB) *story {
-	st, s := level2Specimen(t), sess(78, 7)
-	st.ok(0, RaiseLevel{Level: 3})
-	token := st.ok(78, Attach{Session: s, Identity: alice, Nick: like("alice", "aiice", "a1ice"), For: ForBot}).Token
-	st.ok(78, join(s, token, "#new"))
-	st.ok(78, KeepDraft{s, token, draft.Text{Place: "#new", Lines: []string{"another"}}})
-	st.ok(78, SetBot{s, token, true, []bot.Command{{Name: "remind"}, {Name: "poll"}}})
-	st.ok(78, SetReadOnly{s, token, "#new", true})
-	st.ok(78, RoomRetain{s, token, "#new", id.Day})
-	st.ok(78, SetNotify{s, token, "#new", profile.NotifyNothing})
-	st.ok(78, Post{Session: s, Token: token, Room: "#new", Text: "@here", Form: Here})
-	st.ok(78, SetSecret{Fingerprint: "f", By: alice})
-	st.ok(78, LearnHostKey{alice.First(), "SHA256:h", "n1"})
-	st.ok(78, ForgetPerson{"SHA256:gone", alice})
+// newLevel3SampleHarness returns a state of level 3 with a row in every table of that level.
+func newLevel3SampleHarness(t testing.TB) *harness {
+	st, s := newLevel2SampleHarness(t), sessionID(78, 7)
+	st.mustApply(0, RaiseLevel{Level: 3})
+	token := st.mustApply(78, Attach{Session: s, Identity: alice, Nick: nickWithSkeletons("alice", "aiice", "a1ice"), For: ForBot}).Token
+	st.mustApply(78, joinCommand(s, token, "#new"))
+	st.mustApply(78, KeepDraft{s, token, draft.Text{Place: "#new", Lines: []string{"another"}}})
+	st.mustApply(78, SetBot{s, token, true, []bot.Command{{Name: "remind"}, {Name: "poll"}}})
+	st.mustApply(78, SetReadOnly{s, token, "#new", true})
+	st.mustApply(78, RoomRetain{s, token, "#new", id.Day})
+	st.mustApply(78, SetNotify{s, token, "#new", profile.NotifyNothing})
+	st.mustApply(78, Post{Session: s, Token: token, Room: "#new", Text: "@here", Form: Here})
+	st.mustApply(78, SetSecret{Fingerprint: "f", By: alice})
+	st.mustApply(78, LearnHostKey{alice.First(), "SHA256:h", "n1"})
+	st.mustApply(78, ForgetPerson{"SHA256:gone", alice})
 	return st
 }
 
-// newestSpecimen returns a state of the newest level with a row in every table.
-func newestSpecimen(t testing.TB) *State {
-	st := level3Specimen(t)
-	st.ok(0, RaiseLevel{Level: Newest})
-	st.ok(78, JoinTeam{nick("carol"), "SHA256:carol", alice})
-	s := sess(78, 8)
+// newestSampleState returns a state of the newest level with a row in every table.
+func newestSampleState(t testing.TB) *State {
+	st := newLevel3SampleHarness(t)
+	st.mustApply(0, RaiseLevel{Level: Newest})
+	st.mustApply(78, JoinTeam{nick("carol"), "SHA256:carol", alice})
+	s := sessionID(78, 8)
 	token := st.attach(s, "SHA256:carol", nick("carol")).Token
-	st.ok(78, Post{Session: s, Token: token, Room: "#lobby", Text: "@here", Form: Here})
-	st.ok(78, Detach{Session: s})
+	st.mustApply(78, Post{Session: s, Token: token, Room: "#lobby", Text: "@here", Form: Here})
+	st.mustApply(78, Detach{Session: s})
 	return st.s
 }
 
-// golden compares got with a file of "name hex" lines.
-func golden(t *testing.T, file string, got [][2]string) {
+// checkGolden compares got with a file of "name hex" lines.
+func checkGolden(t *testing.T, file string, got [][2]string) {
 	t.Helper()
 	text := ""
 	for _, line := range got {
@@ -208,28 +208,28 @@ func golden(t *testing.T, file string, got [][2]string) {
 func TestCommandBytesAreStable(t *testing.T) {
 	var lines [][2]string
 	seen := map[Kind]bool{}
-	for _, c := range specimens() {
-		b := propose(c).Encode(nil)
+	for _, c := range sampleCommands() {
+		b := sampleProposal(c).Encode(nil)
 		lines = append(lines, [2]string{fmt.Sprintf("%02d-%s", c.Kind(), reflect.TypeOf(c).Name()), hex.EncodeToString(b)})
 		seen[c.Kind()] = true
 		d := wire.NewDecoder(b)
-		if got := DecodeProposal(d); d.Done() != nil || !reflect.DeepEqual(got, propose(c)) {
+		if got := DecodeProposal(d); d.Done() != nil || !reflect.DeepEqual(got, sampleProposal(c)) {
 			t.Errorf("%T came back as %+v: %v", c, got, d.Err())
 		}
 	}
-	for k := KindLeaderStart; k < kinds; k++ {
+	for k := KindLeaderStart; k < kindEnd; k++ {
 		if !seen[k] {
 			t.Errorf("there is no specimen of kind %d", k)
 		}
 	}
-	golden(t, "proposals.golden", lines)
+	checkGolden(t, "proposals.golden", lines)
 }
 
-func TestEveryKindHasItsCommand(t *testing.T) {
-	for k := range kinds + 1 {
-		c, level := k.command()
+func TestEveryKindHasCommandSpec(t *testing.T) {
+	for k := range kindEnd + 1 {
+		c, level := k.spec()
 		switch {
-		case k == 0 || k == kinds:
+		case k == 0 || k == kindEnd:
 			if c != nil {
 				t.Errorf("%T has the number %d", c, k)
 			}
@@ -241,10 +241,10 @@ func TestEveryKindHasItsCommand(t *testing.T) {
 	}
 }
 
-// Commands that a session gives in its own name are given their session and token where
-// they are numbered. Only SetIdle has no token.
+// The By method sets the session and fencing token of a command just before the command gets its sequence number. It
+// must change no other field. SetIdle is the only such command without a token.
 func TestByFillsInSessionAndToken(t *testing.T) {
-	for _, c := range specimens() {
+	for _, c := range sampleCommands() {
 		by, ok := c.(interface {
 			By(id.Session, id.Token) Command
 		})
@@ -256,12 +256,12 @@ func TestByFillsInSessionAndToken(t *testing.T) {
 		if !ok {
 			continue
 		}
-		got := reflect.ValueOf(by.By(sess(7, 8), 9))
+		got := reflect.ValueOf(by.By(sessionID(7, 8), 9))
 		for i := range got.NumField() {
 			want := v.Field(i).Interface()
 			switch v.Type().Field(i).Name {
 			case "Session":
-				want = sess(7, 8)
+				want = sessionID(7, 8)
 			case "Token":
 				want = id.Token(9)
 			}
@@ -273,45 +273,45 @@ func TestByFillsInSessionAndToken(t *testing.T) {
 }
 
 func TestEntryBytesAreStable(t *testing.T) {
-	golden(t, "entry.golden", [][2]string{{"entry", hex.EncodeToString(specimenEntry())}})
+	checkGolden(t, "entry.golden", [][2]string{{"entry", hex.EncodeToString(sampleEntry())}})
 }
 
 func TestSnapshotBytesAreStable(t *testing.T) {
-	s := specimenState(t)
+	s := sampleState(t)
 	lines := [][2]string{{"hash", fmt.Sprintf("%016x", s.Check().Hash)}}
 	for _, sec := range s.Image().sections {
 		var e wire.Encoder
-		sec.code(e.Coder())
+		sec.encode(e.Coder())
 		if e.Len() < 3 {
 			t.Errorf("the specimen has nothing in section %d", sec.number)
 		}
 		lines = append(lines, [2]string{fmt.Sprintf("section-%02d", sec.number), hex.EncodeToString(e.Bytes())})
 	}
 	lines = append(lines, [2]string{"whole", hex.EncodeToString(s.Image().Encode())})
-	for _, s := range []*State{level2Specimen(t).s, level3Specimen(t).s, newestSpecimen(t)} {
+	for _, s := range []*State{newLevel2SampleHarness(t).s, newLevel3SampleHarness(t).s, newestSampleState(t)} {
 		for _, sec := range s.Image().sections {
 			if sec.number.Level() < s.Level() {
 				continue
 			}
 			var e wire.Encoder
-			sec.code(e.Coder())
+			sec.encode(e.Coder())
 			if e.Len() < 3 {
 				t.Errorf("the specimen of level %d has nothing in section %d", s.Level(), sec.number)
 			}
 			lines = append(lines, [2]string{fmt.Sprintf("section-%02d", sec.number), hex.EncodeToString(e.Bytes())})
 		}
 	}
-	golden(t, "snapshot.golden", lines)
+	checkGolden(t, "snapshot.golden", lines)
 }
 
-func TestNumbersOnTheWireArePinned(t *testing.T) {
+func TestWireEnumValuesAreStable(t *testing.T) {
 	pin := func(what string, first, last, n int) {
 		t.Helper()
 		if first != 1 || last != n {
 			t.Errorf("%s go from %d to %d, want 1 to %d: numbers are only ever appended", what, first, last, n)
 		}
 	}
-	pin("kinds", int(KindLeaderStart), int(kinds-1), 83)
+	pin("kinds", int(KindLeaderStart), int(kindEnd-1), 83)
 	pin("codes", int(OK), int(NoForget), 48)
 	pin("sections", int(table.Meta), int(table.MembersLastHere), 49)
 	pin("event kinds", int(turn.LeaderStarted), int(turn.ClosedDeleted), 62)
@@ -331,11 +331,11 @@ func TestNumbersOnTheWireArePinned(t *testing.T) {
 	}
 }
 
-// entryOf returns an entry with one encoded proposal.
-func entryOf(proposal []byte) []byte { return EncodeEntry(nil, Stamp{}, 1, proposal) }
+// wrapInEntry returns an entry with one encoded proposal.
+func wrapInEntry(proposal []byte) []byte { return EncodeEntry(nil, Stamp{}, 1, proposal) }
 
-func TestEntriesThatAreRefused(t *testing.T) {
-	good := specimenEntry()
+func TestDecodeEntryRejectsMalformedEntries(t *testing.T) {
+	good := sampleEntry()
 	for i := range good {
 		bad := bytes.Clone(good)
 		bad[i] ^= 0x10
@@ -343,7 +343,7 @@ func TestEntriesThatAreRefused(t *testing.T) {
 			t.Errorf("byte %d is damaged and the entry taken", i)
 		}
 	}
-	release := propose(specimens()[8]).Encode(nil)
+	release := sampleProposal(sampleCommands()[8]).Encode(nil)
 	for name, b := range map[string][]byte{
 		"trailing":             append(bytes.Clone(release), 0),
 		"a body that trails":   append(append(bytes.Clone(release[:11]), release[11]+1), append(bytes.Clone(release[12:]), 0)...),
@@ -354,9 +354,9 @@ func TestEntriesThatAreRefused(t *testing.T) {
 		"Tick with a body":     {byte(KindTick), 0, 0, 0, 0, 0, 0, 0, 1, 0, 1, 0},
 		"a number too long":    {byte(KindTick), 0, 0, 0, 0, 0, 0, 0, 1, 0x80, 0, 0},
 		"over 64 bits":         {byte(KindTick), 0, 0, 0, 0, 0, 0, 0, 1, 255, 255, 255, 255, 255, 255, 255, 255, 255, 2, 0},
-		"a truth of 2":         propose(Post{Room: "#r", Text: "x", Session: sess(1, 1)}).Encode(nil),
+		"a truth of 2":         sampleProposal(Post{Room: "#r", Text: "x", Session: sessionID(1, 1)}).Encode(nil),
 		"a body over 32 KiB":   {byte(KindTick), 0, 0, 0, 0, 0, 0, 0, 1, 0, 0x81, 0x80, 2},
-		"positions without":    propose(Renew{1, 1, nil}).Encode(nil)[:19],
+		"positions without":    sampleProposal(Renew{1, 1, nil}).Encode(nil)[:19],
 		"a sub-index past u32": nil,
 	} {
 		switch name {
@@ -381,12 +381,12 @@ func TestEntriesThatAreRefused(t *testing.T) {
 			p.Blob(e.Bytes())
 			b = p.Bytes()
 		}
-		if e, err := DecodeEntry(entryOf(b)); err == nil {
+		if e, err := DecodeEntry(wrapInEntry(b)); err == nil {
 			t.Errorf("%s: taken as %+v", name, e)
 		}
 	}
 	for name, b := range map[string][]byte{
-		"more than a batch":  EncodeEntry(nil, Stamp{}, MaxBatch+1, bytes.Repeat(propose(Tick{}).Encode(nil), MaxBatch+1)),
+		"more than a batch":  EncodeEntry(nil, Stamp{}, MaxBatch+1, bytes.Repeat(sampleProposal(Tick{}).Encode(nil), MaxBatch+1)),
 		"more than an entry": make([]byte, MaxEntry+1),
 		"none":               {},
 		"a lying count":      EncodeEntry(nil, Stamp{}, 2, release),
@@ -399,12 +399,12 @@ func TestEntriesThatAreRefused(t *testing.T) {
 }
 
 func TestUnknownCommandStopsReplica(t *testing.T) {
-	st := newStory(t)
+	st := newHarness(t)
 	digest := st.s.Digest()
-	b := append(propose(Tick{}).Encode(nil), byte(kinds), 0, 0, 0, 0, 0, 0, 0, 1, 0, 3, 9, 9, 9)
+	b := append(sampleProposal(Tick{}).Encode(nil), byte(kindEnd), 0, 0, 0, 0, 0, 0, 0, 1, 0, 3, 9, 9, 9)
 	_, err := st.s.Apply(st.index+1, 1, EncodeEntry(nil, Stamp{Term: 1, Now: 5}, 2, b))
 	var unknown UnknownKind
-	if !errors.As(err, &unknown) || unknown != UnknownKind(kinds) {
+	if !errors.As(err, &unknown) || unknown != UnknownKind(kindEnd) {
 		t.Fatalf("it goes on: %v", err)
 	}
 	if st.s.Digest() != digest {
@@ -415,11 +415,11 @@ func TestUnknownCommandStopsReplica(t *testing.T) {
 	}
 }
 
-// Values at their bounds are read, and one byte more is refused.
-func TestBoundsOfCommands(t *testing.T) {
+// A field of exactly its maximum size is decoded, and a larger field is rejected.
+func TestDecoderEnforcesCommandFieldLimits(t *testing.T) {
 	x := func(n int) string { return strings.Repeat("x", n) }
 	fits := func(c Command) bool {
-		_, err := DecodeEntry(entryOf(propose(c).Encode(nil)))
+		_, err := DecodeEntry(wrapInEntry(sampleProposal(c).Encode(nil)))
 		return err == nil
 	}
 	for name, make := range map[string]struct {
@@ -443,7 +443,7 @@ func TestBoundsOfCommands(t *testing.T) {
 		"subject":           {96, func(n int) Command { return Ban{Subject: x(n)} }},
 		"note":              {128, func(n int) Command { return AddOperator{Note: x(n)} }},
 		"reads": {MaxReads, func(n int) Command {
-			return Renew{Reads: append([]Position(nil), bytesOf(n)...)}
+			return Renew{Reads: append([]Position(nil), emptyPositions(n)...)}
 		}},
 		"draft":   {draft.MaxBytes, func(n int) Command { return KeepDraft{Draft: draft.Text{Lines: []string{x(n)}}} }},
 		"called":  {16_000, func(n int) Command { return CallBot{Args: x(n)} }},
@@ -463,9 +463,9 @@ func TestBoundsOfCommands(t *testing.T) {
 	}
 }
 
-// Leaders refuse a command over MaxCommand, and a Renew that is refused would cost the
+// Leaders reject commands larger than MaxCommand. If a Renew were rejected for its size, the node would lose its
 // lease.
-func TestMaxReadsFitIntoACommand(t *testing.T) {
+func TestMaxReadPositionsFitInOneCommand(t *testing.T) {
 	reads := make([]Position, MaxReads)
 	for i := range reads {
 		reads[i] = Position{Session: 1 << 62, Place: strings.Repeat("x", maxPlace), At: id.Event{Index: 1 << 62, Sub: 1 << 31}}
@@ -477,17 +477,17 @@ func TestMaxReadsFitIntoACommand(t *testing.T) {
 	}
 }
 
-func TestReadable(t *testing.T) {
+func TestReadableRejectsOversizedField(t *testing.T) {
 	note := func(n int) Command { return AddOperator{Identity: alice, Note: strings.Repeat("x", n)} }
 	if !Readable(note(MaxNote)) || Readable(note(MaxNote+1)) {
 		t.Error("a note is readable beyond its bound, or not up to it")
 	}
 }
 
-func bytesOf(n int) []Position { return make([]Position, n) }
+func emptyPositions(n int) []Position { return make([]Position, n) }
 
-func TestSnapshotsThatAreRefused(t *testing.T) {
-	s := specimenState(t)
+func TestRestoreRejectsCorruptOrInconsistentSnapshots(t *testing.T) {
+	s := sampleState(t)
 	good := s.Image().Encode()
 	for _, at := range []int{0, 5, 16, 17, 40, len(good) / 2, len(good) - 1} {
 		bad := bytes.Clone(good)
@@ -501,7 +501,7 @@ func TestSnapshotsThatAreRefused(t *testing.T) {
 			t.Errorf("%d bytes are taken for a snapshot", n)
 		}
 	}
-	for name, spoil := range map[string]func(*State){
+	for name, corrupt := range map[string]func(*State){
 		"a token over the newest": func(s *State) { s.lease = lease.New(0) },
 		"no streams":              func(s *State) { s.streams = stream.New() },
 		"a hash of later":         func(s *State) { s.meta.hashes = append(s.meta.hashes, Check{Index: 1 << 40}) },
@@ -517,26 +517,25 @@ func TestSnapshotsThatAreRefused(t *testing.T) {
 		"an ignored self":         func(s *State) { s.profiles.Ignore(&turn.Turn{}, bob, bob, true) },
 		"a value that is none":    func(s *State) { s.profiles.Set(&turn.Turn{}, bob, profile.Value{Name: profile.Bell, Text: "loud"}) },
 		"one away who is gone":    func(s *State) { s.presence.SetAway(&turn.Turn{}, "SHA256:x", "") },
-		"an idle session of none": func(s *State) { s.presence.SetIdle(&turn.Turn{}, sess(incB, 9), 0) },
+		"an idle session of none": func(s *State) { s.presence.SetIdle(&turn.Turn{}, sessionID(incB, 9), 0) },
 		"one away from later on":  func(s *State) { s.presence.SetAway(&turn.Turn{Now: 1 << 50}, alice, "") },
-		"one idle from later on":  func(s *State) { s.presence.SetIdle(&turn.Turn{Now: 1 << 50}, sess(incB, 1), 0) },
+		"one idle from later on":  func(s *State) { s.presence.SetIdle(&turn.Turn{Now: 1 << 50}, sessionID(incB, 1), 0) },
 		"two of one name": func(s *State) {
 			s.members.NoteIncarnation(&turn.Turn{}, member.Member{ID: "x", Name: "n1", Role: member.Voter})
 		},
 	} {
-		bad := specimenState(t)
-		spoil(bad)
+		bad := sampleState(t)
+		corrupt(bad)
 		if _, err := Restore(bad.Image().Encode()); err == nil {
 			t.Errorf("%s: the snapshot is taken", name)
 		}
 	}
 }
 
-// A snapshot is refused if its rows are out of order or stand twice, or if a number is too
-// large.
+// A snapshot is rejected if its rows are out of order or duplicated, or if a number is out of range.
 func TestSnapshotsAreCanonical(t *testing.T) {
-	st := specimenState(t)
-	bodies := bodiesOf(st)
+	st := sampleState(t)
+	bodies := encodeSections(st)
 	row := func(who id.Identity, e *wire.Encoder) { (&member.Operator{ID: who, Note: "n"}).Code(e.Coder()) }
 	section := func(write func(*wire.Encoder)) []byte {
 		var e wire.Encoder
@@ -566,7 +565,7 @@ func TestSnapshotsAreCanonical(t *testing.T) {
 		"one byte more":       {ops, append(operators("a"), 0), false},
 		"one row missing":     {ops, operators("a", "b")[:8], false},
 	} {
-		s, err := Restore(snapshotOf(bodies, c.which, c.body))
+		s, err := Restore(buildSnapshot(bodies, c.which, c.body))
 		if (err == nil) != c.taken {
 			t.Errorf("%s: %v, %v", name, s != nil, err)
 		}

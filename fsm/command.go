@@ -93,16 +93,16 @@ const (
 	KindDisallowKey
 	KindJoinTeam
 	KindLeaveTeam
-	kinds // the number of kinds plus one; keep it last
+	kindEnd // the number of kinds plus one; keep it last
 )
 
-// Bounds, in bytes.
+// Size limits, in bytes.
 const (
-	MaxCommand = 32 << 10
-	MaxEntry   = 1 << 20
-	maxRoom    = 64
-	MaxNote    = maxShort // the note beside an operator's key, or one on the allowlist
-	maxShort   = 128
+	MaxCommand     = 32 << 10
+	MaxEntry       = 1 << 20
+	maxRoom        = 64
+	MaxNote        = maxShortString // the note attached to an operator's key or an allowlist entry
+	maxShortString = 128
 )
 
 // commandSpecs lists every kind of command, with an empty command and the feature level that introduced it.
@@ -195,41 +195,43 @@ var commandSpecs = [...]struct {
 	KindLeaveTeam:      {LeaveTeam{}, 4},
 }
 
-// command returns an empty command of kind k and its feature level, or nil if this version does not know k.
-func (k Kind) command() (empty Command, level uint64) {
+// spec returns an empty command of kind k and its feature level, or nil if this version does not know k.
+func (k Kind) spec() (empty Command, level uint64) {
 	if int(k) >= len(commandSpecs) {
 		return nil, 0
 	}
 	return commandSpecs[k].empty, commandSpecs[k].level
 }
 
-// Command changes the state.
+// Command is an operation in the log that changes the state.
 type Command interface {
 	Kind() Kind
-	// fields codes every field, with its bound, in the order in which they stand in the log.
-	// It returns the command, with the fields that were read if x reads.
-	fields(x *wire.Coder) Command
+	// codeFields encodes or decodes every field in log order, with its size limit. It returns the command, which
+	// holds the decoded values if x is decoding.
+	codeFields(x *wire.Coder) Command
 	run(*tx) Answer
 }
 
-// Level returns the feature level from which on the log may hold commands of kind k.
+// Level returns the lowest feature level at which the log may contain commands of kind k.
 func (k Kind) Level() uint64 {
-	_, level := k.command()
+	_, level := k.spec()
 	return level
 }
 
-// Proposal is a command with its place in the stream of the node that proposes it. Number
-// is zero for commands outside of streams: LeaderStart, Tick, Found, Register, Renew, Exit
-// and RaiseLevel. They begin or end a stream, or may not wait behind one. RaiseLevel may
-// reach a leader that does not know it and drops it, which would stop a stream.
+// Proposal is a command with its sequence number in the stream of the proposing node. Number is zero for commands
+// that bypass streams: LeaderStart, Tick, Found, Register, Renew, Exit and RaiseLevel. These commands open or close a
+// stream, or must not queue behind one. RaiseLevel bypasses streams because an older leader may drop it as unknown,
+// which would stall a stream.
 type Proposal struct {
 	From    id.Incarnation
 	Number  uint64
 	Command Command
 }
 
-// outside reports whether k is proposed without a stream.
-func (k Kind) outside() bool { return (k >= KindLeaderStart && k <= KindExit) || k == KindRaiseLevel }
+// isUnsequenced reports whether commands of kind k are proposed outside a stream, without a sequence number.
+func (k Kind) isUnsequenced() bool {
+	return (k >= KindLeaderStart && k <= KindExit) || k == KindRaiseLevel
+}
 
 // Encode appends the canonical form of p to dst: kind, stream, length, payload.
 func (p Proposal) Encode(dst []byte) []byte {
@@ -243,27 +245,27 @@ func (p Proposal) Encode(dst []byte) []byte {
 // each start.
 func Readable(c Command) bool {
 	var e wire.Encoder
-	c.fields(e.Coder())
+	c.codeFields(e.Coder())
 	d := wire.NewDecoder(e.Bytes())
-	c.fields(d.Coder())
+	c.codeFields(d.Coder())
 	return len(e.Bytes()) <= MaxCommand && d.Done() == nil
 }
 
-// UnknownKind is the error for a command that this version does not know. The replica must
-// stop, because it cannot know what the command did to the others.
+// UnknownKind is the error for a command that this version does not know. The replica must stop, because it cannot
+// reproduce the effect that the command had on other replicas.
 type UnknownKind Kind
 
 func (k UnknownKind) Error() string {
 	return "fsm: a command of kind " + id.Token(k).String() + ", which this version does not know: it was written by a newer moniker; run that here too"
 }
 
-// DecodeProposal reads one proposal from d. Faults are reported by d.Err.
+// DecodeProposal reads one proposal from d. Errors are reported by d.Err.
 func DecodeProposal(d *wire.Decoder) (p Proposal) {
 	p.code(d.Coder(), 0)
 	return p
 }
 
-// code codes a proposal whose command is of kind k.
+// code encodes or decodes a proposal. k is the kind of the command when encoding, and is ignored when decoding.
 func (p *Proposal) code(x *wire.Coder, k Kind) {
 	wire.Byte(x, &k)
 	wire.Fixed64(x, &p.From)
@@ -271,22 +273,22 @@ func (p *Proposal) code(x *wire.Coder, k Kind) {
 	x.Blob(MaxCommand, func() {
 		c := p.Command
 		if x.Reading() {
-			c, _ = k.command()
+			c, _ = k.spec()
 			if c == nil {
 				x.Fail(UnknownKind(k))
 				return
 			}
 		}
-		p.Command = c.fields(x)
+		p.Command = c.codeFields(x)
 	})
-	if x.Reading() && k.outside() != (p.Number == 0) {
+	if x.Reading() && k.isUnsequenced() != (p.Number == 0) {
 		x.Fail(wire.ErrCanonical)
 	}
 }
 
-// speaker codes the two fields that fence a command: the session that it comes from, and
-// the token of that session's name.
-func speaker(x *wire.Coder, s *id.Session, token *id.Token) {
+// codeSessionAndToken encodes or decodes the two fields that fence a command: the issuing session and the fencing
+// token of that session's nickname.
+func codeSessionAndToken(x *wire.Coder, s *id.Session, token *id.Token) {
 	s.Code(x)
 	wire.Uint(x, token)
 }

@@ -17,24 +17,23 @@
 //
 // # Invariants
 //
-//   - A name has at most one owner, and names that look alike have the same one (package
-//     lease). No two rooms look alike (package room).
-//   - Every grant of a name has a larger fencing token than any before. A Post with another
-//     token, or from a session whose node lease has ended, changes nothing.
-//   - Time is the stamp that the leader puts into an entry. It never goes back. Nothing
-//     ends because time passes, except in Tick.
+//   - A nickname has at most one owner, and nicknames that look alike have the same owner (package lease). No two
+//     room names look alike (package room).
+//   - Every grant of a nickname has a larger fencing token than all earlier grants. A Post changes nothing if it
+//     carries a stale token, or if it comes from a session whose node lease has ended.
+//   - Cluster time comes from the timestamp that the leader puts into each entry, and never goes backwards. Deadlines
+//     take effect only in a Tick.
 //   - A numbered command is executed exactly once (package stream).
-//   - Bans and mutes hold on every node until they end. They do not apply to operators of
-//     the cluster, so that somebody can always lift them.
-//   - A room has an operator while it has members, unless all were muted when the last operator
-//     left. Then it waits until that user enters again, or an operator of the cluster names
-//     another. The operators of the cluster run all rooms, and they alone run the lobby.
+//   - Bans and mutes apply on every node until they end. They do not apply to cluster operators, so that an operator
+//     can always lift them.
+//   - A room that has members has a room operator, unless all members were muted when the last operator left. In that
+//     case the room has no operator until that user joins again or a cluster operator appoints one. Cluster operators
+//     are operators of all rooms, and they are the only operators of the lobby.
 //   - Everything is bounded. A command that reaches a limit is refused, and the refusal is
 //     an answer like any other.
 //
-// The state machine does not know the time, its node, raft, disks or connections. It
-// starts no goroutines, takes no locks and writes no logs. Names arrive normalised, and it
-// compares their bytes.
+// The state machine has no access to a clock, its node, Raft, disks or connections. It starts no goroutines, takes no
+// locks and writes no logs. Nicknames arrive normalised and are compared byte by byte.
 //
 // # Reading the code
 //
@@ -43,48 +42,45 @@
 // what in a room. State.NextEpoch (epoch.go) is not a command. It derives the state of a new cluster from the state
 // of a lost cluster.
 //
-// Commands change tables. Each table is a small package: lease (names, sessions and node
-// leases), stream, room, history, people, keyring (people with several keys), profile,
-// presence, ban, member, setting, ownerlog, audit, draft, bot, refused (names), origin (of
-// logins), learned (host keys) and forgotten (erased people). They share id (identifiers and times), wire (the binary form),
-// turn (the events and changes of an entry), table (rows and snapshots) and boundedlog.
+// Commands change tables. Each table is a small package: lease (nicknames, sessions and node leases), stream, room,
+// history, people (user records), keyring (users with several keys), profile, presence, ban, member, setting,
+// ownerlog, audit, draft, bot, refused (blocked nicknames), origin (login addresses), learned (host keys that clients
+// have learned) and forgotten (erased users). They share the packages id (identifiers and times), wire (the binary
+// encoding), turn (the events and changes of an entry), table (rows and snapshots) and boundedlog.
 //
-// # Changing it
+// # Changing the state machine
 //
-// Nothing may change what a stored entry does: its answer, its events, its rows. Nodes
-// apply stored entries again when they start, and compare a hash of the results with each
-// other. That includes corrections. The golden files in testdata hold the bytes of today. A
-// change that needs them written anew breaks existing clusters.
+// No code change, not even a bug fix, may alter the answers, events or rows that a stored entry produces. Nodes
+// replay stored entries when they start, and compare a hash of the results with each other. The golden files in
+// testdata pin the current encoding. A change that requires regenerating them breaks existing clusters.
 //
-// So the state has a feature level (level.go), which an operator raises when all nodes run
-// a release that knows it. Everything that changes what an entry does asks State.Level: new
-// commands, fields, settings, defaults, bounds, refusals, events and corrections. A release
-// closes its level, and the first change after it adds one to Newest.
+// To allow changes, the state has a feature level (level.go), which an operator raises when all nodes run a release
+// that supports it. Every change to the effect of an entry must be conditional on State.Level: new commands, fields,
+// settings, defaults, bounds, refusals, events and bug fixes. A release freezes its level, and the first such change
+// after a release increments Newest.
 //
-// Levels 1 to 3 are closed, so every change to what an entry does is level 4. level1_test.go,
-// level2_test.go and level3_hash_test.go replay long logs of these levels and compare a hash of
-// the results.
+// Levels 1 to 3 are frozen, so every change to the effect of an entry belongs to level 4. level1_test.go,
+// level2_test.go and level3_hash_test.go replay long logs at the frozen levels and compare a hash of the results.
 //
-// To add a command, write its type with the methods Kind, fields and run in the file of its
-// subject. Append its number, and its row in the table commandSpecs with its feature level, to
-// command.go, and a specimen to codec_test.go; tests and fuzzing go through both lists. A
-// command that a session gives in its own name also has By and begins its fields with
-// speaker. A new field of an existing command is the last one, and is coded by wire.Added
-// or a function like it, so that entries without it keep their bytes.
+// To add a command, write its type with the methods Kind, codeFields and run in the file of its subject. In
+// command.go, append its Kind constant, and add a row with its feature level to commandSpecs. Add a sample to
+// codec_test.go. Tests and fuzzing iterate over both lists. A command that a session issues on its own behalf also
+// has a By method, and its codeFields calls codeSessionAndToken first. A new field of an existing command comes last
+// and is encoded with wire.Added or a similar function, so that the encoding of entries without the field does not
+// change.
 //
-// To add a table to a package, write a row type with the methods Key and Code, declare a type
-// for its map as package table shows, and list it in the package's Parts under a new number in
-// table.Section, which has a feature level. A new package also needs a field and a line in
-// tables, both in state.go. If users can add rows, it has a cost function and is part of
-// PeopleBytes (bounds.go).
+// To add a table to a package, write a row type with the methods Key and Code, and declare a map type as package
+// table shows. List the table in the package's Parts under a new table.Section number, which has a feature level. A
+// new package also needs a field in State and a line in State.tables, both in state.go. If users can add rows, the
+// table needs a cost function and must be counted in PeopleBytes (bounds.go).
 //
-// To add a field to the rows of a table, leave their Code alone, and list a table.ColumnPart in
-// the package's Parts under a new number. The field is zero below its level, and goes into the
-// journal where it is set.
+// To add a field to the rows of a table, leave their Code method unchanged, and list a table.ColumnPart in the
+// package's Parts under a new section number. The field must be zero below its feature level. Code that sets the
+// field must also write it to the journal.
 //
 // To add a setting, append its name and its definition, with its feature level, to
 // setting/setting.go. The admin commands, the help and the checks read the definition.
 //
-// To add an event, append its kind to turn.Kind and emit it where the state changes. A new
-// field of turn.Event must not be part of the hash of events that exist.
+// To add an event, append its kind to turn.Kind and emit it where the state changes. A new field of turn.Event must
+// not change the hash of existing events.
 package fsm

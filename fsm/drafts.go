@@ -7,8 +7,8 @@ import (
 	"moniker/fsm/wire"
 )
 
-// KeepDraft keeps what the user of a session had typed and not sent, because the connection was
-// lost. Below level 3 it replaces an older draft. A draft is private, so there is no event.
+// KeepDraft stores the text that a user had typed but not sent when their connection was lost. Below level 3 it
+// replaces the user's previous draft. It emits no event, because drafts are private.
 type KeepDraft struct {
 	Session id.Session
 	Token   id.Token
@@ -18,20 +18,20 @@ type KeepDraft struct {
 // Kind implements Command.
 func (KeepDraft) Kind() Kind { return KindKeepDraft }
 
-func (c KeepDraft) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c KeepDraft) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	c.Draft.Code(x)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c KeepDraft) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c KeepDraft) run(t *tx) Answer {
-	s, a, ok := t.fenced(c.Session, c.Token)
+	s, a, ok := t.checkFencingToken(c.Session, c.Token)
 	switch {
 	case !ok:
 		return a
@@ -47,31 +47,30 @@ func (c KeepDraft) run(t *tx) Answer {
 	return Answer{Code: OK}
 }
 
-// TakeDraft removes a draft of a session's user, because it is in their prompt. It is refused
-// if that draft is gone.
+// TakeDraft removes a draft that has been restored to the user's prompt. It is refused if the draft no longer exists.
 type TakeDraft struct {
 	Session id.Session
 	Token   id.Token
-	Kept    id.Index // of the draft
+	Kept    id.Index // the log index at which the draft was stored
 }
 
 // Kind implements Command.
 func (TakeDraft) Kind() Kind { return KindTakeDraft }
 
-func (c TakeDraft) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c TakeDraft) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	wire.Uint(x, &c.Kept)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c TakeDraft) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c TakeDraft) run(t *tx) Answer {
-	s, a, ok := t.fenced(c.Session, c.Token)
+	s, a, ok := t.checkFencingToken(c.Session, c.Token)
 	if !ok {
 		return a
 	}
@@ -81,10 +80,10 @@ func (c TakeDraft) run(t *tx) Answer {
 	return Answer{Code: OK}
 }
 
-// DraftFits reports whether a draft may go into the prompt of its place. It may not if its user has
-// left the room, or if the room may be a newer one of the same name.
+// DraftFits reports whether a draft may be restored to the prompt of its place. It returns false if the user has left
+// the room, or if the room may have been recreated since the draft was stored.
 func (s *State) DraftFits(d draft.Draft) bool {
-	if _, _, private := room.Partners(d.Place); private {
+	if _, _, direct := room.Partners(d.Place); direct {
 		return true
 	}
 	m, in := s.rooms.Member(room.Participant{Place: d.Place, Who: d.Who})

@@ -14,11 +14,11 @@ const MaxBatch = 256
 
 const entryVersion = 1
 
-// ErrDamaged is the error for an entry whose checksum is wrong, because a disk or memory
-// changed it. bbolt has no checksum of its own.
+// ErrDamaged is the error for an entry whose checksum does not match, which indicates disk or memory corruption.
+// bbolt has no checksum of its own.
 const ErrDamaged wire.Error = "the checksum of a log entry does not fit its bytes"
 
-// Stamp is the leader's time, and the hash of its state, in an entry.
+// Stamp is the header that the leader adds to an entry. It holds the leader's term, time and state hash.
 type Stamp struct {
 	Term  uint64
 	Now   id.Time
@@ -33,8 +33,7 @@ func (s *Stamp) code(x *wire.Coder) {
 	s.Check.code(x)
 }
 
-// Check is the rolling hash at an index. A replica that has another hash there has
-// diverged.
+// Check is the rolling hash at a log index. A replica with a different hash at that index has diverged.
 type Check struct {
 	Index id.Index
 	Hash  uint64

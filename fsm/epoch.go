@@ -14,16 +14,15 @@ import (
 	"moniker/fsm/turn"
 )
 
-// NextEpoch turns the state of a cluster that is lost into that of a new cluster, whose only
-// node is self. The old one may have gone on after this state. So nothing that it may have
-// given out is given out again: every token and every event is newer. People keep what
-// they have, and names without a session keep their full time, because their owners may
-// have been there since.
+// NextEpoch turns the state of a lost cluster into the state of a new cluster whose only node is self. The old
+// cluster may have advanced beyond this state, so the new epoch's fencing tokens and event IDs start above any that
+// the old cluster could have issued. Users retain their data. The expiry timers of nicknames without a session
+// restart, because their owners may have been online since this state was saved.
 //
-// It is not a command: the new cluster's log begins after it. If it returns an error, the
-// state must not be used.
+// NextEpoch is not a command. The new cluster's log begins after it. If it returns an error, the state must not be
+// used.
 //
-// The result has the changes for the archive. For example, the conversations of all guests are erased.
+// The returned batch holds the changes to apply to the archive, such as the erasure of all guests' conversations.
 func (s *State) NextEpoch(cluster string, self member.Member) (b archival.Batch, err error) {
 	switch {
 	case s.meta.cluster == "":
@@ -35,38 +34,39 @@ func (s *State) NextEpoch(cluster string, self member.Member) (b archival.Batch,
 	}
 	s.meta.cluster = cluster
 	s.meta.epoch++
-	s.meta.applied = id.Index(above(uint64(s.meta.applied), self.Wall, entriesPerSecond))
-	token := id.Token(above(uint64(s.lease.Last()), self.Wall, tokensPerSecond))
-	b.Add(s.step(func(t *tx) { t.lease.EndAll(t.Turn, t.grace(), token) }))
+	s.meta.applied = id.Index(epochCounterStart(uint64(s.meta.applied), self.Wall, entriesPerSecond))
+	token := id.Token(epochCounterStart(uint64(s.lease.Last()), self.Wall, tokensPerSecond))
+	b.Add(s.applySyntheticEntry(func(t *tx) { t.lease.EndAll(t.Turn, t.gracePeriod(), token) }))
 	for more := true; more; {
-		b.Add(s.step(func(t *tx) { more = t.lease.Sweep(t.Turn, TickBudget) }))
+		b.Add(s.applySyntheticEntry(func(t *tx) { more = t.lease.Sweep(t.Turn, TickBudget) }))
 	}
 	for names := range slices.Chunk(s.lease.Names(), TickBudget) {
-		b.Add(s.step(func(t *tx) { t.lease.Regrant(t.Turn, names, t.keep()) }))
+		b.Add(s.applySyntheticEntry(func(t *tx) { t.lease.Regrant(t.Turn, names, t.nickExpiryPeriods()) }))
 	}
 	self.Role = member.Voter
 	self.Version = s.meta.level
 	self.Incarnation = 0
-	b.Add(s.step(func(t *tx) { t.members.Replace(t.Turn, self) }))
+	b.Add(s.applySyntheticEntry(func(t *tx) { t.members.Replace(t.Turn, self) }))
 	return b, s.Invariants()
 }
 
-// RecordAct adds the act that has begun an epoch to the record of operators' acts, if the feature level has
-// that record. Like NextEpoch, which it follows, it is not a command.
+// RecordAct adds an audit entry for the admin action that began an epoch, if the feature level has an audit log. It
+// is not a command, and is called directly after NextEpoch.
 func (s *State) RecordAct(a audit.Act) {
 	if s.Level() < KindBeginAct.Level() {
 		return
 	}
-	s.step(func(t *tx) {
+	s.applySyntheticEntry(func(t *tx) {
 		a.ID = t.Emit(turn.Event{Kind: turn.ActBegun})
-		t.acts.Begin(t.Turn, a)
+		t.auditLog.Begin(t.Turn, a)
 	})
 }
 
-// ClearAges ends retention.age and the ages of rooms, so that an old state loses no messages when it runs again.
-// Rooms that keep nothing stay so. Like NextEpoch, which it follows, it is not a command.
+// ClearAges disables retention.age and the retention periods of rooms, so that messages do not expire when an old
+// state is restored. Rooms that retain no messages are unchanged. It is not a command, and is called directly after
+// NextEpoch.
 func (s *State) ClearAges() {
-	s.step(func(t *tx) {
+	s.applySyntheticEntry(func(t *tx) {
 		if t.Retention().Age > 0 {
 			SetSetting{Name: setting.RetentionAge}.run(t)
 		}
@@ -78,22 +78,22 @@ func (s *State) ClearAges() {
 	})
 }
 
-// RepeatErasures removes from the history what a newer archive knows to be deleted or erased. Like NextEpoch, which it
-// follows, it is not a command.
+// RepeatErasures applies the deletions and erasures from a newer archive to the in-memory history. It is not a
+// command, and is called directly after NextEpoch.
 func (s *State) RepeatErasures(b archival.Batch) {
-	s.step(func(t *tx) {
+	s.applySyntheticEntry(func(t *tx) {
 		for _, r := range b.Rows {
 			emptied, _ := t.history.Replace(t.Turn, r.Place, r.Message, t.historyLimits())
-			t.outgrown(emptied)
+			t.handleEvictedConversations(emptied)
 		}
 		for _, e := range b.Erasures {
-			t.repeatErasure(e)
+			t.reapplyErasure(e)
 		}
-		t.textErased()
+		t.markTextErased()
 	})
 }
 
-func (t *tx) repeatErasure(e archival.Erasure) {
+func (t *tx) reapplyErasure(e archival.Erasure) {
 	if e.OfPerson() {
 		t.endConversations(t.history.Forget(t.Turn, []id.Identity{e.Who}))
 		return
@@ -107,30 +107,30 @@ func (t *tx) repeatErasure(e archival.Erasure) {
 	}
 }
 
-// step changes the state as an entry of its own does, so that the events of a large state are
-// not all in memory at once.
-func (s *State) step(do func(*tx)) archival.Batch {
+// applySyntheticEntry runs a function as if it were a separate log entry, and returns the changes for the archive.
+// Splitting work into such entries avoids holding all events of a large state in memory at once.
+func (s *State) applySyntheticEntry(do func(*tx)) archival.Batch {
 	s.meta.applied++
 	s.turn.Begin(s.meta.applied, s.meta.now, s.meta.wall)
 	t := &tx{State: s, Turn: &s.turn}
 	do(t)
-	t.followUp(0)
-	s.roll([]byte(s.meta.cluster), Outcome{Events: t.Events})
+	t.propagateEvents(0)
+	s.updateRollingHash([]byte(s.meta.cluster), Outcome{Events: t.Events})
 	return t.changes.Batch
 }
 
-// More of them than a cluster uses in a second. Indexes stay below 2^53, the largest number
-// that every reader of JSON can count to.
+// These constants are upper bounds on the fencing tokens and log indexes that a cluster uses per second. Indexes stay
+// below 2^53, so that every JSON decoder can represent them exactly.
 const (
 	tokensPerSecond  = 1 << 32
 	entriesPerSecond = 1 << 20
 )
 
-// above returns a number that no cluster before this one has given out. last is the newest one
-// in the state, but its cluster may have gone on. Others may have begun with this state as well,
-// or with a later one, because a backup can be restored twice. So each epoch begins at the time
-// of day. If the clock does not fit to last, the epoch begins far above last.
-func above(last uint64, now id.Wall, perSecond uint64) uint64 {
+// epochCounterStart returns a starting value for a token or index counter that no earlier cluster has issued. last is
+// the newest value in the state, but the old cluster may have advanced further. Other clusters may also have started
+// from this state or a later one, because a backup can be restored twice. The value is therefore derived from the
+// wall clock. If that value is not safely above last, the result is last plus a large margin.
+func epochCounterStart(last uint64, now id.Wall, perSecond uint64) uint64 {
 	const second = 1_000_000
 	if n := uint64(max(now, 0)/second) * perSecond; n >= last+perSecond {
 		return n

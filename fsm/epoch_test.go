@@ -18,30 +18,30 @@ import (
 	"moniker/test/long"
 )
 
-// survivor is the only node of the new epoch in these tests.
-func survivor() member.Member {
+// survivingNode returns the only node of the new epoch in these tests.
+func survivingNode() member.Member {
 	return member.Member{ID: "SHA256:survivor", Name: "n2", Peer: "b:1", SSH: "b:2", Wall: 1_800_000_000_000_000}
 }
 
-// begin starts a new epoch and an incarnation of its node.
-func (st *story) begin(inc id.Incarnation) {
+// beginEpoch starts a new epoch and registers an incarnation of its node.
+func (st *harness) beginEpoch(inc id.Incarnation) {
 	st.t.Helper()
-	if err := st.s.BeginEpoch("c2", survivor()); err != nil {
+	if err := st.s.BeginEpoch("c2", survivingNode()); err != nil {
 		st.t.Fatal(err)
 	}
-	st.reload()
+	st.reloadFromSnapshot()
 	st.index = st.s.Applied()
-	st.ok(0, Register{Node: survivor().ID, Incarnation: inc, Version: Newest})
+	st.mustApply(0, Register{Node: survivingNode().ID, Incarnation: inc, Version: Newest})
 }
 
-func TestNewEpochKeepsWhatPeopleHave(t *testing.T) {
-	st := &story{t: t, s: specimenState(t), term: 1, next: map[id.Incarnation]uint64{}, counts: map[id.Incarnation]uint64{}}
+func TestNewEpochPreservesUserData(t *testing.T) {
+	st := &harness{t: t, s: sampleState(t), term: 1, next: map[id.Incarnation]uint64{}, renewCounters: map[id.Incarnation]uint64{}}
 	st.now = st.s.Time()
-	before := restored(t, st.s)
+	before := cloneViaSnapshot(t, st.s)
 	level, last := st.s.Level(), st.s.Lease().Last()
 
 	const inc = id.Incarnation(0xC300000000000003)
-	st.begin(inc)
+	st.beginEpoch(inc)
 	s := st.s
 	if s.Cluster() != "c2" || s.Level() != level || s.Time() != before.Time() || s.meta.epoch != before.meta.epoch+1 {
 		t.Errorf("cluster %s, level %d, time %d, epoch %d", s.Cluster(), s.Level(), s.Time(), s.meta.epoch)
@@ -67,47 +67,47 @@ func TestNewEpochKeepsWhatPeopleHave(t *testing.T) {
 		}
 	}
 
-	st.is("alice", lease.Grace, alice)
-	st.refused(inc, Attach{Session: sess(inc, 1), Identity: "SHA256:eve", Nick: like("alice", "aiice", "a1ice")}, Taken)
-	if a := st.attach(sess(inc, 1), alice, like("alice", "aiice", "a1ice")); a.Token <= last {
+	st.wantNick("alice", lease.Grace, alice)
+	st.wantRefused(inc, Attach{Session: sessionID(inc, 1), Identity: "SHA256:eve", Nick: nickWithSkeletons("alice", "aiice", "a1ice")}, Taken)
+	if a := st.attach(sessionID(inc, 1), alice, nickWithSkeletons("alice", "aiice", "a1ice")); a.Token <= last {
 		t.Errorf("alice is back under token %d, and %d was granted before", a.Token, last)
 	}
-	said := st.ok(inc, Post{Session: sess(inc, 1), Token: s.Lease().Name("alice").Token, Room: "#r", Text: "here again"}).Event
-	if said.Index <= before.Applied()+1<<32 {
-		t.Errorf("the new message is event %v", said)
+	posted := st.mustApply(inc, Post{Session: sessionID(inc, 1), Token: s.Lease().Name("alice").Token, Room: "#r", Text: "here again"}).Event
+	if posted.Index <= before.Applied()+1<<32 {
+		t.Errorf("the new message is event %v", posted)
 	}
 }
 
-// Whatever the log was, every name stays with its owner under a token that was never
-// granted, and everything of the old cluster's nodes has ended.
-func TestNewEpochOfRandomStates(t *testing.T) {
+// After any random log, a new epoch leaves every nickname with its owner under a fresh fencing token. All sessions,
+// incarnations and streams of the old cluster end.
+func TestNewEpochPreservesOwnershipInRandomStates(t *testing.T) {
 	long.FewerRandomCases()
 	rapid.Check(t, func(rt *rapid.T) {
-		st := newStory(t)
-		c := newChaos(drawn(rt), st)
+		st := newHarness(t)
+		c := newLogGenerator(rapidSource(rt), st)
 		for index := st.index + 1; index < st.index+60; index++ {
-			term, data, _, _ := c.entry()
+			term, data, _, _ := c.randomEntry()
 			if _, err := st.s.Apply(index, term, data); err != nil {
 				rt.Fatal(err)
 			}
 		}
-		before := restored(rt, st.s)
-		if err := st.s.BeginEpoch("c2", survivor()); err != nil {
+		before := cloneViaSnapshot(rt, st.s)
+		if err := st.s.BeginEpoch("c2", survivingNode()); err != nil {
 			rt.Fatal(err)
 		}
-		s := restored(rt, st.s)
+		s := cloneViaSnapshot(rt, st.s)
 		newest := before.Lease().Last()
-		for _, was := range before.Lease().Names() {
-			is := s.Lease().Name(was.Nick.Key)
+		for _, old := range before.Lease().Names() {
+			current := s.Lease().Name(old.Nick.Key)
 			switch {
-			case was.Owner.Guest():
-				if is.State != lease.Free {
-					rt.Errorf("%s, a guest's name, is %+v", was.Nick.Key, is)
+			case old.Owner.Guest():
+				if current.State != lease.Free {
+					rt.Errorf("%s, a guest's name, is %+v", old.Nick.Key, current)
 				}
-			case is.Owner != was.Owner || is.State != lease.Grace && is.State != lease.Reserved || is.Until < was.Until && was.State != lease.Held:
-				rt.Errorf("%s was %+v and is %+v", was.Nick.Key, was, is)
-			case is.State == lease.Grace && is.Token <= newest:
-				rt.Errorf("%s has token %d, and %d was granted before", was.Nick.Key, is.Token, newest)
+			case current.Owner != old.Owner || current.State != lease.Grace && current.State != lease.Reserved || current.Until < old.Until && old.State != lease.Held:
+				rt.Errorf("%s was %+v and is %+v", old.Nick.Key, old, current)
+			case current.State == lease.Grace && current.Token <= newest:
+				rt.Errorf("%s has token %d, and %d was granted before", old.Nick.Key, current.Token, newest)
 			}
 		}
 		if names, sessions := s.Lease().Counts(); sessions > 0 || len(s.Lease().Incarnations()) > 0 {
@@ -121,15 +121,15 @@ func TestNewEpochOfRandomStates(t *testing.T) {
 	})
 }
 
-// Each epoch grants larger tokens and names newer events than all before it, whichever state it
-// begins with.
+// Each epoch issues larger fencing tokens and event IDs than all earlier epochs, regardless of the state from which
+// it starts.
 func TestEveryNewEpochGrantsLargerTokens(t *testing.T) {
-	st := newStory(t)
-	st.attach(sess(incA, 1), alice, nick("alice"))
+	st := newHarness(t)
+	st.attach(sessionID(incA, 1), alice, nick("alice"))
 	epochs := []*State{st.s}
 	begin := func(with *State, at id.Wall) *State {
 		t.Helper()
-		s, self := restored(t, with), survivor()
+		s, self := cloneViaSnapshot(t, with), survivingNode()
 		self.Wall = at
 		if err := s.BeginEpoch(fmt.Sprint("c", len(epochs)+1), self); err != nil {
 			t.Fatal(err)
@@ -144,48 +144,48 @@ func TestEveryNewEpochGrantsLargerTokens(t *testing.T) {
 	const noon, minute = 1_800_000_000_000_000, 60_000_000
 	first := begin(st.s, noon)
 	begin(first, noon+minute)
-	again := begin(st.s, noon+2*minute) // the same backup as the first
+	again := begin(st.s, noon+2*minute) // the same backup is restored a second time
 	back := begin(again, noon)          // the clock was set back
-	begin(back, 0)                      // the clock was lost
+	begin(back, 0)                      // the clock was reset to zero
 }
 
-func TestEpochThatCannotBegin(t *testing.T) {
-	if New().BeginEpoch("c2", survivor()) == nil {
+func TestBeginEpochRejectsInvalidInput(t *testing.T) {
+	if New().BeginEpoch("c2", survivingNode()) == nil {
 		t.Error("an epoch begins without a cluster")
 	}
-	st := newStory(t)
-	if st.s.BeginEpoch("c1", survivor()) == nil || st.s.BeginEpoch("", survivor()) == nil || st.s.BeginEpoch("c2", member.Member{}) == nil {
+	st := newHarness(t)
+	if st.s.BeginEpoch("c1", survivingNode()) == nil || st.s.BeginEpoch("", survivingNode()) == nil || st.s.BeginEpoch("c2", member.Member{}) == nil {
 		t.Error("an epoch begins without a new cluster or a node")
 	}
 	st.s.meta.epoch = 1<<16 - 1
-	if st.s.BeginEpoch("c2", survivor()) == nil {
+	if st.s.BeginEpoch("c2", survivingNode()) == nil {
 		t.Error("there is an epoch after the last one")
 	}
 }
 
-func TestNewEpochEndsSessionsAsRemovedNodesDo(t *testing.T) {
-	st := newStory(t)
-	st.attach(sess(incA, 1), alice, nick("alice"))
-	st.begin(0xC300000000000003)
+func TestNewEpochEndsSessionsWithReasonNodeRemoved(t *testing.T) {
+	st := newHarness(t)
+	st.attach(sessionID(incA, 1), alice, nick("alice"))
+	st.beginEpoch(0xC300000000000003)
 	log := st.s.OwnerLog().Of("alice")
 	if len(log) < 2 || log[len(log)-1].Kind != turn.Graced || log[len(log)-1].Why != turn.NodeRemoved || log[len(log)-2].Node != "n1" {
 		t.Errorf("the ownership log ends with %+v", log)
 	}
 }
 
-// The events and the changed rows of a large state would need several times its memory.
-func TestNewEpochTakesManySmallSteps(t *testing.T) {
-	st := newStory(t)
+// Processing a large state in one step would need several times the state's memory for the events and changed rows.
+func TestNewEpochProcessesLargeStateInBatches(t *testing.T) {
+	st := newHarness(t)
 	const many = 3 * TickBudget
-	var come []Proposal
+	var logins []Proposal
 	for i := range uint64(many) {
 		name := fmt.Sprint("u", i)
-		come = append(come, st.proposal(incA, Attach{Session: sess(incA, 1+i), Identity: id.Identity("SHA256:" + name), Nick: nick(name)}))
+		logins = append(logins, st.nextProposal(incA, Attach{Session: sessionID(incA, 1+i), Identity: id.Identity("SHA256:" + name), Nick: nick(name)}))
 	}
-	for some := range slices.Chunk(come, MaxBatch) {
-		st.entry(some...)
+	for batch := range slices.Chunk(logins, MaxBatch) {
+		st.applyEntry(batch...)
 	}
-	if err := st.s.BeginEpoch("c2", survivor()); err != nil {
+	if err := st.s.BeginEpoch("c2", survivingNode()); err != nil {
 		t.Fatal(err)
 	}
 	if names, sessions := st.s.Lease().Counts(); names != many || sessions > 0 {
@@ -200,25 +200,25 @@ func TestNewEpochTakesManySmallSteps(t *testing.T) {
 	}
 }
 
-func TestActThatBeganAnEpochIsRecordedWhereTheLevelHasARecord(t *testing.T) {
-	for _, s := range []*State{newStory(t).s, specimenState(t)} {
-		if err := s.BeginEpoch("c2", survivor()); err != nil {
+func TestNewEpochIsAuditedFromLevel2(t *testing.T) {
+	for _, s := range []*State{newHarness(t).s, sampleState(t)} {
+		if err := s.BeginEpoch("c2", survivingNode()); err != nil {
 			t.Fatal(err)
 		}
 		s.RecordAct(audit.Act{Command: "recover", Ended: true})
-		acts := restored(t, s).Acts().Acts()
+		acts := cloneViaSnapshot(t, s).Acts().Acts()
 		if recorded := len(acts) > 0 && acts[len(acts)-1].Command == "recover"; recorded != (s.Level() >= 2) {
 			t.Errorf("at level %d the acts are %+v", s.Level(), acts)
 		}
 	}
 }
 
-func TestNewEpochErasesTheConversationsOfGuests(t *testing.T) {
-	st, s := archivedStory(t), sess(newA, 900)
-	st.ok(newA, SetSetting{setting.Guests, 1, ""})
-	st.visitor("alice", ForUser)
-	st.ok(newA, Post{Session: s, Token: st.attach(s, carol, nick("carol")).Token, To: "alice", Text: "private"})
-	changes, err := st.s.NextEpoch("c2", survivor())
+func TestNewEpochErasesGuestConversations(t *testing.T) {
+	st, s := newArchiveHarness(t), sessionID(upgradedIncA, 900)
+	st.mustApply(upgradedIncA, SetSetting{setting.Guests, 1, ""})
+	st.logIn("alice", ForUser)
+	st.mustApply(upgradedIncA, Post{Session: s, Token: st.attach(s, carol, nick("carol")).Token, To: "alice", Text: "private"})
+	changes, err := st.s.NextEpoch("c2", survivingNode())
 	if err != nil || len(changes.Erasures) != 1 || !archival.IsPartner(carol, changes.Erasures[0].Place) {
 		t.Errorf("%+v: %v", changes, err)
 	}

@@ -16,54 +16,55 @@ import (
 	"moniker/fsm/wire"
 )
 
-// RoomClear deletes the messages of an identity in a room, on behalf of an operator of the room. From
-// level 3 on it erases all of them, in the archives too. Below, one command deletes drops of them at most,
-// the newest first, and is refused when none is left, so that the caller can repeat it until then.
+// RoomClear deletes a user's messages in a room on behalf of a room operator. From level 3 it erases all of them,
+// including those in the archives. At lower levels, each command deletes up to maxEvictedRows messages, newest first.
+// The caller repeats the command until it is refused because no messages are left.
 type RoomClear struct {
 	Session id.Session
 	Token   id.Token
 	Room    string
 	Who     id.Identity
-	Counted uint64 // the messages in the proposer's archive, for the event; from level 3 on
+	Counted uint64 // the number of matching messages in the proposer's archive, reported in the event; requires level 3
 }
 
 // Kind implements Command.
 func (RoomClear) Kind() Kind { return KindRoomClear }
 
-func (c RoomClear) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c RoomClear) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	wire.Added(x, &c.Counted)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c RoomClear) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c RoomClear) run(t *tx) Answer {
-	by, a, ok := t.roomOperator(c.Session, c.Token, c.Room)
+	by, a, ok := t.authorizeRoomOperator(c.Session, c.Token, c.Room)
 	if !ok {
 		return a
 	}
-	return t.clear(c.Room, c.Who, by, c.Counted)
+	return t.clearUserMessages(c.Room, c.Who, by, c.Counted)
 }
 
-// Clear is RoomClear on behalf of an operator of the cluster, who need not be in the room.
+// Clear deletes a user's messages in a room on behalf of a cluster operator, who need not be in the room. It has the
+// same effect as RoomClear.
 type Clear struct {
 	Room    string
 	Who     id.Identity
-	By      id.Identity // empty if it came through the node's socket
-	Counted uint64      // as in RoomClear
+	By      id.Identity // the operator; empty if the command came through the node's admin socket
+	Counted uint64      // the number of matching messages in the proposer's archive, reported in the event; requires level 3
 }
 
 // Kind implements Command.
 func (Clear) Kind() Kind { return KindClear }
 
-func (c Clear) fields(x *wire.Coder) Command {
+func (c Clear) codeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Room, maxRoom)
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	wire.String(x, &c.By, lease.MaxIdentity)
@@ -72,46 +73,46 @@ func (c Clear) fields(x *wire.Coder) Command {
 }
 
 func (c Clear) run(t *tx) Answer {
-	if _, exists := t.rooms.Room(c.Room); !exists { // nobody deletes in private conversations
+	if _, exists := t.rooms.Room(c.Room); !exists { // operators cannot clear direct conversations
 		return refuse(NotThere)
 	}
-	return t.clear(c.Room, c.Who, room.Actor{Who: c.By, Nick: t.nickOf(c.By)}, c.Counted)
+	return t.clearUserMessages(c.Room, c.Who, room.Actor{Who: c.By, Nick: t.lastNick(c.By)}, c.Counted)
 }
 
-func (t *tx) clear(name string, who id.Identity, by room.Actor, counted uint64) Answer {
+func (t *tx) clearUserMessages(name string, who id.Identity, by room.Actor, counted uint64) Answer {
 	emit := func(n uint64) id.Event {
 		return t.Emit(turn.Event{
-			Kind: turn.Cleared, Place: name, Identity: who, Nick: t.nickOf(who), By: by.Who, ByNick: by.Nick, Text: strconv.FormatUint(n, 10),
+			Kind: turn.Cleared, Place: name, Identity: who, Nick: t.lastNick(who), By: by.Who, ByNick: by.Nick, Text: strconv.FormatUint(n, 10),
 		})
 	}
 	if !t.HasArchive() {
-		if n := t.history.Clear(t.Turn, name, who, drops); n > 0 {
-			return done(emit(uint64(n)))
+		if n := t.history.Clear(t.Turn, name, who, maxEvictedRows); n > 0 {
+			return okWithEvent(emit(uint64(n)))
 		}
 		return refuse(NotThere)
 	}
-	if !room.Sound(who) { // an erasure without an identity is of the whole room
+	if !room.Sound(who) { // an erasure with an empty identity would cover the whole room
 		return refuse(BadName)
 	}
 	r, _ := t.rooms.Room(name)
 	at := emit(max(counted, uint64(t.history.Said(name, who))))
 	t.history.Remove(t.Turn, name, func(m *history.Message) bool { return m.From == who })
-	t.erase(archival.Erasure{Version: at, Place: name, Who: who, After: r.Made, Through: at})
-	return done(at)
+	t.archiveErasure(archival.Erasure{Version: at, Place: name, Who: who, After: r.Made, Through: at})
+	return okWithEvent(at)
 }
 
-// DeleteRoom ends a room on behalf of an operator, and erases the messages of all rooms that have had its
-// name. The lobby keeps its members. The name need not be that of a room now.
+// DeleteRoom closes a room on behalf of an operator. It erases the messages of that room and of all earlier rooms
+// with the same name, even if no such room currently exists. The lobby loses its messages but retains its members.
 type DeleteRoom struct {
 	Room   string
-	Closed bool        // only closed rooms are erased, and a room that has the name now stays as it is
-	By     id.Identity // empty if it came through the node's socket
+	Closed bool        // erase only earlier, closed rooms with this name, and leave the current room unchanged
+	By     id.Identity // the operator; empty if the command came through the node's admin socket
 }
 
 // Kind implements Command.
 func (DeleteRoom) Kind() Kind { return KindDeleteRoom }
 
-func (c DeleteRoom) fields(x *wire.Coder) Command {
+func (c DeleteRoom) codeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Room, maxRoom)
 	x.Bool(&c.Closed)
 	wire.String(x, &c.By, lease.MaxIdentity)
@@ -123,7 +124,7 @@ func (c DeleteRoom) run(t *tx) Answer {
 		return a
 	}
 	r, exists := t.rooms.Room(c.Room)
-	e := turn.Event{Kind: turn.RoomDeleted, Place: c.Room, By: c.By, ByNick: t.nickOf(c.By)}
+	e := turn.Event{Kind: turn.RoomDeleted, Place: c.Room, By: c.By, ByNick: t.lastNick(c.By)}
 	switch {
 	case !room.Valid(c.Room):
 		return refuse(BadName)
@@ -141,11 +142,12 @@ func (c DeleteRoom) run(t *tx) Answer {
 	if c.Closed && exists {
 		through = r.Made
 	}
-	t.erase(archival.Erasure{Version: at, Place: c.Room, Through: through})
-	return done(at)
+	t.archiveErasure(archival.Erasure{Version: at, Place: c.Room, Through: through})
+	return okWithEvent(at)
 }
 
-// closeRoom removes all members from a room. Its operators are the last, so that no member inherits it.
+// closeRoom removes all members from a room. It removes the room operators last, so that no other member is promoted
+// to operator.
 func (t *tx) closeRoom(name string, by room.Actor) {
 	operators := t.rooms.Operators(name)
 	others := slices.DeleteFunc(t.rooms.Members(name), func(who id.Identity) bool { return slices.Contains(operators, who) })
@@ -154,46 +156,50 @@ func (t *tx) closeRoom(name string, by room.Actor) {
 	}
 }
 
-// ForgetPerson erases a person on behalf of an operator: all that the state has of them, their messages,
-// their conversations, and their traces in other messages. Their sessions end, and their names are free, even
-// registered ones. The state need not know the person. The command is refused for an operator of the cluster.
+// ForgetPerson erases a user on behalf of an operator. It removes the user's records, messages and direct
+// conversations, and references to the user in other messages. The user's sessions end, and all their nicknames are
+// released, even registered ones. The user need not have a record in the state. Cluster operators cannot be erased.
 //
-// Bans and mutes of the person stay, and with them the keys to which they apply. So does the record of what the
-// person has done as an operator of the cluster.
+// The user's bans and mutes are retained, along with the keys to which they apply. The record of the user's past
+// actions as a cluster operator is also retained.
 //
-// It is one step, so that no reader sees half of it. It is the only command that visits whole tables.
+// The erasure is atomic, so that no reader sees a partial result. ForgetPerson is the only command that scans entire
+// tables.
 type ForgetPerson struct {
-	Who id.Identity // a guest, or any key of the person
-	By  id.Identity // empty if it came through the node's socket
+	Who id.Identity // a guest identity, or any key of the user
+	By  id.Identity // the operator; empty if the command came through the node's admin socket
 }
 
 // Kind implements Command.
 func (ForgetPerson) Kind() Kind { return KindForgetPerson }
 
-func (c ForgetPerson) fields(x *wire.Coder) Command {
+func (c ForgetPerson) codeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
 }
 
 func (c ForgetPerson) run(t *tx) Answer {
-	all, a := t.MayForget(c.Who)
+	identities, a := t.MayForget(c.Who)
 	if a.Code != OK {
 		return a
 	}
-	return done(t.erasePerson(all, turn.Event{Why: turn.ByOperator, By: c.By}))
+	return okWithEvent(t.eraseUser(identities, turn.Event{Why: turn.ByOperator, By: c.By}))
 }
 
-// ForgetRulesLevel is the feature level from which on ForgetSelf obeys the setting forget, and the audit records it.
+// ForgetRulesLevel is the first feature level at which ForgetSelf obeys the "forget" setting and is recorded in the
+// audit log.
 const ForgetRulesLevel = 4
 
-// The shortest intervals of ForgetSelf. Keys cost nothing, so there is one for all users together.
+// These are the minimum intervals between ForgetSelf commands, per user and across all users. The global interval is
+// needed because a user can create any number of new keys.
 const (
-	forgetAgain = id.Hour
-	forgetAny   = 10 * id.Second
+	selfEraseUserInterval   = id.Hour
+	selfEraseGlobalInterval = 10 * id.Second
 )
 
-// ForgetSelf is ForgetPerson for the identity of a session. It is also refused with TooSoon and NoForget.
+// ForgetSelf erases the session's own user, with the same effect as ForgetPerson. It is refused with TooSoon if it
+// exceeds the rate limit, and with NoForget if self-erasure is disabled.
 type ForgetSelf struct {
 	Session id.Session
 	Token   id.Token
@@ -202,41 +208,42 @@ type ForgetSelf struct {
 // Kind implements Command.
 func (ForgetSelf) Kind() Kind { return KindForgetSelf }
 
-func (c ForgetSelf) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c ForgetSelf) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c ForgetSelf) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c ForgetSelf) run(t *tx) Answer {
-	s, a, ok := t.fenced(c.Session, c.Token)
+	s, a, ok := t.checkFencingToken(c.Session, c.Token)
 	if !ok {
 		return a
 	}
-	all, a := t.MayForgetSelf(s.Identity)
+	identities, a := t.MayForgetSelf(s.Identity)
 	if a.Code != OK {
 		return a
 	}
-	if wait := max(t.forgotten.Wait(s.Identity, forgetAgain, t.Now), t.forgotten.Wait(forgotten.AnyUser, forgetAny, t.Now)); wait > 0 {
+	if wait := max(t.forgotten.RemainingCooldown(s.Identity, selfEraseUserInterval, t.Now), t.forgotten.RemainingCooldown(forgotten.AnyUser, selfEraseGlobalInterval, t.Now)); wait > 0 {
 		return Answer{Code: TooSoon, Refusal: &Refusal{Wait: wait, Why: "erasure"}}
 	}
-	name, _ := t.TeamName(s.Identity) // other names are erased with their user
-	at := t.erasePerson(all, turn.Event{})
+	name, _ := t.TeamName(s.Identity) // the audit entry may retain a team nickname, but other nicknames must be erased
+	at := t.eraseUser(identities, turn.Event{})
 	if t.meta.level >= ForgetRulesLevel {
-		t.acts.AddByUser(t.Turn, audit.Act{
+		t.auditLog.AddByUser(t.Turn, audit.Act{
 			ID: at, Wall: t.Wall, Who: s.Identity, Name: name.Display, Node: t.NodeName(t.from), Command: "/forget", Ended: true,
 		})
 	}
 	t.forgotten.Record(t.Turn, forgotten.AnyUser, forgotten.Entry{ID: at, At: t.Now})
-	return done(at)
+	return okWithEvent(at)
 }
 
-// MayForgetSelf returns what ForgetSelf would erase, and its answer unless that is TooSoon.
+// MayForgetSelf is a dry run of ForgetSelf. It returns the identities that would be erased, and the answer. It does
+// not check the rate limit.
 func (s *State) MayForgetSelf(who id.Identity) ([]id.Identity, Answer) {
 	if s.meta.level >= ForgetRulesLevel && s.setting.Get(setting.Forget) == 0 {
 		return nil, refuse(NoForget)
@@ -244,14 +251,15 @@ func (s *State) MayForgetSelf(who id.Identity) ([]id.Identity, Answer) {
 	return s.MayForget(who)
 }
 
-// erasePerson erases the identities that MayForget has returned. It emits e for each, after all other events.
-func (t *tx) erasePerson(all []id.Identity, e turn.Event) (at id.Event) {
-	who := all[0]
+// eraseUser erases the identities that MayForget returned. After all other events, it emits a Forgotten event based
+// on e for each identity.
+func (t *tx) eraseUser(identities []id.Identity, e turn.Event) (at id.Event) {
+	who := identities[0]
 	for _, key := range t.lease.Owned(who) {
 		t.lease.Expel(t.Turn, key, turn.Erased, e.By)
 	}
-	t.endConversations(t.history.Forget(t.Turn, all))
-	t.forget(who, t.nickOf(who))
+	t.endConversations(t.history.Forget(t.Turn, identities))
+	t.deleteUserRecords(who, t.lastNick(who))
 	for _, key := range t.keys.Prints(who) {
 		t.learned.Forget(t.Turn, key)
 	}
@@ -259,22 +267,22 @@ func (t *tx) erasePerson(all []id.Identity, e turn.Event) (at id.Event) {
 	if !t.bans.Names(who) {
 		t.keys.Erase(t.Turn, who)
 	}
-	t.profiles.Unignore(t.Turn, all)
-	t.people.Unsign(t.Turn, all)
-	t.rooms.Unsign(t.Turn, all)
-	t.bans.Unsign(t.Turn, all)
+	t.profiles.Unignore(t.Turn, identities)
+	t.people.Unsign(t.Turn, identities)
+	t.rooms.Unsign(t.Turn, identities)
+	t.bans.Unsign(t.Turn, identities)
 	t.drafts.DropIn(t.Turn, func(place string) bool {
-		return slices.ContainsFunc(all, func(who id.Identity) bool { return archival.IsPartner(who, place) })
+		return slices.ContainsFunc(identities, func(who id.Identity) bool { return archival.IsPartner(who, place) })
 	})
-	for _, who := range all {
+	for _, who := range identities {
 		if _, listed := t.bans.Allowance(who); listed {
 			t.bans.Disallow(t.Turn, who, e.By)
 		}
 	}
-	for _, who := range all {
+	for _, who := range identities {
 		e.Kind, e.Identity = turn.Forgotten, who
 		at = t.Emit(e)
-		t.erase(archival.Erasure{Version: at, Who: who, Through: at})
+		t.archiveErasure(archival.Erasure{Version: at, Who: who, Through: at})
 		t.forgotten.Record(t.Turn, who, forgotten.Entry{ID: at, At: t.Now, Token: t.lease.Last()})
 	}
 	return at

@@ -23,23 +23,24 @@ import (
 	"moniker/test/memarchive"
 )
 
-// archivedStory returns a story of the newest level whose entries go into an archive.
-func archivedStory(t testing.TB) *story {
-	st := newestStory(t)
+// newArchiveHarness returns a cluster at the newest feature level that applies every entry's changes to an in-memory
+// archive.
+func newArchiveHarness(t testing.TB) *harness {
+	st := newHarnessAtNewestLevel(t)
 	st.archive = &memarchive.Archive{}
 	return st
 }
 
-func allRows(a *memarchive.Archive) []archival.Row {
+func allArchiveRows(a *memarchive.Archive) []archival.Row {
 	p, _ := a.Select(context.Background(), archival.Query{Everywhere: true, Forward: true, Limit: math.MaxInt})
 	return p.Rows
 }
 
-// archived returns the texts of the story's archive, oldest first.
-func (st *story) archived(want ...string) {
+// wantArchivedTexts checks that the archive contains exactly these message texts, oldest first.
+func (st *harness) wantArchivedTexts(want ...string) {
 	st.t.Helper()
 	var got []string
-	for _, r := range allRows(st.archive) {
+	for _, r := range allArchiveRows(st.archive) {
 		got = append(got, r.Text)
 	}
 	if !slices.Equal(got, want) {
@@ -47,10 +48,11 @@ func (st *story) archived(want ...string) {
 	}
 }
 
-// disagreement says how a state differs from its archive. The state has the newest rows of each place, and no others.
-func disagreement(s *State, a *memarchive.Archive) string {
+// diffStateAndArchive describes the first inconsistency between a state and its archive, or returns "". The in-memory
+// messages of each place must equal its newest archived rows.
+func diffStateAndArchive(s *State, a *memarchive.Archive) string {
 	rows := map[string][]history.Message{}
-	for _, r := range allRows(a) {
+	for _, r := range allArchiveRows(a) {
 		rows[r.Place] = append(rows[r.Place], r.Message)
 	}
 	for _, l := range s.Logs() {
@@ -60,15 +62,15 @@ func disagreement(s *State, a *memarchive.Archive) string {
 		}
 	}
 	for place := range rows {
-		if one, other, _ := room.Partners(place); one.Guest() && !s.knows(one) || other.Guest() && !s.knows(other) {
+		if one, other, _ := room.Partners(place); one.Guest() && !s.isKnownUser(one) || other.Guest() && !s.isKnownUser(other) {
 			return "the archive has " + place + ", whose guest has left"
 		}
 	}
 	return ""
 }
 
-// traces returns the sections of the state that have one of some texts.
-func traces(s *State, texts ...string) (found []string) {
+// findSectionsContaining returns the snapshot sections that contain any of the texts, formatted as "section:text".
+func findSectionsContaining(s *State, texts ...string) (found []string) {
 	for _, t := range s.tables() {
 		for _, p := range t.parts {
 			s.scratch.Reset()
@@ -83,37 +85,37 @@ func traces(s *State, texts ...string) (found []string) {
 	return found
 }
 
-// ofErasure draws a command that erases.
-func (c *chaos) ofErasure(s id.Session) Command {
-	switch c.pick(8, "of erasure") {
+// randomErasureCommand returns a random command that erases a user, a room or messages.
+func (g *logGenerator) randomErasureCommand(s id.Session) Command {
+	switch g.intN(8, "of erasure") {
 	case 0:
-		return ForgetPerson{c.who(), ""}
+		return ForgetPerson{g.randomIdentity(), ""}
 	case 1:
-		return ForgetSelf{s, c.token(s)}
+		return ForgetSelf{s, g.randomToken(s)}
 	case 2:
-		return DeleteRoom{c.room(), c.one(2), ""}
+		return DeleteRoom{g.randomRoom(), g.oneIn(2), ""}
 	case 3:
-		return Clear{c.room(), c.who(), alice, uint64(c.pick(3, "counted"))}
+		return Clear{g.randomRoom(), g.randomIdentity(), alice, uint64(g.intN(3, "counted"))}
 	}
-	r := archival.Row{Place: c.room(), Message: history.Message{ID: id.Event{Index: c.s.Applied() + 1, Sub: 1}, From: c.who()}}
-	if len(c.rows) > 0 && !c.one(8) { // it may have been erased since
-		r = c.rows[c.pick(len(c.rows), "row")]
+	r := archival.Row{Place: g.randomRoom(), Message: history.Message{ID: id.Event{Index: g.s.Applied() + 1, Sub: 1}, From: g.randomIdentity()}}
+	if len(g.rows) > 0 && !g.oneIn(8) { // the selected row may already have been erased
+		r = g.rows[g.intN(len(g.rows), "row")]
 	}
-	return DeleteMessage{s, c.token(s), r.Place, r.ID, r.Wall, r.From, r.Nick, r.To, r.ToNick}
+	return DeleteMessage{s, g.randomToken(s), r.Place, r.ID, r.Wall, r.From, r.Nick, r.To, r.ToNick}
 }
 
-func TestStateAndArchiveAgreeAndHaveNothingThatWasErased(t *testing.T) {
+func TestStateAndArchiveAgreeAfterRandomErasures(t *testing.T) {
 	t.Parallel()
 	accepted := map[Kind]int{}
 	for seed := range uint64(24) {
-		st := archivedStory(t)
-		st.ok(newA, SetSetting{setting.Guests, 1, ""})
-		st.ok(newA, SetSetting{setting.LimitRoomMessages, 20, ""})
-		c := newChaos(seeded(seed), st)
+		st := newArchiveHarness(t)
+		st.mustApply(upgradedIncA, SetSetting{setting.Guests, 1, ""})
+		st.mustApply(upgradedIncA, SetSetting{setting.LimitRoomMessages, 20, ""})
+		c := newLogGenerator(seededSource(seed), st)
 		var erasures []archival.Erasure
 		for index := st.index + 1; index < st.index+300; index++ {
-			c.mood = []mood{moderated, chatty, chatty, anything}[index/10%4]
-			term, data, ps, _ := c.entry()
+			c.mix = []commandMix{mixModeration, mixMessages, mixMessages, mixAll}[index/10%4]
+			term, data, ps, _ := c.randomEntry()
 			out, err := c.s.Apply(index, term, data)
 			if err == nil && index%10 == 0 {
 				err = c.s.Invariants()
@@ -128,11 +130,11 @@ func TestStateAndArchiveAgreeAndHaveNothingThatWasErased(t *testing.T) {
 			}
 			st.archive.Apply(index, out.Archive)
 			c.rows, erasures = append(c.rows, out.Archive.Rows...), append(erasures, out.Archive.Erasures...)
-			if d := disagreement(c.s, st.archive); d != "" {
+			if d := diffStateAndArchive(c.s, st.archive); d != "" {
 				t.Fatalf("seed %d, entry %d: %s", seed, index, d)
 			}
 		}
-		for _, r := range allRows(st.archive) {
+		for _, r := range allArchiveRows(st.archive) {
 			if i := slices.IndexFunc(erasures, func(e archival.Erasure) bool { return e.Covers(&r) }); i >= 0 {
 				t.Fatalf("seed %d: %+v is left of %+v", seed, r, erasures[i])
 			}
@@ -145,219 +147,219 @@ func TestStateAndArchiveAgreeAndHaveNothingThatWasErased(t *testing.T) {
 	}
 }
 
-func TestForgottenPersonLeavesOnlyTheRecordOfTheErasure(t *testing.T) {
-	st := archivedStory(t)
-	early := st.visitor("zphone", ForUser)
-	early.ok(Post{Room: room.Lobby, Text: "zsecret before the key was added"})
-	zoe, al, bo := st.visitor("zoe", ForUser), st.visitor("alice", ForUser), st.visitor("bob", ForUser)
-	zoe.ok(OpenCode{Proof: keyring.Proof{1}})
-	st.ok(newA, AddKey{early.who.First(), keyring.Proof{1}})
-	st.ok(newA, Attach{Session: sess(newA, 900), Identity: zoe.who, Nick: nick("zoe2"), Address: "192.0.2.77"})
-	st.ok(newA, RenameName{"zoe2", nick("zoe3"), ""})
-	st.ok(newB, Attach{Session: sess(newB, 900), Identity: zoe.who, Nick: nick("zoe")})
-	st.ok(0, Exit{newB}) // its session waits for a Tick
-	st.ok(newA, LearnHostKey{early.who.First(), "SHA256:h", "n1"})
-	st.ok(newA, Allow{zoe.who, "zsecret", ""})
-	enter := join(id.Session{}, 0, "#r")
-	zoe.ok(enter)
-	al.ok(enter)
-	bo.ok(enter)
-	st.ok(newA, Detach{Session: bo.s})
-	al.ok(join(id.Session{}, 0, "#other"))
-	al.ok(Invite{Room: "#other", Who: zoe.who})
-	stays := al.ok(Post{Room: "#r", Text: "stays"}).Event
-	said := zoe.ok(Post{Room: "#r", Text: "zsecret", Line: "zsecret"}).Event
-	al.ok(Post{Room: "#r", Text: "a reply", ReplyTo: said})
-	al.ok(React{Place: "#r", Of: stays, Text: "+1", On: true})
-	al.ok(Post{To: "zoe", Text: "zsecret to her"})
-	al.ok(KeepDraft{Draft: lines(room.Conversation(al.who, zoe.who), "zsecret")})
-	al.ok(SetIgnored{Who: zoe.who, On: true})
-	for _, c := range []spoken{
+func TestErasedUserLeavesOnlyErasureRecord(t *testing.T) {
+	st := newArchiveHarness(t)
+	early := st.logIn("zphone", ForUser)
+	early.mustApply(Post{Room: room.Lobby, Text: "zsecret before the key was added"})
+	zoe, al, bo := st.logIn("zoe", ForUser), st.logIn("alice", ForUser), st.logIn("bob", ForUser)
+	zoe.mustApply(OpenCode{Proof: keyring.Proof{1}})
+	st.mustApply(upgradedIncA, AddKey{early.who.First(), keyring.Proof{1}})
+	st.mustApply(upgradedIncA, Attach{Session: sessionID(upgradedIncA, 900), Identity: zoe.who, Nick: nick("zoe2"), Address: "192.0.2.77"})
+	st.mustApply(upgradedIncA, RenameName{"zoe2", nick("zoe3"), ""})
+	st.mustApply(upgradedIncB, Attach{Session: sessionID(upgradedIncB, 900), Identity: zoe.who, Nick: nick("zoe")})
+	st.mustApply(0, Exit{upgradedIncB}) // the session on this node remains until the next Tick
+	st.mustApply(upgradedIncA, LearnHostKey{early.who.First(), "SHA256:h", "n1"})
+	st.mustApply(upgradedIncA, Allow{zoe.who, "zsecret", ""})
+	enter := joinCommand(id.Session{}, 0, "#r")
+	zoe.mustApply(enter)
+	al.mustApply(enter)
+	bo.mustApply(enter)
+	st.mustApply(upgradedIncA, Detach{Session: bo.s})
+	al.mustApply(joinCommand(id.Session{}, 0, "#other"))
+	al.mustApply(Invite{Room: "#other", Who: zoe.who})
+	stays := al.mustApply(Post{Room: "#r", Text: "stays"}).Event
+	posted := zoe.mustApply(Post{Room: "#r", Text: "zsecret", Line: "zsecret"}).Event
+	al.mustApply(Post{Room: "#r", Text: "a reply", ReplyTo: posted})
+	al.mustApply(React{Place: "#r", Of: stays, Text: "+1", On: true})
+	al.mustApply(Post{To: "zoe", Text: "zsecret to her"})
+	al.mustApply(KeepDraft{Draft: draftText(room.Conversation(al.who, zoe.who), "zsecret")})
+	al.mustApply(SetIgnored{Who: zoe.who, On: true})
+	for _, c := range []sessionCommand{
 		React{Place: "#r", Of: stays, Text: "+1", On: true}, React{Place: "#r", Of: stays, Text: "zsecret", On: true},
 		KeepName{Keep: true}, OpenCode{Proof: keyring.Proof{2}}, SetOwn{Name: profile.Bio, Value: "zsecret"}, SetIgnored{Who: bo.who, On: true},
-		SetAway{Away: true, Text: "zsecret"}, SetIdle{Idle: true}, KeepDraft{Draft: lines("#r", "zsecret")},
+		SetAway{Away: true, Text: "zsecret"}, SetIdle{Idle: true}, KeepDraft{Draft: draftText("#r", "zsecret")},
 		SetBot{Bot: true, Commands: []bot.Command{{Name: "zsecret"}}}, SetTopic{Room: "#r", Text: "zsecret"},
 		RoomKick{Room: "#r", Who: bo.who, Reason: "zsecret"}, Invite{Room: "#r", Who: bo.who},
-		RoomBan{Room: "#r", What: ban.Mute, Who: al.who, Reason: "zsecret"}, // so the room has no heir
+		RoomBan{Room: "#r", What: ban.Mute, Who: al.who, Reason: "zsecret"}, // the mute leaves no member eligible to become operator
 	} {
-		zoe.ok(c)
+		zoe.mustApply(c)
 	}
 
-	st.ok(newA, ForgetPerson{Who: early.who})
-	st.reload()
+	st.mustApply(upgradedIncA, ForgetPerson{Who: early.who})
+	st.reloadFromSnapshot()
 	record := fmt.Sprint(st.s.forgotten.Parts()[0].Section, ":")
-	if got, want := traces(st.s, "zoe", "zphone", "zsecret", "192.0.2.77"), []string{record + "zoe", record + "zphone"}; !slices.Equal(got, want) {
+	if got, want := findSectionsContaining(st.s, "zoe", "zphone", "zsecret", "192.0.2.77"), []string{record + "zoe", record + "zphone"}; !slices.Equal(got, want) {
 		t.Errorf("the sections %v have traces, want %v", got, want)
 	}
-	st.archived("stays", "a reply")
-	if rows := fmt.Sprint(allRows(st.archive)); bytes.Contains([]byte(rows), []byte("zoe")) {
+	st.wantArchivedTexts("stays", "a reply")
+	if rows := fmt.Sprint(allArchiveRows(st.archive)); bytes.Contains([]byte(rows), []byte("zoe")) {
 		t.Errorf("the archive has %s", rows)
 	}
-	al.refused(Post{Room: "#r", Text: "her mute stays"}, Silenced)
-	zoe.refused(Post{Room: room.Lobby, Text: "late"}, NoSession)
-	st.is("zoe", lease.Free, "")
-	again := st.visitor("zoe", ForUser)
-	again.ok(Post{Room: room.Lobby, Text: "anew", Line: "zsecret"})
-	st.archived("stays", "a reply", "anew")
+	al.wantRefused(Post{Room: "#r", Text: "her mute stays"}, Silenced)
+	zoe.wantRefused(Post{Room: room.Lobby, Text: "late"}, NoSession)
+	st.wantNick("zoe", lease.Free, "")
+	again := st.logIn("zoe", ForUser)
+	again.mustApply(Post{Room: room.Lobby, Text: "anew", Line: "zsecret"})
+	st.wantArchivedTexts("stays", "a reply", "anew")
 	if !st.s.Forgotten(zoe.who, zoe.token) || st.s.Forgotten(zoe.who, again.token) || st.s.Forgotten(al.who, al.token) {
 		t.Error("the state does not tell the erased sessions from the others")
 	}
 }
 
-func TestForgettingIsNoWayAroundAMuteWithAnyKey(t *testing.T) {
-	st := archivedStory(t)
-	v := st.visitor("bob", ForUser)
-	st.ok(newA, AssignKey{bob, "SHA256:phone", ""})
-	st.ok(newA, Ban{What: ban.Mute, Subject: string(bob)})
-	v.ok(ForgetSelf{})
-	st.refused(newA, Attach{Session: sess(newA, 900), Identity: "SHA256:phone", Nick: nick("new")}, NotByKey)
-	st.visitor("bob", ForUser).refused(Post{Room: room.Lobby, Text: "x"}, Silenced)
+func TestMuteSurvivesSelfErasureForAllKeys(t *testing.T) {
+	st := newArchiveHarness(t)
+	v := st.logIn("bob", ForUser)
+	st.mustApply(upgradedIncA, AssignKey{bob, "SHA256:phone", ""})
+	st.mustApply(upgradedIncA, Ban{What: ban.Mute, Subject: string(bob)})
+	v.mustApply(ForgetSelf{})
+	st.wantRefused(upgradedIncA, Attach{Session: sessionID(upgradedIncA, 900), Identity: "SHA256:phone", Nick: nick("new")}, NotByKey)
+	st.logIn("bob", ForUser).wantRefused(Post{Room: room.Lobby, Text: "x"}, Silenced)
 }
 
-func TestWhoCannotBeForgotten(t *testing.T) {
-	st := storyAt(t, 2)
-	v := st.visitor("alice", ForUser)
-	st.refused(newA, ForgetPerson{Who: alice}, NeedsLevel)
-	st.refused(newA, DeleteRoom{Room: room.Lobby}, NeedsLevel)
-	st.ok(0, RaiseLevel{Level: 3})
-	st.ok(newA, AddOperator{alice, "", ""})
-	st.refused(newA, ForgetPerson{Who: alice}, IsOperator)
-	v.refused(ForgetSelf{}, IsOperator)
-	st.refused(newA, ForgetPerson{}, BadName) // the archives would erase everything
-	st.refused(newA, Clear{Room: room.Lobby}, BadName)
-	st.refused(newA, DeleteRoom{}, BadName)
+func TestInvalidErasuresAreRefused(t *testing.T) {
+	st := newHarnessAtLevel(t, 2)
+	v := st.logIn("alice", ForUser)
+	st.wantRefused(upgradedIncA, ForgetPerson{Who: alice}, NeedsLevel)
+	st.wantRefused(upgradedIncA, DeleteRoom{Room: room.Lobby}, NeedsLevel)
+	st.mustApply(0, RaiseLevel{Level: 3})
+	st.mustApply(upgradedIncA, AddOperator{alice, "", ""})
+	st.wantRefused(upgradedIncA, ForgetPerson{Who: alice}, IsOperator)
+	v.wantRefused(ForgetSelf{}, IsOperator)
+	st.wantRefused(upgradedIncA, ForgetPerson{}, BadName) // an empty identity would make the archives erase everything
+	st.wantRefused(upgradedIncA, Clear{Room: room.Lobby}, BadName)
+	st.wantRefused(upgradedIncA, DeleteRoom{}, BadName)
 }
 
-func TestUsersCannotEraseOften(t *testing.T) {
-	st := archivedStory(t)
-	st.visitor("alice", ForUser).ok(ForgetSelf{})
-	other, again := st.visitor("bob", ForUser), st.visitor("alice", ForUser)
-	other.refused(ForgetSelf{}, TooSoon)
-	st.pass(forgetAny)
-	again.refused(ForgetSelf{}, TooSoon)
-	other.ok(ForgetSelf{})
-	st.ok(newA, ForgetPerson{Who: "SHA256:carol"})
-	st.pass(forgetAgain)
-	again.ok(ForgetSelf{})
+func TestSelfErasureIsRateLimited(t *testing.T) {
+	st := newArchiveHarness(t)
+	st.logIn("alice", ForUser).mustApply(ForgetSelf{})
+	other, again := st.logIn("bob", ForUser), st.logIn("alice", ForUser)
+	other.wantRefused(ForgetSelf{}, TooSoon)
+	st.advanceTime(selfEraseGlobalInterval)
+	again.wantRefused(ForgetSelf{}, TooSoon)
+	other.mustApply(ForgetSelf{})
+	st.mustApply(upgradedIncA, ForgetPerson{Who: "SHA256:carol"})
+	st.advanceTime(selfEraseUserInterval)
+	again.mustApply(ForgetSelf{})
 }
 
-func TestGuestThatOnlyTheArchiveKnowsIsForgotten(t *testing.T) {
-	st := archivedStory(t)
-	st.ok(newA, SetSetting{setting.Guests, 1, ""})
-	s, guest := sess(newA, 900), id.Guest("1")
-	st.ok(newA, Post{Session: s, Token: st.attach(s, guest, nick("g")).Token, Room: room.Lobby, Text: "x"})
-	st.ok(newA, Detach{Session: s})
-	st.archived("x")
-	st.ok(newA, ForgetPerson{Who: guest})
-	st.archived()
+func TestDepartedGuestCanBeErasedFromArchive(t *testing.T) {
+	st := newArchiveHarness(t)
+	st.mustApply(upgradedIncA, SetSetting{setting.Guests, 1, ""})
+	s, guest := sessionID(upgradedIncA, 900), id.Guest("1")
+	st.mustApply(upgradedIncA, Post{Session: s, Token: st.attach(s, guest, nick("g")).Token, Room: room.Lobby, Text: "x"})
+	st.mustApply(upgradedIncA, Detach{Session: s})
+	st.wantArchivedTexts("x")
+	st.mustApply(upgradedIncA, ForgetPerson{Who: guest})
+	st.wantArchivedTexts()
 }
 
-func TestPartnerKeepsNothingOfAPersonWhomOnlyTheArchiveKnows(t *testing.T) {
-	st := archivedStory(t)
-	st.ok(newA, SetSetting{setting.LimitAllMessages, 100, ""})
-	v, zoe := st.visitor("alice", ForUser), st.visitor("zoe", ForUser)
-	zoe.ok(Post{To: "alice", Text: "private"})
+func TestErasingEvictedUserRemovesTheirConversations(t *testing.T) {
+	st := newArchiveHarness(t)
+	st.mustApply(upgradedIncA, SetSetting{setting.LimitAllMessages, 100, ""})
+	v, zoe := st.logIn("alice", ForUser), st.logIn("zoe", ForUser)
+	zoe.mustApply(Post{To: "alice", Text: "private"})
 	for range 100 {
-		v.ok(Post{Room: room.Lobby, Text: "x"})
+		v.mustApply(Post{Room: room.Lobby, Text: "x"})
 	}
-	st.ok(newA, Release{Session: zoe.s})
-	st.ok(newA, SetSetting{setting.LimitPeople, 10, ""})
-	for i := 0; st.s.knows(zoe.who); i++ {
-		st.visitor(fmt.Sprint("user", i), ForUser)
+	st.mustApply(upgradedIncA, Release{Session: zoe.s})
+	st.mustApply(upgradedIncA, SetSetting{setting.LimitPeople, 10, ""})
+	for i := 0; st.s.isKnownUser(zoe.who); i++ {
+		st.logIn(fmt.Sprint("user", i), ForUser)
 	}
-	st.ok(newA, ForgetPerson{Who: zoe.who})
-	st.archived(slices.Repeat([]string{"x"}, 100)...)
-	if len(traces(st.s, "zoe")) != 1 {
-		t.Errorf("the sections %v have traces", traces(st.s, "zoe"))
+	st.mustApply(upgradedIncA, ForgetPerson{Who: zoe.who})
+	st.wantArchivedTexts(slices.Repeat([]string{"x"}, 100)...)
+	if len(findSectionsContaining(st.s, "zoe")) != 1 {
+		t.Errorf("the sections %v have traces", findSectionsContaining(st.s, "zoe"))
 	}
 }
 
-func TestConversationOfAGuestIsErasedWhenTheStateDropsIt(t *testing.T) {
-	st := archivedStory(t)
-	st.ok(newA, SetSetting{setting.Guests, 1, ""})
-	st.ok(newA, SetSetting{setting.LimitAllMessages, 100, ""})
-	s, v := sess(newA, 900), st.visitor("alice", ForUser)
-	st.ok(newA, Post{Session: s, Token: st.attach(s, id.Guest("1"), nick("g")).Token, To: "alice", Text: "private"})
+func TestEvictedGuestConversationIsErasedWhenGuestLeaves(t *testing.T) {
+	st := newArchiveHarness(t)
+	st.mustApply(upgradedIncA, SetSetting{setting.Guests, 1, ""})
+	st.mustApply(upgradedIncA, SetSetting{setting.LimitAllMessages, 100, ""})
+	s, v := sessionID(upgradedIncA, 900), st.logIn("alice", ForUser)
+	st.mustApply(upgradedIncA, Post{Session: s, Token: st.attach(s, id.Guest("1"), nick("g")).Token, To: "alice", Text: "private"})
 	for range 100 {
-		v.ok(Post{Room: room.Lobby, Text: "x"})
+		v.mustApply(Post{Room: room.Lobby, Text: "x"})
 	}
-	st.ok(newA, Detach{Session: s})
-	st.archived(slices.Repeat([]string{"x"}, 100)...)
+	st.mustApply(upgradedIncA, Detach{Session: s})
+	st.wantArchivedTexts(slices.Repeat([]string{"x"}, 100)...)
 }
 
-func TestDeletedRoomTakesItsClosedNamesakesAlong(t *testing.T) {
-	st := archivedStory(t)
-	al, bo, enter := st.visitor("alice", ForUser), st.visitor("bob", ForUser), join(id.Session{}, 0, "#r")
+func TestDeleteRoomErasesEarlierRoomsWithSameName(t *testing.T) {
+	st := newArchiveHarness(t)
+	al, bo, enter := st.logIn("alice", ForUser), st.logIn("bob", ForUser), joinCommand(id.Session{}, 0, "#r")
 	closed := func() {
-		al.ok(enter)
-		al.ok(Post{Room: "#r", Text: "closed"})
-		al.ok(Part{Room: "#r"})
+		al.mustApply(enter)
+		al.mustApply(Post{Room: "#r", Text: "closed"})
+		al.mustApply(Part{Room: "#r"})
 	}
 	closed()
-	st.ok(newA, DeleteRoom{Room: "#r"})
-	st.archived()
+	st.mustApply(upgradedIncA, DeleteRoom{Room: "#r"})
+	st.wantArchivedTexts()
 	closed()
-	al.ok(enter)
-	bo.ok(enter)
-	bo.ok(Post{Room: room.Lobby, Text: "lobby"})
-	bo.ok(Part{Room: room.Lobby})
-	bo.ok(Post{Room: "#r", Text: "open"})
-	st.ok(newA, DeleteRoom{Room: "#r", Closed: true})
-	st.told(turn.ClosedDeleted)
-	st.archived("lobby", "open")
+	al.mustApply(enter)
+	bo.mustApply(enter)
+	bo.mustApply(Post{Room: room.Lobby, Text: "lobby"})
+	bo.mustApply(Part{Room: room.Lobby})
+	bo.mustApply(Post{Room: "#r", Text: "open"})
+	st.mustApply(upgradedIncA, DeleteRoom{Room: "#r", Closed: true})
+	st.wantEvents(turn.ClosedDeleted)
+	st.wantArchivedTexts("lobby", "open")
 
-	st.ok(newA, Detach{Session: bo.s})
-	st.ok(newA, DeleteRoom{Room: "#r"})
-	st.told(turn.RoomParted, turn.RoomJoined, turn.RoomParted, turn.RoomDeleted)
-	st.archived("lobby")
-	st.reload()
+	st.mustApply(upgradedIncA, Detach{Session: bo.s})
+	st.mustApply(upgradedIncA, DeleteRoom{Room: "#r"})
+	st.wantEvents(turn.RoomParted, turn.RoomJoined, turn.RoomParted, turn.RoomDeleted)
+	st.wantArchivedTexts("lobby")
+	st.reloadFromSnapshot()
 	if _, exists := st.s.Rooms().Room("#r"); exists || !st.s.News(bob)[0].Deleted {
 		t.Errorf("the room exists: %v, and bob's news are %+v", exists, st.s.News(bob))
 	}
-	st.refused(newA, DeleteRoom{Room: room.Lobby, Closed: true}, NotThere)
-	st.ok(newA, DeleteRoom{Room: room.Lobby})
-	al.ok(Post{Room: room.Lobby, Text: "still in it"})
-	st.archived("still in it")
+	st.wantRefused(upgradedIncA, DeleteRoom{Room: room.Lobby, Closed: true}, NotThere)
+	st.mustApply(upgradedIncA, DeleteRoom{Room: room.Lobby})
+	al.mustApply(Post{Room: room.Lobby, Text: "still in it"})
+	st.wantArchivedTexts("still in it")
 }
 
-func TestMessagesOfAnyAgeAreDeleted(t *testing.T) {
-	st := archivedStory(t)
-	st.ok(newA, SetSetting{setting.LimitRoomMessages, AmendOwn + 2, ""})
-	al, bo, enter := st.visitor("alice", ForUser), st.visitor("bob", ForUser), join(id.Session{}, 0, "#r")
-	bo.ok(enter)
-	bo.ok(Post{Room: "#r", Text: "closed"})
-	bo.ok(Part{Room: "#r"})
-	al.ok(enter)
-	bo.ok(enter)
-	al.ok(Post{Room: "#r", Text: "hers"})
+func TestMessagesOfAnyAgeCanBeDeleted(t *testing.T) {
+	st := newArchiveHarness(t)
+	st.mustApply(upgradedIncA, SetSetting{setting.LimitRoomMessages, AmendOwn + 2, ""})
+	al, bo, enter := st.logIn("alice", ForUser), st.logIn("bob", ForUser), joinCommand(id.Session{}, 0, "#r")
+	bo.mustApply(enter)
+	bo.mustApply(Post{Room: "#r", Text: "closed"})
+	bo.mustApply(Part{Room: "#r"})
+	al.mustApply(enter)
+	bo.mustApply(enter)
+	al.mustApply(Post{Room: "#r", Text: "hers"})
 	for range AmendOwn + 4 {
-		bo.ok(Post{Room: "#r", Text: "his"})
+		bo.mustApply(Post{Room: "#r", Text: "his"})
 	}
-	rows := allRows(st.archive)
+	rows := allArchiveRows(st.archive)
 	del := func(i int) DeleteMessage {
 		return DeleteMessage{Place: "#r", Of: rows[i].ID, Wall: rows[i].Wall, From: rows[i].From, Nick: rows[i].Nick}
 	}
-	bo.refused(del(0), NotThere) // of the earlier room
-	bo.refused(del(1), NotAuthor)
-	bo.refused(Amend{Place: "#r", Of: rows[2].ID, Text: "edited"}, NotThere)
-	st.visitor("carol", ForUser).refused(del(2), NotInRoom)
+	bo.wantRefused(del(0), NotThere) // the message belongs to an earlier room with the same name
+	bo.wantRefused(del(1), NotAuthor)
+	bo.wantRefused(Amend{Place: "#r", Of: rows[2].ID, Text: "edited"}, NotThere)
+	st.logIn("carol", ForUser).wantRefused(del(2), NotInRoom)
 	future := del(2)
 	future.Of.Index = st.index + 9
-	bo.refused(future, NotThere)
-	bo.ok(del(2))
-	al.ok(del(3))
+	bo.wantRefused(future, NotThere)
+	bo.mustApply(del(2))
+	al.mustApply(del(3))
 	if e := st.last.Events[0]; e.Kind != turn.Amended || e.Of != rows[3].ID || e.Nick != "bob" || e.By != alice {
 		t.Errorf("the event is %+v", e)
 	}
-	bo.refused(Amend{Place: "#r", Of: rows[4].ID, Text: "edited"}, TooOld)
-	bo.ok(Amend{Place: "#r", Of: rows[4].ID})
-	bo.refused(del(4), NotThere)
-	st.archived(append([]string{"closed", "hers", "", "", ""}, slices.Repeat([]string{"his"}, AmendOwn+1)...)...)
+	bo.wantRefused(Amend{Place: "#r", Of: rows[4].ID, Text: "edited"}, TooOld)
+	bo.mustApply(Amend{Place: "#r", Of: rows[4].ID})
+	bo.wantRefused(del(4), NotThere)
+	st.wantArchivedTexts(append([]string{"closed", "hers", "", "", ""}, slices.Repeat([]string{"his"}, AmendOwn+1)...)...)
 
-	al.ok(RoomClear{Room: "#r", Who: bob})
-	st.archived("closed", "hers")
-	st.ok(newA, Clear{Room: "#r", Who: alice, Counted: 1}) // the state has none of hers
-	st.archived("closed")
+	al.mustApply(RoomClear{Room: "#r", Who: bob})
+	st.wantArchivedTexts("closed", "hers")
+	st.mustApply(upgradedIncA, Clear{Room: "#r", Who: alice, Counted: 1}) // alice's message is only in the archive
+	st.wantArchivedTexts("closed")
 	if e := st.last.Events[0]; e.Kind != turn.Cleared || e.Text != "1" {
 		t.Errorf("the event is %+v", e)
 	}

@@ -2,54 +2,54 @@ package fsm
 
 import "testing"
 
-// erases runs a command, and checks whether the state records its entry as one that has erased text.
-func (st *story) erases(want bool, c Command) Answer {
+// applyAndCheckErased applies a command and checks whether State.Erased advances to its entry.
+func (st *harness) applyAndCheckErased(want bool, c Command) Answer {
 	st.t.Helper()
-	a := st.ok(newA, c)
-	st.reload()
+	a := st.mustApply(upgradedIncA, c)
+	st.reloadFromSnapshot()
 	if got := st.s.Erased() == st.s.Applied(); got != want {
 		st.t.Errorf("%+v has erased text: %v, want %v", c, got, want)
 	}
 	return a
 }
 
-func TestStateRecordsTheNewestEntryThatErasedText(t *testing.T) {
-	st := newestStory(t)
-	a, _, at, _ := st.inRoom()
+func TestStateRecordsNewestEntryThatErasedText(t *testing.T) {
+	st := newHarnessAtNewestLevel(t)
+	a, _, at, _ := st.createRoomWithAliceAndBob()
 	post := Post{Session: a, Token: at, Room: "#r", Text: "first", Line: "1"}
-	said := st.erases(false, post).Event
-	st.erases(false, post)
-	st.erases(false, React{a, at, "#r", said, "+1", true})
-	st.erases(false, React{a, at, "#r", said, "+1", false})
-	st.erases(true, Amend{a, at, "#r", said, "second"})
-	st.erases(true, Amend{a, at, "#r", said, ""})
-	st.erases(true, post) // the same line again has the deleted text
-	st.erases(false, SetTopic{a, at, "#r", "a topic"})
-	st.erases(true, SetTopic{a, at, "#r", ""})
-	st.erases(false, SetMotd{Text: "a notice"})
-	st.erases(true, SetMotd{Text: "another"})
+	posted := st.applyAndCheckErased(false, post).Event
+	st.applyAndCheckErased(false, post)
+	st.applyAndCheckErased(false, React{a, at, "#r", posted, "+1", true})
+	st.applyAndCheckErased(false, React{a, at, "#r", posted, "+1", false})
+	st.applyAndCheckErased(true, Amend{a, at, "#r", posted, "second"})
+	st.applyAndCheckErased(true, Amend{a, at, "#r", posted, ""})
+	st.applyAndCheckErased(true, post) // the retry writes the deleted text to the log again
+	st.applyAndCheckErased(false, SetTopic{a, at, "#r", "a topic"})
+	st.applyAndCheckErased(true, SetTopic{a, at, "#r", ""})
+	st.applyAndCheckErased(false, SetMotd{Text: "a notice"})
+	st.applyAndCheckErased(true, SetMotd{Text: "another"})
 }
 
-func TestRepeatAfterADeletionCountsAsErasedText(t *testing.T) {
-	st := newestStory(t)
-	a, _, at, _ := st.inRoom()
-	post := st.proposal(newA, Post{Session: a, Token: at, Room: "#r", Text: "twice in the log"})
-	said := st.entry(post).Answers[0].Event
-	st.entry(post)
+func TestRetryOfDeletedPostAdvancesErasedIndex(t *testing.T) {
+	st := newHarnessAtNewestLevel(t)
+	a, _, at, _ := st.createRoomWithAliceAndBob()
+	post := st.nextProposal(upgradedIncA, Post{Session: a, Token: at, Room: "#r", Text: "twice in the log"})
+	posted := st.applyEntry(post).Answers[0].Event
+	st.applyEntry(post)
 	if st.s.Erased() == st.s.Applied() {
 		t.Error("the repeat of a message that is kept counts")
 	}
-	st.erases(true, Amend{a, at, "#r", said, ""})
-	st.entry(post)
+	st.applyAndCheckErased(true, Amend{a, at, "#r", posted, ""})
+	st.applyEntry(post)
 	if st.s.Erased() != st.s.Applied() {
 		t.Error("the repeat of a deleted message does not count")
 	}
 }
 
-func TestTextDeletedBeforeTheUpgradeCountsAsErasedThen(t *testing.T) {
-	st := storyAt(t, 2)
-	a, _, at, _ := st.inRoom()
-	said := st.erases(false, Post{Session: a, Token: at, Room: "#r", Text: "early"}).Event
-	st.erases(false, Amend{a, at, "#r", said, ""})
-	st.erases(true, RaiseLevel{Level: 3})
+func TestUpgradeToLevel3AdvancesErasedIndex(t *testing.T) {
+	st := newHarnessAtLevel(t, 2)
+	a, _, at, _ := st.createRoomWithAliceAndBob()
+	posted := st.applyAndCheckErased(false, Post{Session: a, Token: at, Room: "#r", Text: "early"}).Event
+	st.applyAndCheckErased(false, Amend{a, at, "#r", posted, ""})
+	st.applyAndCheckErased(true, RaiseLevel{Level: 3})
 }

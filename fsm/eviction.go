@@ -14,45 +14,45 @@ import (
 // limits. If the session cannot fit, it returns the refusal and evicts no session.
 func (t *tx) evictForSession(who id.Identity, purpose lease.Purpose) (Answer, bool) {
 	if _, sessions := t.lease.Counts(); int64(sessions) >= t.setting.Get(setting.LimitAllSessions) {
-		return tooMany(t.setting.Get(setting.LimitAllSessions)), false
+		return refuseTooMany(t.setting.Get(setting.LimitAllSessions)), false
 	}
-	evicted, ok := t.displaced(who, purpose)
+	evicted, ok := t.selectSessionsToEvict(who, purpose)
 	if !ok {
 		return TooManySessions(t.setting.Get(setting.LimitSessions)), false
 	}
-	if refusal, ok := t.makeRoomForPerson(who); !ok {
+	if refusal, ok := t.evictForNewUser(who); !ok {
 		return refusal, false
 	}
 	for _, s := range evicted {
-		t.lease.Detach(t.Turn, s, t.keep(), turn.GaveWay)
+		t.lease.Detach(t.Turn, s, t.nickExpiryPeriods(), turn.GaveWay)
 	}
 	return Answer{}, true
 }
 
-// displaced returns the sessions that must end so that an identity may have one more within
-// limit.sessions. It reports false if the new session may not end enough of them.
+// selectSessionsToEvict returns the sessions that must end so that a new session of an identity fits within
+// limit.sessions. It returns false if the new session is not allowed to evict enough of them.
 //
-// Below level 3 the weakest sessions end. From level 3 on, sessions on a silent node end first,
-// and programs end before terminals. A command ends no session. A pipe ends only programs on a
-// silent node, and a bot also other bots.
-func (t *tx) displaced(who id.Identity, by lease.Purpose) ([]lease.Session, bool) {
+// Below level 3, sessions are evicted in the order of WeakestFirst. From level 3, sessions whose node has missed a
+// renewal are evicted first, and programs are evicted before terminals. An exec command evicts no session. A pipe or
+// bot may evict programs whose node has missed a renewal. A bot may also evict other bots.
+func (t *tx) selectSessionsToEvict(who id.Identity, purpose lease.Purpose) ([]lease.Session, bool) {
 	excess := len(t.lease.Of(who)) + 1 - int(t.setting.Get(setting.LimitSessions))
 	if excess <= 0 {
 		return nil, true
 	}
 	all := t.lease.WeakestFirst(who)
-	switch by {
+	switch purpose {
 	case lease.ForUnknown:
 		return all[:excess], true
 	case lease.ForCommand:
 		return nil, false
 	case lease.ForBot, lease.ForPipe:
 		all = slices.DeleteFunc(all, func(s lease.Session) bool {
-			return !s.For.Program() || (!t.silent(s) && (by != lease.ForBot || s.For != lease.ForBot))
+			return !s.For.Program() || (!t.hasMissedRenewal(s) && (purpose != lease.ForBot || s.For != lease.ForBot))
 		})
 	}
 	rank := func(s lease.Session) (n int) {
-		if !t.silent(s) {
+		if !t.hasMissedRenewal(s) {
 			n += 2
 		}
 		if !s.For.Program() {
@@ -64,77 +64,77 @@ func (t *tx) displaced(who id.Identity, by lease.Purpose) ([]lease.Session, bool
 	return all[:min(excess, len(all))], excess <= len(all)
 }
 
-// silent reports whether the node of a session has missed a renewal. Half a TTL allows for a renewal that is a little
-// late. Stored entries depend on this threshold, so it is not derived from RenewalsPerTTL.
-func (t *tx) silent(s lease.Session) bool {
+// hasMissedRenewal reports whether the node of a session has missed a renewal. Half a TTL allows for a renewal that
+// is a little late. Stored entries depend on this threshold, so it is not derived from RenewalsPerTTL.
+func (t *tx) hasMissedRenewal(s lease.Session) bool {
 	inc, _ := t.lease.Incarnation(s.ID.Incarnation)
-	return t.Now.Sub(inc.Renewed) > t.ttl()/2
+	return t.Now.Sub(inc.Renewed) > t.leaseTTL()/2
 }
 
-// makeRoomForPerson forgets the people who have been gone longest, if there are too many.
-func (t *tx) makeRoomForPerson(who id.Identity) (Answer, bool) {
+// evictForNewUser evicts the users who have been offline longest, if a new user would exceed the limit on the number
+// of users. It returns false and a refusal if the new user cannot be added.
+func (t *tx) evictForNewUser(who id.Identity) (Answer, bool) {
 	limit := int(t.setting.Get(setting.LimitPeople))
 	_, known := t.people.Get(who)
 	switch {
 	case known:
 		return Answer{}, true
-	case t.full():
+	case t.isUserDataFull():
 		return refuse(Full), false
 	case t.people.Len() < limit:
 		return Answer{}, true
 	}
 	n := limit/16 + 1
 	if t.meta.level >= 2 {
-		n = forgottenAtOnce
+		n = maxEvictedUsers
 	}
-	if !t.forgetLongestGone(n) {
-		return tooMany(int64(limit)), false
+	if !t.evictOldestUsers(n) {
+		return refuseTooMany(int64(limit)), false
 	}
 	return Answer{}, true
 }
 
-// forgetLongestGone forgets up to n people who have no name, those seen longest ago first.
-// It reports whether there was one. From level 2 on, somebody with very many conversations is
-// forgotten in several steps.
-func (t *tx) forgetLongestGone(n int) bool {
-	some := false
+// evictOldestUsers evicts up to n users who own no nickname, least recently seen first. It reports whether it found
+// any such user. From level 2, a user with very many conversations is evicted in several steps.
+func (t *tx) evictOldestUsers(n int) bool {
+	found := false
 	for ; n > 0; n-- {
 		who, ok := t.people.LongestGone()
 		if !ok {
 			break
 		}
-		some = true
-		if t.meta.level >= 2 && t.forgetReads(who) {
+		found = true
+		if t.meta.level >= 2 && t.trimReadPositions(who) {
 			continue
 		}
-		t.forget(who, "")
+		t.deleteUserRecords(who, "")
 		for _, k := range t.keys.Of(who) {
 			t.learned.Forget(t.Turn, k.Print)
 		}
-		if !t.operator(who) {
+		if !t.isClusterOperator(who) {
 			t.keys.Forget(t.Turn, who)
 		}
 	}
-	return some
+	return found
 }
 
-// forgetReads removes some read positions of an identity that has too many to be forgotten at
-// once. It reports whether it had.
-func (t *tx) forgetReads(who id.Identity) bool {
+// trimReadPositions removes one batch of a user's read positions if there are too many to remove in a single step. It
+// reports whether it removed any.
+func (t *tx) trimReadPositions(who id.Identity) bool {
 	reads := t.rooms.Reads(who)
-	if len(reads) <= drops {
+	if len(reads) <= maxEvictedRows {
 		return false
 	}
-	for _, place := range reads[:drops] {
+	for _, place := range reads[:maxEvictedRows] {
 		t.rooms.Forget(t.Turn, room.Participant{Place: place, Who: who})
 	}
 	return true
 }
 
-// forget removes what is known about an identity without a name: its rooms, read
-// positions, draft, profile, mark as a bot, address, refused names and entry among the people.
-// nick is shown to the members of its rooms.
-func (t *tx) forget(who id.Identity, nick string) {
+// deleteUserRecords removes the records of a user who owns no nickname: room memberships, invitations, read
+// positions, drafts, profile, bot mark, login addresses, blocked nicknames and the user record itself. nick is the
+// nickname to show when the user leaves their rooms.
+func (t *tx) deleteUserRecords(who id.Identity, nick string) {
 	for _, name := range t.rooms.Of(who) {
 		t.leaveRoom(room.Departure{Participant: room.Participant{Place: name, Who: who}, Nick: nick})
 	}

@@ -6,9 +6,9 @@ import (
 	"moniker/fsm/turn"
 )
 
-// keepGuestsNames keeps the names of guests who have left.
-func keepGuestsNames(r *rogue, e Entry) Outcome {
-	out := r.honestly(e)
+// retainDepartedGuestNicks is a fault that reserves the nicknames of guests who have left.
+func retainDepartedGuestNicks(r *faultyReplica, e Entry) Outcome {
+	out := r.applyCorrectly(e)
 	for _, ev := range out.Events {
 		if ev.Kind == turn.Freed && ev.Identity.Guest() && r.s.lease.Name(ev.Key).State == lease.Free {
 			r.s.people.See(&r.s.turn, ev.Identity, ev.Nick)
@@ -19,9 +19,9 @@ func keepGuestsNames(r *rogue, e Entry) Outcome {
 	return out
 }
 
-// rememberGuests keeps guests among the known people.
-func rememberGuests(r *rogue, e Entry) Outcome {
-	out := r.honestly(e)
+// retainDepartedGuestRecords is a fault that retains the user records of guests who have left.
+func retainDepartedGuestRecords(r *faultyReplica, e Entry) Outcome {
+	out := r.applyCorrectly(e)
 	for _, ev := range out.Events {
 		if ev.Kind == turn.Freed && ev.Identity.Guest() {
 			r.s.people.See(&r.s.turn, ev.Identity, ev.Nick)

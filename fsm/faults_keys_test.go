@@ -5,10 +5,10 @@ import (
 	"moniker/fsm/keyring"
 )
 
-// reopenCodes makes used codes valid again, without events.
-func reopenCodes(r *rogue, e Entry) Outcome {
-	if r.spent == nil {
-		r.spent = map[keyring.Proof]id.Identity{}
+// reuseKeyCodes is a fault that silently makes a used code for adding a key valid again.
+func reuseKeyCodes(r *faultyReplica, e Entry) Outcome {
+	if r.usedCodes == nil {
+		r.usedCodes = map[keyring.Proof]id.Identity{}
 	}
 	for _, p := range e.Proposals {
 		c, ok := p.Command.(AddKey)
@@ -16,23 +16,23 @@ func reopenCodes(r *rogue, e Entry) Outcome {
 			continue
 		}
 		if code, open := r.s.keys.Code(c.Proof, r.s.meta.now); open {
-			r.spent[c.Proof] = code.Who
-		} else if who, used := r.spent[c.Proof]; used {
-			if is, _ := r.s.keys.Who(who.First()); is == who {
+			r.usedCodes[c.Proof] = code.Who
+		} else if who, used := r.usedCodes[c.Proof]; used {
+			if owner, _ := r.s.keys.Who(who.First()); owner == who {
 				r.s.turn.Begin(r.index, r.s.meta.now, 0)
 				r.s.keys.Open(&r.s.turn, who, c.Proof, true)
 			}
 		}
 	}
-	return r.honestly(e)
+	return r.applyCorrectly(e)
 }
 
-// letRemovedKeysIn accepts removed keys as another key of their identity.
-func letRemovedKeysIn(r *rogue, e Entry) Outcome {
-	return r.honestly(each(e, func(p Proposal) Proposal {
+// admitRemovedKeys is a fault that lets a removed key log in as its former identity.
+func admitRemovedKeys(r *faultyReplica, e Entry) Outcome {
+	return r.applyCorrectly(mapProposals(e, func(p Proposal) Proposal {
 		if c, ok := p.Command.(Attach); ok {
-			if is, admitted := r.s.keys.Who(c.By); c.By != "" && !admitted && is == c.Identity {
-				c.By = r.s.keys.Of(is)[0].Print
+			if owner, admitted := r.s.keys.Who(c.By); c.By != "" && !admitted && owner == c.Identity {
+				c.By = r.s.keys.Of(owner)[0].Print
 				p.Command = c
 			}
 		}

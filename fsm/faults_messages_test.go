@@ -10,76 +10,76 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Acknowledged is kept.
+// Most faults in this file violate the invariant "Acknowledged is kept".
 
-// acknowledgeOnly answers, and crashes before the entry is applied.
-func acknowledgeOnly(r *rogue, e Entry) Outcome {
-	if !r.some(7) {
-		return r.honestly(e)
+// ackWithoutApplying is a fault that acknowledges an entry but discards its effects, as if the replica had crashed.
+func ackWithoutApplying(r *faultyReplica, e Entry) Outcome {
+	if !r.isNthEntry(7) {
+		return r.applyCorrectly(e)
 	}
 	before, err := Restore(r.s.Image().Encode())
 	if err != nil {
 		panic(err)
 	}
-	out := r.honestly(e)
+	out := r.applyCorrectly(e)
 	r.s = before
-	r.honestly(Entry{Stamp: e.Stamp})
+	r.applyCorrectly(Entry{Stamp: e.Stamp})
 	return out
 }
 
-func loseHistory(r *rogue, e Entry) Outcome {
-	out := r.honestly(e)
+func loseHistory(r *faultyReplica, e Entry) Outcome {
+	out := r.applyCorrectly(e)
 	if all := r.s.history.Last(room.Lobby, 100); len(all) == 5 {
 		r.s.history.Drop(&r.s.turn, room.Lobby)
 		for _, m := range all[3:] {
-			r.s.history.Append(&r.s.turn, room.Lobby, m, loose())
+			r.s.history.Append(&r.s.turn, room.Lobby, m, generousHistoryLimits())
 		}
 	}
 	return out
 }
 
-// editNothing reports an edit but keeps the old text.
-func editNothing(r *rogue, e Entry) Outcome {
-	was := r.s.history.Last(room.Lobby, 100)
-	out := r.honestly(e)
+// discardEdits is a fault that emits the event for an edit but retains the old text.
+func discardEdits(r *faultyReplica, e Entry) Outcome {
+	before := r.s.history.Last(room.Lobby, 100)
+	out := r.applyCorrectly(e)
 	for _, ev := range out.Events {
-		for _, m := range was {
+		for _, m := range before {
 			if ev.Kind == turn.Amended && ev.Of == m.ID {
-				r.s.history.Replace(&r.s.turn, room.Lobby, m, loose())
+				r.s.history.Replace(&r.s.turn, room.Lobby, m, generousHistoryLimits())
 			}
 		}
 	}
 	return out
 }
 
-// forgetReactions writes the messages of a snapshot without reactions.
-func forgetReactions(r *rogue, bodies [][]byte) [][]byte {
+// omitReactionsFromSnapshot is a fault that writes messages to a snapshot without their reactions.
+func omitReactionsFromSnapshot(r *faultyReplica, bodies [][]byte) [][]byte {
 	bare := history.New()
 	bare.Parts()[0].Code(wire.NewDecoder(bodies[table.Histories-1]).Coder())
 	for _, m := range bare.Last(room.Lobby, 100) {
 		m.Reactions = nil
-		bare.Replace(&turn.Turn{}, room.Lobby, m, loose())
+		bare.Replace(&turn.Turn{}, room.Lobby, m, generousHistoryLimits())
 	}
 	bodies[table.Histories-1] = tabletest.Bytes(bare.Parts())
 	return bodies
 }
 
-// forgetOwn loses a profile now and then.
-func forgetOwn(r *rogue, e Entry) Outcome {
-	out := r.honestly(e)
-	if rows := r.s.profiles.Rows(); len(rows) > 0 && r.some(5) {
+// loseProfiles is a fault that occasionally deletes a user's profile.
+func loseProfiles(r *faultyReplica, e Entry) Outcome {
+	out := r.applyCorrectly(e)
+	if rows := r.s.profiles.Rows(); len(rows) > 0 && r.isNthEntry(5) {
 		r.s.profiles.Forget(&r.s.turn, rows[0].ID)
 	}
 	return out
 }
 
-func forgetIgnored(r *rogue, bodies [][]byte) [][]byte {
+func omitIgnoreListsFromSnapshot(r *faultyReplica, bodies [][]byte) [][]byte {
 	t := profile.New()
 	for _, row := range r.s.profiles.Rows() {
 		for _, v := range row.Values {
 			t.Set(&turn.Turn{}, row.ID, v)
 		}
-		for _, q := range row.Quiet { // their column needs the row
+		for _, q := range row.Quiet { // the snapshot section for notification levels requires the profile row to exist
 			t.SetNotify(&turn.Turn{}, row.ID, q.Room, q.Level)
 		}
 	}
@@ -87,16 +87,16 @@ func forgetIgnored(r *rogue, bodies [][]byte) [][]byte {
 	return bodies
 }
 
-func forgetAways(_ *rogue, bodies [][]byte) [][]byte {
+func omitAwayStatusFromSnapshot(_ *faultyReplica, bodies [][]byte) [][]byte {
 	bodies[table.Aways-1] = []byte{0}
 	return bodies
 }
 
-// idleForEver restores the idle marks of before the entry.
-func idleForEver(r *rogue, e Entry) Outcome {
-	was := r.s.presence.Idles()
-	out := r.honestly(e)
-	for _, i := range was {
+// neverClearIdle is a fault that restores every idle status that an entry cleared.
+func neverClearIdle(r *faultyReplica, e Entry) Outcome {
+	before := r.s.presence.Idles()
+	out := r.applyCorrectly(e)
+	for _, i := range before {
 		r.s.presence.SetIdle(&r.s.turn, i.Session, r.s.meta.now.Sub(i.At))
 	}
 	return out

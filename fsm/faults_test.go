@@ -15,67 +15,67 @@ import (
 	"moniker/fsm/wire"
 )
 
-// faults lists the deliberate faults, and which checks must notice each.
-func faults() []fault {
+// allFaults returns the faults to inject, each with the checks that must detect it.
+func allFaults() []fault {
 	return []fault{
-		{name: "a look-alike is let through", law: oneOwner, apply: letLookAlikesIn, noticed: []string{oneOwner, byTwin}},
-		{name: "a name is taken from under its owner", law: oneOwner, apply: robOwners, noticed: []string{oneOwner, byTwin}},
-		{name: "expiry without its condition", law: neverEarly, apply: expireTheLiving, noticed: []string{neverEarly, byTwin, byReplica}},
-		{name: "expiry outside of Tick", law: neverEarly, apply: expireAlways, noticed: []string{neverEarly, byTwin}},
-		{name: "grace is over at once", law: neverEarly, apply: noGrace, noticed: []string{neverEarly, byTwin}},
-		{name: "grace is measured from the sweep", law: neverLate, apply: graceFromTheSweep, noticed: []string{neverLate, byTwin}},
-		{name: "a late copy of a renewal renews", law: neverLate, apply: renewByCopies, noticed: []string{neverLate, byTwin}},
-		{name: "every leader extends again", law: neverLate, apply: extendForEver, noticed: []string{neverLate, byTwin}},
-		{name: "Tick is not run", law: neverLate, apply: skipTicks, noticed: []string{neverLate, byTwin}},
-		{name: "the owner has to wait for her grace to end", law: returns, apply: lockOwnersOut, noticed: []string{returns, byTwin}},
-		{name: "the owner comes back under another token", law: returns, apply: grantAnew, noticed: []string{returns, byTwin}},
-		{name: "a post without fencing", law: fenced, apply: postUnfenced, noticed: []string{fenced}},
-		{name: "a token that repeats", law: fenced, snapshot: forgetTokens, noticed: []string{fenced, byTwin}},
-		{name: "the end of an incarnation is not final", law: fenced, apply: raiseTheDead, noticed: []string{fenced, byTwin}},
-		{name: "a leader of the past stamps", law: logsTime, apply: stampOfThePast, noticed: []string{logsTime, byTwin}},
-		{name: "time goes back", law: logsTime, apply: timeGoesBack, noticed: []string{logsTime, byTwin}},
-		{name: "wall time decides", law: logsTime, apply: stampByWall, noticed: []string{logsTime, byTwin}},
-		{name: "map order in a snapshot", law: oneState, snapshot: shuffleRows, noticed: []string{byRestore}},
-		{name: "commands in another order", law: oneState, apply: reverseStreams, noticed: []string{byReplica}},
-		{name: "history that evicts differently", law: oneState, apply: evictOtherwise, noticed: []string{byReplica, acked}},
-		{name: "a restored index that is one too low", law: oneState, snapshot: indexTooLow, noticed: []string{byRestore}},
-		{name: "a restored index that is one too low, with its hashes", law: oneState, snapshot: entryTwice, noticed: []string{byReplica}},
-		{name: "a snapshot that keeps half of a stream's answers", law: exactlyOnce, snapshot: forgetAnswers, noticed: []string{byRestore}},
-		{name: "acknowledged before it is applied", law: acked, apply: acknowledgeOnly, noticed: []string{acked, byTwin}},
-		{name: "history loses what is oldest", law: acked, apply: loseHistory, noticed: []string{acked}},
-		{name: "a dedup ring that forgets", law: exactlyOnce, apply: forgetRepeats, noticed: []string{exactlyOnce}},
-		{name: "no dedup at all", law: exactlyOnce, apply: executeRepeats, noticed: []string{exactlyOnce, byTwin}},
-		{name: "a gap is jumped over", law: exactlyOnce, apply: jumpGaps, noticed: []string{exactlyOnce, byTwin}},
-		{name: "line ids are forgotten", law: exactlyOnce, apply: forgetLines, noticed: []string{exactlyOnce}},
-		{name: "events in another order", law: oneOrder, apply: reverseEvents, noticed: []string{oneOrder, byReplica}},
-		{name: "a local echo", law: oneOrder, apply: localEcho, noticed: []string{oneOrder, byReplica}},
-		{name: "whoever has a session sets what they like", law: fenced, apply: setUnfenced, noticed: []string{fenced}},
-		{name: "what people set is forgotten", law: acked, apply: forgetOwn, noticed: []string{acked, byReplica}},
-		{name: "a snapshot without those who are ignored", law: acked, snapshot: forgetIgnored, noticed: []string{acked, byReplica}},
-		{name: "a snapshot in which nobody is away", law: oneState, snapshot: forgetAways, noticed: []string{byReplica}},
-		{name: "a session is idle beyond its end", law: oneState, apply: idleForEver, noticed: []string{byInvariants, byReplica}},
-		{name: "a code that works twice", law: exactlyOnce, apply: reopenCodes, noticed: []string{exactlyOnce, byTwin}},
-		{name: "a removed key that still gets in", law: fenced, apply: letRemovedKeysIn, noticed: []string{fenced, byTwin}},
-		{name: "others put words into people's mouths", law: fenced, apply: amendOthers, noticed: []string{fenced, byReplica}},
-		{name: "what was edited is as it was", law: acked, apply: editNothing, noticed: []string{acked, byReplica}},
-		{name: "a snapshot without what people think of it", law: oneState, snapshot: forgetReactions, noticed: []string{byReplica}},
-		{name: "a guest that keeps a name", law: neverLate, apply: keepGuestsNames, noticed: []string{neverLate, byTwin, byInvariants}},
-		{name: "a guest that is remembered", law: neverLate, apply: rememberGuests, noticed: []string{neverLate, byInvariants}},
-		{name: "the banned are let in", law: fenced, apply: letTheBannedIn, noticed: []string{fenced, byTwin}},
-		{name: "the uninvited come in", law: fenced, apply: letTheUninvitedIn, noticed: []string{fenced}},
-		{name: "a slow room is fast", law: fenced, apply: hurrySlowRooms, noticed: []string{fenced}},
-		{name: "rooms that look alike", law: oneOwner, apply: overlookLikeness, noticed: []string{oneOwner}},
-		{name: "a ban that ends early", law: neverEarly, apply: endBansEarly, noticed: []string{neverEarly}},
-		{name: "the muted speak", law: fenced, apply: letTheMutedSpeak, noticed: []string{fenced}},
-		{name: "limits are not kept", law: bounded, apply: noLimits, noticed: []string{bounded}},
+		{name: "a look-alike is let through", invariant: oneOwner, apply: allowLookAlikeNicks, detectedBy: []string{oneOwner, byModel}},
+		{name: "a name is taken from under its owner", invariant: oneOwner, apply: stealOwnedNicks, detectedBy: []string{oneOwner, byModel}},
+		{name: "expiry without its condition", invariant: neverEarly, apply: expireLeasesEarly, detectedBy: []string{neverEarly, byModel, byReplica}},
+		{name: "expiry outside of Tick", invariant: neverEarly, apply: expireLeasesWithoutTick, detectedBy: []string{neverEarly, byModel}},
+		{name: "grace is over at once", invariant: neverEarly, apply: skipGracePeriod, detectedBy: []string{neverEarly, byModel}},
+		{name: "grace is measured from the sweep", invariant: neverLate, apply: startGracePeriodAtCleanup, detectedBy: []string{neverLate, byModel}},
+		{name: "a late copy of a renewal renews", invariant: neverLate, apply: acceptDuplicateRenewals, detectedBy: []string{neverLate, byModel}},
+		{name: "every leader extends again", invariant: neverLate, apply: extendLeasesOnEveryElection, detectedBy: []string{neverLate, byModel}},
+		{name: "Tick is not run", invariant: neverLate, apply: skipTicks, detectedBy: []string{neverLate, byModel}},
+		{name: "the owner has to wait for her grace to end", invariant: ownerCanReclaim, apply: refuseOwnerDuringGracePeriod, detectedBy: []string{ownerCanReclaim, byModel}},
+		{name: "the owner comes back under another token", invariant: ownerCanReclaim, apply: regrantWithNewToken, detectedBy: []string{ownerCanReclaim, byModel}},
+		{name: "a post without fencing", invariant: fenced, apply: skipFencingForPosts, detectedBy: []string{fenced}},
+		{name: "a token that repeats", invariant: fenced, snapshot: rewindTokenCounterInSnapshot, detectedBy: []string{fenced, byModel}},
+		{name: "the end of an incarnation is not final", invariant: fenced, apply: reviveEndedIncarnations, detectedBy: []string{fenced, byModel}},
+		{name: "a leader of the past stamps", invariant: timeFromLog, apply: acceptStaleLeaderStamps, detectedBy: []string{timeFromLog, byModel}},
+		{name: "time goes back", invariant: timeFromLog, apply: allowTimeToGoBackwards, detectedBy: []string{timeFromLog, byModel}},
+		{name: "wall time decides", invariant: timeFromLog, apply: useWallClockAsClusterTime, detectedBy: []string{timeFromLog, byModel}},
+		{name: "map order in a snapshot", invariant: oneState, snapshot: reorderSnapshotRows, detectedBy: []string{byRestore}},
+		{name: "commands in another order", invariant: oneState, apply: reorderProposals, detectedBy: []string{byReplica}},
+		{name: "history that evicts differently", invariant: oneState, apply: evictHistoryEarly, detectedBy: []string{byReplica, acked}},
+		{name: "a restored index that is one too low", invariant: oneState, snapshot: rewindSnapshotIndex, detectedBy: []string{byRestore}},
+		{name: "a restored index that is one too low, with its hashes", invariant: oneState, snapshot: rewindSnapshotIndexAndHash, detectedBy: []string{byReplica}},
+		{name: "a snapshot that keeps half of a stream's answers", invariant: exactlyOnce, snapshot: omitCachedAnswersFromSnapshot, detectedBy: []string{byRestore}},
+		{name: "acknowledged before it is applied", invariant: acked, apply: ackWithoutApplying, detectedBy: []string{acked, byModel}},
+		{name: "history loses what is oldest", invariant: acked, apply: loseHistory, detectedBy: []string{acked}},
+		{name: "a dedup ring that forgets", invariant: exactlyOnce, apply: loseAnswersForDuplicates, detectedBy: []string{exactlyOnce}},
+		{name: "no dedup at all", invariant: exactlyOnce, apply: executeDuplicates, detectedBy: []string{exactlyOnce, byModel}},
+		{name: "a gap is jumped over", invariant: exactlyOnce, apply: ignoreSequenceGaps, detectedBy: []string{exactlyOnce, byModel}},
+		{name: "line ids are forgotten", invariant: exactlyOnce, apply: ignoreIdempotencyKeys, detectedBy: []string{exactlyOnce}},
+		{name: "events in another order", invariant: oneOrder, apply: reverseEvents, detectedBy: []string{oneOrder, byReplica}},
+		{name: "a local echo", invariant: oneOrder, apply: reportWrongEventToAuthor, detectedBy: []string{oneOrder, byReplica}},
+		{name: "whoever has a session sets what they like", invariant: fenced, apply: skipFencingForPreferences, detectedBy: []string{fenced}},
+		{name: "what people set is forgotten", invariant: acked, apply: loseProfiles, detectedBy: []string{acked, byReplica}},
+		{name: "a snapshot without those who are ignored", invariant: acked, snapshot: omitIgnoreListsFromSnapshot, detectedBy: []string{acked, byReplica}},
+		{name: "a snapshot in which nobody is away", invariant: oneState, snapshot: omitAwayStatusFromSnapshot, detectedBy: []string{byReplica}},
+		{name: "a session is idle beyond its end", invariant: oneState, apply: neverClearIdle, detectedBy: []string{byInvariants, byReplica}},
+		{name: "a code that works twice", invariant: exactlyOnce, apply: reuseKeyCodes, detectedBy: []string{exactlyOnce, byModel}},
+		{name: "a removed key that still gets in", invariant: fenced, apply: admitRemovedKeys, detectedBy: []string{fenced, byModel}},
+		{name: "others put words into people's mouths", invariant: fenced, apply: allowEditsByNonAuthors, detectedBy: []string{fenced, byReplica}},
+		{name: "what was edited is as it was", invariant: acked, apply: discardEdits, detectedBy: []string{acked, byReplica}},
+		{name: "a snapshot without what people think of it", invariant: oneState, snapshot: omitReactionsFromSnapshot, detectedBy: []string{byReplica}},
+		{name: "a guest that keeps a name", invariant: neverLate, apply: retainDepartedGuestNicks, detectedBy: []string{neverLate, byModel, byInvariants}},
+		{name: "a guest that is remembered", invariant: neverLate, apply: retainDepartedGuestRecords, detectedBy: []string{neverLate, byInvariants}},
+		{name: "the banned are let in", invariant: fenced, apply: admitBannedUsers, detectedBy: []string{fenced, byModel}},
+		{name: "the uninvited come in", invariant: fenced, apply: admitUninvitedUsers, detectedBy: []string{fenced}},
+		{name: "a slow room is fast", invariant: fenced, apply: ignoreSlowMode, detectedBy: []string{fenced}},
+		{name: "rooms that look alike", invariant: oneOwner, apply: allowLookAlikeRooms, detectedBy: []string{oneOwner}},
+		{name: "a ban that ends early", invariant: neverEarly, apply: endBansEarly, detectedBy: []string{neverEarly}},
+		{name: "the muted speak", invariant: fenced, apply: ignoreMutes, detectedBy: []string{fenced}},
+		{name: "limits are not kept", invariant: bounded, apply: ignoreLimits, detectedBy: []string{bounded}},
 	}
 }
 
-// some reports whether the fault acts in this entry: in one of n.
-func (r *rogue) some(n uint64) bool { return uint64(r.index)%n == 0 }
+// isNthEntry reports whether the current log index is a multiple of n. Faults use it to trigger intermittently.
+func (r *faultyReplica) isNthEntry(n uint64) bool { return uint64(r.index)%n == 0 }
 
-// each returns the entry with every command replaced by f.
-func each(e Entry, f func(Proposal) Proposal) Entry {
+// mapProposals returns a copy of the entry with f applied to each proposal.
+func mapProposals(e Entry, f func(Proposal) Proposal) Entry {
 	e.Proposals = slices.Clone(e.Proposals)
 	for i, p := range e.Proposals {
 		e.Proposals[i] = f(p)
@@ -83,33 +83,33 @@ func each(e Entry, f func(Proposal) Proposal) Entry {
 	return e
 }
 
-// without applies the entry without the commands for which f holds. Their answers are
-// those of f.
-func without(r *rogue, e Entry, f func(Proposal) (Answer, bool)) Outcome {
+// applySkippingProposals applies an entry without the proposals for which f returns true. The skipped proposals get
+// the answers that f returns.
+func applySkippingProposals(r *faultyReplica, e Entry, f func(Proposal) (Answer, bool)) Outcome {
 	left := e
-	left.Proposals = slices.DeleteFunc(slices.Clone(e.Proposals), func(p Proposal) bool { _, gone := f(p); return gone })
-	made := map[int]Answer{}
+	left.Proposals = slices.DeleteFunc(slices.Clone(e.Proposals), func(p Proposal) bool { _, skipped := f(p); return skipped })
+	faked := map[int]Answer{}
 	for i, p := range e.Proposals {
-		if a, gone := f(p); gone {
+		if a, skipped := f(p); skipped {
 			a.From, a.Number, a.Verdict = p.From, p.Number, stream.Next
-			made[i] = a
+			faked[i] = a
 		}
 	}
-	out := r.honestly(left)
+	out := r.applyCorrectly(left)
 	all := make([]Answer, 0, len(e.Proposals))
 	for i := range e.Proposals {
-		if a, gone := made[i]; gone {
+		if a, skipped := faked[i]; skipped {
 			all = append(all, a)
 			continue
 		}
-		all = append(all, out.Answers[len(all)-gone(made, i)])
+		all = append(all, out.Answers[len(all)-countSkippedBefore(faked, i)])
 	}
 	out.Answers = all
 	return out
 }
 
-func gone(made map[int]Answer, before int) (n int) {
-	for i := range made {
+func countSkippedBefore(faked map[int]Answer, before int) (n int) {
+	for i := range faked {
 		if i < before {
 			n++
 		}
@@ -117,21 +117,21 @@ func gone(made map[int]Answer, before int) (n int) {
 	return n
 }
 
-// edit changes the rows of node leases without events.
-func (r *rogue) edit(f func(lease.Incarnation) lease.Incarnation) {
-	bodies := bodiesOf(r.s)
+// rewriteNodeLeases applies f to every node lease in the state, without emitting events.
+func (r *faultyReplica) rewriteNodeLeases(f func(lease.Incarnation) lease.Incarnation) {
+	bodies := encodeSections(r.s)
 	at := int(table.Incarnations) - 1
-	bodies[at] = incarnations(bodies[at], f, 0)
-	back, err := Restore(snapshotOf(bodies, -1, nil))
+	bodies[at] = rewriteIncarnationSection(bodies[at], f, 0)
+	back, err := Restore(buildSnapshot(bodies, -1, nil))
 	if err != nil {
 		panic(err)
 	}
 	r.s = back
 }
 
-// incarnations returns their section with f applied to each. last replaces the newest
-// token unless it is zero.
-func incarnations(section []byte, f func(lease.Incarnation) lease.Incarnation, last id.Token) []byte {
+// rewriteIncarnationSection applies f to every incarnation in an encoded snapshot section, and returns the new
+// section. If last is not zero, it replaces the newest fencing token.
+func rewriteIncarnationSection(section []byte, f func(lease.Incarnation) lease.Incarnation, last id.Token) []byte {
 	t := lease.New(0)
 	t.Parts()[0].Code(wire.NewDecoder(section).Coder())
 	if last == 0 {
@@ -147,33 +147,33 @@ func incarnations(section []byte, f func(lease.Incarnation) lease.Incarnation, l
 	return e.Bytes()
 }
 
-func same(i lease.Incarnation) lease.Incarnation { return i }
+func unchangedIncarnation(i lease.Incarnation) lease.Incarnation { return i }
 
-// One owner.
+// The following faults violate the invariant "One owner".
 
-func letLookAlikesIn(r *rogue, e Entry) Outcome {
-	look := func(n lease.Nick) lease.Nick {
+func allowLookAlikeNicks(r *faultyReplica, e Entry) Outcome {
+	resetSkeletons := func(n lease.Nick) lease.Nick {
 		n.Skeletons = [2]string{n.Key, n.Key}
 		return n
 	}
-	return r.honestly(each(e, func(p Proposal) Proposal {
+	return r.applyCorrectly(mapProposals(e, func(p Proposal) Proposal {
 		switch c := p.Command.(type) {
 		case Attach:
-			c.Nick = look(c.Nick)
+			c.Nick = resetSkeletons(c.Nick)
 			p.Command = c
 		case Claim:
-			c.Nick = look(c.Nick)
+			c.Nick = resetSkeletons(c.Nick)
 			p.Command = c
 		case ReserveName:
-			c.Nick = look(c.Nick)
+			c.Nick = resetSkeletons(c.Nick)
 			p.Command = c
 		}
 		return p
 	}))
 }
 
-// robOwners frees a name when another identity asks for it, without events.
-func robOwners(r *rogue, e Entry) Outcome {
+// stealOwnedNicks is a fault that silently releases a nickname when another identity claims it.
+func stealOwnedNicks(r *faultyReplica, e Entry) Outcome {
 	for _, p := range e.Proposals {
 		if c, ok := p.Command.(Attach); ok {
 			if n := r.s.lease.Name(c.Nick.Key); n.State != lease.Free && n.Owner != c.Identity {
@@ -182,94 +182,95 @@ func robOwners(r *rogue, e Entry) Outcome {
 			}
 		}
 	}
-	return r.honestly(e)
+	return r.applyCorrectly(e)
 }
 
-// Never early.
+// The following faults violate the invariant "Never early".
 
-// end ends a node lease after the entry.
-func (r *rogue) end(out Outcome, inc id.Incarnation) Outcome {
+// expireNodeLease ends a node lease after an entry has been applied, and adds the resulting events to the entry's
+// outcome.
+func (r *faultyReplica) expireNodeLease(out Outcome, inc id.Incarnation) Outcome {
 	before := len(r.s.turn.Events)
 	r.s.lease.End(&r.s.turn, inc, 10*id.Minute, turn.NodeExpired)
 	t := &tx{State: r.s, Turn: &r.s.turn}
-	t.followUp(before)
+	t.propagateEvents(before)
 	out.Events = r.s.turn.Events
 	return out
 }
 
-func expireTheLiving(r *rogue, e Entry) Outcome {
-	out := r.honestly(e)
+func expireLeasesEarly(r *faultyReplica, e Entry) Outcome {
+	out := r.applyCorrectly(e)
 	ticks := slices.ContainsFunc(e.Proposals, func(p Proposal) bool { return p.Command == Tick{} })
 	for _, i := range r.s.lease.Incarnations() {
 		if ticks && !i.Ended && i.Deadline.Sub(r.s.meta.now) < ttl/2 {
-			out = r.end(out, i.ID)
+			out = r.expireNodeLease(out, i.ID)
 		}
 	}
 	return out
 }
 
-func expireAlways(r *rogue, e Entry) Outcome {
-	out := r.honestly(e)
+func expireLeasesWithoutTick(r *faultyReplica, e Entry) Outcome {
+	out := r.applyCorrectly(e)
 	for _, i := range r.s.lease.Incarnations() {
 		if !i.Ended && i.Deadline <= r.s.meta.now {
-			out = r.end(out, i.ID)
+			out = r.expireNodeLease(out, i.ID)
 		}
 	}
 	return out
 }
 
-func noGrace(r *rogue, e Entry) Outcome {
+func skipGracePeriod(r *faultyReplica, e Entry) Outcome {
 	set := func(v int64) {
 		r.s.setting.Set(&turn.Turn{}, setting.Row{Name: setting.LeaseGrace, Value: v})
 	}
-	was := r.s.setting.Get(setting.LeaseGrace)
+	saved := r.s.setting.Get(setting.LeaseGrace)
 	if slices.ContainsFunc(e.Proposals, func(p Proposal) bool { _, sets := p.Command.(SetSetting); return sets }) {
-		return r.honestly(e)
+		return r.applyCorrectly(e)
 	}
 	set(0)
-	defer set(was)
-	return r.honestly(e)
+	defer set(saved)
+	return r.applyCorrectly(e)
 }
 
-// Never late.
+// The following faults violate the invariant "Never late".
 
-func graceFromTheSweep(r *rogue, e Entry) Outcome {
+func startGracePeriodAtCleanup(r *faultyReplica, e Entry) Outcome {
 	now := max(r.s.meta.now, e.Stamp.Now)
 	if e.Stamp.Term == r.term && slices.ContainsFunc(e.Proposals, func(p Proposal) bool { return p.Command == Tick{} }) {
-		r.edit(func(i lease.Incarnation) lease.Incarnation {
+		r.rewriteNodeLeases(func(i lease.Incarnation) lease.Incarnation {
 			if i.Ended {
 				i.EndedAt = now
 			}
 			return i
 		})
 	}
-	return r.honestly(e)
+	return r.applyCorrectly(e)
 }
 
-func renewByCopies(r *rogue, e Entry) Outcome {
-	r.edit(func(i lease.Incarnation) lease.Incarnation {
+func acceptDuplicateRenewals(r *faultyReplica, e Entry) Outcome {
+	r.rewriteNodeLeases(func(i lease.Incarnation) lease.Incarnation {
 		i.Counter = 0
 		return i
 	})
-	return r.honestly(e)
+	return r.applyCorrectly(e)
 }
 
-func extendForEver(r *rogue, e Entry) Outcome {
-	r.edit(func(i lease.Incarnation) lease.Incarnation {
+func extendLeasesOnEveryElection(r *faultyReplica, e Entry) Outcome {
+	r.rewriteNodeLeases(func(i lease.Incarnation) lease.Incarnation {
 		i.Extended = false
 		return i
 	})
-	return r.honestly(e)
+	return r.applyCorrectly(e)
 }
 
-func skipTicks(r *rogue, e Entry) Outcome {
-	return without(r, e, func(p Proposal) (Answer, bool) { return Answer{Code: OK}, p.Command == Tick{} })
+func skipTicks(r *faultyReplica, e Entry) Outcome {
+	return applySkippingProposals(r, e, func(p Proposal) (Answer, bool) { return Answer{Code: OK}, p.Command == Tick{} })
 }
 
-// The owner returns at once.
+// The following faults violate the invariant "The owner returns at once".
 
-func lockOwnersOut(r *rogue, e Entry) Outcome {
-	return without(r, e, func(p Proposal) (Answer, bool) {
+func refuseOwnerDuringGracePeriod(r *faultyReplica, e Entry) Outcome {
+	return applySkippingProposals(r, e, func(p Proposal) (Answer, bool) {
 		c, ok := p.Command.(Attach)
 		last, open := r.s.streams.Last(p.From)
 		if !ok || len(e.Proposals) > 1 || !open || p.Number != last+1 {
@@ -280,8 +281,9 @@ func lockOwnersOut(r *rogue, e Entry) Outcome {
 	})
 }
 
-// grantAnew grants a name in grace to its owner as if it were free.
-func grantAnew(r *rogue, e Entry) Outcome {
+// regrantWithNewToken is a fault that issues a new fencing token when an owner claims their nickname during its grace
+// period.
+func regrantWithNewToken(r *faultyReplica, e Entry) Outcome {
 	for _, p := range e.Proposals {
 		if c, ok := p.Command.(Attach); ok {
 			if n := r.s.lease.Name(c.Nick.Key); n.State == lease.Grace && n.Owner == c.Identity {
@@ -290,15 +292,15 @@ func grantAnew(r *rogue, e Entry) Outcome {
 			}
 		}
 	}
-	return r.honestly(e)
+	return r.applyCorrectly(e)
 }
 
-// Fenced.
+// The following faults violate the invariant "Fenced".
 
-func postUnfenced(r *rogue, e Entry) Outcome {
-	return r.honestly(each(e, func(p Proposal) Proposal {
+func skipFencingForPosts(r *faultyReplica, e Entry) Outcome {
+	return r.applyCorrectly(mapProposals(e, func(p Proposal) Proposal {
 		if c, ok := p.Command.(Post); ok {
-			if row, there := r.s.lease.Session(c.Session); there {
+			if row, exists := r.s.lease.Session(c.Session); exists {
 				c.Token = r.s.lease.Name(row.Nick).Token
 				p.Command = c
 			}
@@ -307,23 +309,24 @@ func postUnfenced(r *rogue, e Entry) Outcome {
 	}))
 }
 
-// forgetTokens replaces the newest token in a snapshot by the largest that is in use.
-func forgetTokens(r *rogue, bodies [][]byte) [][]byte {
+// rewindTokenCounterInSnapshot is a fault that resets a snapshot's token counter to the largest token still in use,
+// so that tokens can be issued twice.
+func rewindTokenCounterInSnapshot(r *faultyReplica, bodies [][]byte) [][]byte {
 	last := id.Token(1)
 	for _, n := range r.s.lease.Names() {
 		last = max(last, n.Token)
 	}
 	at := int(table.Incarnations) - 1
-	bodies[at] = incarnations(bodies[at], same, last)
+	bodies[at] = rewriteIncarnationSection(bodies[at], unchangedIncarnation, last)
 	return bodies
 }
 
-func raiseTheDead(r *rogue, e Entry) Outcome {
+func reviveEndedIncarnations(r *faultyReplica, e Entry) Outcome {
 	for _, p := range e.Proposals {
 		if i, known := r.s.lease.Incarnation(p.From); known && i.Ended {
 			if m, _ := r.s.members.Member(i.Node); m.Incarnation == i.ID && m.Role != 3 {
 				r.s.streams.Open(&turn.Turn{}, i.ID)
-				r.edit(func(row lease.Incarnation) lease.Incarnation {
+				r.rewriteNodeLeases(func(row lease.Incarnation) lease.Incarnation {
 					if row.ID == i.ID {
 						row.Ended, row.EndedAt, row.Grace, row.Why = false, 0, 0, 0
 					}
@@ -332,17 +335,17 @@ func raiseTheDead(r *rogue, e Entry) Outcome {
 			}
 		}
 	}
-	return r.honestly(e)
+	return r.applyCorrectly(e)
 }
 
-func setUnfenced(r *rogue, e Entry) Outcome {
+func skipFencingForPreferences(r *faultyReplica, e Entry) Outcome {
 	token := func(s id.Session, given id.Token) id.Token {
-		if row, there := r.s.lease.Session(s); there {
+		if row, exists := r.s.lease.Session(s); exists {
 			return r.s.lease.Name(row.Nick).Token
 		}
 		return given
 	}
-	out := r.honestly(each(e, func(p Proposal) Proposal {
+	out := r.applyCorrectly(mapProposals(e, func(p Proposal) Proposal {
 		switch c := p.Command.(type) {
 		case SetOwn:
 			c.Token = token(c.Session, c.Token)
@@ -362,22 +365,22 @@ func setUnfenced(r *rogue, e Entry) Outcome {
 	return out
 }
 
-// amendOthers lets people edit the messages of others.
-func amendOthers(r *rogue, e Entry) Outcome {
-	out := r.honestly(e)
+// allowEditsByNonAuthors is a fault that lets users edit other users' messages.
+func allowEditsByNonAuthors(r *faultyReplica, e Entry) Outcome {
+	out := r.applyCorrectly(e)
 	for i, p := range e.Proposals {
 		c, ok := p.Command.(Amend)
 		if !ok || out.Answers[i].Code != NotAuthor || out.Answers[i].Verdict != stream.Next || c.Text == "" {
 			continue
 		}
 		since := r.s.history.From(c.Place, c.Of)
-		row, sits := r.s.lease.Session(c.Session)
-		if len(since) == 0 || since[0].ID != c.Of || !sits {
+		row, exists := r.s.lease.Session(c.Session)
+		if len(since) == 0 || since[0].ID != c.Of || !exists {
 			continue
 		}
 		m := since[0]
 		m.Text, m.Edited = c.Text, true
-		r.s.history.Replace(&r.s.turn, c.Place, m, loose())
+		r.s.history.Replace(&r.s.turn, c.Place, m, generousHistoryLimits())
 		out.Events = append(slices.Clone(out.Events), turn.Event{
 			ID: id.Event{Index: r.index, Sub: uint32(len(out.Events) + 1)}, At: r.s.meta.now, Kind: turn.Amended, Token: c.Token,
 			Session: c.Session, Identity: row.Identity, Place: c.Place, Of: c.Of, Text: c.Text,
@@ -387,34 +390,34 @@ func amendOthers(r *rogue, e Entry) Outcome {
 	return out
 }
 
-// loose returns limits that are never reached.
-func loose() history.Limits {
+// generousHistoryLimits returns limits that are never reached.
+func generousHistoryLimits() history.Limits {
 	return history.Limits{PlaceMessages: 99, PlaceBytes: 1 << 20, AllMessages: 1 << 20}
 }
 
-// Time is the log's.
+// The following faults violate the invariant that cluster time comes only from the log.
 
-func stampOfThePast(r *rogue, e Entry) Outcome {
+func acceptStaleLeaderStamps(r *faultyReplica, e Entry) Outcome {
 	e.Stamp.Term = r.term
-	return r.honestly(e)
+	return r.applyCorrectly(e)
 }
 
-func timeGoesBack(r *rogue, e Entry) Outcome {
+func allowTimeToGoBackwards(r *faultyReplica, e Entry) Outcome {
 	if e.Stamp.Term == r.term {
 		r.s.meta.now = min(r.s.meta.now, max(0, e.Stamp.Now))
 	}
-	return r.honestly(e)
+	return r.applyCorrectly(e)
 }
 
-func stampByWall(r *rogue, e Entry) Outcome {
+func useWallClockAsClusterTime(r *faultyReplica, e Entry) Outcome {
 	e.Stamp.Now = max(e.Stamp.Now, id.Time(e.Stamp.Wall)*id.Time(10*id.Millisecond))
-	return r.honestly(e)
+	return r.applyCorrectly(e)
 }
 
-// One log, one state.
+// The following faults violate the invariant "One log, one state".
 
-// shuffleRows writes the names of a snapshot in another order.
-func shuffleRows(r *rogue, bodies [][]byte) [][]byte {
+// reorderSnapshotRows is a fault that writes the nicknames of a snapshot in reverse order.
+func reorderSnapshotRows(r *faultyReplica, bodies [][]byte) [][]byte {
 	var e wire.Encoder
 	names := r.s.lease.Names()
 	slices.Reverse(names)
@@ -426,51 +429,51 @@ func shuffleRows(r *rogue, bodies [][]byte) [][]byte {
 	return bodies
 }
 
-func reverseStreams(r *rogue, e Entry) Outcome {
+func reorderProposals(r *faultyReplica, e Entry) Outcome {
 	e.Proposals = slices.Clone(e.Proposals)
 	slices.SortStableFunc(e.Proposals, func(a, b Proposal) int { return -int(a.From>>60) + int(b.From>>60) })
-	return r.honestly(e)
+	return r.applyCorrectly(e)
 }
 
-func evictOtherwise(r *rogue, e Entry) Outcome {
-	out := r.honestly(e)
-	if len(r.s.history.Last(room.Lobby, 9)) > 3 && r.some(5) {
+func evictHistoryEarly(r *faultyReplica, e Entry) Outcome {
+	out := r.applyCorrectly(e)
+	if len(r.s.history.Last(room.Lobby, 9)) > 3 && r.isNthEntry(5) {
 		r.s.history.Drop(&r.s.turn, room.Lobby)
 	}
 	return out
 }
 
-// indexTooLow writes an index that is one too low.
-func indexTooLow(r *rogue, bodies [][]byte) [][]byte {
+// rewindSnapshotIndex is a fault that writes a snapshot whose applied index is one too low.
+func rewindSnapshotIndex(r *faultyReplica, bodies [][]byte) [][]byte {
 	s := *r.s
 	s.meta.applied--
-	bodies[table.Meta-1] = meta0(&s)
+	bodies[table.Meta-1] = encodeMetaSection(&s)
 	return bodies
 }
 
-// entryTwice does so and removes the newest hash too, so that raft applies the entry
-// again.
-func entryTwice(r *rogue, bodies [][]byte) [][]byte {
+// rewindSnapshotIndexAndHash is a fault that decrements a snapshot's applied index and removes its newest hash, so
+// that Raft would apply the last entry again.
+func rewindSnapshotIndexAndHash(r *faultyReplica, bodies [][]byte) [][]byte {
 	s := *r.s
 	if len(s.meta.hashes) < 2 || s.history.Check(s.meta.applied-1) != nil || s.ownerLog.Check(s.meta.applied-1) != nil {
 		return bodies
 	}
 	s.meta.applied--
 	s.meta.hashes = s.meta.hashes[:len(s.meta.hashes)-1]
-	bodies[table.Meta-1] = meta0(&s)
+	bodies[table.Meta-1] = encodeMetaSection(&s)
 	return bodies
 }
 
-func meta0(s *State) []byte {
+func encodeMetaSection(s *State) []byte {
 	var e wire.Encoder
 	s.meta.code(e.Coder())
 	return e.Bytes()
 }
 
-// Exactly once.
+// The following faults violate the invariant "Exactly once".
 
-func forgetRepeats(r *rogue, e Entry) Outcome {
-	out := r.honestly(e)
+func loseAnswersForDuplicates(r *faultyReplica, e Entry) Outcome {
+	out := r.applyCorrectly(e)
 	for i, a := range out.Answers {
 		if a.Verdict == stream.Repeat {
 			out.Answers[i] = Answer{From: a.From, Number: a.Number, Verdict: a.Verdict}
@@ -479,10 +482,11 @@ func forgetRepeats(r *rogue, e Entry) Outcome {
 	return out
 }
 
-// renumber executes the commands out of turn for which f holds.
-func renumber(r *rogue, e Entry, f func(n, last uint64) bool) Outcome {
+// applyOutOfSequence renumbers the out-of-sequence proposals for which f returns true, so that they are executed
+// instead of rejected.
+func applyOutOfSequence(r *faultyReplica, e Entry, f func(n, last uint64) bool) Outcome {
 	next := map[id.Incarnation]uint64{}
-	out := r.honestly(each(e, func(p Proposal) Proposal {
+	out := r.applyCorrectly(mapProposals(e, func(p Proposal) Proposal {
 		if p.Number == 0 {
 			return p
 		}
@@ -501,16 +505,16 @@ func renumber(r *rogue, e Entry, f func(n, last uint64) bool) Outcome {
 	return out
 }
 
-func executeRepeats(r *rogue, e Entry) Outcome {
-	return renumber(r, e, func(n, last uint64) bool { return n <= last })
+func executeDuplicates(r *faultyReplica, e Entry) Outcome {
+	return applyOutOfSequence(r, e, func(n, last uint64) bool { return n <= last })
 }
 
-func jumpGaps(r *rogue, e Entry) Outcome {
-	return renumber(r, e, func(n, last uint64) bool { return n > last })
+func ignoreSequenceGaps(r *faultyReplica, e Entry) Outcome {
+	return applyOutOfSequence(r, e, func(n, last uint64) bool { return n > last })
 }
 
-func forgetLines(r *rogue, e Entry) Outcome {
-	return r.honestly(each(e, func(p Proposal) Proposal {
+func ignoreIdempotencyKeys(r *faultyReplica, e Entry) Outcome {
+	return r.applyCorrectly(mapProposals(e, func(p Proposal) Proposal {
 		if c, ok := p.Command.(Post); ok && c.Line != "" {
 			c.Line = fmt.Sprint(r.index, ".", p.Number)
 			p.Command = c
@@ -519,8 +523,8 @@ func forgetLines(r *rogue, e Entry) Outcome {
 	}))
 }
 
-// forgetAnswers drops half of the remembered answers in a snapshot.
-func forgetAnswers(r *rogue, bodies [][]byte) [][]byte {
+// omitCachedAnswersFromSnapshot is a fault that leaves half of each stream's cached answers out of a snapshot.
+func omitCachedAnswersFromSnapshot(r *faultyReplica, bodies [][]byte) [][]byte {
 	var e wire.Encoder
 	var all []stream.Stream
 	for _, i := range r.s.lease.Incarnations() {
@@ -541,18 +545,18 @@ func forgetAnswers(r *rogue, bodies [][]byte) [][]byte {
 	return bodies
 }
 
-// One order.
+// The following faults violate the invariant "One order".
 
-func reverseEvents(r *rogue, e Entry) Outcome {
-	out := r.honestly(e)
+func reverseEvents(r *faultyReplica, e Entry) Outcome {
+	out := r.applyCorrectly(e)
 	out.Events = slices.Clone(out.Events)
 	slices.Reverse(out.Events)
 	return out
 }
 
-// localEcho tells the author that the message is the first event of the entry.
-func localEcho(r *rogue, e Entry) Outcome {
-	out := r.honestly(e)
+// reportWrongEventToAuthor is a fault that answers every post with the ID of the entry's first event.
+func reportWrongEventToAuthor(r *faultyReplica, e Entry) Outcome {
+	out := r.applyCorrectly(e)
 	for i, p := range e.Proposals {
 		if _, ok := p.Command.(Post); ok && out.Answers[i].Code == OK && out.Answers[i].Event.Index == r.index {
 			out.Answers[i].Event.Sub = 1
@@ -561,20 +565,20 @@ func localEcho(r *rogue, e Entry) Outcome {
 	return out
 }
 
-// Everything is bounded.
+// The following fault violates the invariant "Everything is bounded".
 
-func noLimits(r *rogue, e Entry) Outcome {
+func ignoreLimits(r *faultyReplica, e Entry) Outcome {
 	if slices.ContainsFunc(e.Proposals, func(p Proposal) bool { _, sets := p.Command.(SetSetting); return sets }) {
-		return r.honestly(e)
+		return r.applyCorrectly(e)
 	}
-	was := r.s.setting.Rows()
+	saved := r.s.setting.Rows()
 	for _, n := range []setting.Name{setting.LimitNames, setting.LimitSessions, setting.LimitRooms, setting.LimitAllNames, setting.LimitTrail, setting.LimitNameTrail, setting.LimitRoomMessages,
 		setting.LimitBans, setting.LimitRoomBans, setting.LimitInvitations, setting.LimitRoomOps, setting.LimitAllowed, setting.LimitIgnored} {
 		r.s.setting.Set(&turn.Turn{}, setting.Row{Name: n, Value: 100_000})
 	}
-	out := r.honestly(e)
+	out := r.applyCorrectly(e)
 	r.s.setting = setting.New()
-	for _, row := range was {
+	for _, row := range saved {
 		r.s.setting.Set(&turn.Turn{}, row)
 	}
 	return out

@@ -13,8 +13,8 @@ import (
 	"moniker/fsm/wire"
 )
 
-// spends fails if f allocates far more memory than its input has bytes.
-func spends(t *testing.T, input int, f func()) {
+// checkAllocationBound fails the test if f allocates far more memory than the size of its input.
+func checkAllocationBound(t *testing.T, input int, f func()) {
 	t.Helper()
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -25,19 +25,19 @@ func spends(t *testing.T, input int, f func()) {
 	}
 }
 
-// Decoding a section never panics, allocates no more than its input justifies, and accepts
-// only what would be written.
+// Decoding a snapshot section must not panic, must allocate in proportion to its input, and must accept only the
+// canonical encoding.
 func FuzzDecodeSection(f *testing.F) {
-	for i, body := range bodiesOf(newestSpecimen(f)) {
+	for i, body := range encodeSections(newestSampleState(f)) {
 		f.Add(byte(i), body)
 	}
 	f.Fuzz(func(t *testing.T, which byte, data []byte) {
 		s := New()
 		s.meta.level = Newest
-		parts := s.parts()
+		parts := s.snapshotParts()
 		part := parts[int(which)%len(parts)]
 		var err error
-		spends(t, len(data), func() { err = readSection(part, data) })
+		checkAllocationBound(t, len(data), func() { err = readSection(part, data) })
 		if err != nil {
 			return
 		}
@@ -49,18 +49,17 @@ func FuzzDecodeSection(f *testing.F) {
 	})
 }
 
-// An entry with a correct checksum can still contain wrong counts.
+// An entry with a valid checksum can still contain bogus element counts, which must not cause large allocations.
 func FuzzEntryMemoryIsBounded(f *testing.F) {
-	f.Add(specimenEntry()[:len(specimenEntry())-4])
+	f.Add(sampleEntry()[:len(sampleEntry())-4])
 	f.Add(EncodeEntry(nil, Stamp{}, MaxBatch, nil))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		data := sealed(body)
-		spends(t, len(data), func() { _, _ = DecodeEntry(data) })
+		data := appendChecksum(body)
+		checkAllocationBound(t, len(data), func() { _, _ = DecodeEntry(data) })
 	})
 }
 
-// All fields of the ownership log survive a snapshot, and a restored log drops the same
-// entries.
+// All fields of the ownership log survive a snapshot, and a restored log evicts the same entries as the original.
 func FuzzRestoredOwnerLogBehavesTheSame(f *testing.F) {
 	f.Add([]byte{1, 2, 3, 1, 2, 3, 255, 0, 7}, byte(2), byte(5))
 	f.Fuzz(func(t *testing.T, script []byte, perName, all byte) {

@@ -10,15 +10,15 @@ import (
 	"moniker/fsm/wire"
 )
 
-// sealed returns an entry with its checksum.
-func sealed(body []byte) []byte {
+// appendChecksum returns a copy of an entry body with its checksum appended.
+func appendChecksum(body []byte) []byte {
 	sum := crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli))
 	return append(bytes.Clone(body), byte(sum>>24), byte(sum>>16), byte(sum>>8), byte(sum))
 }
 
 func FuzzDecodeProposal(f *testing.F) {
-	for _, c := range specimens() {
-		f.Add(propose(c).Encode(nil))
+	for _, c := range sampleCommands() {
+		f.Add(sampleProposal(c).Encode(nil))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		d := wire.NewDecoder(data)
@@ -34,14 +34,14 @@ func FuzzDecodeProposal(f *testing.F) {
 
 // Every entry that can be decoded can be applied.
 func FuzzDecodeEntry(f *testing.F) {
-	f.Add(specimenEntry()[:len(specimenEntry())-4])
-	for _, c := range specimens() {
-		e := EncodeEntry(nil, Stamp{Term: 1, Now: 1 << 40}, 1, propose(c).Encode(nil))
+	f.Add(sampleEntry()[:len(sampleEntry())-4])
+	for _, c := range sampleCommands() {
+		e := EncodeEntry(nil, Stamp{Term: 1, Now: 1 << 40}, 1, sampleProposal(c).Encode(nil))
 		f.Add(e[:len(e)-4])
 	}
-	state := specimenState(f).Image().Encode()
+	state := sampleState(f).Image().Encode()
 	f.Fuzz(func(t *testing.T, body []byte) {
-		data := sealed(body)
+		data := appendChecksum(body)
 		e, err := DecodeEntry(data)
 		if err != nil {
 			return
@@ -69,10 +69,9 @@ func FuzzDecodeEntry(f *testing.F) {
 	})
 }
 
-// A snapshot with a correct checksum is refused, or gives a valid state that is encoded to
-// the same bytes.
+// A snapshot with a valid checksum must either be rejected, or produce a valid state that encodes to the same bytes.
 func FuzzRestore(f *testing.F) {
-	good := specimenState(f).Image().Encode()
+	good := sampleState(f).Image().Encode()
 	f.Add(good[:len(good)-sha256.Size])
 	empty := New().Image().Encode()
 	f.Add(empty[:len(empty)-sha256.Size])
@@ -86,12 +85,12 @@ func FuzzRestore(f *testing.F) {
 		if !bytes.Equal(s.Image().Encode(), data) {
 			t.Fatal("it is encoded otherwise")
 		}
-		ticks(t, s)
+		tickPastDeadlines(t, s)
 	})
 }
 
-// ticks lets everything expire.
-func ticks(t *testing.T, s *State) {
+// tickPastDeadlines applies up to four Ticks, each after the next deadline, and checks the invariants after each one.
+func tickPastDeadlines(t *testing.T, s *State) {
 	index := s.Applied()
 	if index > 1<<60 {
 		return
@@ -102,7 +101,7 @@ func ticks(t *testing.T, s *State) {
 			return
 		}
 		index++
-		e := EncodeEntry(nil, Stamp{Term: s.Term(), Now: max(due, s.Time()) + id.Time(id.Hour)}, 1, propose(Tick{}).Encode(nil))
+		e := EncodeEntry(nil, Stamp{Term: s.Term(), Now: max(due, s.Time()) + id.Time(id.Hour)}, 1, sampleProposal(Tick{}).Encode(nil))
 		if _, err := s.Apply(index, s.Term(), e); err != nil {
 			t.Fatal(err)
 		}
@@ -112,18 +111,19 @@ func ticks(t *testing.T, s *State) {
 	}
 }
 
-// bodiesOf returns the sections of a snapshot.
-func bodiesOf(s *State) (bodies [][]byte) {
+// encodeSections returns the encoded body of each snapshot section of a state.
+func encodeSections(s *State) (bodies [][]byte) {
 	for _, sec := range s.Image().sections {
 		var e wire.Encoder
-		sec.code(e.Coder())
+		sec.encode(e.Coder())
 		bodies = append(bodies, e.Bytes())
 	}
 	return bodies
 }
 
-// snapshotOf returns a snapshot of these sections, one of them replaced.
-func snapshotOf(bodies [][]byte, which int, section []byte) []byte {
+// buildSnapshot assembles a level 1 snapshot from section bodies, replacing the body at the given index. A negative
+// index replaces nothing.
+func buildSnapshot(bodies [][]byte, which int, section []byte) []byte {
 	e := wire.NewEncoder([]byte(snapshotMagic))
 	e.Byte(snapshotVersion)
 	for i, body := range bodies {
@@ -139,12 +139,12 @@ func snapshotOf(bodies [][]byte, which int, section []byte) []byte {
 
 // One section is fuzzed, and the others are valid.
 func FuzzRestoreSection(f *testing.F) {
-	bodies := bodiesOf(specimenState(f))
+	bodies := encodeSections(sampleState(f))
 	for i, body := range bodies {
 		f.Add(byte(i), body)
 	}
 	f.Fuzz(func(t *testing.T, which byte, section []byte) {
-		data := snapshotOf(bodies, int(which)%len(bodies), section)
+		data := buildSnapshot(bodies, int(which)%len(bodies), section)
 		s, err := Restore(data)
 		if err != nil {
 			return
@@ -152,6 +152,6 @@ func FuzzRestoreSection(f *testing.F) {
 		if !bytes.Equal(s.Image().Encode(), data) {
 			t.Fatal("it is encoded otherwise")
 		}
-		ticks(t, s)
+		tickPastDeadlines(t, s)
 	})
 }

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// Every package that imports the state compiles the methods of these types again. Package table
-// shows how to declare a field without that cost.
-func TestStateReachesFewGenericMethods(t *testing.T) {
+// The methods of every generic type reachable from State are recompiled in each package that imports fsm. Package
+// table shows how to declare a field without that cost.
+func TestStateReachesOnlyAllowedGenericTypes(t *testing.T) {
 	var found []string
 	seen := map[reflect.Type]bool{}
 	var visit func(reflect.Type)
@@ -22,13 +22,13 @@ func TestStateReachesFewGenericMethods(t *testing.T) {
 		if hasMethods && strings.Contains(typ.Name(), "[") {
 			found = append(found, typ.Name())
 		}
-		for _, part := range partsOfType(typ) {
+		for _, part := range referencedTypes(typ) {
 			visit(part)
 		}
 	}
 	visit(reflect.TypeFor[*State]())
 
-	// history.Table and ownerlog.Table export a field Log, so these must stay.
+	// These types cannot be removed, because history.Table and ownerlog.Table export a Log field.
 	want := []string{
 		"Log[moniker/fsm/history.Message]", "Log[moniker/fsm/ownerlog.Entry]",
 		"Methods[moniker/fsm/history.Message]", "Methods[moniker/fsm/ownerlog.Entry]",
@@ -39,8 +39,9 @@ func TestStateReachesFewGenericMethods(t *testing.T) {
 	}
 }
 
-// partsOfType returns the types that the declarations of a type and of its exported methods name.
-func partsOfType(typ reflect.Type) (parts []reflect.Type) {
+// referencedTypes returns the types that appear in a type's declaration and in the signatures of its exported
+// methods.
+func referencedTypes(typ reflect.Type) (parts []reflect.Type) {
 	for method := range typ.Methods() {
 		parts = append(parts, method.Type)
 	}

@@ -8,13 +8,13 @@ import (
 	"moniker/fsm/setting"
 )
 
-// A guest is a user without a key. Its identity belongs to the connection, so nothing is
-// kept for it: its name is free with its last session (see package lease), and everything
-// about it is removed, except its messages in rooms and the ownership log of the name.
+// A guest is a user without an SSH key. A guest's identity lasts only as long as the connection. When the last
+// session ends, the nickname is released (see package lease) and the guest's data is removed. Only the guest's
+// messages in rooms and the nickname's ownership log remain.
 
-// guestAllowed reports whether an identity may log in as far as guests are concerned, and
-// the refusal if not.
-func (t *tx) guestAllowed(who id.Identity) (Answer, bool) {
+// checkGuestLogin returns false and a refusal if the identity is a guest, and guests are disabled or their limit is
+// reached.
+func (t *tx) checkGuestLogin(who id.Identity) (Answer, bool) {
 	if !who.Guest() {
 		return Answer{}, true
 	}
@@ -22,31 +22,31 @@ func (t *tx) guestAllowed(who id.Identity) (Answer, bool) {
 		return refuse(NoGuests), false
 	}
 	if limit := t.setting.Get(setting.LimitGuests); int64(t.lease.Guests()) >= limit {
-		return tooMany(limit), false
+		return refuseTooMany(limit), false
 	}
 	return Answer{}, true
 }
 
-// forgetGuest removes everything about a guest whose last name is gone: private messages,
-// ignores and bans included. It does nothing for other identities.
-func (t *tx) forgetGuest(who id.Identity) {
+// deleteDepartedGuest removes all data of a guest who no longer owns a nickname, including direct messages, ignore
+// list entries and bans. It does nothing for other identities.
+func (t *tx) deleteDepartedGuest(who id.Identity) {
 	if !who.Guest() || len(t.lease.Owned(who)) > 0 {
 		return
 	}
 	for _, place := range t.rooms.Reads(who) {
-		if _, _, private := room.Partners(place); private {
+		if _, _, direct := room.Partners(place); direct {
 			t.history.Drop(t.Turn, place)
 			t.endConversations([]string{place})
 		}
 	}
 	p, _ := t.people.Get(who)
-	t.forget(who, p.Nick)
+	t.deleteUserRecords(who, p.Nick)
 	t.profiles.ForgetGuest(t.Turn, who)
 	t.bans.Forget(t.Turn, string(who))
 }
 
-// checkGuests checks that every known guest has a name, and that no guest has what
-// requires a key.
+// checkGuests verifies that every known guest owns a nickname, and that no guest has a key, operator rights or an
+// allowlist entry. It also verifies that no ban or ignore list refers to a guest who has left.
 func (s *State) checkGuests() error {
 	for _, p := range s.people.Guests() {
 		if len(s.lease.Owned(p)) == 0 {
@@ -63,7 +63,7 @@ func (s *State) checkGuests() error {
 	}
 	for _, r := range s.profiles.Rows() {
 		for _, who := range r.Ignores {
-			if _, here := s.people.Get(who); who.Guest() && !here {
+			if _, known := s.people.Get(who); who.Guest() && !known {
 				return fmt.Errorf("fsm: %s ignores %s, who has gone", r.ID, who)
 			}
 		}
@@ -71,7 +71,7 @@ func (s *State) checkGuests() error {
 	for _, place := range s.bans.Places() {
 		for _, b := range s.bans.In(place) {
 			who := id.Identity(b.ID.Subject)
-			if _, here := s.people.Get(who); who.Guest() && !here {
+			if _, known := s.people.Get(who); who.Guest() && !known {
 				return fmt.Errorf("fsm: %s is kept from %q, and has gone", who, place)
 			}
 		}

@@ -8,21 +8,21 @@ import (
 	"moniker/fsm/wire"
 )
 
-// LearnHostKey records that the client that logs in with Key knows an SSH host key. Key has
-// authenticated on the node that proposes this. It needs no session, because a client learns a host key
-// before it has one.
+// LearnHostKey records that an SSH client has learned a host key. The client is identified by Key, which the
+// proposing node must have authenticated. The command needs no session, because a client learns host keys before its
+// session exists.
 type LearnHostKey struct {
 	Key     id.Fingerprint
 	HostKey id.Fingerprint
-	Node    string // name of the node at which the client has learned it; empty if the user has added it for all nodes
+	Node    string // the name of the node that sent the host key; empty if the user added the key for all nodes
 }
 
 // Kind implements Command.
 func (LearnHostKey) Kind() Kind { return KindLearnHostKey }
 
-func (c LearnHostKey) fields(x *wire.Coder) Command {
-	wire.String(x, &c.Key, learned.MaxPrint)
-	wire.String(x, &c.HostKey, learned.MaxPrint)
+func (c LearnHostKey) codeFields(x *wire.Coder) Command {
+	wire.String(x, &c.Key, learned.MaxFingerprintLen)
+	wire.String(x, &c.HostKey, learned.MaxFingerprintLen)
 	wire.String(x, &c.Node, member.MaxName)
 	return c
 }
@@ -34,9 +34,9 @@ func (c LearnHostKey) run(t *tx) Answer {
 	case c.Key.Own().Guest():
 		return refuse(NoKey)
 	}
-	limit := t.learnedLimit()
-	if t.full() {
-		limit = min(limit, t.learned.Bytes()) // so that a new row takes the place of the oldest one
+	limit := t.learnedHostKeysLimit()
+	if t.isUserDataFull() {
+		limit = min(limit, t.learned.Bytes()) // a new row then replaces the oldest row
 	}
 	t.learned.Record(t.Turn, c.Key, c.HostKey, c.Node)
 	t.learned.Trim(t.Turn, limit, 1)

@@ -11,9 +11,9 @@ import (
 	"moniker/fsm/wire"
 )
 
-// OpenCode lets the holder of a code add one key to the session's identity within
-// keyring.CodeLife. It replaces a code that is open. The state never holds the code, only
-// Proof, which is derived from it.
+// OpenCode creates a one-time code that lets its holder add a key to the session's identity. The code expires after
+// keyring.CodeLife, and replaces any pending code of the identity. The state stores only Proof, which is derived from
+// the code, and never the code itself.
 type OpenCode struct {
 	Session id.Session
 	Token   id.Token
@@ -23,60 +23,59 @@ type OpenCode struct {
 // Kind implements Command.
 func (OpenCode) Kind() Kind { return KindOpenCode }
 
-func (c OpenCode) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c OpenCode) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	x.Raw(c.Proof[:])
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c OpenCode) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c OpenCode) run(t *tx) Answer {
-	s, a, ok := t.fenced(c.Session, c.Token)
+	s, a, ok := t.checkFencingToken(c.Session, c.Token)
 	if !ok {
 		return a
 	}
 	if s.Identity.Guest() {
 		return refuse(NoKey)
 	}
-	if t.listsKeys() && t.UnlistedKey(s.Print()) { // it could get a new key listed
+	if t.hasPerKeyAllowlist() && t.UnlistedKey(s.Print()) { // an unlisted key must not be able to get a new key onto the allowlist
 		return refuse(NotAllowed)
 	}
 	if _, open := t.keys.Code(c.Proof, t.Now); open {
 		return refuse(Exists)
 	}
-	if a, ok := t.roomForKey(s.Identity, t.keys.Codes()+1); !ok {
+	if a, ok := t.checkKeyLimits(s.Identity, t.keys.Codes()+1); !ok {
 		return a
 	}
 	t.keys.Open(t.Turn, s.Identity, c.Proof, t.meta.level < 2) // from level 2 on, Tick removes expired codes
 	return Answer{Code: OK}
 }
 
-// roomForKey reports whether an identity may have one more key, and the refusal if not.
-// codes is the number of open codes. The first added key takes two rows, because the
-// identity's first key gets one then.
-func (t *tx) roomForKey(who id.Identity, codes int) (Answer, bool) {
+// checkKeyLimits reports whether an identity may have one more key, and returns the refusal if not. codes is the
+// number of pending codes for adding a key. The check allows for an extra row, because adding a second key also
+// creates a row for the identity's original key.
+func (t *tx) checkKeyLimits(who id.Identity, codes int) (Answer, bool) {
 	if limit := t.setting.Get(setting.LimitKeys); int64(len(t.keys.Of(who))) >= limit {
-		return tooMany(limit), false
+		return refuseTooMany(limit), false
 	}
 	if limit := t.setting.Get(setting.LimitAllKeys); int64(t.keys.Len()+codes+1) > limit {
-		return tooMany(limit), false
+		return refuseTooMany(limit), false
 	}
-	if t.full() {
+	if t.isUserDataFull() {
 		return refuse(Full), false
 	}
 	return Answer{}, true
 }
 
-// AddKey adds a key to the identity that opened the code. The key has authenticated on the
-// node that proposes this. The identity that the key had by itself is dissolved: its
-// sessions end and its names are free. The command is refused if the key was removed from
-// another identity, belongs to one with several keys, belongs to an operator or a user of the team, or is
-// banned.
+// AddKey redeems a code from OpenCode, and adds a key to the identity that created the code. The proposing node must
+// have authenticated the key. The key's former identity is deleted, which ends its sessions and releases its
+// nicknames. The command is refused if the key is banned or was removed from another identity. It is also refused if
+// the key belongs to an identity with several keys, to an operator or to a team member.
 type AddKey struct {
 	Key   id.Fingerprint
 	Proof keyring.Proof
@@ -85,7 +84,7 @@ type AddKey struct {
 // Kind implements Command.
 func (AddKey) Kind() Kind { return KindAddKey }
 
-func (c AddKey) fields(x *wire.Coder) Command {
+func (c AddKey) codeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Key, lease.MaxIdentity)
 	x.Raw(c.Proof[:])
 	return c
@@ -102,43 +101,43 @@ func (c AddKey) run(t *tx) Answer {
 	if !open {
 		return refuse(NoSuchCode)
 	}
-	if a, ok := t.mayHaveKey(code.Who, c.Key); !ok {
+	if a, ok := t.checkKeyAssignable(code.Who, c.Key); !ok {
 		return a
 	}
-	if a, ok := t.roomForKey(code.Who, t.keys.Codes()); !ok {
+	if a, ok := t.checkKeyLimits(code.Who, t.keys.Codes()); !ok {
 		return a
 	}
 	if own := c.Key.Own(); own != code.Who {
 		t.dropIdentity(own)
 	}
 	at := t.keys.Redeem(t.Turn, code, c.Key)
-	t.listAddedKey(code.Who, c.Key, code.Who)
-	return done(at)
+	t.allowlistAddedKey(code.Who, c.Key, code.Who)
+	return okWithEvent(at)
 }
 
-// mayHaveKey reports whether a key may be added to an identity, and the refusal if not.
-func (t *tx) mayHaveKey(who id.Identity, key id.Fingerprint) (Answer, bool) {
-	is, admitted := t.keys.Who(key)
-	if admitted && is == who {
+// checkKeyAssignable reports whether a key may be added to an identity, and returns the refusal if not.
+func (t *tx) checkKeyAssignable(who id.Identity, key id.Fingerprint) (Answer, bool) {
+	owner, admitted := t.keys.Who(key)
+	if admitted && owner == who {
 		return refuse(Exists), false
 	}
 	_, known := t.keys.Key(key)
 	_, operator := t.members.Operator(key.Own())
-	_, already := t.members.Operator(who)
-	if (known && is != who) || (!known && operator && !already) {
+	_, targetIsOperator := t.members.Operator(who)
+	if (known && owner != who) || (!known && operator && !targetIsOperator) {
 		return refuse(KeyTaken), false
 	}
-	if _, ofTeam := t.TeamName(is); ofTeam && is != who {
+	if _, onTeam := t.TeamName(owner); onTeam && owner != who {
 		return refuse(OfTeam), false
 	}
-	if b, barred := t.Barred("", ban.Out, key.Own()); barred {
+	if b, banned := t.Barred("", ban.Out, key.Own()); banned {
 		return Answer{Code: Barred, Refusal: &Refusal{Ban: b}}, false
 	}
 	return Answer{}, true
 }
 
-// dropIdentity removes everything that an identity has, because its key belongs to another
-// now.
+// dropIdentity deletes an identity whose key has been added to another identity. It releases the nicknames and
+// removes the records of the deleted identity.
 func (t *tx) dropIdentity(who id.Identity) {
 	var nick string
 	for _, key := range append([]string(nil), t.lease.Owned(who)...) {
@@ -147,29 +146,30 @@ func (t *tx) dropIdentity(who id.Identity) {
 		}
 		t.lease.Expel(t.Turn, key, turn.KeyMoved, "")
 	}
-	t.forget(who, nick)
-	t.keys.Forget(t.Turn, who) // it may have an open code
+	t.deleteUserRecords(who, nick)
+	t.keys.Forget(t.Turn, who) // the identity may have a pending code
 	if _, operator := t.members.Operator(who); operator {
 		t.members.DropOperator(t.Turn, who)
 	}
 }
 
-// person returns the identity that an operator means by a fingerprint: the one that is
-// made from the key, or the one that the key was added to.
-func (t *tx) person(named id.Identity) (id.Identity, Answer, bool) {
+// resolveUser returns the user who owns the key with the given fingerprint. This is the identity to which the key was
+// added, or otherwise the identity derived from the key. It refuses guests, and keys that were added to a user and
+// later removed.
+func (t *tx) resolveUser(named id.Identity) (id.Identity, Answer, bool) {
 	if named.Guest() {
 		return "", refuse(NoKey), false
 	}
-	is, admitted := t.keys.Who(named.First())
-	if !admitted && is != named {
+	owner, admitted := t.keys.Who(named.First())
+	if !admitted && owner != named {
 		return "", refuse(KeyDenied), false
 	}
-	return is, Answer{}, true
+	return owner, Answer{}, true
 }
 
-// RemoveKey removes a key from the identity of a session. Sessions that came by the key
-// end, and it is refused until the identity adds it again. The identity needs another key.
-// It stays the same if it loses its first one.
+// RemoveKey removes a key from the session's identity. Sessions that authenticated with the key end, and the key
+// cannot log in until the identity adds it again. The last key cannot be removed. Removing the original key does not
+// change the identity.
 type RemoveKey struct {
 	Session id.Session
 	Token   id.Token
@@ -179,31 +179,32 @@ type RemoveKey struct {
 // Kind implements Command.
 func (RemoveKey) Kind() Kind { return KindRemoveKey }
 
-func (c RemoveKey) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c RemoveKey) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Key, lease.MaxIdentity)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c RemoveKey) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c RemoveKey) run(t *tx) Answer {
-	s, a, ok := t.fenced(c.Session, c.Token)
+	s, a, ok := t.checkFencingToken(c.Session, c.Token)
 	if !ok {
 		return a
 	}
 	return t.removeKey(s.Identity, c.Key, keyring.Change{Session: c.Session})
 }
 
-// removeKey removes a key from an identity, and ends the sessions that came by it. It is refused
-// if the identity does not have the key, or has no other. From level 3 on it also closes the
-// identity's code, because a thief of the key may have opened that. From level 4 on it takes the key off the allowlist.
+// removeKey removes a key from an identity, and ends the sessions that authenticated with it. It refuses if the
+// identity does not have the key or has no other key. From level 3 it also cancels the identity's pending code for
+// adding a key, because the code may have been created with a stolen key. From level 4 it also removes the key from
+// the allowlist.
 func (t *tx) removeKey(who id.Identity, key id.Fingerprint, by keyring.Change) Answer {
-	if is, admitted := t.keys.Who(key); !admitted || is != who {
+	if owner, admitted := t.keys.Who(key); !admitted || owner != who {
 		return refuse(NotThere)
 	}
 	if len(t.keys.Of(who)) == 1 {
@@ -214,26 +215,26 @@ func (t *tx) removeKey(who id.Identity, key id.Fingerprint, by keyring.Change) A
 	}
 	k, _ := t.keys.Key(key)
 	at := t.keys.Remove(t.Turn, k, int(t.setting.Get(setting.LimitKeys)), by)
-	t.lease.Drop(t.Turn, who, key, t.keep())
-	if t.listsKeys() && t.isListed(key) {
-		t.unlist(key, who, by.By)
+	t.lease.Drop(t.Turn, who, key, t.nickExpiryPeriods())
+	if t.hasPerKeyAllowlist() && t.isAllowlisted(key) {
+		t.removeFromAllowlist(key, who, by.By)
 	}
-	return done(at)
+	return okWithEvent(at)
 }
 
-// AssignKey adds a key to a known identity on behalf of an operator, for a person who has lost
-// theirs. It is refused for the same keys as AddKey. It is also refused if the identity that
-// the key has by itself has registered a name, because that identity is dissolved.
+// AssignKey adds a key to a known identity on behalf of an operator, so that a user who lost their key can log in
+// again. It refuses the same keys as AddKey. It is also refused if the key's current identity has a registered
+// nickname, because that identity would be deleted.
 type AssignKey struct {
 	Who id.Identity
 	Key id.Fingerprint
-	By  id.Identity // empty if it came through a node's socket
+	By  id.Identity // the operator; empty if the command came through the node's admin socket
 }
 
 // Kind implements Command.
 func (AssignKey) Kind() Kind { return KindAssignKey }
 
-func (c AssignKey) fields(x *wire.Coder) Command {
+func (c AssignKey) codeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	wire.String(x, &c.Key, lease.MaxIdentity)
 	wire.String(x, &c.By, lease.MaxIdentity)
@@ -251,10 +252,10 @@ func (c AssignKey) run(t *tx) Answer {
 	if _, known := t.people.Get(c.Who); !known {
 		return refuse(NoSuchName)
 	}
-	if a, ok := t.mayHaveKey(c.Who, c.Key); !ok {
+	if a, ok := t.checkKeyAssignable(c.Who, c.Key); !ok {
 		return a
 	}
-	if a, ok := t.roomForKey(c.Who, t.keys.Codes()+1); !ok {
+	if a, ok := t.checkKeyLimits(c.Who, t.keys.Codes()+1); !ok {
 		return a
 	}
 	if own != c.Who {
@@ -266,21 +267,21 @@ func (c AssignKey) run(t *tx) Answer {
 		t.dropIdentity(own)
 	}
 	at := t.keys.Add(t.Turn, c.Who, c.Key, keyring.Change{Why: turn.ByOperator, By: c.By, NoLogin: t.meta.level >= 3})
-	t.listAddedKey(c.Who, c.Key, c.By)
-	return done(at)
+	t.allowlistAddedKey(c.Who, c.Key, c.By)
+	return okWithEvent(at)
 }
 
-// RevokeKey is RemoveKey on behalf of an operator.
+// RevokeKey removes a key from a user on behalf of an operator. It has the same effect as RemoveKey.
 type RevokeKey struct {
 	Who id.Identity
 	Key id.Fingerprint
-	By  id.Identity // empty if it came through a node's socket
+	By  id.Identity // the operator; empty if the command came through the node's admin socket
 }
 
 // Kind implements Command.
 func (RevokeKey) Kind() Kind { return KindRevokeKey }
 
-func (c RevokeKey) fields(x *wire.Coder) Command {
+func (c RevokeKey) codeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	wire.String(x, &c.Key, lease.MaxIdentity)
 	wire.String(x, &c.By, lease.MaxIdentity)

@@ -14,57 +14,57 @@ import (
 
 const phone = id.Fingerprint("SHA256:phone")
 
-// linked returns a story with alice on n1, who has added the key of her phone.
-func linked(t *testing.T) (st *story, her id.Session, token id.Token) {
-	st = newStory(t)
-	her = sess(incA, 1)
-	token = st.attach(her, alice, nick("alice")).Token
-	st.ok(incA, OpenCode{her, token, keyring.Proof{1}})
-	st.ok(incB, AddKey{phone, keyring.Proof{1}})
-	return st, her, token
+// newTwoKeyHarness returns a cluster in which alice is logged in on n1 and has added her phone's key.
+func newTwoKeyHarness(t *testing.T) (st *harness, aliceSession id.Session, token id.Token) {
+	st = newHarness(t)
+	aliceSession = sessionID(incA, 1)
+	token = st.attach(aliceSession, alice, nick("alice")).Token
+	st.mustApply(incA, OpenCode{aliceSession, token, keyring.Proof{1}})
+	st.mustApply(incB, AddKey{phone, keyring.Proof{1}})
+	return st, aliceSession, token
 }
 
-// by returns an Attach with a key.
-func by(s id.Session, who id.Identity, key id.Fingerprint, name string) Attach {
+// attachWithKey returns an Attach command for a login with the given key.
+func attachWithKey(s id.Session, who id.Identity, key id.Fingerprint, name string) Attach {
 	return Attach{Session: s, Identity: who, Nick: nick(name), By: key}
 }
 
-func TestSeveralKeysAreOnePerson(t *testing.T) {
-	st, _, token := linked(t)
-	a := st.ok(incB, by(sess(incB, 1), alice, phone, "alice"))
+func TestAddedKeyAuthenticatesSameUser(t *testing.T) {
+	st, _, token := newTwoKeyHarness(t)
+	a := st.mustApply(incB, attachWithKey(sessionID(incB, 1), alice, phone, "alice"))
 	if a.Token != token {
 		t.Fatalf("by another key she has token %s, had %s", a.Token, token)
 	}
-	if row, _ := st.s.Lease().Session(sess(incB, 1)); row.Identity != alice || row.Print() != phone {
+	if row, _ := st.s.Lease().Session(sessionID(incB, 1)); row.Identity != alice || row.Print() != phone {
 		t.Fatalf("her session is %+v", row)
 	}
-	st.refused(incB, by(sess(incB, 2), phone.Own(), "", "phone"), NotByKey)
-	st.refused(incB, by(sess(incB, 2), alice, "SHA256:other", "alice"), NotByKey)
-	st.ok(incA, AddOperator{phone.Own(), "whichever", ""})
+	st.wantRefused(incB, attachWithKey(sessionID(incB, 2), phone.Own(), "", "phone"), NotByKey)
+	st.wantRefused(incB, attachWithKey(sessionID(incB, 2), alice, "SHA256:other", "alice"), NotByKey)
+	st.mustApply(incA, AddOperator{phone.Own(), "whichever", ""})
 	if _, ok := st.s.Members().Operator(alice); !ok {
 		t.Fatal("a key of hers was made an operator's, and she is none")
 	}
-	st.ok(incA, RemoveOperator{phone.Own()})
-	st.ok(incA, ReserveName{nick("al"), phone.Own(), ""})
-	st.is("al", lease.Reserved, alice)
-	st.reload()
-	st.ok(incB, by(sess(incB, 3), alice, phone, "alice"))
+	st.mustApply(incA, RemoveOperator{phone.Own()})
+	st.mustApply(incA, ReserveName{nick("al"), phone.Own(), ""})
+	st.wantNick("al", lease.Reserved, alice)
+	st.reloadFromSnapshot()
+	st.mustApply(incB, attachWithKey(sessionID(incB, 3), alice, phone, "alice"))
 }
 
-// The identity that an added key had by itself is dissolved.
-func TestAddedKeyDissolvesItsOldIdentity(t *testing.T) {
-	st := newStory(t)
-	her, hers := sess(incA, 1), sess(incB, 1)
-	token := st.attach(her, alice, nick("alice")).Token
-	own := st.attach(hers, phone.Own(), nick("stray")).Token
-	st.ok(incB, join(hers, own, "#strays"))
-	st.ok(incB, Post{Session: hers, Token: own, To: "alice", Text: "psst"})
-	st.ok(incB, KeepName{hers, own, true})
-	st.ok(incB, OpenCode{hers, own, keyring.Proof{9}})
-	st.ok(incA, OpenCode{her, token, keyring.Proof{1}})
-	st.ok(incB, AddKey{phone, keyring.Proof{1}})
-	st.told(turn.Detached, turn.Freed, turn.RoomParted, turn.RoomParted, turn.KeyAdded)
-	if e := st.last.Events[0]; e.Why != turn.KeyMoved || e.Session != hers {
+// A key that has its own identity is added to another user. The key's former identity is deleted.
+func TestAddingKeyDeletesItsFormerIdentity(t *testing.T) {
+	st := newHarness(t)
+	aliceSession, phoneSession := sessionID(incA, 1), sessionID(incB, 1)
+	token := st.attach(aliceSession, alice, nick("alice")).Token
+	own := st.attach(phoneSession, phone.Own(), nick("stray")).Token
+	st.mustApply(incB, joinCommand(phoneSession, own, "#strays"))
+	st.mustApply(incB, Post{Session: phoneSession, Token: own, To: "alice", Text: "psst"})
+	st.mustApply(incB, KeepName{phoneSession, own, true})
+	st.mustApply(incB, OpenCode{phoneSession, own, keyring.Proof{9}})
+	st.mustApply(incA, OpenCode{aliceSession, token, keyring.Proof{1}})
+	st.mustApply(incB, AddKey{phone, keyring.Proof{1}})
+	st.wantEvents(turn.Detached, turn.Freed, turn.RoomParted, turn.RoomParted, turn.KeyAdded)
+	if e := st.last.Events[0]; e.Why != turn.KeyMoved || e.Session != phoneSession {
 		t.Fatalf("told %+v", e)
 	}
 	for _, e := range st.last.Events[2:4] {
@@ -72,31 +72,31 @@ func TestAddedKeyDissolvesItsOldIdentity(t *testing.T) {
 			t.Fatalf("%q leaves %s", e.Nick, e.Place)
 		}
 	}
-	st.is("stray", lease.Free, "")
+	st.wantNick("stray", lease.Free, "")
 	if _, known := st.s.People().Get(phone.Own()); known || len(st.s.Rooms().Reads(phone.Own())) > 0 {
 		t.Fatal("it is remembered")
 	}
-	st.refused(incB, Post{Session: hers, Token: own, Room: "#lobby", Text: "x"}, NoSession)
-	st.refused(incA, AddKey{"SHA256:third", keyring.Proof{9}}, NoSuchCode) // its identity is gone
+	st.wantRefused(incB, Post{Session: phoneSession, Token: own, Room: "#lobby", Text: "x"}, NoSession)
+	st.wantRefused(incA, AddKey{"SHA256:third", keyring.Proof{9}}, NoSuchCode) // the identity that created the code was deleted
 }
 
-func TestCodeWorksOnceForTenMinutes(t *testing.T) {
-	st, her, token := linked(t)
-	st.refused(incB, AddKey{"SHA256:third", keyring.Proof{1}}, NoSuchCode)
-	st.refused(incB, AddKey{"SHA256:third", keyring.Proof{2}}, NoSuchCode)
-	open := func(n byte) { st.ok(incA, OpenCode{her, token, keyring.Proof{n}}) }
+func TestKeyCodeIsSingleUseAndExpires(t *testing.T) {
+	st, aliceSession, token := newTwoKeyHarness(t)
+	st.wantRefused(incB, AddKey{"SHA256:third", keyring.Proof{1}}, NoSuchCode)
+	st.wantRefused(incB, AddKey{"SHA256:third", keyring.Proof{2}}, NoSuchCode)
+	open := func(n byte) { st.mustApply(incA, OpenCode{aliceSession, token, keyring.Proof{n}}) }
 	open(3)
-	st.refused(incA, OpenCode{her, token, keyring.Proof{3}}, Exists)
-	st.refused(incA, OpenCode{her, token + 1, keyring.Proof{4}}, Fenced)
-	open(4) // replaces the third
-	st.refused(incB, AddKey{"SHA256:third", keyring.Proof{3}}, NoSuchCode)
-	st.pass(keyring.CodeLife - 1)
-	st.refused(incB, AddKey{phone, keyring.Proof{4}}, Exists) // the code stays valid
-	st.reload()
-	st.ok(incB, AddKey{"SHA256:third", keyring.Proof{4}})
+	st.wantRefused(incA, OpenCode{aliceSession, token, keyring.Proof{3}}, Exists)
+	st.wantRefused(incA, OpenCode{aliceSession, token + 1, keyring.Proof{4}}, Fenced)
+	open(4) // replaces code 3
+	st.wantRefused(incB, AddKey{"SHA256:third", keyring.Proof{3}}, NoSuchCode)
+	st.advanceTime(keyring.CodeLife - 1)
+	st.wantRefused(incB, AddKey{phone, keyring.Proof{4}}, Exists) // the code stays valid
+	st.reloadFromSnapshot()
+	st.mustApply(incB, AddKey{"SHA256:third", keyring.Proof{4}})
 	open(5)
-	st.pass(keyring.CodeLife)
-	st.refused(incB, AddKey{"SHA256:fourth", keyring.Proof{5}}, NoSuchCode)
+	st.advanceTime(keyring.CodeLife)
+	st.wantRefused(incB, AddKey{"SHA256:fourth", keyring.Proof{5}}, NoSuchCode)
 	open(6)
 	if n := st.s.Keys().Codes(); n != 1 {
 		t.Fatalf("%d codes are kept", n)
@@ -104,200 +104,201 @@ func TestCodeWorksOnceForTenMinutes(t *testing.T) {
 }
 
 func TestRemovedKeyEndsSessionsAndIsRefused(t *testing.T) {
-	st, her, token := linked(t)
-	there := sess(incB, 1)
-	st.ok(incB, by(there, alice, phone, "alice"))
-	st.ok(incB, by(sess(incB, 2), alice, phone, "al"))
-	st.refused(incA, RemoveKey{her, token, "SHA256:bob"}, NotThere)
-	st.refused(incB, RemoveKey{her, token, phone}, NoSession)
-	st.ok(incA, RemoveKey{her, token, phone})
-	st.told(turn.KeyRemoved, turn.Detached, turn.Detached, turn.Graced)
-	if e := st.last.Events[1]; e.Why != turn.KeyGone || e.Session != there {
+	st, aliceSession, token := newTwoKeyHarness(t)
+	phoneSession := sessionID(incB, 1)
+	st.mustApply(incB, attachWithKey(phoneSession, alice, phone, "alice"))
+	st.mustApply(incB, attachWithKey(sessionID(incB, 2), alice, phone, "al"))
+	st.wantRefused(incA, RemoveKey{aliceSession, token, "SHA256:bob"}, NotThere)
+	st.wantRefused(incB, RemoveKey{aliceSession, token, phone}, NoSession)
+	st.mustApply(incA, RemoveKey{aliceSession, token, phone})
+	st.wantEvents(turn.KeyRemoved, turn.Detached, turn.Detached, turn.Graced)
+	if e := st.last.Events[1]; e.Why != turn.KeyGone || e.Session != phoneSession {
 		t.Fatalf("told %+v", e)
 	}
-	st.is("al", lease.Grace, alice)
-	st.refused(incB, Post{Session: there, Token: token, Room: "#lobby", Text: "x"}, NoSession)
-	st.reload()
-	st.refused(incB, by(sess(incB, 3), alice, phone, "alice"), KeyDenied)
-	st.refused(incB, by(sess(incB, 3), phone.Own(), "", "phone"), KeyDenied)
-	st.refused(incA, AddOperator{phone.Own(), "", ""}, KeyDenied)
-	st.refused(incA, RemoveKey{her, token, alice.First()}, LastKey)
+	st.wantNick("al", lease.Grace, alice)
+	st.wantRefused(incB, Post{Session: phoneSession, Token: token, Room: "#lobby", Text: "x"}, NoSession)
+	st.reloadFromSnapshot()
+	st.wantRefused(incB, attachWithKey(sessionID(incB, 3), alice, phone, "alice"), KeyDenied)
+	st.wantRefused(incB, attachWithKey(sessionID(incB, 3), phone.Own(), "", "phone"), KeyDenied)
+	st.wantRefused(incA, AddOperator{phone.Own(), "", ""}, KeyDenied)
+	st.wantRefused(incA, RemoveKey{aliceSession, token, alice.First()}, LastKey)
 
-	bobs := st.attach(sess(incB, 4), bob, nick("bob")).Token
-	st.ok(incB, OpenCode{sess(incB, 4), bobs, keyring.Proof{7}})
-	st.refused(incB, AddKey{phone, keyring.Proof{7}}, KeyTaken) // she may add it again
-	st.ok(incA, OpenCode{her, token, keyring.Proof{8}})
-	st.ok(incB, AddKey{phone, keyring.Proof{8}})
-	st.ok(incB, by(sess(incB, 5), alice, phone, "alice"))
+	bobToken := st.attach(sessionID(incB, 4), bob, nick("bob")).Token
+	st.mustApply(incB, OpenCode{sessionID(incB, 4), bobToken, keyring.Proof{7}})
+	st.wantRefused(incB, AddKey{phone, keyring.Proof{7}}, KeyTaken) // only alice may add her removed key again
+	st.mustApply(incA, OpenCode{aliceSession, token, keyring.Proof{8}})
+	st.mustApply(incB, AddKey{phone, keyring.Proof{8}})
+	st.mustApply(incB, attachWithKey(sessionID(incB, 5), alice, phone, "alice"))
 }
 
-// An identity outlives its first key. That key cannot become the identity again after it
-// was removed.
+// An identity survives the removal of its first key. The removed key cannot log in as that identity again, even after
+// the user is evicted.
 func TestRemovedFirstKeyStaysDenied(t *testing.T) {
-	st, _, token := linked(t)
-	there := sess(incB, 1)
-	st.ok(incB, by(there, alice, phone, "alice"))
-	st.set(setting.LimitKeys, 2)
-	st.ok(incB, RemoveKey{there, token, alice.First()})
+	st, _, token := newTwoKeyHarness(t)
+	phoneSession := sessionID(incB, 1)
+	st.mustApply(incB, attachWithKey(phoneSession, alice, phone, "alice"))
+	st.setSetting(setting.LimitKeys, 2)
+	st.mustApply(incB, RemoveKey{phoneSession, token, alice.First()})
 	for i := range 5 {
 		p, key := keyring.Proof{byte(10 + i)}, id.Fingerprint(fmt.Sprint("SHA256:key", i))
-		st.ok(incB, OpenCode{there, token, p})
-		st.ok(incB, AddKey{key, p})
-		st.refused(incB, OpenCode{there, token, keyring.Proof{99}}, TooMany)
-		st.ok(incB, RemoveKey{there, token, key})
+		st.mustApply(incB, OpenCode{phoneSession, token, p})
+		st.mustApply(incB, AddKey{key, p})
+		st.wantRefused(incB, OpenCode{phoneSession, token, keyring.Proof{99}}, TooMany)
+		st.mustApply(incB, RemoveKey{phoneSession, token, key})
 	}
 	if n := st.s.Keys().Len(); n != 4 { // two removed keys, the first key and the phone
 		t.Fatalf("%d keys have a row", n)
 	}
-	st.refused(incA, by(sess(incA, 5), alice, "", "alice"), KeyDenied)
-	st.refused(incA, by(sess(incA, 5), "SHA256:key4", "", "k"), KeyDenied)
-	st.ok(incA, by(sess(incA, 5), "SHA256:key0", "", "k")) // forgotten: a new identity
-	st.ok(incB, Release{Session: there})
-	st.set(setting.LimitPeople, 10)
+	st.wantRefused(incA, attachWithKey(sessionID(incA, 5), alice, "", "alice"), KeyDenied)
+	st.wantRefused(incA, attachWithKey(sessionID(incA, 5), "SHA256:key4", "", "k"), KeyDenied)
+	st.mustApply(incA, attachWithKey(sessionID(incA, 5), "SHA256:key0", "", "k")) // the record of this key was evicted, so it logs in as a new identity
+	st.mustApply(incB, Release{Session: phoneSession})
+	st.setSetting(setting.LimitPeople, 10)
 	for i := range 12 {
-		s := sess(incA, uint64(20+i))
-		st.ok(incA, Attach{Session: s, Identity: id.Identity(fmt.Sprint("SHA256:p", i)), Nick: nick(fmt.Sprint("p", i))})
-		st.ok(incA, Release{Session: s})
+		s := sessionID(incA, uint64(20+i))
+		st.mustApply(incA, Attach{Session: s, Identity: id.Identity(fmt.Sprint("SHA256:p", i)), Nick: nick(fmt.Sprint("p", i))})
+		st.mustApply(incA, Release{Session: s})
 	}
 	if _, known := st.s.People().Get(alice); known {
 		t.Fatal("she is remembered")
 	}
-	st.refused(incA, by(sess(incA, 6), alice, "", "alice"), KeyDenied)
-	st.ok(incB, by(sess(incB, 6), alice, phone, "alice"))
+	st.wantRefused(incA, attachWithKey(sessionID(incA, 6), alice, "", "alice"), KeyDenied)
+	st.mustApply(incB, attachWithKey(sessionID(incB, 6), alice, phone, "alice"))
 }
 
-// When a person is forgotten, each of their keys is a new identity.
-func TestKeysAreForgottenWithPerson(t *testing.T) {
-	st, her, _ := linked(t)
-	st.ok(incA, Release{Session: her})
-	st.set(setting.LimitPeople, 10)
+// After a user is evicted, each of their keys logs in as a separate new identity.
+func TestKeysAreEvictedWithTheirUser(t *testing.T) {
+	st, aliceSession, _ := newTwoKeyHarness(t)
+	st.mustApply(incA, Release{Session: aliceSession})
+	st.setSetting(setting.LimitPeople, 10)
 	for i := range 12 {
-		s := sess(incA, uint64(20+i))
-		st.ok(incA, Attach{Session: s, Identity: id.Identity(fmt.Sprint("SHA256:p", i)), Nick: nick(fmt.Sprint("p", i))})
-		st.ok(incA, Release{Session: s})
+		s := sessionID(incA, uint64(20+i))
+		st.mustApply(incA, Attach{Session: s, Identity: id.Identity(fmt.Sprint("SHA256:p", i)), Nick: nick(fmt.Sprint("p", i))})
+		st.mustApply(incA, Release{Session: s})
 	}
 	if n := st.s.Keys().Len(); n != 0 {
 		t.Fatalf("%d keys have a row", n)
 	}
-	st.ok(incB, by(sess(incB, 1), phone.Own(), "", "phone"))
+	st.mustApply(incB, attachWithKey(sessionID(incB, 1), phone.Own(), "", "phone"))
 }
 
 func TestOperatorKeyCannotBeAddedToOthers(t *testing.T) {
-	st := newStory(t)
-	her := sess(incA, 1)
-	token := st.attach(her, alice, nick("alice")).Token
-	st.ok(incA, AddOperator{phone.Own(), "", ""})
-	st.ok(incA, OpenCode{her, token, keyring.Proof{1}})
-	st.refused(incB, AddKey{phone, keyring.Proof{1}}, KeyTaken)
-	st.ok(incA, AddOperator{alice, "", ""})
-	st.ok(incB, AddKey{phone, keyring.Proof{1}})
+	st := newHarness(t)
+	aliceSession := sessionID(incA, 1)
+	token := st.attach(aliceSession, alice, nick("alice")).Token
+	st.mustApply(incA, AddOperator{phone.Own(), "", ""})
+	st.mustApply(incA, OpenCode{aliceSession, token, keyring.Proof{1}})
+	st.wantRefused(incB, AddKey{phone, keyring.Proof{1}}, KeyTaken)
+	st.mustApply(incA, AddOperator{alice, "", ""})
+	st.mustApply(incB, AddKey{phone, keyring.Proof{1}})
 	if all := st.s.Members().Operators(); len(all) != 1 || all[0].ID != alice {
 		t.Fatalf("operators are %+v", all)
 	}
 }
 
-func TestBoundedKeys(t *testing.T) {
-	st, her, token := linked(t)
-	st.set(setting.LimitAllKeys, 10)
+func TestTotalKeyLimitIsEnforced(t *testing.T) {
+	st, aliceSession, token := newTwoKeyHarness(t)
+	st.setSetting(setting.LimitAllKeys, 10)
 	for i := range 20 {
-		a := st.do(incA, OpenCode{her, token, keyring.Proof{byte(10 + i)}})
+		a := st.applyCommand(incA, OpenCode{aliceSession, token, keyring.Proof{byte(10 + i)}})
 		if a.Code == TooMany && a.Refusal.Limit == 10 {
 			if n := st.s.Keys().Len() + st.s.Keys().Codes(); n > 10 {
 				t.Fatalf("%d keys and codes", n)
 			}
 			return
 		}
-		st.ok(incB, AddKey{id.Fingerprint(fmt.Sprint("SHA256:key", i)), keyring.Proof{byte(10 + i)}})
+		st.mustApply(incB, AddKey{id.Fingerprint(fmt.Sprint("SHA256:key", i)), keyring.Proof{byte(10 + i)}})
 	}
 	t.Fatal("there is no end")
 }
 
-// lost returns a story in which alice, who is in #ops, has lost her key and is back as stray.
-func lost(t *testing.T) (st *story, back id.Session) {
-	st = newStory(t)
-	her, back := sess(incA, 1), sess(incB, 1)
-	token := st.attach(her, alice, nick("alice")).Token
-	st.ok(incA, join(her, token, "#ops"))
-	st.ok(incA, Detach{Session: her})
-	st.ok(incB, by(back, phone.Own(), phone, "stray"))
-	return st, back
+// newLostKeyHarness returns a cluster in which alice, a member of #ops, has lost her key. She has logged in with a
+// new key under the nickname "stray".
+func newLostKeyHarness(t *testing.T) (st *harness, phoneSession id.Session) {
+	st = newHarness(t)
+	aliceSession, phoneSession := sessionID(incA, 1), sessionID(incB, 1)
+	token := st.attach(aliceSession, alice, nick("alice")).Token
+	st.mustApply(incA, joinCommand(aliceSession, token, "#ops"))
+	st.mustApply(incA, Detach{Session: aliceSession})
+	st.mustApply(incB, attachWithKey(phoneSession, phone.Own(), phone, "stray"))
+	return st, phoneSession
 }
 
-func TestOperatorGivesPersonNewKey(t *testing.T) {
-	st, back := lost(t)
-	st.ok(incA, AssignKey{alice, phone, bob})
-	st.told(turn.Detached, turn.Freed, turn.RoomParted, turn.KeyAdded)
+func TestOperatorReplacesLostKey(t *testing.T) {
+	st, phoneSession := newLostKeyHarness(t)
+	st.mustApply(incA, AssignKey{alice, phone, bob})
+	st.wantEvents(turn.Detached, turn.Freed, turn.RoomParted, turn.KeyAdded)
 	if e := st.last.Events[3]; e.Identity != alice || e.Why != turn.ByOperator || e.By != bob {
 		t.Fatalf("told %+v", e)
 	}
-	st.reload()
-	st.refused(incB, by(back, phone.Own(), phone, "stray"), NotByKey)
-	st.ok(incB, by(back, alice, phone, "alice"))
+	st.reloadFromSnapshot()
+	st.wantRefused(incB, attachWithKey(phoneSession, phone.Own(), phone, "stray"), NotByKey)
+	st.mustApply(incB, attachWithKey(phoneSession, alice, phone, "alice"))
 	if !st.s.Rooms().In("#ops", alice) {
 		t.Fatal("she is not in her room")
 	}
-	st.refused(incA, AssignKey{alice, phone, bob}, Exists)
-	st.refused(incA, RevokeKey{bob, phone, bob}, NotThere)
-	st.ok(incA, RevokeKey{alice, alice.First(), bob})
+	st.wantRefused(incA, AssignKey{alice, phone, bob}, Exists)
+	st.wantRefused(incA, RevokeKey{bob, phone, bob}, NotThere)
+	st.mustApply(incA, RevokeKey{alice, alice.First(), bob})
 	if e := st.last.Events[0]; e.Kind != turn.KeyRemoved || e.Why != turn.ByOperator || e.By != bob {
 		t.Fatalf("told %+v", e)
 	}
-	st.refused(incA, by(sess(incA, 2), alice, "", "alice"), KeyDenied)
-	st.refused(incA, RevokeKey{alice, phone, bob}, LastKey)
-	st.ok(incA, AssignKey{alice, alice.First(), bob}) // the key was found again
-	st.ok(incA, by(sess(incA, 2), alice, "", "alice"))
+	st.wantRefused(incA, attachWithKey(sessionID(incA, 2), alice, "", "alice"), KeyDenied)
+	st.wantRefused(incA, RevokeKey{alice, phone, bob}, LastKey)
+	st.mustApply(incA, AssignKey{alice, alice.First(), bob}) // the key was found again
+	st.mustApply(incA, attachWithKey(sessionID(incA, 2), alice, "", "alice"))
 }
 
 func TestOperatorCannotAssignKeysOfOthers(t *testing.T) {
-	st, back := lost(t)
-	st.refused(incA, AssignKey{"SHA256:unknown", phone, ""}, NoSuchName)
-	st.refused(incA, AssignKey{id.Guest("1"), phone, ""}, NoKey)
-	st.refused(incA, AssignKey{alice, id.Guest("1").First(), ""}, NoKey)
+	st, phoneSession := newLostKeyHarness(t)
+	st.wantRefused(incA, AssignKey{"SHA256:unknown", phone, ""}, NoSuchName)
+	st.wantRefused(incA, AssignKey{id.Guest("1"), phone, ""}, NoKey)
+	st.wantRefused(incA, AssignKey{alice, id.Guest("1").First(), ""}, NoKey)
 	token := st.s.Lease().Name("stray").Token
-	st.ok(incB, KeepName{back, token, true})
-	st.refused(incA, AssignKey{alice, phone, ""}, Taken)
-	st.ok(incB, KeepName{back, token, false})
-	st.ok(incA, Ban{What: ban.Out, Subject: "SHA256:banned"})
-	st.refused(incA, AssignKey{alice, "SHA256:banned", ""}, Barred)
-	st.ok(incA, AddOperator{phone.Own(), "", ""})
-	st.refused(incA, AssignKey{alice, phone, ""}, KeyTaken)
-	st.ok(incA, RemoveOperator{phone.Own()})
-	st.ok(incA, AssignKey{phone.Own(), "SHA256:second", ""})
-	st.refused(incA, AssignKey{alice, phone, ""}, KeyTaken)
-	st.refused(incA, AssignKey{alice, "SHA256:second", ""}, KeyTaken)
-	st.set(setting.LimitKeys, 1)
-	st.refused(incA, AssignKey{alice, "SHA256:third", ""}, TooMany)
+	st.mustApply(incB, KeepName{phoneSession, token, true})
+	st.wantRefused(incA, AssignKey{alice, phone, ""}, Taken)
+	st.mustApply(incB, KeepName{phoneSession, token, false})
+	st.mustApply(incA, Ban{What: ban.Out, Subject: "SHA256:banned"})
+	st.wantRefused(incA, AssignKey{alice, "SHA256:banned", ""}, Barred)
+	st.mustApply(incA, AddOperator{phone.Own(), "", ""})
+	st.wantRefused(incA, AssignKey{alice, phone, ""}, KeyTaken)
+	st.mustApply(incA, RemoveOperator{phone.Own()})
+	st.mustApply(incA, AssignKey{phone.Own(), "SHA256:second", ""})
+	st.wantRefused(incA, AssignKey{alice, phone, ""}, KeyTaken)
+	st.wantRefused(incA, AssignKey{alice, "SHA256:second", ""}, KeyTaken)
+	st.setSetting(setting.LimitKeys, 1)
+	st.wantRefused(incA, AssignKey{alice, "SHA256:third", ""}, TooMany)
 }
 
-// A thief of a key may have opened the code.
-func TestRemovalOfKeyClosesCodeFromLevel3(t *testing.T) {
+// Removing a key must cancel the user's pending code, because the code may have been created with the stolen key.
+func TestKeyRemovalCancelsPendingCodeFromLevel3(t *testing.T) {
 	for level, want := range map[uint64]Code{2: OK, 3: NoSuchCode} {
 		for _, byOperator := range []bool{false, true} {
-			st, a, b := storyAt(t, level), incA+200, incB+200
-			her, thief := sess(a, 1), sess(b, 1)
-			token := st.attach(her, alice, nick("alice")).Token
-			st.ok(a, AssignKey{Who: alice, Key: phone})
-			st.ok(b, by(thief, alice, phone, "alice"))
-			st.ok(b, OpenCode{thief, token, keyring.Proof{1}})
+			st, a, b := newHarnessAtLevel(t, level), incA+200, incB+200
+			aliceSession, thief := sessionID(a, 1), sessionID(b, 1)
+			token := st.attach(aliceSession, alice, nick("alice")).Token
+			st.mustApply(a, AssignKey{Who: alice, Key: phone})
+			st.mustApply(b, attachWithKey(thief, alice, phone, "alice"))
+			st.mustApply(b, OpenCode{thief, token, keyring.Proof{1}})
 			if byOperator {
-				st.ok(a, RevokeKey{Who: alice, Key: phone})
+				st.mustApply(a, RevokeKey{Who: alice, Key: phone})
 			} else {
-				st.ok(a, RemoveKey{her, token, phone})
+				st.mustApply(a, RemoveKey{aliceSession, token, phone})
 			}
-			st.reload()
-			if got := st.do(b, AddKey{"SHA256:thief", keyring.Proof{1}}).Code; got != want {
+			st.reloadFromSnapshot()
+			if got := st.applyCommand(b, AddKey{"SHA256:thief", keyring.Proof{1}}).Code; got != want {
 				t.Errorf("level %d, by an operator: %v: the code is answered with %v", level, byOperator, got)
 			}
 		}
 	}
 }
 
-func TestAssignedKeyHasNoLoginFromLevel3(t *testing.T) {
+func TestAssignKeyDoesNotCountAsLoginFromLevel3(t *testing.T) {
 	for level, want := range map[uint64]bool{2: true, 3: false} {
-		st, a := storyAt(t, level), incA+200
-		st.attach(sess(a, 1), alice, nick("alice"))
-		st.pass(id.Second)
-		st.ok(a, AssignKey{Who: alice, Key: phone})
+		st, a := newHarnessAtLevel(t, level), incA+200
+		st.attach(sessionID(a, 1), alice, nick("alice"))
+		st.advanceTime(id.Second)
+		st.mustApply(a, AssignKey{Who: alice, Key: phone})
 		if k, _ := st.s.Keys().Key(phone); (k.Used != 0) != want {
 			t.Errorf("level %d: the key is %+v", level, k)
 		}

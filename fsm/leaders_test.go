@@ -10,131 +10,132 @@ import (
 	"moniker/test/long"
 )
 
-// leaderSim simulates leaders in real time. They change, stall or lose their majority, and
-// stamp the entries that they commit. nodeA lives and renews all the time, and nodeB died
-// at the start. test/model checks the same rules in every combination.
+// leaderSim simulates a sequence of leaders that timestamp and commit entries. Leaders change, stall or lose their
+// majority at random. nodeA stays up and renews its lease throughout, while nodeB is dead from the start. test/model
+// checks the same rules exhaustively.
 type leaderSim struct {
-	*story
-	rand    *rand.Rand
-	rules   rules
-	real    id.Time // since the start
-	led     id.Time // the time with a working leader
-	anchor  id.Time
-	mark    id.Time // when the leader last advanced its clock
-	credit  id.Duration
-	skew    id.Duration // of the leader's wall clock
-	booted  id.Time     // when the leader's process started
-	heard   id.Time     // when a renewal of nodeA was last accepted
-	waiting bool        // the leader has a renewal of nodeA
+	*harness
+	rand           *rand.Rand
+	faults         clockFaults
+	real           id.Time // simulated real time since the start
+	timeWithLeader id.Time // total time during which there was a working leader
+	anchor         id.Time
+	lastAdvance    id.Time // when the leader last advanced its clock
+	credit         id.Duration
+	skew           id.Duration // the error of the leader's wall clock
+	booted         id.Time     // when the leader's process started
+	lastRenewal    id.Time     // when a renewal of nodeA was last accepted
+	renewalPending bool        // whether the leader has an uncommitted renewal from nodeA
 }
 
-// rules turns off rules that leaders keep.
-type rules struct {
-	noAnchor  bool // the clock starts at the start of the process, not at the state's time
+// clockFaults selects bugs to inject into the clock of the simulated leaders.
+type clockFaults struct {
+	noAnchor  bool // the clock counts from process start instead of from the state's cluster time
 	wallClock bool // stamps are wall-clock time
-	noCap     bool // a stall adds its whole length
-	stepsBack bool // with wallClock: clocks are only behind
+	noCap     bool // the full length of a stall is added to cluster time
+	stepsBack bool // wall clocks are always behind real time; used with wallClock
 }
 
-const step = 250 * id.Millisecond
+const simStep = 250 * id.Millisecond
 
-// run simulates for so long and returns the first law that is broken.
-func (r *leaderSim) run(long id.Duration) *breach {
-	away := id.Time(0) // the end of a time without a working leader
-	r.newLeader()
-	for tried := id.Time(0); r.real < id.Time(long); r.real += id.Time(step) {
-		if r.real < away {
-			continue // what nodeA sends now is lost
+// run runs the simulation for the given duration and returns the first invariant violation, or nil.
+func (r *leaderSim) run(duration id.Duration) *violation {
+	stallEnd := id.Time(0) // when the current period without a working leader ends
+	r.electLeader()
+	for tried := id.Time(0); r.real < id.Time(duration); r.real += id.Time(simStep) {
+		if r.real < stallEnd {
+			continue // renewals sent during a stall are lost
 		}
-		// nodeA renews every third of the ttl, and every second while there is no answer.
-		if r.real-tried >= id.Time(id.Second) && r.real-r.heard >= id.Time(ttl)/3 {
-			tried, r.waiting = r.real, true
+		// nodeA renews three times per TTL, and retries every second until it gets an answer.
+		if r.real-tried >= id.Time(id.Second) && r.real-r.lastRenewal >= id.Time(ttl)/3 {
+			tried, r.renewalPending = r.real, true
 		}
-		r.led += id.Time(step)
+		r.timeWithLeader += id.Time(simStep)
 		switch pick := r.rand.IntN(100); {
 		case pick < 3:
-			away = r.real.Add(id.Duration(r.rand.IntN(60)) * id.Second)
-			tried = away - id.Time(r.rand.IntN(4))*id.Time(step)
+			stallEnd = r.real.Add(id.Duration(r.rand.IntN(60)) * id.Second)
+			tried = stallEnd - id.Time(r.rand.IntN(4))*id.Time(simStep)
 			continue
 		case pick < 6:
-			r.waiting = false // lost with the leader
+			r.renewalPending = false // the pending renewal is lost with the old leader
 			r.real += id.Time(300+r.rand.IntN(20_000)) * id.Time(id.Millisecond)
-			r.newLeader()
+			r.electLeader()
 			continue
-		case pick < 8 && !r.rules.stepsBack:
+		case pick < 8 && !r.faults.stepsBack:
 			r.skew = id.Duration(r.rand.IntN(120)-60) * id.Second
 		}
-		if b := r.commit(); b != nil {
+		if b := r.commitPending(); b != nil {
 			return b
 		}
 	}
 	return nil
 }
 
-// newLeader starts a new leader.
-func (r *leaderSim) newLeader() {
+// electLeader starts a new leader.
+func (r *leaderSim) electLeader() {
 	r.term++
-	r.anchor, r.mark, r.credit = r.s.Time(), r.real, 0
+	r.anchor, r.lastAdvance, r.credit = r.s.Time(), r.real, 0
 	r.skew = id.Duration(r.rand.IntN(120)-60) * id.Second
 	r.booted = r.real - id.Time(r.rand.IntN(100))*id.Time(id.Second)
-	if r.rules.stepsBack {
+	if r.faults.stepsBack {
 		r.skew = -id.Duration(r.rand.IntN(3600)) * id.Second
 	}
-	r.entryAt(LeaderStart{nodeA})
+	r.applyCommands(LeaderStart{nodeA})
 }
 
-// stamp returns the leader's time.
-func (r *leaderSim) stamp() id.Time {
-	elapsed := r.real.Sub(r.mark)
-	r.mark = r.real
-	if !r.rules.noCap {
+// advanceClock advances the leader's clock and returns the timestamp for its next entry.
+func (r *leaderSim) advanceClock() id.Time {
+	elapsed := r.real.Sub(r.lastAdvance)
+	r.lastAdvance = r.real
+	if !r.faults.noCap {
 		elapsed = min(elapsed, id.Second)
 	}
 	r.credit += elapsed
 	switch {
-	case r.rules.wallClock:
+	case r.faults.wallClock:
 		return r.real.Add(r.skew)
-	case r.rules.noAnchor:
+	case r.faults.noAnchor:
 		return r.real - r.booted
 	}
 	return r.anchor.Add(r.credit)
 }
 
-func (r *leaderSim) entryAt(cs ...Command) Outcome {
+func (r *leaderSim) applyCommands(cs ...Command) Outcome {
 	var ps []Proposal
 	for _, c := range cs {
 		ps = append(ps, Proposal{Command: c})
 	}
-	now := r.stamp()
-	return r.stamped(Stamp{Term: r.term, Now: now}, r.term, ps...)
+	now := r.advanceClock()
+	return r.applyWithStamp(Stamp{Term: r.term, Now: now}, r.term, ps...)
 }
 
-// commit applies an entry with what is waiting, and a Tick if one is due.
-func (r *leaderSim) commit() *breach {
+// commitPending applies an entry with the pending renewal, if any, and a Tick if one is due. It returns a violation
+// if a lease expires too early or too late.
+func (r *leaderSim) commitPending() *violation {
 	var cs []Command
-	if r.waiting {
-		r.counts[incA]++
-		cs = append(cs, Renew{Incarnation: incA, Counter: r.counts[incA]})
-		r.waiting, r.heard = false, r.real
+	if r.renewalPending {
+		r.renewCounters[incA]++
+		cs = append(cs, Renew{Incarnation: incA, Counter: r.renewCounters[incA]})
+		r.renewalPending, r.lastRenewal = false, r.real
 	}
-	if due, some := r.s.Due(); some && due <= r.s.Time() {
+	if due, ok := r.s.Due(); ok && due <= r.s.Time() {
 		cs = append(cs, Tick{})
 	}
-	out := r.entryAt(cs...)
+	out := r.applyCommands(cs...)
 	for _, e := range out.Events {
 		if e.Kind == turn.NodeDown && e.Session.Incarnation == incA {
-			return &breach{neverEarly, fmt.Sprintf("nodeA renewed all the time, and ends after %d s", r.real/1_000_000)}
+			return &violation{neverEarly, fmt.Sprintf("nodeA renewed all the time, and ends after %d s", r.real/1_000_000)}
 		}
 	}
-	// Each leader may lose its last second and extend the lease once.
-	if most := id.Time(2*ttl) + id.Time(r.term+4)*id.Time(id.Second); r.s.Lease().Live(incB) && r.led > most {
-		return &breach{neverLate, fmt.Sprintf("nodeB is dead for %d s, of which there was a leader for %d", r.real/1_000_000, r.led/1_000_000)}
+	// The bound allows for one extension of the lease, and for one second of cluster time lost per leader.
+	if limit := id.Time(2*ttl) + id.Time(r.term+4)*id.Time(id.Second); r.s.Lease().Live(incB) && r.timeWithLeader > limit {
+		return &violation{neverLate, fmt.Sprintf("nodeB is dead for %d s, of which there was a leader for %d", r.real/1_000_000, r.timeWithLeader/1_000_000)}
 	}
 	return nil
 }
 
-func live(t testing.TB, seed uint64, rules rules) *breach {
-	r := &leaderSim{story: newStory(t), rand: rand.New(rand.NewPCG(seed, 2)), rules: rules}
+func simulateLeaders(t testing.TB, seed uint64, rules clockFaults) *violation {
+	r := &leaderSim{harness: newHarness(t), rand: rand.New(rand.NewPCG(seed, 2)), faults: rules}
 	return r.run(5 * id.Minute)
 }
 
@@ -143,28 +144,28 @@ func live(t testing.TB, seed uint64, rules rules) *breach {
 func TestLeasesExpireOnTimeThroughLeaderChanges(t *testing.T) {
 	t.Parallel()
 	for seed := range long.Size[uint64](20, 50, 200) {
-		if b := live(t, seed, rules{}); b != nil {
+		if b := simulateLeaders(t, seed, clockFaults{}); b != nil {
 			t.Fatalf("seed %d: %v", seed, b)
 		}
 	}
 }
 
-// The simulation finds leaders that break a rule.
-func TestWrongStampsAreCaught(t *testing.T) {
+// The simulation must report a violation for each bug that is injected into the leaders' clocks.
+func TestSimulationDetectsFaultyLeaderClocks(t *testing.T) {
 	for name, c := range map[string]struct {
-		rules rules
+		rules clockFaults
 		law   string
 	}{
-		"wall-clock stamps":                    {rules{wallClock: true}, neverEarly},
-		"wall clocks that were set back":       {rules{wallClock: true, stepsBack: true}, neverLate},
-		"a stamp that is not anchored":         {rules{noAnchor: true}, neverEarly},
-		"a stamp that is anchored in its past": {rules{noAnchor: true}, neverLate},
-		"a stall that counts":                  {rules{noCap: true}, neverEarly},
+		"wall-clock stamps":                    {clockFaults{wallClock: true}, neverEarly},
+		"wall clocks that were set back":       {clockFaults{wallClock: true, stepsBack: true}, neverLate},
+		"a stamp that is not anchored":         {clockFaults{noAnchor: true}, neverEarly},
+		"a stamp that is anchored in its past": {clockFaults{noAnchor: true}, neverLate},
+		"a stall that counts":                  {clockFaults{noCap: true}, neverEarly},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(300) {
-				if b := live(t, seed, c.rules); b != nil && b.law == c.law {
-					t.Logf("seed %d: %s", seed, b.how)
+				if b := simulateLeaders(t, seed, c.rules); b != nil && b.invariant == c.law {
+					t.Logf("seed %d: %s", seed, b.detail)
 					return
 				}
 			}

@@ -18,49 +18,49 @@ import (
 	"moniker/test/long"
 )
 
-// hashOfLevel1 is what release 0.1.0 gives. If it changes, existing clusters stop.
+// hashOfLevel1 is the hash that release 0.1.0 computes for the test logs. A code change that alters it would halt
+// existing clusters.
 const hashOfLevel1 = "b3279404ad5db3893fb89941a47e6a46967109b3aa7ba58dc24b01b0aa55f4ee"
 
-// Each entry does at level 1 what it did in release 0.1.0. The logs reach the limits for
-// people, messages and changes of ownership again and again. Answers, events and rows are
-// part of the rolling hash.
-func TestEntriesOfLevel1KeepTheirHashes(t *testing.T) {
+// At level 1, every entry must have the same effect as in release 0.1.0. The logs repeatedly reach the limits on
+// users, messages and ownership changes. The rolling hash covers answers, events and rows.
+func TestLevel1ReplayHashIsStable(t *testing.T) {
 	long.SkipIfShort(t, "it replays long logs")
 	t.Parallel()
 	sum := sha256.New()
 	for seed := range uint64(60) {
-		town := &town{story: openStory(t), rand: rand.New(rand.NewPCG(seed, 7)), inc: incA}
+		workload := &level1Workload{harness: newHarnessAllowingGuests(t), rand: rand.New(rand.NewPCG(seed, 7)), inc: incA}
 		for name, v := range map[setting.Name]int64{
 			setting.LimitPeople: 15, setting.LimitAllMessages: 100, setting.LimitRoomMessages: 20, setting.LimitRoomBytes: 4 << 10,
 			setting.LimitTrail: 100, setting.LimitNameTrail: 5, setting.LimitAllKeys: 30,
 		} {
-			town.s.setting.Set(&town.s.turn, setting.Row{Name: name, Value: v}) // in any order, because it is no entry
+			workload.s.setting.Set(&workload.s.turn, setting.Row{Name: name, Value: v}) // map order does not matter, because these changes bypass the log
 		}
 		for range 300 {
-			town.live()
+			workload.applyRandomEntry()
 		}
-		if err := town.s.Invariants(); err != nil {
+		if err := workload.s.Invariants(); err != nil {
 			t.Fatal(err)
 		}
-		sum.Write(binary.BigEndian.AppendUint64(nil, town.s.Check().Hash))
+		sum.Write(binary.BigEndian.AppendUint64(nil, workload.s.Check().Hash))
 	}
 	if got := hex.EncodeToString(sum.Sum(nil)); got != hashOfLevel1 {
 		t.Errorf("the hash is %s, in release 0.1.0 it was %s", got, hashOfLevel1)
 	}
 }
 
-// town is a small cluster that is full of people who come and go. It must not share code
-// with other tests that draw commands, because its logs may never change.
-type town struct {
-	*story
-	rand *rand.Rand
-	inc  id.Incarnation
-	came uint64
+// level1Workload generates and applies a pseudo-random level 1 log in which users log in, chat and leave. It must not
+// share code with other command generators, because its logs must never change.
+type level1Workload struct {
+	*harness
+	rand   *rand.Rand
+	inc    id.Incarnation
+	logins uint64
 }
 
-func (w *town) one(of int) bool { return w.rand.IntN(of) == 0 }
+func (w *level1Workload) oneIn(of int) bool { return w.rand.IntN(of) == 0 }
 
-func (w *town) who() id.Identity {
+func (w *level1Workload) randomIdentity() id.Identity {
 	n := w.rand.IntN(42)
 	if n >= 40 {
 		return id.Guest(fmt.Sprint(n))
@@ -68,19 +68,21 @@ func (w *town) who() id.Identity {
 	return id.Identity(fmt.Sprintf("SHA256:%02d", n))
 }
 
-func (w *town) room() string { return []string{room.Lobby, "#a", "#b", "#c"}[w.rand.IntN(4)] }
+func (w *level1Workload) randomRoom() string {
+	return []string{room.Lobby, "#a", "#b", "#c"}[w.rand.IntN(4)]
+}
 
-func (w *town) live() {
+func (w *level1Workload) applyRandomEntry() {
 	var body []byte
 	n := 1 + w.rand.IntN(6)
 	w.now = w.now.Add(id.Duration(w.rand.IntN(4)) * id.Second)
-	if w.one(30) {
+	if w.oneIn(30) {
 		w.now = w.now.Add(20 * id.Minute)
 	}
 	for range n {
-		body = w.proposal(w.inc, w.command()).Encode(body)
+		body = w.nextProposal(w.inc, w.randomLevel1Command()).Encode(body)
 	}
-	body = propose(Tick{}).Encode(body)
+	body = sampleProposal(Tick{}).Encode(body)
 	w.index++
 	if _, err := w.s.Apply(w.index, 1, EncodeEntry(nil, Stamp{Term: 1, Now: w.now, Wall: id.Wall(w.now)}, n+1, body)); err != nil {
 		w.t.Fatal(err)
@@ -88,17 +90,17 @@ func (w *town) live() {
 	if !w.s.Lease().Live(w.inc) {
 		m, _ := w.s.Members().Member(nodeA)
 		w.inc = m.Incarnation + 1
-		w.ok(0, Register{Node: nodeA, Incarnation: w.inc, Replaces: m.Incarnation, Version: 1})
+		w.mustApply(0, Register{Node: nodeA, Incarnation: w.inc, Replaces: m.Incarnation, Version: 1})
 	}
 }
 
-func (w *town) command() Command {
+func (w *level1Workload) randomLevel1Command() Command {
 	all := w.s.Lease().Sessions()
-	if len(all) < 6 || w.one(4) {
-		who := w.who()
-		w.came++
+	if len(all) < 6 || w.oneIn(4) {
+		who := w.randomIdentity()
+		w.logins++
 		name := fmt.Sprint(who, w.rand.IntN(2))
-		return Attach{Session: sess(w.inc, w.came), Identity: who, Nick: lease.Nick{Display: name, Key: name, Skeletons: [2]string{name, name}}}
+		return Attach{Session: sessionID(w.inc, w.logins), Identity: who, Nick: lease.Nick{Display: name, Key: name, Skeletons: [2]string{name, name}}}
 	}
 	row := all[w.rand.IntN(len(all))]
 	s, token, other := row.ID, w.s.Lease().Name(row.Nick).Token, all[w.rand.IntN(len(all))]
@@ -108,11 +110,11 @@ func (w *town) command() Command {
 	case 3, 4:
 		return Detach{Session: s}
 	case 5, 6:
-		return join(s, token, w.room())
+		return joinCommand(s, token, w.randomRoom())
 	case 7:
-		return Part{s, token, w.room()}
+		return Part{s, token, w.randomRoom()}
 	case 8:
-		return RoomBan{s, token, w.room(), ban.Kind(1 + w.rand.IntN(2)), other.Identity, id.Duration(w.rand.IntN(3)) * id.Second, "why"}
+		return RoomBan{s, token, w.randomRoom(), ban.Kind(1 + w.rand.IntN(2)), other.Identity, id.Duration(w.rand.IntN(3)) * id.Second, "why"}
 	case 9:
 		return Ban{ban.Mute, string(other.Identity), id.Duration(1+w.rand.IntN(5)) * id.Second, "why", ""}
 	case 10:
@@ -120,27 +122,27 @@ func (w *town) command() Command {
 	case 11:
 		return AddKey{id.Fingerprint(fmt.Sprintf("SHA256:key%d", w.rand.IntN(9))), keyring.Proof{byte(1 + w.rand.IntN(3))}}
 	case 12:
-		return KeepName{s, token, w.one(2)}
+		return KeepName{s, token, w.oneIn(2)}
 	case 13:
-		return SetIgnored{s, token, w.who(), !w.one(3)}
+		return SetIgnored{s, token, w.randomIdentity(), !w.oneIn(3)}
 	case 14:
 		return SetOwn{s, token, profile.Bio, []string{"", "a", "b"}[w.rand.IntN(3)]}
 	case 15:
-		return Invite{s, token, w.room(), other.Identity}
+		return Invite{s, token, w.randomRoom(), other.Identity}
 	case 16:
-		place := w.room()
-		if said := w.s.History().Last(place, 5); len(said) > 0 {
-			if w.one(2) {
-				return Amend{s, token, place, said[0].ID, "again"}
+		place := w.randomRoom()
+		if messages := w.s.History().Last(place, 5); len(messages) > 0 {
+			if w.oneIn(2) {
+				return Amend{s, token, place, messages[0].ID, "again"}
 			}
-			return React{s, token, place, said[0].ID, "+1", true}
+			return React{s, token, place, messages[0].ID, "+1", true}
 		}
 	case 17, 18, 19:
 		return Post{Session: s, Token: token, To: other.Nick, Text: fmt.Sprintf("%0*d", 1+w.rand.IntN(300), 0)}
 	case 20:
-		if w.one(10) {
+		if w.oneIn(10) {
 			return SetAway{s, token, true, "away"}
 		}
 	}
-	return Post{Session: s, Token: token, Room: w.room(), Text: fmt.Sprintf("%0*d", 1+w.rand.IntN(900), 0), Line: fmt.Sprint(w.rand.IntN(9))}
+	return Post{Session: s, Token: token, Room: w.randomRoom(), Text: fmt.Sprintf("%0*d", 1+w.rand.IntN(900), 0), Line: fmt.Sprint(w.rand.IntN(9))}
 }

@@ -20,26 +20,27 @@ import (
 	"moniker/test/long"
 )
 
-// hashOfLevel2 is what release 0.2.0 gives. If it changes, existing clusters stop.
+// hashOfLevel2 is the hash that release 0.2.0 computes for the test logs. A code change that alters it would halt
+// existing clusters.
 const hashOfLevel2 = "4b617cd1fc6947607a6b8ad205db6182983bf1fcd4687b5cd9085c01227048aa"
 
-// Each entry does at level 2 what it did in release 0.2.0. The logs begin at level 1, and have every
-// command of both levels. Answers, events and rows are part of the rolling hash, and the digest has
-// the bytes of a snapshot.
-func TestEntriesOfLevel2KeepTheirHashes(t *testing.T) {
+// At level 2, every entry must have the same effect as in release 0.2.0. The logs start at level 1 and contain every
+// command of both levels. The rolling hash covers answers, events and rows, and the digest covers the snapshot
+// encoding.
+func TestLevel2ReplayHashIsStable(t *testing.T) {
 	long.SkipIfShort(t, "it replays long logs")
 	t.Parallel()
 	sum := sha256.New()
-	accepted := map[Kind]bool{KindFound: true} // by openStory
+	accepted := map[Kind]bool{KindFound: true} // the harness applies Found during setup
 	for seed := range uint64(24) {
-		c := &city{town: &town{story: openStory(t), rand: rand.New(rand.NewPCG(seed, 2)), inc: incA}, accepted: accepted}
-		c.ok(0, Register{Node: nodeB, Incarnation: incB + 1, Replaces: incB, Version: 2})
-		c.restart()
+		c := &level2Workload{level1Workload: &level1Workload{harness: newHarnessAllowingGuests(t), rand: rand.New(rand.NewPCG(seed, 2)), inc: incA}, accepted: accepted}
+		c.mustApply(0, Register{Node: nodeB, Incarnation: incB + 1, Replaces: incB, Version: 2})
+		c.restartNode()
 		for i := range 500 {
 			if i == int(seed)*5 {
 				c.apply(RaiseLevel{Level: 2})
 			}
-			c.live()
+			c.applyRandomEntry()
 		}
 		if err := c.s.Invariants(); err != nil || c.s.Level() != 2 {
 			t.Fatalf("seed %d: level %d: %v", seed, c.s.Level(), err)
@@ -47,8 +48,8 @@ func TestEntriesOfLevel2KeepTheirHashes(t *testing.T) {
 		fmt.Fprintln(sum, c.s.Check().Hash, c.s.Digest())
 	}
 	for kind := KindLeaderStart; kind <= KindForgetMember; kind++ {
-		if blank, _ := kind.command(); !accepted[kind] {
-			t.Errorf("no log has a %T that is accepted", blank)
+		if empty, _ := kind.spec(); !accepted[kind] {
+			t.Errorf("no log has a %T that is accepted", empty)
 		}
 	}
 	if got := hex.EncodeToString(sum.Sum(nil)); got != hashOfLevel2 {
@@ -56,144 +57,147 @@ func TestEntriesOfLevel2KeepTheirHashes(t *testing.T) {
 	}
 }
 
-// city is a town with operators, bots and nodes that come and go. Its logs may never change either.
-type city struct {
-	*town
+// level2Workload generates and applies a pseudo-random level 2 log. It extends level1Workload with operators, bots
+// and membership changes. Its logs must never change.
+type level2Workload struct {
+	*level1Workload
 	accepted map[Kind]bool
 }
 
-func oneOf[T any](c *city, all ...T) T { return all[c.rand.IntN(len(all))] }
+func oneOf[T any](c *level2Workload, all ...T) T { return all[c.rand.IntN(len(all))] }
 
 // apply applies an entry with these commands.
-func (c *city) apply(commands ...Command) {
+func (w *level2Workload) apply(commands ...Command) {
 	var body []byte
 	for _, command := range commands {
-		body = c.proposal(c.inc, command).Encode(body)
+		body = w.nextProposal(w.inc, command).Encode(body)
 	}
-	c.index++
-	out, err := c.s.Apply(c.index, c.term, EncodeEntry(nil, Stamp{Term: c.term, Now: c.now, Wall: id.Wall(c.now)}, len(commands), body))
+	w.index++
+	out, err := w.s.Apply(w.index, w.term, EncodeEntry(nil, Stamp{Term: w.term, Now: w.now, Wall: id.Wall(w.now)}, len(commands), body))
 	if err != nil {
-		c.t.Fatal(err)
+		w.t.Fatal(err)
 	}
 	for i, a := range out.Answers {
-		c.accepted[commands[i].Kind()] = c.accepted[commands[i].Kind()] || a.Code == OK
+		w.accepted[commands[i].Kind()] = w.accepted[commands[i].Kind()] || a.Code == OK
 	}
 }
 
-func (c *city) restart() {
-	m, _ := c.s.Members().Member(nodeA)
-	c.inc = m.Incarnation + 1
-	c.apply(Register{Node: nodeA, Incarnation: c.inc, Replaces: m.Incarnation, Version: 2})
+func (w *level2Workload) restartNode() {
+	m, _ := w.s.Members().Member(nodeA)
+	w.inc = m.Incarnation + 1
+	w.apply(Register{Node: nodeA, Incarnation: w.inc, Replaces: m.Incarnation, Version: 2})
 }
 
-func (c *city) live() {
-	c.pass(id.Duration(c.rand.IntN(3)) * id.Second)
-	if c.one(40) {
-		c.pass(oneOf(c, 11*id.Second, 20*id.Minute, 20*id.Minute, 8*id.Day, 31*id.Day))
+func (w *level2Workload) applyRandomEntry() {
+	w.advanceTime(id.Duration(w.rand.IntN(3)) * id.Second)
+	if w.oneIn(40) {
+		w.advanceTime(oneOf(w, 11*id.Second, 20*id.Minute, 20*id.Minute, 8*id.Day, 31*id.Day))
 	}
-	if c.one(60) {
-		c.term++
-		c.apply(LeaderStart{nodeA})
+	if w.oneIn(60) {
+		w.term++
+		w.apply(LeaderStart{nodeA})
 	}
 	var commands []Command
-	for range 1 + c.rand.IntN(6) {
-		commands = append(commands, c.draw())
+	for range 1 + w.rand.IntN(6) {
+		commands = append(commands, w.randomCommand())
 	}
-	if !c.one(4) {
-		commands = append(commands, Renew{Incarnation: c.inc, Counter: uint64(c.index)})
+	if !w.oneIn(4) {
+		commands = append(commands, Renew{Incarnation: w.inc, Counter: uint64(w.index)})
 	}
-	c.apply(append(commands, Tick{})...)
-	if !c.s.Lease().Live(c.inc) {
-		c.restart()
+	w.apply(append(commands, Tick{})...)
+	if !w.s.Lease().Live(w.inc) {
+		w.restartNode()
 	}
 }
 
-// draw returns a command that the log may hold at its level.
-func (c *city) draw() Command {
+// randomCommand returns a random command that is valid at the current feature level.
+func (w *level2Workload) randomCommand() Command {
 	var command Command
-	switch sessions, n := c.s.Lease().Sessions(), c.rand.IntN(20); {
+	switch sessions, n := w.s.Lease().Sessions(), w.rand.IntN(20); {
 	case len(sessions) < 6 || n < 8:
-		command = c.command()
+		command = w.randomLevel1Command()
 	case n < 15:
-		command = c.ofUser(oneOf(c, sessions...), oneOf(c, sessions...))
+		command = w.randomUserCommand(oneOf(w, sessions...), oneOf(w, sessions...))
 	case n < 18:
-		command = c.ofOperator(oneOf(c, sessions...))
+		command = w.randomOperatorCommand(oneOf(w, sessions...))
 	case n < 19:
-		command = c.setting()
+		command = w.randomSettingCommand()
 	default:
-		command = c.ofNode()
+		command = w.randomNodeCommand()
 	}
-	if _, newer := RefuseNewer(command, min(c.s.Level(), 2)); newer {
+	if _, newer := RefuseNewer(command, min(w.s.Level(), 2)); newer {
 		return Tick{}
 	}
-	if login, ok := command.(Attach); ok && c.s.Level() >= 2 {
-		login.Address, login.For = fmt.Sprint("192.0.2.", c.rand.IntN(12)), oneOf(c, ForUser, ForUser, ForCommand)
+	if login, ok := command.(Attach); ok && w.s.Level() >= 2 {
+		login.Address, login.For = fmt.Sprint("192.0.2.", w.rand.IntN(12)), oneOf(w, ForUser, ForUser, ForCommand)
 		return login
 	}
 	return command
 }
 
-// name returns a name that several users want. Each looks like one other.
-func (c *city) name() lease.Nick {
-	n := c.rand.IntN(8)
-	return like(fmt.Sprint("name", n), fmt.Sprint("name", n/2))
+// randomNick returns one of eight nicknames for which users compete. The nicknames form look-alike pairs.
+func (w *level2Workload) randomNick() lease.Nick {
+	n := w.rand.IntN(8)
+	return nickWithSkeletons(fmt.Sprint("name", n), fmt.Sprint("name", n/2))
 }
 
-func (c *city) ofUser(row, other lease.Session) Command {
-	s, token, place := row.ID, c.s.Lease().Name(row.Nick).Token, c.room()
-	if rooms := c.s.Rooms().Of(row.Identity); len(rooms) > 0 && !c.one(5) {
-		place = oneOf(c, rooms...)
+func (w *level2Workload) randomUserCommand(row, other lease.Session) Command {
+	s, token, place := row.ID, w.s.Lease().Name(row.Nick).Token, w.randomRoom()
+	if rooms := w.s.Rooms().Of(row.Identity); len(rooms) > 0 && !w.oneIn(5) {
+		place = oneOf(w, rooms...)
 	}
-	kept, _ := c.s.Drafts().Of(row.Identity)
-	reads := []Position{{s.Number, place, id.Event{Index: c.index, Sub: 1}}}
+	kept, _ := w.s.Drafts().Of(row.Identity)
+	reads := []Position{{s.Number, place, id.Event{Index: w.index, Sub: 1}}}
 	offered := []bot.Command{{Name: "remind", Usage: "TIME TEXT", Help: "say TEXT after TIME"}}
 	called := other.Identity
-	if bots := c.s.Bots().Bots(); len(bots) > 0 {
-		called = oneOf(c, bots...).ID
+	if bots := w.s.Bots().Bots(); len(bots) > 0 {
+		called = oneOf(w, bots...).ID
 	}
-	var said id.Event
-	if last := c.s.History().Last(place, 3); len(last) > 0 {
-		said = last[0].ID
+	var posted id.Event
+	if last := w.s.History().Last(place, 3); len(last) > 0 {
+		posted = last[0].ID
 	}
-	return oneOf[Command](c,
-		Amend{s, token, place, said, ""}, Join{s, token, "#alike", [2]string{"#a", "#a"}},
-		Claim{s, c.name()}, Claim{s, c.name()}, GiveUp{s, token, c.name().Key}, join(s, token, c.room()),
-		oneOf(c, LinkLost, SaidBye, GaveUp, Finished).Leave(s, reads, min(c.s.Level(), 2)),
-		SetIdle{s, c.one(2), id.Minute}, SetOwn{s, token, profile.Lang, oneOf(c, "en", "zh", "xx", "")}, RemoveKey{s, token, c.key()},
-		SetTopic{s, token, place, oneOf(c, "", "disks")}, SetPrivate{s, token, place, c.one(3)},
-		SetSlow{s, token, place, oneOf(c, 0, 5*id.Second)}, SetRegistered{s, token, place, c.one(3)},
-		RoomOperator{s, token, place, other.Identity, !c.one(3)}, RoomKick{s, token, place, other.Identity, "why"},
+	return oneOf[Command](w,
+		Amend{s, token, place, posted, ""}, Join{s, token, "#alike", [2]string{"#a", "#a"}},
+		Claim{s, w.randomNick()}, Claim{s, w.randomNick()}, GiveUp{s, token, w.randomNick().Key}, joinCommand(s, token, w.randomRoom()),
+		oneOf(w, LinkLost, SaidBye, GaveUp, Finished).Leave(s, reads, min(w.s.Level(), 2)),
+		SetIdle{s, w.oneIn(2), id.Minute}, SetOwn{s, token, profile.Lang, oneOf(w, "en", "zh", "xx", "")}, RemoveKey{s, token, w.randomKey()},
+		SetTopic{s, token, place, oneOf(w, "", "disks")}, SetPrivate{s, token, place, w.oneIn(3)},
+		SetSlow{s, token, place, oneOf(w, 0, 5*id.Second)}, SetRegistered{s, token, place, w.oneIn(3)},
+		RoomOperator{s, token, place, other.Identity, !w.oneIn(3)}, RoomKick{s, token, place, other.Identity, "why"},
 		RoomBan{s, token, place, ban.Mute, other.Identity, 0, ""}, RoomUnban{s, token, place, ban.Mute, other.Identity},
 		RoomClear{s, token, place, other.Identity, 0},
-		KeepDraft{s, token, draft.Text{Place: place, Lines: []string{strings.Repeat("a", oneOf(c, 1, 300, draft.MaxBytes))}}},
-		TakeDraft{s, token, kept.Kept}, SetBot{s, token, !c.one(4), offered[:c.rand.IntN(2)]},
-		CallBot{s, token, place, called, oneOf(c, "remind", "remind", "other"), "5m tea"},
+		KeepDraft{s, token, draft.Text{Place: place, Lines: []string{strings.Repeat("a", oneOf(w, 1, 300, draft.MaxBytes))}}},
+		TakeDraft{s, token, kept.Kept}, SetBot{s, token, !w.oneIn(4), offered[:w.rand.IntN(2)]},
+		CallBot{s, token, place, called, oneOf(w, "remind", "remind", "other"), "5m tea"},
 	)
 }
 
-func (c *city) key() id.Fingerprint { return id.Fingerprint(fmt.Sprint("SHA256:key", c.rand.IntN(9))) }
+func (w *level2Workload) randomKey() id.Fingerprint {
+	return id.Fingerprint(fmt.Sprint("SHA256:key", w.rand.IntN(9)))
+}
 
-func (c *city) ofOperator(row lease.Session) Command {
-	who, by := row.Identity, oneOf(c, "", alice)
+func (w *level2Workload) randomOperatorCommand(row lease.Session) Command {
+	who, by := row.Identity, oneOf(w, "", alice)
 	var act id.Event
-	if acts := c.s.Acts().Acts(); len(acts) > 0 {
-		act = oneOf(c, acts...).ID
+	if acts := w.s.Acts().Acts(); len(acts) > 0 {
+		act = oneOf(w, acts...).ID
 	}
-	return oneOf[Command](c,
+	return oneOf[Command](w,
 		AddOperator{who, "note", by}, RemoveOperator{who}, Kick{row.ID, by}, FreeName{row.Nick, by},
-		ReserveName{c.name(), who, by}, SetKept{row.Nick, c.one(2), by}, RenameName{row.Nick, c.name(), by},
-		Ban{oneOf(c, ban.Out, ban.Mute), string(who), id.Minute, "why", by}, Unban{ban.Mute, string(who), by},
-		Allow{who, "note", by}, Disallow{who, by}, SetMotd{oneOf(c, "", "maintenance"), by},
+		ReserveName{w.randomNick(), who, by}, SetKept{row.Nick, w.oneIn(2), by}, RenameName{row.Nick, w.randomNick(), by},
+		Ban{oneOf(w, ban.Out, ban.Mute), string(who), id.Minute, "why", by}, Unban{ban.Mute, string(who), by},
+		Allow{who, "note", by}, Disallow{who, by}, SetMotd{oneOf(w, "", "maintenance"), by},
 		BeginAct{by, "192.0.2.7", 1000, "carol", "ban add mallory"}, EndAct{act, audit.Result{Exit: 1, Error: "no"}},
-		AssignKey{who, c.key(), by}, RevokeKey{who, oneOf(c, c.key(), who.First()), by}, MarkBot{who, !c.one(3), by},
-		RefuseName{c.name(), by}, PermitName{c.name().Key, by}, Clear{oneOf(c, "", c.room()), who, by, 0},
+		AssignKey{who, w.randomKey(), by}, RevokeKey{who, oneOf(w, w.randomKey(), who.First()), by}, MarkBot{who, !w.oneIn(3), by},
+		RefuseName{w.randomNick(), by}, PermitName{w.randomNick().Key, by}, Clear{oneOf(w, "", w.randomRoom()), who, by, 0},
 	)
 }
 
-// setting lowers and raises the limits that the logs reach.
-func (c *city) setting() Command {
-	set := func(name setting.Name, values ...int64) Command { return SetSetting{name, oneOf(c, values...), ""} }
-	return oneOf(c,
+// randomSettingCommand returns a command that changes a random setting, usually a limit that the workload reaches.
+func (w *level2Workload) randomSettingCommand() Command {
+	set := func(name setting.Name, values ...int64) Command { return SetSetting{name, oneOf(w, values...), ""} }
+	return oneOf(w,
 		set(setting.LimitPeople, 10, 15, 100), set(setting.LimitPeopleBytes, 16<<10, 40<<10, 1<<20), set(setting.LimitNames, 1, 2, 5),
 		set(setting.LimitAllNames, 10, 100, 100), set(setting.LimitSessions, 1, 10), set(setting.LimitAllKeys, 10, 30),
 		set(setting.LimitAllMessages, 100, 1000), set(setting.LimitAllBytes, 1, 1<<20), set(setting.LimitRoomMessages, 20, 1000),
@@ -204,16 +208,17 @@ func (c *city) setting() Command {
 	)
 }
 
-// ofNode adds and removes further nodes. They never run, so none is added before the upgrade.
-func (c *city) ofNode() Command {
-	name, token := fmt.Sprint("n", 3+c.rand.IntN(3)), fmt.Sprint("t", c.rand.IntN(2))
+// randomNodeCommand returns a random membership command. It adds no node before the upgrade, because the added nodes
+// never start and would block it.
+func (w *level2Workload) randomNodeCommand() Command {
+	name, token := fmt.Sprint("n", 3+w.rand.IntN(3)), fmt.Sprint("t", w.rand.IntN(2))
 	node := id.Node("SHA256:" + name)
-	if c.s.Level() < 2 {
+	if w.s.Level() < 2 {
 		return RemoveMember{nodeB}
 	}
-	return oneOf[Command](c,
+	return oneOf[Command](w,
 		MakeToken{ID: token, Role: member.NonVoter, TTL: id.Hour}, RevokeToken{token}, AddMember{token, node, name, name + ":1", name + ":2"},
-		SetRole{node, oneOf(c, member.Voter, member.NonVoter)}, RemoveMember{node}, ForgetMember{oneOf(c, node, nodeB)},
-		oneOf[Command](c, Tick{}, Tick{}, Exit{c.inc}),
+		SetRole{node, oneOf(w, member.Voter, member.NonVoter)}, RemoveMember{node}, ForgetMember{oneOf(w, node, nodeB)},
+		oneOf[Command](w, Tick{}, Tick{}, Exit{w.inc}),
 	)
 }

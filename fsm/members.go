@@ -12,9 +12,9 @@ import (
 	"slices"
 )
 
-// Found creates a cluster of one node, which is its first voter. It does nothing if this
-// cluster exists, and is refused if another one does. Level is the feature level that the
-// cluster starts at; zero, as in all entries of release 0.1.0, is level 1.
+// Found bootstraps a cluster with one node as its first voter. It does nothing if the state already belongs to this
+// cluster, and is refused if the state belongs to a different cluster. Level is the initial feature level. Zero,
+// which release 0.1.0 always wrote, means level 1.
 type Found struct {
 	Cluster string
 	Node    id.Node
@@ -27,8 +27,8 @@ type Found struct {
 // Kind implements Command.
 func (Found) Kind() Kind { return KindFound }
 
-func (c Found) fields(x *wire.Coder) Command {
-	wire.String(x, &c.Cluster, maxShort)
+func (c Found) codeFields(x *wire.Coder) Command {
+	wire.String(x, &c.Cluster, maxShortString)
 	wire.String(x, &c.Node, lease.MaxNode)
 	wire.String(x, &c.Name, member.MaxName)
 	wire.String(x, &c.Peer, member.MaxAddr)
@@ -53,9 +53,9 @@ func (c Found) run(t *tx) Answer {
 		ID: c.Node, Name: c.Name, Peer: c.Peer, SSH: c.SSH, Role: member.Voter, Version: level, Wall: t.Wall,
 	}, turn.MemberAdded)
 	if level > 1 {
-		t.raise(level, "")
+		t.raiseLevel(level, "")
 	}
-	return done(at)
+	return okWithEvent(at)
 }
 
 // MakeToken creates a one-time join token that expires after TTL. Key256 is derived from
@@ -71,8 +71,8 @@ type MakeToken struct {
 // Kind implements Command.
 func (MakeToken) Kind() Kind { return KindMakeToken }
 
-func (c MakeToken) fields(x *wire.Coder) Command {
-	wire.String(x, &c.ID, maxShort)
+func (c MakeToken) codeFields(x *wire.Coder) Command {
+	wire.String(x, &c.ID, maxShortString)
 	x.Raw(c.Key256[:])
 	wire.Byte(x, &c.Role)
 	wire.Int(x, &c.TTL)
@@ -88,22 +88,22 @@ func (c MakeToken) run(t *tx) Answer {
 		return refuse(Exists)
 	}
 	var unused int64
-	var over []member.Token
+	var expired []member.Token
 	for _, k := range t.members.Tokens() {
 		switch {
 		case k.Expires <= t.Now:
-			over = append(over, k)
+			expired = append(expired, k)
 		case k.Used == "":
 			unused++
 		}
 	}
 	if limit := t.setting.Get(setting.LimitTokens); unused >= limit {
-		return tooMany(limit)
+		return refuseTooMany(limit)
 	}
-	for _, k := range over {
+	for _, k := range expired {
 		t.members.DropToken(t.Turn, k, false)
 	}
-	return done(t.members.PutToken(t.Turn, member.Token{
+	return okWithEvent(t.members.PutToken(t.Turn, member.Token{
 		ID: c.ID, Key256: c.Key256, Role: c.Role, Expires: t.Now.Add(c.TTL), By: c.By, Wall: t.Wall,
 	}, turn.TokenMade))
 }
@@ -114,8 +114,8 @@ type RevokeToken struct{ ID string }
 // Kind implements Command.
 func (RevokeToken) Kind() Kind { return KindRevokeToken }
 
-func (c RevokeToken) fields(x *wire.Coder) Command {
-	wire.String(x, &c.ID, maxShort)
+func (c RevokeToken) codeFields(x *wire.Coder) Command {
+	wire.String(x, &c.ID, maxShortString)
 	return c
 }
 
@@ -124,11 +124,11 @@ func (c RevokeToken) run(t *tx) Answer {
 	if !ok {
 		return refuse(NotThere)
 	}
-	return done(t.members.DropToken(t.Turn, k, true))
+	return okWithEvent(t.members.DropToken(t.Turn, k, true))
 }
 
-// AddMember makes a node a member and uses up a join token. The same node may repeat it,
-// because the answer to its first try may have been lost.
+// AddMember adds a node to the cluster and consumes a join token. The same node may retry the command, because the
+// answer to its first attempt may have been lost.
 type AddMember struct {
 	Token string
 	Node  id.Node
@@ -140,46 +140,45 @@ type AddMember struct {
 // Kind implements Command.
 func (AddMember) Kind() Kind { return KindAddMember }
 
-func (c AddMember) fields(x *wire.Coder) Command {
-	wire.String(x, &c.Token, maxShort)
-	wire.String(x, &c.Node, lease.MaxNode)
-	wire.String(x, &c.Name, member.MaxName)
-	wire.String(x, &c.Peer, member.MaxAddr)
-	wire.String(x, &c.SSH, member.MaxAddr)
-	return c
+func (a AddMember) codeFields(x *wire.Coder) Command {
+	wire.String(x, &a.Token, maxShortString)
+	wire.String(x, &a.Node, lease.MaxNode)
+	wire.String(x, &a.Name, member.MaxName)
+	wire.String(x, &a.Peer, member.MaxAddr)
+	wire.String(x, &a.SSH, member.MaxAddr)
+	return a
 }
 
-func (c AddMember) run(t *tx) Answer {
-	if c.Node == "" || c.Name == "" || c.Peer == "" {
+func (a AddMember) run(t *tx) Answer {
+	if a.Node == "" || a.Name == "" || a.Peer == "" {
 		return refuse(BadName)
 	}
-	k, ok := t.members.Token(c.Token)
-	if !ok || k.Expires <= t.Now || (k.Used != "" && k.Used != c.Node) {
+	k, ok := t.members.Token(a.Token)
+	if !ok || k.Expires <= t.Now || (k.Used != "" && k.Used != a.Node) {
 		return refuse(NoSuchToken)
 	}
-	m, known := t.members.Member(c.Node)
+	m, known := t.members.Member(a.Node)
 	if known && m.Role == member.Removed {
 		return refuse(Denied)
 	}
-	if other, taken := t.members.Named(c.Name); taken && other.ID != c.Node {
+	if other, taken := t.members.Named(a.Name); taken && other.ID != a.Node {
 		return refuse(Exists)
 	}
 	if known {
 		return Answer{Code: OK}
 	}
 	if limit := t.setting.Get(setting.LimitMembers); int64(t.members.Len()) >= limit {
-		return tooMany(limit)
+		return refuseTooMany(limit)
 	}
-	t.members.SetBarred(t.Turn, c.Name, false)
-	k.Used = c.Node
+	t.members.SetBarred(t.Turn, a.Name, false)
+	k.Used = a.Node
 	t.members.PutToken(t.Turn, k, turn.TokenSpent)
-	return done(t.members.PutMember(t.Turn, member.Member{
-		ID: c.Node, Name: c.Name, Peer: c.Peer, SSH: c.SSH, Role: k.Role, Wall: t.Wall,
+	return okWithEvent(t.members.PutMember(t.Turn, member.Member{
+		ID: a.Node, Name: a.Name, Peer: a.Peer, SSH: a.SSH, Role: k.Role, Wall: t.Wall,
 	}, turn.MemberAdded))
 }
 
-// SetRole makes a member a voter or a non-voter. The leader brings raft's configuration in
-// line.
+// SetRole makes a member a voter or a non-voter. The leader then updates the Raft configuration to match.
 type SetRole struct {
 	Node id.Node
 	Role member.Role
@@ -188,14 +187,14 @@ type SetRole struct {
 // Kind implements Command.
 func (SetRole) Kind() Kind { return KindSetRole }
 
-func (c SetRole) fields(x *wire.Coder) Command {
+func (c SetRole) codeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Node, lease.MaxNode)
 	wire.Byte(x, &c.Role)
 	return c
 }
 
 func (c SetRole) run(t *tx) Answer {
-	m, ok := t.member(c.Node)
+	m, ok := t.activeMember(c.Node)
 	switch {
 	case !ok:
 		return refuse(NoSuchNode)
@@ -207,24 +206,24 @@ func (c SetRole) run(t *tx) Answer {
 		return refuse(LastVoter)
 	}
 	m.Role = c.Role
-	return done(t.members.PutMember(t.Turn, m, turn.MemberChanged))
+	return okWithEvent(t.members.PutMember(t.Turn, m, turn.MemberChanged))
 }
 
-// RemoveMember removes a node for good: its key is refused, its node lease ends, and its
-// names are in grace. The leader removes it from raft's configuration. The shared secret does
-// not admit another node of its name.
+// RemoveMember permanently removes a node. The node's key is rejected from then on, its lease ends, and the nicknames
+// of its sessions enter their grace period. The leader removes the node from the Raft configuration. A new node with
+// the same name cannot join with the shared secret.
 type RemoveMember struct{ Node id.Node }
 
 // Kind implements Command.
 func (RemoveMember) Kind() Kind { return KindRemoveMember }
 
-func (c RemoveMember) fields(x *wire.Coder) Command {
+func (c RemoveMember) codeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Node, lease.MaxNode)
 	return c
 }
 
 func (c RemoveMember) run(t *tx) Answer {
-	m, ok := t.member(c.Node)
+	m, ok := t.activeMember(c.Node)
 	switch {
 	case !ok:
 		return refuse(NoSuchNode)
@@ -232,11 +231,11 @@ func (c RemoveMember) run(t *tx) Answer {
 		return refuse(LastVoter)
 	}
 	t.members.SetBarred(t.Turn, m.Name, true)
-	return done(t.removeMember(m))
+	return okWithEvent(t.removeMember(m))
 }
 
 func (t *tx) removeMember(m member.Member) id.Event {
-	t.lease.End(t.Turn, m.Incarnation, t.grace(), turn.NodeRemoved)
+	t.lease.End(t.Turn, m.Incarnation, t.gracePeriod(), turn.NodeRemoved)
 	m.Role = member.Removed
 	if t.meta.level >= 2 {
 		t.members.NoteRemoval(t.Turn, m.ID)
@@ -244,8 +243,9 @@ func (t *tx) removeMember(m member.Member) id.Event {
 	return t.members.PutMember(t.Turn, m, turn.MemberRemoved)
 }
 
-// noteEarlierRemovals counts the removals of level 1, which have no time, from now.
-func (t *tx) noteEarlierRemovals() {
+// timestampEarlierRemovals sets the removal time of all removed nodes to the current time, because level 1 did not
+// record removal times.
+func (t *tx) timestampEarlierRemovals() {
 	for _, m := range t.members.Members() {
 		if m.Role == member.Removed {
 			t.members.NoteRemoval(t.Turn, m.ID)
@@ -253,15 +253,15 @@ func (t *tx) noteEarlierRemovals() {
 	}
 }
 
-// ForgetMember deletes a node that was removed at least member.KeepRemoved ago, so that it does
-// not count for limit.members any more. The leader proposes it. Tick cannot do this, because the
-// row must stay as long as raft's configuration has the node.
+// ForgetMember deletes the record of a node that was removed at least member.KeepRemoved ago, so that the node no
+// longer counts towards limit.members. The leader proposes it. Tick cannot do this, because the record must remain as
+// long as the node is in the Raft configuration.
 type ForgetMember struct{ Node id.Node }
 
 // Kind implements Command.
 func (ForgetMember) Kind() Kind { return KindForgetMember }
 
-func (c ForgetMember) fields(x *wire.Coder) Command {
+func (c ForgetMember) codeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Node, lease.MaxNode)
 	return c
 }
@@ -274,8 +274,8 @@ func (c ForgetMember) run(t *tx) Answer {
 	return Answer{Code: OK}
 }
 
-// AddOperator lets an identity use admin, by any of its keys, or changes the note if it
-// may already.
+// AddOperator makes a user a cluster operator, who may run admin commands with any of their keys. If the user is
+// already an operator, it updates the note.
 type AddOperator struct {
 	Identity id.Identity
 	Note     string
@@ -285,9 +285,9 @@ type AddOperator struct {
 // Kind implements Command.
 func (AddOperator) Kind() Kind { return KindAddOperator }
 
-func (c AddOperator) fields(x *wire.Coder) Command {
+func (c AddOperator) codeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Identity, lease.MaxIdentity)
-	wire.String(x, &c.Note, maxShort)
+	wire.String(x, &c.Note, maxShortString)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
 }
@@ -296,7 +296,7 @@ func (c AddOperator) run(t *tx) Answer {
 	if c.Identity == "" {
 		return refuse(BadName)
 	}
-	who, a, ok := t.person(c.Identity)
+	who, a, ok := t.resolveUser(c.Identity)
 	if !ok {
 		return a
 	}
@@ -306,18 +306,19 @@ func (c AddOperator) run(t *tx) Answer {
 		return Answer{Code: OK}
 	}
 	if limit := t.setting.Get(setting.LimitOperators); !ok && int64(t.members.OperatorsLen()) >= limit {
-		return tooMany(limit)
+		return refuseTooMany(limit)
 	}
-	return done(t.members.PutOperator(t.Turn, member.Operator{ID: c.Identity, Note: c.Note, By: c.By, Wall: t.Wall}))
+	return okWithEvent(t.members.PutOperator(t.Turn, member.Operator{ID: c.Identity, Note: c.Note, By: c.By, Wall: t.Wall}))
 }
 
-// RemoveOperator takes that away. Bans that had no effect on an operator take effect now.
+// RemoveOperator revokes a user's cluster operator rights. Any bans from which the user was exempt as an operator
+// take effect immediately.
 type RemoveOperator struct{ Identity id.Identity }
 
 // Kind implements Command.
 func (RemoveOperator) Kind() Kind { return KindRemoveOperator }
 
-func (c RemoveOperator) fields(x *wire.Coder) Command {
+func (c RemoveOperator) codeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Identity, lease.MaxIdentity)
 	return c
 }
@@ -328,19 +329,19 @@ func (c RemoveOperator) run(t *tx) Answer {
 		return refuse(NotThere)
 	}
 	at := t.members.DropOperator(t.Turn, who)
-	if _, barred := t.Barred("", ban.Out, who); barred {
-		t.endSessions(who, "")
+	if _, banned := t.Barred("", ban.Out, who); banned {
+		t.endBannedSessions(who, "")
 	}
 	for _, name := range slices.Clone(t.rooms.Of(who)) {
-		if b, barred := t.bans.Get(ban.Key{Place: name, Kind: ban.Out, Subject: string(who)}); barred {
+		if b, banned := t.bans.Get(ban.Key{Place: name, Kind: ban.Out, Subject: string(who)}); banned {
 			t.removeFromRoom(name, who, turn.Barred, room.Actor{Who: b.By, Nick: b.ByNick}, b.Reason)
 		}
 	}
-	return done(at)
+	return okWithEvent(at)
 }
 
-// member returns a node that is a member and was not removed.
-func (t *tx) member(n id.Node) (member.Member, bool) {
+// activeMember returns the member record of a node, and false if the node is unknown or was removed.
+func (t *tx) activeMember(n id.Node) (member.Member, bool) {
 	m, ok := t.members.Member(n)
 	return m, ok && m.Role != member.Removed
 }

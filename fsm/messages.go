@@ -15,35 +15,34 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Post sends a message to a room, or in private to the owner of a name, who may be
-// offline. It is refused unless Token is the one of the session's name, so that a node
-// that was cut off cannot send under a name that has a new owner. It is also refused if
-// State.Muted holds, or the identity is too fast for a room in slow mode. If the identity has sent
-// Line before, the answer is the one of then.
+// Post sends a message to a room, or a direct message to the owner of a nickname, who may be offline. It is refused
+// unless Token is the current fencing token of the session's nickname, so that a partitioned node cannot post under a
+// nickname that has a new owner. It is also refused if State.Muted is true, or if the sender exceeds the room's slow
+// mode rate. A retry with the same idempotency key (Line) returns the original answer.
 type Post struct {
 	Session id.Session
 	Token   id.Token
-	Room    string      // "#lobby"; or empty, and To is set
-	To      string      // a name, by its key
-	Owner   id.Identity // refused if To has another owner by then; empty: any owner
+	Room    string      // the room, such as "#lobby"; empty for a direct message
+	To      string      // the normalised nickname of the recipient of a direct message
+	Owner   id.Identity // the expected owner of To; if set, the post is refused when the owner differs
 	Emote   bool
 	Text    string
-	Line    string // an id that the sender chose, so that a repeat is not sent twice; may be empty
+	Line    string // an optional idempotency key chosen by the sender, so that a retry is not posted twice
 	Form    Form
-	ReplyTo id.Event // the message of the same place that it answers, which must still be there; from level 3 on
+	ReplyTo id.Event // the message being replied to, which must still exist in the same place; requires level 3
 }
 
-// Form says how the text of a message is read. It is a set of bits.
+// Form is a set of flags that control how the text of a message is interpreted.
 type Form uint32
 
-// Forms.
+// Values of Form.
 const (
 	Markdown Form = 0
-	Verbatim Form = 1 // code, or the output of a program; from level 3 on
-	Here     Form = 2 // the text has @here, which alerts the room if State.MayAlert allows it; likewise
+	Verbatim Form = 1 // the text is code or program output and has no markup; requires level 3
+	Here     Form = 2 // the text contains @here, which alerts the room if State.MayAlert allows it; requires level 3
 )
 
-// At returns the form that a Post can state at a feature level.
+// At returns f without the flags that the given feature level does not support.
 func (f Form) At(level uint64) Form {
 	if level < 3 {
 		return Markdown
@@ -54,8 +53,8 @@ func (f Form) At(level uint64) Form {
 // Kind implements Command.
 func (Post) Kind() Kind { return KindPost }
 
-func (c Post) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c Post) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	wire.String(x, &c.To, lease.MaxNick)
 	wire.String(x, &c.Owner, lease.MaxIdentity)
@@ -66,14 +65,14 @@ func (c Post) fields(x *wire.Coder) Command {
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c Post) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c Post) run(t *tx) Answer {
-	s, a, ok := t.fenced(c.Session, c.Token)
+	s, a, ok := t.checkFencingToken(c.Session, c.Token)
 	if !ok {
 		return a
 	}
@@ -83,9 +82,9 @@ func (c Post) run(t *tx) Answer {
 	if c.Text == "" || (c.Room == "") == (c.To == "") {
 		return refuse(BadName)
 	}
-	if at, said := t.people.Said(s.Identity, c.Line); said && c.Line != "" {
-		t.repeated(at)
-		return done(at)
+	if at, isRetry := t.people.Said(s.Identity, c.Line); isRetry && c.Line != "" {
+		t.markErasedOnRetry(at)
+		return okWithEvent(at)
 	}
 	e := turn.Event{
 		Kind: turn.Said, Emote: c.Emote, Identity: s.Identity, Session: s.ID, Token: c.Token,
@@ -97,19 +96,19 @@ func (c Post) run(t *tx) Answer {
 	if a, ok := t.resolveReply(&e, c); !ok {
 		return a
 	}
-	if a, ok := t.maySpeak(s.Identity, e.Place); !ok {
+	if a, ok := t.admitPost(s.Identity, e.Place); !ok {
 		return a
 	}
-	e.Here = t.alert(c, s.Identity)
+	e.Here = t.tryHereAlert(c, s.Identity)
 	t.lease.Touch(t.Turn, s)
 	at := t.appendMessage(e, c.Line)
-	if t.presence.ClearIdle(t.Turn, s.ID) { // a message ends the session's idle mark
+	if t.presence.ClearIdle(t.Turn, s.ID) { // posting clears the session's idle status
 		t.emitPresence(s.Identity, s.ID)
 	}
-	return done(at)
+	return okWithEvent(at)
 }
 
-// resolvePlace sets the place that the message goes to.
+// resolvePlace stores the destination room or direct conversation of a post in e, or returns a refusal.
 func (t *tx) resolvePlace(e *turn.Event, c Post) (Answer, bool) {
 	if c.Room != "" {
 		e.Place = c.Room
@@ -131,7 +130,7 @@ func (t *tx) resolvePlace(e *turn.Event, c Post) (Answer, bool) {
 	return Answer{}, true
 }
 
-// resolveReply sets the message that a reply answers.
+// resolveReply stores the ID and author of the message being replied to in e, or returns a refusal.
 func (t *tx) resolveReply(e *turn.Event, c Post) (Answer, bool) {
 	if c.ReplyTo.IsZero() {
 		return Answer{}, true
@@ -148,7 +147,7 @@ func (t *tx) resolveReply(e *turn.Event, c Post) (Answer, bool) {
 }
 
 // appendMessage emits a message and adds it to the history.
-func (t *tx) appendMessage(e turn.Event, line string) id.Event {
+func (t *tx) appendMessage(e turn.Event, idempotencyKey string) id.Event {
 	r, _ := t.rooms.Room(e.Place)
 	if r.Keeps == room.KeepsNothing {
 		e.For = r.Keeps
@@ -159,46 +158,48 @@ func (t *tx) appendMessage(e turn.Event, line string) id.Event {
 		ID: at, Wall: t.Wall, From: e.Identity, Nick: e.Nick, To: e.To, ToNick: e.ToNick, Emote: e.Emote, Verbatim: e.Verbatim, Text: e.Text,
 		Here: e.Here,
 	}
-	if r.Keeps == room.KeepsNothing { // an erasure, because raft's log has the text
-		t.erase(archival.Erasure{Version: at, Place: e.Place, After: r.Made, Through: at})
+	if r.Keeps == room.KeepsNothing { // record an erasure, because the Raft log still contains the text
+		t.archiveErasure(archival.Erasure{Version: at, Place: e.Place, After: r.Made, Through: at})
 	} else {
-		t.archive(e.Place, m, at)
-		t.outgrown(t.history.Append(t.Turn, e.Place, m, t.historyLimits()))
+		t.archiveMessage(e.Place, m, at)
+		t.handleEvictedConversations(t.history.Append(t.Turn, e.Place, m, t.historyLimits()))
 	}
-	if a, b, private := room.Partners(e.Place); private {
-		t.startReading(a, e.Place, at)
-		t.startReading(b, e.Place, at)
+	if a, b, direct := room.Partners(e.Place); direct {
+		t.initReadPosition(a, e.Place, at)
+		t.initReadPosition(b, e.Place, at)
 		if t.meta.level >= 3 {
 			t.rooms.SetWrote(t.Turn, room.Participant{Place: e.Place, Who: e.Identity})
 		}
 	}
-	if line != "" {
-		most := people.Lines
-		if t.full() {
-			most = people.FewLines
+	if idempotencyKey != "" {
+		limit := people.Lines
+		if t.isUserDataFull() {
+			limit = people.FewLines
 		}
-		t.people.Say(t.Turn, e.Identity, people.Line{ID: line, At: at}, most)
+		t.people.Say(t.Turn, e.Identity, people.Line{ID: idempotencyKey, At: at}, limit)
 	}
 	return at
 }
 
-// outgrown ends the conversations whose last messages the limits have dropped, unless the archives have them.
-// Then the read positions stay, so that an unread message is still found. They take at most half of the memory
-// for people, except those of guests, by which forgetGuest finds what it has to erase.
-func (t *tx) outgrown(emptied []string) {
+// handleEvictedConversations cleans up conversations whose last in-memory message was evicted. Without an archive, it
+// ends them. With an archive, it retains their read positions so that unread messages can still be found, as long as
+// user data is below half of its memory limit. Conversations with guests are exempt from that limit, because
+// deleteDepartedGuest uses their read positions to find what to erase.
+func (t *tx) handleEvictedConversations(emptied []string) {
 	t.endConversations(slices.DeleteFunc(emptied, func(place string) bool {
 		a, b, _ := room.Partners(place)
 		return t.HasArchive() && (a.Guest() || b.Guest() || int64(t.PeopleBytes()) < t.setting.Get(setting.LimitPeopleBytes)/2)
 	}))
 }
 
-// endConversations removes the read positions of conversations that have no messages left. It erases
-// those of guests from the archives, because nothing would tell of them when the guest leaves.
+// endConversations removes the read positions of conversations that have no messages left. It also erases
+// conversations with guests from the archives, because they could not be found without read positions when the guest
+// leaves.
 func (t *tx) endConversations(emptied []string) {
 	for _, place := range emptied {
-		if a, b, private := room.Partners(place); private {
+		if a, b, direct := room.Partners(place); direct {
 			if a.Guest() || b.Guest() {
-				t.erase(archival.Erasure{Version: t.lastEvent(), Place: place, Through: t.lastEvent()})
+				t.archiveErasure(archival.Erasure{Version: t.lastEvent(), Place: place, Through: t.lastEvent()})
 			}
 			t.rooms.Forget(t.Turn, room.Participant{Place: place, Who: a})
 			t.rooms.Forget(t.Turn, room.Participant{Place: place, Who: b})
@@ -209,31 +210,31 @@ func (t *tx) endConversations(emptied []string) {
 // replaceMessage stores a message that was changed, and emits the event of the change.
 func (t *tx) replaceMessage(m history.Message, e turn.Event) id.Event {
 	emptied, _ := t.history.Replace(t.Turn, e.Place, m, t.historyLimits())
-	t.outgrown(emptied)
+	t.handleEvictedConversations(emptied)
 	at := t.Emit(e)
-	t.archive(e.Place, m, at)
+	t.archiveMessage(e.Place, m, at)
 	return at
 }
 
-// startReading gives an identity a read position in a new conversation, before its first
-// message, so that the message counts as unread.
-func (t *tx) startReading(who id.Identity, place string, at id.Event) {
+// initReadPosition sets a user's read position in a new conversation to just before the first message, so that the
+// message counts as unread.
+func (t *tx) initReadPosition(who id.Identity, place string, at id.Event) {
 	seat := room.Participant{Place: place, Who: who}
 	if t.rooms.ReadAt(seat).IsZero() {
 		t.rooms.ReadTo(t.Turn, room.Read{Participant: seat, At: id.Event{Index: at.Index, Sub: at.Sub - 1}})
 	}
 }
 
-// Limits on changing messages. From level 3 on they do not limit deleting.
+// These constants limit which messages can be changed. From level 3 they do not apply to deletion.
 const (
 	AmendOwn  = 20    // an author can change this many of their newest messages in a place
 	AmendBack = 1_000 // only this many of the newest messages in a place can be changed
 )
 
-// Amend replaces the text of a message, or deletes the message if the new text is empty.
-// The old text is removed from the state and from later snapshots. Authors can change
-// their newest messages. Operators of a room can delete messages there. Muted authors can
-// only delete, and from level 3 on only their own.
+// Amend replaces the text of a message, or deletes the message if the new text is empty. The old text is removed from
+// the state and from later snapshots. Authors can edit or delete their newest messages. Room operators can delete
+// other users' messages in their room. Muted users cannot edit, and from level 3 they can delete only their own
+// messages.
 type Amend struct {
 	Session id.Session
 	Token   id.Token
@@ -245,22 +246,22 @@ type Amend struct {
 // Kind implements Command.
 func (Amend) Kind() Kind { return KindAmend }
 
-func (c Amend) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c Amend) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Place, maxPlace)
 	c.Of.Code(x)
 	wire.String(x, &c.Text, history.MaxText)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c Amend) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c Amend) run(t *tx) Answer {
-	s, a, ok := t.fenced(c.Session, c.Token)
+	s, a, ok := t.checkFencingToken(c.Session, c.Token)
 	if !ok {
 		return a
 	}
@@ -270,27 +271,28 @@ func (c Amend) run(t *tx) Answer {
 	if c.Text == "" && t.HasArchive() {
 		return t.deleteMessage(c, s, history.Message{})
 	}
-	m, since, a, ok := t.message(c.Place, c.Of, s.Identity)
+	m, since, a, ok := t.findRecentMessage(c.Place, c.Of, s.Identity)
 	if !ok {
 		return a
 	}
-	return t.amend(c, s, m, messagesFrom(since, s.Identity))
+	return t.amendMessage(c, s, m, countMessagesFrom(since, s.Identity))
 }
 
-// amend changes a message if the session's user has the right. own is how many messages they have from it on.
-func (t *tx) amend(c Amend, s lease.Session, m history.Message, own int) (a Answer) {
+// amendMessage edits or deletes m if the session's user is allowed to. ownCount is the number of messages by that
+// user from m onwards.
+func (t *tx) amendMessage(c Amend, s lease.Session, m history.Message, ownCount int) (a Answer) {
 	e := turn.Event{
 		Kind: turn.Amended, Emote: m.Emote, Verbatim: m.Verbatim, Session: s.ID, Token: c.Token, Key: s.Nick, Place: c.Place, Of: m.ID,
 		Identity: m.From, Nick: m.Nick, To: m.To, ToNick: m.ToNick, Text: c.Text, Here: m.Here,
 	}
 	switch {
-	case c.Text != "" && t.muted(c.Place, s.Identity, &a):
+	case c.Text != "" && t.isPostingDenied(c.Place, s.Identity, &a):
 		return a
-	case m.From == s.Identity && own > AmendOwn:
+	case m.From == s.Identity && ownCount > AmendOwn:
 		return Answer{Code: TooOld, Refusal: &Refusal{Limit: AmendOwn}}
 	case m.From == s.Identity:
-	case c.Text == "" && t.mayDelete(c.Place, s.Identity):
-		if t.meta.level >= 3 && t.muted(c.Place, s.Identity, &a) { // the room would read their name
+	case c.Text == "" && t.canDeleteOthersMessages(c.Place, s.Identity):
+		if t.meta.level >= 3 && t.isPostingDenied(c.Place, s.Identity, &a) { // the deletion notice would show the muted operator's nickname to the room
 			return a
 		}
 		e.By, e.Old = s.Identity, t.lease.Row(s.Nick).Display
@@ -302,11 +304,11 @@ func (t *tx) amend(c Amend, s lease.Session, m history.Message, own int) (a Answ
 	if c.Text == "" {
 		m.Reactions = nil
 	}
-	return done(t.replaceMessage(m, e))
+	return okWithEvent(t.replaceMessage(m, e))
 }
 
-// DeleteMessage deletes a message of any age, with the rights of Amend. The proposer has found the message in
-// its archive. The fields after Of count only if the state no longer has it.
+// DeleteMessage deletes a message of any age. It requires the same permissions as Amend. The proposer copies Wall,
+// From, Nick, To and ToNick from its archive. These fields are used only if the message is no longer in memory.
 type DeleteMessage struct {
 	Session id.Session
 	Token   id.Token
@@ -322,8 +324,8 @@ type DeleteMessage struct {
 // Kind implements Command.
 func (DeleteMessage) Kind() Kind { return KindDeleteMessage }
 
-func (c DeleteMessage) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c DeleteMessage) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Place, maxPlace)
 	c.Of.Code(x)
 	wire.Int(x, &c.Wall)
@@ -334,14 +336,14 @@ func (c DeleteMessage) fields(x *wire.Coder) Command {
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c DeleteMessage) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c DeleteMessage) run(t *tx) Answer {
-	s, a, ok := t.fenced(c.Session, c.Token)
+	s, a, ok := t.checkFencingToken(c.Session, c.Token)
 	if !ok {
 		return a
 	}
@@ -349,32 +351,33 @@ func (c DeleteMessage) run(t *tx) Answer {
 	return t.deleteMessage(Amend{Token: c.Token, Place: c.Place, Of: c.Of}, s, archived)
 }
 
-// deleteMessage deletes a message from level 3 on. archived stands in for one that is older than all that
-// the state has of the place. It is zero if the proposer has not looked into its archive.
+// deleteMessage deletes a message at level 3 and above. If the message is older than the in-memory history of its
+// place, the archived copy is used instead. That copy is the zero value if the proposer did not query its archive.
 func (t *tx) deleteMessage(c Amend, s lease.Session, archived history.Message) Answer {
-	span, reads := t.Readable(s.Identity, c.Place)
-	if !reads {
+	span, canRead := t.Readable(s.Identity, c.Place)
+	if !canRead {
 		return refuse(NotInRoom)
 	}
 	if m, _ := t.history.Find(c.Place, c.Of); !m.Deleted() {
-		return t.amend(c, s, m, 0)
+		return t.amendMessage(c, s, m, 0)
 	}
-	kept := t.history.After(c.Place, id.Event{})
-	if archived.From == "" || !c.Of.After(span.After) || c.Of.Index >= t.Index || (len(kept) > 0 && !kept[0].ID.After(c.Of)) {
+	inMemory := t.history.After(c.Place, id.Event{})
+	if archived.From == "" || !c.Of.After(span.After) || c.Of.Index >= t.Index || (len(inMemory) > 0 && !inMemory[0].ID.After(c.Of)) {
 		return refuse(NotThere)
 	}
-	return t.amend(c, s, archived, 0)
+	return t.amendMessage(c, s, archived, 0)
 }
 
-// message returns a message that is not deleted, in a place that the identity belongs to.
-// since holds it and everything after it.
-func (t *tx) message(place string, of id.Event, who id.Identity) (m history.Message, since []history.Message, a Answer, ok bool) {
-	if !t.mayRead(who, place) {
+// findRecentMessage looks up a message that a user wants to change or react to. It refuses if the user cannot read
+// the place, or if the message is missing, deleted or too old. The returned slice holds the message and all later
+// messages of the place.
+func (t *tx) findRecentMessage(place string, messageID id.Event, who id.Identity) (m history.Message, since []history.Message, a Answer, ok bool) {
+	if !t.canRead(who, place) {
 		return m, nil, refuse(NotInRoom), false
 	}
-	since = t.history.From(place, of)
+	since = t.history.From(place, messageID)
 	switch {
-	case len(since) == 0 || since[0].ID != of || since[0].Deleted():
+	case len(since) == 0 || since[0].ID != messageID || since[0].Deleted():
 		return m, nil, refuse(NotThere), false
 	case len(since) > AmendBack:
 		return m, nil, Answer{Code: TooOld, Refusal: &Refusal{Limit: AmendBack}}, false
@@ -382,7 +385,7 @@ func (t *tx) message(place string, of id.Event, who id.Identity) (m history.Mess
 	return since[0], since, Answer{}, true
 }
 
-func messagesFrom(all []history.Message, who id.Identity) (n int) {
+func countMessagesFrom(all []history.Message, who id.Identity) (n int) {
 	for _, m := range all {
 		if m.From == who {
 			n++
@@ -391,16 +394,15 @@ func messagesFrom(all []history.Message, who id.Identity) (n int) {
 	return n
 }
 
-// mayDelete reports whether an identity may delete messages of others. Nobody may in a
-// private conversation.
-func (t *tx) mayDelete(place string, who id.Identity) bool {
-	_, _, private := room.Partners(place)
-	return !private && t.Runs(place, who)
+// canDeleteOthersMessages reports whether a user may delete other users' messages in a place. It is always false for
+// a direct conversation.
+func (t *tx) canDeleteOthersMessages(place string, who id.Identity) bool {
+	_, _, direct := room.Partners(place)
+	return !direct && t.Runs(place, who)
 }
 
-// React adds a reaction of the session's identity to a message, or removes it. Doing it
-// twice has no further effect. The kinds of reactions to a message, and the people for
-// each, are limited. Muted people can only remove theirs.
+// React adds or removes a user's reaction to a message. It is idempotent. The number of distinct reactions per
+// message and the number of users per reaction are limited. Muted users can only remove their reactions.
 type React struct {
 	Session id.Session
 	Token   id.Token
@@ -413,8 +415,8 @@ type React struct {
 // Kind implements Command.
 func (React) Kind() Kind { return KindReact }
 
-func (c React) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c React) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Place, maxPlace)
 	c.Of.Code(x)
 	wire.String(x, &c.Text, history.MaxReaction)
@@ -422,28 +424,28 @@ func (c React) fields(x *wire.Coder) Command {
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c React) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c React) run(t *tx) Answer {
-	s, a, ok := t.fenced(c.Session, c.Token)
+	s, a, ok := t.checkFencingToken(c.Session, c.Token)
 	if !ok {
 		return a
 	}
 	if c.Text == "" {
 		return refuse(BadName)
 	}
-	m, _, a, ok := t.message(c.Place, c.Of, s.Identity)
-	if !ok || (c.On && t.muted(c.Place, s.Identity, &a)) {
+	m, _, a, ok := t.findRecentMessage(c.Place, c.Of, s.Identity)
+	if !ok || (c.On && t.isPostingDenied(c.Place, s.Identity, &a)) {
 		return a
 	}
 	changed, fits := false, true
 	m.Reactions, changed, fits = m.React(s.Identity, c.Text, c.On)
 	if !fits {
-		return tooMany(history.MaxReactions)
+		return refuseTooMany(history.MaxReactions)
 	}
 	if !changed {
 		return Answer{Code: OK}
@@ -456,5 +458,5 @@ func (c React) run(t *tx) Answer {
 		e.Kind = turn.Unreacted
 	}
 	t.lease.Touch(t.Turn, s)
-	return done(t.replaceMessage(m, e))
+	return okWithEvent(t.replaceMessage(m, e))
 }

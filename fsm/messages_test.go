@@ -13,37 +13,37 @@ import (
 	"moniker/fsm/turn"
 )
 
-// talk is a story with alice on n1 and bob on n2 in the lobby.
-type talk struct {
-	*story
+// chatHarness is a test cluster in which alice (on n1) and bob (on n2) are in the lobby.
+type chatHarness struct {
+	*harness
 	a, b       id.Session
 	tokA, tokB id.Token
 }
 
-func newTalk(t *testing.T) *talk {
-	st := &talk{story: newStory(t), a: sess(incA, 1), b: sess(incB, 1)}
+func newChatHarness(t *testing.T) *chatHarness {
+	st := &chatHarness{harness: newHarness(t), a: sessionID(incA, 1), b: sessionID(incB, 1)}
 	st.tokA = st.attach(st.a, alice, nick("alice")).Token
 	st.tokB = st.attach(st.b, bob, nick("bob")).Token
 	return st
 }
 
-func (st *talk) alice(text string) id.Event {
-	return st.ok(incA, Post{Session: st.a, Token: st.tokA, Room: "#lobby", Text: text}).Event
+func (st *chatHarness) postAsAlice(text string) id.Event {
+	return st.mustApply(incA, Post{Session: st.a, Token: st.tokA, Room: "#lobby", Text: text}).Event
 }
 
-func (st *talk) bob(text string) id.Event {
-	return st.ok(incB, Post{Session: st.b, Token: st.tokB, Room: "#lobby", Text: text}).Event
+func (st *chatHarness) postAsBob(text string) id.Event {
+	return st.mustApply(incB, Post{Session: st.b, Token: st.tokB, Room: "#lobby", Text: text}).Event
 }
 
-func (st *talk) byAlice(of id.Event, text string) Amend {
+func (st *chatHarness) amendAsAlice(of id.Event, text string) Amend {
 	return Amend{st.a, st.tokA, "#lobby", of, text}
 }
 
-func (st *talk) byBob(of id.Event, text string) Amend {
+func (st *chatHarness) amendAsBob(of id.Event, text string) Amend {
 	return Amend{st.b, st.tokB, "#lobby", of, text}
 }
 
-func (st *talk) reads(place string) string {
+func (st *chatHarness) formatHistory(place string) string {
 	var all []string
 	for _, m := range st.s.History().Last(place, 1000) {
 		text := m.Text
@@ -58,145 +58,145 @@ func (st *talk) reads(place string) string {
 	return strings.Join(all, ", ")
 }
 
-func (st *talk) is(place, want string) {
+func (st *chatHarness) wantHistory(place, want string) {
 	st.t.Helper()
-	if got := st.reads(place); got != want {
+	if got := st.formatHistory(place); got != want {
 		st.t.Fatalf("%s reads %q, want %q", place, got, want)
 	}
 }
 
 // The old text of a message is neither in the state nor in later snapshots.
-func TestAmendedTextIsGone(t *testing.T) {
-	st := newTalk(t)
-	first := st.alice("the password is swordfish")
-	second := st.bob("oh")
-	st.ok(incA, st.byAlice(first, "the password is secret"))
-	st.told(turn.Amended)
-	st.is("#lobby", "the password is secret*, oh")
+func TestAmendRemovesOldTextFromStateAndSnapshots(t *testing.T) {
+	st := newChatHarness(t)
+	first := st.postAsAlice("the password is swordfish")
+	second := st.postAsBob("oh")
+	st.mustApply(incA, st.amendAsAlice(first, "the password is secret"))
+	st.wantEvents(turn.Amended)
+	st.wantHistory("#lobby", "the password is secret*, oh")
 	before := st.s.Image()
-	st.ok(incA, st.byAlice(first, ""))
-	st.told(turn.Amended)
-	st.is("#lobby", "*, oh")
+	st.mustApply(incA, st.amendAsAlice(first, ""))
+	st.wantEvents(turn.Amended)
+	st.wantHistory("#lobby", "*, oh")
 	if image := st.s.Image().Encode(); bytes.Contains(image, []byte("swordfish")) || bytes.Contains(image, []byte("secret")) {
 		t.Fatal("what was deleted is in the snapshot")
 	}
 	if !bytes.Contains(before.Encode(), []byte("is secret")) {
 		t.Fatal("a snapshot that was taken before has changed")
 	}
-	st.reload()
-	st.refused(incA, st.byAlice(first, "back again"), NotThere)
-	st.refused(incB, st.byBob(id.Event{Index: 999, Sub: 1}, "x"), NotThere)
-	st.ok(incB, st.byBob(second, "oh no"))
-	st.is("#lobby", "*, oh no*")
+	st.reloadFromSnapshot()
+	st.wantRefused(incA, st.amendAsAlice(first, "back again"), NotThere)
+	st.wantRefused(incB, st.amendAsBob(id.Event{Index: 999, Sub: 1}, "x"), NotThere)
+	st.mustApply(incB, st.amendAsBob(second, "oh no"))
+	st.wantHistory("#lobby", "*, oh no*")
 }
 
 func TestOnlyAuthorsCanEdit(t *testing.T) {
-	st := newTalk(t)
-	said := st.alice("mine")
-	st.refused(incB, st.byBob(said, "his"), NotAuthor)
-	st.refused(incB, st.byBob(said, ""), NotAuthor)
-	st.ok(incA, AddOperator{bob, "", ""})
-	st.refused(incB, st.byBob(said, "his"), NotAuthor) // others cannot edit her message
-	st.ok(incB, st.byBob(said, ""))                    // but an operator can delete it
-	if e := st.last.Events[0]; e.Identity != alice || e.By != bob || e.Old != "bob" || e.Of != said {
+	st := newChatHarness(t)
+	posted := st.postAsAlice("mine")
+	st.wantRefused(incB, st.amendAsBob(posted, "his"), NotAuthor)
+	st.wantRefused(incB, st.amendAsBob(posted, ""), NotAuthor)
+	st.mustApply(incA, AddOperator{bob, "", ""})
+	st.wantRefused(incB, st.amendAsBob(posted, "his"), NotAuthor) // even an operator cannot edit alice's message
+	st.mustApply(incB, st.amendAsBob(posted, ""))                 // an operator can delete the message
+	if e := st.last.Events[0]; e.Identity != alice || e.By != bob || e.Old != "bob" || e.Of != posted {
 		t.Fatalf("%+v", e)
 	}
-	alone := st.ok(incA, Post{Session: st.a, Token: st.tokA, To: "bob", Text: "alone"}).Event
+	direct := st.mustApply(incA, Post{Session: st.a, Token: st.tokA, To: "bob", Text: "alone"}).Event
 	place := room.Conversation(alice, bob)
-	st.refused(incB, Amend{st.b, st.tokB, place, alone, ""}, NotAuthor)
-	st.ok(incA, Amend{st.a, st.tokA, place, alone, "just us"})
-	c := sess(incB, 9)
+	st.wantRefused(incB, Amend{st.b, st.tokB, place, direct, ""}, NotAuthor)
+	st.mustApply(incA, Amend{st.a, st.tokA, place, direct, "just us"})
+	c := sessionID(incB, 9)
 	tok := st.attach(c, "SHA256:carol", nick("carol")).Token
-	st.refused(incB, Amend{c, tok, place, alone, ""}, NotInRoom)
-	st.refused(incB, React{c, tok, place, alone, "+1", true}, NotInRoom)
+	st.wantRefused(incB, Amend{c, tok, place, direct, ""}, NotInRoom)
+	st.wantRefused(incB, React{c, tok, place, direct, "+1", true}, NotInRoom)
 }
 
 func TestAmendIsFenced(t *testing.T) {
-	st := newTalk(t)
-	said := st.alice("mine")
-	late := st.byAlice(said, "late")
+	st := newChatHarness(t)
+	posted := st.postAsAlice("mine")
+	late := st.amendAsAlice(posted, "late")
 	late.Token--
-	st.refused(incA, late, Fenced)
-	st.refused(incA, React{st.a, st.tokA - 1, "#lobby", said, "+1", true}, Fenced)
-	st.refused(incB, st.byAlice(said, "through another node"), NoSession)
-	st.ok(incA, Part{st.a, st.tokA, "#lobby"})
-	st.refused(incA, st.byAlice(said, "from outside"), NotInRoom)
-	st.is("#lobby", "mine")
+	st.wantRefused(incA, late, Fenced)
+	st.wantRefused(incA, React{st.a, st.tokA - 1, "#lobby", posted, "+1", true}, Fenced)
+	st.wantRefused(incB, st.amendAsAlice(posted, "through another node"), NoSession)
+	st.mustApply(incA, Part{st.a, st.tokA, "#lobby"})
+	st.wantRefused(incA, st.amendAsAlice(posted, "from outside"), NotInRoom)
+	st.wantHistory("#lobby", "mine")
 }
 
-func TestBoundedAmend(t *testing.T) {
-	st := newTalk(t)
-	first := st.alice("first")
+func TestAmendEnforcesAgeAndLengthLimits(t *testing.T) {
+	st := newChatHarness(t)
+	first := st.postAsAlice("first")
 	for range AmendOwn - 1 {
-		st.bob("between")
-		st.alice("more")
+		st.postAsBob("between")
+		st.postAsAlice("more")
 	}
-	st.ok(incA, st.byAlice(first, "still"))
-	st.alice("one more")
-	if a := st.refused(incA, st.byAlice(first, "too late"), TooOld); a.Refusal.Limit != AmendOwn {
+	st.mustApply(incA, st.amendAsAlice(first, "still"))
+	st.postAsAlice("one more")
+	if a := st.wantRefused(incA, st.amendAsAlice(first, "too late"), TooOld); a.Refusal.Limit != AmendOwn {
 		t.Fatalf("%+v", a.Refusal)
 	}
-	st.set(setting.LimitText, 100)
-	last := st.alice("last")
-	if a := st.refused(incA, st.byAlice(last, strings.Repeat("é", 101)), TooLong); a.Refusal.Limit != 100 {
+	st.setSetting(setting.LimitText, 100)
+	last := st.postAsAlice("last")
+	if a := st.wantRefused(incA, st.amendAsAlice(last, strings.Repeat("é", 101)), TooLong); a.Refusal.Limit != 100 {
 		t.Fatalf("%+v", a.Refusal)
 	}
-	st.set(setting.LimitRoomMessages, AmendBack+10)
-	st.ok(incA, AddOperator{alice, "", ""})
-	old := st.bob("old")
+	st.setSetting(setting.LimitRoomMessages, AmendBack+10)
+	st.mustApply(incA, AddOperator{alice, "", ""})
+	old := st.postAsBob("old")
 	for range AmendBack {
-		st.alice("x")
+		st.postAsAlice("x")
 	}
-	st.refused(incA, React{st.a, st.tokA, "#lobby", old, "+1", true}, TooOld)
-	st.refused(incA, st.byAlice(old, ""), TooOld)
+	st.wantRefused(incA, React{st.a, st.tokA, "#lobby", old, "+1", true}, TooOld)
+	st.wantRefused(incA, st.amendAsAlice(old, ""), TooOld)
 }
 
-// A longer text may push out the oldest messages, so the limit of the place holds.
-func TestAmendedTextIsCounted(t *testing.T) {
-	st := newTalk(t)
-	st.set(setting.LimitRoomBytes, 4<<10)
+// An edit that lengthens a message evicts the oldest messages, so that the room stays within its byte limit.
+func TestEditedTextCountsTowardsHistoryLimit(t *testing.T) {
+	st := newChatHarness(t)
+	st.setSetting(setting.LimitRoomBytes, 4<<10)
 	for i := range 10 {
-		st.alice(fmt.Sprint(i))
+		st.postAsAlice(fmt.Sprint(i))
 	}
 	last := st.s.History().Last("#lobby", 1)[0].ID
-	st.ok(incA, st.byAlice(last, strings.Repeat("y", 3_500)))
+	st.mustApply(incA, st.amendAsAlice(last, strings.Repeat("y", 3_500)))
 	if got := len(st.s.History().Last("#lobby", 99)); got != 6 {
 		t.Fatalf("%d are left", got)
 	}
-	st.reload()
+	st.reloadFromSnapshot()
 }
 
-func TestReactionsAreKeptAndBounded(t *testing.T) {
-	st := newTalk(t)
-	said := st.alice("hello")
-	react := func(text string, on bool) React { return React{st.b, st.tokB, "#lobby", said, text, on} }
-	st.ok(incB, react("+1", true))
-	st.told(turn.Reacted)
-	st.ok(incB, react("+1", true)) // a repeat changes nothing
-	st.told()
-	st.ok(incA, React{st.a, st.tokA, "#lobby", said, "+1", true})
-	st.is("#lobby", "hello [+1 2]")
-	st.reload()
-	st.ok(incB, react("+1", false))
-	st.told(turn.Unreacted)
-	st.is("#lobby", "hello [+1 1]")
+func TestReactionsAreStoredAndLimited(t *testing.T) {
+	st := newChatHarness(t)
+	posted := st.postAsAlice("hello")
+	react := func(text string, on bool) React { return React{st.b, st.tokB, "#lobby", posted, text, on} }
+	st.mustApply(incB, react("+1", true))
+	st.wantEvents(turn.Reacted)
+	st.mustApply(incB, react("+1", true)) // adding the same reaction again has no effect
+	st.wantEvents()
+	st.mustApply(incA, React{st.a, st.tokA, "#lobby", posted, "+1", true})
+	st.wantHistory("#lobby", "hello [+1 2]")
+	st.reloadFromSnapshot()
+	st.mustApply(incB, react("+1", false))
+	st.wantEvents(turn.Unreacted)
+	st.wantHistory("#lobby", "hello [+1 1]")
 	for i := range history.MaxReactions - 1 {
-		st.ok(incB, react(fmt.Sprint(i), true))
+		st.mustApply(incB, react(fmt.Sprint(i), true))
 	}
-	st.limited(incB, react("one more", true), history.MaxReactions)
-	st.refused(incB, react("", true), BadName)
+	st.wantLimitExceeded(incB, react("one more", true), history.MaxReactions)
+	st.wantRefused(incB, react("", true), BadName)
 	for i := range history.MaxReactors - 1 {
-		s := sess(incB, uint64(100+i))
+		s := sessionID(incB, uint64(100+i))
 		who := id.Identity(fmt.Sprintf("SHA256:%d", i))
 		tok := st.attach(s, who, nick(fmt.Sprint("n", i))).Token
-		st.ok(incB, React{s, tok, "#lobby", said, "+1", true})
+		st.mustApply(incB, React{s, tok, "#lobby", posted, "+1", true})
 	}
-	st.limited(incB, react("+1", true), history.MaxReactions)
-	st.ok(incA, st.byAlice(said, "hello all")) // reactions stay when the text is edited
+	st.wantLimitExceeded(incB, react("+1", true), history.MaxReactions)
+	st.mustApply(incA, st.amendAsAlice(posted, "hello all")) // reactions stay when the text is edited
 	if got := len(st.s.History().Last("#lobby", 1)[0].Reactions); got != history.MaxReactions {
 		t.Fatalf("%d kinds", got)
 	}
-	st.ok(incA, st.byAlice(said, ""))
-	st.is("#lobby", "*")
-	st.refused(incB, react("+1", true), NotThere)
+	st.mustApply(incA, st.amendAsAlice(posted, ""))
+	st.wantHistory("#lobby", "*")
+	st.wantRefused(incB, react("+1", true), NotThere)
 }

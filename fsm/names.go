@@ -13,26 +13,26 @@ import (
 	"moniker/fsm/wire"
 )
 
-// autoRegister registers the name that a session has taken, if RegistersNames says so. A command
-// registers none, because it takes whichever name it can get. A further name is registered only if
-// limit.names then has room for another, so that the user can still change names.
+// autoRegister registers a newly claimed nickname if RegistersNames is true. It skips exec commands, because they
+// claim whichever nickname is available. If the user already has a registered nickname, it registers another only if
+// a slot under limit.names stays free, so that the user can still rename.
 func (t *tx) autoRegister(who id.Identity, key string, p lease.Purpose) {
 	if !t.RegistersNames() || who.Guest() || p == lease.ForCommand {
 		return
 	}
-	var has int64
+	var registered int64
 	for _, key := range t.lease.Owned(who) {
 		if t.lease.Row(key).Registered {
-			has++
+			registered++
 		}
 	}
-	if has == 0 || has+1 < t.setting.Get(setting.LimitNames) {
+	if registered == 0 || registered+1 < t.setting.Get(setting.LimitNames) {
 		t.lease.Register(t.Turn, key, true, "")
 	}
 }
 
-// KeepName registers the name that a session is on, or ends the registration. A registered
-// name is reserved for its owner after its grace, instead of free.
+// KeepName registers or unregisters the session's nickname. When the grace period of a registered nickname ends, the
+// nickname stays reserved for its owner instead of becoming free.
 type KeepName struct {
 	Session id.Session
 	Token   id.Token
@@ -42,20 +42,20 @@ type KeepName struct {
 // Kind implements Command.
 func (KeepName) Kind() Kind { return KindKeepName }
 
-func (c KeepName) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c KeepName) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	x.Bool(&c.Keep)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c KeepName) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c KeepName) run(t *tx) Answer {
-	s, a, ok := t.fenced(c.Session, c.Token)
+	s, a, ok := t.checkFencingToken(c.Session, c.Token)
 	if !ok {
 		return a
 	}
@@ -66,34 +66,34 @@ func (c KeepName) run(t *tx) Answer {
 		return refuse(OfTeam)
 	}
 	at, _ := t.lease.Register(t.Turn, s.Nick, c.Keep, "")
-	return done(at)
+	return okWithEvent(at)
 }
 
-// GiveUp frees a name of the session's identity that is in grace or reserved. A name with
-// a live session is left by Release.
+// GiveUp releases one of the user's nicknames that is reserved or in its grace period. To release a nickname that has
+// a live session, use Release.
 type GiveUp struct {
 	Session id.Session
-	Token   id.Token // the token of the session's name
+	Token   id.Token // the fencing token of the session's current nickname
 	Key     string
 }
 
 // Kind implements Command.
 func (GiveUp) Kind() Kind { return KindGiveUp }
 
-func (c GiveUp) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c GiveUp) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Key, lease.MaxNick)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c GiveUp) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c GiveUp) run(t *tx) Answer {
-	s, a, ok := t.fenced(c.Session, c.Token)
+	s, a, ok := t.checkFencingToken(c.Session, c.Token)
 	if !ok {
 		return a
 	}
@@ -107,22 +107,22 @@ func (c GiveUp) run(t *tx) Answer {
 		return refuse(InUse)
 	}
 	at, _ := t.lease.Expel(t.Turn, c.Key, turn.Quit, "")
-	return done(at)
+	return okWithEvent(at)
 }
 
-// ReserveName registers a name for an identity on behalf of an operator, even if the
-// identity was never here. It is refused if another identity has the name or one that
-// looks like it, or if the identity has too many names.
+// ReserveName registers a nickname for an identity on behalf of an operator, even if the identity has never logged
+// in. It is refused if another identity owns the nickname or a look-alike, or if the identity owns too many
+// nicknames.
 type ReserveName struct {
 	Nick  lease.Nick
 	Owner id.Identity
-	By    id.Identity // empty if it came through the node's socket
+	By    id.Identity // the operator; empty if the command came through the node's admin socket
 }
 
 // Kind implements Command.
 func (ReserveName) Kind() Kind { return KindReserveName }
 
-func (c ReserveName) fields(x *wire.Coder) Command {
+func (c ReserveName) codeFields(x *wire.Coder) Command {
 	c.Nick.Code(x)
 	wire.String(x, &c.Owner, lease.MaxIdentity)
 	wire.String(x, &c.By, lease.MaxIdentity)
@@ -133,7 +133,7 @@ func (c ReserveName) run(t *tx) Answer {
 	if !room.Sound(c.Owner) || !c.Nick.Whole() {
 		return refuse(BadName)
 	}
-	owner, a, ok := t.person(c.Owner)
+	owner, a, ok := t.resolveUser(c.Owner)
 	if !ok {
 		return a
 	}
@@ -141,30 +141,29 @@ func (c ReserveName) run(t *tx) Answer {
 	if a, ok := t.checkOwnership(c.Owner, c.Nick, ""); !ok {
 		return a
 	}
-	if t.lease.Name(c.Nick.Key).State != lease.Free { // the identity has the name
+	if t.lease.Name(c.Nick.Key).State != lease.Free { // the identity already owns the nickname
 		at, _ := t.lease.Register(t.Turn, c.Nick.Key, true, c.By)
-		return done(at)
+		return okWithEvent(at)
 	}
-	if a, ok := t.makeRoomForPerson(c.Owner); !ok {
+	if a, ok := t.evictForNewUser(c.Owner); !ok {
 		return a
 	}
 	t.people.See(t.Turn, c.Owner, c.Nick.Display)
 	t.refused.Lift(t.Turn, refused.ID{Key: c.Nick.Key, Who: c.Owner})
-	return done(t.lease.Reserve(t.Turn, c.Nick, c.Owner, t.keep(), c.By))
+	return okWithEvent(t.lease.Reserve(t.Turn, c.Nick, c.Owner, t.nickExpiryPeriods(), c.By))
 }
 
-// SetKept registers a name for its owner on behalf of an operator, or ends the
-// registration.
+// SetKept registers or unregisters a nickname for its current owner, on behalf of an operator.
 type SetKept struct {
 	Key  string
 	Keep bool
-	By   id.Identity // empty if it came through the node's socket
+	By   id.Identity // the operator; empty if the command came through the node's admin socket
 }
 
 // Kind implements Command.
 func (SetKept) Kind() Kind { return KindSetKept }
 
-func (c SetKept) fields(x *wire.Coder) Command {
+func (c SetKept) codeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Key, lease.MaxNick)
 	x.Bool(&c.Keep)
 	wire.String(x, &c.By, lease.MaxIdentity)
@@ -182,20 +181,20 @@ func (c SetKept) run(t *tx) Answer {
 	if !ok {
 		return refuse(NoSuchName)
 	}
-	return done(at)
+	return okWithEvent(at)
 }
 
-// FreeName takes a name from its owner on behalf of an operator. Its sessions end, and the
-// name is free even if it was registered.
+// FreeName forcibly releases a nickname on behalf of an operator. The nickname's sessions end, and it becomes free
+// even if it was registered.
 type FreeName struct {
 	Key string
-	By  id.Identity // empty if it came through the node's socket
+	By  id.Identity // the operator; empty if the command came through the node's admin socket
 }
 
 // Kind implements Command.
 func (FreeName) Kind() Kind { return KindFreeName }
 
-func (c FreeName) fields(x *wire.Coder) Command {
+func (c FreeName) codeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Key, lease.MaxNick)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
@@ -209,23 +208,22 @@ func (c FreeName) run(t *tx) Answer {
 	if !ok {
 		return refuse(NoSuchName)
 	}
-	return done(at)
+	return okWithEvent(at)
 }
 
-// RenameName moves all sessions of a name to another name on behalf of an operator. The
-// old name is free, but from level 2 on its user may not take it again. A registration moves to
-// the new name. The command is refused if the old name has no live session, or if another
-// identity has the new name or one that looks like it.
+// RenameName moves all sessions of a nickname to another nickname on behalf of an operator. The old nickname is
+// released, and from level 2 its user may not claim it again. A registration moves to the new nickname. The command
+// is refused if the old nickname has no live session, or if another identity owns the new nickname or a look-alike.
 type RenameName struct {
 	Key string
 	To  lease.Nick
-	By  id.Identity // empty if it came through the node's socket
+	By  id.Identity // the operator; empty if the command came through the node's admin socket
 }
 
 // Kind implements Command.
 func (RenameName) Kind() Kind { return KindRenameName }
 
-func (c RenameName) fields(x *wire.Coder) Command {
+func (c RenameName) codeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Key, lease.MaxNick)
 	c.To.Code(x)
 	wire.String(x, &c.By, lease.MaxIdentity)
@@ -233,68 +231,68 @@ func (c RenameName) fields(x *wire.Coder) Command {
 }
 
 func (c RenameName) run(t *tx) Answer {
-	was := t.lease.Name(c.Key)
+	old := t.lease.Name(c.Key)
 	switch {
 	case !c.To.Whole():
 		return refuse(BadName)
-	case was.State == lease.Free:
+	case old.State == lease.Free:
 		return refuse(NoSuchName)
-	case was.Team && c.To.Key != c.Key:
+	case old.Team && c.To.Key != c.Key:
 		return refuse(OfTeam)
-	case was.State != lease.Held:
+	case old.State != lease.Held:
 		return refuse(NotThere)
 	}
-	if a, ok := t.checkOwnership(was.Owner, c.To, c.Key); !ok {
+	if a, ok := t.checkOwnership(old.Owner, c.To, c.Key); !ok {
 		return a
 	}
-	token, at := t.lease.Rename(t.Turn, was, c.To, t.keep(), c.By)
-	t.refused.Lift(t.Turn, refused.ID{Key: c.To.Key, Who: was.Owner})
-	if t.meta.level >= 2 && was.Nick.Key != c.To.Key && !was.Owner.Guest() && t.refused.Len() < refused.Max {
-		t.refused.Put(t.Turn, refusedNameRow(was.Nick, was.Owner, c.By)) // so that the user stays renamed
+	token, at := t.lease.Rename(t.Turn, old, c.To, t.nickExpiryPeriods(), c.By)
+	t.refused.Lift(t.Turn, refused.ID{Key: c.To.Key, Who: old.Owner})
+	if t.meta.level >= 2 && old.Nick.Key != c.To.Key && !old.Owner.Guest() && t.refused.Len() < refused.Max {
+		t.refused.Put(t.Turn, newBlockedNickRow(old.Nick, old.Owner, c.By)) // prevent the user from claiming the old nickname again
 	}
-	t.people.See(t.Turn, was.Owner, c.To.Display)
+	t.people.See(t.Turn, old.Owner, c.To.Display)
 	return Answer{Code: OK, Event: at, Token: token}
 }
 
-// RefuseName refuses a name to everybody on behalf of an operator, with those that look like it. A
-// user who has it keeps it.
+// RefuseName blocks a nickname and its look-alikes for all users, on behalf of an operator. A user who already owns
+// the nickname retains it.
 type RefuseName struct {
 	Nick lease.Nick
-	By   id.Identity // empty if it came through the node's socket
+	By   id.Identity // the operator; empty if the command came through the node's admin socket
 }
 
 // Kind implements Command.
 func (RefuseName) Kind() Kind { return KindRefuseName }
 
-func (c RefuseName) fields(x *wire.Coder) Command {
+func (c RefuseName) codeFields(x *wire.Coder) Command {
 	c.Nick.Code(x)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
 }
 
 func (c RefuseName) run(t *tx) Answer {
-	row := refusedNameRow(c.Nick, "", c.By)
+	row := newBlockedNickRow(c.Nick, "", c.By)
 	switch {
 	case !c.Nick.Whole():
 		return refuse(BadName)
 	case t.refused.Has(row.ID):
 		return Answer{Code: OK}
 	case t.refused.Len() >= refused.Max:
-		return tooMany(refused.Max)
+		return refuseTooMany(refused.Max)
 	}
-	return done(t.refused.Put(t.Turn, row))
+	return okWithEvent(t.refused.Put(t.Turn, row))
 }
 
-// PermitName permits a name again that was refused to everybody, or to users who were renamed.
+// PermitName unblocks a nickname that was blocked by RefuseName or RenameName.
 type PermitName struct {
 	Key string
-	By  id.Identity // empty if it came through the node's socket
+	By  id.Identity // the operator; empty if the command came through the node's admin socket
 }
 
 // Kind implements Command.
 func (PermitName) Kind() Kind { return KindPermitName }
 
-func (c PermitName) fields(x *wire.Coder) Command {
+func (c PermitName) codeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Key, lease.MaxNick)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
@@ -305,15 +303,16 @@ func (c PermitName) run(t *tx) Answer {
 	if !ok {
 		return refuse(NotThere)
 	}
-	return done(at)
+	return okWithEvent(at)
 }
 
-// refusedNameRow returns the row that refuses a name to an identity, or to everybody if who is empty.
-func refusedNameRow(n lease.Nick, who, by id.Identity) refused.Name {
+// newBlockedNickRow returns a row that blocks a nickname for one identity, or for all users if the identity is empty.
+func newBlockedNickRow(n lease.Nick, who, by id.Identity) refused.Name {
 	return refused.Name{ID: refused.ID{Key: n.Key, Who: who}, Display: n.Display, Skeletons: n.Skeletons, By: by}
 }
 
-// MayReserve returns the refusal of ReserveName because of a rival or a limit of names, or the code OK.
+// MayReserve checks whether a conflicting owner or a nickname limit would prevent ReserveName. It returns the
+// refusal, or an answer with the code OK.
 func (s *State) MayReserve(who id.Identity, n lease.Nick) Answer {
 	t := &tx{State: s}
 	if a, ok := t.checkOwnership(who, n, ""); !ok {
@@ -328,27 +327,27 @@ func (s *State) MayReserve(who id.Identity, n lease.Nick) Answer {
 func (t *tx) checkNickLimits(who id.Identity, vacated string) (Answer, bool) {
 	owned := int64(len(t.lease.Owned(who)))
 	if t.meta.level >= 2 {
-		owned -= int64(len(t.inGrace(who)))
+		owned -= int64(len(t.nicksInGracePeriod(who)))
 	}
 	if vacated != "" {
 		owned--
 	}
 	if limit := t.setting.Get(setting.LimitNames); owned >= limit {
-		return tooMany(limit), false
+		return refuseTooMany(limit), false
 	}
 	names, _ := t.lease.Counts()
 	if vacated != "" && t.meta.level < 2 {
 		names--
 	}
 	if limit := t.setting.Get(setting.LimitAllNames); int64(names) >= limit {
-		return tooMany(limit), false
+		return refuseTooMany(limit), false
 	}
 	return Answer{}, true
 }
 
-// inGrace returns the names of an identity that are in grace and not registered, those that
-// end first in front.
-func (t *tx) inGrace(who id.Identity) (all []lease.Status) {
+// nicksInGracePeriod returns an identity's unregistered nicknames that are in their grace period, earliest expiry
+// first.
+func (t *tx) nicksInGracePeriod(who id.Identity) (all []lease.Status) {
 	for _, key := range t.lease.Owned(who) {
 		if n := t.lease.Name(key); n.State == lease.Grace && !n.Registered {
 			all = append(all, n)
@@ -358,13 +357,13 @@ func (t *tx) inGrace(who id.Identity) (all []lease.Status) {
 	return all
 }
 
-// endOldestGraces frees names of an identity in grace, the oldest first, while there are more
-// than it may have names.
-func (t *tx) endOldestGraces(who id.Identity) {
+// expireExcessGracePeriods ends a user's oldest grace periods early, until at most limit.names of their unregistered
+// nicknames are in a grace period.
+func (t *tx) expireExcessGracePeriods(who id.Identity) {
 	if t.meta.level < 2 {
 		return
 	}
-	all := t.inGrace(who)
+	all := t.nicksInGracePeriod(who)
 	for _, n := range all[:max(0, len(all)-int(t.setting.Get(setting.LimitNames)))] {
 		t.lease.Expel(t.Turn, n.Nick.Key, turn.GraceOver, "")
 	}

@@ -8,22 +8,22 @@ import (
 	"moniker/fsm/wire"
 )
 
-// LeaderStart is the first command of a new leader. It extends every node lease by a ttl,
-// because renewals may have been lost with the last leader. A lease is extended once per
-// renewal, so frequent elections cannot keep the names of a dead node.
+// LeaderStart is the first command of a new leader. It extends every node lease by one TTL, because renewals may have
+// been lost with the previous leader. A lease is extended at most once between renewals, so that frequent elections
+// cannot stop a dead node's nicknames from expiring.
 type LeaderStart struct{ Node id.Node }
 
 // Kind implements Command.
 func (LeaderStart) Kind() Kind { return KindLeaderStart }
 
-func (c LeaderStart) fields(x *wire.Coder) Command {
+func (c LeaderStart) codeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Node, lease.MaxNode)
 	return c
 }
 
 func (c LeaderStart) run(t *tx) Answer {
-	t.lease.Extend(t.Turn, t.ttl())
-	return done(t.Emit(turn.Event{Kind: turn.LeaderStarted, Node: c.Node}))
+	t.lease.Extend(t.Turn, t.leaseTTL())
+	return okWithEvent(t.Emit(turn.Event{Kind: turn.LeaderStarted, Node: c.Node}))
 }
 
 // Register starts a new incarnation of a node if Replaces is its current one
@@ -41,7 +41,7 @@ type Register struct {
 // Kind implements Command.
 func (Register) Kind() Kind { return KindRegister }
 
-func (c Register) fields(x *wire.Coder) Command {
+func (c Register) codeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Node, lease.MaxNode)
 	wire.Fixed64(x, &c.Incarnation)
 	wire.Fixed64(x, &c.Replaces)
@@ -52,7 +52,7 @@ func (c Register) fields(x *wire.Coder) Command {
 }
 
 func (c Register) run(t *tx) Answer {
-	m, ok := t.member(c.Node)
+	m, ok := t.activeMember(c.Node)
 	switch {
 	case !ok:
 		return refuse(Denied)
@@ -61,7 +61,7 @@ func (c Register) run(t *tx) Answer {
 	case t.meta.level > 1 && c.Version < t.meta.level:
 		return refuse(Outdated)
 	case m.Incarnation == c.Incarnation && t.lease.Live(c.Incarnation):
-		return Answer{Code: OK} // a repeat of the Register that started it
+		return Answer{Code: OK} // a retry of the Register that started this incarnation
 	case m.Incarnation == c.Incarnation:
 		return refuse(Stale)
 	case m.Incarnation != c.Replaces:
@@ -70,24 +70,25 @@ func (c Register) run(t *tx) Answer {
 	if _, used := t.lease.Incarnation(c.Incarnation); used {
 		return refuse(Exists)
 	}
-	t.lease.End(t.Turn, c.Replaces, t.grace(), turn.NodeReplaced)
-	t.lease.Begin(t.Turn, c.Incarnation, c.Node, t.ttl())
+	t.lease.End(t.Turn, c.Replaces, t.gracePeriod(), turn.NodeReplaced)
+	t.lease.Begin(t.Turn, c.Incarnation, c.Node, t.leaseTTL())
 	t.streams.Open(t.Turn, c.Incarnation)
 	m.Incarnation = c.Incarnation
 	m.Peer = c.Peer
 	m.SSH = c.SSH
 	m.Version = c.Version
 	t.members.NoteIncarnation(t.Turn, m)
-	return done(id.Event{Index: t.Index, Sub: uint32(len(t.Events))})
+	return okWithEvent(id.Event{Index: t.Index, Sub: uint32(len(t.Events))})
 }
 
-// Exit ends an incarnation because its node stops. Its names are in grace at once.
+// Exit ends an incarnation when its node shuts down. The nicknames of its sessions enter their grace period
+// immediately.
 type Exit struct{ Incarnation id.Incarnation }
 
 // Kind implements Command.
 func (Exit) Kind() Kind { return KindExit }
 
-func (c Exit) fields(x *wire.Coder) Command {
+func (c Exit) codeFields(x *wire.Coder) Command {
 	wire.Fixed64(x, &c.Incarnation)
 	return c
 }
@@ -96,14 +97,13 @@ func (c Exit) run(t *tx) Answer {
 	if !t.lease.Live(c.Incarnation) {
 		return refuse(Stale)
 	}
-	t.lease.End(t.Turn, c.Incarnation, t.grace(), turn.NodeExited)
+	t.lease.End(t.Turn, c.Incarnation, t.gracePeriod(), turn.NodeExited)
 	return Answer{Code: OK}
 }
 
-// Restless reports whether the leader should write the time to the log every second even
-// if nothing else happens. It does while a lease was not renewed under this leader or is
-// older than half its ttl: otherwise the time since the last entry would be lost with each
-// leader, and the lease would never expire.
+// Restless reports whether the leader should write a timestamp to the log every second, even when idle. This is the
+// case while any lease has not been renewed under this leader or is past half its TTL. Without these writes, each
+// leader change would lose the time elapsed since the last entry, and the lease might never expire.
 func (s *State) Restless() bool {
 	return s.lease.AnyIncarnation(func(i lease.Incarnation) bool {
 		return !i.Ended && (i.Extended || s.meta.now.Sub(i.Renewed) > i.Deadline.Sub(i.Renewed)/2)

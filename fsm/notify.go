@@ -7,8 +7,8 @@ import (
 	"moniker/fsm/wire"
 )
 
-// SetNotify sets which messages of a room ask for the attention of the session's identity, at all its
-// terminals. The identity must be in the room, and the level ends when it leaves.
+// SetNotify sets a user's notification level for a room, on all their terminals. The user must be in the room. The
+// level is reset when they leave.
 type SetNotify struct {
 	Session id.Session
 	Token   id.Token
@@ -19,21 +19,21 @@ type SetNotify struct {
 // Kind implements Command.
 func (SetNotify) Kind() Kind { return KindSetNotify }
 
-func (c SetNotify) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c SetNotify) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	wire.Byte(x, &c.Level)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c SetNotify) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c SetNotify) run(t *tx) Answer {
-	s, a, ok := t.fenced(c.Session, c.Token)
+	s, a, ok := t.checkFencingToken(c.Session, c.Token)
 	switch {
 	case !ok:
 		return a
@@ -41,13 +41,13 @@ func (c SetNotify) run(t *tx) Answer {
 		return Answer{Code: BadValue, Refusal: &Refusal{Why: "there is no such level"}}
 	case !t.rooms.In(c.Room, s.Identity):
 		return refuse(NotInRoom)
-	case c.Level != profile.NotifyAll && t.full():
+	case c.Level != profile.NotifyAll && t.isUserDataFull():
 		return refuse(Full)
 	}
 	if !t.profiles.SetNotify(t.Turn, s.Identity, c.Room, c.Level) {
 		return Answer{Code: OK}
 	}
-	return done(t.Emit(turn.Event{
+	return okWithEvent(t.Emit(turn.Event{
 		Kind: turn.ProfileChanged, Identity: s.Identity, Session: s.ID, Token: c.Token, Key: c.Room, Text: c.Level.String(),
 	}))
 }

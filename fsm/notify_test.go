@@ -10,59 +10,61 @@ import (
 	"moniker/fsm/setting"
 )
 
-func TestLevelOfARoomLastsAsLongAsTheMembership(t *testing.T) {
-	st := newestStory(t)
-	u := st.inChess("hana", "ivo", "tea")
+func TestNotificationLevelIsResetOnLeavingRoom(t *testing.T) {
+	st := newHarnessAtNewestLevel(t)
+	u := st.addUsersToChessRoom("hana", "ivo", "tea")
 	hana, ivo, tea := u[0], u[1], u[2]
-	ivo.refused(SetNotify{Room: "#elsewhere", Level: profile.NotifyNothing}, NotInRoom)
-	ivo.refused(SetNotify{Room: chess, Level: profile.NotifyNothing + 1}, BadValue)
-	ivo.ok(SetNotify{Room: chess, Level: profile.NotifyNothing})
-	ivo.ok(SetNotify{Room: room.Lobby, Level: profile.NotifyNothing})
-	ivo.ok(SetNotify{Room: chess, Level: profile.NotifyMentions})
-	tea.ok(SetNotify{Room: chess, Level: profile.NotifyNothing})
-	st.reload()
+	ivo.wantRefused(SetNotify{Room: "#elsewhere", Level: profile.NotifyNothing}, NotInRoom)
+	ivo.wantRefused(SetNotify{Room: chess, Level: profile.NotifyNothing + 1}, BadValue)
+	ivo.mustApply(SetNotify{Room: chess, Level: profile.NotifyNothing})
+	ivo.mustApply(SetNotify{Room: room.Lobby, Level: profile.NotifyNothing})
+	ivo.mustApply(SetNotify{Room: chess, Level: profile.NotifyMentions})
+	tea.mustApply(SetNotify{Room: chess, Level: profile.NotifyNothing})
+	st.reloadFromSnapshot()
 	if r := st.s.Profiles().Of(ivo.who); r.Notify(chess) != profile.NotifyMentions || r.Notify(room.Lobby) != profile.NotifyNothing {
 		t.Errorf("ivo has %v", r.Quiet)
 	}
-	ivo.ok(Part{Room: chess})
-	ivo.ok(SetNotify{Room: room.Lobby})
-	hana.ok(RoomKick{Room: chess, Who: tea.who})
+	ivo.mustApply(Part{Room: chess})
+	ivo.mustApply(SetNotify{Room: room.Lobby})
+	hana.mustApply(RoomKick{Room: chess, Who: tea.who})
 	if left := st.s.Profiles().Rows(); len(left) > 0 {
 		t.Errorf("left over: %v", left)
 	}
 }
 
-func TestHereAlertsWithinTheLimitsAndIsSaidAnyway(t *testing.T) {
-	st := newestStory(t)
-	u := st.inChess("hana", "ivo", "tea")
-	set := func(name setting.Name, value int64) { st.ok(u[0].s.Incarnation, SetSetting{Name: name, Value: value}) }
-	say := func(writer int, want Code) {
+func TestAtHereOverLimitIsPostedWithoutAlert(t *testing.T) {
+	st := newHarnessAtNewestLevel(t)
+	u := st.addUsersToChessRoom("hana", "ivo", "tea")
+	set := func(name setting.Name, value int64) {
+		st.mustApply(u[0].s.Incarnation, SetSetting{Name: name, Value: value})
+	}
+	post := func(writer int, want Code) {
 		t.Helper()
-		why := st.s.MayAlert(chess, u[writer].who).Code
-		u[writer].ok(Post{Room: chess, Text: "@here lunch", Form: Here | Verbatim})
-		st.reload()
-		if m := st.s.History().Last(chess, 1)[0]; why != want || m.Here != (want == OK) || !m.Verbatim {
-			t.Errorf("%v, want %v: %+v", why, want, m)
+		code := st.s.MayAlert(chess, u[writer].who).Code
+		u[writer].mustApply(Post{Room: chess, Text: "@here lunch", Form: Here | Verbatim})
+		st.reloadFromSnapshot()
+		if m := st.s.History().Last(chess, 1)[0]; code != want || m.Here != (want == OK) || !m.Verbatim {
+			t.Errorf("%v, want %v: %+v", code, want, m)
 		}
 	}
 	set(setting.HereInterval, int64(2*id.Second))
-	say(1, OK)
-	say(0, TooSoon)
-	st.pass(3 * id.Second)
+	post(1, OK)
+	post(0, TooSoon)
+	st.advanceTime(3 * id.Second)
 	set(setting.HereMembers, 2)
-	say(1, NotOperator)
-	say(0, OK)
-	st.pass(3 * id.Second)
+	post(1, NotOperator)
+	post(0, OK)
+	st.advanceTime(3 * id.Second)
 	set(setting.Here, 0)
-	say(0, NotAllowed)
+	post(0, NotAllowed)
 }
 
-func TestHereIsForSessionsThatWereThere(t *testing.T) {
-	st := newestStory(t)
-	hana, script := st.visitor("hana", ForUser), st.visitor("ci", ForCommand)
-	at := hana.ok(Post{Room: room.Lobby, Text: "@here", Form: Here}).Event
-	late := st.visitor("ivo", ForUser)
-	st.reload()
+func TestAtHereMentionsOnlyConnectedUsers(t *testing.T) {
+	st := newHarnessAtNewestLevel(t)
+	hana, script := st.logIn("hana", ForUser), st.logIn("ci", ForCommand)
+	at := hana.mustApply(Post{Room: room.Lobby, Text: "@here", Form: Here}).Event
+	late := st.logIn("ivo", ForUser)
+	st.reloadFromSnapshot()
 	for who, want := range map[id.Identity]bool{hana.who: true, script.who: false, late.who: false, "SHA256:gone": false} {
 		if st.s.ConnectedSince(who, at) != want {
 			t.Errorf("%s: want %v", who, want)
@@ -70,46 +72,46 @@ func TestHereIsForSessionsThatWereThere(t *testing.T) {
 	}
 }
 
-func TestHereOutlastsTheConnectionFromLevel4On(t *testing.T) {
+func TestAtHereMentionSurvivesDisconnectFromLevel4(t *testing.T) {
 	const inc, next = incA + 200, incA + 300
-	restart := func(st *story, _ []visitor) { st.upgrade(nodeA, next, inc) }
-	each := func(end func(visitor) Command) func(*story, []visitor) {
-		return func(st *story, all []visitor) {
+	restart := func(st *harness, _ []testUser) { st.upgradeNode(nodeA, next, inc) }
+	each := func(end func(testUser) Command) func(*harness, []testUser) {
+		return func(st *harness, all []testUser) {
 			for _, v := range all {
-				st.ok(inc, end(v))
+				st.mustApply(inc, end(v))
 			}
 		}
 	}
-	for name, end := range map[string]func(*story, []visitor){
-		"lost link":    each(func(v visitor) Command { return Detach{Session: v.s} }),
-		"release":      each(func(v visitor) Command { return Release{Session: v.s} }),
-		"ban":          each(func(v visitor) Command { return Ban{ban.Out, string(v.who), id.Minute, "why", ""} }),
+	for name, end := range map[string]func(*harness, []testUser){
+		"lost link":    each(func(v testUser) Command { return Detach{Session: v.s} }),
+		"release":      each(func(v testUser) Command { return Release{Session: v.s} }),
+		"ban":          each(func(v testUser) Command { return Ban{ban.Out, string(v.who), id.Minute, "why", ""} }),
 		"before sweep": restart,
-		"after sweep": func(st *story, all []visitor) {
+		"after sweep": func(st *harness, all []testUser) {
 			restart(st, all)
 			st.tick()
 		},
-		"back before sweep": func(st *story, all []visitor) {
+		"back before sweep": func(st *harness, all []testUser) {
 			restart(st, all)
 			for _, v := range all {
 				p, _ := st.s.People().Get(v.who)
-				st.attach(sess(next, v.s.Number), v.who, nick(p.Nick))
+				st.attach(sessionID(next, v.s.Number), v.who, nick(p.Nick))
 			}
 		},
 	} {
 		for _, level := range []uint64{3, 4} {
-			st := storyAt(t, level)
-			st.ok(inc, SetSetting{Name: setting.HereInterval})
+			st := newHarnessAtLevel(t, level)
+			st.mustApply(inc, SetSetting{Name: setting.HereInterval})
 			here := Post{Room: room.Lobby, Text: "@here", Form: Here}
-			hana, early, script := st.visitor("hana", ForUser), st.visitor("tea", ForUser), st.visitor("ci", ForCommand)
-			hana.ok(here)
-			st.ok(inc, Detach{Session: early.s})
-			st.pass(id.Second)
-			at := hana.ok(here).Event
-			late := st.visitor("ivo", ForUser)
-			st.reload()
-			end(st, []visitor{hana, script, late})
-			st.reload()
+			hana, early, script := st.logIn("hana", ForUser), st.logIn("tea", ForUser), st.logIn("ci", ForCommand)
+			hana.mustApply(here)
+			st.mustApply(inc, Detach{Session: early.s})
+			st.advanceTime(id.Second)
+			at := hana.mustApply(here).Event
+			late := st.logIn("ivo", ForUser)
+			st.reloadFromSnapshot()
+			end(st, []testUser{hana, script, late})
+			st.reloadFromSnapshot()
 			for who, want := range map[id.Identity]bool{hana.who: level == 4, early.who: false, script.who: false, late.who: false} {
 				if st.s.HereMentions(room.Lobby, who, at) != want {
 					t.Errorf("%s at level %d: %s: want %v", name, level, who, want)
@@ -125,8 +127,8 @@ func TestNotificationsNeedLevel3(t *testing.T) {
 			t.Errorf("%+v at level 2: %v", c, a.Code)
 		}
 	}
-	st := storyAt(t, 2)
-	st.visitor("hana", ForUser).ok(Post{Room: room.Lobby, Text: "@here", Form: Here})
+	st := newHarnessAtLevel(t, 2)
+	st.logIn("hana", ForUser).mustApply(Post{Room: room.Lobby, Text: "@here", Form: Here})
 	if st.s.History().Last(room.Lobby, 1)[0].Here || Here.At(2) != Markdown {
 		t.Error("@here alerts at level 2")
 	}

@@ -6,8 +6,8 @@ import (
 	"moniker/fsm/turn"
 )
 
-// partWith removes a guest whose last name is free from the records.
-func (o *observer) partWith(e turn.Event) {
+// removeDepartedGuest deletes the observer's records of a guest whose last nickname was released.
+func (o *observer) removeDepartedGuest(e turn.Event) {
 	if !e.Identity.Guest() || e.Why == turn.Nick || e.Why == turn.Moved {
 		return
 	}
@@ -16,39 +16,39 @@ func (o *observer) partWith(e turn.Event) {
 			return
 		}
 	}
-	for at := range o.own {
+	for at := range o.preferences {
 		if at.who == e.Identity {
-			delete(o.own, at)
+			delete(o.preferences, at)
 		}
 	}
-	o.were = append(o.were, o.lines[e.Identity]...)
-	delete(o.lines, e.Identity)
+	o.departedGuestPosts = append(o.departedGuestPosts, o.idempotencyKeys[e.Identity]...)
+	delete(o.idempotencyKeys, e.Identity)
 	delete(o.ignores, e.Identity)
 	for _, ignored := range o.ignores {
 		delete(ignored, e.Identity)
 	}
-	for place := range o.said {
+	for place := range o.messages {
 		if a, b, private := room.Partners(place); private && (a == e.Identity || b == e.Identity) {
-			delete(o.said, place)
+			delete(o.messages, place)
 		}
 	}
 }
 
-// noGuestStays checks that nothing is left of guests who have left.
-func (o *observer) noGuestStays(t *sight) {
+// checkGuestCleanup checks that the state has no nickname, user record or profile of a guest who has left.
+func (o *observer) checkGuestCleanup(t *observedEntry) {
 	for key, n := range t.after.names {
 		if n.Owner.Guest() && n.State != lease.Held {
-			o.broken(neverLate, "%q is kept for %s, a guest, with %d sessions", key, n.Owner, len(n.Live))
+			o.recordViolation(neverLate, "%q is kept for %s, a guest, with %d sessions", key, n.Owner, len(n.Live))
 		}
 	}
 	for _, who := range t.s.People().Guests() {
 		if len(t.s.Lease().Of(who)) == 0 {
-			o.broken(neverLate, "%s, a guest, is remembered", who)
+			o.recordViolation(neverLate, "%s, a guest, is remembered", who)
 		}
 	}
 	for _, r := range t.s.Profiles().Rows() {
 		if r.ID.Guest() && len(t.s.Lease().Of(r.ID)) == 0 {
-			o.broken(neverLate, "%s, a guest, is gone and has set %v", r.ID, r.Values)
+			o.recordViolation(neverLate, "%s, a guest, is gone and has set %v", r.ID, r.Values)
 		}
 	}
 }

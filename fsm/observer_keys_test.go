@@ -7,37 +7,37 @@ import (
 	"moniker/fsm/stream"
 )
 
-// invitations checks that a code adds one key while it is valid, and records the key of
-// each session.
-func (o *observer) invitations(t *sight) {
+// checkKeyCodes checks that each code for adding a key is redeemed at most once and before it expires. It also
+// records the login key of each new session.
+func (o *observer) checkKeyCodes(t *observedEntry) {
 	for i, p := range t.entry.Proposals {
 		if a := t.out.Answers[i]; a.Code != OK || a.Verdict != stream.Next {
 			continue
 		}
 		switch c := p.Command.(type) {
 		case Attach:
-			o.came[c.Session] = cmp.Or(c.By, c.Identity.First())
+			o.loginKeys[c.Session] = cmp.Or(c.By, c.Identity.First())
 		case OpenCode:
 			o.codes[c.Proof] = o.now.Add(keyring.CodeLife)
 		case AddKey:
 			if until, open := o.codes[c.Proof]; !open || o.now >= until {
-				o.broken(exactlyOnce, "%s is let in at %d by a code that is used, or was of use until %d", c.Key, o.now, until)
+				o.recordViolation(exactlyOnce, "%s is let in at %d by a code that is used, or was of use until %d", c.Key, o.now, until)
 			}
 			delete(o.codes, c.Proof)
 		}
 	}
 }
 
-// admissions checks that every session came by a key of its identity.
-func (o *observer) admissions(t *sight) {
+// checkSessionKeys checks that every session authenticated with a valid key of its identity.
+func (o *observer) checkSessionKeys(t *observedEntry) {
 	for _, s := range t.s.Lease().Sessions() {
-		by := o.came[s.ID]
-		k, told := o.keys[by]
-		if !told {
+		by := o.loginKeys[s.ID]
+		k, known := o.keys[by]
+		if !known {
 			k.Who = by.Own()
 		}
 		if k.Who != s.Identity || k.Removed {
-			o.broken(fenced, "%v is here as %s by %s, which is %s's; removed: %v", s.ID, s.Identity, by, k.Who, k.Removed)
+			o.recordViolation(fenced, "%v is here as %s by %s, which is %s's; removed: %v", s.ID, s.Identity, by, k.Who, k.Removed)
 		}
 	}
 }

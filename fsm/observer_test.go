@@ -13,124 +13,124 @@ import (
 	"moniker/fsm/stream"
 )
 
-// The laws that can be judged from outside, by their names in the table of laws.
+// These are the invariants that can be checked from outside a replica. The values are their names in the
+// documentation.
 const (
-	oneOwner    = "One owner"
-	neverEarly  = "Never early"
-	neverLate   = "Never late"
-	returns     = "The owner returns at once"
-	fenced      = "Fenced"
-	logsTime    = "Time is the log's"
-	oneState    = "One log, one state"
-	acked       = "Acknowledged is kept"
-	exactlyOnce = "Exactly once"
-	oneOrder    = "One order"
-	bounded     = "Everything is bounded"
+	oneOwner        = "One owner"
+	neverEarly      = "Never early"
+	neverLate       = "Never late"
+	ownerCanReclaim = "The owner returns at once"
+	fenced          = "Fenced"
+	timeFromLog     = "Time is the log's"
+	oneState        = "One log, one state"
+	acked           = "Acknowledged is kept"
+	exactlyOnce     = "Exactly once"
+	oneOrder        = "One order"
+	bounded         = "Everything is bounded"
 )
 
-// breach is a broken law.
-type breach struct{ law, how string }
+// violation describes a violated invariant.
+type violation struct{ invariant, detail string }
 
-func (b *breach) Error() string { return b.law + ": " + b.how }
+func (v *violation) Error() string { return v.invariant + ": " + v.detail }
 
-// observer watches a replica from outside: its entries, answers, events and what can be
-// read. It keeps its own records and checks the laws with them. It judges sound and faulty
-// replicas alike.
+// observer checks a replica's invariants from outside, using only its entries, answers, events and query methods. It
+// maintains its own records to compare with. Tests use it on both correct and deliberately faulty replicas.
 type observer struct {
-	now      id.Time
-	newest   id.Token
-	last     id.Event
-	nicks    map[string]lease.Nick // as they were proposed
-	names    map[string]holding
-	sessions map[id.Session]sitting
-	incs     map[id.Incarnation]*promise
-	said     map[string][]message
-	lines    map[id.Identity][]people.Line
-	were     []people.Line    // of guests who left in this entry
-	own      map[owned]string // preferences
-	ignores  map[id.Identity]map[id.Identity]bool
-	came     map[id.Session]id.Fingerprint  // the key of each session
-	keys     map[id.Fingerprint]keyring.Key // according to the events
-	codes    map[keyring.Proof]id.Time      // when each expires
-	rooms    roomRecords
-	was      view // after the last entry
-	first    *breach
+	now                id.Time
+	newestToken        id.Token
+	last               id.Event
+	nicks              map[string]lease.Nick // the nicknames as they appeared in proposals
+	names              map[string]nickRecord
+	sessions           map[id.Session]sessionRecord
+	incs               map[id.Incarnation]*incarnationRecord
+	messages           map[string][]messageRecord
+	idempotencyKeys    map[id.Identity][]people.Line
+	departedGuestPosts []people.Line            // the idempotency keys of guests who left in the current entry
+	preferences        map[preferenceKey]string // the expected value of each preference
+	ignores            map[id.Identity]map[id.Identity]bool
+	loginKeys          map[id.Session]id.Fingerprint  // the key of each session
+	keys               map[id.Fingerprint]keyring.Key // the owner of each key according to the events
+	codes              map[keyring.Proof]id.Time      // the expiry time of each code for adding a key
+	rooms              roomRecords
+	previous           stateSummary // the state after the previous entry
+	firstViolation     *violation
 }
 
-type holding struct {
+type nickRecord struct {
 	owner id.Identity
 	token id.Token
 }
 
-type sitting struct {
+type sessionRecord struct {
 	who id.Identity
 	key string
 }
 
-type owned struct {
+type preferenceKey struct {
 	who  id.Identity
 	name string
 }
 
-type message struct {
+type messageRecord struct {
 	at      id.Event
 	text    string
 	by      id.Identity
 	amended bool
 }
 
-// promise is what an incarnation can rely on. The deadline has two bounds, because a
-// setting may change within an entry.
-type promise struct {
+// incarnationRecord holds the expected lease and stream state of an incarnation. The lease deadline is a range,
+// because the TTL may change within an entry.
+type incarnationRecord struct {
 	live            bool
 	soonest, latest id.Time
 	counter         uint64
 	extended        bool
 	executed        uint64
 	answers         map[uint64]Answer
-	mayEnd, mustEnd bool // at this entry's Tick
-	before          bool // live before this entry
-	born            id.Index
+	mayEnd, mustEnd bool // whether the lease may or must expire in the current entry's Tick
+	wasLive         bool // whether the incarnation was live before the current entry
+	registeredAt    id.Index
 }
 
-// view is what readers can see after an entry.
-type view struct {
+// stateSummary holds the nicknames, settings and table sizes after an entry.
+type stateSummary struct {
 	names  map[string]lease.Status
 	values map[setting.Name]int64
 	counts map[string]int
 }
 
-// sight is one entry: its commands, its outcome and the state after it.
-type sight struct {
-	index  id.Index
-	entry  Entry
-	out    Outcome
-	s      *State
-	after  view
-	spans  map[setting.Name][2]int64 // the lowest and highest value of each setting in this entry
-	sat    map[string]bool           // names that had a session or lost one in this entry
-	ticked bool
+// observedEntry holds a log entry, its outcome and the state after it.
+type observedEntry struct {
+	index         id.Index
+	entry         Entry
+	out           Outcome
+	s             *State
+	after         stateSummary
+	settingRanges map[setting.Name][2]int64 // the lowest and highest value of each setting in this entry
+	touchedNicks  map[string]bool           // the nicknames that gained or lost a session in this entry
+	ticked        bool
 }
 
-// observe starts with the records of an existing state.
-func observe(s *State) *observer {
+// newObserver returns an observer whose records are initialised from an existing state.
+func newObserver(s *State) *observer {
 	o := &observer{
-		now: s.Time(), newest: s.Lease().Last(), last: id.Event{Index: s.Applied(), Sub: ^uint32(0)},
-		nicks: map[string]lease.Nick{}, names: map[string]holding{}, sessions: map[id.Session]sitting{},
-		incs: map[id.Incarnation]*promise{}, said: map[string][]message{}, lines: map[id.Identity][]people.Line{},
-		own: map[owned]string{}, ignores: map[id.Identity]map[id.Identity]bool{},
-		came: map[id.Session]id.Fingerprint{}, keys: map[id.Fingerprint]keyring.Key{}, codes: map[keyring.Proof]id.Time{},
-		was: look(s), rooms: ruled(s),
+		now: s.Time(), newestToken: s.Lease().Last(), last: id.Event{Index: s.Applied(), Sub: ^uint32(0)},
+		nicks: map[string]lease.Nick{}, names: map[string]nickRecord{}, sessions: map[id.Session]sessionRecord{},
+		incs: map[id.Incarnation]*incarnationRecord{}, messages: map[string][]messageRecord{}, idempotencyKeys: map[id.Identity][]people.Line{},
+		preferences: map[preferenceKey]string{}, ignores: map[id.Identity]map[id.Identity]bool{},
+		loginKeys: map[id.Session]id.Fingerprint{}, keys: map[id.Fingerprint]keyring.Key{}, codes: map[keyring.Proof]id.Time{},
+		previous: summarizeState(s), rooms: newRoomRecords(s),
 	}
-	for key, n := range o.was.names {
-		o.nicks[key], o.names[key] = n.Nick, holding{n.Owner, n.Token}
+	for key, n := range o.previous.names {
+		o.nicks[key], o.names[key] = n.Nick, nickRecord{n.Owner, n.Token}
 	}
 	for _, r := range s.Lease().Sessions() {
-		o.sessions[r.ID], o.came[r.ID] = sitting{r.Identity, r.Nick}, r.Print()
+		o.sessions[r.ID], o.loginKeys[r.ID] = sessionRecord{r.Identity, r.Nick}, r.Print()
 	}
 	for _, i := range s.Lease().Incarnations() {
 		last, _ := s.Streams().Last(i.ID)
-		o.incs[i.ID] = &promise{
+		o.incs[i.ID] = &incarnationRecord{
 			live: !i.Ended, soonest: i.Deadline, latest: i.Deadline, counter: i.Counter, extended: i.Extended,
 			executed: last, answers: map[uint64]Answer{},
 		}
@@ -138,30 +138,30 @@ func observe(s *State) *observer {
 	return o
 }
 
-func look(s *State) view {
-	v := view{names: map[string]lease.Status{}, values: map[setting.Name]int64{}, counts: map[string]int{}}
+func summarizeState(s *State) stateSummary {
+	v := stateSummary{names: map[string]lease.Status{}, values: map[setting.Name]int64{}, counts: map[string]int{}}
 	for _, d := range setting.Definitions() {
 		v.values[d.Name] = s.Settings().Get(d.Name)
 	}
 	for _, n := range s.Lease().Names() {
 		v.names[n.Nick.Key] = n
 	}
-	for what, limit := range limits(s) {
-		v.counts[what] = limit.have
+	for what, limit := range measureLimitUsage(s) {
+		v.counts[what] = limit.count
 	}
 	return v
 }
 
-type limited struct {
-	have int
-	most setting.Name
+type limitUsage struct {
+	count int
+	limit setting.Name
 }
 
-// limits counts everything that has a limit.
-func limits(s *State) map[string]limited {
+// measureLimitUsage returns the current size of everything that has a limit, along with the setting that limits it.
+func measureLimitUsage(s *State) map[string]limitUsage {
 	names, sessions := s.Lease().Counts()
 	marks, idles := s.Presence().Counts()
-	all := map[string]limited{
+	all := map[string]limitUsage{
 		"names": {names, setting.LimitAllNames}, "sessions": {sessions, setting.LimitAllSessions},
 		"people": {s.People().Len(), setting.LimitPeople}, "rooms": {s.Rooms().Len(), setting.LimitAllRooms},
 		"members": {s.Members().Len(), setting.LimitMembers}, "operators": {len(s.Members().Operators()), setting.LimitOperators},
@@ -169,77 +169,78 @@ func limits(s *State) map[string]limited {
 		"messages": {s.History().Len(), setting.LimitAllMessages}, "changes of ownership": {s.OwnerLog().Len(), setting.LimitTrail},
 		"guests": {s.Lease().Guests(), setting.LimitGuests}, "keys and codes": {s.Keys().Len() + s.Keys().Codes(), setting.LimitAllKeys},
 	}
-	all["profiles"], all["people away"] = limited{s.Profiles().Len(), setting.LimitPeople}, limited{marks, setting.LimitPeople}
-	all["idle sessions"] = limited{idles, setting.LimitAllSessions}
+	all["profiles"], all["people away"] = limitUsage{s.Profiles().Len(), setting.LimitPeople}, limitUsage{marks, setting.LimitPeople}
+	all["idle sessions"] = limitUsage{idles, setting.LimitAllSessions}
 	for _, r := range s.Profiles().Rows() {
-		all["ignored by "+string(r.ID)] = limited{len(r.Ignores), setting.LimitIgnored}
+		all["ignored by "+string(r.ID)] = limitUsage{len(r.Ignores), setting.LimitIgnored}
 	}
 	for _, n := range s.Lease().Names() {
 		who := n.Owner
-		all["names of "+string(who)] = limited{len(s.Lease().Owned(who)), setting.LimitNames}
-		all["sessions of "+string(who)] = limited{len(s.Lease().Of(who)), setting.LimitSessions}
-		all["changes of "+n.Nick.Key] = limited{len(s.OwnerLog().Of(n.Nick.Key)), setting.LimitNameTrail}
+		all["names of "+string(who)] = limitUsage{len(s.Lease().Owned(who)), setting.LimitNames}
+		all["sessions of "+string(who)] = limitUsage{len(s.Lease().Of(who)), setting.LimitSessions}
+		all["changes of "+n.Nick.Key] = limitUsage{len(s.OwnerLog().Of(n.Nick.Key)), setting.LimitNameTrail}
 	}
-	for _, k := range s.Keys().Moved() { // whether or not they have a name
-		all["keys of "+string(k.Who)] = limited{len(s.Keys().Of(k.Who)), setting.LimitKeys}
+	for _, k := range s.Keys().Moved() { // includes users who own no nickname
+		all["keys of "+string(k.Who)] = limitUsage{len(s.Keys().Of(k.Who)), setting.LimitKeys}
 	}
 	for _, r := range s.Rooms().Rooms() {
 		for _, who := range s.Rooms().Members(r.Name) {
-			all["rooms of "+string(who)] = limited{len(s.Rooms().Of(who)), setting.LimitRooms}
+			all["rooms of "+string(who)] = limitUsage{len(s.Rooms().Of(who)), setting.LimitRooms}
 		}
-		all["bans of "+r.Name] = limited{s.Bans().Size(r.Name), setting.LimitRoomBans}
-		all["invitations to "+r.Name] = limited{len(s.Rooms().Invited(r.Name)), setting.LimitInvitations}
-		all["operators of "+r.Name] = limited{len(s.Rooms().Operators(r.Name)), setting.LimitRoomOps}
-		all["messages in "+r.Name] = limited{len(s.History().Last(r.Name, 1<<20)), setting.LimitRoomMessages}
+		all["bans of "+r.Name] = limitUsage{s.Bans().Size(r.Name), setting.LimitRoomBans}
+		all["invitations to "+r.Name] = limitUsage{len(s.Rooms().Invited(r.Name)), setting.LimitInvitations}
+		all["operators of "+r.Name] = limitUsage{len(s.Rooms().Operators(r.Name)), setting.LimitRoomOps}
+		all["messages in "+r.Name] = limitUsage{len(s.History().Last(r.Name, 1<<20)), setting.LimitRoomMessages}
 	}
 	return all
 }
 
-func (o *observer) broken(law, how string, args ...any) {
-	if o.first == nil {
-		o.first = &breach{law, fmt.Sprintf(how, args...)}
+func (o *observer) recordViolation(invariant, format string, args ...any) {
+	if o.firstViolation == nil {
+		o.firstViolation = &violation{invariant, fmt.Sprintf(format, args...)}
 	}
 }
 
-// entry checks one entry, which was appended in term. It returns the first law that was
-// ever broken.
-func (o *observer) entry(index id.Index, term uint64, e Entry, out Outcome, s *State) *breach {
-	t := &sight{index: index, entry: e, out: out, s: s, after: look(s), spans: map[setting.Name][2]int64{}, sat: map[string]bool{}}
-	o.gather(t, term)
-	o.owners(t)
-	o.invitations(t)
-	o.renewals(t)
-	o.events(t)
-	o.noGuestStays(t)
-	o.deadlines(t)
-	o.admissions(t)
-	o.streams(t)
-	o.posts(t)
-	o.amended(t)
-	o.profiles(t)
-	o.bounds(t)
-	o.overdue(t)
-	o.was = t.after
-	return o.first
+// checkEntry checks one applied entry, given the Raft term in which it was appended. It returns the first violation
+// found in this or any earlier entry, or nil.
+func (o *observer) checkEntry(index id.Index, term uint64, e Entry, out Outcome, s *State) *violation {
+	t := &observedEntry{index: index, entry: e, out: out, s: s, after: summarizeState(s), settingRanges: map[setting.Name][2]int64{}, touchedNicks: map[string]bool{}}
+	o.beginEntry(t, term)
+	o.checkOwnerCanReclaim(t)
+	o.checkKeyCodes(t)
+	o.trackRenewals(t)
+	o.checkEvents(t)
+	o.checkGuestCleanup(t)
+	o.checkDeadlines(t)
+	o.checkSessionKeys(t)
+	o.checkStreams(t)
+	o.checkPosts(t)
+	o.checkAmendAnswers(t)
+	o.checkProfiles(t)
+	o.checkLimits(t)
+	o.checkBanExpiry(t)
+	o.previous = t.after
+	return o.firstViolation
 }
 
-// gather advances the observer's own clock and records the settings during the entry.
-func (o *observer) gather(t *sight, term uint64) {
+// beginEntry advances the observer's clock and compares it with cluster time. It also records the setting values and
+// nicknames that the entry uses.
+func (o *observer) beginEntry(t *observedEntry, term uint64) {
 	if st := t.entry.Stamp; st.Term == term && st.Now >= o.now {
 		o.now = st.Now
 	}
 	if got := t.s.Time(); got != o.now {
-		o.broken(logsTime, "after entry %d it is %d, by the log %d", t.index, got, o.now)
+		o.recordViolation(timeFromLog, "after entry %d it is %d, by the log %d", t.index, got, o.now)
 	}
 	for name, v := range t.after.values {
-		t.spans[name] = [2]int64{min(v, o.was.values[name]), max(v, o.was.values[name])}
+		t.settingRanges[name] = [2]int64{min(v, o.previous.values[name]), max(v, o.previous.values[name])}
 	}
 	for i, p := range t.entry.Proposals {
 		switch c := p.Command.(type) {
 		case SetSetting:
 			if a := t.out.Answers[i]; a.Code == OK && a.Verdict == stream.Next {
-				span := t.spans[c.Name]
-				t.spans[c.Name] = [2]int64{min(c.Value, span[0]), max(c.Value, span[1])}
+				span := t.settingRanges[c.Name]
+				t.settingRanges[c.Name] = [2]int64{min(c.Value, span[0]), max(c.Value, span[1])}
 			}
 		case Attach:
 			o.nicks[c.Nick.Key] = c.Nick
@@ -254,17 +255,18 @@ func (o *observer) gather(t *sight, term uint64) {
 		}
 	}
 	for _, p := range o.incs {
-		p.before, p.mayEnd, p.mustEnd = p.live, false, false
+		p.wasLive, p.mayEnd, p.mustEnd = p.live, false, false
 	}
 }
 
-func (t *sight) span(n setting.Name) (least, most id.Duration) {
-	s := t.spans[n]
+func (e *observedEntry) settingRange(n setting.Name) (shortest, longest id.Duration) {
+	s := e.settingRanges[n]
 	return id.Duration(s[0]), id.Duration(s[1])
 }
 
-// owners checks who gets a name: owners always do, at once and with the same token.
-func (o *observer) owners(t *sight) {
+// checkOwnerCanReclaim checks that an owner's claim of their own nickname succeeds immediately and returns the same
+// fencing token.
+func (o *observer) checkOwnerCanReclaim(t *observedEntry) {
 	for i, p := range t.entry.Proposals {
 		c, ok := p.Command.(Attach)
 		a := t.out.Answers[i]
@@ -272,35 +274,35 @@ func (o *observer) owners(t *sight) {
 			continue
 		}
 		if a.Code == Taken && a.Refusal != nil && a.Refusal.Rival.Owner == c.Identity {
-			o.broken(returns, "%s is refused %q because of her own %q", c.Identity, c.Nick.Key, a.Refusal.Rival.Nick.Key)
+			o.recordViolation(ownerCanReclaim, "%s is refused %q because of her own %q", c.Identity, c.Nick.Key, a.Refusal.Rival.Nick.Key)
 		}
 		if c.Identity.Guest() {
-			continue // guests have nothing to come back to
+			continue // guests have no grace period
 		}
 		mine, owned := o.names[c.Nick.Key]
 		_, exists := o.sessions[c.Session]
-		if k, told := o.keys[cmp.Or(c.By, c.Identity.First())]; told && (k.Removed || k.Who != c.Identity) || !told && c.By != "" && c.By.Own() != c.Identity {
-			continue // it is another identity
+		if k, known := o.keys[cmp.Or(c.By, c.Identity.First())]; known && (k.Removed || k.Who != c.Identity) || !known && c.By != "" && c.By.Own() != c.Identity {
+			continue // the key does not authenticate this identity
 		}
-		if i > 0 || !owned || mine.owner != c.Identity || exists || c.Session.Incarnation != p.From || o.rival(c.Nick, c.Identity) != "" {
-			continue // the state before is only known for the first command
+		if i > 0 || !owned || mine.owner != c.Identity || exists || c.Session.Incarnation != p.From || o.findConflictingNick(c.Nick, c.Identity) != "" {
+			continue // the observer knows the preceding state only for an entry's first command
 		}
 		if a.Code == Barred || a.Code == NotAllowed {
-			continue // checked in sitDown
+			continue // bans and the allowlist also apply to owners
 		}
 		full := a.Code == TooMany && a.Refusal != nil &&
-			(a.Refusal.Limit == o.was.values[setting.LimitAllSessions] || a.Refusal.Limit == o.was.values[setting.LimitPeople])
+			(a.Refusal.Limit == o.previous.values[setting.LimitAllSessions] || a.Refusal.Limit == o.previous.values[setting.LimitPeople])
 		switch {
 		case a.Code != OK && !full:
-			o.broken(returns, "%s asks for her %q and is answered %q", c.Identity, c.Nick.Key, a.Code)
-		case a.Code == OK && a.Token != mine.token && o.was.names[c.Nick.Key].State != lease.Reserved:
-			o.broken(returns, "%s is back on %q under token %d, had %d", c.Identity, c.Nick.Key, a.Token, mine.token)
+			o.recordViolation(ownerCanReclaim, "%s asks for her %q and is answered %q", c.Identity, c.Nick.Key, a.Code)
+		case a.Code == OK && a.Token != mine.token && o.previous.names[c.Nick.Key].State != lease.Reserved:
+			o.recordViolation(ownerCanReclaim, "%s is back on %q under token %d, had %d", c.Identity, c.Nick.Key, a.Token, mine.token)
 		}
 	}
 }
 
-// rival returns another identity's name that is n or looks like it.
-func (o *observer) rival(n lease.Nick, who id.Identity) string {
+// findConflictingNick returns a nickname of another identity that equals or looks like n, or "" if there is none.
+func (o *observer) findConflictingNick(n lease.Nick, who id.Identity) string {
 	for key, h := range o.names {
 		if h.owner == who {
 			continue
@@ -313,11 +315,11 @@ func (o *observer) rival(n lease.Nick, who id.Identity) string {
 	return ""
 }
 
-// renewals updates the deadlines of incarnations, command by command.
-func (o *observer) renewals(t *sight) {
-	least, most := t.span(setting.LeaseTTL)
-	renew := func(p *promise) {
-		p.soonest, p.latest = max(p.soonest, o.now.Add(least)), max(p.latest, o.now.Add(most))
+// trackRenewals updates the deadlines of incarnations, command by command.
+func (o *observer) trackRenewals(t *observedEntry) {
+	shortest, longest := t.settingRange(setting.LeaseTTL)
+	renew := func(p *incarnationRecord) {
+		p.soonest, p.latest = max(p.soonest, o.now.Add(shortest)), max(p.latest, o.now.Add(longest))
 	}
 	for i, prop := range t.entry.Proposals {
 		a := t.out.Answers[i]
@@ -331,7 +333,7 @@ func (o *observer) renewals(t *sight) {
 		switch c := prop.Command.(type) {
 		case Register:
 			if a.Code == OK && a.Event.Index == t.index {
-				o.incs[c.Incarnation] = &promise{live: true, answers: map[uint64]Answer{}, born: t.index}
+				o.incs[c.Incarnation] = &incarnationRecord{live: true, answers: map[uint64]Answer{}, registeredAt: t.index}
 				renew(o.incs[c.Incarnation])
 			}
 		case Renew:

@@ -10,8 +10,8 @@ import (
 	"moniker/fsm/turn"
 )
 
-// path returns the ownership log of a name as kind.why, oldest first.
-func path(s *State, key string) string {
+// formatOwnerLog formats the ownership log of a nickname as "kind.reason" pairs, oldest first.
+func formatOwnerLog(s *State, key string) string {
 	var all []string
 	for _, e := range s.OwnerLog().Of(key) {
 		all = append(all, fmt.Sprintf("%d.%d", e.Kind, e.Why))
@@ -19,18 +19,18 @@ func path(s *State, key string) string {
 	return strings.Join(all, " ")
 }
 
-func TestOwnerLogHasEveryChange(t *testing.T) {
-	st := newStory(t)
-	s := sess(incA, 1)
+func TestOwnerLogRecordsEveryChange(t *testing.T) {
+	st := newHarness(t)
+	s := sessionID(incA, 1)
 	token := st.attach(s, alice, nick("alice")).Token
-	st.attach(sess(incB, 1), alice, nick("alice"))
-	st.ok(0, Exit{incA})
+	st.attach(sessionID(incB, 1), alice, nick("alice"))
+	st.mustApply(0, Exit{incA})
 	st.tick()
-	st.ok(incB, Kick{sess(incB, 1), bob})
-	st.pass(grace)
+	st.mustApply(incB, Kick{sessionID(incB, 1), bob})
+	st.advanceTime(grace)
 	st.renew(incB)
 	st.tick()
-	st.attach(sess(incB, 2), bob, nick("alice"))
+	st.attach(sessionID(incB, 2), bob, nick("alice"))
 	want := []struct {
 		kind turn.Kind
 		why  turn.Why
@@ -56,38 +56,38 @@ func TestOwnerLogHasEveryChange(t *testing.T) {
 	if e := got[6]; e.Identity != bob || e.Token != token+1 || e.At != st.now {
 		t.Errorf("the last is %+v", e)
 	}
-	before := path(st.s, "alice")
-	st.reload()
-	if after := path(st.s, "alice"); after != before {
+	before := formatOwnerLog(st.s, "alice")
+	st.reloadFromSnapshot()
+	if after := formatOwnerLog(st.s, "alice"); after != before {
 		t.Errorf("restored to %s from %s", after, before)
 	}
 }
 
-func TestBoundedOwnerLog(t *testing.T) {
-	st := newStory(t)
-	st.set(setting.LimitNameTrail, 6)
-	st.set(setting.LimitTrail, 100)
-	for i := range 40 { // three changes each
-		n, s := nick(fmt.Sprint("n", i)), sess(incA, uint64(i+1))
+func TestOwnerLogLimitsAreEnforced(t *testing.T) {
+	st := newHarness(t)
+	st.setSetting(setting.LimitNameTrail, 6)
+	st.setSetting(setting.LimitTrail, 100)
+	for i := range 40 { // each iteration logs three ownership changes
+		n, s := nick(fmt.Sprint("n", i)), sessionID(incA, uint64(i+1))
 		st.attach(s, id.Identity(fmt.Sprint("SHA256:p", i)), n)
-		st.ok(incA, Detach{Session: s})
+		st.mustApply(incA, Detach{Session: s})
 	}
 	if got := st.s.OwnerLog().Len(); got != 100 {
 		t.Fatalf("%d are remembered", got)
 	}
-	if first, last := path(st.s, "n0"), path(st.s, "n39"); first != "" || len(strings.Fields(last)) != 3 {
+	if first, last := formatOwnerLog(st.s, "n0"), formatOwnerLog(st.s, "n39"); first != "" || len(strings.Fields(last)) != 3 {
 		t.Fatalf("of the first %q, of the last %q", first, last)
 	}
 	for i := range 10 {
-		s := sess(incB, uint64(i+1))
+		s := sessionID(incB, uint64(i+1))
 		st.attach(s, "SHA256:p39", nick("n39"))
-		st.ok(incB, Detach{Session: s})
+		st.mustApply(incB, Detach{Session: s})
 	}
-	if got := strings.Fields(path(st.s, "n39")); len(got) != 6 {
+	if got := strings.Fields(formatOwnerLog(st.s, "n39")); len(got) != 6 {
 		t.Fatalf("of one name %v", got)
 	}
-	st.reload()
-	st.attach(sess(incB, 50), "SHA256:p39", nick("n39"))
+	st.reloadFromSnapshot()
+	st.attach(sessionID(incB, 50), "SHA256:p39", nick("n39"))
 	if got := st.s.OwnerLog().Len(); got > 100 {
 		t.Fatalf("%d are remembered after a restore", got)
 	}

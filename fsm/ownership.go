@@ -29,8 +29,8 @@ type Attach struct {
 	Session  id.Session
 	Identity id.Identity
 	Nick     lease.Nick
-	By       id.Fingerprint // the key that authenticated; empty: the identity's first key
-	Address  string         // from where the user comes; from level 2 on
+	By       id.Fingerprint // the key that authenticated; empty means the identity's first key
+	Address  string         // the network address of the client; requires level 2
 	For      Purpose
 }
 
@@ -43,7 +43,7 @@ func (c Attach) run(t *tx) Answer {
 	if refusal, ok := t.checkClaim(c.Identity, c.Nick, ""); !ok {
 		return refusal
 	}
-	if refusal, ok := t.evictForSession(c.Identity, c.For.stored(t.meta.level)); !ok {
+	if refusal, ok := t.evictForSession(c.Identity, c.For.toLeasePurpose(t.meta.level)); !ok {
 		return refusal
 	}
 	answer := c.grant(t)
@@ -54,13 +54,13 @@ func (c Attach) run(t *tx) Answer {
 // checkClaim reports whether an identity may claim a nickname, and returns the refusal if not. At a rename, vacated
 // is the nickname that the identity is about to leave. It does not count against the limits.
 func (t *tx) checkClaim(who id.Identity, nick lease.Nick, vacated string) (Answer, bool) {
-	if t.lease.Name(nick.Key).Owner != who && !t.operator(who) && t.refused.Refuses(nick.Skeletons, who) {
+	if t.lease.Name(nick.Key).Owner != who && !t.isClusterOperator(who) && t.refused.Refuses(nick.Skeletons, who) {
 		return refuse(Unwanted), false // an operator has blocked the nickname
 	}
 	if refusal, ok := t.checkOwnership(who, nick, vacated); !ok {
 		return refusal, false
 	}
-	if t.namesFull(who, nick) {
+	if t.isTooFullForNewNick(who, nick) {
 		return refuse(Full), false
 	}
 	return Answer{}, true
@@ -89,13 +89,13 @@ func (c Attach) checkLogin(t *tx) (Answer, bool) {
 	if t.hasSession(c.Session) {
 		return refuse(Exists), false
 	}
-	if refusal, ok := t.keyAllowed(c.By, c.Identity); !ok {
+	if refusal, ok := t.checkLoginKey(c.By, c.Identity); !ok {
 		return refusal, false
 	}
-	if refusal, ok := t.guestAllowed(c.Identity); !ok {
+	if refusal, ok := t.checkGuestLogin(c.Identity); !ok {
 		return refusal, false
 	}
-	return t.mayEnterCluster(c.Identity, c.loginKey())
+	return t.checkClusterAccess(c.Identity, c.loginKey())
 }
 
 // loginKey returns the key with which the user has authenticated.
@@ -106,12 +106,12 @@ func (c Attach) grant(t *tx) Answer {
 	if t.meta.level >= 2 {
 		t.lease.Compare(t.Turn, c.Nick)
 	}
-	purpose := c.For.stored(t.meta.level)
+	purpose := c.For.toLeasePurpose(t.meta.level)
 	token, at := t.lease.Attach(t.Turn, lease.Attachment{
 		Session: c.Session, Identity: c.Identity, By: c.By, Nick: c.Nick, Command: c.For == ForCommand, For: purpose,
 	})
 	t.autoRegister(c.Identity, c.Nick.Key, purpose)
-	t.endOldestGraces(c.Identity)
+	t.expireExcessGracePeriods(c.Identity)
 	return Answer{Code: OK, Event: at, Token: token}
 }
 
@@ -132,7 +132,7 @@ func (c Attach) recordLogin(t *tx) {
 // Kind implements Command.
 func (Attach) Kind() Kind { return KindAttach }
 
-func (c Attach) fields(x *wire.Coder) Command {
+func (c Attach) codeFields(x *wire.Coder) Command {
 	c.Session.Code(x)
 	wire.String(x, &c.Identity, lease.MaxIdentity)
 	c.Nick.Code(x)
@@ -163,9 +163,9 @@ func (c Claim) run(t *tx) Answer {
 	if refusal, ok := t.checkClaim(s.Identity, c.Nick, vacated); !ok {
 		return refusal
 	}
-	token, at := t.lease.Move(t.Turn, s, c.Nick, t.keep(), t.meta.level < 2)
+	token, at := t.lease.Move(t.Turn, s, c.Nick, t.nickExpiryPeriods(), t.meta.level < 2)
 	t.autoRegister(s.Identity, c.Nick.Key, s.For)
-	t.endOldestGraces(s.Identity)
+	t.expireExcessGracePeriods(s.Identity)
 	t.people.See(t.Turn, s.Identity, c.Nick.Display)
 	return Answer{Code: OK, Event: at, Token: token}
 }
@@ -173,7 +173,7 @@ func (c Claim) run(t *tx) Answer {
 // Kind implements Command.
 func (Claim) Kind() Kind { return KindClaim }
 
-func (c Claim) fields(x *wire.Coder) Command {
+func (c Claim) codeFields(x *wire.Coder) Command {
 	c.Session.Code(x)
 	c.Nick.Code(x)
 	return c
@@ -197,8 +197,8 @@ func (c Renew) run(t *tx) Answer {
 	if !t.lease.Live(c.Incarnation) {
 		return refuse(Stale)
 	}
-	if t.lease.Renew(t.Turn, c.Incarnation, c.Counter, t.ttl()) {
-		t.readTo(c.Incarnation, c.Reads)
+	if t.lease.Renew(t.Turn, c.Incarnation, c.Counter, t.leaseTTL()) {
+		t.applyReadPositions(c.Incarnation, c.Reads)
 	}
 	return Answer{Code: OK}
 }
@@ -206,10 +206,10 @@ func (c Renew) run(t *tx) Answer {
 // Kind implements Command.
 func (Renew) Kind() Kind { return KindRenew }
 
-func (c Renew) fields(x *wire.Coder) Command {
+func (c Renew) codeFields(x *wire.Coder) Command {
 	wire.Fixed64(x, &c.Incarnation)
 	wire.Uint(x, &c.Counter)
-	codeReads(x, &c.Reads)
+	codeReadPositions(x, &c.Reads)
 	return c
 }
 
@@ -217,10 +217,10 @@ func (c Renew) fields(x *wire.Coder) Command {
 // sessions stays held.
 //
 // A released nickname is free, or reserved for its owner if it is registered. While State.RegistersNames is true, a
-// release also ends the registration, because the user did not ask for it. A nickname of the team stays reserved.
+// release also ends the registration, because the registration was automatic. A team nickname stays reserved.
 type Release struct {
 	Session id.Session
-	Reads   []Position // what it has read; the session numbers in them are its own
+	Reads   []Position // the final read positions of this session
 }
 
 func (c Release) run(t *tx) Answer {
@@ -228,19 +228,19 @@ func (c Release) run(t *tx) Answer {
 	if !ok {
 		return refuse(NoSession)
 	}
-	t.readTo(c.Session.Incarnation, c.Reads)
+	t.applyReadPositions(c.Session.Incarnation, c.Reads)
 	if n := t.lease.Name(s.Nick); t.RegistersNames() && len(n.Live) == 1 && !n.Team {
 		t.lease.Register(t.Turn, s.Nick, false, "")
 	}
-	return done(t.lease.Release(t.Turn, s, t.keep(), turn.Quit))
+	return okWithEvent(t.lease.Release(t.Turn, s, t.nickExpiryPeriods(), turn.Quit))
 }
 
 // Kind implements Command.
 func (Release) Kind() Kind { return KindRelease }
 
-func (c Release) fields(x *wire.Coder) Command {
+func (c Release) codeFields(x *wire.Coder) Command {
 	c.Session.Code(x)
-	codeReads(x, &c.Reads)
+	codeReadPositions(x, &c.Reads)
 	return c
 }
 
@@ -260,23 +260,23 @@ func (c Detach) run(t *tx) Answer {
 	if !ok {
 		return refuse(NoSession)
 	}
-	t.readTo(c.Session.Incarnation, c.Reads)
-	why := turn.LinkEnded
+	t.applyReadPositions(c.Session.Incarnation, c.Reads)
+	reason := turn.LinkEnded
 	switch c.How {
 	case SaidBye:
-		why = turn.Quit
+		reason = turn.Quit
 	case Finished:
-		why = turn.ForCommand
+		reason = turn.ForCommand
 	}
-	return done(t.lease.Detach(t.Turn, s, t.keep(), why))
+	return okWithEvent(t.lease.Detach(t.Turn, s, t.nickExpiryPeriods(), reason))
 }
 
 // Kind implements Command.
 func (Detach) Kind() Kind { return KindDetach }
 
-func (c Detach) fields(x *wire.Coder) Command {
+func (c Detach) codeFields(x *wire.Coder) Command {
 	c.Session.Code(x)
-	codeReads(x, &c.Reads)
+	codeReadPositions(x, &c.Reads)
 	wire.Added(x, &c.How)
 	return c
 }
@@ -292,9 +292,9 @@ type Tick struct{}
 const TickBudget = 1000
 
 func (Tick) run(t *tx) Answer {
-	budget := t.bans.Tick(t.Turn, t.lease.Tick(t.Turn, t.keep(), TickBudget))
+	budget := t.bans.Tick(t.Turn, t.lease.Tick(t.Turn, t.nickExpiryPeriods(), TickBudget))
 	if t.meta.level >= 2 {
-		t.trim(t.drafts.Tick(t.Turn, t.keys.Tick(t.Turn, budget)))
+		t.trimToLimits(t.drafts.Tick(t.Turn, t.keys.Tick(t.Turn, budget)))
 	}
 	return Answer{Code: OK}
 }
@@ -302,26 +302,26 @@ func (Tick) run(t *tx) Answer {
 // Kind implements Command.
 func (Tick) Kind() Kind { return KindTick }
 
-func (c Tick) fields(*wire.Coder) Command { return c }
+func (c Tick) codeFields(*wire.Coder) Command { return c }
 
 // Due returns the cluster time at which a Tick has something to do, or false if nothing
 // will expire.
 func (s *State) Due() (id.Time, bool) {
-	due, some := s.lease.Due()
-	if over, ends := s.bans.Due(); ends && (!some || over < due) {
-		due, some = over, true
+	due, found := s.lease.Due()
+	if deadline, ok := s.bans.Due(); ok && (!found || deadline < due) {
+		due, found = deadline, true
 	}
 	if s.meta.level < 2 {
-		return due, some
+		return due, found
 	}
-	if s.overLimits() {
+	if s.isOverLimits() {
 		return 0, true
 	}
-	if over, ends := s.keys.Due(); ends && (!some || over < due) {
-		due, some = over, true
+	if deadline, ok := s.keys.Due(); ok && (!found || deadline < due) {
+		due, found = deadline, true
 	}
-	if over, ends := s.drafts.Due(); ends && (!some || over < due) {
-		due, some = over, true
+	if deadline, ok := s.drafts.Due(); ok && (!found || deadline < due) {
+		due, found = deadline, true
 	}
-	return due, some
+	return due, found
 }

@@ -12,9 +12,8 @@ import (
 	"unicode/utf8"
 )
 
-// SetOwn sets a preference of the session's identity, for all its terminals. An empty
-// value restores the default. The proposer has checked that the text can be shown and that
-// a time zone exists.
+// SetOwn sets one of the user's preferences, for all their terminals. An empty value restores the default. The
+// proposer must check that the text is printable, and that a time zone value names an existing zone.
 type SetOwn struct {
 	Session id.Session
 	Token   id.Token
@@ -25,21 +24,21 @@ type SetOwn struct {
 // Kind implements Command.
 func (SetOwn) Kind() Kind { return KindSetOwn }
 
-func (c SetOwn) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
-	wire.String(x, &c.Name, maxShort)
+func (c SetOwn) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
+	wire.String(x, &c.Name, maxShortString)
 	wire.String(x, &c.Value, profile.MaxValue)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c SetOwn) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c SetOwn) run(t *tx) Answer {
-	s, a, ok := t.fenced(c.Session, c.Token)
+	s, a, ok := t.checkFencingToken(c.Session, c.Token)
 	if !ok {
 		return a
 	}
@@ -51,19 +50,19 @@ func (c SetOwn) run(t *tx) Answer {
 		return Answer{Code: TooLong, Refusal: &Refusal{Limit: d.Most}}
 	case !d.Allows(c.Value):
 		return Answer{Code: BadValue, Refusal: &Refusal{Why: string(c.Name) + " cannot be this"}}
-	case c.Value != "" && t.full():
+	case c.Value != "" && t.isUserDataFull():
 		return refuse(Full)
 	}
 	if !t.profiles.Set(t.Turn, s.Identity, profile.Value{Name: c.Name, Text: c.Value}) {
 		return Answer{Code: OK}
 	}
-	return done(t.Emit(turn.Event{
+	return okWithEvent(t.Emit(turn.Event{
 		Kind: turn.ProfileChanged, Identity: s.Identity, Session: s.ID, Token: c.Token, Key: string(c.Name), Text: c.Value,
 	}))
 }
 
-// SetIgnored adds an identity to the ignore list of the session's identity, or removes it.
-// It does not restrict the ignored identity. Readers leave out its messages.
+// SetIgnored adds an identity to the user's ignore list, or removes it. The ignored user can still post. Their
+// messages are filtered out when they are read.
 type SetIgnored struct {
 	Session id.Session
 	Token   id.Token
@@ -74,45 +73,45 @@ type SetIgnored struct {
 // Kind implements Command.
 func (SetIgnored) Kind() Kind { return KindSetIgnored }
 
-func (c SetIgnored) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c SetIgnored) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	x.Bool(&c.On)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c SetIgnored) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c SetIgnored) run(t *tx) Answer {
-	s, a, ok := t.fenced(c.Session, c.Token)
+	s, a, ok := t.checkFencingToken(c.Session, c.Token)
 	if !ok {
 		return a
 	}
 	if !room.Sound(c.Who) || c.Who == s.Identity {
 		return refuse(BadName)
 	}
-	if _, here := t.people.Get(c.Who); c.Who.Guest() && !here {
+	if _, known := t.people.Get(c.Who); c.Who.Guest() && !known {
 		return refuse(NoSuchName)
 	}
 	mine := t.profiles.Of(s.Identity)
 	if limit := t.setting.Get(setting.LimitIgnored); c.On && !mine.Ignoring(c.Who) && int64(len(mine.Ignores)) >= limit {
-		return tooMany(limit)
+		return refuseTooMany(limit)
 	}
-	if c.On && t.full() {
+	if c.On && t.isUserDataFull() {
 		return refuse(Full)
 	}
 	if !t.profiles.Ignore(t.Turn, s.Identity, c.Who, c.On) {
 		return Answer{Code: OK}
 	}
-	return done(t.Emit(turn.Event{Kind: turn.IgnoresChanged, Identity: s.Identity, Session: s.ID, Token: c.Token, To: c.Who}))
+	return okWithEvent(t.Emit(turn.Event{Kind: turn.IgnoresChanged, Identity: s.Identity, Session: s.ID, Token: c.Token, To: c.Who}))
 }
 
-// SetAway marks the session's identity as away, or as back. The mark ends when the last
-// name of the identity that is held or in grace is gone.
+// SetAway sets or clears the user's away status. The status is also cleared once the user has no nickname that is
+// held or in its grace period.
 type SetAway struct {
 	Session id.Session
 	Token   id.Token
@@ -123,28 +122,28 @@ type SetAway struct {
 // Kind implements Command.
 func (SetAway) Kind() Kind { return KindSetAway }
 
-func (c SetAway) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c SetAway) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	x.Bool(&c.Away)
 	wire.String(x, &c.Text, presence.MaxBytes)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c SetAway) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c SetAway) run(t *tx) Answer {
-	s, a, ok := t.fenced(c.Session, c.Token)
+	s, a, ok := t.checkFencingToken(c.Session, c.Token)
 	if !ok {
 		return a
 	}
 	if utf8.RuneCountInString(c.Text) > presence.MaxText {
 		return Answer{Code: TooLong, Refusal: &Refusal{Limit: presence.MaxText}}
 	}
-	if c.Text != "" && t.full() {
+	if c.Text != "" && t.isUserDataFull() {
 		return refuse(Full)
 	}
 	if !c.Away && !t.presence.ClearAway(t.Turn, s.Identity) {
@@ -153,12 +152,11 @@ func (c SetAway) run(t *tx) Answer {
 	if c.Away {
 		t.presence.SetAway(t.Turn, s.Identity, c.Text)
 	}
-	return done(t.Emit(turn.Event{Kind: turn.PresenceChanged, Identity: s.Identity, Session: s.ID, Token: c.Token, Text: c.Text}))
+	return okWithEvent(t.Emit(turn.Event{Kind: turn.PresenceChanged, Identity: s.Identity, Session: s.ID, Token: c.Token, Text: c.Text}))
 }
 
-// SetIdle reports that nothing was typed at a session for a while, or that its user is
-// back. Nodes propose it only when this changes. It needs no token, because it concerns
-// the session and not its name.
+// SetIdle marks a session as idle after a period without input, or as active again. Nodes propose it only when the
+// status changes. It needs no fencing token, because it affects the session and not its nickname.
 type SetIdle struct {
 	Session id.Session
 	Idle    bool
@@ -168,14 +166,14 @@ type SetIdle struct {
 // Kind implements Command.
 func (SetIdle) Kind() Kind { return KindSetIdle }
 
-func (c SetIdle) fields(x *wire.Coder) Command {
+func (c SetIdle) codeFields(x *wire.Coder) Command {
 	c.Session.Code(x)
 	x.Bool(&c.Idle)
 	wire.Int(x, &c.For)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session set. It ignores the fencing token.
 func (c SetIdle) By(s id.Session, _ id.Token) Command {
 	c.Session = s
 	return c
@@ -190,23 +188,23 @@ func (c SetIdle) run(t *tx) Answer {
 	if !changed {
 		return Answer{Code: OK}
 	}
-	return done(t.emitPresence(s.Identity, s.ID))
+	return okWithEvent(t.emitPresence(s.Identity, s.ID))
 }
 
-// emitPresence reports that a session's idle mark has changed.
+// emitPresence emits the event for a change of a session's idle status.
 func (t *tx) emitPresence(who id.Identity, s id.Session) id.Event {
 	return t.Emit(turn.Event{Kind: turn.PresenceChanged, Identity: who, Session: s})
 }
 
-// Away says since when and why an identity is away.
+// Away describes when and why a user went away.
 type Away struct {
 	presence.Since
-	Marked bool   // set by SetAway, not by idle sessions
-	Text   string // the reason
+	Marked bool   // true if the user set the status with SetAway; false if their sessions are idle
+	Text   string // the reason that the user gave
 }
 
-// Away reports whether an identity is away: it is marked as away, or all its live sessions
-// are idle. Commands do not count, and an identity without another live session is offline, not away.
+// Away reports whether a user is away, either because they set the status or because all their live sessions are
+// idle. Sessions of exec commands are ignored. A user with no other live session is offline, not away.
 func (s *State) Away(who id.Identity) (Away, bool) {
 	live := s.lease.Connections(s.lease.Of(who))
 	if len(live) == 0 {
@@ -215,7 +213,7 @@ func (s *State) Away(who id.Identity) (Away, bool) {
 	if m, ok := s.presence.Mark(who); ok {
 		return Away{m.Since, true, m.Text}, true
 	}
-	var last presence.Since // of the session with the latest input
+	var last presence.Since // when the most recently active session became idle
 	for _, sid := range live {
 		i, idle := s.presence.Idle(sid)
 		if !idle {
@@ -228,8 +226,8 @@ func (s *State) Away(who id.Identity) (Away, bool) {
 	return Away{Since: last}, true
 }
 
-// hasName reports whether an identity has a name that is held or in grace.
-func (t *tx) hasName(who id.Identity) bool {
+// hasActiveNick reports whether an identity owns a nickname that is held or in its grace period.
+func (t *tx) hasActiveNick(who id.Identity) bool {
 	for _, key := range t.lease.Owned(who) {
 		if st := t.lease.Name(key).State; st == lease.Held || st == lease.Grace {
 			return true

@@ -7,20 +7,20 @@ import (
 	"moniker/fsm/wire"
 )
 
-// MaxReads is the number of read positions that a command can carry. With the longest
-// place names they fit MaxCommand.
+// MaxReads is the maximum number of read positions in one command. That many positions fit within MaxCommand even
+// with the longest place names.
 const MaxReads = 128
 
-const maxPlace = 200 // a conversation: two identities and two separators
+const maxPlace = 200 // fits a conversation name, which has two identities and two separators
 
-// Position says how far a session has read a place.
+// Position is a session's read position in a room or direct conversation.
 type Position struct {
-	Session uint64 // its number under the incarnation that proposes this
+	Session uint64 // the session's number within the proposing incarnation
 	Place   string
 	At      id.Event
 }
 
-func codeReads(x *wire.Coder, ps *[]Position) {
+func codeReadPositions(x *wire.Coder, ps *[]Position) {
 	wire.List(x, ps, MaxReads, func(x *wire.Coder, p *Position) {
 		wire.Uint(x, &p.Session)
 		wire.String(x, &p.Place, maxPlace)
@@ -28,10 +28,9 @@ func codeReads(x *wire.Coder, ps *[]Position) {
 	})
 }
 
-// readTo applies the read positions of an incarnation's sessions. It skips those for
-// places that the identity is not in, and those beyond the newest entry, because they are
-// hints that may be outdated.
-func (t *tx) readTo(inc id.Incarnation, ps []Position) {
+// applyReadPositions stores the read positions of an incarnation's sessions. Positions are hints that may be stale,
+// so it silently skips any that are beyond the newest entry or in a place that the user cannot read.
+func (t *tx) applyReadPositions(inc id.Incarnation, ps []Position) {
 	var last id.Session
 	for _, p := range ps {
 		s, ok := t.lease.Session(id.Session{Incarnation: inc, Number: p.Session})
@@ -41,27 +40,28 @@ func (t *tx) readTo(inc id.Incarnation, ps []Position) {
 		t.rooms.ReadTo(t.Turn, room.Read{Participant: room.Participant{Place: p.Place, Who: s.Identity}, At: p.At})
 		if s.ID != last {
 			last = s.ID
-			t.overtake(s)
+			t.markOtherTerminalsBehind(s)
 		}
 	}
 }
 
-// overtake adds the other terminals of a session's user to Outcome.Overtaken.
-func (t *tx) overtake(by lease.Session) {
-	for _, sid := range t.lease.Of(by.Identity) {
-		if other, _ := t.lease.Session(sid); sid != by.ID && !other.For.Program() {
+// markOtherTerminalsBehind records in Outcome.Overtaken that a user's other terminals are behind the read position of
+// the given session.
+func (t *tx) markOtherTerminalsBehind(reader lease.Session) {
+	for _, sid := range t.lease.Of(reader.Identity) {
+		if other, _ := t.lease.Session(sid); sid != reader.ID && !other.For.Program() {
 			t.overtaken = append(t.overtaken, sid)
 		}
 	}
 }
 
-// Advances reports whether the state would accept a position of an identity, and does not have it yet.
+// Advances reports whether p is a valid read position for a user and is ahead of their stored position.
 func (s *State) Advances(who id.Identity, p Position) bool {
-	return p.At.Index <= s.meta.applied && s.mayRead(who, p.Place) && p.At.After(s.rooms.ReadAt(room.Participant{Place: p.Place, Who: who}))
+	return p.At.Index <= s.meta.applied && s.canRead(who, p.Place) && p.At.After(s.rooms.ReadAt(room.Participant{Place: p.Place, Who: who}))
 }
 
-func (s *State) mayRead(who id.Identity, place string) bool {
-	if a, b, private := room.Partners(place); private {
+func (s *State) canRead(who id.Identity, place string) bool {
+	if a, b, direct := room.Partners(place); direct {
 		archived := s.HasArchive() && !s.rooms.ReadAt(room.Participant{Place: place, Who: who}).IsZero()
 		return (who == a || who == b) && (archived || len(s.history.Last(place, 1)) > 0)
 	}

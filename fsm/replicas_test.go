@@ -11,10 +11,10 @@ import (
 	"moniker/test/long"
 )
 
-// observed returns everything that readers can see, with the indexes.
-func observed(s *State) string {
-	due, some := s.Due()
-	out := fmt.Sprintln(fingerprint(s), s.Check(), s.Time(), s.Clock(), s.Term(), due, some, s.Restless())
+// dumpQueryResults formats the results of the state's query methods, including those that use secondary indexes.
+func dumpQueryResults(s *State) string {
+	due, hasDue := s.Due()
+	out := fmt.Sprintln(dumpVisibleState(s), s.Check(), s.Time(), s.Clock(), s.Term(), due, hasDue, s.Restless())
 	for _, who := range []id.Identity{alice, bob, "SHA256:carol", "SHA256:dave", "SHA256:eve"} {
 		draft, _ := s.Drafts().Of(who)
 		mark, _ := s.Bots().Get(who)
@@ -24,11 +24,11 @@ func observed(s *State) string {
 		out += fmt.Sprintln(who, s.Lease().Owned(who), s.Lease().Of(who), weakest, person, known)
 		out += fmt.Sprintln(s.Rooms().Of(who), s.Rooms().Reads(who))
 		for n := range 10 {
-			rival, _ := s.Lease().Rival(nickOf(n), who)
-			out += fmt.Sprintln(rival)
+			conflict, _ := s.Lease().Rival(numberedNick(n), who)
+			out += fmt.Sprintln(conflict)
 		}
 		for _, p := range append(s.Rooms().Reads(who), s.Rooms().Of(who)...) {
-			out += fmt.Sprintln(p, s.Rooms().ReadAt(roomSeat(p, who)), s.History().Last(p, 1000))
+			out += fmt.Sprintln(p, s.Rooms().ReadAt(participant(p, who)), s.History().Last(p, 1000))
 		}
 	}
 	out += fmt.Sprintln(s.Acts().Acts())
@@ -40,8 +40,8 @@ func observed(s *State) string {
 	return out
 }
 
-// told returns an outcome as text.
-func told(out Outcome) string {
+// formatOutcome returns an outcome as text.
+func formatOutcome(out Outcome) string {
 	text := ""
 	for _, a := range out.Answers {
 		if a.Refusal != nil {
@@ -53,7 +53,7 @@ func told(out Outcome) string {
 	return text + fmt.Sprintln(out.Events)
 }
 
-func restored(t rapid.TB, s *State) *State {
+func cloneViaSnapshot(t rapid.TB, s *State) *State {
 	t.Helper()
 	data := s.Image().Encode()
 	back, err := Restore(data)
@@ -66,23 +66,23 @@ func restored(t rapid.TB, s *State) *State {
 	return back
 }
 
-func TestOneLogOneState(t *testing.T) {
+func TestSameLogProducesSameStateOnAllReplicas(t *testing.T) {
 	long.FewerRandomCases()
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
-		begin := newStory(t)
+		begin := newHarness(t)
 		if level := rapid.SampledFrom([]uint64{1, Newest, Newest - 1}).Draw(rt, "level"); level > 1 {
-			begin = storyAt(t, level)
+			begin = newHarnessAtLevel(t, level)
 		}
-		c := newChaos(drawn(rt), begin)
-		replicas := []*State{begin.s, restored(rt, begin.s), restored(rt, begin.s)}
+		c := newLogGenerator(rapidSource(rt), begin)
+		replicas := []*State{begin.s, cloneViaSnapshot(rt, begin.s), cloneViaSnapshot(rt, begin.s)}
 		type taken struct {
 			im   *Image
 			want []byte
 		}
 		var images []taken
 		for index := begin.index + 1; index < begin.index+45; index++ {
-			term, data, _, _ := c.entry()
+			term, data, _, _ := c.randomEntry()
 			var first string
 			for i, s := range replicas {
 				out, err := s.Apply(index, term, bytes.Clone(data))
@@ -90,8 +90,8 @@ func TestOneLogOneState(t *testing.T) {
 					rt.Fatalf("entry %d: %v", index, err)
 				}
 				if i == 0 {
-					first = told(out)
-				} else if got := told(out); got != first {
+					first = formatOutcome(out)
+				} else if got := formatOutcome(out); got != first {
 					rt.Fatalf("entry %d: replica %d answers\n%s, replica 0\n%s", index, i, got, first)
 				}
 			}
@@ -108,15 +108,15 @@ func TestOneLogOneState(t *testing.T) {
 				if s.Digest() != c.s.Digest() {
 					rt.Fatalf("entry %d: replica %d is in another state", index, i+1)
 				}
-				if got, want := observed(s), observed(c.s); got != want {
+				if got, want := dumpQueryResults(s), dumpQueryResults(c.s); got != want {
 					rt.Fatalf("entry %d: of replica %d one reads\n%s, of replica 0\n%s", index, i+1, got, want)
 				}
 			}
 			switch rapid.IntRange(0, 11).Draw(rt, "restore") {
 			case 0:
-				replicas[1] = restored(rt, replicas[1])
+				replicas[1] = cloneViaSnapshot(rt, replicas[1])
 			case 1:
-				replicas[2] = restored(rt, replicas[1])
+				replicas[2] = cloneViaSnapshot(rt, replicas[1])
 			case 2:
 				im := c.s.Image()
 				images = append(images, taken{im, im.Encode()})

@@ -10,13 +10,13 @@ import (
 	"moniker/fsm/wire"
 )
 
-// The state knows neither the bytes of the archive nor trustworthy ages. So it holds only the rules of
-// retention. A node works out from its archive what they remove, and proposes Expire.
+// The state stores only the retention policy, because it knows neither the size of the archive nor reliable message
+// ages. A node uses its own archive to compute which messages have expired, and proposes Expire.
 
-// Retention is how much the cluster keeps. Zero is no limit.
+// Retention holds the cluster's limits on the age and total size of messages. A zero value means no limit.
 type Retention struct {
 	Age   id.Duration
-	Bytes int64 // as archival.Usage counts them
+	Bytes int64 // the maximum size of the archive, as measured by archival.Usage
 }
 
 // Retention returns the settings retention.age and retention.bytes.
@@ -24,23 +24,25 @@ func (s *State) Retention() Retention {
 	return Retention{s.setting.Span(setting.RetentionAge), s.setting.Get(setting.RetentionBytes)}
 }
 
-// MaxFloors is how many floors one Expire has at most.
+// MaxFloors is the maximum number of low watermarks in one Expire command.
 const MaxFloors = 100
 
-// Floor says that the messages of a place have expired, up to and including an event.
+// Floor is a low watermark for retention. The messages of Place up to and including Through have expired.
 type Floor struct {
 	Place   string // empty for all places
 	Through id.Event
 
-	// A floor that comes from the age of a room has Keeps and Made of that room, and spares the earlier
-	// rooms of its name. They are zero in other floors.
+	// If the watermark results from a room's own retention period, Keeps is that period and Made is the event that
+	// created the room. Such a watermark does not affect earlier rooms with the same name. Otherwise both fields are
+	// zero.
 	Keeps id.Duration
 	Made  id.Event
 }
 
-// Expire removes messages from the state and the archives. It is refused if the rules from which its floors
-// come have changed. One command removes a bounded number of messages from the state, and the archives
-// keep what the state keeps. So the caller repeats a floor while State.HasBelow reports true.
+// Expire removes the messages up to the given low watermarks from the state and the archives. It is refused if the
+// retention policy has changed since the watermarks were computed. One command removes a bounded number of messages
+// from the state, and messages that remain in the state also remain in the archives. The caller must therefore repeat
+// the command while State.HasBelow returns true.
 type Expire struct {
 	Under  Retention
 	Floors []Floor
@@ -49,7 +51,7 @@ type Expire struct {
 // Kind implements Command.
 func (Expire) Kind() Kind { return KindExpire }
 
-func (c Expire) fields(x *wire.Coder) Command {
+func (c Expire) codeFields(x *wire.Coder) Command {
 	wire.Int(x, &c.Under.Age)
 	wire.Int(x, &c.Under.Bytes)
 	wire.List(x, &c.Floors, MaxFloors, func(x *wire.Coder, f *Floor) {
@@ -62,19 +64,19 @@ func (c Expire) fields(x *wire.Coder) Command {
 }
 
 func (c Expire) run(t *tx) Answer {
-	holds := c.Under == t.Retention()
+	policyMatches := c.Under == t.Retention()
 	for _, f := range c.Floors {
 		if f.Through.Index >= t.Index {
 			return refuse(BadName)
 		}
 		if r, _ := t.rooms.Room(f.Place); f.Keeps != 0 || !f.Made.IsZero() {
-			holds = holds && r.Keeps == f.Keeps && r.Made == f.Made
+			policyMatches = policyMatches && r.Keeps == f.Keeps && r.Made == f.Made
 		}
 	}
-	if !holds {
+	if !policyMatches {
 		return Answer{Code: BadValue, Refusal: &Refusal{Why: "the retention has changed"}}
 	}
-	budget := drops
+	budget := maxEvictedRows
 	for _, f := range c.Floors {
 		var emptied []string
 		emptied, budget = t.history.DropThrough(t.Turn, f.Place, f.Through, budget)
@@ -83,31 +85,33 @@ func (c Expire) run(t *tx) Answer {
 			first, _ := t.history.First(f.Place)
 			f.Through = first.Previous()
 		}
-		t.expire(f)
+		t.emitExpiry(f)
 	}
 	return Answer{Code: OK}
 }
 
-// HasBelow reports whether the state has a message that a floor removes.
+// HasBelow reports whether any in-memory message is at or below the low watermark f.
 func (s *State) HasBelow(f Floor) bool {
-	first, some := s.history.First(f.Place)
-	return some && !first.After(f.Through)
+	first, found := s.history.First(f.Place)
+	return found && !first.After(f.Through)
 }
 
-// expire reports a floor to the archives and the readers. The state must have no message below it.
-func (t *tx) expire(f Floor) {
+// emitExpiry announces a low watermark to the archives and to feed readers. The caller must already have removed the
+// expired messages from the state.
+func (t *tx) emitExpiry(f Floor) {
 	at := t.Emit(turn.Event{Kind: turn.Expired, Place: f.Place, Of: f.Through})
-	t.erase(archival.Erasure{Version: at, Place: f.Place, After: f.Made, Through: f.Through})
+	t.archiveErasure(archival.Erasure{Version: at, Place: f.Place, After: f.Made, Through: f.Through})
 }
 
-// Bounds of the age of a room.
+// These are the minimum and maximum retention periods of a room.
 const (
-	MinKeeps = id.Minute // expiry is looked for about once a minute
+	MinKeeps = id.Minute // expired messages are checked for about once a minute
 	MaxKeeps = setting.MaxAge
 )
 
-// RoomRetain sets how long a room keeps its messages, on behalf of one of its operators. Keeps is as in
-// room.Room, and not longer than retention.age. With room.KeepsNothing the messages are erased at once.
+// RoomRetain sets the retention period of a room on behalf of a room operator. Keeps is the period (see
+// room.Room.Keeps), and must not exceed retention.age. The value room.KeepsNothing erases the room's messages
+// immediately.
 type RoomRetain struct {
 	Session id.Session
 	Token   id.Token
@@ -118,38 +122,39 @@ type RoomRetain struct {
 // Kind implements Command.
 func (RoomRetain) Kind() Kind { return KindRoomRetain }
 
-func (c RoomRetain) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c RoomRetain) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	wire.Int(x, &c.Keeps)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c RoomRetain) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c RoomRetain) run(t *tx) Answer {
-	by, a, ok := t.roomOperator(c.Session, c.Token, c.Room)
+	by, a, ok := t.authorizeRoomOperator(c.Session, c.Token, c.Room)
 	if !ok {
 		return a
 	}
-	return t.retain(c.Room, c.Keeps, by)
+	return t.setRoomRetention(c.Room, c.Keeps, by)
 }
 
-// Retain is RoomRetain on behalf of an operator of the cluster, who need not be in the room.
+// Retain sets the retention period of a room on behalf of a cluster operator, who need not be in the room. It has the
+// same effect as RoomRetain.
 type Retain struct {
 	Room  string
 	Keeps id.Duration
-	By    id.Identity // empty if it came through the node's socket
+	By    id.Identity // the operator; empty if the command came through the node's admin socket
 }
 
 // Kind implements Command.
 func (Retain) Kind() Kind { return KindRetain }
 
-func (c Retain) fields(x *wire.Coder) Command {
+func (c Retain) codeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Room, maxRoom)
 	wire.Int(x, &c.Keeps)
 	wire.String(x, &c.By, lease.MaxIdentity)
@@ -157,10 +162,10 @@ func (c Retain) fields(x *wire.Coder) Command {
 }
 
 func (c Retain) run(t *tx) Answer {
-	return t.retain(c.Room, c.Keeps, room.Actor{Who: c.By, Nick: t.nickOf(c.By)})
+	return t.setRoomRetention(c.Room, c.Keeps, room.Actor{Who: c.By, Nick: t.lastNick(c.By)})
 }
 
-// Longest returns the longest age that a room may have.
+// Longest returns the maximum retention period that a room may have.
 func (r Retention) Longest() id.Duration {
 	if r.Age == 0 {
 		return MaxKeeps
@@ -168,25 +173,25 @@ func (r Retention) Longest() id.Duration {
 	return r.Age
 }
 
-// Allows reports whether room.Room.Keeps may be set to a value.
-func (r Retention) Allows(keeps id.Duration) bool {
-	return keeps == 0 || keeps == room.KeepsNothing || (keeps >= MinKeeps && keeps <= r.Longest())
+// Allows reports whether a value is a valid retention period for a room (room.Room.Keeps).
+func (r Retention) Allows(period id.Duration) bool {
+	return period == 0 || period == room.KeepsNothing || (period >= MinKeeps && period <= r.Longest())
 }
 
-func (t *tx) retain(name string, keeps id.Duration, by room.Actor) Answer {
+func (t *tx) setRoomRetention(name string, period id.Duration, by room.Actor) Answer {
 	r, exists := t.rooms.Room(name)
 	switch {
 	case !exists:
 		return refuse(NotThere)
-	case r.Keeps == keeps:
+	case r.Keeps == period:
 		return Answer{Code: OK}
-	case !t.Retention().Allows(keeps):
+	case !t.Retention().Allows(period):
 		return Answer{Code: BadValue, Refusal: &Refusal{Why: "a room keeps messages for a minute at least, and for retention.age at most"}}
 	}
-	at := t.rooms.SetKeeps(t.Turn, name, keeps, by)
-	if keeps == room.KeepsNothing {
+	at := t.rooms.SetKeeps(t.Turn, name, period, by)
+	if period == room.KeepsNothing {
 		t.history.Drop(t.Turn, name)
-		t.expire(Floor{Place: name, Made: r.Made, Through: at})
+		t.emitExpiry(Floor{Place: name, Made: r.Made, Through: at})
 	}
-	return done(at)
+	return okWithEvent(at)
 }

@@ -11,126 +11,127 @@ import (
 	"moniker/fsm/turn"
 )
 
-// outcome applies a command of the visitor's node, which must be accepted.
-func (v visitor) outcome(c Command) Outcome {
-	v.st.t.Helper()
-	if own, is := c.(spoken); is {
-		c = own.By(v.s, v.token)
+// mustApplyWithOutcome applies a command from the user's node and returns the entry's outcome. It fails the test if
+// the command is refused.
+func (u testUser) mustApplyWithOutcome(c Command) Outcome {
+	u.st.t.Helper()
+	if own, ok := c.(sessionCommand); ok {
+		c = own.By(u.s, u.token)
 	}
-	out := v.st.entry(v.st.proposal(v.s.Incarnation, c))
+	out := u.st.applyEntry(u.st.nextProposal(u.s.Incarnation, c))
 	if out.Answers[0].Code != OK {
-		v.st.t.Fatalf("%+v was answered %q", c, out.Answers[0].Code)
+		u.st.t.Fatalf("%+v was answered %q", c, out.Answers[0].Code)
 	}
 	return out
 }
 
-func (st *story) keptIn(place string) (ids []id.Event) {
+func (st *harness) inMemoryMessageIDs(place string) (ids []id.Event) {
 	for _, m := range st.s.History().After(place, id.Event{}) {
 		ids = append(ids, m.ID)
 	}
 	return ids
 }
 
-func TestExpireRemovesTheSameFromStateAndArchive(t *testing.T) {
+func TestExpireRemovesSameMessagesFromStateAndArchive(t *testing.T) {
 	for _, place := range []string{chess, ""} {
-		st := newestStory(t)
-		hana := st.inChess("hana", "ivo")[0]
-		private := hana.ok(Post{To: "ivo", Text: "psst"}).Event
-		var said []id.Event
-		for range drops + 10 {
-			said = append(said, hana.ok(Post{Room: chess, Text: "e4"}).Event)
+		st := newHarnessAtNewestLevel(t)
+		hana := st.addUsersToChessRoom("hana", "ivo")[0]
+		direct := hana.mustApply(Post{To: "ivo", Text: "psst"}).Event
+		var posted []id.Event
+		for range maxEvictedRows + 10 {
+			posted = append(posted, hana.mustApply(Post{Room: chess, Text: "e4"}).Event)
 		}
-		f := Floor{Place: place, Through: said[drops+5]}
+		f := Floor{Place: place, Through: posted[maxEvictedRows+5]}
 		steps := 0
 		for ; st.s.HasBelow(f); steps++ {
-			e := hana.outcome(Expire{st.s.Retention(), []Floor{f}}).Archive.Erasures[0]
-			archived := slices.DeleteFunc(slices.Clone(said), func(at id.Event) bool {
+			e := hana.mustApplyWithOutcome(Expire{st.s.Retention(), []Floor{f}}).Archive.Erasures[0]
+			archived := slices.DeleteFunc(slices.Clone(posted), func(at id.Event) bool {
 				r := archival.Row{Place: chess}
 				r.ID = at
 				return e.Covers(&r)
 			})
-			if kept := st.keptIn(chess); !slices.Equal(kept, archived) {
+			if kept := st.inMemoryMessageIDs(chess); !slices.Equal(kept, archived) {
 				t.Fatalf("%q: the state has %d messages, and the archive %d", place, len(kept), len(archived))
 			}
 		}
-		if kept := st.keptIn(chess); steps != 2 || !slices.Equal(kept, said[drops+6:]) {
+		if kept := st.inMemoryMessageIDs(chess); steps != 2 || !slices.Equal(kept, posted[maxEvictedRows+6:]) {
 			t.Errorf("%q: %v are kept after %d steps", place, kept, steps)
 		}
 		conversation := room.Conversation(hana.who, "SHA256:ivo")
-		if kept := slices.Contains(st.keptIn(conversation), private); kept != (place == chess) || kept != slices.Contains(st.s.Rooms().Reads(hana.who), conversation) {
+		if kept := slices.Contains(st.inMemoryMessageIDs(conversation), direct); kept != (place == chess) || kept != slices.Contains(st.s.Rooms().Reads(hana.who), conversation) {
 			t.Errorf("%q: the conversation is kept: %v, with positions in %v", place, kept, st.s.Rooms().Reads(hana.who))
 		}
 	}
 }
 
-func TestFloorOfChangedRulesIsRefused(t *testing.T) {
-	for name, change := range map[string]func(visitor){
-		"age":        func(v visitor) { v.outcome(SetSetting{Name: setting.RetentionAge, Value: int64(id.Day)}) },
-		"bytes":      func(v visitor) { v.outcome(SetSetting{Name: setting.RetentionBytes}) },
-		"room's age": func(v visitor) { v.ok(RoomRetain{Room: chess, Keeps: 2 * id.Hour}) },
-		"new room": func(v visitor) {
-			v.ok(Part{Room: chess})
-			v.enters()
-			v.ok(RoomRetain{Room: chess, Keeps: id.Hour})
+func TestExpireIsRefusedAfterRetentionPolicyChanges(t *testing.T) {
+	for name, change := range map[string]func(testUser){
+		"age":        func(v testUser) { v.mustApplyWithOutcome(SetSetting{Name: setting.RetentionAge, Value: int64(id.Day)}) },
+		"bytes":      func(v testUser) { v.mustApplyWithOutcome(SetSetting{Name: setting.RetentionBytes}) },
+		"room's age": func(v testUser) { v.mustApply(RoomRetain{Room: chess, Keeps: 2 * id.Hour}) },
+		"new room": func(v testUser) {
+			v.mustApply(Part{Room: chess})
+			v.joinChessRoom()
+			v.mustApply(RoomRetain{Room: chess, Keeps: id.Hour})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			st := newestStory(t)
-			hana := st.inChess("hana")[0]
-			hana.ok(RoomRetain{Room: chess, Keeps: id.Hour})
+			st := newHarnessAtNewestLevel(t)
+			hana := st.addUsersToChessRoom("hana")[0]
+			hana.mustApply(RoomRetain{Room: chess, Keeps: id.Hour})
 			r, _ := st.s.Rooms().Room(chess)
-			c := Expire{st.s.Retention(), []Floor{{chess, hana.ok(Post{Room: chess, Text: "e4"}).Event, r.Keeps, r.Made}}}
+			c := Expire{st.s.Retention(), []Floor{{chess, hana.mustApply(Post{Room: chess, Text: "e4"}).Event, r.Keeps, r.Made}}}
 			change(hana)
-			st.refused(hana.s.Incarnation, c, BadValue)
+			st.wantRefused(hana.s.Incarnation, c, BadValue)
 		})
 	}
 }
 
-func TestFloorInTheFutureIsRefused(t *testing.T) {
-	st := newestStory(t)
-	st.refused(st.inChess("hana")[0].s.Incarnation, Expire{st.s.Retention(), []Floor{{Through: archival.End(st.index + 1)}}}, BadName)
+func TestExpireRefusesFutureWatermark(t *testing.T) {
+	st := newHarnessAtNewestLevel(t)
+	st.wantRefused(st.addUsersToChessRoom("hana")[0].s.Incarnation, Expire{st.s.Retention(), []Floor{{Through: archival.End(st.index + 1)}}}, BadName)
 }
 
-func TestRoomKeepsMessagesNoLongerThanTheCluster(t *testing.T) {
-	st := newestStory(t)
-	u := st.inChess("hana", "ivo")
-	u[0].outcome(SetSetting{Name: setting.RetentionAge, Value: int64(id.Day)})
-	u[1].refused(RoomRetain{Room: chess, Keeps: id.Hour}, NotOperator)
+func TestRoomRetentionCannotExceedClusterRetention(t *testing.T) {
+	st := newHarnessAtNewestLevel(t)
+	u := st.addUsersToChessRoom("hana", "ivo")
+	u[0].mustApplyWithOutcome(SetSetting{Name: setting.RetentionAge, Value: int64(id.Day)})
+	u[1].wantRefused(RoomRetain{Room: chess, Keeps: id.Hour}, NotOperator)
 	for _, keeps := range []id.Duration{-2, id.Second, id.Day + 1} {
-		u[0].refused(RoomRetain{Room: chess, Keeps: keeps}, BadValue)
+		u[0].wantRefused(RoomRetain{Room: chess, Keeps: keeps}, BadValue)
 	}
-	st.refused(u[0].s.Incarnation, Retain{Room: "#none", Keeps: id.Hour}, NotThere)
-	u[0].outcome(Retain{Room: chess, Keeps: id.Day})
-	if r, _ := restored(t, st.s).Rooms().Room(chess); r.Keeps != id.Day {
+	st.wantRefused(u[0].s.Incarnation, Retain{Room: "#none", Keeps: id.Hour}, NotThere)
+	u[0].mustApplyWithOutcome(Retain{Room: chess, Keeps: id.Day})
+	if r, _ := cloneViaSnapshot(t, st.s).Rooms().Room(chess); r.Keeps != id.Day {
 		t.Errorf("the room keeps %d", r.Keeps)
 	}
 }
 
-func TestRoomThatKeepsNothingOnlyDelivers(t *testing.T) {
-	st := newestStory(t)
-	hana := st.inChess("hana")[0]
-	before := hana.ok(Post{Room: chess, Text: "e4"}).Event
+func TestRoomWithoutHistoryDeliversButDoesNotStoreMessages(t *testing.T) {
+	st := newHarnessAtNewestLevel(t)
+	hana := st.addUsersToChessRoom("hana")[0]
+	before := hana.mustApply(Post{Room: chess, Text: "e4"}).Event
 	r, _ := st.s.Rooms().Room(chess)
-	if e := hana.outcome(RoomRetain{Room: chess, Keeps: room.KeepsNothing}).Archive.Erasures; len(e) != 1 || before.After(e[0].Through) || e[0].After != r.Made {
+	if e := hana.mustApplyWithOutcome(RoomRetain{Room: chess, Keeps: room.KeepsNothing}).Archive.Erasures; len(e) != 1 || before.After(e[0].Through) || e[0].After != r.Made {
 		t.Errorf("the erasures are %+v", e)
 	}
-	out := hana.outcome(Post{Room: chess, Text: "e5"})
-	if e := out.Events[0]; e.Kind != turn.Said || e.Text != "e5" || len(out.Archive.Rows) != 0 || len(out.Archive.Erasures) != 1 || len(st.keptIn(chess)) != 0 {
-		t.Errorf("a message gives %+v, and %v are kept", out, st.keptIn(chess))
+	out := hana.mustApplyWithOutcome(Post{Room: chess, Text: "e5"})
+	if e := out.Events[0]; e.Kind != turn.Said || e.Text != "e5" || len(out.Archive.Rows) != 0 || len(out.Archive.Erasures) != 1 || len(st.inMemoryMessageIDs(chess)) != 0 {
+		t.Errorf("a message gives %+v, and %v are kept", out, st.inMemoryMessageIDs(chess))
 	}
 }
 
-func TestClosedRoomIsErasedOnlyIfItHadAnAge(t *testing.T) {
-	st := newestStory(t)
-	hana := st.inChess("hana")[0]
-	if e := hana.outcome(Part{Room: chess}).Archive.Erasures; len(e) != 0 {
+func TestClosedRoomIsErasedOnlyIfItHadRetentionPeriod(t *testing.T) {
+	st := newHarnessAtNewestLevel(t)
+	hana := st.addUsersToChessRoom("hana")[0]
+	if e := hana.mustApplyWithOutcome(Part{Room: chess}).Archive.Erasures; len(e) != 0 {
 		t.Errorf("a room without an age is erased by %+v", e)
 	}
-	hana.enters()
+	hana.joinChessRoom()
 	r, _ := st.s.Rooms().Room(chess)
-	hana.ok(RoomRetain{Room: chess, Keeps: id.Day})
-	said := hana.ok(Post{Room: chess, Text: "e4"}).Event
-	if e := hana.outcome(Part{Room: chess}).Archive.Erasures; len(e) != 1 || e[0].Place != chess || e[0].After != r.Made || said.After(e[0].Through) {
+	hana.mustApply(RoomRetain{Room: chess, Keeps: id.Day})
+	posted := hana.mustApply(Post{Room: chess, Text: "e4"}).Event
+	if e := hana.mustApplyWithOutcome(Part{Room: chess}).Archive.Erasures; len(e) != 1 || e[0].Place != chess || e[0].After != r.Made || posted.After(e[0].Through) {
 		t.Errorf("the erasures are %+v", e)
 	}
 }

@@ -12,77 +12,78 @@ import (
 	"moniker/fsm/setting"
 )
 
-// Runs reports whether an identity is an operator of a room. Operators of the cluster are
-// operators of every room.
+// Runs reports whether a user is an operator of a room. Cluster operators are operators of every room.
 func (s *State) Runs(name string, who id.Identity) bool { return s.RunsFunc(name)(who) }
 
-// RunsFunc returns a function that answers Runs for many users of one room, until the state changes. It
-// looks for the deputy only once, because that visits all members.
+// RunsFunc returns a predicate that reports whether a user is an operator of the room. The predicate is valid until
+// the state changes. It is faster than calling Runs for many users, because it scans the members for an acting
+// operator only once.
 func (s *State) RunsFunc(name string) func(id.Identity) bool {
 	_, exists := s.rooms.Room(name)
-	deputy, hasDeputy := s.deputy(name)
+	acting, hasActing := s.actingOperator(name)
 	return func(who id.Identity) bool {
-		return exists && (s.operator(who) || s.rooms.Runs(room.Participant{Place: name, Who: who}) || (hasDeputy && who == deputy))
+		return exists && (s.isClusterOperator(who) || s.rooms.Runs(room.Participant{Place: name, Who: who}) || (hasActing && who == acting))
 	}
 }
 
-// RoomOperators returns the members who run a room, in byte order: its deputy, or else its operators.
+// RoomOperators returns the operators of a room in byte order. If the allowlist locks all of them out and another
+// member acts as operator, it returns only that member.
 func (s *State) RoomOperators(name string) []id.Identity {
-	if deputy, ok := s.deputy(name); ok {
-		return []id.Identity{deputy}
+	if acting, ok := s.actingOperator(name); ok {
+		return []id.Identity{acting}
 	}
 	return s.rooms.Operators(name)
 }
 
-// deputy returns the member who runs a room while the allowlist keeps all its operators out. That is the
-// longest member who is fit, and a bot only if no person is. Nothing is stored,
-// so an operator who is listed again has the room back.
-func (s *State) deputy(name string) (id.Identity, bool) {
+// actingOperator returns the member who acts as room operator while the allowlist locks out all of the room's
+// operators. It selects the longest-standing eligible member, and prefers humans to bots. The selection is not
+// stored, so an operator regains the room as soon as they are allowlisted again.
+func (s *State) actingOperator(name string) (id.Identity, bool) {
 	operators := s.rooms.Operators(name)
 	hasAccess := func(who id.Identity) bool { return !s.Unlisted(who) }
-	if !s.listsKeys() || len(operators) == 0 || slices.ContainsFunc(operators, hasAccess) {
+	if !s.hasPerKeyAllowlist() || len(operators) == 0 || slices.ContainsFunc(operators, hasAccess) {
 		return "", false
 	}
-	fit := s.fitToRun(name)
-	fitPerson := func(who id.Identity) bool {
+	eligible := s.eligibleOperatorFilter(name)
+	eligibleHuman := func(who id.Identity) bool {
 		_, isBot := s.bots.Get(who)
-		return !isBot && fit(who)
+		return !isBot && eligible(who)
 	}
-	if person, some := s.rooms.Longest(name, fitPerson); some {
-		return person, true
+	if human, found := s.rooms.Longest(name, eligibleHuman); found {
+		return human, true
 	}
-	return s.rooms.Longest(name, fit)
+	return s.rooms.Longest(name, eligible)
 }
 
-func (s *State) isDeputy(name string, who id.Identity) bool {
-	deputy, ok := s.deputy(name)
-	return ok && deputy == who
+func (s *State) isActingOperator(name string, who id.Identity) bool {
+	acting, ok := s.actingOperator(name)
+	return ok && acting == who
 }
 
-// Sees reports whether an identity may know that a room exists. Private rooms are visible
-// to members, invited people, the operator whom they await, and operators of the cluster.
+// Sees reports whether a room is visible to a user. A private room is visible to its members, invited users and
+// cluster operators. If the room has no operator, it is also visible to the last operator who left.
 func (s *State) Sees(name string, who id.Identity) bool {
 	r, exists := s.rooms.Room(name)
-	return exists && (!r.Private || s.rooms.In(name, who) || s.mayJoin(name, who))
+	return exists && (!r.Private || s.rooms.In(name, who) || s.canJoinPrivateRoom(name, who))
 }
 
-// mayJoin reports whether an identity may join a private room.
-func (s *State) mayJoin(name string, who id.Identity) bool {
+// canJoinPrivateRoom reports whether an identity may join a private room.
+func (s *State) canJoinPrivateRoom(name string, who id.Identity) bool {
 	_, invited := s.rooms.Invitation(room.Participant{Place: name, Who: who})
-	return invited || s.operator(who) || s.awaits(name, who)
+	return invited || s.isClusterOperator(who) || s.isAwaitedOperator(name, who)
 }
 
-// awaits reports whether a room has had no operator since an identity left it.
-func (s *State) awaits(name string, who id.Identity) bool {
+// isAwaitedOperator reports whether a user was the last operator of a room, and the room has had no operator since
+// they left.
+func (s *State) isAwaitedOperator(name string, who id.Identity) bool {
 	r, _ := s.rooms.Room(name)
 	return r.Awaits != "" && r.Awaits == who
 }
 
-// Barred returns the ban or mute that applies to an identity: of the cluster, or else of
-// the room. place is empty if no room is concerned. Nothing applies to operators of the
-// cluster.
+// Barred returns the ban or mute that applies to a user in a room. A cluster-wide entry takes precedence over the
+// room's entry. If place is empty, only cluster-wide entries are checked. Cluster operators are exempt.
 func (s *State) Barred(place string, kind ban.Kind, who id.Identity) (ban.Ban, bool) {
-	if s.operator(who) {
+	if s.isClusterOperator(who) {
 		return ban.Ban{}, false
 	}
 	b, ok := s.bans.Get(ban.Key{Kind: kind, Subject: string(who)})
@@ -92,46 +93,48 @@ func (s *State) Barred(place string, kind ban.Kind, who id.Identity) (ban.Ban, b
 	return b, ok
 }
 
-// Hushed reports whether what a user writes about themselves, such as why they are away, is kept from
-// a reader in a place, because the user is muted there. place is empty for the cluster. Operators
-// still read it.
+// Hushed reports whether a user's status texts, such as their away message, are hidden from a reader because the user
+// is muted in a place. An empty place means the whole cluster. The texts are never hidden from operators or from the
+// user themselves.
 func (s *State) Hushed(place string, who, reader id.Identity) bool {
 	_, muted := s.Barred(place, ban.Mute, who)
-	return muted && who != reader && !s.operator(reader) && !s.Runs(place, reader)
+	return muted && who != reader && !s.isClusterOperator(reader) && !s.Runs(place, reader)
 }
 
-// Unregistered reports whether only registered users may log in, and an identity is none of them.
+// Unregistered reports whether a user is denied login because the cluster requires a registered nickname and they
+// have none.
 func (s *State) Unregistered(who id.Identity) bool {
-	return s.setting.Get(setting.Registered) == 1 && !s.registered(who) && !s.operator(who)
+	return s.setting.Get(setting.Registered) == 1 && !s.hasRegisteredNick(who) && !s.isClusterOperator(who)
 }
 
-// RegistersNames reports whether names are registered without KeepName. They are not while only
-// registered users may log in, because operators then decide who is one.
+// RegistersNames reports whether nicknames are registered automatically when they are claimed. It is false while only
+// registered users may log in, because operators then control who is registered.
 func (s *State) RegistersNames() bool {
 	return s.setting.Get(setting.RegistrationAuto) == 1 && s.setting.Get(setting.Registered) == 0
 }
 
-// registered reports whether an identity has a registered name.
-func (s *State) registered(who id.Identity) bool {
+// hasRegisteredNick reports whether an identity owns a registered nickname.
+func (s *State) hasRegisteredNick(who id.Identity) bool {
 	return slices.ContainsFunc(s.lease.Owned(who), func(key string) bool { return s.lease.Name(key).Registered })
 }
 
-// shutOut reports whether a room is only for registered users, and an identity is none of them.
-func (s *State) shutOut(name string, who id.Identity) bool {
-	return s.rooms.Registered(name) && !s.registered(who) && !s.Runs(name, who) && !s.awaits(name, who)
+// isExcludedAsUnregistered reports whether a room requires a registered nickname and the user has none. Room
+// operators are exempt.
+func (s *State) isExcludedAsUnregistered(name string, who id.Identity) bool {
+	return s.rooms.Registered(name) && !s.hasRegisteredNick(who) && !s.Runs(name, who) && !s.isAwaitedOperator(name, who)
 }
 
 // IsOperator reports whether a user is an operator of the cluster.
-func (s *State) IsOperator(who id.Identity) bool { return s.operator(who) }
+func (s *State) IsOperator(who id.Identity) bool { return s.isClusterOperator(who) }
 
-func (s *State) operator(who id.Identity) bool {
+func (s *State) isClusterOperator(who id.Identity) bool {
 	_, ok := s.members.Operator(who)
 	return ok
 }
 
-// mayEnterCluster reports whether an identity may log in with one of its keys, and the refusal if not.
-func (t *tx) mayEnterCluster(who id.Identity, key id.Fingerprint) (Answer, bool) {
-	if b, barred := t.Barred("", ban.Out, who); barred {
+// checkClusterAccess reports whether an identity may log in with the given key, and returns the refusal if not.
+func (t *tx) checkClusterAccess(who id.Identity, key id.Fingerprint) (Answer, bool) {
+	if b, found := t.Barred("", ban.Out, who); found {
 		return Answer{Code: Barred, Refusal: &Refusal{Ban: b}}, false
 	}
 	if t.UnlistedKey(key) {
@@ -143,34 +146,37 @@ func (t *tx) mayEnterCluster(who id.Identity, key id.Fingerprint) (Answer, bool)
 	return Answer{}, true
 }
 
-// mayEnterRoom reports whether an identity may join a room, which may not exist yet, and
-// the refusal if not.
-func (t *tx) mayEnterRoom(name string, who id.Identity) (Answer, bool) {
-	if b, barred := t.Barred(name, ban.Out, who); barred {
+// checkRoomAccess reports whether an identity may join a room, and returns the refusal if not. The room need not
+// exist yet.
+func (t *tx) checkRoomAccess(name string, who id.Identity) (Answer, bool) {
+	if b, found := t.Barred(name, ban.Out, who); found {
 		return Answer{Code: Barred, Refusal: &Refusal{Ban: b}}, false
 	}
-	if r, _ := t.rooms.Room(name); r.Private && !t.mayJoin(name, who) {
+	if r, _ := t.rooms.Room(name); r.Private && !t.canJoinPrivateRoom(name, who) {
 		return refuse(Uninvited), false
 	}
-	if t.shutOut(name, who) {
+	if t.isExcludedAsUnregistered(name, who) {
 		return refuse(Unregistered), false
 	}
 	return Answer{}, true
 }
 
-// Muted reports whether an identity may not write in a room or conversation, because it is muted or
-// not registered, the room is read-only, or the other user takes no private messages from it.
-func (s *State) Muted(place string, who id.Identity) bool { return s.muted(place, who, new(Answer)) }
+// Muted reports whether a user is prevented from posting in a room or direct conversation. This is the case if the
+// user is muted or lacks a required registration, if the room is read-only, or if the recipient does not accept their
+// direct messages.
+func (s *State) Muted(place string, who id.Identity) bool {
+	return s.isPostingDenied(place, who, new(Answer))
+}
 
-// muted is Muted, and sets a to the refusal.
-func (s *State) muted(place string, who id.Identity, a *Answer) bool {
-	if one, other, private := room.Partners(place); private {
+// isPostingDenied reports whether a user is prevented from posting in a place. If so, it stores the refusal in *a.
+func (s *State) isPostingDenied(place string, who id.Identity, a *Answer) bool {
+	if one, other, direct := room.Partners(place); direct {
 		if other == who {
 			other = one
 		}
-		return s.silenced("", who, a) || s.unwelcome(who, other, a)
+		return s.isMutedOrUnregistered("", who, a) || s.isDirectMessageDenied(who, other, a)
 	}
-	if s.silenced(place, who, a) {
+	if s.isMutedOrUnregistered(place, who, a) {
 		return true
 	}
 	if r, _ := s.rooms.Room(place); r.ReadOnly && !s.Runs(place, who) {
@@ -180,14 +186,14 @@ func (s *State) muted(place string, who id.Identity, a *Answer) bool {
 	return false
 }
 
-// silenced reports whether an identity is muted or not registered in a room, or muted in the cluster
-// if place is empty. It sets a to the refusal.
-func (s *State) silenced(place string, who id.Identity, a *Answer) bool {
-	b, barred := s.Barred(place, ban.Mute, who)
+// isMutedOrUnregistered reports whether a user is muted in a room or lacks the registration that the room requires.
+// If so, it stores the refusal in *a. If place is empty, it checks only for a cluster-wide mute.
+func (s *State) isMutedOrUnregistered(place string, who id.Identity, a *Answer) bool {
+	b, found := s.Barred(place, ban.Mute, who)
 	switch {
-	case barred:
+	case found:
 		*a = Answer{Code: Silenced, Refusal: &Refusal{Ban: b}}
-	case s.shutOut(place, who):
+	case s.isExcludedAsUnregistered(place, who):
 		*a = refuse(Unregistered)
 	default:
 		return false
@@ -195,58 +201,61 @@ func (s *State) silenced(place string, who id.Identity, a *Answer) bool {
 	return true
 }
 
-// unwelcome reports whether a user takes no private messages and invitations from another, and sets
-// a to the refusal. Operators of the cluster reach everybody.
-func (s *State) unwelcome(from, to id.Identity, a *Answer) bool {
-	takes, set := s.profiles.Of(to).Own(profile.Private)
-	if !set || takes == profile.Everyone || from == to || s.operator(from) ||
-		(takes == profile.Registered && s.registered(from)) || s.acquainted(to, from) {
+// isDirectMessageDenied reports whether the recipient's preferences reject direct messages and invitations from the
+// sender. If so, it stores the refusal in *a. Cluster operators can contact every user.
+func (s *State) isDirectMessageDenied(from, to id.Identity, a *Answer) bool {
+	policy, set := s.profiles.Of(to).Own(profile.Private)
+	if !set || policy == profile.Everyone || from == to || s.isClusterOperator(from) ||
+		(policy == profile.Registered && s.hasRegisteredNick(from)) || s.hasContact(to, from) {
 		return false
 	}
-	*a = Answer{Code: Unwelcome, Refusal: &Refusal{Why: takes}}
+	*a = Answer{Code: Unwelcome, Refusal: &Refusal{Why: policy}}
 	return true
 }
 
-// acquainted reports whether a user knows another: both are in a private room, or the user has written
-// in their conversation. A public room does not count, because any user can enter it.
-func (s *State) acquainted(who, other id.Identity) bool {
+// hasContact reports whether a user shares a private room with another user or has sent them a direct message. A
+// shared public room does not count, because any user can join it.
+func (s *State) hasContact(who, other id.Identity) bool {
 	for _, name := range s.rooms.Of(who) {
 		if r, _ := s.rooms.Room(name); r.Private && s.rooms.In(name, other) {
 			return true
 		}
 	}
 	place := room.Conversation(who, other)
-	byUser := func(m history.Message) bool { return m.From == who } // messages from below level 3 have left no mark
+	byUser := func(m history.Message) bool { return m.From == who } // messages sent below level 3 did not set the Wrote flag
 	return s.rooms.Wrote(room.Participant{Place: place, Who: who}) || slices.ContainsFunc(s.history.After(place, id.Event{}), byUser)
 }
 
-// fitToRun returns a function that reports whether a member may be left in charge of a room. From
-// level 3 on, a muted one may not, and from level 4 on, one whom the allowlist keeps out.
-func (s *State) fitToRun(name string) func(id.Identity) bool {
-	return func(who id.Identity) bool { return !s.mutedHeir(name, who) && !(s.listsKeys() && s.Unlisted(who)) }
+// eligibleOperatorFilter returns a predicate that reports whether a member may be left in charge of a room. From
+// level 3 it rejects muted members. From level 4 it also rejects members who are locked out by the allowlist.
+func (s *State) eligibleOperatorFilter(name string) func(id.Identity) bool {
+	return func(who id.Identity) bool {
+		return !s.isDisqualifiedByMute(name, who) && !(s.hasPerKeyAllowlist() && s.Unlisted(who))
+	}
 }
 
-func (s *State) mutedHeir(name string, who id.Identity) bool {
+func (s *State) isDisqualifiedByMute(name string, who id.Identity) bool {
 	_, muted := s.Barred(name, ban.Mute, who)
 	return muted && s.meta.level >= 3
 }
 
-// fitToInherit returns a function that reports whether a room may pass to a member when another one leaves. If no
-// member is fit to run it, an unlisted one will do, so that the first member who gets access again runs the room.
-func (s *State) fitToInherit(leaving room.Participant) func(id.Identity) bool {
-	fit := s.fitToRun(leaving.Place)
-	stays := func(who id.Identity) bool { return who != leaving.Who && fit(who) }
+// eligibleSuccessorFilter returns a predicate that reports whether a member may succeed a departing room operator. If
+// no remaining member is eligible, it also accepts members who are locked out by the allowlist. The first member to
+// regain access then has operator rights.
+func (s *State) eligibleSuccessorFilter(leaving room.Participant) func(id.Identity) bool {
+	eligible := s.eligibleOperatorFilter(leaving.Place)
+	stays := func(who id.Identity) bool { return who != leaving.Who && eligible(who) }
 	if !s.rooms.Runs(leaving) || s.rooms.HasMember(leaving.Place, stays) {
-		return fit
+		return eligible
 	}
-	return func(who id.Identity) bool { return !s.mutedHeir(leaving.Place, who) }
+	return func(who id.Identity) bool { return !s.isDisqualifiedByMute(leaving.Place, who) }
 }
 
-// maySpeak reports whether an identity may send a message to a room that it is in, or to a
-// conversation, and the refusal if not. In slow mode it records the time of the message.
-func (t *tx) maySpeak(who id.Identity, place string) (Answer, bool) {
+// admitPost reports whether a user may post in a direct conversation or in a room that they have joined, and returns
+// the refusal if not. In slow mode it also records the time of the post.
+func (t *tx) admitPost(who id.Identity, place string) (Answer, bool) {
 	var a Answer
-	if t.muted(place, who, &a) {
+	if t.isPostingDenied(place, who, &a) {
 		return a, false
 	}
 	r, _ := t.rooms.Room(place)
@@ -254,49 +263,49 @@ func (t *tx) maySpeak(who id.Identity, place string) (Answer, bool) {
 		return Answer{}, true
 	}
 	seat := room.Participant{Place: place, Who: who}
-	if spoke := t.rooms.Spoke(seat); spoke > 0 && t.Now < spoke.Add(r.Slow) {
-		return Answer{Code: TooSoon, Refusal: &Refusal{Wait: spoke.Add(r.Slow).Sub(t.Now)}}, false
+	if lastPost := t.rooms.Spoke(seat); lastPost > 0 && t.Now < lastPost.Add(r.Slow) {
+		return Answer{Code: TooSoon, Refusal: &Refusal{Wait: lastPost.Add(r.Slow).Sub(t.Now)}}, false
 	}
 	t.rooms.Speak(t.Turn, seat)
 	return Answer{}, true
 }
 
-// roomOperator returns the operator of a room that a command comes from, or a refusal.
-// Muted operators are refused too. People outside the room are not told whether it exists.
-func (t *tx) roomOperator(s id.Session, token id.Token, name string) (room.Actor, Answer, bool) {
-	row, a, ok := t.fenced(s, token)
+// authorizeRoomOperator checks that a session belongs to an operator of the room, and returns that operator or a
+// refusal. Muted operators are refused. The refusal does not reveal to non-members whether the room exists.
+func (t *tx) authorizeRoomOperator(s id.Session, token id.Token, name string) (room.Actor, Answer, bool) {
+	row, a, ok := t.checkFencingToken(s, token)
 	switch {
 	case !ok:
 		return room.Actor{}, a, false
 	case t.Runs(name, row.Identity):
-		if t.muted(name, row.Identity, &a) { // topics and reasons are visible to others
+		if t.isPostingDenied(name, row.Identity, &a) { // a muted operator could otherwise publish text in topics and kick reasons
 			return room.Actor{}, a, false
 		}
-		return t.actor(row), Answer{}, true
+		return t.sessionActor(row), Answer{}, true
 	case !t.rooms.In(name, row.Identity):
 		return room.Actor{}, refuse(NotInRoom), false
 	}
 	return room.Actor{}, refuse(NotOperator), false
 }
 
-func (t *tx) actor(s lease.Session) room.Actor {
+func (t *tx) sessionActor(s lease.Session) room.Actor {
 	return room.Actor{Who: s.Identity, Nick: t.lease.Row(s.Nick).Display}
 }
 
-// nickOf returns the last name of an identity. It is empty if the identity is not known.
-func (t *tx) nickOf(who id.Identity) string {
+// lastNick returns the nickname that an identity used most recently, or "" if the identity is unknown.
+func (t *tx) lastNick(who id.Identity) string {
 	p, _ := t.people.Get(who)
 	return p.Nick
 }
 
-// ensureInRoom puts an identity that is in no room into the lobby.
+// ensureInRoom adds a user to the lobby if they are not in any room.
 func (t *tx) ensureInRoom(who id.Identity, nick string) {
 	if len(t.rooms.Of(who)) == 0 {
 		t.enterRoom(room.Participant{Place: room.Lobby, Who: who}, [2]string{}, nick)
 	}
 }
 
-// PartDeletes returns how many messages leave the state if an identity leaves a room.
+// PartDeletes returns the number of in-memory messages that would be deleted if a user left a room.
 func (s *State) PartDeletes(name string, who id.Identity) int {
 	if name == room.Lobby || s.rooms.Size(name) > 1 || !s.rooms.In(name, who) {
 		return 0
@@ -304,9 +313,8 @@ func (s *State) PartDeletes(name string, who id.Identity) int {
 	return len(s.history.After(name, id.Event{}))
 }
 
-// MayAlert returns whether a message of an identity with @here would alert a room now. The code is OK,
-// NeedsLevel, NotAllowed if the setting here is off, NotOperator if the room has more members than
-// Refusal.Limit, or TooSoon.
+// MayAlert checks whether an @here from a user would currently alert a room. The answer's code is OK, NeedsLevel,
+// NotAllowed (the "here" setting is off), NotOperator (the room has more than Refusal.Limit members) or TooSoon.
 func (s *State) MayAlert(name string, who id.Identity) Answer {
 	r, _ := s.rooms.Room(name)
 	members, wait := s.setting.Get(setting.HereMembers), r.Alerted.Add(s.setting.Span(setting.HereInterval)).Sub(s.Time())
@@ -323,8 +331,9 @@ func (s *State) MayAlert(name string, who id.Identity) Answer {
 	return Answer{Code: OK}
 }
 
-// alert reports whether a message alerts its room, and records the time if it does.
-func (t *tx) alert(c Post, who id.Identity) bool {
+// tryHereAlert reports whether a post contains an @here that is allowed to alert its room. If so, it records the time
+// of the alert.
+func (t *tx) tryHereAlert(c Post, who id.Identity) bool {
 	if c.Form&Here == 0 || c.Room == "" || t.MayAlert(c.Room, who).Code != OK {
 		return false
 	}
@@ -335,9 +344,9 @@ func (t *tx) alert(c Post, who id.Identity) bool {
 	return true
 }
 
-// HereMentions reports whether the @here that alerted a room at an event mentions a member. It does if they were connected
-// then. Below level 4 that ends with the connection. From level 4 on it lasts, and once the connection has ended, each
-// earlier @here of the room counts too.
+// HereMentions reports whether the @here at the given event counts as a mention of a room member. It counts if the
+// member was connected when it was posted. Below level 4, the mention lapses when the member disconnects. From level
+// 4 it persists, and after the disconnect all earlier @here messages in the room count as well.
 func (s *State) HereMentions(name string, who id.Identity, at id.Event) bool {
 	if s.meta.level < 4 {
 		return s.ConnectedSince(who, at)
@@ -346,8 +355,8 @@ func (s *State) HereMentions(name string, who id.Identity, at id.Event) bool {
 	return at.Index <= m.LastHere || s.anyConnectedSince(s.lease.AllOf(who), at)
 }
 
-// ConnectedSince reports whether an identity has a live session that began before an event and is not
-// for a command.
+// ConnectedSince reports whether a user has a live session that began before the given event. Sessions of exec
+// commands do not count.
 func (s *State) ConnectedSince(who id.Identity, at id.Event) bool {
 	return s.anyConnectedSince(s.lease.Of(who), at)
 }

@@ -14,229 +14,230 @@ import (
 
 const chess = "#chess"
 
-// inChess returns users who have entered a room in this order. The first has made it.
-func (st *story) inChess(names ...string) (all []visitor) {
+// addUsersToChessRoom logs in the named users and joins them to #chess in order. The first user creates the room if
+// it does not exist.
+func (st *harness) addUsersToChessRoom(names ...string) (all []testUser) {
 	st.t.Helper()
 	for _, name := range names {
-		v := st.visitor(name, ForUser)
-		v.enters()
+		v := st.logIn(name, ForUser)
+		v.joinChessRoom()
 		all = append(all, v)
 	}
 	return all
 }
 
-func (v visitor) enters() {
-	v.st.t.Helper()
-	v.ok(join(id.Session{}, 0, chess))
+func (u testUser) joinChessRoom() {
+	u.st.t.Helper()
+	u.mustApply(joinCommand(id.Session{}, 0, chess))
 }
 
-func (v visitor) mutes(other visitor, span id.Duration) {
-	v.st.t.Helper()
-	v.ok(RoomBan{Room: chess, What: ban.Mute, Who: other.who, For: span})
+func (u testUser) muteInChessRoom(other testUser, duration id.Duration) {
+	u.st.t.Helper()
+	u.mustApply(RoomBan{Room: chess, What: ban.Mute, Who: other.who, For: duration})
 }
 
-func (st *story) chessIsRunBy(want ...id.Identity) {
+func (st *harness) wantStoredRoomOperators(want ...id.Identity) {
 	st.t.Helper()
-	st.reload()
+	st.reloadFromSnapshot()
 	if got := st.s.Rooms().Operators(chess); !slices.Equal(got, want) {
 		st.t.Errorf("%s is run by %v, want %v", chess, got, want)
 	}
 }
 
-func TestMutedMemberInheritsNoRoom(t *testing.T) {
-	byAdmin := func(st *story, c spoken) {
-		admin := st.visitor("admin", ForUser)
-		st.ok(admin.s.Incarnation, AddOperator{Identity: admin.who})
-		admin.ok(c)
+func TestMutedMemberIsNotPromotedToRoomOperator(t *testing.T) {
+	byAdmin := func(st *harness, c sessionCommand) {
+		admin := st.logIn("admin", ForUser)
+		st.mustApply(admin.s.Incarnation, AddOperator{Identity: admin.who})
+		admin.mustApply(c)
 	}
-	for way, leave := range map[string]func(*story, visitor){
-		"part": func(_ *story, v visitor) { v.ok(Part{Room: chess}) },
-		"kick": func(st *story, v visitor) { byAdmin(st, RoomKick{Room: chess, Who: v.who}) },
-		"ban":  func(st *story, v visitor) { byAdmin(st, RoomBan{Room: chess, What: ban.Out, Who: v.who}) },
-		"key given to another user": func(st *story, v visitor) {
-			st.ok(v.s.Incarnation, AssignKey{Who: st.visitor("other", ForUser).who, Key: v.who.First()})
+	for way, leave := range map[string]func(*harness, testUser){
+		"part": func(_ *harness, v testUser) { v.mustApply(Part{Room: chess}) },
+		"kick": func(st *harness, v testUser) { byAdmin(st, RoomKick{Room: chess, Who: v.who}) },
+		"ban":  func(st *harness, v testUser) { byAdmin(st, RoomBan{Room: chess, What: ban.Out, Who: v.who}) },
+		"key given to another user": func(st *harness, v testUser) {
+			st.mustApply(v.s.Incarnation, AssignKey{Who: st.logIn("other", ForUser).who, Key: v.who.First()})
 		},
 	} {
 		for _, level := range []uint64{2, 3} {
 			t.Run(way, func(t *testing.T) {
-				st := storyAt(t, level)
-				u := st.inChess("hana", "troll", "spammer", "zoe", "ivo")
-				u[0].mutes(u[1], 0)
-				st.ok(u[0].s.Incarnation, Ban{What: ban.Mute, Subject: string(u[2].who)})
+				st := newHarnessAtLevel(t, level)
+				u := st.addUsersToChessRoom("hana", "troll", "spammer", "zoe", "ivo")
+				u[0].muteInChessRoom(u[1], 0)
+				st.mustApply(u[0].s.Incarnation, Ban{What: ban.Mute, Subject: string(u[2].who)})
 				leave(st, u[0])
-				st.chessIsRunBy(map[uint64]id.Identity{2: u[1].who, 3: u[3].who}[level])
+				st.wantStoredRoomOperators(map[uint64]id.Identity{2: u[1].who, 3: u[3].who}[level])
 			})
 		}
 	}
 }
 
-func TestRoomOfMutedMembersWaitsForItsOperator(t *testing.T) {
-	st := newestStory(t)
-	u := st.inChess("hana", "troll", "spammer")
+func TestRoomOfMutedMembersHasNoOperatorUntilFormerOneRejoins(t *testing.T) {
+	st := newHarnessAtNewestLevel(t)
+	u := st.addUsersToChessRoom("hana", "troll", "spammer")
 	hana, troll, spammer := u[0], u[1], u[2]
-	hana.mutes(troll, id.Second)
-	hana.mutes(spammer, 0)
-	hana.ok(Part{Room: chess})
-	st.chessIsRunBy()
+	hana.muteInChessRoom(troll, id.Second)
+	hana.muteInChessRoom(spammer, 0)
+	hana.mustApply(Part{Room: chess})
+	st.wantStoredRoomOperators()
 
-	st.pass(id.Second)
-	st.ok(0, Tick{})
-	troll.ok(Post{Room: chess, Text: "I may speak again"})
-	spammer.ok(Part{Room: chess})
-	spammer.enters()
-	troll.ok(Part{Room: chess})
-	troll.enters()
-	st.inChess("second")
-	troll.refused(RoomBan{Room: chess, What: ban.Out, Who: hana.who}, NotOperator)
-	st.chessIsRunBy()
+	st.advanceTime(id.Second)
+	st.mustApply(0, Tick{})
+	troll.mustApply(Post{Room: chess, Text: "I may speak again"})
+	spammer.mustApply(Part{Room: chess})
+	spammer.joinChessRoom()
+	troll.mustApply(Part{Room: chess})
+	troll.joinChessRoom()
+	st.addUsersToChessRoom("second")
+	troll.wantRefused(RoomBan{Room: chess, What: ban.Out, Who: hana.who}, NotOperator)
+	st.wantStoredRoomOperators()
 
-	hana.enters()
-	st.inChess("ivo")
-	st.chessIsRunBy(hana.who)
+	hana.joinChessRoom()
+	st.addUsersToChessRoom("ivo")
+	st.wantStoredRoomOperators(hana.who)
 }
 
-func TestClosedRoomLetsInTheOperatorWhomItAwaits(t *testing.T) {
-	st := newestStory(t)
-	u := st.inChess("hana", "troll", "admin")
+func TestFormerOperatorCanRejoinPrivateRoomThatHasNoOperator(t *testing.T) {
+	st := newHarnessAtNewestLevel(t)
+	u := st.addUsersToChessRoom("hana", "troll", "admin")
 	hana, troll, admin := u[0], u[1], u[2]
-	admin.ok(Part{Room: chess})
-	st.ok(admin.s.Incarnation, AddOperator{Identity: admin.who})
-	hana.mutes(troll, 0)
-	hana.ok(SetPrivate{Room: chess, On: true})
-	hana.ok(SetRegistered{Room: chess, On: true})
-	hana.ok(Part{Room: chess})
-	st.chessIsRunBy()
-	hana.enters()
-	st.chessIsRunBy(hana.who)
+	admin.mustApply(Part{Room: chess})
+	st.mustApply(admin.s.Incarnation, AddOperator{Identity: admin.who})
+	hana.muteInChessRoom(troll, 0)
+	hana.mustApply(SetPrivate{Room: chess, On: true})
+	hana.mustApply(SetRegistered{Room: chess, On: true})
+	hana.mustApply(Part{Room: chess})
+	st.wantStoredRoomOperators()
+	hana.joinChessRoom()
+	st.wantStoredRoomOperators(hana.who)
 
-	admin.ok(RoomBan{Room: chess, What: ban.Out, Who: hana.who})
-	hana.refused(join(id.Session{}, 0, chess), Barred)
-	admin.ok(RoomUnban{Room: chess, What: ban.Out, Who: hana.who})
-	admin.ok(RoomOperator{Room: chess, Who: troll.who, On: true})
-	hana.refused(join(id.Session{}, 0, chess), Uninvited)
-	st.chessIsRunBy(troll.who)
+	admin.mustApply(RoomBan{Room: chess, What: ban.Out, Who: hana.who})
+	hana.wantRefused(joinCommand(id.Session{}, 0, chess), Barred)
+	admin.mustApply(RoomUnban{Room: chess, What: ban.Out, Who: hana.who})
+	admin.mustApply(RoomOperator{Room: chess, Who: troll.who, On: true})
+	hana.wantRefused(joinCommand(id.Session{}, 0, chess), Uninvited)
+	st.wantStoredRoomOperators(troll.who)
 }
 
-func TestUserStaysKnownWhenTheHistoryDropsTheMessageToThem(t *testing.T) {
-	st := newestStory(t)
-	u := st.inChess("hana", "ci")
+func TestDirectMessagePermissionSurvivesHistoryEviction(t *testing.T) {
+	st := newHarnessAtNewestLevel(t)
+	u := st.addUsersToChessRoom("hana", "ci")
 	hana, ci := u[0], u[1]
-	hana.ok(SetOwn{Name: profile.Private, Value: profile.Known})
-	place, asked := room.Conversation(hana.who, ci.who), hana.ok(Post{To: "ci", Text: "send me the failures"}).Event
-	st.s.rooms.ReadTo(&st.s.turn, room.Read{Participant: roomSeat(place, hana.who), At: asked})
+	hana.mustApply(SetOwn{Name: profile.Private, Value: profile.Known})
+	place, asked := room.Conversation(hana.who, ci.who), hana.mustApply(Post{To: "ci", Text: "send me the failures"}).Event
+	st.s.rooms.ReadTo(&st.s.turn, room.Read{Participant: participant(place, hana.who), At: asked})
 	for st.s.History().After(place, id.Event{})[0].ID == asked {
-		ci.ok(Post{To: "hana", Text: strings.Repeat("x", 2_000)})
+		ci.mustApply(Post{To: "hana", Text: strings.Repeat("x", 2_000)})
 	}
-	st.reload()
-	ci.ok(Post{To: "hana", Text: "one more"})
+	st.reloadFromSnapshot()
+	ci.mustApply(Post{To: "hana", Text: "one more"})
 }
 
-func TestRoomWithoutAnOperatorIsAFaultBelowLevel3(t *testing.T) {
-	st := storyAt(t, 2)
-	hana := st.inChess("hana")[0]
-	st.s.rooms.SetOperator(&st.s.turn, roomSeat(chess, hana.who), false, "", room.Actor{})
+func TestRoomWithoutOperatorViolatesInvariantBelowLevel3(t *testing.T) {
+	st := newHarnessAtLevel(t, 2)
+	hana := st.addUsersToChessRoom("hana")[0]
+	st.s.rooms.SetOperator(&st.s.turn, participant(chess, hana.who), false, "", room.Actor{})
 	if st.s.Invariants() == nil {
 		t.Error("the invariants hold")
 	}
 }
 
 func TestMutedOperatorIsNotLeftInCharge(t *testing.T) {
-	st := newestStory(t)
-	u := st.inChess("hana", "troll", "ivo")
+	st := newHarnessAtNewestLevel(t)
+	u := st.addUsersToChessRoom("hana", "troll", "ivo")
 	hana, troll, ivo := u[0], u[1], u[2]
-	said := ivo.ok(Post{Room: chess, Text: "e4"}).Event
-	hana.ok(RoomOperator{Room: chess, Who: troll.who, On: true})
-	hana.mutes(troll, 0)
-	troll.refused(Amend{Place: chess, Of: said}, Silenced)
-	hana.refused(RoomOperator{Room: chess, Who: hana.who}, LastOperator)
-	hana.ok(Part{Room: chess})
-	st.chessIsRunBy(ivo.who)
+	posted := ivo.mustApply(Post{Room: chess, Text: "e4"}).Event
+	hana.mustApply(RoomOperator{Room: chess, Who: troll.who, On: true})
+	hana.muteInChessRoom(troll, 0)
+	troll.wantRefused(Amend{Place: chess, Of: posted}, Silenced)
+	hana.wantRefused(RoomOperator{Room: chess, Who: hana.who}, LastOperator)
+	hana.mustApply(Part{Room: chess})
+	st.wantStoredRoomOperators(ivo.who)
 }
 
-func TestMuteAloneTakesNoRoomFromItsOperator(t *testing.T) {
-	st := newestStory(t)
-	u := st.inChess("hana", "ivo", "zoe")
-	st.ok(u[0].s.Incarnation, Ban{What: ban.Mute, Subject: string(u[0].who), For: id.Minute})
-	u[1].ok(Part{Room: chess})
-	u[1].enters()
-	st.chessIsRunBy(u[0].who)
+func TestMuteDoesNotRevokeRoomOperatorStatus(t *testing.T) {
+	st := newHarnessAtNewestLevel(t)
+	u := st.addUsersToChessRoom("hana", "ivo", "zoe")
+	st.mustApply(u[0].s.Incarnation, Ban{What: ban.Mute, Subject: string(u[0].who), For: id.Minute})
+	u[1].mustApply(Part{Room: chess})
+	u[1].joinChessRoom()
+	st.wantStoredRoomOperators(u[0].who)
 }
 
-func TestOnlyOperatorsWriteInAReadOnlyRoom(t *testing.T) {
-	st := newestStory(t)
-	u := st.inChess("hana", "ivo", "tea")
+func TestOnlyOperatorsCanPostInReadOnlyRoom(t *testing.T) {
+	st := newHarnessAtNewestLevel(t)
+	u := st.addUsersToChessRoom("hana", "ivo", "tea")
 	hana, ivo, tea := u[0], u[1], u[2]
-	tea.ok(SetBot{Bot: true, Commands: []bot.Command{{Name: "remind"}}})
-	hana.ok(RoomOperator{Room: chess, Who: tea.who, On: true})
-	own := ivo.ok(Post{Room: chess, Text: "e4"}).Event
-	ivo.refused(SetReadOnly{Room: chess, On: true}, NotOperator)
-	hana.ok(SetReadOnly{Room: chess, On: true})
-	st.reload()
+	tea.mustApply(SetBot{Bot: true, Commands: []bot.Command{{Name: "remind"}}})
+	hana.mustApply(RoomOperator{Room: chess, Who: tea.who, On: true})
+	own := ivo.mustApply(Post{Room: chess, Text: "e4"}).Event
+	ivo.wantRefused(SetReadOnly{Room: chess, On: true}, NotOperator)
+	hana.mustApply(SetReadOnly{Room: chess, On: true})
+	st.reloadFromSnapshot()
 
-	news := hana.ok(Post{Room: chess, Text: "round 2 is at noon"}).Event
-	writes := []spoken{
+	news := hana.mustApply(Post{Room: chess, Text: "round 2 is at noon"}).Event
+	writes := []sessionCommand{
 		Post{Room: chess, Text: "hello"}, Post{Room: chess, Text: "waves", Emote: true}, React{Place: chess, Of: news, Text: "+1", On: true},
 		CallBot{Place: chess, Bot: tea.who, Name: "remind"},
 	}
 	for _, c := range writes {
-		ivo.refused(c, ReadOnly)
-		hana.ok(c)
+		ivo.wantRefused(c, ReadOnly)
+		hana.mustApply(c)
 	}
-	ivo.refused(Amend{Place: chess, Of: own, Text: "d4"}, ReadOnly)
-	ivo.refused(SetTopic{Room: chess, Text: "mine"}, NotOperator)
-	ivo.ok(Amend{Place: chess, Of: own})
-	ivo.ok(Invite{Room: chess, Who: st.visitor("zoe", ForUser).who})
+	ivo.wantRefused(Amend{Place: chess, Of: own, Text: "d4"}, ReadOnly)
+	ivo.wantRefused(SetTopic{Room: chess, Text: "mine"}, NotOperator)
+	ivo.mustApply(Amend{Place: chess, Of: own})
+	ivo.mustApply(Invite{Room: chess, Who: st.logIn("zoe", ForUser).who})
 
-	hana.ok(SetReadOnly{Room: chess})
+	hana.mustApply(SetReadOnly{Room: chess})
 	for _, c := range writes {
-		ivo.ok(c)
+		ivo.mustApply(c)
 	}
 }
 
-func TestUserChoosesWhoWritesInPrivate(t *testing.T) {
-	for takes, welcome := range map[string][]string{
+func TestPrivatePreferenceRestrictsDirectMessageSenders(t *testing.T) {
+	for policy, allowed := range map[string][]string{
 		profile.Everyone:   {"stranger", "registered", "friend", "colleague", "admin"},
 		profile.Registered: {"registered", "friend", "colleague", "admin"},
 		profile.Known:      {"friend", "colleague", "admin"},
 	} {
-		for name, prepare := range map[string]func(hana, v visitor){
-			"stranger":   func(_, v visitor) { v.enters() },
-			"registered": func(_, v visitor) { v.ok(KeepName{Keep: true}) },
-			"friend":     func(hana, _ visitor) { hana.ok(Post{To: "friend", Text: "hello"}) },
-			"colleague":  func(hana, v visitor) { v.enters(); hana.ok(SetPrivate{Room: chess, On: true}) },
-			"admin":      func(_, v visitor) { v.st.ok(v.s.Incarnation, AddOperator{Identity: v.who}) },
+		for name, prepare := range map[string]func(hana, v testUser){
+			"stranger":   func(_, v testUser) { v.joinChessRoom() },
+			"registered": func(_, v testUser) { v.mustApply(KeepName{Keep: true}) },
+			"friend":     func(hana, _ testUser) { hana.mustApply(Post{To: "friend", Text: "hello"}) },
+			"colleague":  func(hana, v testUser) { v.joinChessRoom(); hana.mustApply(SetPrivate{Room: chess, On: true}) },
+			"admin":      func(_, v testUser) { v.st.mustApply(v.s.Incarnation, AddOperator{Identity: v.who}) },
 		} {
-			t.Run(takes+"/"+name, func(t *testing.T) {
-				st := newestStory(t)
-				hana, v := st.inChess("hana")[0], st.visitor(name, ForUser)
-				hana.ok(SetBot{Bot: true, Commands: []bot.Command{{Name: "remind"}}})
-				v.ok(join(id.Session{}, 0, "#other"))
-				place, earlier := room.Conversation(hana.who, v.who), v.ok(Post{To: "hana", Text: "earlier"}).Event
+			t.Run(policy+"/"+name, func(t *testing.T) {
+				st := newHarnessAtNewestLevel(t)
+				hana, v := st.addUsersToChessRoom("hana")[0], st.logIn(name, ForUser)
+				hana.mustApply(SetBot{Bot: true, Commands: []bot.Command{{Name: "remind"}}})
+				v.mustApply(joinCommand(id.Session{}, 0, "#other"))
+				place, earlier := room.Conversation(hana.who, v.who), v.mustApply(Post{To: "hana", Text: "earlier"}).Event
 				prepare(hana, v)
-				hana.ok(SetOwn{Name: profile.Private, Value: takes})
-				st.reload()
-				for _, c := range []spoken{
+				hana.mustApply(SetOwn{Name: profile.Private, Value: policy})
+				st.reloadFromSnapshot()
+				for _, c := range []sessionCommand{
 					Post{To: "hana", Text: "hello"}, Amend{Place: place, Of: earlier, Text: "later"}, Invite{Room: "#other", Who: hana.who},
 					React{Place: place, Of: earlier, Text: "+1", On: true}, CallBot{Place: place, Bot: hana.who, Name: "remind"},
 				} {
-					if slices.Contains(welcome, name) {
-						v.ok(c)
+					if slices.Contains(allowed, name) {
+						v.mustApply(c)
 					} else {
-						v.refused(c, Unwelcome)
+						v.wantRefused(c, Unwelcome)
 					}
 				}
-				v.ok(Amend{Place: place, Of: earlier})
-				v.ok(Post{Room: room.Lobby, Text: "in public"})
+				v.mustApply(Amend{Place: place, Of: earlier})
+				v.mustApply(Post{Room: room.Lobby, Text: "in public"})
 			})
 		}
 	}
 }
 
-func TestReadOnlyRoomsAndThePreferencePrivateNeedLevel3(t *testing.T) {
+func TestReadOnlyRoomsAndPrivatePreferenceNeedLevel3(t *testing.T) {
 	for _, c := range []Command{SetReadOnly{}, SetOwn{Name: profile.Private}} {
 		if a, _ := RefuseNewer(c, 2); a.Code != NeedsLevel {
 			t.Errorf("%T at level 2: %v", c, a.Code)
 		}
 	}
-	storyAt(t, 2).visitor("hana", ForUser).refused(SetOwn{Name: profile.Private, Value: profile.Known}, BadValue)
+	newHarnessAtLevel(t, 2).logIn("hana", ForUser).wantRefused(SetOwn{Name: profile.Private, Value: profile.Known}, BadValue)
 }

@@ -13,18 +13,18 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Join puts the session's identity into a room. If there is none, it creates the room and
-// makes the identity its operator. Join is refused if the identity is banned there, or not
-// invited to a private room, or if a new room would look like another one.
+// Join adds the session's user to a room. If the room does not exist, Join creates it and makes the user its
+// operator. Join is refused if the user is banned from the room, if the room is private and the user is not invited,
+// or if a new room's name looks like an existing one.
 type Join struct {
 	Session   id.Session
 	Token     id.Token
 	Room      string
-	Skeletons [2]string // what names that look like the room's have in common, as in lease.Nick
+	Skeletons [2]string // the skeletons of the room name, used to detect look-alikes (see lease.Nick)
 }
 
-// Part removes the session's identity from a room. A room without members is deleted with
-// its messages, except the lobby.
+// Part removes the session's user from a room. When the last member leaves, the room and its messages are deleted.
+// The lobby is never deleted.
 type Part struct {
 	Session id.Session
 	Token   id.Token
@@ -34,14 +34,14 @@ type Part struct {
 // Kind implements Command.
 func (Join) Kind() Kind { return KindJoin }
 
-func (c Join) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c Join) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	room.CodeSkeletons(x, &c.Skeletons)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c Join) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
@@ -50,20 +50,20 @@ func (c Join) By(s id.Session, token id.Token) Command {
 // Kind implements Command.
 func (Part) Kind() Kind { return KindPart }
 
-func (c Part) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c Part) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c Part) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c Join) run(t *tx) Answer {
-	s, a, ok := t.fenced(c.Session, c.Token)
+	s, a, ok := t.checkFencingToken(c.Session, c.Token)
 	if !ok {
 		return a
 	}
@@ -74,43 +74,43 @@ func (c Join) run(t *tx) Answer {
 		return Answer{Code: OK}
 	}
 	if limit := t.setting.Get(setting.LimitRooms); int64(len(t.rooms.Of(s.Identity))) >= limit {
-		return tooMany(limit)
+		return refuseTooMany(limit)
 	}
-	if a, ok := t.mayEnterRoom(c.Room, s.Identity); !ok {
+	if a, ok := t.checkRoomAccess(c.Room, s.Identity); !ok {
 		return a
 	}
 	if _, exists := t.rooms.Room(c.Room); !exists {
 		if other, alike := t.rooms.Alike(c.Skeletons); alike {
-			return t.refuseAlike(other, s.Identity)
+			return t.refuseLookAlikeRoom(other, s.Identity)
 		}
 		if limit := t.setting.Get(setting.LimitAllRooms); int64(t.rooms.Len()) >= limit {
-			return tooMany(limit)
+			return refuseTooMany(limit)
 		}
 	}
-	if t.full() {
+	if t.isUserDataFull() {
 		return refuse(Full)
 	}
-	return done(t.enterRoom(room.Participant{Place: c.Room, Who: s.Identity}, c.Skeletons, t.lease.Row(s.Nick).Display))
+	return okWithEvent(t.enterRoom(room.Participant{Place: c.Room, Who: s.Identity}, c.Skeletons, t.lease.Row(s.Nick).Display))
 }
 
-// refuseAlike refuses a room that looks like another one. The refusal names the other room
-// only if the identity may know of it.
-func (t *tx) refuseAlike(other string, who id.Identity) Answer {
+// refuseLookAlikeRoom returns the refusal for a room name that looks like an existing one. The refusal names the
+// existing room only if the user can see it.
+func (t *tx) refuseLookAlikeRoom(other string, who id.Identity) Answer {
 	if !t.Sees(other, who) {
 		other = ""
 	}
 	return Answer{Code: Alike, Refusal: &Refusal{Room: other}}
 }
 
-// enterRoom adds an identity to a room. Earlier messages count as read. skeletons are used
-// if the room is new. The identity becomes the operator of a room that awaits it.
+// enterRoom adds a user to a room and marks earlier messages as read. The skeletons are used only if the room is new.
+// If the room has had no operator since this user left, the user becomes its operator again.
 func (t *tx) enterRoom(seat room.Participant, skeletons [2]string, nick string) id.Event {
 	_, existed := t.rooms.Room(seat.Place)
 	at := t.rooms.Join(t.Turn, room.Member{Participant: seat}, skeletons, nick)
 	if !existed && t.meta.level >= 3 {
 		t.rooms.SetMade(t.Turn, seat.Place, at)
 	}
-	if t.awaits(seat.Place, seat.Who) {
+	if t.isAwaitedOperator(seat.Place, seat.Who) {
 		t.rooms.SetOperator(t.Turn, seat, true, nick, room.Actor{})
 	}
 	t.rooms.ReadTo(t.Turn, room.Read{Participant: seat, At: at})
@@ -118,48 +118,52 @@ func (t *tx) enterRoom(seat room.Participant, skeletons [2]string, nick string) 
 }
 
 func (c Part) run(t *tx) Answer {
-	s, a, ok := t.fenced(c.Session, c.Token)
+	s, a, ok := t.checkFencingToken(c.Session, c.Token)
 	if !ok {
 		return a
 	}
 	if !t.rooms.In(c.Room, s.Identity) {
 		return refuse(NotInRoom)
 	}
-	return done(t.leaveRoom(room.Departure{Participant: room.Participant{Place: c.Room, Who: s.Identity}, Nick: t.lease.Row(s.Nick).Display}))
+	return okWithEvent(t.leaveRoom(room.Departure{Participant: room.Participant{Place: c.Room, Who: s.Identity}, Nick: t.lease.Row(s.Nick).Display}))
 }
 
-// PartSafely is Part, but is refused if it would delete messages. Their last reader can then be asked first.
+// PartSafely removes the session's user from a room, unless that would delete the room's messages. The refusal lets
+// the caller ask the last member for confirmation before it proposes Part.
 type PartSafely Part
 
 // Kind implements Command.
 func (PartSafely) Kind() Kind { return KindPartSafely }
 
-func (c PartSafely) fields(x *wire.Coder) Command { return PartSafely(Part(c).fields(x).(Part)) }
+func (c PartSafely) codeFields(x *wire.Coder) Command {
+	return PartSafely(Part(c).codeFields(x).(Part))
+}
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c PartSafely) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c PartSafely) run(t *tx) Answer {
-	if s, _, ok := t.fenced(c.Session, c.Token); ok && t.PartDeletes(c.Room, s.Identity) > 0 {
+	if s, _, ok := t.checkFencingToken(c.Session, c.Token); ok && t.PartDeletes(c.Room, s.Identity) > 0 {
 		return refuse(InUse)
 	}
 	return Part(c).run(t)
 }
 
-// leaveRoom removes an identity from a room. If the room is deleted, its messages and bans
-// are too. The archives keep the messages, unless the room had an age of its own, which ends with it.
+// leaveRoom removes a user from a room. If this deletes the room, it also deletes the room's bans and in-memory
+// messages. The archives retain the messages, unless the room had its own retention period, which could no longer be
+// enforced.
 func (t *tx) leaveRoom(d room.Departure) id.Event {
 	r, _ := t.rooms.Room(d.Place)
-	at, gone := t.rooms.PartTo(t.Turn, d, t.fitToInherit(d.Participant))
+	at, deleted := t.rooms.PartTo(t.Turn, d, t.eligibleSuccessorFilter(d.Participant))
 	t.profiles.SetNotify(t.Turn, d.Who, d.Place, profile.NotifyAll)
-	if gone {
+	if deleted {
 		t.history.Drop(t.Turn, d.Place)
 		t.bans.Drop(t.Turn, d.Place)
 		if r.Keeps > 0 {
-			t.expire(Floor{Place: d.Place, Made: r.Made, Through: at})
+			t.emitExpiry(Floor{Place: d.Place, Made: r.Made, Through: at})
 		}
 	}
 	return at
@@ -177,21 +181,21 @@ type SetTopic struct {
 // Kind implements Command.
 func (SetTopic) Kind() Kind { return KindSetTopic }
 
-func (c SetTopic) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c SetTopic) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	wire.String(x, &c.Text, room.MaxTopic)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c SetTopic) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c SetTopic) run(t *tx) Answer {
-	by, a, ok := t.roomOperator(c.Session, c.Token, c.Room)
+	by, a, ok := t.authorizeRoomOperator(c.Session, c.Token, c.Room)
 	if !ok {
 		return a
 	}
@@ -203,13 +207,13 @@ func (c SetTopic) run(t *tx) Answer {
 		return Answer{Code: OK}
 	}
 	if r.Topic.Text != "" {
-		t.textErased()
+		t.markTextErased()
 	}
-	return done(t.rooms.SetTopic(t.Turn, c.Room, c.Text, by))
+	return okWithEvent(t.rooms.SetTopic(t.Turn, c.Room, c.Text, by))
 }
 
-// SetPrivate makes a room private or public on behalf of one of its operators. Only
-// members and invited people know of a private room. The lobby is always public.
+// SetPrivate makes a room private or public on behalf of a room operator. A private room is hidden from ordinary
+// users unless they are members or invited. The lobby is always public.
 type SetPrivate struct {
 	Session id.Session
 	Token   id.Token
@@ -220,21 +224,21 @@ type SetPrivate struct {
 // Kind implements Command.
 func (SetPrivate) Kind() Kind { return KindSetPrivate }
 
-func (c SetPrivate) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c SetPrivate) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	x.Bool(&c.On)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c SetPrivate) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c SetPrivate) run(t *tx) Answer {
-	by, a, ok := t.roomOperator(c.Session, c.Token, c.Room)
+	by, a, ok := t.authorizeRoomOperator(c.Session, c.Token, c.Room)
 	if !ok {
 		return a
 	}
@@ -244,14 +248,14 @@ func (c SetPrivate) run(t *tx) Answer {
 	if r, _ := t.rooms.Room(c.Room); r.Private == c.On {
 		return Answer{Code: OK}
 	}
-	return done(t.rooms.SetPrivate(t.Turn, c.Room, c.On, by))
+	return okWithEvent(t.rooms.SetPrivate(t.Turn, c.Room, c.On, by))
 }
 
 // MaxSlow is the longest interval of slow mode.
 const MaxSlow = id.Day
 
-// SetSlow sets the shortest interval between two messages of one person in a room, on
-// behalf of one of its operators. Zero ends slow mode. Operators are not limited by it.
+// SetSlow sets the minimum interval between two messages from the same user in a room, on behalf of a room operator.
+// Zero disables slow mode. Operators are exempt.
 type SetSlow struct {
 	Session id.Session
 	Token   id.Token
@@ -262,21 +266,21 @@ type SetSlow struct {
 // Kind implements Command.
 func (SetSlow) Kind() Kind { return KindSetSlow }
 
-func (c SetSlow) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c SetSlow) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	wire.Int(x, &c.Span)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c SetSlow) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c SetSlow) run(t *tx) Answer {
-	by, a, ok := t.roomOperator(c.Session, c.Token, c.Room)
+	by, a, ok := t.authorizeRoomOperator(c.Session, c.Token, c.Room)
 	if !ok {
 		return a
 	}
@@ -286,11 +290,11 @@ func (c SetSlow) run(t *tx) Answer {
 	if r, _ := t.rooms.Room(c.Room); r.Slow == c.Span {
 		return Answer{Code: OK}
 	}
-	return done(t.rooms.SetSlow(t.Turn, c.Room, c.Span, by))
+	return okWithEvent(t.rooms.SetSlow(t.Turn, c.Room, c.Span, by))
 }
 
-// SetRegistered limits a room to registered users on behalf of one of its operators, or ends that.
-// Others cannot enter, and those who are in it can only read.
+// SetRegistered sets whether a room is restricted to registered users, on behalf of a room operator. Unregistered
+// users cannot join a restricted room. If they are already members, they can only read.
 type SetRegistered struct {
 	Session id.Session
 	Token   id.Token
@@ -301,32 +305,32 @@ type SetRegistered struct {
 // Kind implements Command.
 func (SetRegistered) Kind() Kind { return KindSetRegistered }
 
-func (c SetRegistered) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c SetRegistered) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	x.Bool(&c.On)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c SetRegistered) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c SetRegistered) run(t *tx) Answer {
-	by, a, ok := t.roomOperator(c.Session, c.Token, c.Room)
+	by, a, ok := t.authorizeRoomOperator(c.Session, c.Token, c.Room)
 	switch {
 	case !ok:
 		return a
 	case t.rooms.Registered(c.Room) == c.On:
 		return Answer{Code: OK}
 	}
-	return done(t.rooms.SetRegistered(t.Turn, c.Room, c.On, by))
+	return okWithEvent(t.rooms.SetRegistered(t.Turn, c.Room, c.On, by))
 }
 
-// SetReadOnly makes a room one for announcements on behalf of one of its operators, or ends that.
-// The other members can only read, delete what they have written, and invite.
+// SetReadOnly sets whether a room is read-only, on behalf of a room operator. In a read-only room, members who are
+// not operators can only read, delete their own messages and invite users.
 type SetReadOnly struct {
 	Session id.Session
 	Token   id.Token
@@ -337,33 +341,33 @@ type SetReadOnly struct {
 // Kind implements Command.
 func (SetReadOnly) Kind() Kind { return KindSetReadOnly }
 
-func (c SetReadOnly) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c SetReadOnly) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	x.Bool(&c.On)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c SetReadOnly) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c SetReadOnly) run(t *tx) Answer {
-	by, a, ok := t.roomOperator(c.Session, c.Token, c.Room)
+	by, a, ok := t.authorizeRoomOperator(c.Session, c.Token, c.Room)
 	if !ok {
 		return a
 	}
 	if r, _ := t.rooms.Room(c.Room); r.ReadOnly == c.On {
 		return Answer{Code: OK}
 	}
-	return done(t.rooms.SetReadOnly(t.Turn, c.Room, c.On, by))
+	return okWithEvent(t.rooms.SetReadOnly(t.Turn, c.Room, c.On, by))
 }
 
-// Invite invites somebody to a room, once. Members may invite to a public room, operators
-// also to a private one. It is refused for members, for people already invited or banned,
-// from muted people, and from those who may not write to the other in private.
+// Invite gives a user a one-time invitation to a room. Any member may invite to a public room, but only operators may
+// invite to a private room. The command is refused if the invitee is already a member, already invited or banned. It
+// is also refused if the sender is muted or may not send direct messages to the invitee.
 type Invite struct {
 	Session id.Session
 	Token   id.Token
@@ -374,32 +378,32 @@ type Invite struct {
 // Kind implements Command.
 func (Invite) Kind() Kind { return KindInvite }
 
-func (c Invite) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c Invite) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c Invite) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c Invite) run(t *tx) Answer {
-	row, a, ok := t.fenced(c.Session, c.Token)
+	row, a, ok := t.checkFencingToken(c.Session, c.Token)
 	if !ok {
 		return a
 	}
 	r, _ := t.rooms.Room(c.Room)
-	runs := t.Runs(c.Room, row.Identity)
+	isOperator := t.Runs(c.Room, row.Identity)
 	switch {
-	case !runs && !t.rooms.In(c.Room, row.Identity):
+	case !isOperator && !t.rooms.In(c.Room, row.Identity):
 		return refuse(NotInRoom)
-	case !runs && r.Private:
+	case !isOperator && r.Private:
 		return refuse(NotOperator)
-	case t.silenced(c.Room, row.Identity, &a):
+	case t.isMutedOrUnregistered(c.Room, row.Identity, &a):
 		return a
 	}
 	if _, known := t.people.Get(c.Who); !known {
@@ -409,24 +413,24 @@ func (c Invite) run(t *tx) Answer {
 	if _, invited := t.rooms.Invitation(seat); invited || t.rooms.In(c.Room, c.Who) {
 		return refuse(Exists)
 	}
-	if b, barred := t.Barred(c.Room, ban.Out, c.Who); barred {
+	if b, banned := t.Barred(c.Room, ban.Out, c.Who); banned {
 		return Answer{Code: Barred, Refusal: &Refusal{Ban: b}}
 	}
-	if t.unwelcome(row.Identity, c.Who, &a) {
+	if t.isDirectMessageDenied(row.Identity, c.Who, &a) {
 		return a
 	}
 	if limit := t.setting.Get(setting.LimitInvitations); int64(len(t.rooms.Invited(c.Room))) >= limit {
-		return tooMany(limit)
+		return refuseTooMany(limit)
 	}
-	if t.full() {
+	if t.isUserDataFull() {
 		return refuse(Full)
 	}
-	return done(t.rooms.Invite(t.Turn, seat, t.nickOf(c.Who), t.actor(row)))
+	return okWithEvent(t.rooms.Invite(t.Turn, seat, t.lastNick(c.Who), t.sessionActor(row)))
 }
 
-// RoomOperator makes a member an operator of a room, or removes an operator, on behalf of
-// an operator. The last one stays, and so does the last one who is fit to run the room. The lobby
-// has none of its own.
+// RoomOperator grants or revokes a member's room operator status, on behalf of a room operator. It refuses to remove
+// the last operator, or the last one who is neither muted nor locked out by the allowlist. The lobby has no room
+// operators of its own.
 type RoomOperator struct {
 	Session id.Session
 	Token   id.Token
@@ -438,49 +442,49 @@ type RoomOperator struct {
 // Kind implements Command.
 func (RoomOperator) Kind() Kind { return KindRoomOperator }
 
-func (c RoomOperator) fields(x *wire.Coder) Command {
-	speaker(x, &c.Session, &c.Token)
+func (c RoomOperator) codeFields(x *wire.Coder) Command {
+	codeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	x.Bool(&c.On)
 	return c
 }
 
-// By returns c with the session that it comes from, and the token of its name.
+// By returns a copy of c with the issuing session and its fencing token set.
 func (c RoomOperator) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
 func (c RoomOperator) run(t *tx) Answer {
-	by, a, ok := t.roomOperator(c.Session, c.Token, c.Room)
+	by, a, ok := t.authorizeRoomOperator(c.Session, c.Token, c.Room)
 	if !ok {
 		return a
 	}
 	seat := room.Participant{Place: c.Room, Who: c.Who}
-	operators, fit := t.rooms.Operators(c.Room), t.fitToRun(c.Room)
-	otherIsFit := slices.ContainsFunc(operators, func(who id.Identity) bool { return who != c.Who && fit(who) })
-	after := len(operators) + 1
-	withDeputy := c.On && c.Who != by.Who && t.isDeputy(c.Room, by.Who) // the new operator would end the deputy's rights
-	if withDeputy {
-		after++
+	operators, eligible := t.rooms.Operators(c.Room), t.eligibleOperatorFilter(c.Room)
+	otherIsEligible := slices.ContainsFunc(operators, func(who id.Identity) bool { return who != c.Who && eligible(who) })
+	newCount := len(operators) + 1
+	promoteActing := c.On && c.Who != by.Who && t.isActingOperator(c.Room, by.Who) // appointing an operator would otherwise end the acting operator's own rights
+	if promoteActing {
+		newCount++
 	}
 	switch limit := t.setting.Get(setting.LimitRoomOps); {
 	case c.Room == room.Lobby:
 		return refuse(BadName)
 	case !t.rooms.In(c.Room, c.Who):
 		return refuse(NotThere)
-	case !c.On && t.isDeputy(c.Room, c.Who):
+	case !c.On && t.isActingOperator(c.Room, c.Who):
 		return refuse(LastOperator)
 	case t.rooms.Runs(seat) == c.On:
 		return Answer{Code: OK}
-	case c.On && int64(after) > limit:
-		return tooMany(limit)
-	case !c.On && (len(operators) == 1 || (fit(c.Who) && !otherIsFit)):
+	case c.On && int64(newCount) > limit:
+		return refuseTooMany(limit)
+	case !c.On && (len(operators) == 1 || (eligible(c.Who) && !otherIsEligible)):
 		return refuse(LastOperator)
 	}
-	if withDeputy {
+	if promoteActing {
 		t.rooms.SetOperator(t.Turn, room.Participant{Place: c.Room, Who: by.Who}, true, by.Nick, room.Actor{})
 	}
-	return done(t.rooms.SetOperator(t.Turn, seat, c.On, t.nickOf(c.Who), by))
+	return okWithEvent(t.rooms.SetOperator(t.Turn, seat, c.On, t.lastNick(c.Who), by))
 }

@@ -12,8 +12,9 @@ import (
 	"moniker/fsm/wire"
 )
 
-// SetSecret registers the secret with which nodes join, or revokes it if Fingerprint is empty. With
-// First, it is refused if this epoch has one or it is revoked, so that no node undoes what an operator did.
+// SetSecret registers the shared secret with which nodes join, or revokes it if Fingerprint is empty. If First is
+// set, the command is refused when a secret has already been set or revoked in this epoch. This prevents a node from
+// overriding an operator's change.
 type SetSecret struct {
 	Fingerprint string
 	First       bool
@@ -23,7 +24,7 @@ type SetSecret struct {
 // Kind implements Command.
 func (SetSecret) Kind() Kind { return KindSetSecret }
 
-func (c SetSecret) fields(x *wire.Coder) Command {
+func (c SetSecret) codeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Fingerprint, member.MaxFingerprint)
 	x.Bool(&c.First)
 	wire.String(x, &c.By, lease.MaxIdentity)
@@ -41,20 +42,21 @@ func (c SetSecret) run(t *tx) Answer {
 	}
 	at := t.members.SetSecret(t.Turn, c.Fingerprint, c.By)
 	for _, m := range t.members.Members() {
-		if _, present := t.members.Named(m.Name); !had && !present { // it was removed before the cluster had a secret
+		if _, present := t.members.Named(m.Name); !had && !present { // the node was removed before the cluster had a secret
 			t.members.SetBarred(t.Turn, m.Name, true)
 		}
 	}
-	return done(at)
+	return okWithEvent(at)
 }
 
-// PermitNode lets the secret admit a node again whose name an operator has removed.
+// PermitNode unblocks the name of a removed node, so that a node with this name can join with the shared secret
+// again.
 type PermitNode struct{ Name string }
 
 // Kind implements Command.
 func (PermitNode) Kind() Kind { return KindPermitNode }
 
-func (c PermitNode) fields(x *wire.Coder) Command {
+func (c PermitNode) codeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Name, member.MaxName)
 	return c
 }
@@ -66,22 +68,22 @@ func (c PermitNode) run(t *tx) Answer {
 	return Answer{Code: OK}
 }
 
-// AdmitMember makes a node a member that has proven the secret. If a member has its name and address and
-// no live lease, the node takes the place and the role of that one, which has lost its disk. The same
-// node may repeat the command. It is recorded as an act.
+// AdmitMember adds a node that has proven knowledge of the shared secret. If an existing member has the same name and
+// address and no live lease, that member is assumed to have lost its disk. The new node then replaces it and inherits
+// its role. The command is idempotent, and is recorded in the audit log.
 type AdmitMember struct {
-	Fingerprint string // of the secret
+	Fingerprint string // the fingerprint of the shared secret
 	Node        id.Node
 	Name        string
 	Peer        string
 	SSH         string
-	Forget      id.Node // a removed node that raft does not know any more; it makes room at limit.members
+	Forget      id.Node // a removed node, no longer in the Raft configuration, whose record is deleted if limit.members is reached
 }
 
 // Kind implements Command.
 func (AdmitMember) Kind() Kind { return KindAdmitMember }
 
-func (c AdmitMember) fields(x *wire.Coder) Command {
+func (c AdmitMember) codeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Fingerprint, member.MaxFingerprint)
 	wire.String(x, &c.Node, lease.MaxNode)
 	wire.String(x, &c.Name, member.MaxName)
@@ -91,8 +93,8 @@ func (c AdmitMember) fields(x *wire.Coder) Command {
 	return c
 }
 
-// Check returns the answer that the command would get now, and the member that stands in its way or that it
-// replaces. A node asks it first, so that one that waits causes no entries.
+// Check is a dry run of the command. It returns the answer, and the member that the new node would conflict with or
+// replace. Nodes call it before proposing, so that the retries of a waiting node add no log entries.
 func (c AdmitMember) Check(s *State) (a Answer, other member.Member) {
 	secret, _ := s.members.Secret()
 	m, known := s.members.Member(c.Node)
@@ -126,7 +128,7 @@ func (c AdmitMember) Check(s *State) (a Answer, other member.Member) {
 	case other.Role == member.Voter && s.members.Voters() == 1:
 		return refuse(LastVoter), other
 	case int64(s.members.Len()) >= limit && forget.Role != member.Removed:
-		return tooMany(limit), other
+		return refuseTooMany(limit), other
 	}
 	return Answer{Code: OK}, other
 }
@@ -139,16 +141,16 @@ func (c AdmitMember) run(t *tx) Answer {
 	if int64(t.members.Len()) >= t.setting.Get(setting.LimitMembers) {
 		t.members.ForgetEarly(t.Turn, c.Forget)
 	}
-	role, act := member.Voter, "join "+c.Name
+	role, action := member.Voter, "join "+c.Name
 	if old.ID != "" {
-		role, act = old.Role, "replace "+c.Name
+		role, action = old.Role, "replace "+c.Name
 		t.removeMember(old)
 	}
 	at := t.members.PutMember(t.Turn, member.Member{ID: c.Node, Name: c.Name, Peer: c.Peer, SSH: c.SSH, Role: role, Wall: t.Wall}, turn.MemberAdded)
 	i, _ := t.lease.Incarnation(t.from)
 	admitter, _ := t.members.Member(i.Node)
-	t.acts.Begin(t.Turn, audit.Act{
-		ID: at, Wall: t.Wall, Name: audit.BySecret, Address: c.Peer[:min(len(c.Peer), audit.MaxAddress)], Node: admitter.Name, Command: act, Ended: true,
+	t.auditLog.Begin(t.Turn, audit.Act{
+		ID: at, Wall: t.Wall, Name: audit.BySecret, Address: c.Peer[:min(len(c.Peer), audit.MaxAddress)], Node: admitter.Name, Command: action, Ended: true,
 	})
-	return done(at)
+	return okWithEvent(at)
 }

@@ -11,123 +11,123 @@ import (
 	"moniker/fsm/setting"
 )
 
-// secretStory returns a cluster of n1 and n2 whose secret has the fingerprint f.
-func secretStory(t *testing.T) *story {
-	st := newStory(t)
-	st.ok(0, Register{nodeA, newA, incA, "a:1", "a:2", Newest})
-	st.ok(0, Register{nodeB, newB, incB, "b:1", "b:2", Newest})
-	st.ok(0, RaiseLevel{Level: Newest})
-	st.refused(newA, admit("SHA256:c", "n3", "c:1"), NoSuchToken)
-	st.ok(newA, SetSecret{Fingerprint: "f", First: true})
+// newSharedSecretHarness returns a cluster of the nodes n1 and n2 whose shared secret has the fingerprint "f".
+func newSharedSecretHarness(t *testing.T) *harness {
+	st := newHarness(t)
+	st.mustApply(0, Register{nodeA, upgradedIncA, incA, "a:1", "a:2", Newest})
+	st.mustApply(0, Register{nodeB, upgradedIncB, incB, "b:1", "b:2", Newest})
+	st.mustApply(0, RaiseLevel{Level: Newest})
+	st.wantRefused(upgradedIncA, admitCommand("SHA256:c", "n3", "c:1"), NoSuchToken)
+	st.mustApply(upgradedIncA, SetSecret{Fingerprint: "f", First: true})
 	return st
 }
 
-func admit(node id.Node, name, peer string) AdmitMember {
+func admitCommand(node id.Node, name, peer string) AdmitMember {
 	return AdmitMember{Fingerprint: "f", Node: node, Name: name, Peer: peer}
 }
 
-func (st *story) role(node id.Node, want member.Role) {
+func (st *harness) wantRole(node id.Node, want member.Role) {
 	st.t.Helper()
 	if m, _ := st.s.Members().Member(node); m.Role != want {
 		st.t.Fatalf("%s has role %d, want %d", node, m.Role, want)
 	}
 }
 
-func TestOnlyTheRegisteredSecretAdmits(t *testing.T) {
-	st := secretStory(t)
-	st.refused(newA, SetSecret{Fingerprint: "g", First: true}, Exists)
-	st.refused(newA, AdmitMember{Fingerprint: "g", Node: "SHA256:c", Name: "n3", Peer: "c:1"}, NoSuchToken)
-	st.ok(newA, admit("SHA256:c", "n3", "c:1"))
-	st.role("SHA256:c", member.Voter)
-	st.ok(newA, admit("SHA256:c", "n3", "c:1")) // its answer was lost
-	st.told()
+func TestAdmitMemberRequiresRegisteredSecret(t *testing.T) {
+	st := newSharedSecretHarness(t)
+	st.wantRefused(upgradedIncA, SetSecret{Fingerprint: "g", First: true}, Exists)
+	st.wantRefused(upgradedIncA, AdmitMember{Fingerprint: "g", Node: "SHA256:c", Name: "n3", Peer: "c:1"}, NoSuchToken)
+	st.mustApply(upgradedIncA, admitCommand("SHA256:c", "n3", "c:1"))
+	st.wantRole("SHA256:c", member.Voter)
+	st.mustApply(upgradedIncA, admitCommand("SHA256:c", "n3", "c:1")) // a retry after a lost answer
+	st.wantEvents()
 
-	st.ok(newA, SetSecret{})
-	st.refused(newB, SetSecret{Fingerprint: "f", First: true}, Exists)
-	st.refused(newA, admit("SHA256:d", "n4", "d:1"), NoSuchToken)
-	st.refused(newA, AdmitMember{Node: "SHA256:d", Name: "n4", Peer: "d:1"}, NoSuchToken)
-	st.ok(newA, SetSecret{Fingerprint: "f"})
-	st.ok(newA, admit("SHA256:d", "n4", "d:1"))
+	st.mustApply(upgradedIncA, SetSecret{})
+	st.wantRefused(upgradedIncB, SetSecret{Fingerprint: "f", First: true}, Exists)
+	st.wantRefused(upgradedIncA, admitCommand("SHA256:d", "n4", "d:1"), NoSuchToken)
+	st.wantRefused(upgradedIncA, AdmitMember{Node: "SHA256:d", Name: "n4", Peer: "d:1"}, NoSuchToken)
+	st.mustApply(upgradedIncA, SetSecret{Fingerprint: "f"})
+	st.mustApply(upgradedIncA, admitCommand("SHA256:d", "n4", "d:1"))
 }
 
-func TestEmptyNodeReplacesTheMemberWithItsNameAndAddress(t *testing.T) {
-	st := secretStory(t)
-	st.ok(newA, SetRole{nodeB, member.NonVoter})
-	st.refused(newA, admit("SHA256:c", "n2", "b:1"), InUse)
-	st.ok(0, Exit{newB})
-	st.refused(newA, admit("SHA256:c", "n2", "c:1"), Exists)
-	st.refused(newA, admit("SHA256:c", "n3", "b:1"), Exists)
-	st.ok(newA, admit("SHA256:c", "n2", "b:1"))
-	st.role(nodeB, member.Removed)
-	st.role("SHA256:c", member.NonVoter)
+func TestWipedNodeReplacesMemberWithSameNameAndAddress(t *testing.T) {
+	st := newSharedSecretHarness(t)
+	st.mustApply(upgradedIncA, SetRole{nodeB, member.NonVoter})
+	st.wantRefused(upgradedIncA, admitCommand("SHA256:c", "n2", "b:1"), InUse)
+	st.mustApply(0, Exit{upgradedIncB})
+	st.wantRefused(upgradedIncA, admitCommand("SHA256:c", "n2", "c:1"), Exists)
+	st.wantRefused(upgradedIncA, admitCommand("SHA256:c", "n3", "b:1"), Exists)
+	st.mustApply(upgradedIncA, admitCommand("SHA256:c", "n2", "b:1"))
+	st.wantRole(nodeB, member.Removed)
+	st.wantRole("SHA256:c", member.NonVoter)
 	if acts := st.s.Acts().Acts(); len(acts) != 1 || acts[0].Name != audit.BySecret || acts[0].Command != "replace n2" || acts[0].Node != "n1" {
 		t.Errorf("the record is %+v", acts)
 	}
-	st.refused(newA, admit(nodeB, "n2", "b:1"), Denied)
-	st.ok(newA, admit("SHA256:d", "n2", "b:1")) // the disk is lost again before the node has run
+	st.wantRefused(upgradedIncA, admitCommand(nodeB, "n2", "b:1"), Denied)
+	st.mustApply(upgradedIncA, admitCommand("SHA256:d", "n2", "b:1")) // the disk is lost again before the node has run
 }
 
-func TestRemovedNameDoesNotReturnByTheSecret(t *testing.T) {
-	st := secretStory(t)
-	st.ok(newA, RemoveMember{nodeB})
-	st.pass(member.KeepRemoved)
-	st.renew(newA)
-	st.ok(newA, ForgetMember{nodeB})
-	st.ok(newA, SetSecret{Fingerprint: "g"})
-	st.ok(newA, SetSecret{Fingerprint: "f"})
-	st.reload()
-	st.refused(newA, admit("SHA256:c", "n2", "b:1"), Unwanted)
-	st.refused(newA, PermitNode{"n3"}, NotThere)
-	st.ok(newA, PermitNode{"n2"})
-	st.ok(newA, admit("SHA256:c", "n2", "b:1"))
+func TestRemovedNodeCannotRejoinWithSecret(t *testing.T) {
+	st := newSharedSecretHarness(t)
+	st.mustApply(upgradedIncA, RemoveMember{nodeB})
+	st.advanceTime(member.KeepRemoved)
+	st.renew(upgradedIncA)
+	st.mustApply(upgradedIncA, ForgetMember{nodeB})
+	st.mustApply(upgradedIncA, SetSecret{Fingerprint: "g"})
+	st.mustApply(upgradedIncA, SetSecret{Fingerprint: "f"})
+	st.reloadFromSnapshot()
+	st.wantRefused(upgradedIncA, admitCommand("SHA256:c", "n2", "b:1"), Unwanted)
+	st.wantRefused(upgradedIncA, PermitNode{"n3"}, NotThere)
+	st.mustApply(upgradedIncA, PermitNode{"n2"})
+	st.mustApply(upgradedIncA, admitCommand("SHA256:c", "n2", "b:1"))
 
-	st.ok(newA, RemoveMember{"SHA256:c"})
-	st.ok(newA, MakeToken{ID: "u", Role: member.Voter, TTL: id.Hour})
-	st.ok(newA, AddMember{"u", "SHA256:d", "n2", "b:1", ""})
-	st.ok(newA, admit("SHA256:e", "n2", "b:1")) // the token has permitted the name
+	st.mustApply(upgradedIncA, RemoveMember{"SHA256:c"})
+	st.mustApply(upgradedIncA, MakeToken{ID: "u", Role: member.Voter, TTL: id.Hour})
+	st.mustApply(upgradedIncA, AddMember{"u", "SHA256:d", "n2", "b:1", ""})
+	st.mustApply(upgradedIncA, admitCommand("SHA256:e", "n2", "b:1")) // joining with a token has unblocked the node name
 }
 
-func TestNameThatWasRemovedBeforeTheFirstSecretStaysOut(t *testing.T) {
-	st := newStory(t)
-	st.ok(incA, RemoveMember{nodeB})
-	st.ok(0, Register{nodeA, newA, incA, "a:1", "a:2", Newest})
-	st.ok(0, RaiseLevel{Level: Newest})
-	st.ok(newA, SetSecret{Fingerprint: "f", First: true})
-	st.refused(newA, admit("SHA256:c", "n2", "b:1"), Unwanted)
+func TestNodeRemovedBeforeSecretWasSetCannotRejoin(t *testing.T) {
+	st := newHarness(t)
+	st.mustApply(incA, RemoveMember{nodeB})
+	st.mustApply(0, Register{nodeA, upgradedIncA, incA, "a:1", "a:2", Newest})
+	st.mustApply(0, RaiseLevel{Level: Newest})
+	st.mustApply(upgradedIncA, SetSecret{Fingerprint: "f", First: true})
+	st.wantRefused(upgradedIncA, admitCommand("SHA256:c", "n2", "b:1"), Unwanted)
 }
 
-func TestReplacementsDoNotUseUpTheLimitOfMembers(t *testing.T) {
-	st := secretStory(t)
-	st.ok(newA, SetSetting{Name: setting.LimitMembers, Value: 3})
-	st.ok(0, Exit{newB})
-	st.ok(newA, admit("SHA256:c", "n2", "b:1"))
-	next := admit("SHA256:d", "n2", "b:1")
-	st.refused(newA, next, TooMany)
+func TestNodeReplacementsDoNotExhaustMemberLimit(t *testing.T) {
+	st := newSharedSecretHarness(t)
+	st.mustApply(upgradedIncA, SetSetting{Name: setting.LimitMembers, Value: 3})
+	st.mustApply(0, Exit{upgradedIncB})
+	st.mustApply(upgradedIncA, admitCommand("SHA256:c", "n2", "b:1"))
+	next := admitCommand("SHA256:d", "n2", "b:1")
+	st.wantRefused(upgradedIncA, next, TooMany)
 	next.Forget = nodeA
-	st.refused(newA, next, TooMany)
+	st.wantRefused(upgradedIncA, next, TooMany)
 	next.Forget = nodeB
-	st.ok(newA, next)
-	st.refused(newA, AddMember{"t", nodeB, "n9", "b:9", ""}, NoSuchToken)
+	st.mustApply(upgradedIncA, next)
+	st.wantRefused(upgradedIncA, AddMember{"t", nodeB, "n9", "b:9", ""}, NoSuchToken)
 }
 
-func TestBarredNamesAreBounded(t *testing.T) {
-	st := secretStory(t)
-	st.ok(newA, SetSetting{Name: setting.LimitMembers, Value: 1000})
+func TestBlockedNodeNameListIsBounded(t *testing.T) {
+	st := newSharedSecretHarness(t)
+	st.mustApply(upgradedIncA, SetSetting{Name: setting.LimitMembers, Value: 1000})
 	for i := range member.MaxBarred + 1 {
 		name := fmt.Sprint("x", i)
-		st.entry(st.proposal(newA, admit(id.Node(name), name, name)), st.proposal(newA, RemoveMember{id.Node(name)}))
+		st.applyEntry(st.nextProposal(upgradedIncA, admitCommand(id.Node(name), name, name)), st.nextProposal(upgradedIncA, RemoveMember{id.Node(name)}))
 	}
 	if s, _ := st.s.Members().Secret(); len(s.Barred) != member.MaxBarred || slices.Contains(s.Barred, "x0") {
 		t.Errorf("%d names, the first is %s", len(s.Barred), s.Barred[0])
 	}
 }
 
-func TestNewEpochTakesAnotherSecretAndKeepsWhatWasForbidden(t *testing.T) {
+func TestNewEpochAcceptsNewSecretButPreservesRevocations(t *testing.T) {
 	for _, revoked := range []bool{false, true} {
-		st := secretStory(t)
-		st.ok(newA, RemoveMember{nodeB})
+		st := newSharedSecretHarness(t)
+		st.mustApply(upgradedIncA, RemoveMember{nodeB})
 		if revoked {
-			st.ok(newA, SetSecret{})
+			st.mustApply(upgradedIncA, SetSecret{})
 		}
 		if err := st.s.BeginEpoch("c2", member.Member{ID: "SHA256:c", Name: "n1"}); err != nil {
 			t.Fatal(err)
@@ -137,7 +137,7 @@ func TestNewEpochTakesAnotherSecretAndKeepsWhatWasForbidden(t *testing.T) {
 			t.Errorf("the secret is %+v", s)
 		}
 		for i, want := range map[bool][]Code{false: {OK, Exists}, true: {Exists, Exists}}[revoked] {
-			st.s.step(func(tx *tx) {
+			st.s.applySyntheticEntry(func(tx *tx) {
 				if a := (SetSecret{Fingerprint: fmt.Sprint(i), First: true}).run(tx); a.Code != want {
 					t.Errorf("revoked: %v, secret %d gets %v", revoked, i, a.Code)
 				}

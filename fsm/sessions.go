@@ -9,18 +9,18 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Purpose says what a session is for.
+// Purpose is the kind of client that a session serves.
 type Purpose uint32
 
-// Purposes. The others are not told of a session for a command.
+// Session purposes. Sessions of exec commands are not announced to other users.
 const (
 	ForUser    Purpose = iota
-	ForCommand         // a command without a terminal; from level 2 on
-	ForBot             // a bot, which is announced as a user is; from level 3 on
-	ForPipe            // lines that are piped into `ssh -T`; likewise
+	ForCommand         // an exec command without a terminal; requires level 2
+	ForBot             // a bot, which is announced like any other user; requires level 3
+	ForPipe            // input piped into `ssh -T`; requires level 3
 )
 
-// At returns the purpose that an Attach can state at a feature level.
+// At returns p if the given feature level supports it, and ForUser otherwise.
 func (p Purpose) At(level uint64) Purpose {
 	if level < 2 || (level < 3 && p > ForCommand) {
 		return ForUser
@@ -28,8 +28,8 @@ func (p Purpose) At(level uint64) Purpose {
 	return p
 }
 
-// stored returns the purpose that the state records for a session at a feature level.
-func (p Purpose) stored(level uint64) lease.Purpose {
+// toLeasePurpose returns the purpose that the state records for a session at a feature level.
+func (p Purpose) toLeasePurpose(level uint64) lease.Purpose {
 	switch {
 	case level < 3:
 		return lease.ForUnknown
@@ -49,30 +49,31 @@ func (t *tx) hasSession(s id.Session) bool {
 	return open
 }
 
-// keyAllowed reports whether a key authenticates an identity, and the refusal if not. An
-// empty key stands for the identity's first.
-func (t *tx) keyAllowed(by id.Fingerprint, who id.Identity) (Answer, bool) {
-	switch is, ok := t.keys.Who(cmp.Or(by, who.First())); {
+// checkLoginKey reports whether a key authenticates an identity, and returns the refusal if not. An empty key means
+// the identity's first key.
+func (t *tx) checkLoginKey(key id.Fingerprint, who id.Identity) (Answer, bool) {
+	switch owner, ok := t.keys.Who(cmp.Or(key, who.First())); {
 	case !ok:
 		return refuse(KeyDenied), false
-	case is != who:
+	case owner != who:
 		return refuse(NotByKey), false
 	}
 	return Answer{}, true
 }
 
-// Parting says how a session ends.
+// Parting is the reason why a session ends.
 type Parting uint32
 
-// Partings. A name whose last session ends is in grace, unless its user gave it up.
+// Reasons why a session ends. When its last session ends, a nickname enters its grace period, unless the user
+// released it.
 const (
-	LinkLost Parting = iota // nobody knows whether the user comes back
-	SaidBye                 // the user left: the others are told at once
-	GaveUp                  // the user gave the name up, too
-	Finished                // the command is done that the session was for
+	LinkLost Parting = iota // the connection was lost, and the user may reconnect
+	SaidBye                 // the user quit, which is announced immediately
+	GaveUp                  // the user quit and released the nickname
+	Finished                // the session's exec command has finished
 )
 
-// Leave returns the command by which a session ends, at a feature level.
+// Leave returns the Release or Detach command that ends a session for reason p at the given feature level.
 func (p Parting) Leave(session id.Session, reads []Position, level uint64) Command {
 	switch {
 	case p == GaveUp:
@@ -83,17 +84,16 @@ func (p Parting) Leave(session id.Session, reads []Position, level uint64) Comma
 	return Detach{Session: session, Reads: reads, How: p}
 }
 
-// Kick ends a session on behalf of an operator. If it was the last session on its name,
-// the name is in grace.
+// Kick ends a session on behalf of an operator. If the nickname has no other session, its grace period begins.
 type Kick struct {
 	Session id.Session
-	By      id.Identity // empty if it came through the node's socket
+	By      id.Identity // the operator; empty if the command came through the node's admin socket
 }
 
 // Kind implements Command.
 func (Kick) Kind() Kind { return KindKick }
 
-func (c Kick) fields(x *wire.Coder) Command {
+func (c Kick) codeFields(x *wire.Coder) Command {
 	c.Session.Code(x)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
@@ -104,11 +104,10 @@ func (c Kick) run(t *tx) Answer {
 	if !ok || !t.lease.Live(c.Session.Incarnation) {
 		return refuse(NotThere)
 	}
-	return done(t.lease.Kick(t.Turn, s, t.keep(), turn.ByOperator, c.By))
+	return okWithEvent(t.lease.Kick(t.Turn, s, t.nickExpiryPeriods(), turn.ByOperator, c.By))
 }
 
-// liveSession returns a session that exists and whose node lease is live. Only the
-// incarnation that carries the session may act for it.
+// liveSession returns a session if it exists, its node lease is live, and it belongs to the proposing incarnation.
 func (t *tx) liveSession(s id.Session) (lease.Session, bool) {
 	if s.Incarnation != t.from {
 		return lease.Session{}, false
@@ -117,8 +116,9 @@ func (t *tx) liveSession(s id.Session) (lease.Session, bool) {
 	return row, ok && t.lease.Live(s.Incarnation)
 }
 
-// fenced returns the session if token is the one of its name, and the refusal otherwise.
-func (t *tx) fenced(s id.Session, token id.Token) (lease.Session, Answer, bool) {
+// checkFencingToken returns the session if it is live and token is the current fencing token of its nickname.
+// Otherwise it returns a refusal.
+func (t *tx) checkFencingToken(s id.Session, token id.Token) (lease.Session, Answer, bool) {
 	row, ok := t.liveSession(s)
 	if !ok {
 		return row, refuse(NoSession), false

@@ -18,30 +18,30 @@ type SetSetting struct {
 // Kind implements Command.
 func (SetSetting) Kind() Kind { return KindSetSetting }
 
-func (c SetSetting) fields(x *wire.Coder) Command {
-	wire.String(x, &c.Name, maxShort)
+func (c SetSetting) codeFields(x *wire.Coder) Command {
+	wire.String(x, &c.Name, maxShortString)
 	wire.Int(x, &c.Value)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
 }
 
 func (c SetSetting) run(t *tx) Answer {
-	if why := t.setting.Try(c.Name, c.Value); why != "" {
-		return Answer{Code: BadValue, Refusal: &Refusal{Why: string(why)}}
+	if reason := t.setting.Try(c.Name, c.Value); reason != "" {
+		return Answer{Code: BadValue, Refusal: &Refusal{Why: string(reason)}}
 	}
-	return done(t.setting.Set(t.Turn, setting.Row{Name: c.Name, Value: c.Value, By: c.By, Wall: t.Wall}))
+	return okWithEvent(t.setting.Set(t.Turn, setting.Row{Name: c.Name, Value: c.Value, By: c.By, Wall: t.Wall}))
 }
 
 // SetMotd sets the message of the day, which is shown at login. An empty text removes it.
 type SetMotd struct {
 	Text string
-	By   id.Identity // empty if it came through the node's socket
+	By   id.Identity // the operator; empty if the command came through the node's admin socket
 }
 
 // Kind implements Command.
 func (SetMotd) Kind() Kind { return KindSetMotd }
 
-func (c SetMotd) fields(x *wire.Coder) Command {
+func (c SetMotd) codeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Text, setting.MaxMotd)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
@@ -55,15 +55,16 @@ func (c SetMotd) run(t *tx) Answer {
 		return Answer{Code: OK}
 	}
 	if t.setting.Motd().Text != "" {
-		t.textErased()
+		t.markTextErased()
 	}
-	return done(t.setting.SetMotd(t.Turn, setting.Motd{Text: c.Text, By: c.By, Nick: t.nickOf(c.By)}))
+	return okWithEvent(t.setting.SetMotd(t.Turn, setting.Motd{Text: c.Text, By: c.By, Nick: t.lastNick(c.By)}))
 }
 
-func (t *tx) ttl() id.Duration   { return t.setting.Span(setting.LeaseTTL) }
-func (t *tx) grace() id.Duration { return t.setting.Span(setting.LeaseGrace) }
+func (t *tx) leaseTTL() id.Duration    { return t.setting.Span(setting.LeaseTTL) }
+func (t *tx) gracePeriod() id.Duration { return t.setting.Span(setting.LeaseGrace) }
 
-// keep returns how long a name without a live session is kept.
-func (t *tx) keep() lease.Keep {
-	return lease.Keep{Grace: t.grace(), Reserved: t.setting.Span(setting.RegistrationTTL)}
+// nickExpiryPeriods returns the grace period and the reservation period, which determine when a nickname without a
+// live session expires.
+func (t *tx) nickExpiryPeriods() lease.Keep {
+	return lease.Keep{Grace: t.gracePeriod(), Reserved: t.setting.Span(setting.RegistrationTTL)}
 }

@@ -9,23 +9,23 @@ import (
 )
 
 func TestMessageOfTheDay(t *testing.T) {
-	st := openStory(t)
-	st.attach(sess(incA, 1), alice, nick("alice"))
-	st.ok(incA, SetMotd{"disks are changed at noon", alice})
-	st.told(turn.MotdSet)
-	st.reload()
+	st := newHarnessAllowingGuests(t)
+	st.attach(sessionID(incA, 1), alice, nick("alice"))
+	st.mustApply(incA, SetMotd{"disks are changed at noon", alice})
+	st.wantEvents(turn.MotdSet)
+	st.reloadFromSnapshot()
 	if m := st.s.Settings().Motd(); m.Text != "disks are changed at noon" || m.By != alice || m.Nick != "alice" {
 		t.Fatalf("it is %+v", m)
 	}
-	st.ok(incA, SetMotd{"disks are changed at noon", bob}) // unchanged: no event
-	st.told()
-	st.set(setting.LimitMotd, 10)
-	if a := st.refused(incA, SetMotd{strings.Repeat("ü", 11), alice}, TooLong); a.Refusal.Limit != 10 {
+	st.mustApply(incA, SetMotd{"disks are changed at noon", bob}) // an unchanged text emits no event
+	st.wantEvents()
+	st.setSetting(setting.LimitMotd, 10)
+	if a := st.wantRefused(incA, SetMotd{strings.Repeat("ü", 11), alice}, TooLong); a.Refusal.Limit != 10 {
 		t.Fatalf("refused with %+v", a.Refusal)
 	}
-	st.ok(incA, SetMotd{strings.Repeat("ü", 10), alice})
-	st.ok(incA, SetMotd{"", ""})
-	st.reload()
+	st.mustApply(incA, SetMotd{strings.Repeat("ü", 10), alice})
+	st.mustApply(incA, SetMotd{"", ""})
+	st.reloadFromSnapshot()
 	if m := st.s.Settings().Motd(); m.Text != "" {
 		t.Fatalf("it is %+v", m)
 	}

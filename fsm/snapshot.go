@@ -12,39 +12,39 @@ import (
 	"moniker/fsm/wire"
 )
 
-// A snapshot of feature level 1 has version 1 and is the same, byte for byte, as one that
-// release 0.1.0 writes. From level 2 on the version is 2, and the level follows.
+// At feature level 1, snapshots use format version 1 and are byte-identical to those of release 0.1.0. From level 2
+// they use format version 2, in which the feature level follows the version byte.
 const (
-	snapshotMagic   = "moniker snapshot"
-	snapshotVersion = 1
-	leveledVersion  = 2
+	snapshotMagic            = "moniker snapshot"
+	snapshotVersion          = 1
+	snapshotVersionWithLevel = 2
 )
 
-// Image is a copy of the state at one index. Taking it costs microseconds, because it
-// shares all rows with the state. It can be encoded while the state changes.
+// Image is a point-in-time copy of the state. Creating one takes microseconds, because it shares all rows with the
+// state. It can be encoded while the state continues to change.
 type Image struct {
 	level    uint64
-	sections []section
+	sections []snapshotSection
 }
 
-// section writes one section of a snapshot.
-type section struct {
+// snapshotSection holds the number of a snapshot section and the function that encodes it.
+type snapshotSection struct {
 	number table.Section
-	code   func(*wire.Coder)
+	encode func(*wire.Coder)
 }
 
-// Image returns an image of the state as it is now.
+// Image returns a point-in-time copy of the current state.
 func (s *State) Image() *Image {
 	im := &Image{level: s.meta.level}
-	for _, p := range s.parts() {
-		im.sections = append(im.sections, section{p.Section, p.Clone()})
+	for _, p := range s.snapshotParts() {
+		im.sections = append(im.sections, snapshotSection{p.Section, p.Clone()})
 	}
 	return im
 }
 
-// parts returns the sections of a snapshot in their order. Sections that are newer than
-// the state's level are left out: they are empty, and older releases do not know them.
-func (s *State) parts() (all []table.Part) {
+// snapshotParts returns the sections of a snapshot in order. It omits sections above the state's feature level,
+// because they are empty and older releases cannot read them.
+func (s *State) snapshotParts() (all []table.Part) {
 	for _, t := range s.tables() {
 		for _, p := range t.parts {
 			if p.Section.Level() <= s.meta.level {
@@ -66,12 +66,12 @@ func (s *State) Digest() [32]byte {
 	_ = s.Image().write(func(b []byte) error {
 		sum.Write(b)
 		return nil
-	}) // no step fails
+	}) // the callback never returns an error
 	return [32]byte(sum.Sum(nil))
 }
 
-// Write writes the snapshot: magic, version, sections, and the SHA-256 of these. It gives
-// the bytes to put, in pieces that put may not keep, and returns the first error of put.
+// Write encodes the snapshot: magic, version, sections and a SHA-256 checksum of all preceding bytes. It passes the
+// output to the callback in chunks, which the callback must not retain. It returns the callback's first error.
 func (im *Image) Write(put func([]byte) error) error {
 	sum := sha256.New()
 	if err := im.write(func(b []byte) error {
@@ -88,7 +88,7 @@ func (im *Image) write(put func([]byte) error) error {
 	x.Raw([]byte(snapshotMagic))
 	version := byte(snapshotVersion)
 	if im.level > 1 {
-		version = leveledVersion
+		version = snapshotVersionWithLevel
 	}
 	wire.Byte(x, &version)
 	if im.level > 1 {
@@ -96,17 +96,17 @@ func (im *Image) write(put func([]byte) error) error {
 	}
 	for _, sec := range im.sections {
 		wire.Byte(x, &sec.number)
-		x.Section(sec.code)
+		x.Section(sec.encode)
 	}
 	return x.Flush()
 }
 
-// Read reads a snapshot. next returns its bytes in pieces, each valid until the next call,
-// and none at the end. Read returns an error if the snapshot is damaged, has an unknown
-// version, or breaks an invariant. The node must not go on then.
+// Read restores a state from a snapshot. Each call to next must return the next chunk of the snapshot, or an empty
+// chunk at the end. A chunk need only stay valid until the following call. Read returns an error if the snapshot is
+// corrupt, has an unknown version or violates an invariant. In that case the node must stop.
 func Read(next func() ([]byte, error)) (*State, error) {
-	body := checked{next: next, sum: sha256.New()}
-	x := wire.ReadStream(body.piece)
+	body := checksumReader{next: next, sum: sha256.New()}
+	x := wire.ReadStream(body.nextChunk)
 	var magic [len(snapshotMagic)]byte
 	x.Raw(magic[:])
 	switch {
@@ -115,10 +115,10 @@ func Read(next func() ([]byte, error)) (*State, error) {
 	case string(magic[:]) != snapshotMagic:
 		return nil, errors.New("fsm: this is no snapshot")
 	}
-	s, err := read(x)
+	s, err := readSnapshotBody(x)
 	if err != nil {
 		if damage := body.drain(); damage != nil {
-			return nil, damage // the reason for err
+			return nil, damage // corruption is the root cause of the decoding error
 		}
 		return nil, err
 	}
@@ -128,14 +128,14 @@ func Read(next func() ([]byte, error)) (*State, error) {
 	return s, nil
 }
 
-// read reads what follows the magic.
-func read(x *wire.Coder) (*State, error) {
+// readSnapshotBody decodes the part of a snapshot that follows the magic string.
+func readSnapshotBody(x *wire.Coder) (*State, error) {
 	s := New()
 	var version byte
 	wire.Byte(x, &version)
 	switch version {
 	case snapshotVersion:
-	case leveledVersion:
+	case snapshotVersionWithLevel:
 		wire.Uint(x, &s.meta.level)
 		if s.meta.level > Newest {
 			return nil, TooNew{s.meta.level}
@@ -145,9 +145,9 @@ func read(x *wire.Coder) (*State, error) {
 		}
 		s.setting.Raise(s.meta.level)
 	default:
-		return nil, fmt.Errorf("fsm: a snapshot of version %d; this moniker reads up to version %d", version, leveledVersion)
+		return nil, fmt.Errorf("fsm: a snapshot of version %d; this moniker reads up to version %d", version, snapshotVersionWithLevel)
 	}
-	for _, p := range s.parts() {
+	for _, p := range s.snapshotParts() {
 		var number table.Section
 		wire.Byte(x, &number)
 		if x.Err() == nil && number != p.Section {
@@ -164,29 +164,30 @@ func read(x *wire.Coder) (*State, error) {
 	return s, nil
 }
 
-// checked reads a snapshot without the checksum at its end, and compares that there.
-type checked struct {
+// checksumReader streams the body of a snapshot. It withholds the trailing checksum, and verifies it at the end of
+// the input.
+type checksumReader struct {
 	next func() ([]byte, error)
 	sum  hash.Hash
-	buf  []byte // the newest piece
-	held int    // how many of its last bytes are held back, because they may be the checksum
+	buf  []byte // the most recent chunk
+	held int    // the number of bytes at the end of buf that are withheld because they may be the checksum
 	done bool
 	err  error
 }
 
-// piece returns the next bytes, or none at the end.
-func (c *checked) piece() ([]byte, error) {
+// nextChunk returns the next chunk of the snapshot body, or nil at the end.
+func (c *checksumReader) nextChunk() ([]byte, error) {
 	for !c.done {
-		piece, err := c.next()
+		chunk, err := c.next()
 		held := c.buf[len(c.buf)-c.held:]
-		if err != nil || len(piece) == 0 {
+		if err != nil || len(chunk) == 0 {
 			c.done, c.err = true, err
 			if err == nil && string(held) != string(c.sum.Sum(nil)) {
 				c.err = errors.New("fsm: the checksum of the snapshot does not fit: it is damaged")
 			}
 			break
 		}
-		c.buf = append(append(c.buf[:0], held...), piece...)
+		c.buf = append(append(c.buf[:0], held...), chunk...)
 		c.held = min(len(c.buf), sha256.Size)
 		if body := c.buf[:len(c.buf)-c.held]; len(body) > 0 {
 			c.sum.Write(body)
@@ -196,24 +197,24 @@ func (c *checked) piece() ([]byte, error) {
 	return nil, c.err
 }
 
-// drain reads the rest and returns an error if the snapshot is damaged.
-func (c *checked) drain() error {
+// drain consumes the remaining input and returns an error if the snapshot is corrupt.
+func (c *checksumReader) drain() error {
 	for {
-		if b, err := c.piece(); err != nil || len(b) == 0 {
+		if b, err := c.nextChunk(); err != nil || len(b) == 0 {
 			return err
 		}
 	}
 }
 
 func (m *meta) code(x *wire.Coder) {
-	wire.String(x, &m.cluster, maxShort)
+	wire.String(x, &m.cluster, maxShortString)
 	wire.Uint(x, &m.epoch)
 	wire.Uint(x, &m.applied)
 	wire.Uint(x, &m.term)
 	wire.Int(x, &m.now)
 	wire.Int(x, &m.wall)
 	x.Raw(m.hash[:])
-	wire.List(x, &m.hashes, hashesKept, func(x *wire.Coder, c *Check) { c.code(x) })
+	wire.List(x, &m.hashes, maxRecentHashes, func(x *wire.Coder, c *Check) { c.code(x) })
 }
 
 func (m *meta) codeErased(x *wire.Coder) { wire.Fixed64(x, &m.erased) }

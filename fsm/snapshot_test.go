@@ -11,13 +11,13 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Encode returns the whole snapshot.
+// Encode returns the snapshot as a single byte slice.
 func (im *Image) Encode() (b []byte) {
 	_ = im.Write(func(piece []byte) error { b = append(b, piece...); return nil })
 	return b
 }
 
-// Restore reads a whole snapshot.
+// Restore restores a state from a snapshot in a single byte slice.
 func Restore(data []byte) (*State, error) {
 	return Read(func() (piece []byte, err error) {
 		piece, data = data, nil
@@ -32,9 +32,9 @@ func readSection(p table.Part, data []byte) error {
 	return d.Done()
 }
 
-// The pieces in which a snapshot arrives do not matter.
-func TestSnapshotIsReadInPieces(t *testing.T) {
-	s := specimenState(t)
+// The restored state does not depend on how the snapshot is split into chunks.
+func TestSnapshotCanBeReadInChunksOfAnySize(t *testing.T) {
+	s := sampleState(t)
 	data := s.Image().Encode()
 	for _, size := range []int{1, 31, 32, 33, 1000, len(data) - 1} {
 		pieces := slices.Collect(slices.Chunk(data, size))
@@ -50,9 +50,9 @@ func TestSnapshotIsReadInPieces(t *testing.T) {
 	}
 }
 
-// A snapshot is refused with the reason: damage is one for every other fault that it causes.
-func TestRefusedSnapshotSaysWhy(t *testing.T) {
-	good := specimenState(t).Image().Encode()
+// A corrupt snapshot must be reported as damaged, and not with the decoding error that the corruption causes.
+func TestSnapshotErrorReportsRootCause(t *testing.T) {
+	good := sampleState(t).Image().Encode()
 	flip := func(at int) []byte { b := bytes.Clone(good); b[at] ^= 1; return b }
 	for name, c := range map[string]struct {
 		data []byte

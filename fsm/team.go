@@ -7,12 +7,12 @@ import (
 	"moniker/fsm/wire"
 )
 
-// The team is the users whom an operator keeps in a file. Each has one name that is marked as the team's. Such
-// a name does not expire, and commands that would take it from its owner are refused with OfTeam. Only an
-// erasure of the user frees it. The state has nothing else of the file: keys and access are those of keys.go
-// and allowlist.go.
+// The team is the set of users that an operator lists in the team file. Each member has one team nickname, which does
+// not expire. Commands that would remove it from its owner are refused with OfTeam, unless they erase the user. The
+// state stores no other team-specific data. Members' keys and access use the ordinary mechanisms in keys.go and
+// allowlist.go.
 
-// TeamName returns the name that a user has in the team, and false if the user is not in the team.
+// TeamName returns a user's team nickname, and false if the user is not a team member.
 func (s *State) TeamName(who id.Identity) (lease.Nick, bool) {
 	for _, key := range s.lease.Owned(who) {
 		if n := s.lease.Row(key); n.Team {
@@ -22,15 +22,15 @@ func (s *State) TeamName(who id.Identity) (lease.Nick, bool) {
 	return lease.Nick{}, false
 }
 
-// JoinTeam reserves a name for a user as ReserveName does, and makes it their name in the team. If they had
-// another one there, its sessions move to the new name, and it is free.
+// JoinTeam reserves a nickname for a user and makes it their team nickname. The rules of ReserveName apply. If the
+// user had a different team nickname, its sessions move to the new nickname and the old one is released.
 type JoinTeam ReserveName
 
 // Kind implements Command.
 func (JoinTeam) Kind() Kind { return KindJoinTeam }
 
-func (c JoinTeam) fields(x *wire.Coder) Command {
-	return JoinTeam(ReserveName(c).fields(x).(ReserveName))
+func (c JoinTeam) codeFields(x *wire.Coder) Command {
+	return JoinTeam(ReserveName(c).codeFields(x).(ReserveName))
 }
 
 func (c JoinTeam) run(t *tx) Answer {
@@ -45,32 +45,32 @@ func (c JoinTeam) run(t *tx) Answer {
 	if old, renamed := t.TeamName(name.Owner); renamed {
 		t.replaceTeamName(old.Key, name.Nick, c.By)
 	}
-	t.lease.SetTeam(t.Turn, c.Nick.Key, true, t.keep())
+	t.lease.SetTeam(t.Turn, c.Nick.Key, true, t.nickExpiryPeriods())
 	return a
 }
 
 func (t *tx) replaceTeamName(old string, to lease.Nick, by id.Identity) {
-	t.lease.SetTeam(t.Turn, old, false, t.keep())
-	was := t.lease.Name(old)
-	if was.State == lease.Held {
-		t.lease.Rename(t.Turn, was, to, t.keep(), by)
+	t.lease.SetTeam(t.Turn, old, false, t.nickExpiryPeriods())
+	oldStatus := t.lease.Name(old)
+	if oldStatus.State == lease.Held {
+		t.lease.Rename(t.Turn, oldStatus, to, t.nickExpiryPeriods(), by)
 	} else {
 		t.lease.Expel(t.Turn, old, turn.ByOperator, by)
 	}
-	t.people.See(t.Turn, was.Owner, to.Display)
+	t.people.See(t.Turn, oldStatus.Owner, to.Display)
 }
 
-// LeaveTeam takes a user out of the team, off the allowlist and off the list of operators, in one step. The user
-// keeps keys, rooms and messages. The name stays registered, and expires as any other.
+// LeaveTeam atomically removes a user from the team, the allowlist and the list of operators. The user retains their
+// keys, rooms and messages. Their nickname stays registered, and expires like any other registered nickname.
 type LeaveTeam struct {
 	Who id.Identity
-	By  id.Identity // empty if it came through the node's socket
+	By  id.Identity // the operator; empty if the command came through the node's admin socket
 }
 
 // Kind implements Command.
 func (LeaveTeam) Kind() Kind { return KindLeaveTeam }
 
-func (c LeaveTeam) fields(x *wire.Coder) Command {
+func (c LeaveTeam) codeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
@@ -80,13 +80,13 @@ func (c LeaveTeam) run(t *tx) Answer {
 	if a, newer := RefuseNewer(c, t.meta.level); newer {
 		return a
 	}
-	name, ofTeam := t.TeamName(c.Who)
-	if !ofTeam {
+	name, onTeam := t.TeamName(c.Who)
+	if !onTeam {
 		return refuse(NotThere)
 	}
-	t.lease.SetTeam(t.Turn, name.Key, false, t.keep())
-	t.keys.Close(t.Turn, c.Who) // a listed key could use the code to become this user
-	t.disallowKeysOf(c.Who, c.By)
-	RemoveOperator{Identity: c.Who}.run(t) // refused, and without effect, for other users
+	t.lease.SetTeam(t.Turn, name.Key, false, t.nickExpiryPeriods())
+	t.keys.Close(t.Turn, c.Who) // an allowlisted key could otherwise redeem the pending code and log in as this user
+	t.disallowUserKeys(c.Who, c.By)
+	RemoveOperator{Identity: c.Who}.run(t) // has no effect if the user is not an operator
 	return Answer{Code: OK}
 }

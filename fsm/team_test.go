@@ -9,107 +9,107 @@ import (
 	"moniker/fsm/setting"
 )
 
-// colleague returns a connected user of the team.
-func (st *story) colleague(name string) visitor {
+// logInTeamMember logs in a user and adds them to the team.
+func (st *harness) logInTeamMember(name string) testUser {
 	st.t.Helper()
-	v := st.visitor(name, ForUser)
-	st.ok(newA, JoinTeam{Nick: nick(name), Owner: v.who})
+	v := st.logIn(name, ForUser)
+	st.mustApply(upgradedIncA, JoinTeam{Nick: nick(name), Owner: v.who})
 	return v
 }
 
-// after lets time pass, during which an incarnation stays live.
-func (st *story) after(d id.Duration, inc id.Incarnation) {
+// advanceAndTick advances time, renews the incarnation's lease and applies a Tick.
+func (st *harness) advanceAndTick(d id.Duration, inc id.Incarnation) {
 	st.t.Helper()
-	st.pass(d)
+	st.advanceTime(d)
 	st.renew(inc)
 	st.tick()
 }
 
-func TestTeamNameExpiresOnlyAfterItsUserHasLeftTheTeam(t *testing.T) {
-	for name, interrupt := range map[string]func(*story){
-		"running":  func(*story) {},
-		"snapshot": (*story).reload,
-		"new epoch": func(st *story) {
-			st.begin(newA)
-			st.next[newA] = 0
+func TestTeamNickExpiresOnlyAfterUserLeavesTeam(t *testing.T) {
+	for name, interrupt := range map[string]func(*harness){
+		"running":  func(*harness) {},
+		"snapshot": (*harness).reloadFromSnapshot,
+		"new epoch": func(st *harness) {
+			st.beginEpoch(upgradedIncA)
+			st.next[upgradedIncA] = 0
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			st := storyAt(t, 4)
-			kept := id.Duration(st.s.Settings().Get(setting.RegistrationTTL))
-			st.ok(newA, Detach{Session: st.colleague("alice").s})
-			st.ok(newA, JoinTeam{Nick: nick("bob"), Owner: bob}) // he has never logged in
+			st := newHarnessAtLevel(t, 4)
+			reservation := id.Duration(st.s.Settings().Get(setting.RegistrationTTL))
+			st.mustApply(upgradedIncA, Detach{Session: st.logInTeamMember("alice").s})
+			st.mustApply(upgradedIncA, JoinTeam{Nick: nick("bob"), Owner: bob}) // bob has never logged in
 			interrupt(st)
-			st.after(grace, newA)
-			st.after(2*kept, newA)
-			st.is("alice", lease.Reserved, alice)
+			st.advanceAndTick(grace, upgradedIncA)
+			st.advanceAndTick(2*reservation, upgradedIncA)
+			st.wantNick("alice", lease.Reserved, alice)
 			if due, _ := st.s.Due(); due <= st.now {
 				t.Error("the leader would tick without end")
 			}
-			st.ok(newA, LeaveTeam{Who: alice})
-			st.after(kept-1, newA)
-			st.is("alice", lease.Reserved, alice)
-			st.after(1, newA)
-			st.is("alice", lease.Free, "")
-			st.is("bob", lease.Reserved, bob)
+			st.mustApply(upgradedIncA, LeaveTeam{Who: alice})
+			st.advanceAndTick(reservation-1, upgradedIncA)
+			st.wantNick("alice", lease.Reserved, alice)
+			st.advanceAndTick(1, upgradedIncA)
+			st.wantNick("alice", lease.Free, "")
+			st.wantNick("bob", lease.Reserved, bob)
 		})
 	}
 }
 
-func TestTeamNameStaysWithItsUser(t *testing.T) {
-	st := storyAt(t, 4)
-	st.ok(newA, SetSetting{setting.RegistrationAuto, 1, ""})
-	v := st.colleague("alice")
-	st.visitor("bob", ForUser).ok(OpenCode{Proof: keyring.Proof{1}})
+func TestTeamNickCannotBeFreedOrReassigned(t *testing.T) {
+	st := newHarnessAtLevel(t, 4)
+	st.mustApply(upgradedIncA, SetSetting{setting.RegistrationAuto, 1, ""})
+	v := st.logInTeamMember("alice")
+	st.logIn("bob", ForUser).mustApply(OpenCode{Proof: keyring.Proof{1}})
 	for _, c := range []Command{
 		KeepName{v.s, v.token, false}, SetKept{Key: "alice"}, FreeName{Key: "alice"}, RenameName{Key: "alice", To: nick("al")},
 		AddKey{alice.First(), keyring.Proof{1}}, AssignKey{Who: bob, Key: alice.First()},
 	} {
-		st.refused(newA, c, OfTeam)
+		st.wantRefused(upgradedIncA, c, OfTeam)
 	}
-	st.refused(newA, JoinTeam{Nick: nick("alice"), Owner: bob}, Taken)
-	st.refused(newA, JoinTeam{Nick: like("a1ice", "alice"), Owner: bob}, Taken)
-	v.token = st.ok(newA, Claim{v.s, nick("lunch")}).Token
-	v.refused(GiveUp{Key: "alice"}, OfTeam)
-	st.ok(newA, Claim{v.s, nick("alice")})
-	st.ok(newA, Release{Session: v.s})
-	st.is("alice", lease.Reserved, alice)
+	st.wantRefused(upgradedIncA, JoinTeam{Nick: nick("alice"), Owner: bob}, Taken)
+	st.wantRefused(upgradedIncA, JoinTeam{Nick: nickWithSkeletons("a1ice", "alice"), Owner: bob}, Taken)
+	v.token = st.mustApply(upgradedIncA, Claim{v.s, nick("lunch")}).Token
+	v.wantRefused(GiveUp{Key: "alice"}, OfTeam)
+	st.mustApply(upgradedIncA, Claim{v.s, nick("alice")})
+	st.mustApply(upgradedIncA, Release{Session: v.s})
+	st.wantNick("alice", lease.Reserved, alice)
 }
 
-func TestNewTeamNameReplacesTheOldOne(t *testing.T) {
-	st := storyAt(t, 4)
+func TestNewTeamNickReplacesOldOne(t *testing.T) {
+	st := newHarnessAtLevel(t, 4)
 	for _, name := range []string{"alice", "ali", "ali"} {
-		st.ok(newA, JoinTeam{Nick: nick(name), Owner: alice})
+		st.mustApply(upgradedIncA, JoinTeam{Nick: nick(name), Owner: alice})
 	}
-	st.told()
-	st.is("alice", lease.Free, "")
+	st.wantEvents()
+	st.wantNick("alice", lease.Free, "")
 	if got, _ := st.s.TeamName(alice); got != nick("ali") {
 		t.Errorf("her name is %v", got)
 	}
 }
 
-func TestSessionsFollowANewTeamName(t *testing.T) {
-	st := storyAt(t, 4)
-	v := st.colleague("alice")
-	st.ok(newA, JoinTeam{Nick: nick("ali"), Owner: alice})
-	st.is("alice", lease.Free, "")
-	st.is("ali", lease.Held, alice)
-	st.ok(newA, Detach{Session: v.s})
-	st.ok(newA, JoinTeam{Nick: nick("al"), Owner: alice})
-	st.is("ali", lease.Free, "")
+func TestSessionsMoveToNewTeamNick(t *testing.T) {
+	st := newHarnessAtLevel(t, 4)
+	v := st.logInTeamMember("alice")
+	st.mustApply(upgradedIncA, JoinTeam{Nick: nick("ali"), Owner: alice})
+	st.wantNick("alice", lease.Free, "")
+	st.wantNick("ali", lease.Held, alice)
+	st.mustApply(upgradedIncA, Detach{Session: v.s})
+	st.mustApply(upgradedIncA, JoinTeam{Nick: nick("al"), Owner: alice})
+	st.wantNick("ali", lease.Free, "")
 }
 
-func TestLeavingTheTeamEndsAccessAndKeepsTheAccount(t *testing.T) {
-	st, _ := listedAlice(t, 4)
-	v := st.colleague("alice")
-	v.enters()
-	v.ok(OpenCode{Proof: keyring.Proof{1}})
-	st.ok(newA, AddOperator{Identity: alice})
-	st.ok(newA, LeaveTeam{Who: alice})
-	st.admits()
-	st.refused(newA, AddKey{tablet, keyring.Proof{1}}, NoSuchCode)
-	st.refused(newA, LeaveTeam{Who: alice}, NotThere)
-	st.chessIsRunBy(alice)
+func TestLeaveTeamRevokesAccessButRetainsAccount(t *testing.T) {
+	st, _ := newAllowlistHarness(t, 4)
+	v := st.logInTeamMember("alice")
+	v.joinChessRoom()
+	v.mustApply(OpenCode{Proof: keyring.Proof{1}})
+	st.mustApply(upgradedIncA, AddOperator{Identity: alice})
+	st.mustApply(upgradedIncA, LeaveTeam{Who: alice})
+	st.wantAllowedKeys()
+	st.wantRefused(upgradedIncA, AddKey{tablet, keyring.Proof{1}}, NoSuchCode)
+	st.wantRefused(upgradedIncA, LeaveTeam{Who: alice}, NotThere)
+	st.wantStoredRoomOperators(alice)
 	if keys := st.s.Keys().Of(alice); len(keys) != 2 {
 		t.Errorf("her keys are %v", keys)
 	}

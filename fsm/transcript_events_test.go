@@ -8,28 +8,28 @@ import (
 	"moniker/fsm/turn"
 )
 
-// event returns an event as text.
-func (w *teller) event(e turn.Event) string {
-	who, node := person(e.Identity), strings.TrimPrefix(string(e.Node), "SHA256:")
+// formatEvent returns an event as text.
+func (w *storyRunner) formatEvent(e turn.Event) string {
+	who, node := formatIdentity(e.Identity), strings.TrimPrefix(string(e.Node), "SHA256:")
 	switch e.Kind {
 	case turn.LeaderStarted:
 		return node + " leads"
 	case turn.NodeUp:
-		return w.process(e.Session.Incarnation) + " is live"
+		return w.formatIncarnation(e.Session.Incarnation) + " is live"
 	case turn.NodeDown:
-		return fmt.Sprintf("%s is no longer live: %s", w.process(e.Session.Incarnation), why(e.Why))
+		return fmt.Sprintf("%s is no longer live: %s", w.formatIncarnation(e.Session.Incarnation), formatReason(e.Why))
 	case turn.Granted:
-		return fmt.Sprintf("%s is granted to %s under token %d: %s", e.Nick, who, e.Token, why(e.Why))
+		return fmt.Sprintf("%s is granted to %s under token %d: %s", e.Nick, who, e.Token, formatReason(e.Why))
 	case turn.Attached:
-		return fmt.Sprintf("%s is on %s: %s", w.session(e.Session), e.Nick, why(e.Why))
+		return fmt.Sprintf("%s is on %s: %s", w.formatSession(e.Session), e.Nick, formatReason(e.Why))
 	case turn.Detached:
-		return fmt.Sprintf("%s is off %s: %s", w.session(e.Session), e.Nick, why(e.Why))
+		return fmt.Sprintf("%s is off %s: %s", w.formatSession(e.Session), e.Nick, formatReason(e.Why))
 	case turn.Graced:
-		return fmt.Sprintf("%s is %s's alone, in grace: %s", e.Nick, who, why(e.Why))
+		return fmt.Sprintf("%s is %s's alone, in grace: %s", e.Nick, who, formatReason(e.Why))
 	case turn.Freed:
-		return fmt.Sprintf("%s is anybody's: %s", e.Nick, why(e.Why))
+		return fmt.Sprintf("%s is anybody's: %s", e.Nick, formatReason(e.Why))
 	case turn.Reserved:
-		return fmt.Sprintf("%s is %s's alone, reserved: %s", e.Nick, who, why(e.Why))
+		return fmt.Sprintf("%s is %s's alone, reserved: %s", e.Nick, who, formatReason(e.Why))
 	case turn.Registered:
 		return e.Nick + " is registered"
 	case turn.NotRegistered:
@@ -50,13 +50,13 @@ func (w *teller) event(e turn.Event) string {
 		return fmt.Sprintf("%s joins %s", who, e.Place)
 	case turn.RoomParted:
 		if e.Why > 0 {
-			return fmt.Sprintf("%s is put out of %s by %s: %s", who, e.Place, person(e.By), why(e.Why))
+			return fmt.Sprintf("%s is put out of %s by %s: %s", who, e.Place, formatIdentity(e.By), formatReason(e.Why))
 		}
 		return fmt.Sprintf("%s leaves %s", who, e.Place)
 	case turn.SettingSet:
 		return fmt.Sprintf("%s is %s from now on", e.Key, e.Text)
 	case turn.MotdSet:
-		return fmt.Sprintf("whoever comes is told by %s: %s", person(e.Identity), e.Text)
+		return fmt.Sprintf("whoever comes is told by %s: %s", formatIdentity(e.Identity), e.Text)
 	case turn.MemberAdded:
 		return node + " is a member"
 	case turn.MemberChanged:
@@ -75,29 +75,29 @@ func (w *teller) event(e turn.Event) string {
 		return fmt.Sprintf("%s has %s set to %q", who, e.Key, e.Text)
 	case turn.IgnoresChanged:
 		if w.s.Profiles().Of(e.Identity).Ignoring(e.To) {
-			return fmt.Sprintf("%s ignores %s", who, person(e.To))
+			return fmt.Sprintf("%s ignores %s", who, formatIdentity(e.To))
 		}
-		return fmt.Sprintf("%s does not ignore %s", who, person(e.To))
+		return fmt.Sprintf("%s does not ignore %s", who, formatIdentity(e.To))
 	case turn.PresenceChanged:
-		return w.presence(e.Identity)
+		return w.formatPresence(e.Identity)
 	}
 	return fmt.Sprintf("%+v", e)
 }
 
-// presence says whether an identity is away.
-func (w *teller) presence(who id.Identity) string {
+// formatPresence describes a user's away status.
+func (w *storyRunner) formatPresence(who id.Identity) string {
 	a, away := w.s.Away(who)
 	switch {
 	case !away:
-		return person(who) + " is there"
+		return formatIdentity(who) + " is there"
 	case a.Marked:
-		return fmt.Sprintf("%s is away: %q", person(who), a.Text)
+		return fmt.Sprintf("%s is away: %q", formatIdentity(who), a.Text)
 	}
-	return person(who) + " is away, at all terminals"
+	return formatIdentity(who) + " is away, at all terminals"
 }
 
-func why(y turn.Why) string {
-	words := [...]string{
+func formatReason(y turn.Why) string {
+	texts := [...]string{
 		turn.WasFree: "it was free", turn.ItsOwner: "it is its owner's", turn.LinkEnded: "the connection ended", turn.Quit: "/quit",
 		turn.Nick: "/nick", turn.NodeExpired: "its lease is over", turn.NodeReplaced: "it was started again", turn.NodeExited: "it was stopped",
 		turn.NodeRemoved: "it was removed", turn.GraceOver: "grace is over", turn.ByOperator: "an operator's hand",
@@ -107,5 +107,5 @@ func why(y turn.Why) string {
 		turn.Kicked: "kicked", turn.Barred: "banned", turn.Over: "its time is over",
 		turn.Moved: "an operator's hand", turn.ForCommand: "for a command", turn.Erased: "erased", turn.RoomGone: "the room was deleted",
 	}
-	return words[y]
+	return texts[y]
 }

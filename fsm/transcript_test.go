@@ -15,13 +15,13 @@ import (
 	"moniker/fsm/stream"
 )
 
-// TestStories runs the stories in testdata/stories against the state machine. Lines that
-// begin at the margin are commands. Their results stand below, indented, and are written by
+// TestStories runs the scripts in testdata/stories against the state machine. Unindented lines are commands, and the
+// indented lines below them are the expected results. To regenerate the results, run:
 //
 //	go test ./fsm -run TestStories -update
 //
-// README.txt beside them describes the language. Every story runs a second time with a
-// restore after each entry and must give the same results. An observer checks all of it.
+// testdata/stories/README.txt describes the script language. Every script runs a second time with a snapshot restore
+// after each entry, and must produce the same results. An observer checks the invariants in both runs.
 func TestStories(t *testing.T) {
 	files, err := filepath.Glob("testdata/stories/*.txt")
 	if err != nil || len(files) < 10 {
@@ -36,8 +36,8 @@ func TestStories(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got := tell(t, string(want), false)
-			if again := tell(t, string(want), true); again != got {
+			got := runStory(t, string(want), false)
+			if again := runStory(t, string(want), true); again != got {
 				t.Fatalf("with a restore after each entry it comes to something else:\n%s", firstDifference(again, got))
 			}
 			if *update {
@@ -54,38 +54,38 @@ func TestStories(t *testing.T) {
 func firstDifference(got, want string) string {
 	g, w := strings.Split(got, "\n"), strings.Split(want, "\n")
 	for i := range max(len(g), len(w)) {
-		if at(g, i) != at(w, i) {
-			return fmt.Sprintf("line %d\n got %s\nwant %s", i+1, at(g, i), at(w, i))
+		if lineAt(g, i) != lineAt(w, i) {
+			return fmt.Sprintf("line %d\n got %s\nwant %s", i+1, lineAt(g, i), lineAt(w, i))
 		}
 	}
 	return ""
 }
 
-func at(lines []string, i int) string {
+func lineAt(lines []string, i int) string {
 	if i < len(lines) {
 		return lines[i]
 	}
 	return "(the end)"
 }
 
-// teller runs a story.
-type teller struct {
-	t        testing.TB
-	s        *State
-	eye      *observer
-	restores bool
-	index    id.Index
-	term     uint64
-	now      id.Time
-	nodes    map[string]id.Incarnation // the current incarnation of each
-	started  uint64
-	next     map[id.Incarnation]uint64
-	renewals map[id.Incarnation]uint64
-	seats    map[string]*terminal // "Alice on n1"
-	last     Proposal
-	at       *terminal             // the terminal that acts
-	before   map[id.Session]string // earlier sessions of terminals
-	shown    map[string]string     // the state of each name when it was last shown
+// storyRunner interprets a script from testdata/stories.
+type storyRunner struct {
+	t              testing.TB
+	s              *State
+	observer       *observer
+	restores       bool
+	index          id.Index
+	term           uint64
+	now            id.Time
+	nodes          map[string]id.Incarnation // the current incarnation of each node
+	started        uint64
+	next           map[id.Incarnation]uint64
+	renewals       map[id.Incarnation]uint64
+	seats          map[string]*terminal // terminals by name, such as "Alice on n1"
+	last           Proposal
+	current        *terminal             // the terminal that issues the current command
+	formerSessions map[id.Session]string // the terminal name of each session that has been replaced
+	shown          map[string]string     // the state of each nickname when it was last printed
 }
 
 type terminal struct {
@@ -94,30 +94,30 @@ type terminal struct {
 	token   id.Token
 }
 
-func tell(t *testing.T, text string, restores bool) string {
-	w := &teller{
+func runStory(t *testing.T, text string, restores bool) string {
+	w := &storyRunner{
 		t: t, s: New(), restores: restores, term: 1, nodes: map[string]id.Incarnation{}, next: map[id.Incarnation]uint64{},
-		renewals: map[id.Incarnation]uint64{}, seats: map[string]*terminal{}, before: map[id.Session]string{}, shown: map[string]string{},
+		renewals: map[id.Incarnation]uint64{}, seats: map[string]*terminal{}, formerSessions: map[id.Session]string{}, shown: map[string]string{},
 	}
-	w.eye = observe(w.s)
+	w.observer = newObserver(w.s)
 	var out strings.Builder
 	for i, line := range strings.Split(strings.TrimRight(text, "\n"), "\n") {
 		switch {
-		case strings.HasPrefix(line, " "): // the result of the last run
+		case strings.HasPrefix(line, " "): // expected output, which is regenerated
 		case line == "" || strings.HasPrefix(line, "#"):
 			out.WriteString(line + "\n")
 		default:
 			out.WriteString(line + "\n")
-			for _, said := range w.read(i+1, line) {
-				out.WriteString("        " + said + "\n")
+			for _, result := range w.runLine(i+1, line) {
+				out.WriteString("        " + result + "\n")
 			}
 		}
 	}
 	return out.String()
 }
 
-// read runs one line: "3s Alice on n1 says hi", "+1s Tick".
-func (w *teller) read(n int, line string) []string {
+// runLine executes one script line, such as "3s Alice on n1 says hi" or "+1s Tick", and returns its output.
+func (w *storyRunner) runLine(n int, line string) []string {
 	if m := regexp.MustCompile(`^(\+?)([0-9][0-9a-z]*) +(.*)$`).FindStringSubmatch(line); m != nil {
 		//lint:ignore SA1019 package fsm may not import its replacement
 		v, err := setting.Parse(setting.Span, m[2])
@@ -136,11 +136,11 @@ func (w *teller) read(n int, line string) []string {
 	}
 	var ps []Proposal
 	for _, part := range strings.Split(line, " & ") {
-		ask, lines := w.query(part)
-		if ask {
+		isQuery, lines := w.runQuery(part)
+		if isQuery {
 			return lines
 		}
-		more, ok := w.commands(part)
+		more, ok := w.parseStatement(part)
 		if !ok {
 			w.t.Fatalf("line %d: nobody understands %q", n, part)
 		}
@@ -149,10 +149,10 @@ func (w *teller) read(n int, line string) []string {
 	if stamp.Term == 0 {
 		stamp.Term = w.term
 	}
-	return w.commit(stamp, ps)
+	return w.applyEntry(stamp, ps)
 }
 
-func (w *teller) commit(stamp Stamp, ps []Proposal) []string {
+func (w *storyRunner) applyEntry(stamp Stamp, ps []Proposal) []string {
 	w.index++
 	var body []byte
 	for _, p := range ps {
@@ -165,26 +165,26 @@ func (w *teller) commit(stamp Stamp, ps []Proposal) []string {
 		w.t.Fatal(err)
 	}
 	e, _ := DecodeEntry(data)
-	if b := w.eye.entry(w.index, w.term, e, out, w.s); b != nil {
+	if b := w.observer.checkEntry(w.index, w.term, e, out, w.s); b != nil {
 		w.t.Fatal(b)
 	}
 	w.now = w.s.Time()
 	if w.restores {
-		w.s = restored(w.t.(*testing.T), w.s)
+		w.s = cloneViaSnapshot(w.t.(*testing.T), w.s)
 	}
 	var lines []string
 	for i, a := range out.Answers {
-		lines = append(lines, w.answer(ps[i], a))
-		w.learn(ps[i], a)
+		lines = append(lines, w.formatAnswer(ps[i], a))
+		w.recordToken(ps[i], a)
 	}
 	for _, ev := range out.Events {
-		lines = append(lines, "* "+w.event(ev))
+		lines = append(lines, "* "+w.formatEvent(ev))
 	}
-	return append(lines, w.changes()...)
+	return append(lines, w.formatNickChanges()...)
 }
 
-// learn stores the token of a terminal's name.
-func (w *teller) learn(p Proposal, a Answer) {
+// recordToken stores the fencing token from a successful claim in the terminal that made it.
+func (w *storyRunner) recordToken(p Proposal, a Answer) {
 	var moved id.Session
 	switch c := p.Command.(type) {
 	case Attach:
@@ -199,15 +199,15 @@ func (w *teller) learn(p Proposal, a Answer) {
 	}
 }
 
-// query answers a line that proposes nothing.
-func (w *teller) query(line string) (bool, []string) {
+// runQuery executes a read-only script line such as "names?". It returns false if the line is not a query.
+func (w *storyRunner) runQuery(line string) (bool, []string) {
 	switch m := strings.Fields(line); {
 	case line == "time?":
-		return true, []string{fmt.Sprintf("%s since the cluster was born, in term %d", w.span(id.Duration(w.s.Time())), w.s.Term())}
+		return true, []string{fmt.Sprintf("%s since the cluster was born, in term %d", w.formatDuration(id.Duration(w.s.Time())), w.s.Term())}
 	case line == "names?":
 		var all []string
 		for _, n := range w.s.Lease().Names() {
-			all = append(all, w.name(n))
+			all = append(all, w.formatNick(n))
 		}
 		return true, append(all, fmt.Sprintf("%d names", len(all)))
 	case len(m) == 3 && m[0] == "keys" && m[1] == "of":
@@ -220,7 +220,7 @@ func (w *teller) query(line string) (bool, []string) {
 		var all []string
 		for _, i := range w.s.Lease().Incarnations() {
 			if !i.Ended {
-				all = append(all, fmt.Sprintf("%s is live until %s", w.process(i.ID), w.span(id.Duration(i.Deadline))))
+				all = append(all, fmt.Sprintf("%s is live until %s", w.formatIncarnation(i.ID), w.formatDuration(id.Duration(i.Deadline))))
 			}
 		}
 		return true, all
@@ -234,12 +234,12 @@ func (w *teller) query(line string) (bool, []string) {
 	return false, nil
 }
 
-// changes returns the names whose state has changed.
-func (w *teller) changes() []string {
+// formatNickChanges describes the nicknames whose state has changed since the last call.
+func (w *storyRunner) formatNickChanges() []string {
 	var all []string
 	now := map[string]string{}
 	for _, n := range w.s.Lease().Names() {
-		now[n.Nick.Key] = w.name(n)
+		now[n.Nick.Key] = w.formatNick(n)
 		if w.shown[n.Nick.Key] != now[n.Nick.Key] {
 			all = append(all, "-> "+now[n.Nick.Key])
 		}
@@ -254,7 +254,7 @@ func (w *teller) changes() []string {
 	return all
 }
 
-func (w *teller) name(n lease.Status) string {
+func (w *storyRunner) formatNick(n lease.Status) string {
 	registered := ""
 	if n.Registered {
 		registered = ", registered"
@@ -263,35 +263,37 @@ func (w *teller) name(n lease.Status) string {
 	case lease.Held:
 		var on []string
 		for _, s := range n.Live {
-			on = append(on, w.session(s))
+			on = append(on, w.formatSession(s))
 		}
-		return fmt.Sprintf("%s is held by %s, token %d%s: %s", n.Display, person(n.Owner), n.Token, registered, strings.Join(on, ", "))
+		return fmt.Sprintf("%s is held by %s, token %d%s: %s", n.Display, formatIdentity(n.Owner), n.Token, registered, strings.Join(on, ", "))
 	case lease.Grace:
-		return fmt.Sprintf("%s is in grace for %s until %s, token %d%s", n.Display, person(n.Owner), w.span(id.Duration(n.Until)), n.Token, registered)
+		return fmt.Sprintf("%s is in grace for %s until %s, token %d%s", n.Display, formatIdentity(n.Owner), w.formatDuration(id.Duration(n.Until)), n.Token, registered)
 	}
-	return fmt.Sprintf("%s is reserved for %s until %s", n.Display, person(n.Owner), w.span(id.Duration(n.Until)))
+	return fmt.Sprintf("%s is reserved for %s until %s", n.Display, formatIdentity(n.Owner), w.formatDuration(id.Duration(n.Until)))
 }
 
-func (w *teller) span(d id.Duration) string { return setting.Format(setting.Span, int64(d)) }
+func (w *storyRunner) formatDuration(d id.Duration) string {
+	return setting.Format(setting.Span, int64(d))
+}
 
-func person(who id.Identity) string {
+func formatIdentity(who id.Identity) string {
 	if who == "" {
 		return "nobody"
 	}
 	return strings.TrimPrefix(string(who), "SHA256:")
 }
 
-// session returns the story's name for a session.
-func (w *teller) session(s id.Session) string {
-	for _, name := range w.terminals() {
+// formatSession returns the name that the script uses for a session.
+func (w *storyRunner) formatSession(s id.Session) string {
+	for _, name := range w.terminalNames() {
 		if w.seats[name].session == s {
 			return name
 		}
 	}
-	return w.before[s] + " (before)"
+	return w.formerSessions[s] + " (before)"
 }
 
-func (w *teller) terminals() []string {
+func (w *storyRunner) terminalNames() []string {
 	var all []string
 	for name := range w.seats {
 		all = append(all, name)
@@ -300,8 +302,8 @@ func (w *teller) terminals() []string {
 	return all
 }
 
-// process returns the name of an incarnation: n1, or n1#2 after a restart.
-func (w *teller) process(inc id.Incarnation) string {
+// formatIncarnation returns the name of an incarnation: n1, or n1#2 after a restart.
+func (w *storyRunner) formatIncarnation(inc id.Incarnation) string {
 	i := uint64(inc)
 	name := fmt.Sprint("n", i>>8)
 	if i&0xff > 1 {
@@ -310,33 +312,33 @@ func (w *teller) process(inc id.Incarnation) string {
 	return name
 }
 
-func node(name string) id.Node { return id.Node("SHA256:" + name) }
+func nodeID(name string) id.Node { return id.Node("SHA256:" + name) }
 
-func (w *teller) answer(p Proposal, a Answer) string {
-	words := a.Code.String()
+func (w *storyRunner) formatAnswer(p Proposal, a Answer) string {
+	text := a.Code.String()
 	switch {
 	case a.Verdict == stream.Gap:
-		words = "not executed: one before it is missing"
+		text = "not executed: one before it is missing"
 	case a.Verdict == stream.Repeat && a.Code == 0:
-		words = "not executed again, and what it was answered is forgotten"
+		text = "not executed again, and what it was answered is forgotten"
 	case a.Code != OK:
-		words = "refused: " + words
+		text = "refused: " + text
 	}
 	if a.Verdict == stream.Repeat && a.Code != 0 {
-		words = "not executed again; it was answered: " + words
+		text = "not executed again; it was answered: " + text
 	}
 	if a.Code == OK && a.Token > 0 {
-		words += fmt.Sprintf(", token %d", a.Token)
+		text += fmt.Sprintf(", token %d", a.Token)
 	}
 	if r := a.Refusal; r != nil {
 		switch a.Code {
 		case Taken:
-			words += " (" + w.name(r.Rival) + ")"
+			text += " (" + w.formatNick(r.Rival) + ")"
 		case BadValue:
-			words += " (" + r.Why + ")"
+			text += " (" + r.Why + ")"
 		default:
-			words += fmt.Sprintf(" (%d)", r.Limit)
+			text += fmt.Sprintf(" (%d)", r.Limit)
 		}
 	}
-	return words
+	return text
 }

@@ -13,27 +13,28 @@ import (
 	"moniker/test/long"
 )
 
-// TestNoAlertIsLost posts to two rooms through the webhook, while nodes die, answers are lost and the cluster waits.
-// It compares each room with the HTTP requests for it, of which a retry is a new one:
+// TestNoAlertIsLost posts to two rooms through the webhook while nodes die, replies are lost and commits stall. It
+// compares each room's messages with the HTTP requests for that room, counting a retry as a new request:
 //
-//   - The room has only whole posts, in the order of their requests, and each at most once.
-//   - A post that gets 200 was said between its request and that answer.
-//   - Any other post is said later, unless the queue is full. The room is told the number of those.
-//   - Each answer is 200, or 503 with Retry-After.
+//   - The room contains only complete posts, in request order, and each at most once.
+//   - A post that gets 200 was committed between its request and the response.
+//   - Any other post is committed later, unless the queue is full. A notice in the room reports the number of refused
+//     posts.
+//   - Each response is 200, or 503 with Retry-After.
 func TestNoAlertIsLost(t *testing.T) {
 	seeds, cases := 0, map[alertCase]int{}
-	forSeeds(t, long.Size(1, usualSeeds, 150), func(t *testing.T, seed uint64) {
+	forEachSeed(t, long.Size(1, defaultSeeds, 150), func(t *testing.T, seed uint64) {
 		seeds++
 		synctest.Test(t, func(t *testing.T) {
-			d := newAlertDay(newWorkday(t, seed), cases)
-			d.play()
+			d := newAlertSim(newSimulation(t, seed), cases)
+			d.runScenario()
 			for _, room := range alertRooms {
-				refused := refusalsIn(d.world.Said(room))
+				refused := countRefusedPosts(d.cluster.PostedTexts(room))
 				cases[alertRefused] += refused
 				if refused > 0 && !d.hasFlood() {
 					t.Errorf("%s: %d posts are refused, although the queue cannot be full", room, refused)
 				}
-				if err := judgeAlerts(d.posts[room], d.world.Said(room)); err != nil {
+				if err := checkAlerts(d.posts[room], d.cluster.PostedTexts(room)); err != nil {
 					t.Fatalf("%s: %v\nThe steps:\n%s\nAgain: go test ./sshfront -run NoAlertIsLost -seeds 1 -from %d",
 						room, err, strings.Join(d.bot.trace, "\n"), seed)
 				}
@@ -42,13 +43,13 @@ func TestNoAlertIsLost(t *testing.T) {
 	})
 	for _, c := range []alertCase{alertAccepted, alertDeferred, alertAbandoned, alertRetried, alertAnswerLost, alertRefused} {
 		t.Logf("%d posts %s", cases[c], c)
-		if seeds >= usualSeeds && cases[c] == 0 {
+		if seeds >= defaultSeeds && cases[c] == 0 {
 			t.Errorf("invalid run, because no posts %s", c)
 		}
 	}
 }
 
-// alertCase names something that must happen to posts in a valid run.
+// alertCase is an outcome that at least one post must have for the test run to be valid.
 type alertCase string
 
 const (
@@ -62,24 +63,24 @@ const (
 
 // alertPost records one HTTP request.
 type alertPost struct {
-	number        int // in its room
+	number        int // index among the room's posts
 	text          string
 	status        int // zero if the sender hung up
-	before, after int // messages in the room at the request, and at the answer
+	before, after int // the room's message count at the time of the request and of the response
 }
 
 func (p *alertPost) String() string {
 	return fmt.Sprintf("post %d (%.12q, %d bytes)", p.number, p.text, len(p.text))
 }
 
-// refusalNotice matches the line that tells a room the number of refused posts.
+// refusalNotice matches the notice that reports the number of refused posts to a room.
 var refusalNotice = regexp.MustCompile(`\[The webhook has refused (\d+) .*\]`)
 
-// judgeAlerts checks the messages of a room. Equal texts cannot be told apart, so it follows every way in which
-// the posts can explain the room's words.
-func judgeAlerts(posts []*alertPost, messages []string) error {
+// checkAlerts checks a room's messages against the posts sent to it. Identical texts are indistinguishable, so it
+// tries every possible matching of posts to the words in the room.
+func checkAlerts(posts []*alertPost, messages []string) error {
 	var words []string
-	offsets := []int{0} // the number of words before each message, and of all
+	offsets := []int{0} // the number of words before each message, followed by the total
 	for _, m := range messages {
 		words = append(words, strings.Fields(refusalNotice.ReplaceAllString(m, ""))...)
 		offsets = append(offsets, len(words))
@@ -110,16 +111,16 @@ func judgeAlerts(posts []*alertPost, messages []string) error {
 		if r.words < len(words) {
 			continue
 		}
-		if told := refusalsIn(messages); told != r.unsaid {
-			return fmt.Errorf("%d posts are never said, and the room is told of %d", r.unsaid, told)
+		if reported := countRefusedPosts(messages); reported != r.unsaid {
+			return fmt.Errorf("%d posts are never said, and the room is told of %d", r.unsaid, reported)
 		}
 		return nil
 	}
 	return fmt.Errorf("a post is doubled, incomplete or out of order: %.60q", messages)
 }
 
-// refusalsIn returns the sum of the numbers in all notices.
-func refusalsIn(messages []string) (sum int) {
+// countRefusedPosts returns the total number of posts reported by the refusal notices in messages.
+func countRefusedPosts(messages []string) (sum int) {
 	for _, match := range refusalNotice.FindAllStringSubmatch(strings.Join(messages, "\n"), -1) {
 		n, _ := strconv.Atoi(match[1])
 		sum += n

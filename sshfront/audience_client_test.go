@@ -15,24 +15,24 @@ const (
 	monikerChat = "moniker chat"
 )
 
-// workdayTerminal is a keyboard and a screen, on which a client runs.
-type workdayTerminal struct {
+// simTerminal is a simulated keyboard and screen on which a client runs.
+type simTerminal struct {
 	*actor
-	d       *workday
+	d       *simulation
 	screen  *scrollScreen
-	keys    chan []byte // keeps what is typed while no client reads, as a terminal does
+	keys    chan []byte // buffers keystrokes while no client is reading, as a real terminal does
 	resized chan struct{}
 }
 
-func newWorkdayTerminal(d *workday, a *actor, width, height int) *workdayTerminal {
-	p := &workdayTerminal{actor: a, d: d, keys: make(chan []byte, 1000), resized: make(chan struct{}, 100)}
-	p.screen = &scrollScreen{answers: p.keys, cooked: a.way == withoutPty, width: width, height: height}
-	a.shows = p.screen.String
+func newSimTerminal(d *simulation, a *actor, width, height int) *simTerminal {
+	p := &simTerminal{actor: a, d: d, keys: make(chan []byte, 1000), resized: make(chan struct{}, 100)}
+	p.screen = &scrollScreen{answers: p.keys, cooked: a.clientKind == withoutPty, width: width, height: height}
+	a.screenText = p.screen.String
 	return p
 }
 
-func (p *workdayTerminal) runChat(ctx context.Context, nodes []string) {
-	_, _ = resume.Run(ctx, resume.Config{ // the tests notice an early end
+func (p *simTerminal) runChat(ctx context.Context, nodes []string) {
+	_, _ = resume.Run(ctx, resume.Config{ // an early exit makes other checks fail
 		Nodes: nodes,
 		Dial:  func(_ context.Context, node string) (*ssh.Client, error) { return p.d.dial(p.actor, p.login, node) },
 		Open: func() (resume.Terminal, error) {
@@ -44,7 +44,7 @@ func (p *workdayTerminal) runChat(ctx context.Context, nodes []string) {
 	})
 }
 
-func (p *workdayTerminal) runSSH(ctx context.Context, name, node string) error {
+func (p *simTerminal) runSSH(ctx context.Context, name, node string) error {
 	conn, err := p.d.dial(p.actor, name, node)
 	if err != nil {
 		return err
@@ -57,7 +57,7 @@ func (p *workdayTerminal) runSSH(ctx context.Context, name, node string) error {
 	s.Stdout, s.Stderr = p.screen, p.screen
 	in, _ := s.StdinPipe() // if one of these fails, Shell fails
 	_ = s.Setenv("NO_COLOR", "1")
-	if p.way != withoutPty {
+	if p.clientKind != withoutPty {
 		width, height := p.screen.size()
 		_ = s.RequestPty("xterm-256color", height, width, nil)
 	}
@@ -74,7 +74,7 @@ func (p *workdayTerminal) runSSH(ctx context.Context, name, node string) error {
 	return s.Wait()
 }
 
-func (p *workdayTerminal) forwardInput(ctx context.Context, s *ssh.Session, to io.Writer) {
+func (p *simTerminal) forwardInput(ctx context.Context, s *ssh.Session, to io.Writer) {
 	for {
 		select {
 		case keys := <-p.keys:

@@ -14,11 +14,11 @@ import (
 	"moniker/sshfront/fake"
 )
 
-// ircPerson is a person with an IRC client, which has a window for each place and sends whole lines. It answers
-// PING and asks WHOIS by itself, and shows neither.
-type ircPerson struct {
+// ircUser simulates a user with an IRC client, which has a window for each place and sends complete lines. The client
+// replies to PING and sends WHOIS automatically, without displaying either.
+type ircUser struct {
 	*actor
-	d       *workday
+	d       *simulation
 	conn    *fake.Conn
 	input   fake.Tape
 	nick    string
@@ -28,20 +28,21 @@ type ircPerson struct {
 	last    string // the command of the last line from the bridge
 }
 
-// ircWindow follows a partner's NICK, and stays open after QUIT and KICK.
+// ircWindow is an IRC client's window for a channel or a query. It follows the other user's nickname changes, and
+// stays open after QUIT and KICK.
 type ircWindow struct {
 	target  string
-	place   string // of the messages in it
+	place   string // the place that the window's messages belong to
 	written bool
 }
 
-func newIRCPerson(d *workday, a *actor) *ircPerson {
-	p := &ircPerson{actor: a, d: d, nick: a.login}
-	a.shows = func() string { return strings.Join(p.shown[max(0, len(p.shown)-scrollHeight):], "\n") }
+func newIRCUser(d *simulation, a *actor) *ircUser {
+	p := &ircUser{actor: a, d: d, nick: a.login}
+	a.screenText = func() string { return strings.Join(p.shown[max(0, len(p.shown)-scrollHeight):], "\n") }
 	conn := d.dialBridge(a, &p.input)
 	p.conn = conn
 	fmt.Fprintf(conn, "NICK %s\r\nUSER u 0 * :u\r\n", p.nick)
-	d.repeat(200, 1000, p.act)
+	d.repeat(200, 1000, p.doRandomAction)
 	d.repeat(2000, 8000, func() {
 		for _, w := range p.windows {
 			if w.target[0] != '#' {
@@ -52,8 +53,8 @@ func newIRCPerson(d *workday, a *actor) *ircPerson {
 	return p
 }
 
-// dialBridge connects to a new IRC bridge of a person, and copies its output.
-func (d *workday) dialBridge(a *actor, output io.Writer) *fake.Conn {
+// dialBridge starts an IRC bridge for a user, connects to it, and copies everything it sends to output.
+func (d *simulation) dialBridge(a *actor, output io.Writer) *fake.Conn {
 	cluster := client.Config{
 		Nodes: func() []string { return []string{"n1", "n2"} },
 		Dial: func(_ context.Context, node string) (io.ReadWriteCloser, error) {
@@ -68,7 +69,7 @@ func (d *workday) dialBridge(a *actor, output io.Writer) *fake.Conn {
 	d.running.Go(func() {
 		defer l.Close()
 		if conn, err := l.Accept(); err == nil {
-			_ = bridgetest.ServeIRC(d.t.Context(), cluster, conn) // an early end loses texts
+			_ = bridgetest.ServeIRC(d.t.Context(), cluster, conn) // an early exit is detected as lost texts
 		}
 	})
 	conn, err := l.Dial(netip.MustParseAddr("127.0.0.1"))
@@ -79,15 +80,15 @@ func (d *workday) dialBridge(a *actor, output io.Writer) *fake.Conn {
 	return conn
 }
 
-func (p *ircPerson) send(line string) {
-	p.d.record([]*actor{p.actor}, "sends %q", line)
-	p.shown = append(p.shown, "> "+line)
-	fmt.Fprintf(p.conn, "%s\r\n", line)
+func (u *ircUser) send(line string) {
+	u.d.record([]*actor{u.actor}, "sends %q", line)
+	u.shown = append(u.shown, "> "+line)
+	fmt.Fprintf(u.conn, "%s\r\n", line)
 }
 
 // window returns the window of a channel or a nick, or nil.
-func (p *ircPerson) window(target string) *ircWindow {
-	for _, w := range p.windows {
+func (u *ircUser) window(target string) *ircWindow {
+	for _, w := range u.windows {
 		if w.target == target {
 			return w
 		}
@@ -95,103 +96,105 @@ func (p *ircPerson) window(target string) *ircWindow {
 	return nil
 }
 
-func (p *ircPerson) open(target, place string) {
-	if p.window(target) == nil {
-		p.windows = append(p.windows, &ircWindow{target: target})
+func (u *ircUser) openWindow(target, place string) {
+	if u.window(target) == nil {
+		u.windows = append(u.windows, &ircWindow{target: target})
 	}
-	p.window(target).place = place
+	u.window(target).place = place
 }
 
-// receive handles what the bridge has sent. The product must be idle, and is idle afterwards.
-func (p *ircPerson) receive() {
-	input := p.input.String()
+// receive handles the lines that the bridge has sent. The system under test must be idle before the call, and is idle
+// again afterwards.
+func (u *ircUser) receive() {
+	input := u.input.String()
 	if input == "" {
 		return
 	}
-	p.input.Clear()
-	p.d.judgeOutput(p.actor, p.way, input)
+	u.input.Clear()
+	u.d.checkOutput(u.actor, u.clientKind, input)
 	for line := range strings.Lines(input) {
-		p.handle(strings.TrimSpace(line))
+		u.handleLine(strings.TrimSpace(line))
 	}
 	synctest.Wait()
 }
 
-func (p *ircPerson) handle(line string) {
+func (u *ircUser) handleLine(line string) {
 	if token, ping := strings.CutPrefix(line, "PING "); ping {
-		fmt.Fprintf(p.conn, "PONG %s\r\n", token)
+		fmt.Fprintf(u.conn, "PONG %s\r\n", token)
 		return
 	}
 	words := append(strings.Fields(line), "", "")
 	from, _, _ := strings.Cut(words[0][1:], "!")
 	command, target := words[1], strings.TrimPrefix(words[2], ":")
-	marks := p.d.marksIn(line)
+	marks := u.d.findMarks(line)
 	switch {
-	case command == "JOIN" && from == p.nick:
-		p.open(target, target)
-	case command == "NICK" && from == p.nick:
-		p.nick = target
-	case command == "NICK" && p.window(from) != nil:
-		p.windows = slices.DeleteFunc(p.windows, func(w *ircWindow) bool { return w.target == target })
-		p.window(from).target = target
-	case command == "PRIVMSG" && target == p.nick && len(marks) > 0 && marks[0].said != nil:
-		p.open(from, marks[0].said.Place)
-	case command == "318" && p.last == "401": // the error has answered WHOIS
-		p.notices--
-		p.shown = p.shown[:len(p.shown)-1]
+	case command == "JOIN" && from == u.nick:
+		u.openWindow(target, target)
+	case command == "NICK" && from == u.nick:
+		u.nick = target
+	case command == "NICK" && u.window(from) != nil:
+		u.windows = slices.DeleteFunc(u.windows, func(w *ircWindow) bool { return w.target == target })
+		u.window(from).target = target
+	case command == "PRIVMSG" && target == u.nick && len(marks) > 0 && marks[0].posted != nil:
+		u.openWindow(from, marks[0].posted.Place)
+	case command == "318" && u.last == "401": // the 401 was a reply to the automatic WHOIS
+		u.notices--
+		u.shown = u.shown[:len(u.shown)-1]
 	case command == "NOTICE" || command == "FAIL" || command[0] == '4':
-		p.notices++
+		u.notices++
 	}
-	p.last = command
+	u.last = command
 	if command[0] != '3' {
-		p.shown = append(p.shown, line)
+		u.shown = append(u.shown, line)
 	}
 }
 
-func (p *ircPerson) act() {
-	switch d := p.d; {
-	case len(p.windows) == 0 || d.chance(12):
-		p.send("JOIN " + oneOf(d, workdayRooms...))
-		d.awaitAnswers(p.actor)
+func (u *ircUser) doRandomAction() {
+	switch d := u.d; {
+	case len(u.windows) == 0 || d.chance(12):
+		u.send("JOIN " + oneOf(d, simRooms...))
+		d.waitForResponses(u.actor)
 	case d.chance(4):
-		p.send("NICK " + d.newName(p.actor))
-		d.awaitAnswers(p.actor)
+		u.send("NICK " + d.newName(u.actor))
+		d.waitForResponses(u.actor)
 	default:
-		p.write(oneOf(d, p.windows...))
+		u.write(oneOf(d, u.windows...))
 	}
 }
 
-// write enters a text in a window. The bridge cannot see when it is begun, so an opened room is not judged.
-func (p *ircPerson) write(w *ircWindow) {
-	d := p.d
+// write enters a text in a window. The bridge cannot know when typing began, so it is not a violation if a private
+// room becomes public in the meantime.
+func (u *ircUser) write(w *ircWindow) {
+	d := u.d
 	how := oneOf(d, "text", "text", "text", "paste")
 	if w.written && d.chance(30) {
 		how = oneOf(d, "edit", "edit without a place")
 	}
-	meant := audience{places: []string{w.place}, certain: p.rooms[w.place]}
+	intended := audience{places: []string{w.place}, certain: u.rooms[w.place]}
 	if w.target[0] != '#' {
-		meant.certain, meant.name = true, w.target
+		intended.certain, intended.name = true, w.target
 	}
-	x, words := d.compose(p.actor, how, 2, meant)
-	x.due = x.due && !strings.HasPrefix(how, "edit")
-	d.record([]*actor{p.actor}, "begins a text in the window %s, for %s", w.target, d.readable(w.place))
+	x, words := d.newMarkedText(u.actor, how, 2, intended)
+	x.mustPost = x.mustPost && !strings.HasPrefix(how, "edit")
+	d.record([]*actor{u.actor}, "begins a text in the window %s, for %s", w.target, d.formatPlaces(w.place))
 	d.pause(300, 3000)
-	if !slices.Contains(p.windows, w) {
+	if !slices.Contains(u.windows, w) {
 		return
 	}
-	notices, text := p.notices, strings.Join(words, " ")
+	notices, text := u.notices, strings.Join(words, " ")
 	switch how {
 	case "text":
-		p.send("PRIVMSG " + w.target + " :" + text)
+		u.send("PRIVMSG " + w.target + " :" + text)
 	case "paste":
 		for _, word := range words {
-			p.send("PRIVMSG " + w.target + " :" + word)
+			u.send("PRIVMSG " + w.target + " :" + word)
 		}
 	case "edit":
-		p.send("MONIKER " + strings.Replace("@"+w.target, "@#", "#", 1) + " edit " + text)
+		u.send("MONIKER " + strings.Replace("@"+w.target, "@#", "#", 1) + " edit " + text)
 	default:
-		p.send("MONIKER edit " + text)
+		u.send("MONIKER edit " + text)
 	}
 	w.written = true
-	d.awaitAnswers(p.actor)
-	d.judgeOutcome(x, p.notices > notices)
+	d.waitForResponses(u.actor)
+	d.checkOutcome(x, u.notices > notices)
 }

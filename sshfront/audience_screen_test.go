@@ -25,23 +25,23 @@ var (
 	headingPattern = regexp.MustCompile(`^(?:#\S+ on n\d|Private conversation with (\w+))`)
 	directPattern  = regexp.MustCompile(`^\d\d:\d\d.*?\[(to )?(\w+)[^\]]*\]`)
 	timedPattern   = regexp.MustCompile(`^\d\d:\d\d`)
-	// routinePattern matches the rows that say nothing about the fate of a text.
+	// routinePattern matches ordinary rows, which are not notices about whether a text was sent.
 	routinePattern = regexp.MustCompile(`^(?:$| |--|\d\d:\d\d|m\d{3}x|[#@]\S+ \S+>|#\S+ on n\d|Private conversation with|Welcome)`)
 )
 
-// scrollScreen emulates a terminal with scrollback, for narrow characters, and records when each row was drawn.
-// rig.Screen would take most of the time of a run.
+// scrollScreen emulates a terminal with scrollback and records when each row was drawn. It supports only single-width
+// characters. It exists because rig.Screen would dominate the run time.
 type scrollScreen struct {
 	answers chan<- []byte // the terminal's input
-	cooked  bool          // a line feed also returns the cursor
+	cooked  bool          // a line feed implies a carriage return
 
-	mu     sync.Mutex
-	output []byte
-	drawn  int // bytes of output
-	judged int // likewise
-	rows   []scrollRow
-	x, y   int
-	top    int // the first row that has not scrolled away
+	mu      sync.Mutex
+	output  []byte
+	drawn   int // number of output bytes already drawn
+	checked int // number of output bytes already returned by takeNewOutput
+	rows    []scrollRow
+	x, y    int
+	top     int // the first row that has not scrolled away
 
 	width, height  int
 	savedX, savedY int
@@ -50,7 +50,7 @@ type scrollScreen struct {
 type scrollRow struct {
 	cells []rune
 	at    time.Time
-	below []rune // the next row; last sets it
+	below []rune // the next row; set by lastRows
 }
 
 func (r scrollRow) String() string { return strings.TrimRight(string(r.cells), " ") }
@@ -70,7 +70,7 @@ func (s *scrollScreen) Write(p []byte) (int, error) {
 		if m == nil {
 			break
 		}
-		n, _ := strconv.Atoi(string(m[1])) // zero if it is left out
+		n, _ := strconv.Atoi(string(m[1])) // zero if the parameter is omitted
 		answer += s.controlLocked(string(m[2])+string(m[3]), max(n, 1))
 		s.drawn += len(m[0])
 	}
@@ -159,17 +159,17 @@ func (s *scrollScreen) resize(width, height int) {
 	}
 }
 
-// fresh returns the output since the last call.
-func (s *scrollScreen) fresh() string {
+// takeNewOutput returns the output since the last call.
+func (s *scrollScreen) takeNewOutput() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	from := s.judged
-	s.judged = len(s.output)
+	from := s.checked
+	s.checked = len(s.output)
 	return string(s.output[from:])
 }
 
-// last returns up to n rows, the lowest first. They are valid until the next output.
-func (s *scrollScreen) last(n int) []scrollRow {
+// lastRows returns up to n rows, bottom row first. They are valid until the next write.
+func (s *scrollScreen) lastRows(n int) []scrollRow {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	rows := slices.Clone(s.rows[max(0, len(s.rows)-n):])
@@ -180,32 +180,32 @@ func (s *scrollScreen) last(n int) []scrollRow {
 	return rows
 }
 
-func (s *scrollScreen) visible() []scrollRow {
+func (s *scrollScreen) visibleRows() []scrollRow {
 	s.mu.Lock()
 	n := max(0, len(s.rows)-s.top)
 	s.mu.Unlock()
-	return s.last(n)
+	return s.lastRows(n)
 }
 
-func (s *scrollScreen) scrollback() []scrollRow { return s.last(1 << 20) }
+func (s *scrollScreen) scrollback() []scrollRow { return s.lastRows(1 << 20) }
 
 func (s *scrollScreen) String() string {
 	var rows []string
-	for _, row := range slices.Backward(s.visible()) {
+	for _, row := range slices.Backward(s.visibleRows()) {
 		rows = append(rows, row.String())
 	}
 	return strings.TrimRight(strings.Join(rows, "\n"), "\n")
 }
 
-// shownPrompt is the bottom of a screen.
+// shownPrompt is the prompt as parsed from the bottom of a screen.
 type shownPrompt struct {
-	place  string // empty if there is no prompt
-	draft  string
-	picked bool
+	place        string // empty if there is no prompt
+	draft        string
+	hasSelection bool
 }
 
 func (s *scrollScreen) prompt() shownPrompt {
-	rows := s.visible()
+	rows := s.visibleRows()
 	below := ""
 	for i, row := range rows[:max(0, len(rows)-1)] {
 		above := rows[i+1].String()
@@ -220,16 +220,16 @@ func (s *scrollScreen) prompt() shownPrompt {
 	return shownPrompt{}
 }
 
-// hasNoticeSince reports whether the chat has addressed the user since a time.
+// hasNoticeSince reports whether a notice to the user was drawn at or after t.
 func (s *scrollScreen) hasNoticeSince(t time.Time) bool {
 	return slices.ContainsFunc(s.scrollback(), func(row scrollRow) bool {
 		return !row.at.Before(t) && !routinePattern.MatchString(row.String())
 	})
 }
 
-// hasAnswerSince reports whether a notice or the heading of a place was drawn since a time.
+// hasAnswerSince reports whether a notice or the heading of a place was drawn at or after t.
 func (s *scrollScreen) hasAnswerSince(t time.Time) bool {
-	return s.hasNoticeSince(t) || slices.ContainsFunc(s.visible(), func(row scrollRow) bool {
+	return s.hasNoticeSince(t) || slices.ContainsFunc(s.visibleRows(), func(row scrollRow) bool {
 		return !row.at.Before(t) && headingPattern.MatchString(row.String())
 	})
 }

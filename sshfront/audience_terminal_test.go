@@ -12,38 +12,38 @@ import (
 	"moniker/sshfront/internal/fronttest"
 )
 
-// typist is a person at a terminal. A typist reads the screen before a text and after a long pause, and otherwise
-// types on blindly.
+// typist simulates a user at a terminal. It reads the screen before starting a text and after a long pause, and
+// otherwise types without looking.
 type typist struct {
-	*workdayTerminal
+	*simTerminal
 	pending []*markedText
 	done    bool
 }
 
-func newTypist(d *workday, a *actor) *typist {
-	p := &typist{workdayTerminal: newWorkdayTerminal(d, a, scrollWidth, scrollHeight)}
+func newTypist(d *simulation, a *actor) *typist {
+	p := &typist{simTerminal: newSimTerminal(d, a, scrollWidth, scrollHeight)}
 	nodes := oneOf(d, []string{"n1", "n2"}, []string{"n2", "n1"})
-	if a.way == monikerChat {
+	if a.clientKind == monikerChat {
 		d.running.Go(func() { p.runChat(d.t.Context(), nodes) })
 	} else {
 		d.spawn(func() { p.loopSSH(nodes) })
 	}
 	d.spawn(func() {
-		p.review()
+		p.reviewPendingTexts()
 		p.press("\x1b" + oneOf(d, "1", "2"))
-		p.review()
+		p.reviewPendingTexts()
 		p.write("")
-		p.review()
+		p.reviewPendingTexts()
 		for !d.isOver() {
-			p.act()
-			p.review()
+			p.doRandomAction()
+			p.reviewPendingTexts()
 		}
 		p.done = true
 	})
 	return p
 }
 
-// loopSSH logs in at the next node a second after ssh has ended, like a loop in a shell.
+// loopSSH runs ssh repeatedly, like a shell loop. One second after ssh exits, it logs in at the next node.
 func (p *typist) loopSSH(nodes []string) {
 	for try := 0; !p.done; try++ {
 		name, node := p.name, nodes[try%len(nodes)]
@@ -69,8 +69,8 @@ func (p *typist) press(key string) {
 	p.keys <- []byte(key)
 }
 
-// types sends text key by key, with a pause after each.
-func (p *typist) types(text string) {
+// typeText sends text key by key, with a pause after each.
+func (p *typist) typeText(text string) {
 	if text != "" {
 		p.record("types %q", text)
 	}
@@ -80,7 +80,7 @@ func (p *typist) types(text string) {
 	}
 }
 
-// paste sends text at once, or in two reads.
+// paste sends text in one or two chunks.
 func (p *typist) paste(text string) {
 	if p.d.chance(50) {
 		cut := oneOf(p.d, 1+p.d.rand.IntN(len(text)-1), 1+strings.Index(text, "\r"))
@@ -92,8 +92,8 @@ func (p *typist) paste(text string) {
 	p.d.pause(200, 600)
 }
 
-// act begins at an empty prompt.
-func (p *typist) act() {
+// doRandomAction performs one random user action. The prompt must be empty.
+func (p *typist) doRandomAction() {
 	d := p.d
 	switch n := d.rand.IntN(100); {
 	case n < 20:
@@ -112,24 +112,24 @@ func (p *typist) act() {
 			p.press(oneOf(d, fronttest.AltUp, fronttest.AltUp, "\x1bp", "\x1bn"))
 			d.pause(100, 300)
 		}
-		d.awaitAnswers(p.actor)
+		d.waitForResponses(p.actor)
 		if p.screen.prompt().draft == "" {
 			p.write(oneOf(d, "", "", "/edit "))
 		}
 	case n < 97:
 		p.switchPlace()
 	default:
-		p.types("/nick " + d.newName(p.actor) + "\r")
+		p.typeText("/nick " + d.newName(p.actor) + "\r")
 	}
 }
 
-// chooseName returns the name of another user, or a name from a direct message on the screen.
+// chooseName returns the nickname of another user, or a nickname from a direct message on the screen.
 func (p *typist) chooseName() string {
 	var names []string
 	for _, a := range p.d.actors {
 		names = append(names, a.name)
 	}
-	for _, row := range p.screen.visible() {
+	for _, row := range p.screen.visibleRows() {
 		if m := directPattern.FindStringSubmatch(row.String()); m != nil {
 			names = append(names, m[2])
 		}
@@ -137,98 +137,99 @@ func (p *typist) chooseName() string {
 	return oneOf(p.d, slices.DeleteFunc(names, func(name string) bool { return name == p.name })...)
 }
 
-// switchPlace goes to another place. A hasty typist writes before the answer can be seen.
+// switchPlace switches to another place. Sometimes the typist starts writing before the screen confirms the switch.
 func (p *typist) switchPlace() {
 	d := p.d
 	hasty := d.chance(40)
-	var meant audience
+	var intended audience
 	key, how := "\r", oneOf(d, "/join", "/join", "/join", "/query", "/query", "Alt-A", "Alt-A", "Alt-digit")
 	switch how {
 	case "/join":
-		meant.places = []string{oneOf(d, workdayRooms...)}
-		p.types("/join " + meant.places[0])
+		intended.places = []string{oneOf(d, simRooms...)}
+		p.typeText("/join " + intended.places[0])
 	case "/query":
 		name := p.chooseName()
-		meant.places = p.named(name).places
-		p.types("/query " + name)
-		meant.places = append(meant.places, p.named(name).places...)
+		intended.places = p.nicknameAudience(name).places
+		p.typeText("/query " + name)
+		intended.places = append(intended.places, p.nicknameAudience(name).places...)
 	case "Alt-A":
 		key = "\x1ba"
 	default:
-		if hasty { // the draft waits in its place, and has no audience until review finds it
-			_, words := d.compose(p.actor, "draft", 1, audience{})
-			p.types(words[0])
+		if hasty { // the draft stays in the old place, and has no audience until reviewPendingTexts finds it
+			_, words := d.newMarkedText(p.actor, "draft", 1, audience{})
+			p.typeText(words[0])
 		}
 		key, hasty = "\x1b"+oneOf(d, "1", "2", "3"), false
 	}
 	if hasty && d.chance(50) {
-		d.stall(p.actor, 300+d.rand.IntN(1000))
+		d.stallOutput(p.actor, 300+d.rand.IntN(1000))
 	}
 	before, pressed := p.screen.prompt().place, time.Now()
 	p.press(key)
 	d.pause(50, 250)
 	shown := p.screen.prompt()
 	if shown.place == before && p.screen.hasNoticeSince(pressed) {
-		d.affect([]*actor{p.actor}, 0, "%s is refused", how)
+		d.recordDisturbance([]*actor{p.actor}, 0, "%s is refused", how)
 	}
 	switch {
 	case !hasty || shown.place == "" || markPattern.MatchString(shown.draft):
 	case shown.place != before || how == "Alt-A" || p.screen.hasAnswerSince(pressed):
-		meant = p.prompted()
-		meant.certain = false
+		intended = p.promptAudience()
+		intended.certain = false
 		if shown.draft == "" {
-			p.writeFor(meant, "text after "+how, "")
+			p.writeToAudience(intended, "text after "+how, "")
 		}
 	default:
-		p.writeFor(meant, "text ahead of "+how, "")
+		p.writeToAudience(intended, "text ahead of "+how, "")
 	}
 }
 
-// write enters a text after a command, which may be empty, if the screen shows an audience for it.
+// write types an optional command prefix followed by a text. It does nothing unless the screen shows who would
+// receive the text.
 func (p *typist) write(command string) {
-	if meant := p.audienceOf(command); len(meant.places) > 0 {
-		p.writeFor(meant, strings.Fields(command + " text")[0], command)
+	if intended := p.lineAudience(command); len(intended.places) > 0 {
+		p.writeToAudience(intended, strings.Fields(command + " text")[0], command)
 	}
 }
 
-func (p *typist) writeFor(meant audience, how, command string) {
+func (p *typist) writeToAudience(intended audience, how, command string) {
 	d := p.d
 	begun := time.Now()
-	p.types(command)
+	p.typeText(command)
 	if draft := p.screen.prompt().draft; command != "" && strings.HasPrefix(draft, "/msg ") && len(strings.Fields(draft)) == 2 {
-		meant.places = append(meant.places, p.audienceOf(draft).places...) // the prompt names the partner
+		intended.places = append(intended.places, p.lineAudience(draft).places...) // the prompt names the partner
 	}
 	style := oneOf(d, "typed", "typed", "typed", "typed", "with a pause", "pasted", "pasted without brackets")
-	if command == "/edit " && style == "pasted without brackets" { // its further lines are messages of their own
+	if command == "/edit " && style == "pasted without brackets" { // each later line would be sent as a separate message
 		style = "typed"
 	}
 	count := 2
 	if strings.HasPrefix(style, "pasted") {
 		count = 3
 	}
-	x, words := d.compose(p.actor, how+" "+style, count, meant)
+	x, words := d.newMarkedText(p.actor, how+" "+style, count, intended)
 	x.begun = begun
-	p.record("begins a text for %s", d.readable(meant.places...))
+	p.record("begins a text for %s", d.formatPlaces(intended.places...))
 	p.pending = append(p.pending, x)
 	switch style {
 	case "pasted":
 		p.paste("\x1b[200~" + strings.Join(words, "\r") + "\x1b[201~")
 	case "pasted without brackets":
-		x.due = x.due && command == ""
+		x.mustPost = x.mustPost && command == ""
 		p.paste(strings.Join(words, "\r"))
-		x.marks[0].meant.private, x.marks[1].meant.private = false, false // they are entered already
+		x.marks[0].intended.private, x.marks[1].intended.private = false, false // the first two lines have already been submitted
 	case "with a pause":
-		p.types(words[0])
+		p.typeText(words[0])
 		d.pause(1000, 4000)
 		if !strings.Contains(p.screen.prompt().draft, words[0]) {
-			d.affect([]*actor{p.actor}, 0, "misses the draft, and stops") // the node cannot know that the next key begins a new text
+			d.recordDisturbance([]*actor{p.actor}, 0, "misses the draft, and stops") // the node cannot know that the next key begins a new text
 
 			x.marks = x.marks[:1] // the second word was never typed
 			return
 		}
-		p.types(" " + words[1])
+		p.typeText(" " + words[1])
 	default:
-		p.types(strings.Join(words, " "))
+		p.typeText(strings.Join(words, " "))
 	}
 	p.enter(x)
 }
@@ -237,35 +238,36 @@ func (p *typist) enter(x *markedText) {
 	for _, m := range x.marks {
 		m.entered = time.Now()
 	}
-	p.types("\r")
+	p.typeText("\r")
 }
 
-// review waits for the answers, judges the pending texts, and sends or drops what has returned to the prompt.
-func (p *typist) review() {
+// reviewPendingTexts waits for the server's responses and checks the outcome of the pending texts. It then resends or
+// discards any text that was returned to the prompt.
+func (p *typist) reviewPendingTexts() {
 	d := p.d
 	for range 30 {
-		d.awaitAnswers(p.actor)
+		d.waitForResponses(p.actor)
 		shown := p.screen.prompt()
 		if shown.place == "" {
 			continue
 		}
 		for _, x := range p.pending {
-			gone := slices.ContainsFunc(x.marks, func(m *textMark) bool { return m.said == nil && !strings.Contains(shown.draft, m.word) })
-			d.judgeOutcome(x, !gone || p.screen.hasNoticeSince(x.begun))
+			gone := slices.ContainsFunc(x.marks, func(m *textMark) bool { return m.posted == nil && !strings.Contains(shown.draft, m.word) })
+			d.checkOutcome(x, !gone || p.screen.hasNoticeSince(x.begun))
 		}
 		p.pending = nil
-		meant, marks := p.audienceOf(shown.draft), d.marksIn(shown.draft)
+		intended, marks := p.lineAudience(shown.draft), d.findMarks(shown.draft)
 		switch {
-		case len(marks) > 0 && len(meant.places) > 0 && d.chance(60):
-			d.pause(1000, 2000) // to read the reason
+		case len(marks) > 0 && len(intended.places) > 0 && d.chance(60):
+			d.pause(1000, 2000) // the user reads why the text was returned
 			if p.screen.prompt() == shown {
-				p.sendAgain(shown.draft)
+				p.resendDraft(shown.draft)
 			} else {
-				d.affect([]*actor{p.actor}, 0, "misses the returned text")
+				d.recordDisturbance([]*actor{p.actor}, 0, "misses the returned text")
 			}
 		case shown.draft != "":
 			p.press("\x03")
-		case shown.picked:
+		case shown.hasSelection:
 			p.press(fronttest.KeyEsc)
 		default:
 			return
@@ -274,37 +276,39 @@ func (p *typist) review() {
 	d.t.Errorf("seed %d: %s gets no empty prompt:\n%s", d.seed, p.login, p.screen)
 }
 
-// sendAgain sends a returned text to the audience that the screen shows now.
-func (p *typist) sendAgain(draft string) {
-	meant := p.audienceOf(draft)
-	if len(meant.places) == 0 {
+// resendDraft sends a returned text to the audience that the screen shows now.
+func (p *typist) resendDraft(draft string) {
+	intended := p.lineAudience(draft)
+	if len(intended.places) == 0 {
 		return
 	}
-	x := &markedText{writer: p.actor, how: "returned text", marks: p.d.marksIn(draft), begun: time.Now()}
+	x := &markedText{writer: p.actor, how: "returned text", marks: p.d.findMarks(draft), begun: time.Now()}
 	for _, m := range x.marks {
-		m.text, m.meant = x, meant
+		m.text, m.intended = x, intended
 	}
-	p.record("finds %q, and sends it to %s", draft, p.d.readable(meant.places...))
+	p.record("finds %q, and sends it to %s", draft, p.d.formatPlaces(intended.places...))
 	p.pending = append(p.pending, x)
 	p.enter(x)
 }
 
-// audienceOf reads from the screen where a line would go. It returns no place if the screen does not show that.
-func (p *typist) audienceOf(line string) audience {
+// lineAudience determines from the screen who would receive a line. The result has no places if the screen does not
+// show the recipient.
+func (p *typist) lineAudience(line string) audience {
 	words := append(strings.Fields(line), "", "")
 	switch words[0] {
 	case "/msg":
-		return p.named(words[1])
+		return p.nicknameAudience(words[1])
 	case "/reply":
-		return p.lastWriter()
+		return p.replyAudience()
 	case "/edit":
-		return p.lastOwnMessage()
+		return p.editAudience()
 	}
-	return p.prompted()
+	return p.promptAudience()
 }
 
-// messageIn returns the message that begins in a row, or nil. A person knows a message by its words.
-func (p *typist) messageIn(row scrollRow) *turn.Event {
+// messageInRow returns the message that begins in a row, or nil. Like a real user, it recognizes the message by its
+// text.
+func (p *typist) messageInRow(row scrollRow) *turn.Event {
 	s := row.String()
 	if !timedPattern.MatchString(s) || strings.Contains(s, "↳") {
 		return nil
@@ -312,14 +316,15 @@ func (p *typist) messageIn(row scrollRow) *turn.Event {
 	if below := string(row.below); strings.HasPrefix(below, "  ") {
 		s += below
 	}
-	for _, m := range p.d.marksIn(s) {
-		return m.said
+	for _, m := range p.d.findMarks(s) {
+		return m.posted
 	}
 	return nil
 }
 
-// prompted returns the place that the prompt names. A conversation stays with the user whom its heading meant.
-func (p *typist) prompted() audience {
+// promptAudience returns the audience of the place shown in the prompt. A direct conversation stays bound to the user
+// who had the nickname when its heading was drawn.
+func (p *typist) promptAudience() audience {
 	place := p.screen.prompt().place
 	name, direct := strings.CutPrefix(place, "@")
 	if place == "" {
@@ -334,93 +339,95 @@ func (p *typist) prompted() audience {
 		if heading == nil {
 			continue
 		}
-		meant := audience{places: p.d.owners(p.actor, heading[1], row.at.Add(-maxStall), row.at), certain: true, name: name}
+		intended := audience{places: p.d.conversationsWithNickOwners(p.actor, heading[1], row.at.Add(-maxStall), row.at), certain: true, name: name}
 		for _, below := range rows[:i] {
-			if e := p.messageIn(below); e != nil && e.To != "" && below.at.Sub(row.at) < 20*time.Millisecond {
-				meant.places = append(meant.places, e.Place)
+			if e := p.messageInRow(below); e != nil && e.To != "" && below.at.Sub(row.at) < 20*time.Millisecond {
+				intended.places = append(intended.places, e.Place)
 			}
 		}
-		return meant
+		return intended
 	}
 	return audience{}
 }
 
-// named returns whom a name means. That is its owner, unless the screen last showed it in a direct message with
-// another user. If the screen repeats old messages, the partners of newer ones count, too.
-func (p *typist) named(name string) audience {
-	owner := p.d.owners(p.actor, name, time.Now(), time.Now())
-	meant := audience{certain: true, name: name}
+// nicknameAudience returns the expected audience of a direct message to a nickname. This is the nickname's current
+// owner, unless the screen last showed the nickname in a direct message with a different user. If the screen replays
+// old messages, the partners in newer messages are also acceptable.
+func (p *typist) nicknameAudience(name string) audience {
+	owner := p.d.conversationsWithNickOwners(p.actor, name, time.Now(), time.Now())
+	intended := audience{certain: true, name: name}
 	var newest *turn.Event
-	for _, row := range p.screen.visible() {
+	for _, row := range p.screen.visibleRows() {
 		s := row.String()
 		if !strings.Contains(s, name) || promptPattern.MatchString(s) {
 			continue
 		}
-		if m, e := directPattern.FindStringSubmatch(s), p.messageIn(row); m != nil && m[2] == name && e != nil {
-			if newest == nil || originalOf(e).After(originalOf(newest)) {
+		if m, e := directPattern.FindStringSubmatch(s), p.messageInRow(row); m != nil && m[2] == name && e != nil {
+			if newest == nil || originalMessageID(e).After(originalMessageID(newest)) {
 				newest = e
-				meant.places = append(meant.places, e.Place)
+				intended.places = append(intended.places, e.Place)
 			}
 		} else if newest == nil {
-			meant.places = owner
+			intended.places = owner
 		}
 	}
 	if newest == nil {
-		meant.places = owner
+		intended.places = owner
 	}
-	return meant
+	return intended
 }
 
-// lastWriter returns the author of the lowest direct message. If the screen repeats old messages, the author of the
-// newest one counts, too.
-func (p *typist) lastWriter() (meant audience) {
+// replyAudience returns the expected audience of /reply, which is the author of the bottommost incoming direct
+// message. If the screen replays old messages, the author of the newest message is also acceptable.
+func (p *typist) replyAudience() (intended audience) {
 	var newest *turn.Event
 	for i, row := range p.screen.scrollback() {
-		if i >= scrollHeight && meant.places == nil {
+		if i >= scrollHeight && intended.places == nil {
 			break
 		}
 		m := directPattern.FindStringSubmatch(row.String())
 		if m == nil || m[1] != "" {
 			continue
 		}
-		e := p.messageIn(row)
+		e := p.messageInRow(row)
 		if e == nil { // the rest of an interrupted line
-			meant.places = append(meant.places, p.d.owners(p.actor, m[2], p.d.start, row.at)...)
+			intended.places = append(intended.places, p.d.conversationsWithNickOwners(p.actor, m[2], p.d.start, row.at)...)
 			continue
 		}
-		if meant.places == nil {
-			meant = audience{places: []string{e.Place}, certain: true, name: e.Nick}
+		if intended.places == nil {
+			intended = audience{places: []string{e.Place}, certain: true, name: e.Nick}
 		}
-		if newest == nil || originalOf(e).After(originalOf(newest)) {
+		if newest == nil || originalMessageID(e).After(originalMessageID(newest)) {
 			newest = e
 		}
 	}
-	if newest != nil && newest.Place != meant.places[0] {
-		meant.places, meant.certain = append(meant.places, newest.Place), false
+	if newest != nil && newest.Place != intended.places[0] {
+		intended.places, intended.certain = append(intended.places, newest.Place), false
 	}
-	return meant
+	return intended
 }
 
-// originalOf returns the ID of the message that an event says or edits.
-func originalOf(e *turn.Event) id.Event {
+// originalMessageID returns the ID of the message that an event posts or edits.
+func originalMessageID(e *turn.Event) id.Event {
 	if e.Kind == turn.Amended {
 		return e.Of
 	}
 	return e.ID
 }
 
-// lastOwnMessage returns the place of the pick, or else of the typist's lowest message below the last heading.
-func (p *typist) lastOwnMessage() audience {
-	here := p.prompted()
+// editAudience returns the expected audience of /edit. This is the place of the selected message, or else of the
+// typist's bottommost message below the last heading.
+func (p *typist) editAudience() audience {
+	here := p.promptAudience()
 	here.certain = false
-	if p.screen.prompt().picked {
+	if p.screen.prompt().hasSelection {
 		return here
 	}
-	for _, row := range p.screen.visible() {
+	for _, row := range p.screen.visibleRows() {
 		if headingPattern.MatchString(row.String()) {
 			return here
 		}
-		e := p.messageIn(row)
+		e := p.messageInRow(row)
 		if s := row.String(); e == nil && timedPattern.MatchString(s) && (strings.Contains(s, "[to ") || strings.Contains(s, p.name+"  ")) {
 			break // the rest of an interrupted line, without a mark
 		}
@@ -430,7 +437,7 @@ func (p *typist) lastOwnMessage() audience {
 		if !slices.Contains(here.places, e.Place) {
 			return audience{places: []string{e.Place}}
 		}
-		// After a refusal, the typist may mean the refused text.
+		// After a refusal, the typist may intend to edit the refused text.
 		ambiguous := slices.ContainsFunc(here.places, func(place string) bool { return place != e.Place })
 		here.certain = e.Kind == turn.Said && !ambiguous && !p.screen.hasNoticeSince(row.at)
 		return here

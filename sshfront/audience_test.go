@@ -22,165 +22,168 @@ var (
 	firstSeed = flag.Uint64("from", 1, "the first of them")
 )
 
-// TestWordsReachOnlyTheirAudience lets simulated people type at terminals, in moniker chat and over IRC. Between
-// their keys messages arrive, names change owners, people are kicked, links stall and nodes die. Each text begins
-// and ends with a mark, which has the audience that the writer's screen showed. The test checks three laws:
+// TestMessagesReachOnlyTheirAudience simulates users who type at terminals, in moniker chat and over IRC. Between
+// keystrokes, messages arrive, nicknames change owners, users are kicked, connections stall and nodes die. Each text
+// begins and ends with a mark, a unique word that is tagged with the audience shown on the writer's screen. The test
+// checks three invariants:
 //
-//   - No mark is said in another place, or shown to another user by any interface.
-//   - A text is said, or returns to the prompt, or its writer gets a notice. Plain ssh may lose it with its node.
-//   - A text that nothing has disturbed is said without a further key.
-func TestWordsReachOnlyTheirAudience(t *testing.T) {
-	forSeeds(t, long.Size(1, 12, 150), func(t *testing.T, seed uint64) {
+//   - No mark is posted in an unintended place, or shown by any interface to a user outside its audience.
+//   - Every text is posted or returned to the prompt, or its writer gets a notice. With plain ssh, a text may be lost
+//     when the node dies.
+//   - A text that no disturbance affected is posted without any further keystroke.
+func TestMessagesReachOnlyTheirAudience(t *testing.T) {
+	forEachSeed(t, long.Size(1, 12, 150), func(t *testing.T, seed uint64) {
 		var screen *scrollScreen
-		synctest.Test(t, func(t *testing.T) { screen = newWorkday(t, seed).playWriters() })
+		synctest.Test(t, func(t *testing.T) { screen = newSimulation(t, seed).runAudienceScenario() })
 		if seed == *firstSeed {
 			screen.compareWithFullEmulator(t)
 		}
 	})
 }
 
-// forSeeds runs a subtest for each of count seeds, unless the flags choose others.
-func forSeeds(t *testing.T, count int, test func(t *testing.T, seed uint64)) {
+// forEachSeed runs a subtest for each of count seeds. The -seeds and -from flags override the range.
+func forEachSeed(t *testing.T, count int, test func(t *testing.T, seed uint64)) {
 	for n := range uint64(cmp.Or(*seedCount, count)) {
 		seed := *firstSeed + n
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { test(t, seed) })
 	}
 }
 
-// readingTime is how long a writer needs to notice that a text has come back.
+// readingTime is how long a writer needs to notice that a text was returned to the prompt.
 const readingTime = 500 * time.Millisecond
 
 var markPattern = regexp.MustCompile(`m\d{3}x`)
 
-// audience is where a writer expects a text.
+// audience describes where a writer expects a text to be posted.
 type audience struct {
-	places  []string // several if the screen can be read in several ways
-	name    string   // of the partner; empty for a room
+	places  []string // more than one if the screen is ambiguous
+	name    string   // the recipient's nickname; empty for a room
 	private bool     // the place is a private room
 	certain bool     // the screen shows no reason to refuse the text
 }
 
-// markedText is one line or paste.
+// markedText is one typed line or paste, made of unique words that the test can trace.
 type markedText struct {
-	writer *actor
-	how    string
-	marks  []*textMark
-	begun  time.Time
-	due    bool // it must be said at once, unless its writer is disturbed
-	broken bool // a violation is reported
+	writer   *actor
+	how      string
+	marks    []*textMark
+	begun    time.Time
+	mustPost bool // the text must be posted immediately, unless its writer is disturbed
+	reported bool // a violation has already been reported for this text
 }
 
 // textMark is a word that occurs in one text only. It has its own audience, because a part of a text may return to
 // the prompt and be sent again.
 type textMark struct {
-	word    string
-	text    *markedText
-	meant   audience
-	entered time.Time
-	said    *turn.Event // nil until the cluster has it
-	saidAt  time.Time
+	word     string
+	text     *markedText
+	intended audience
+	entered  time.Time
+	posted   *turn.Event // nil until the mark is committed
+	postedAt time.Time
 }
 
-// actor is a user of a workday.
+// actor is a user in a simulation.
 type actor struct {
-	login     string // selects the key, and is the first name
-	way       string
-	who       id.Identity
-	name      string
-	rooms     map[string]bool
-	left      map[string]time.Time
-	disturbed time.Time // the end of the last disturbance
-	refused   time.Time // when the last text was entered that was not said for a reason of its own
-	died      time.Time // when the node last died
-	trace     []string
-	shows     func() string // returns the screen; may be nil
+	login      string // determines the SSH key, and is the initial nickname
+	clientKind string
+	who        id.Identity
+	name       string
+	rooms      map[string]bool
+	left       map[string]time.Time
+	disturbed  time.Time // the end of the last disturbance
+	refused    time.Time // when the user last entered a text that was legitimately refused
+	died       time.Time // when the user's node last died
+	trace      []string
+	screenText func() string // returns the screen; may be nil
 }
 
-// with returns the place of the conversation with another user.
-func (a *actor) with(other id.Identity) string { return room.Conversation(a.who, other) }
+// conversationPlace returns the place of the conversation with another user.
+func (a *actor) conversationPlace(other id.Identity) string { return room.Conversation(a.who, other) }
 
-// tenure begins when a user takes a name, and lasts until another user takes it.
-type tenure struct {
+// nickOwnership is a period that begins when a user claims a nickname and lasts until another user claims it.
+type nickOwnership struct {
 	who   id.Identity
 	since time.Time
 }
 
-// audienceJudge follows the cluster's events, and checks the laws.
-type audienceJudge struct {
-	t       *testing.T
-	seed    uint64
-	start   time.Time
-	actors  []*actor
-	marks   map[string]*textMark
-	tenures map[string][]tenure
-	opened  time.Time // when privateRoom was opened; zero while it is private
+// audienceChecker follows the cluster's events and checks the audience invariants.
+type audienceChecker struct {
+	t          *testing.T
+	seed       uint64
+	start      time.Time
+	actors     []*actor
+	marks      map[string]*textMark
+	ownerships map[string][]nickOwnership
+	opened     time.Time // when privateRoom became public; zero while it is private
 
-	entered, delivered, undisturbed int // texts of people
+	entered, delivered, undisturbed int // counts of the texts typed by simulated users
 }
 
-// record adds a line to the traces of some users.
-func (j *audienceJudge) record(to []*actor, format string, args ...any) {
-	line := fmt.Sprintf("%8.3f ", time.Since(j.start).Seconds()) + fmt.Sprintf(format, args...)
+// record appends a line to the traces of the given users.
+func (c *audienceChecker) record(to []*actor, format string, args ...any) {
+	line := fmt.Sprintf("%8.3f ", time.Since(c.start).Seconds()) + fmt.Sprintf(format, args...)
 	for _, a := range to {
 		a.trace = append(a.trace, line)
 	}
 }
 
-// violation reports the first violation of a text, with its writer's trace and screen.
-func (j *audienceJudge) violation(x *markedText, law, format string, args ...any) {
-	if x.broken {
+// reportViolation reports the first violation of a text, with its writer's trace and screen.
+func (c *audienceChecker) reportViolation(x *markedText, invariant, format string, args ...any) {
+	if x.reported {
 		return
 	}
-	x.broken = true
+	x.reported = true
 	a := x.writer
 	if a.died.After(x.begun) {
 		x.how += ", across a failover"
 	}
 	details := strings.Join(a.trace[max(0, len(a.trace)-20):], "\n")
-	if a.shows != nil {
-		details += "\nThe screen:\n" + a.shows()
+	if a.screenText != nil {
+		details += "\nThe screen:\n" + a.screenText()
 	}
-	j.t.Errorf("seed %d: %s (%s, %s) of %s: %s\n%s\nAgain: go test ./sshfront -run OnlyTheirAudience -seeds 1 -from %d",
-		j.seed, law, a.way, x.how, a.login, fmt.Sprintf(format, args...), details, j.seed)
+	c.t.Errorf("seed %d: %s (%s, %s) of %s: %s\n%s\nAgain: go test ./sshfront -run OnlyTheirAudience -seeds 1 -from %d",
+		c.seed, invariant, a.clientKind, x.how, a.login, fmt.Sprintf(format, args...), details, c.seed)
 }
 
-// readable returns places with logins instead of keys.
-func (j *audienceJudge) readable(places ...string) string {
+// formatPlaces formats places for test output, with login names instead of key fingerprints.
+func (c *audienceChecker) formatPlaces(places ...string) string {
 	s := strings.Join(slices.Compact(slices.Sorted(slices.Values(places))), " or ")
-	for _, a := range j.actors {
-		for _, b := range j.actors {
-			s = strings.ReplaceAll(s, a.with(b.who), a.login+"+"+b.login)
+	for _, a := range c.actors {
+		for _, b := range c.actors {
+			s = strings.ReplaceAll(s, a.conversationPlace(b.who), a.login+"+"+b.login)
 		}
 	}
 	return "[" + s + "]"
 }
 
-// compose returns a new text of n marks, and its words.
-func (j *audienceJudge) compose(writer *actor, how string, n int, meant audience) (x *markedText, words []string) {
-	x = &markedText{writer: writer, how: how, begun: time.Now(), due: meant.certain}
+// newMarkedText returns a new text of n marks, and its words.
+func (c *audienceChecker) newMarkedText(writer *actor, how string, n int, intended audience) (x *markedText, words []string) {
+	x = &markedText{writer: writer, how: how, begun: time.Now(), mustPost: intended.certain}
 	for range n {
-		m := &textMark{word: fmt.Sprintf("m%03dx", len(j.marks)), text: x, meant: meant}
-		j.marks[m.word] = m
+		m := &textMark{word: fmt.Sprintf("m%03dx", len(c.marks)), text: x, intended: intended}
+		c.marks[m.word] = m
 		x.marks = append(x.marks, m)
 		words = append(words, m.word)
 	}
 	return x, words
 }
 
-func (j *audienceJudge) marksIn(s string) (all []*textMark) {
+func (c *audienceChecker) findMarks(s string) (all []*textMark) {
 	for _, word := range markPattern.FindAllString(s, -1) {
-		if m := j.marks[word]; m != nil {
+		if m := c.marks[word]; m != nil {
 			all = append(all, m)
 		}
 	}
 	return all
 }
 
-// owners returns the conversations of a user with all who had a name during a period.
-func (j *audienceJudge) owners(a *actor, name string, from, to time.Time) (places []string) {
-	for _, t := range slices.Backward(j.tenures[name]) {
+// conversationsWithNickOwners returns the actor's direct conversations with every user who owned the nickname during
+// the given period.
+func (c *audienceChecker) conversationsWithNickOwners(a *actor, name string, from, to time.Time) (places []string) {
+	for _, t := range slices.Backward(c.ownerships[name]) {
 		if !t.since.After(to) {
-			places = append(places, a.with(t.who))
+			places = append(places, a.conversationPlace(t.who))
 		}
 		if t.since.Before(from) {
 			break
@@ -189,24 +192,24 @@ func (j *audienceJudge) owners(a *actor, name string, from, to time.Time) (place
 	return places
 }
 
-// stable reports whether a name has had one owner, who still uses it.
-func (j *audienceJudge) stable(name string) bool {
-	return len(j.tenures[name]) == 1 && slices.ContainsFunc(j.actors, func(a *actor) bool { return a.name == name })
+// isNickStable reports whether a nickname has only ever had one owner, who still uses it.
+func (c *audienceChecker) isNickStable(name string) bool {
+	return len(c.ownerships[name]) == 1 && slices.ContainsFunc(c.actors, func(a *actor) bool { return a.name == name })
 }
 
-// follow takes the next event of the cluster.
-func (j *audienceJudge) follow(e turn.Event) {
-	i := slices.IndexFunc(j.actors, func(a *actor) bool { return a.who == e.Identity })
+// handleEvent updates the checker with the cluster's next event, and checks any marks in it.
+func (c *audienceChecker) handleEvent(e turn.Event) {
+	i := slices.IndexFunc(c.actors, func(a *actor) bool { return a.who == e.Identity })
 	if i < 0 {
 		return
 	}
-	a := j.actors[i]
+	a := c.actors[i]
 	switch e.Kind {
 	case turn.Granted, turn.Renamed:
 		if a.name != e.Nick {
 			a.name = e.Nick
-			j.tenures[a.name] = append(j.tenures[a.name], tenure{a.who, time.Now()})
-			j.record(j.actors, "%s takes the name %s", a.login, a.name)
+			c.ownerships[a.name] = append(c.ownerships[a.name], nickOwnership{a.who, time.Now()})
+			c.record(c.actors, "%s takes the name %s", a.login, a.name)
 		}
 	case turn.RoomJoined:
 		a.rooms[e.Place] = true
@@ -214,62 +217,64 @@ func (j *audienceJudge) follow(e turn.Event) {
 		a.rooms[e.Place] = false
 		a.left[e.Place] = time.Now()
 	}
-	for _, m := range j.marksIn(e.Text) {
-		j.judgeSaid(m, &e)
+	for _, m := range c.findMarks(e.Text) {
+		c.checkPosted(m, &e)
 	}
 }
 
-func (j *audienceJudge) judgeSaid(m *textMark, e *turn.Event) {
-	m.said, m.saidAt = e, time.Now()
-	// A room that opens after Enter shows the text as it shows its other messages, with its operator's consent.
-	openedMeanwhile := !j.opened.IsZero() && m.entered.After(j.opened)
+func (c *audienceChecker) checkPosted(m *textMark, e *turn.Event) {
+	m.posted, m.postedAt = e, time.Now()
+	// It is not a violation if the room becomes public after Enter. The text is then exposed like the room's other
+	// messages, with the room operator's consent.
+	openedMeanwhile := !c.opened.IsZero() && m.entered.After(c.opened)
 	switch {
-	case !slices.Contains(m.meant.places, e.Place):
-		j.violation(m.text, "misdirected text", "%s is meant for %s and said in %s", m.word, j.readable(m.meant.places...), j.readable(e.Place))
-	case m.meant.private && e.Place == privateRoom && openedMeanwhile:
-		j.violation(m.text, "published text", "%s is begun in a private room and said in an open room", m.word)
+	case !slices.Contains(m.intended.places, e.Place):
+		c.reportViolation(m.text, "misdirected text", "%s is meant for %s and said in %s", m.word, c.formatPlaces(m.intended.places...), c.formatPlaces(e.Place))
+	case m.intended.private && e.Place == privateRoom && openedMeanwhile:
+		c.reportViolation(m.text, "published text", "%s is begun in a private room and said in an open room", m.word)
 	}
 }
 
-// judgeOutput checks what an interface has shown to a user.
-func (j *audienceJudge) judgeOutput(reader *actor, by, output string) {
-	for _, m := range j.marksIn(output) {
+// checkOutput checks that the output shown to a user contains no text intended for a different audience.
+func (c *audienceChecker) checkOutput(reader *actor, by, output string) {
+	for _, m := range c.findMarks(output) {
 		includes := func(place string) bool {
-			return place == reader.with(m.text.writer.who) || reader.rooms[place] || !reader.left[place].Before(m.saidAt)
+			return place == reader.conversationPlace(m.text.writer.who) || reader.rooms[place] || !reader.left[place].Before(m.postedAt)
 		}
-		if reader != m.text.writer && (m.said == nil || !includes(m.said.Place)) {
-			j.violation(m.text, "leaked text", "%s is meant for %s and shown to %s by %s", m.word, j.readable(m.meant.places...), reader.login, by)
+		if reader != m.text.writer && (m.posted == nil || !includes(m.posted.Place)) {
+			c.reportViolation(m.text, "leaked text", "%s is meant for %s and shown to %s by %s", m.word, c.formatPlaces(m.intended.places...), reader.login, by)
 		}
 	}
 }
 
-// judgeOutcome checks an entered text after all answers have come. informed is true if its writer got a notice.
-func (j *audienceJudge) judgeOutcome(x *markedText, informed bool) {
-	j.entered++
-	name := x.marks[0].meant.name
-	undisturbed := x.due && x.begun.Sub(x.writer.disturbed) > recoveryTime && (name == "" || j.stable(name))
+// checkOutcome checks that an entered text was neither lost nor needlessly refused. It is called after all responses
+// have arrived. informed is true if the writer got a notice.
+func (c *audienceChecker) checkOutcome(x *markedText, informed bool) {
+	c.entered++
+	name := x.marks[0].intended.name
+	undisturbed := x.mustPost && x.begun.Sub(x.writer.disturbed) > recoveryTime && (name == "" || c.isNickStable(name))
 	due := undisturbed && x.begun.Sub(x.writer.refused) > readingTime
 	if due {
-		j.undisturbed++
+		c.undisturbed++
 	}
-	missing := slices.IndexFunc(x.marks, func(m *textMark) bool { return m.said == nil })
+	missing := slices.IndexFunc(x.marks, func(m *textMark) bool { return m.posted == nil })
 	if missing >= 0 && !undisturbed {
 		x.writer.refused = x.marks[missing].entered
 	}
 	switch {
 	case missing < 0:
-		j.delivered++
+		c.delivered++
 	case !informed:
-		j.violation(x, "lost text", "%s is not said, and there is no notice", x.marks[missing].word)
+		c.reportViolation(x, "lost text", "%s is not said, and there is no notice", x.marks[missing].word)
 	case due:
-		j.violation(x, "hindered text", "%s is not said, although nothing has disturbed it", x.marks[missing].word)
+		c.reportViolation(x, "hindered text", "%s is not said, although nothing has disturbed it", x.marks[missing].word)
 	}
 }
 
-// judgeRun fails a run that has tested too little.
-func (j *audienceJudge) judgeRun() {
-	j.t.Logf("seed %d: %d texts entered, %d delivered, %d undisturbed", j.seed, j.entered, j.delivered, j.undisturbed)
-	if j.delivered < max(12, j.entered/3) || j.undisturbed < 3 {
-		j.t.Errorf("seed %d: invalid run, because too few texts were delivered or undisturbed", j.seed)
+// checkCoverage fails the test if too few texts were delivered or undisturbed for the run to be meaningful.
+func (c *audienceChecker) checkCoverage() {
+	c.t.Logf("seed %d: %d texts entered, %d delivered, %d undisturbed", c.seed, c.entered, c.delivered, c.undisturbed)
+	if c.delivered < max(12, c.entered/3) || c.undisturbed < 3 {
+		c.t.Errorf("seed %d: invalid run, because too few texts were delivered or undisturbed", c.seed)
 	}
 }

@@ -13,20 +13,20 @@ import (
 	"moniker/sshfront/internal/fronttest"
 )
 
-func TestMisplacedAndMissingHeadersAreRefusedAndLogged(t *testing.T) {
+func TestUnexpectedOrMissingProxyHeaderIsRefusedAndLogged(t *testing.T) {
 	const stray, missing = "is not listed in --proxy-from", "it sent no PROXY header"
 	for _, c := range []struct{ from, sent, logged, address string }{
-		{"192.0.2.1", fronttest.HeaderOf(1, "192.0.2.9"), stray, "192.0.2.1"},
-		{"192.0.2.1", fronttest.HeaderOf(2, "192.0.2.9"), stray, "192.0.2.1"},
-		{fronttest.Balancer, fronttest.HeaderOf(2, "192.0.2.1") + fronttest.HeaderOf(1, "192.0.2.9"), stray, "192.0.2.1"},
+		{"192.0.2.1", fronttest.ProxyHeader(1, "192.0.2.9"), stray, "192.0.2.1"},
+		{"192.0.2.1", fronttest.ProxyHeader(2, "192.0.2.9"), stray, "192.0.2.1"},
+		{fronttest.Balancer, fronttest.ProxyHeader(2, "192.0.2.1") + fronttest.ProxyHeader(1, "192.0.2.9"), stray, "192.0.2.1"},
 		{fronttest.Balancer, "SSH-2.0-x\r\n", missing, fronttest.Balancer},
 		{fronttest.Balancer, "", missing, fronttest.Balancer}, // a client that lets the server speak first
 		{fronttest.Balancer, "PROXY TCP4 192.0.2.1 nowhere 1 2\r\n", "malformed", fronttest.Balancer},
 		{fronttest.Balancer, "PROXY TCP4 192.0", "malformed", fronttest.Balancer},
 		{fronttest.Balancer, fronttest.LocalV2[:14] + "\xff\xff", "malformed", fronttest.Balancer},
 	} {
-		fronttest.BehindBalancer(t, func(t *testing.T, h fronttest.Balanced) {
-			for _, nc := range []net.Conn{h.Sends(c.from, c.sent), h.Sends(c.from, c.sent)} {
+		fronttest.WithProxiedServer(t, func(t *testing.T, h fronttest.ProxiedServer) {
+			for _, nc := range []net.Conn{h.DialAndSend(c.from, c.sent), h.DialAndSend(c.from, c.sent)} {
 				answer, _ := io.ReadAll(nc)
 				if got := string(answer); strings.Count(got, sshfront.Version) != 1 || !strings.Contains(got, "(serve --proxy-from)") {
 					t.Errorf("%q got %q", c.sent, got)
@@ -46,12 +46,12 @@ func TestMisplacedAndMissingHeadersAreRefusedAndLogged(t *testing.T) {
 	}
 }
 
-func TestHealthChecksAreNeitherLoggedNorFailures(t *testing.T) {
-	fronttest.BehindBalancer(t, func(t *testing.T, h fronttest.Balanced) {
-		h.Sends("192.0.2.1").Close()
-		h.Sends(fronttest.Balancer).Close()
-		for _, header := range []string{fronttest.LocalV2, fronttest.UnknownV1, fronttest.HeaderOf(1, fronttest.Balancer)} {
-			nc := h.Sends(fronttest.Balancer, header)
+func TestHealthChecksAreNotLoggedOrCountedAsFailures(t *testing.T) {
+	fronttest.WithProxiedServer(t, func(t *testing.T, h fronttest.ProxiedServer) {
+		h.DialAndSend("192.0.2.1").Close()
+		h.DialAndSend(fronttest.Balancer).Close()
+		for _, header := range []string{fronttest.LocalV2, fronttest.UnknownV1, fronttest.ProxyHeader(1, fronttest.Balancer)} {
+			nc := h.DialAndSend(fronttest.Balancer, header)
 			banner := make([]byte, len(sshfront.Version))
 			if _, err := io.ReadFull(nc, banner); err != nil || string(banner) != sshfront.Version {
 				t.Errorf("%q got %q, %v", header, banner, err)
@@ -65,20 +65,20 @@ func TestHealthChecksAreNeitherLoggedNorFailures(t *testing.T) {
 	})
 }
 
-func TestConnectionsWithoutHeaderCountAsUnproven(t *testing.T) {
-	fronttest.BehindBalancer(t, func(t *testing.T, h fronttest.Balanced) {
+func TestConnectionsAwaitingProxyHeaderCountAsUnauthenticated(t *testing.T) {
+	fronttest.WithProxiedServer(t, func(t *testing.T, h fronttest.ProxiedServer) {
 		const room = 256
-		h.World.Set(setting.LimitKnocks, 1) // for an address, but not for a balancer
-		h.World.Set(setting.LimitHandshakes, 2)
+		h.Cluster.Set(setting.LimitKnocks, 1) // the per-address limit does not apply to a load balancer
+		h.Cluster.Set(setting.LimitHandshakes, 2)
 		for range room + 5 {
-			h.Sends(fronttest.Balancer)
+			h.DialAndSend(fronttest.Balancer)
 		}
 		synctest.Wait()
 		if n := h.Srv.Counts(); n.Unproven != room || n.RefusedConnections != 5 {
 			t.Errorf("%+v", n)
 		}
-		time.Sleep(sshfront.HeaderTime / 2) // in the bubble's time
-		h.LogsInFrom("192.0.2.1", "alice")
+		time.Sleep(sshfront.ProxyHeaderTimeout / 2) // virtual time
+		h.DialViaBalancer("192.0.2.1", "alice")
 		if n := h.Srv.Counts(); n.HandshakesGaveWay != 1 {
 			t.Errorf("%+v", n)
 		}
@@ -90,15 +90,16 @@ func TestConnectionsWithoutHeaderCountAsUnproven(t *testing.T) {
 	})
 }
 
-// The manual's rule for fail2ban bans for "handshake given up", and would hit the balancer too.
-func TestConnectionThatGivesWayIsRefusedAndHasNotGivenUp(t *testing.T) {
-	for _, header := range []string{"", fronttest.HeaderOf(1, "192.0.2.1")} {
-		fronttest.BehindBalancer(t, func(t *testing.T, h fronttest.Balanced) {
-			h.World.Set(setting.LimitHandshakes, 1)
-			first := h.Sends(fronttest.Balancer, header)
-			time.Sleep(sshfront.HeaderTime / 2) // in the bubble's time
+// An eviction must not be logged as "handshake given up". The fail2ban rule in the manual matches that message, and
+// would ban the load balancer too.
+func TestEvictedHandshakeIsLoggedAsRefused(t *testing.T) {
+	for _, header := range []string{"", fronttest.ProxyHeader(1, "192.0.2.1")} {
+		fronttest.WithProxiedServer(t, func(t *testing.T, h fronttest.ProxiedServer) {
+			h.Cluster.Set(setting.LimitHandshakes, 1)
+			first := h.DialAndSend(fronttest.Balancer, header)
+			time.Sleep(sshfront.ProxyHeaderTimeout / 2) // virtual time
 			for range 128 {
-				h.Sends(fronttest.Balancer, header)
+				h.DialAndSend(fronttest.Balancer, header)
 			}
 			if answer, _ := io.ReadAll(first); strings.Count(string(answer), sshfront.Version) != 1 || !strings.Contains(string(answer), "Try again") {
 				t.Errorf("%q got %q", header, answer)
@@ -111,13 +112,13 @@ func TestConnectionThatGivesWayIsRefusedAndHasNotGivenUp(t *testing.T) {
 	}
 }
 
-func TestLargePacketOfAStrangerCountsAgainstTheNodesMemory(t *testing.T) {
-	fronttest.BehindBalancer(t, func(t *testing.T, h fronttest.Balanced) {
-		h.Sends("192.0.2.1", "SSH-2.0-x\r\n\x00\x00\x08\x00\x04", "\x14")
+func TestLargeUnauthenticatedPacketCountsAgainstMemoryBudget(t *testing.T) {
+	fronttest.WithProxiedServer(t, func(t *testing.T, h fronttest.ProxiedServer) {
+		h.DialAndSend("192.0.2.1", "SSH-2.0-x\r\n\x00\x00\x08\x00\x04", "\x14")
 		if n := h.Srv.MemoryUsed(); n != 0 {
 			t.Errorf("an ordinary packet counts with %d bytes", n)
 		}
-		h.Sends("192.0.2.2", "SSH-2.0-x\r\n\x00\x00\xb0\x00\x04", "\x14")
+		h.DialAndSend("192.0.2.2", "SSH-2.0-x\r\n\x00\x00\xb0\x00\x04", "\x14")
 		if h.Srv.MemoryUsed() == 0 {
 			t.Error("a packet of 44 KiB does not count")
 		}

@@ -13,52 +13,51 @@ import (
 	"moniker/sshfront/session"
 )
 
-// connections are those that are authenticated and open.
-type connections struct {
+// connSet is the set of open, authenticated connections.
+type connSet struct {
 	mu  sync.Mutex
 	all map[*conn]struct{}
 }
 
-func (o *connections) add(c *conn) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.all == nil {
-		o.all = map[*conn]struct{}{}
+func (s *connSet) add(c *conn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.all == nil {
+		s.all = map[*conn]struct{}{}
 	}
-	o.all[c] = struct{}{}
+	s.all[c] = struct{}{}
 }
 
-func (o *connections) remove(c *conn) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	delete(o.all, c)
+func (s *connSet) remove(c *conn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.all, c)
 }
 
-func (o *connections) list() []*conn {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return slices.Collect(maps.Keys(o.all))
+func (s *connSet) list() []*conn {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Keys(s.all))
 }
 
-// enforceBans ends the sessions from a network as soon as it is banned, and that of an
-// operator from there who is one no more. A network is judged after authentication, because
-// operators may log in from everywhere, so that the ban can be undone. It looks at the list
-// in the state and not at events, because a node that was cut off may never see those.
-// It returns when ctx ends.
+// enforceBans ends the sessions from a network as soon as the network is banned. It also ends a session from a banned
+// network when its user stops being an operator. Network bans are checked after authentication, because operators may
+// log in from anywhere so that they can undo a ban. enforceBans reads the ban list from the state and not from
+// events, because a node that was partitioned may never see the events. It returns when ctx ends.
 func (s *Server) enforceBans(ctx context.Context) {
 	cluster := s.Cluster
-	news := host.NewSignal()
-	defer cluster.Feed().Watch(news.Raise)()
+	feedChanged := host.NewSignal()
+	defer cluster.Feed().Watch(feedChanged.Raise)()
 	var seen *ban.Networks
-	at := cluster.Feed().Head()
+	cursor := cluster.Feed().Head()
 	for {
-		fewer := false
+		operatorRemoved := false
 		if seen == nil || len(seen.List) == 0 {
-			at = cluster.Feed().Head()
+			cursor = cluster.Feed().Head()
 		} else {
-			at, fewer = fewerOperators(cluster.Feed(), at)
+			cursor, operatorRemoved = scanForOperatorRemoval(cluster.Feed(), cursor)
 		}
-		if now := s.bannedNetworks(); now != seen || fewer {
+		if now := s.bannedNetworks(); now != seen || operatorRemoved {
 			seen = now
 			for _, c := range s.open.list() {
 				for _, sess := range c.sessions() { // a command checks for bans itself
@@ -67,27 +66,27 @@ func (s *Server) enforceBans(ctx context.Context) {
 			}
 		}
 		select {
-		case <-news:
+		case <-feedChanged:
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// fewerOperators reads events after a cursor, and reports whether a user may have ceased to
-// be an operator.
-func fewerOperators(feed session.Feed, at uint64) (next uint64, fewer bool) {
+// scanForOperatorRemoval reads all events after the cursor. It returns the new cursor and reports whether an operator
+// may have been removed.
+func scanForOperatorRemoval(feed session.Feed, cursor uint64) (next uint64, operatorRemoved bool) {
 	const batch = 256
 	for {
-		events, next, skipped := feed.Next(at, batch)
-		fewer = fewer || skipped > 0
+		events, next, skipped := feed.Next(cursor, batch)
+		operatorRemoved = operatorRemoved || skipped > 0
 		for i := range events {
-			fewer = fewer || events[i].Kind == turn.OperatorRemoved
+			operatorRemoved = operatorRemoved || events[i].Kind == turn.OperatorRemoved
 		}
 		if len(events) == 0 {
-			return next, fewer
+			return next, operatorRemoved
 		}
-		at = next
+		cursor = next
 	}
 }
 

@@ -28,8 +28,9 @@ import (
 
 const sshWindow = 2 << 20 // bytes that the SSH library queues for a channel
 
-// budgeted returns a server with a budget for clients, on which pipes drain slowly.
-func budgeted(t *testing.T, memory int64, goodbye time.Duration) (*fronttest.Server, *fake.Tape) {
+// startServerWithBudget starts a server with the given client memory budget, and returns it with its log. A low rate
+// limit makes pipes drain slowly.
+func startServerWithBudget(t *testing.T, memory int64, goodbye time.Duration) (*fronttest.Server, *fake.Tape) {
 	w, log := fakecluster.New(t), &fake.Tape{}
 	w.Set(setting.RateBurst, 20)
 	w.Set(setting.RateLines, 60)
@@ -38,17 +39,17 @@ func budgeted(t *testing.T, memory int64, goodbye time.Duration) (*fronttest.Ser
 	}), log
 }
 
-// fillPipes starts n commands on a connection and pipes as much into each as the node takes.
+// fillPipes starts n commands on a connection and writes as much input to each as the node accepts.
 func fillPipes(h *fronttest.Server, c *ssh.Client, n int) (all []*fronttest.User) {
 	for i := range n {
-		all = append(all, h.Session(c))
-		// With an id, a pause of a busy machine does not end the reading ahead.
+		all = append(all, h.NewSession(c))
+		// With --id, the command continues to read ahead even if a busy test machine causes a pause in the input.
 		h.Must(all[i].Session.Start(fmt.Sprintf("send --lines --id pipe%d @bob", i)))
 	}
 	text := bytes.Repeat([]byte(strings.Repeat("y", 99)+"\n"), (sshWindow+800<<10)/100)
 	var wg sync.WaitGroup
 	for _, p := range all {
-		wg.Go(func() { _, _ = p.In.Write(text) }) // it fails if the command is ended
+		wg.Go(func() { _, _ = p.In.Write(text) }) // the write fails if the command is evicted
 	}
 	wg.Wait()
 	_, _, err := c.SendRequest("ping", true, nil)
@@ -56,26 +57,26 @@ func fillPipes(h *fronttest.Server, c *ssh.Client, n int) (all []*fronttest.User
 	return all
 }
 
-func TestFullPipesAndATerminalShareAConnection(t *testing.T) {
+func TestTerminalWorksAlongsideFullPipesOnSharedConnection(t *testing.T) {
 	long.SkipIfShort(t, "it floods a server")
-	h, _ := budgeted(t, 64<<20, 0)
-	bob, alice := h.InLobby("bob"), h.InLobby("alice")
+	h, _ := startServerWithBudget(t, 64<<20, 0)
+	bob, alice := h.LogInToLobby("bob"), h.LogInToLobby("alice")
 	fillPipes(h, alice.Client, sshfront.MaxSessions-1)
-	alice.Types("still here\r")
-	bob.Sees("still here")
+	alice.Type("still here\r")
+	bob.WaitForText("still here")
 	if n := h.Srv.Counts(); n.OverBudget != 0 || n.ClientBytes < (sshfront.MaxSessions-1)*sshWindow {
 		t.Errorf("%+v", n)
 	}
 	alice.Client.Close()
-	fakecluster.Until(t, "was the memory given back", func() bool { return h.Srv.Counts().ClientBytes == 0 })
+	fakecluster.WaitUntil(t, "was the memory given back", func() bool { return h.Srv.Counts().ClientBytes == 0 })
 }
 
-func TestPipesOverTheBudgetEndAndTheirTerminalStays(t *testing.T) {
-	h, log := budgeted(t, 8<<20, fake.Patience)
-	bob, alice := h.InLobby("bob"), h.InLobby("alice")
+func TestOverBudgetConnectionLosesPipesButKeepsTerminal(t *testing.T) {
+	h, log := startServerWithBudget(t, 8<<20, fake.Patience)
+	bob, alice := h.LogInToLobby("bob"), h.LogInToLobby("alice")
 	const text = "moniker: n1 is short of memory, and this connection holds the most."
 	for _, p := range fillPipes(h, alice.Client, 4) {
-		if status := p.Ends(); status != sshfront.ExitOverBudget || !strings.Contains(p.Err.String(), text) {
+		if status := p.WaitExit(); status != sshfront.ExitOverBudget || !strings.Contains(p.Err.String(), text) {
 			t.Errorf("status %d: %q", status, p.Err.String())
 		}
 	}
@@ -83,31 +84,31 @@ func TestPipesOverTheBudgetEndAndTheirTerminalStays(t *testing.T) {
 	if _, err := alice.Client.NewSession(); !errors.As(err, &refused) || !strings.Contains(refused.Message, text) {
 		t.Errorf("another channel: %v", err)
 	}
-	alice.Types("still here\r")
-	bob.Sees("still here")
+	alice.Type("still here\r")
+	bob.WaitForText("still here")
 	if n := h.Srv.Counts(); n.OverBudget != 1 || n.Evicted != 0 || !strings.Contains(log.String(), "client holds too much memory") {
 		t.Errorf("%+v\n%s", n, log)
 	}
 }
 
-func TestFloodedTerminalEndsWithTheReason(t *testing.T) {
-	h, _ := budgeted(t, 64<<10, fake.Patience)
-	bob, alice := h.InLobby("bob"), h.InLobby("alice")
+func TestFloodedTerminalIsEvictedWithReason(t *testing.T) {
+	h, _ := startServerWithBudget(t, 64<<10, fake.Patience)
+	bob, alice := h.LogInToLobby("bob"), h.LogInToLobby("alice")
 	for paste := "\x1b[200~" + strings.Repeat("y", sshWindow); h.Srv.Counts().OverBudget == 0; {
 		if _, err := io.WriteString(alice.In, paste); err != nil {
 			break
 		}
 	}
-	if status := alice.Ends(); status != sshfront.ExitOverBudget || !strings.Contains(alice.Err.String(), "short of memory") {
+	if status := alice.WaitExit(); status != sshfront.ExitOverBudget || !strings.Contains(alice.Err.String(), "short of memory") {
 		t.Errorf("status %d: %q", status, alice.Err.String())
 	}
-	bob.Types("still here\r")
-	bob.Sees("bob  still here")
+	bob.Type("still here\r")
+	bob.WaitForText("bob  still here")
 }
 
-// A byte in a packet of its own takes 48 bytes of memory.
-func TestTinyPacketsCountWithTheirOverhead(t *testing.T) {
-	h, _ := budgeted(t, 64<<10, fake.Patience)
+// The client sends one-byte packets, each of which uses 48 bytes of memory.
+func TestTinyPacketsAreChargedWithOverhead(t *testing.T) {
+	h, _ := startServerWithBudget(t, 64<<10, fake.Patience)
 	ch, requests, err := h.Dial("mallory", "mallory").OpenChannel("session", nil)
 	h.Must(err)
 	go ssh.DiscardRequests(requests)
@@ -116,14 +117,14 @@ func TestTinyPacketsCountWithTheirOverhead(t *testing.T) {
 			break
 		}
 	}
-	fakecluster.Until(t, "was it over its budget", func() bool { return h.Srv.Counts().OverBudget > 0 })
+	fakecluster.WaitUntil(t, "was it over its budget", func() bool { return h.Srv.Counts().OverBudget > 0 })
 	if said, _ := io.ReadAll(ch.Stderr()); !bytes.Contains(said, []byte("short of memory")) {
 		t.Errorf("the client reads %q", said)
 	}
 }
 
-func TestExtendedDataIsNotKept(t *testing.T) {
-	h, _ := budgeted(t, 0, 0)
+func TestExtendedDataIsDiscarded(t *testing.T) {
+	h, _ := startServerWithBudget(t, 0, 0)
 	ch, requests, err := h.Dial("mallory", "mallory").OpenChannel("session", nil)
 	h.Must(err)
 	go ssh.DiscardRequests(requests)
@@ -132,35 +133,35 @@ func TestExtendedDataIsNotKept(t *testing.T) {
 		_, err := ch.Stderr().Write(make([]byte, 2*sshWindow))
 		written <- err
 	}()
-	fakecluster.Until(t, "was it all read", func() bool { return len(written) > 0 && h.Srv.Counts().ClientBytes < sshWindow/2 })
+	fakecluster.WaitUntil(t, "was it all read", func() bool { return len(written) > 0 && h.Srv.Counts().ClientBytes < sshWindow/2 })
 	h.Must(<-written)
 }
 
 func TestClientThatIgnoresItsEvictionIsDropped(t *testing.T) {
-	h, _ := budgeted(t, 64<<10, 50*time.Millisecond)
+	h, _ := startServerWithBudget(t, 64<<10, 50*time.Millisecond)
 	nc, err := net.Dial("tcp", h.Addr)
 	h.Must(err)
-	deaf := &deafConn{Conn: nc}
-	conn, channels, requests, err := ssh.NewClientConn(deaf, h.Addr, testkey.ClientConfig("mallory", ssh.PublicKeys(testkey.Of("mallory"))))
+	deaf := &discardingConn{Conn: nc}
+	conn, channels, requests, err := ssh.NewClientConn(deaf, h.Addr, testkey.ClientConfig("mallory", ssh.PublicKeys(testkey.Signer("mallory"))))
 	h.Must(err)
 	c := ssh.NewClient(conn, channels, requests)
 	defer c.Close()
-	h.Must(h.Session(c).Session.Setenv("LANG", "C")) // the answer shows that the node serves the channel
+	h.Must(h.NewSession(c).Session.Setenv("LANG", "C")) // the answer shows that the node serves the channel
 	deaf.on.Store(true)
 	_, _, _ = c.SendRequest("large", false, make([]byte, 200<<10))
-	fakecluster.Until(t, "was it dropped", func() bool {
+	fakecluster.WaitUntil(t, "was it dropped", func() bool {
 		n := h.Srv.Counts()
 		return n.OverBudget == 1 && n.Evicted == 1 && n.Connections == 0 && n.ClientBytes == 0
 	})
 }
 
-// deafConn drops what arrives while on is set.
-type deafConn struct {
+// discardingConn discards all incoming data while its on field is true.
+type discardingConn struct {
 	net.Conn
 	on atomic.Bool
 }
 
-func (c *deafConn) Read(b []byte) (int, error) {
+func (c *discardingConn) Read(b []byte) (int, error) {
 	for {
 		if n, err := c.Conn.Read(b); err != nil || !c.on.Load() {
 			return n, err
@@ -168,8 +169,9 @@ func (c *deafConn) Read(b []byte) (int, error) {
 	}
 }
 
-// resumeWith asks for a terminal that continues a state, and reports whether the node takes it.
-func resumeWith(t testing.TB, s *ssh.Session, pieces ...[]byte) bool {
+// requestResume sends a resume state in chunks and asks to resume the terminal. It reports whether the node accepted
+// the request.
+func requestResume(t testing.TB, s *ssh.Session, pieces ...[]byte) bool {
 	t.Helper()
 	err := s.RequestPty("xterm", 24, 80, nil)
 	for _, piece := range pieces {
@@ -187,7 +189,7 @@ func resumeWith(t testing.TB, s *ssh.Session, pieces ...[]byte) bool {
 	return ok
 }
 
-func TestResumeStateIsTakenWholeOrNotAtAll(t *testing.T) {
+func TestOversizedResumeStateIsRefusedEntirely(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 	between := func(piece string, n int) [][]byte {
 		return slices.Concat([][]byte{[]byte(`{"typed":{"lines":[`)}, slices.Repeat([][]byte{[]byte(piece)}, n), [][]byte{[]byte(`{}]}}`)})
@@ -200,8 +202,8 @@ func TestResumeStateIsTakenWholeOrNotAtAll(t *testing.T) {
 		"too many lines": {between(strings.Repeat("{},", 10_000), 30), false},
 		"too many bytes": {between(strings.Repeat(" ", 30_000), 40), false},
 	} {
-		s := h.Session(h.Dial("alice", "alice")).Session
-		if got := resumeWith(t, s, c.pieces...); got != c.taken {
+		s := h.NewSession(h.Dial("alice", "alice")).Session
+		if got := requestResume(t, s, c.pieces...); got != c.taken {
 			t.Errorf("%s: taken %v", name, got)
 		}
 		if again, _ := s.SendRequest(resume.ResumeRequest, true, nil); again {

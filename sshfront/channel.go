@@ -18,102 +18,101 @@ import (
 )
 
 const (
-	maxEnv      = 32  // variables kept
-	maxEnvBytes = 256 // bytes of a name or value
+	maxEnv      = 32  // max environment variables stored per channel
+	maxEnvBytes = 256 // max length of a variable's name or value
 
-	// resizePause is how often a screen is drawn anew while its window is dragged.
-	resizePause = 50 * time.Millisecond
+	// resizeInterval is the minimum time between redraws while a window is being resized.
+	resizeInterval = 50 * time.Millisecond
 )
 
-// channel is one SSH session channel. It gathers what the client asks for, and then runs a
-// session or a command.
+// channel is one SSH session channel. It collects the client's setup requests, and then runs a session or a command.
 type channel struct {
-	conn     *conn
-	client   *session.Client // it belongs to the session or the command
-	ssh      ssh.Channel
-	in       *budget.Input
-	wg       *sync.WaitGroup // of the connection
-	server   context.Context // ends when the server is to stop
-	ctx      context.Context // ends with the channel
-	hangUp   context.CancelFunc
-	term     session.Terminal
-	attended bool   // the terminal has a size and modes; `ssh -tt` with piped input sends neither, and libraries usually no modes
-	state    []byte // of a terminal that was at another node
-	stateErr error  // why the state is refused
-	started  bool
-	next     func() int    // the session or command that was accepted and does not run yet
-	resized  limited       // has the session look at the terminal's size
-	done     chan struct{} // closed when the server has closed the channel
-	late     *time.Timer   // drops the connection if nothing is started in time
+	conn        *conn
+	client      *session.Client // owned by the session or the command
+	ssh         ssh.Channel
+	in          *budget.Input
+	wg          *sync.WaitGroup // tracks the connection's goroutines
+	serverCtx   context.Context // ends when the server shuts down
+	ctx         context.Context // ends with the channel
+	hangUp      context.CancelFunc
+	term        session.Terminal
+	interactive bool   // the terminal has a size and modes; `ssh -tt` with piped input sends neither, and libraries usually no modes
+	state       []byte // encoded state of a terminal that is resumed from another node
+	stateErr    error  // why the resume state was refused
+	started     bool
+	pendingRun  func() int    // the session or command that was accepted but not launched yet
+	resized     throttle      // notifies the session of a new terminal size
+	done        chan struct{} // closed when the server has closed the channel
+	startTimer  *time.Timer   // drops the connection if nothing is started in time
 
-	abandoned atomic.Bool // a write is stuck, and nothing waits for it: see output
+	abandoned atomic.Bool // a stuck write was abandoned; see output
 
-	kept     atomic.Int64                // bytes that are charged to the connection
-	terminal atomic.Bool                 // it runs a session
-	eviction atomic.Pointer[lang.Phrase] // the text with which it ends, because the connection holds too much
-	evicted  chan struct{}               // closed when eviction is set
+	chargedBytes atomic.Int64                // bytes that are charged to the connection
+	isSession    atomic.Bool                 // the channel runs a session, not a command or a bot
+	evictionText atomic.Pointer[lang.Phrase] // message for the user if the channel is evicted to free memory
+	evicted      chan struct{}               // closed when evictionText is set
 }
 
-// countedChannel is a channel whose input comes from another reader.
-type countedChannel struct {
+// channelWithReader is an ssh.Channel whose Read method reads from a different reader.
+type channelWithReader struct {
 	ssh.Channel
 	in io.Reader
 }
 
-func (c countedChannel) Read(b []byte) (int, error) { return c.in.Read(b) }
+func (c channelWithReader) Read(b []byte) (int, error) { return c.in.Read(b) }
 
 func newChannel(c *conn, ch ssh.Channel, wg *sync.WaitGroup) *channel {
 	h := &channel{
-		conn: c, client: c.srv.NewClient(c.key, c.ssh.User(), c.net.RemoteAddr()), in: c.account.Input(ch), wg: wg,
+		conn: c, client: c.srv.NewClient(c.key, c.ssh.User(), c.net.RemoteAddr()), in: c.account.NewInput(ch), wg: wg,
 		done: make(chan struct{}), evicted: make(chan struct{}),
 	}
-	h.ssh = countedChannel{ch, h.in}
+	h.ssh = channelWithReader{ch, h.in}
 	h.client.Bare = c.bare
 	h.term.Resize(0, 0)
-	h.late = time.AfterFunc(c.srv.Limits.Handshake, func() { c.drop(noSession) })
+	h.startTimer = time.AfterFunc(c.srv.Limits.Handshake, func() { c.drop(dropNoSession) })
 	return h
 }
 
-// serve takes requests until the client has closed the channel, and returns when the server has
-// closed it, too.
+// serve handles requests until the client closes the channel. It returns once the server has closed the channel too.
 func (h *channel) serve(reqs <-chan *ssh.Request) {
-	h.wg.Go(h.conn.account.Input(h.ssh.Stderr()).Discard) // a client can send extended data, too
+	h.wg.Go(h.conn.account.NewInput(h.ssh.Stderr()).Discard) // a client can send extended data, too
 	for evicted := h.evicted; reqs != nil; {
 		select {
 		case r, ok := <-reqs:
 			if ok {
-				h.answer(r)
+				h.handleRequest(r)
 			} else {
 				reqs = nil
 			}
 		case <-evicted:
 			evicted = nil
-			h.giveUp()
+			h.handleEviction()
 		}
 	}
-	h.late.Stop()
-	h.dropState()
+	h.startTimer.Stop()
+	h.dropResumeState()
 	h.hangUp()
 	if h.started {
 		<-h.done
 	}
 	h.in.Discard()
-	h.conn.remove(h)
+	h.conn.removeChannel(h)
 }
 
-// answer answers a request. A new window size is always taken, because it costs nothing.
-func (h *channel) answer(r *ssh.Request) {
+// handleRequest handles a channel request and replies to it. Window size changes are exempt from the rate limit,
+// because they are cheap.
+func (h *channel) handleRequest(r *ssh.Request) {
 	h.conn.Heard()
-	ok := !h.over() && (r.Type == "window-change" || h.conn.spend()) && h.request(r)
+	ok := !h.isClosed() && (r.Type == "window-change" || h.conn.allowRequest()) && h.dispatchRequest(r)
 	if !ok && r.Type == resume.StateRequest {
-		h.refuseState(errStateGap)
+		h.refuseResumeState(errStateGap)
 	}
 	reply(r, ok)
-	h.launch()
+	h.launchPending()
 }
 
-// over reports whether the server has closed the channel.
-func (h *channel) over() bool {
+// isClosed reports whether the server has closed the channel.
+func (h *channel) isClosed() bool {
 	select {
 	case <-h.done:
 		return true
@@ -122,25 +121,25 @@ func (h *channel) over() bool {
 	}
 }
 
-func (h *channel) request(r *ssh.Request) bool {
+func (h *channel) dispatchRequest(r *ssh.Request) bool {
 	switch r.Type {
 	case "pty-req":
-		return h.pty(r.Payload)
+		return h.handlePTYRequest(r.Payload)
 	case "env":
 		return h.setenv(r.Payload)
 	case "window-change":
-		return h.windowChange(r.Payload)
+		return h.handleWindowChange(r.Payload)
 	case "signal":
-		return h.signal(r.Payload)
+		return h.handleSignal(r.Payload)
 	case "shell":
 		return h.startSession(nil)
 	case "subsystem":
 		var m struct{ Name string }
-		return ssh.Unmarshal(r.Payload, &m) == nil && m.Name == bot.Subsystem && h.start(h.bot)
+		return ssh.Unmarshal(r.Payload, &m) == nil && m.Name == bot.Subsystem && h.scheduleRun(h.runBot)
 	case resume.StateRequest:
-		return h.addState(r.Payload)
+		return h.appendResumeState(r.Payload)
 	case resume.ResumeRequest:
-		return h.resume()
+		return h.resumeSession()
 	case "exec":
 		var m struct{ Command string }
 		return ssh.Unmarshal(r.Payload, &m) == nil && h.startCommand(m.Command)
@@ -148,7 +147,7 @@ func (h *channel) request(r *ssh.Request) bool {
 	return false
 }
 
-func (h *channel) pty(payload []byte) bool {
+func (h *channel) handlePTYRequest(payload []byte) bool {
 	var m struct {
 		Term                  string
 		Width, Height, PW, PH uint32
@@ -159,13 +158,13 @@ func (h *channel) pty(payload []byte) bool {
 	}
 	h.term.PTY, h.term.Term = true, m.Term
 	h.term.Resize(m.Width, m.Height)
-	h.attended = m.Width > 0 && len(m.Modes) > 1 // the modes end with one byte
+	h.interactive = m.Width > 0 && len(m.Modes) > 1 // an empty mode list still has a terminator byte
 	return true
 }
 
 func (h *channel) setenv(payload []byte) bool {
 	var m struct{ Name, Value string }
-	if h.started || ssh.Unmarshal(payload, &m) != nil || !wanted(m.Name) {
+	if h.started || ssh.Unmarshal(payload, &m) != nil || !isSupportedEnvVar(m.Name) {
 		return false
 	}
 	if len(m.Name) > maxEnvBytes || len(m.Value) > maxEnvBytes || len(h.term.Env) >= maxEnv {
@@ -178,8 +177,8 @@ func (h *channel) setenv(payload []byte) bool {
 	return true
 }
 
-// wanted reports whether an environment variable changes what the user sees.
-func wanted(name string) bool {
+// isSupportedEnvVar reports whether an environment variable changes what the user sees.
+func isSupportedEnvVar(name string) bool {
 	switch name {
 	case "LANG", "NO_COLOR", "TZ", "COLORTERM":
 		return true
@@ -187,7 +186,7 @@ func wanted(name string) bool {
 	return strings.HasPrefix(name, "LC_")
 }
 
-func (h *channel) windowChange(payload []byte) bool {
+func (h *channel) handleWindowChange(payload []byte) bool {
 	var m struct{ Width, Height, PW, PH uint32 }
 	if !h.term.PTY || ssh.Unmarshal(payload, &m) != nil {
 		return false
@@ -197,7 +196,7 @@ func (h *channel) windowChange(payload []byte) bool {
 	return true
 }
 
-func (h *channel) signal(payload []byte) bool {
+func (h *channel) handleSignal(payload []byte) bool {
 	var m struct{ Signal string }
 	if !h.started || ssh.Unmarshal(payload, &m) != nil {
 		return false
@@ -210,107 +209,109 @@ func (h *channel) signal(payload []byte) bool {
 	return false
 }
 
-// startSession starts a session. was is the state of a terminal that moniker chat carries, and nil
-// for other clients. It reports false if the channel already has a session, or a command.
-func (h *channel) startSession(was *resume.State) bool {
+// startSession starts a session. resumeState is the terminal state sent by moniker chat, or nil for other clients.
+// startSession returns false if the channel already has a session or a command.
+func (h *channel) startSession(resumeState *resume.State) bool {
 	if h.started {
 		return false
 	}
 	c := h.conn
-	s := session.New(c.srv.Host, h.client, link{c, h.ssh}, session.Channel{
-		Terminal: &h.term, Resume: was, Input: h.ssh, Output: h.ssh, Errors: h.stderr(),
-		Context: h.ctx, ServerContext: h.server, HangUp: h.hangUp, Go: h.wg.Go, HostKeys: c.hostKeys.state,
+	s := session.New(c.srv.Host, h.client, channelConn{c, h.ssh}, session.Channel{
+		Terminal: &h.term, Resume: resumeState, Input: h.ssh, Output: h.ssh, Errors: h.stderr(),
+		Context: h.ctx, ServerContext: h.serverCtx, HangUp: h.hangUp, Go: h.wg.Go, HostKeys: c.hostKeys.state,
 	})
 	h.resized.f = s.Resized
-	h.terminal.Store(true)
-	return h.start(func() int { return c.runSession(s) })
+	h.isSession.Store(true)
+	return h.scheduleRun(func() int { return c.runSession(s) })
 }
 
 // startCommand starts a command. It reports false if the channel has already started something.
 func (h *channel) startCommand(line string) bool {
 	p := newPipe()
-	if !h.start(func() int { return h.exec(line, p) }) {
+	if !h.scheduleRun(func() int { return h.exec(line, p) }) {
 		return false
 	}
-	h.keep(len(line))
-	h.ssh = countedChannel{h.ssh, p}
-	h.wg.Go(func() { p.fill(h.ctx, h.in, h.keep) })
+	h.chargeMemory(len(line))
+	h.ssh = channelWithReader{h.ssh, p}
+	h.wg.Go(func() { p.fill(h.ctx, h.in, h.chargeMemory) })
 	return true
 }
 
-// start has launch run f. It reports false if the channel has already started something.
-func (h *channel) start(f func() int) bool {
+// scheduleRun stores f for launchPending to run. It returns false if the channel has already started a session or a
+// command.
+func (h *channel) scheduleRun(f func() int) bool {
 	if h.started {
 		return false
 	}
-	h.late.Stop()
-	h.started, h.next = true, f
+	h.startTimer.Stop()
+	h.started, h.pendingRun = true, f
 	return true
 }
 
-// launch runs what was started, once the client has got the answer to its request, and then
-// sends the exit status.
-func (h *channel) launch() {
-	f := h.next
+// launchPending runs the scheduled session or command, if any, in a goroutine and then sends its exit status. It must
+// be called after the reply to the client's request has been sent.
+func (h *channel) launchPending() {
+	f := h.pendingRun
 	if f == nil {
 		return
 	}
-	h.next = nil
+	h.pendingRun = nil
 	h.wg.Go(func() {
 		defer close(h.done)
 		defer h.hangUp()
 		status := f()
-		h.conn.hostKeys.await(h.server)
+		h.conn.hostKeys.waitUntilLearned(h.serverCtx)
 		h.finish(status)
 	})
 }
 
-// finish sends the exit status and closes the channel. That can be stuck as a write can.
+// finish sends the exit status and closes the channel. A watchdog guards it, because closing can get stuck just like
+// a write.
 func (h *channel) finish(status int) {
-	defer h.conn.guardClose().stop()
+	defer h.conn.startCloseWatchdog().stop()
 	m := struct{ Status uint32 }{uint32(h.reportEviction(status))}
 	_, _ = h.ssh.SendRequest("exit-status", false, ssh.Marshal(&m))
-	if !h.abandoned.Load() { // CloseWrite is not safe beside a write
+	if !h.abandoned.Load() { // CloseWrite must not run concurrently with a write
 		_ = h.ssh.CloseWrite()
 	}
 	_ = h.ssh.Close()
 }
 
-// limited calls f at most once in a resizePause. Calls that come meanwhile share one call at the
-// end of the pause.
-type limited struct {
-	f       func() // does not block; nil: nothing is called
-	mu      sync.Mutex
-	resting bool
-	again   bool
+// throttle calls f at most once per resizeInterval. Further calls during the interval are coalesced into one call at
+// its end.
+type throttle struct {
+	f           func() // must not block; may be nil
+	mu          sync.Mutex
+	coolingDown bool
+	pending     bool
 }
 
-func (c *limited) call() {
+func (c *throttle) call() {
 	if c.f == nil {
 		return
 	}
 	c.mu.Lock()
-	rests := c.resting
-	c.resting, c.again = true, rests
+	coolingDown := c.coolingDown
+	c.coolingDown, c.pending = true, coolingDown
 	c.mu.Unlock()
-	if !rests {
+	if !coolingDown {
 		c.f()
-		time.AfterFunc(resizePause, c.rested)
+		time.AfterFunc(resizeInterval, c.endCooldown)
 	}
 }
 
-func (c *limited) rested() {
+func (c *throttle) endCooldown() {
 	c.mu.Lock()
-	again := c.again
-	c.resting, c.again = again, false
+	pending := c.pending
+	c.coolingDown, c.pending = pending, false
 	c.mu.Unlock()
-	if again {
+	if pending {
 		c.f()
-		time.AfterFunc(resizePause, c.rested)
+		time.AfterFunc(resizeInterval, c.endCooldown)
 	}
 }
 
-// stderr returns where errors are written. A terminal has one stream only.
+// stderr returns the writer for error messages. With a PTY this is stdout, because a terminal has only one stream.
 func (h *channel) stderr() io.Writer {
 	if h.term.PTY {
 		return h.ssh

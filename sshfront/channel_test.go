@@ -21,13 +21,13 @@ import (
 	"moniker/sshfront/record"
 )
 
-func TestNoTerminal(t *testing.T) {
+func TestSessionWithoutPTY(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	p := h.Come("alice", "alice", false)
-	p.Types("one\ntwo\n/wohis\nthree") // the end of input ends a line
+	p := h.LogInWithKey("alice", "alice", false)
+	p.Type("one\ntwo\n/wohis\nthree") // EOF terminates the last line
 	p.In.Close()
-	if got := p.Ends(); got != 1 { // one of them was refused, and a program sees only that
+	if got := p.WaitExit(); got != 1 { // one line was refused, and a script sees only the exit status
 		t.Errorf("exit status %d", got)
 	}
 	out := p.Out.String()
@@ -42,23 +42,23 @@ func TestNoTerminal(t *testing.T) {
 	if got := p.Err.String(); !strings.HasPrefix(got, "/wohis is not a command. ") {
 		t.Errorf("stderr %q", got)
 	}
-	if n := w.State("alice"); n.State != lease.Grace {
+	if n := w.NickStatus("alice"); n.State != lease.Grace {
 		t.Errorf("alice is %+v", n)
 	}
 }
 
 // The exit status must not be 0 for a line that may not have been sent.
-func TestPipedLineWithoutAnAnswerIsReported(t *testing.T) {
+func TestPipedLineWithUnknownOutcomeIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := fakecluster.New(t)
 		h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Limits.Commit = time.Second / 2 })
-		p := h.Come("alice", "alice", false)
-		p.Sees("#lobby on n1. Here: alice.")
-		w.Hold()
-		defer w.Release()
-		p.Types("one\ntwo\n")
+		p := h.LogInWithKey("alice", "alice", false)
+		p.WaitForText("#lobby on n1. Here: alice.")
+		w.PauseCommits()
+		defer w.ResumeCommits()
+		p.Type("one\ntwo\n")
 		p.In.Close()
-		if got := p.Ends(); got != 4 {
+		if got := p.WaitExit(); got != 4 {
 			t.Errorf("exit status %d", got)
 		}
 		if got := p.Err.String(); !strings.Contains(got, "Not sent: two") || !strings.Contains(got, "It is not known whether this was sent: one") {
@@ -67,51 +67,51 @@ func TestPipedLineWithoutAnAnswerIsReported(t *testing.T) {
 	})
 }
 
-// A user who has typed /nick must not believe that it was done because the node stopped.
-func TestUnansweredCommandIsReported(t *testing.T) {
+// The node stops while /nick is in flight. The user must not be led to believe that the command succeeded.
+func TestCommandWithUnknownOutcomeIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := fakecluster.New(t)
 		h := fronttest.StartServer(t, w.N1, nil)
-		p := h.Come("alice", "alice", false)
-		p.Sees("#lobby on n1")
-		w.Hold()
-		p.Types("/nick nova\n/names\n")
-		fakecluster.Until(t, "asked for", func() bool { return w.Waiting() == 1 })
+		p := h.LogInWithKey("alice", "alice", false)
+		p.WaitForText("#lobby on n1")
+		w.PauseCommits()
+		p.Type("/nick nova\n/names\n")
+		fakecluster.WaitUntil(t, "asked for", func() bool { return w.PendingProposals() == 1 })
 		h.Stop()
-		if exit := p.Ends(); exit != 4 {
+		if exit := p.WaitExit(); exit != 4 {
 			t.Errorf("exit status %d, want 4: not known", exit)
 		}
 		if got := p.Err.String(); got != "It is not known whether your last command was done.\nNot sent: /names\n"+
 			"Your input was not read to its end, because n1 is stopping. The rest was not sent.\n" {
 			t.Errorf("%q", got)
 		}
-		w.Release()
+		w.ResumeCommits()
 	})
 }
 
 func TestManyPipedLinesAreAllSent(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-	p := h.Come("alice", "alice", false)
+	p := h.LogInWithKey("alice", "alice", false)
 	var b strings.Builder
 	for i := range 300 {
 		fmt.Fprintf(&b, "line %d\n", i)
 	}
-	p.Types(b.String())
+	p.Type(b.String())
 	p.In.Close()
-	p.Ends()
+	p.WaitExit()
 	if n := strings.Count(p.Out.String(), "alice  line "); n != 300 {
 		t.Errorf("%d lines of 300\n%s", n, p.Err.String())
 	}
 }
 
-func TestProgramWithoutANameFails(t *testing.T) {
+func TestPipedSessionFailsIfNicknameIsRefused(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-	h.InLobby("alice")
+	h.LogInToLobby("alice")
 	for user, want := range map[string]string{
 		"alice": "alice belongs to another key, and its owner is here.\n", "no name": `" " cannot be in a name`,
 	} {
-		p := h.Come(user, "mallory", false)
-		if got := p.Ends(); got != 1 {
+		p := h.LogInWithKey(user, "mallory", false)
+		if got := p.WaitExit(); got != 1 {
 			t.Errorf("exit status %d", got)
 		}
 		if !strings.Contains(p.Err.String(), want) || p.Out.String() != "" {
@@ -122,48 +122,48 @@ func TestProgramWithoutANameFails(t *testing.T) {
 
 func TestPtySizeZero(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-	p := h.Open(h.Dial("alice", "alice"), true, 0, 0)
-	p.Sees("it\r\nstays yours longer")
+	p := h.OpenShell(h.Dial("alice", "alice"), true, 0, 0)
+	p.WaitForText("it\r\nstays yours longer")
 	h.Must(p.Session.WindowChange(1<<31-1, 1<<31-1))
-	p.Types("hello\r")
-	p.Sees("alice  hello")
+	p.Type("hello\r")
+	p.WaitForText("alice  hello")
 	h.Must(p.Session.WindowChange(0, 0))
-	p.Types("again\r")
-	p.Sees("alice  again")
+	p.Type("again\r")
+	p.WaitForText("alice  again")
 }
 
 func TestDumbTerminalGetsNoEscapes(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-	p := h.Session(h.Dial("alice", "alice"))
+	p := h.NewSession(h.Dial("alice", "alice"))
 	h.Must(p.Session.RequestPty("dumb", 24, 80, nil))
 	h.Must(p.Session.Shell())
-	p.Sees("Here: alice.")
-	p.Types("hello\n")
-	if s := p.Sees("alice  hello\r\n"); strings.ContainsAny(s, "\x1b") {
+	p.WaitForText("Here: alice.")
+	p.Type("hello\n")
+	if s := p.WaitForText("alice  hello\r\n"); strings.ContainsAny(s, "\x1b") {
 		t.Errorf("an escape in %q", s)
 	}
 }
 
 // A table is narrow enough that the terminal need not wrap it.
-func TestTablesFitADumbTerminal(t *testing.T) {
+func TestTablesFitDumbTerminal(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-	bob := h.InOps("bob")
-	bob.Types("/topic the disks of n3, and who is on call until noon\r")
-	bob.Sees("--  bob set the topic")
+	bob := h.LogInToOps("bob")
+	bob.Type("/topic the disks of n3, and who is on call until noon\r")
+	bob.WaitForText("--  bob set the topic")
 	for width, row := range map[int]string{
 		57: "#ops           -          1          1  the disks of ...\r\n",
 		97: "#ops    -          1          1         the disks of n3, and who is on call until noon\r\n",
 	} {
-		p := h.Session(h.Dial("alice", "alice"))
+		p := h.NewSession(h.Dial("alice", "alice"))
 		h.Must(p.Session.RequestPty("dumb", 24, width, nil))
 		h.Must(p.Session.Shell())
-		p.Sees("#lobby on n1.")
-		p.Types("/rooms\n")
-		p.Sees(row)
+		p.WaitForText("#lobby on n1.")
+		p.Type("/rooms\n")
+		p.WaitForText(row)
 	}
 }
 
-func TestOnlySessions(t *testing.T) {
+func TestUnsupportedChannelsAndRequestsAreRefused(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 	c := h.Dial("alice", "alice")
 	if _, _, err := c.OpenChannel("direct-tcpip", nil); err == nil {
@@ -172,41 +172,41 @@ func TestOnlySessions(t *testing.T) {
 	if ok, _, err := c.SendRequest("tcpip-forward", true, nil); ok || err != nil {
 		t.Errorf("a forward was answered %v, %v", ok, err)
 	}
-	p := h.Open(c, true, 80, 24)
-	p.Sees("#lobby alice> ")
+	p := h.OpenShell(c, true, 80, 24)
+	p.WaitForText("#lobby alice> ")
 	for _, r := range []string{"subsystem", "x11-req", "auth-agent-req@openssh.com", "shell", "pty-req", "env"} {
 		if ok, err := p.Session.SendRequest(r, true, nil); ok || err != nil {
 			t.Errorf("%s was answered %v, %v", r, ok, err)
 		}
 	}
-	p.Types("still here\r")
-	p.Sees("alice  still here")
+	p.Type("still here\r")
+	p.WaitForText("alice  still here")
 }
 
-// Each session on a shared connection is a terminal of its own. The end of one leaves the others.
-func TestSessionsShareAConnection(t *testing.T) {
+// Each session on a shared connection is a separate terminal. Ending one session does not affect the others.
+func TestSessionsShareConnection(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	c := h.Dial("alice", "alice")
 	var all []*fronttest.User
 	for range sshfront.MaxSessions {
-		p := h.Open(c, true, 80, 24)
-		p.Sees("#lobby alice> ")
+		p := h.OpenShell(c, true, 80, 24)
+		p.WaitForText("#lobby alice> ")
 		all = append(all, p)
 	}
 	if _, err := c.NewSession(); err == nil || !strings.Contains(err.Error(), "a connection can have 10 sessions at a time") {
 		t.Errorf("one more: %v", err)
 	}
-	all[0].Types("hello\r")
+	all[0].Type("hello\r")
 	for _, p := range all {
-		p.Sees("alice  hello")
+		p.WaitForText("alice  hello")
 	}
-	all[0].Types("\x04")
-	if got := all[0].Ends(); got != 0 {
+	all[0].Type("\x04")
+	if got := all[0].WaitExit(); got != 0 {
 		t.Errorf("exit status %d", got)
 	}
 	var p *fronttest.User
-	fakecluster.Until(t, "let in again on the same connection", func() bool {
+	fakecluster.WaitUntil(t, "let in again on the same connection", func() bool {
 		s, err := c.NewSession()
 		if err != nil {
 			return false
@@ -219,34 +219,34 @@ func TestSessionsShareAConnection(t *testing.T) {
 	if got := p.Out.String(); !strings.Contains(got, "alice") {
 		t.Errorf("who says %q", got)
 	}
-	all[1].Types("again\r")
-	all[2].Sees("alice  again")
-	w.OK(w.N1.Inc, fsm.Ban{What: ban.Out, Subject: string(testkey.ID("alice"))})
+	all[1].Type("again\r")
+	all[2].WaitForText("alice  again")
+	w.MustApply(w.N1.Inc, fsm.Ban{What: ban.Out, Subject: string(testkey.ID("alice"))})
 	for _, p := range all[1:] {
-		if got := p.Ends(); got != 1 {
+		if got := p.WaitExit(); got != 1 {
 			t.Errorf("exit status %d of a banned user", got)
 		}
 	}
 }
 
-// `ssh -tt TAKEN@HOST </dev/null` ends its input before the answer comes.
-func TestEndOfInputBeforeANameIsRefused(t *testing.T) {
+// `ssh -tt TAKEN@HOST </dev/null` closes its input before the nickname claim is refused.
+func TestNicknameRefusalIsShownAfterEarlyEOF(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	h.InLobby("alice")
-	w.Hold()
-	p := h.Come("alice", "mallory", true)
+	h.LogInToLobby("alice")
+	w.PauseCommits()
+	p := h.LogInWithKey("alice", "mallory", true)
 	p.In.Close()
-	fakecluster.Until(t, "asked for", func() bool { return w.Waiting() == 1 })
-	w.Release()
-	if got := p.Ends(); got != 1 {
+	fakecluster.WaitUntil(t, "asked for", func() bool { return w.PendingProposals() == 1 })
+	w.ResumeCommits()
+	if got := p.WaitExit(); got != 1 {
 		t.Errorf("exit status %d", got)
 	}
-	p.Sees("alice belongs to another key, and its owner is here.")
-	p.SawNot("no answer from the other nodes")
+	p.WaitForText("alice belongs to another key, and its owner is here.")
+	p.AssertNotShown("no answer from the other nodes")
 }
 
-func TestAdminIsForOperators(t *testing.T) {
+func TestAdminCommandRequiresOperator(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) {
 		c.Admin = func(_ context.Context, r sshfront.AdminRequest) int {
@@ -256,23 +256,23 @@ func TestAdminIsForOperators(t *testing.T) {
 			return 3
 		}
 	})
-	status, out, stderr := h.Runs("alice", "admin nick list")
+	status, out, stderr := h.Exec("alice", "admin nick list")
 	if status != 1 || out != "" || !strings.HasPrefix(stderr, "moniker: admin is for operators, and this key is not one's.\n  your key   "+string(testkey.ID("alice"))) {
 		t.Errorf("%d %q %q", status, out, stderr)
 	}
-	w.OK(w.N1.Inc, fsm.AddOperator{Identity: testkey.ID("alice")})
-	status, out, stderr = h.Runs("alice", `admin nick show "a b"`)
+	w.MustApply(w.N1.Inc, fsm.AddOperator{Identity: testkey.ID("alice")})
+	status, out, stderr = h.Exec("alice", `admin nick show "a b"`)
 	if want := fmt.Sprintf(`["nick" "show" "a b"] by %s from 127.0.0.1, 0 cells: `, testkey.ID("alice")); status != 3 || out != want || stderr != "hint" {
 		t.Errorf("%d %q %q", status, out, stderr)
 	}
-	if names := w.State("x"); names.State != lease.Free {
+	if names := w.NickStatus("x"); names.State != lease.Free {
 		t.Errorf("admin claimed a name: %+v", names)
 	}
 }
 
-func TestLostConnectionIsNotTheEndOfAdminsInput(t *testing.T) {
+func TestAdminStdinDistinguishesLostConnectionFromEOF(t *testing.T) {
 	w := fakecluster.New(t)
-	w.OK(w.N1.Inc, fsm.AddOperator{Identity: testkey.ID("alice")})
+	w.MustApply(w.N1.Inc, fsm.AddOperator{Identity: testkey.ID("alice")})
 	results := make(chan error, 2)
 	h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) {
 		c.Admin = func(_ context.Context, r sshfront.AdminRequest) int {
@@ -285,7 +285,7 @@ func TestLostConnectionIsNotTheEndOfAdminsInput(t *testing.T) {
 	})
 	for _, lost := range []bool{false, true} {
 		c := h.Dial("x", "alice")
-		p := h.Session(c)
+		p := h.NewSession(c)
 		h.Must(p.Session.Start("admin allow sync"))
 		io.WriteString(p.In, "a key\n")
 		h.Must(<-results)
@@ -300,9 +300,9 @@ func TestLostConnectionIsNotTheEndOfAdminsInput(t *testing.T) {
 	}
 }
 
-func TestInterruptEndsACommandOnATerminal(t *testing.T) {
+func TestCtrlCEndsCommandOnTerminal(t *testing.T) {
 	w := fakecluster.New(t)
-	w.OK(w.N1.Inc, fsm.AddOperator{Identity: testkey.ID("alice")})
+	w.MustApply(w.N1.Inc, fsm.AddOperator{Identity: testkey.ID("alice")})
 	h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) {
 		c.Admin = func(ctx context.Context, r sshfront.AdminRequest) int {
 			fmt.Fprintf(r.Stdout, "watching %d\n", r.Width)
@@ -310,12 +310,12 @@ func TestInterruptEndsACommandOnATerminal(t *testing.T) {
 			return 0
 		}
 	})
-	p := h.Session(h.Dial("x", "alice"))
+	p := h.NewSession(h.Dial("x", "alice"))
 	h.Must(p.Session.RequestPty("xterm", 24, 72, nil))
 	h.Must(p.Session.Start("admin watch"))
-	p.Sees("watching 72\r\n")
-	p.Types("\x03")
-	if got := p.Ends(); got != 0 {
+	p.WaitForText("watching 72\r\n")
+	p.Type("\x03")
+	if got := p.WaitExit(); got != 0 {
 		t.Errorf("exit status %d", got)
 	}
 }
@@ -323,9 +323,9 @@ func TestInterruptEndsACommandOnATerminal(t *testing.T) {
 func TestWhoAlignsWideNames(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	h.InLobby("小红")
-	h.InLobby("bob")
-	_, out, _ := h.Runs("carol", "who")
+	h.LogInToLobby("小红")
+	h.LogInToLobby("bob")
+	_, out, _ := h.Exec("carol", "who")
 	if want := "NAME  SINCE (UTC)  NODES  AWAY\nbob   10:30:00     n1     -\n小红  10:30:00     n1     -\n"; out != want {
 		t.Errorf("%s", out)
 	}
@@ -334,15 +334,15 @@ func TestWhoAlignsWideNames(t *testing.T) {
 func TestWho(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	bob := h.Arrive("bob")
-	bob.Types("/away lunch\r")
-	bob.Sees("You are away")
-	fronttest.StartServer(t, w.N2, nil).Arrive("alice").Sees("#lobby alice> ")
-	status, out, _ := h.Runs("carol", "who")
+	bob := h.LogIn("bob")
+	bob.Type("/away lunch\r")
+	bob.WaitForText("You are away")
+	fronttest.StartServer(t, w.N2, nil).LogIn("alice").WaitForText("#lobby alice> ")
+	status, out, _ := h.Exec("carol", "who")
 	if want := "NAME   SINCE (UTC)  NODES  AWAY\nalice  10:30:00     n2     -\nbob    10:30:00     n1     0 s\n"; status != 0 || out != want {
 		t.Errorf("%d\n%s", status, out)
 	}
-	status, out, _ = h.Runs("carol", "who --json")
+	status, out, _ = h.Exec("carol", "who --json")
 	var rows []record.User
 	if err := json.Unmarshal([]byte(out), &rows); err != nil || status != 0 || len(rows) != 2 || strings.Count(out, "\n") != 1 {
 		t.Fatalf("%d %v\n%s", status, err, out)
@@ -355,26 +355,26 @@ func TestWho(t *testing.T) {
 	}
 }
 
-func TestUnknownCommandListsTheCommands(t *testing.T) {
+func TestInvalidCommandExitsWithUsageError(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 	for _, cmd := range []string{"frobnicate now", `"open`, "who --yaml", ""} {
-		if status, out, stderr := h.Runs("alice", cmd); status != 2 || out != "" || !strings.HasPrefix(stderr, "moniker: ") {
+		if status, out, stderr := h.Exec("alice", cmd); status != 2 || out != "" || !strings.HasPrefix(stderr, "moniker: ") {
 			t.Errorf("%q: %d %q %q", cmd, status, out, stderr)
 		}
 	}
 }
 
-// The lines behind it are sent.
-func TestOnlyTheLongPipedLineIsRefused(t *testing.T) {
+// The overlong line is refused, and the lines after it are still sent.
+func TestOverlongPipedLineDoesNotBlockLaterLines(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	p := h.Come("alice", "alice", false)
-	p.Types(strings.Repeat("y", 4001) + "\nsecond\nthird\n")
+	p := h.LogInWithKey("alice", "alice", false)
+	p.Type(strings.Repeat("y", 4001) + "\nsecond\nthird\n")
 	p.In.Close()
-	if got := p.Ends(); got != 1 {
+	if got := p.WaitExit(); got != 1 {
 		t.Errorf("exit status %d", got)
 	}
-	if said := w.Texts(); said != "second|third" {
+	if said := w.LobbyTexts(); said != "second|third" {
 		t.Errorf("said %q", said)
 	}
 	if got := p.Err.String(); got != "4,001 characters; a message holds 4,000. It was not sent.\n" {
@@ -382,16 +382,16 @@ func TestOnlyTheLongPipedLineIsRefused(t *testing.T) {
 	}
 }
 
-// A script must not believe that the name is free.
-func TestUnansweredPipedReleaseIsReported(t *testing.T) {
+// The commit of /release times out. A script must not be led to believe that the nickname is free.
+func TestPipedReleaseWithUnknownOutcomeIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := fakecluster.New(t)
 		h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Limits.Commit = time.Second / 2 })
-		p := h.Come("alice", "alice", false)
-		p.Sees("Here: alice.")
-		w.Hold()
-		p.Types("/release\n")
-		if got := p.Ends(); got != 4 {
+		p := h.LogInWithKey("alice", "alice", false)
+		p.WaitForText("Here: alice.")
+		w.PauseCommits()
+		p.Type("/release\n")
+		if got := p.WaitExit(); got != 4 {
 			t.Errorf("exit status %d", got)
 		}
 		if got := p.Err.String(); got != "It is not known yet whether alice is free.\n" {

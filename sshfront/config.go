@@ -12,49 +12,49 @@ import (
 	"moniker/sshfront/session"
 )
 
-// Config is what a Server needs.
+// Config configures a Server.
 type Config struct {
 	session.Config
-	HostKeys func() []ssh.Signer                     // the first one is shown to clients, and they learn the others
-	Admin    func(context.Context, AdminRequest) int // runs an operator's command; nil: there is none
+	HostKeys func() []ssh.Signer                     // the first key is used in handshakes; the others are announced to clients
+	Admin    func(context.Context, AdminRequest) int // runs an admin command; nil disables admin commands
 
-	// HostKeysChanged receives a value when HostKeys has a new answer, so that the clients that are
-	// connected hear of a new key. It may be nil.
+	// HostKeysChanged receives a value when the result of HostKeys changes, so that a new key can be announced to
+	// connected clients. It may be nil.
 	HostKeysChanged <-chan struct{}
 
-	// ClientMemory is how many bytes all connections together may hold beyond the first MiB of each.
-	// For seconds they may hold twice as much. Zero means 1 GiB.
+	// ClientMemory limits the total bytes held by all connections, not counting the first MiB of each. Usage may
+	// reach twice the limit for a few seconds. Zero means 1 GiB.
 	ClientMemory int64
 
-	// OpenFiles is how many files the process may have open. The server refuses clients before it has used
-	// them all. Zero means any number.
+	// OpenFiles is the process's limit on open files. The server starts refusing clients before it reaches the limit.
+	// Zero means no limit.
 	OpenFiles int
 
-	// ProxyFrom are the networks of load balancers. A connection from there must begin with a PROXY
-	// header, which names its client. A connection from elsewhere must not.
+	// ProxyFrom lists the networks of load balancers. A connection from one of these networks must begin with a PROXY
+	// header, which gives the client's address. Other connections must not send the header.
 	ProxyFrom []netip.Prefix
 }
 
-// AdminRequest is one `ssh host admin ...` of an operator.
+// AdminRequest describes one `ssh host admin ...` command run by an operator.
 type AdminRequest struct {
-	Args           []string // without "admin"
+	Args           []string // the arguments after "admin"
 	Line           string   // the command as it was typed, if it came over SSH
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
-	Who            id.Identity    // empty if it came through the node's socket
-	Key            id.Fingerprint // with which Who has logged in
-	Address        string         // of the client of Who
-	UID            uint32         // of the local user, if Who is empty
+	Who            id.Identity    // the operator; empty if the request came through the node's local socket
+	Key            id.Fingerprint // the key that the operator logged in with
+	Address        string         // the IP address of the operator's client
+	UID            uint32         // the ID of the local user, if Who is empty
 	User           string         // the name of the local user, if it has one
-	Width          int            // of the terminal; 0 if there is none
+	Width          int            // the terminal width; 0 without a terminal
 	Color          bool           // the terminal wants colour
 
-	// Ask shows a question and returns the line that the operator types. It is nil without a user's terminal.
-	// A command asks before it changes anything.
+	// Ask shows a question and returns the line that the operator types. It is nil unless there is an interactive
+	// terminal. A command must ask before it changes anything.
 	Ask func(ctx context.Context, question string) (answer string, err error)
 
-	// Changed reports that the command has made all its changes. Its exit status then holds, even if they
-	// have locked the operator out. It may be nil.
+	// Changed is called by the command once it has made all its changes. The command's exit status is then preserved,
+	// even if the changes have locked the operator out. Changed may be nil.
 	Changed func()
 }
 

@@ -21,83 +21,84 @@ import (
 )
 
 const (
-	// closeTime is how long the client has to close first, so that it has read everything.
-	closeTime = 500 * time.Millisecond
+	// clientCloseTimeout is how long the server waits for the client to close the connection first, so that the
+	// client can read all output.
+	clientCloseTimeout = 500 * time.Millisecond
 
 	// maxSessions is how many sessions and commands a connection carries at a time, as with
 	// OpenSSH's server.
 	maxSessions = 10
 
-	// A client may send one request each requestPause, and requestBurst without a pause. More
-	// are refused, and after maxRefusedRequests the connection is dropped.
-	requestPause       = 10 * time.Millisecond
+	// A client may send one request per requestInterval, with bursts of up to requestBurst. Excess requests are
+	// refused, and after maxRefusedRequests the connection is dropped.
+	requestInterval    = 10 * time.Millisecond
 	requestBurst       = 200
 	maxRefusedRequests = 10_000
 )
 
-// eviction is the reason for which the server drops a connection.
-type eviction string
+// dropReason is the reason for which the server drops a connection.
+type dropReason string
 
 const (
-	noProof     eviction = "no proof of life"
-	stuckWrite  eviction = "a write was stuck"
-	stuckClose  eviction = "a close was stuck"
-	noSession   eviction = "no session was asked for"
-	manyNewKeys eviction = "new keys were asked for too often"
-	manyAsks    eviction = "too much was asked for"
-	muchMemory  eviction = "it holds too much memory"
+	dropSilent          dropReason = "no proof of life"
+	dropStuckWrite      dropReason = "a write was stuck"
+	dropStuckClose      dropReason = "a close was stuck"
+	dropNoSession       dropReason = "no session was asked for"
+	dropTooManyRekeys   dropReason = "new keys were asked for too often"
+	dropTooManyRequests dropReason = "too much was asked for"
+	dropOverBudget      dropReason = "it holds too much memory"
 )
 
 // conn is one authenticated connection. It carries up to maxSessions sessions and commands at a
 // time, because OpenSSH and libraries share connections (ControlMaster).
 type conn struct {
-	srv    *Server
-	net    net.Conn
-	ssh    *ssh.ServerConn
-	key    id.Fingerprint // that authenticated
-	bare   id.Fingerprint // the key in the certificate that key stands for; "" if it stands for none
-	chans  <-chan ssh.NewChannel
-	reqs   <-chan *ssh.Request
-	began  time.Time
-	proof  atomic.Int64 // when the last sign of life came, counted from began
-	asks   *requestLimit
-	states atomic.Int64  // bytes of states whose sessions have not begun
-	closed chan struct{} // receives one value for each channel that both sides have closed
-	probe  chan struct{} // holds a value while a request for a sign of life is in flight
+	srv              *Server
+	net              net.Conn
+	ssh              *ssh.ServerConn
+	key              id.Fingerprint // the key that authenticated
+	bare             id.Fingerprint // if key identifies a certificate, the public key inside it; otherwise ""
+	chans            <-chan ssh.NewChannel
+	reqs             <-chan *ssh.Request
+	began            time.Time
+	lastActivity     atomic.Int64 // time of the last client activity, relative to began
+	requestLimit     *requestLimit
+	resumeStateBytes atomic.Int64  // total size of the resume states whose sessions have not started
+	closed           chan struct{} // receives one value for each channel that both sides have closed
+	probe            chan struct{} // holds a value while a keepalive request is in flight
 
-	hostKeys *keyOffers
+	hostKeys *hostKeyAnnouncer
 
 	account *budget.Account
-	refusal atomic.Pointer[lang.Phrase] // why it takes no channel for now; nil if it does
+	refusal atomic.Pointer[lang.Phrase] // why new channels are currently refused; nil if they are accepted
 
-	rekeys  *atomic.Bool // there were too many key exchanges, so that the library ends it
-	evicted atomic.Bool
+	tooManyRekeys *atomic.Bool // the key exchange rate limit was exceeded, so the SSH library ends the connection
+	evicted       atomic.Bool
 
 	suspended atomic.Bool  // the client has stopped responding
-	resumed   atomic.Int64 // when it responded again, counted from began
+	resumed   atomic.Int64 // time at which the last suspension ended, relative to began
 
 	mu       sync.Mutex
-	channels []*channel // that are open, the oldest first
+	channels []*channel // the open channels, oldest first
 	running  []*session.Session
 	changed  chan struct{} // closed when suspended changes; nil unless a bot or a command waits for it
 }
 
-// serve runs the connection, and returns after all its goroutines.
+// serve runs the connection, and returns after all its goroutines have exited.
 func (c *conn) serve(ctx context.Context) {
 	alive, end := context.WithCancel(context.Background())
 	unhook := context.AfterFunc(ctx, func() {
-		time.AfterFunc(c.srv.Limits.Goodbye+2*closeTime, func() { c.net.Close() })
+		time.AfterFunc(c.srv.Limits.Goodbye+2*clientCloseTimeout, func() { c.net.Close() })
 	})
 	defer unhook()
 	c.srv.open.add(c)
 	defer c.srv.open.remove(c)
-	c.asks, c.closed = newRequestLimit(), make(chan struct{}, maxSessions)
+	c.requestLimit, c.closed = newRequestLimit(), make(chan struct{}, maxSessions)
 	var wg sync.WaitGroup
-	defer c.keepalive(alive)()
-	c.hostKeys.offer(alive, &wg) // before a channel opens, so that the client has heard of it when its command ends
+	defer c.startKeepalive(alive)()
+	c.hostKeys.offerKeys(alive, &wg) // before any channel opens, so that the client gets the announcement before its command ends
 	c.loop(ctx, alive, &wg)
-	if c.rekeys.Load() {
-		c.drop(manyNewKeys)
+	if c.tooManyRekeys.Load() {
+		c.drop(dropTooManyRekeys)
 	}
 	c.net.Close()
 	end()
@@ -105,13 +106,13 @@ func (c *conn) serve(ctx context.Context) {
 	wg.Wait()
 }
 
-// loop takes requests and channels until the connection is over. It never makes the client wait,
-// not even one that floods, because the library notices the end of a connection only when all
-// requests before it have been taken.
+// loop handles global requests and new channels until the connection ends. It never applies backpressure, even to a
+// flooding client, because the SSH library notices the end of a connection only after all earlier requests have been
+// consumed.
 func (c *conn) loop(ctx, alive context.Context, wg *sync.WaitGroup) {
 	idle := time.NewTimer(c.srv.Limits.Idle)
 	defer idle.Stop()
-	open, talked := 0, false
+	open, hadChannel := 0, false
 	stopping := ctx.Done()
 	for {
 		select {
@@ -120,21 +121,21 @@ func (c *conn) loop(ctx, alive context.Context, wg *sync.WaitGroup) {
 				return
 			}
 			c.Heard()
-			if c.open(ctx, alive, wg, nc, open) {
-				open, talked = open+1, true
+			if c.acceptChannel(ctx, alive, wg, nc, open) {
+				open, hadChannel = open+1, true
 			}
 		case r, ok := <-c.reqs:
 			if !ok {
 				return
 			}
-			c.answer(ctx, wg, r)
+			c.handleGlobalRequest(ctx, wg, r)
 		case <-c.hostKeys.changed:
-			c.hostKeys.offer(alive, wg)
-		case then := <-c.hostKeys.answered:
-			for range len(c.reqs) { // the client has sent these before its answer
-				c.answer(ctx, wg, <-c.reqs)
+			c.hostKeys.offerKeys(alive, wg)
+		case callback := <-c.hostKeys.answered:
+			for range len(c.reqs) { // the client sent these requests before its keepalive reply
+				c.handleGlobalRequest(ctx, wg, <-c.reqs)
 			}
-			then()
+			callback()
 		case <-c.closed:
 			open--
 			if open > 0 {
@@ -142,14 +143,14 @@ func (c *conn) loop(ctx, alive context.Context, wg *sync.WaitGroup) {
 			}
 			idle.Reset(c.srv.Limits.Idle)
 			if ctx.Err() != nil {
-				idle.Reset(closeTime)
+				idle.Reset(clientCloseTimeout)
 			}
 		case <-idle.C:
 			if open > 0 {
 				continue
 			}
-			if ctx.Err() == nil && !talked {
-				c.drop(noSession)
+			if ctx.Err() == nil && !hadChannel {
+				c.drop(dropNoSession)
 			}
 			return
 		case <-stopping:
@@ -161,63 +162,64 @@ func (c *conn) loop(ctx, alive context.Context, wg *sync.WaitGroup) {
 	}
 }
 
-// answer answers a request that belongs to no channel.
-func (c *conn) answer(ctx context.Context, wg *sync.WaitGroup, r *ssh.Request) {
+// handleGlobalRequest replies to a request that does not belong to a channel.
+func (c *conn) handleGlobalRequest(ctx context.Context, wg *sync.WaitGroup, r *ssh.Request) {
 	c.Heard()
-	switch within := c.spend(); {
+	switch allowed := c.allowRequest(); {
 	case r.Type == resume.ReadyRequest:
-		c.tellReady(r)
-	case within && r.Type == resume.NodesRequest:
-		c.listNodes(r)
-	case within && r.Type == proveHostKeys:
-		c.hostKeys.prove(ctx, wg, r)
+		c.handleReadyRequest(r)
+	case allowed && r.Type == resume.NodesRequest:
+		c.handleNodesRequest(r)
+	case allowed && r.Type == proveHostKeys:
+		c.hostKeys.handleProofRequest(ctx, wg, r)
 	default:
 		reply(r, false)
 	}
 }
 
-// spend counts a request, and reports whether it is within the limit. A client that continues far
-// beyond it loses its connection.
-func (c *conn) spend() bool {
-	within := c.asks.spend()
-	if !within && c.asks.exhausted() {
-		c.drop(manyAsks)
+// allowRequest counts a request and reports whether it is within the rate limit. It drops the connection after
+// maxRefusedRequests refusals.
+func (c *conn) allowRequest() bool {
+	allowed := c.requestLimit.allow()
+	if !allowed && c.requestLimit.exhausted() {
+		c.drop(dropTooManyRequests)
 	}
-	return within
+	return allowed
 }
 
 // requestLimit limits the requests of a client. Its methods are safe for concurrent use.
 type requestLimit struct {
 	limiter *rate.Limiter
-	over    atomic.Int64 // requests beyond the limit
+	refused atomic.Int64 // requests beyond the limit
 }
 
 func newRequestLimit() *requestLimit {
-	return &requestLimit{limiter: rate.NewLimiter(rate.Every(requestPause), requestBurst)}
+	return &requestLimit{limiter: rate.NewLimiter(rate.Every(requestInterval), requestBurst)}
 }
 
-// spend counts a request, and reports whether it is within the limit.
-func (b *requestLimit) spend() bool {
-	if b.limiter.Allow() {
+// allow counts a request, and reports whether it is within the limit.
+func (l *requestLimit) allow() bool {
+	if l.limiter.Allow() {
 		return true
 	}
-	b.over.Add(1)
+	l.refused.Add(1)
 	return false
 }
 
-func (b *requestLimit) exhausted() bool { return b.over.Load() >= maxRefusedRequests }
+func (l *requestLimit) exhausted() bool { return l.refused.Load() >= maxRefusedRequests }
 
-// open accepts a session channel, if there are fewer than maxSessions.
-func (c *conn) open(ctx, alive context.Context, wg *sync.WaitGroup, nc ssh.NewChannel, others int) bool {
-	within, refusal := c.spend(), c.refusal.Load()
+// acceptChannel accepts or rejects a new channel, and reports whether it accepted it. It accepts only session
+// channels, up to maxSessions at a time.
+func (c *conn) acceptChannel(ctx, alive context.Context, wg *sync.WaitGroup, nc ssh.NewChannel, numOpen int) bool {
+	allowed, refusal := c.allowRequest(), c.refusal.Load()
 	switch {
 	case nc.ChannelType() != "session":
 		_ = nc.Reject(ssh.UnknownChannelType, "moniker serves sessions only")
 		return false
-	case others >= maxSessions:
+	case numOpen >= maxSessions:
 		_ = nc.Reject(ssh.ResourceShortage, "a connection can have "+strconv.Itoa(maxSessions)+" sessions at a time")
 		return false
-	case !within:
+	case !allowed:
 		_ = nc.Reject(ssh.ResourceShortage, "too many requests")
 		return false
 	case refusal != nil:
@@ -229,34 +231,33 @@ func (c *conn) open(ctx, alive context.Context, wg *sync.WaitGroup, nc ssh.NewCh
 		return false // the connection is over, which loop will notice
 	}
 	h := newChannel(c, ch, wg)
-	h.server = ctx
+	h.serverCtx = ctx
 	h.ctx, h.hangUp = context.WithCancel(alive)
 	c.mu.Lock()
 	c.channels = append(slices.Clip(c.channels), h)
 	c.mu.Unlock()
-	h.keep(channelBytes + len(nc.ExtraData()))
+	h.chargeMemory(channelBytes + len(nc.ExtraData()))
 	wg.Go(func() { h.serve(reqs) })
 	return true
 }
 
-// remove forgets a channel that both sides have closed.
-func (c *conn) remove(h *channel) {
+// removeChannel unregisters a channel that both sides have closed, and releases its memory charge.
+func (c *conn) removeChannel(h *channel) {
 	c.mu.Lock()
 	c.channels = slices.DeleteFunc(slices.Clone(c.channels), func(other *channel) bool { return other == h })
 	c.mu.Unlock()
-	h.release()
+	h.releaseMemory()
 	c.closed <- struct{}{}
 }
 
-// openChannels returns the channels that are open, the oldest first. The caller does not write to
-// the slice.
+// openChannels returns the open channels, oldest first. The caller must not modify the slice.
 func (c *conn) openChannels() []*channel {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.channels
 }
 
-// drain takes all requests that are left, so that the library's goroutine can end.
+// drain discards all remaining requests, so that the SSH library's goroutine can exit.
 func (c *conn) drain() {
 	for chans, reqs := c.chans, c.reqs; chans != nil || reqs != nil; {
 		select {
@@ -285,48 +286,49 @@ func (c *conn) runSession(s *session.Session) int {
 	return s.Run()
 }
 
-// sessions returns the sessions that run. The caller does not write to the slice.
+// sessions returns the running sessions. The caller must not modify the slice.
 func (c *conn) sessions() []*session.Session {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.running
 }
 
-// drop closes the connection at once, and counts and logs why. Closing the channel instead would
-// wait for a write that is stuck.
-func (c *conn) drop(why eviction) {
+// drop closes the connection immediately, and counts and logs the reason. Closing only the channel would block behind
+// a stuck write.
+func (c *conn) drop(reason dropReason) {
 	if !c.evicted.CompareAndSwap(false, true) {
 		return
 	}
-	n, text := &c.srv.counts, string(why)
+	n, text := &c.srv.counts, string(reason)
 	n.evicted.Add(1)
-	switch why {
-	case noProof:
+	switch reason {
+	case dropSilent:
 		n.silent.Add(1)
-		text += " for " + render.Ago(c.silence())
-	case stuckWrite, stuckClose:
+		text += " for " + render.Ago(c.silenceDuration())
+	case dropStuckWrite, dropStuckClose:
 		n.stuck.Add(1)
 		text += " for " + render.Ago(c.srv.Limits.Stall)
-	case noSession:
+	case dropNoSession:
 		n.idle.Add(1)
-	case manyNewKeys:
+	case dropTooManyRekeys:
 		n.rekeys.Add(1)
-	case manyAsks:
+	case dropTooManyRequests:
 		n.floods.Add(1)
 	}
-	c.srv.Logger.Info("connection given up", "why", text, "who", c.name(), "from", c.net.RemoteAddr())
+	c.srv.Logger.Info("connection given up", "why", text, "who", c.nameForLog(), "from", c.net.RemoteAddr())
 	c.net.Close()
 }
 
-// Stuck drops the connection because a write does not end, unless the client is suspended.
+// Stuck drops the connection because a write is stuck, unless the client is suspended.
 func (c *conn) Stuck() {
-	if c.mayBeStuck() {
-		c.drop(stuckWrite)
+	if c.isExpectedToRead() {
+		c.drop(dropStuckWrite)
 	}
 }
 
-// name returns the name of a session, or the key if there is none, for the log.
-func (c *conn) name() string {
+// nameForLog returns the nickname of one of the connection's sessions, or the key fingerprint if no session has a
+// nickname.
+func (c *conn) nameForLog() string {
 	for _, sess := range c.sessions() {
 		if name := sess.Name(); name != "" {
 			return name

@@ -2,57 +2,57 @@ package sshfront
 
 import "sync/atomic"
 
-// Counts are numbers of what has happened at a Server, for operators. All but the first two and
-// ClientBytes only grow.
+// Counts holds the metrics of a Server. Connections, Unproven and ClientBytes are gauges. All other fields are
+// counters.
 type Counts struct {
-	Connections int64 // open now
-	Unproven    int64 // of those, the ones that have not authenticated
+	Connections int64 // connections that are currently open
+	Unproven    int64 // open connections that have not authenticated yet
 
 	Accepted           int64 // connections admitted
 	RefusedConnections int64 // connections over a limit, or with a PROXY header that is missing or not allowed
-	HandshakesFailed   int64 // connections that ended before they had authenticated, with those of the next two and without health checks
-	HandshakesLate     int64 // which took longer than Limits.Handshake
-	HandshakesGaveWay  int64 // which were closed for another connection
+	HandshakesFailed   int64 // connections that ended before authenticating; includes the next two fields, excludes health checks
+	HandshakesLate     int64 // handshakes that took longer than Limits.Handshake
+	HandshakesGaveWay  int64 // handshakes that were evicted in favour of another connection
 	Proven             int64 // connections that authenticated
 
-	SessionsBegun int64 // sessions that got a name
-	SessionsEnded int64 // sessions that left their name, for whatever reason
-	NamesRefused  int64 // requests for a name that were refused
+	SessionsBegun int64 // sessions that were granted a nickname
+	SessionsEnded int64 // sessions that had a nickname and ended, for any reason
+	NamesRefused  int64 // nickname claims that were refused
 	TurnedAway    int64 // sessions and commands of users who are banned, or not on the allowlist
-	CodesWrong    int64 // codes for another key that are not open
+	CodesWrong    int64 // attempts to add a key with an invalid code
 
 	LinesSaid     int64 // messages that were committed
-	LinesHeldBack int64 // lines that waited because their author was fast
-	Skipped       int64 // events that a session was too slow for
+	LinesHeldBack int64 // lines that were delayed by the rate limit
+	Skipped       int64 // events that sessions skipped because they were too slow
 
-	Evicted       int64 // connections that the server dropped, for these reasons:
-	EvictedSilent int64 // no sign of life
-	EvictedStuck  int64 // a write that did not end
-	EvictedIdle   int64 // no session asked for
+	Evicted       int64 // connections that the server dropped; the next fields count them by reason
+	EvictedSilent int64 // the client stopped responding
+	EvictedStuck  int64 // a write was stuck
+	EvictedIdle   int64 // the client did not request a session
 	EvictedRekeys int64 // too many key exchanges
 	EvictedFloods int64 // too many requests
 
-	ClientBytes int64 // that count against Config.ClientMemory now
+	ClientBytes int64 // bytes that currently count against Config.ClientMemory
 	OverBudget  int64 // times that a connection held too much memory, and lost channels or was dropped
 }
 
-// counters are where Counts come from, beside those of the sessions.
+// counters holds the connection-level counters behind Counts. The session-level counters are in the host.
 type counters struct {
-	accepted, refused                            atomic.Int64
-	failed, late, gaveWay, proven                atomic.Int64
-	evicted, silent, stuck, idle, rekeys, floods atomic.Int64
-	overBudget                                   atomic.Int64
+	accepted, refused                                  atomic.Int64
+	failed, timedOut, handshakesEvicted, authenticated atomic.Int64
+	evicted, silent, stuck, idle, rekeys, floods       atomic.Int64
+	overBudget                                         atomic.Int64
 }
 
-// Counts returns the numbers so far. They may be of slightly different moments.
+// Counts returns the current metrics. The fields are not read as one atomic snapshot.
 func (s *Server) Counts() Counts {
 	open, unproven := s.gate.Count()
 	c, in := &s.counts, s.Host.Counts()
 	return Counts{
 		Connections: int64(open), Unproven: int64(unproven),
 		Accepted: c.accepted.Load(), RefusedConnections: c.refused.Load(),
-		HandshakesFailed: c.failed.Load(), HandshakesLate: c.late.Load(), HandshakesGaveWay: c.gaveWay.Load(),
-		Proven:        c.proven.Load(),
+		HandshakesFailed: c.failed.Load(), HandshakesLate: c.timedOut.Load(), HandshakesGaveWay: c.handshakesEvicted.Load(),
+		Proven:        c.authenticated.Load(),
 		SessionsBegun: in.Begun, SessionsEnded: in.Ended, NamesRefused: in.NamesRefused,
 		TurnedAway: in.TurnedAway, CodesWrong: in.CodesWrong,
 		LinesSaid: in.LinesSaid, LinesHeldBack: in.LinesHeldBack, Skipped: in.Skipped,

@@ -20,9 +20,9 @@ func TestRefusalsAreLogged(t *testing.T) {
 	h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) {
 		c.Logger = hclog.New(&hclog.LoggerOptions{Output: log, Level: hclog.Info})
 	})
-	h.InLobby("alice")
+	h.LogInToLobby("alice")
 	for range 50 {
-		if _, err := login(h, "127.0.0.1", "bob"); err == nil {
+		if _, err := timeLogin(h, "127.0.0.1", "bob"); err == nil {
 			t.Fatal("bob got in")
 		}
 	}

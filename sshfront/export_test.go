@@ -6,15 +6,16 @@ import (
 	"moniker/fsm/id"
 )
 
-// The tests that use package fronttest are external, because it imports this package. They need these names.
+// These names are exported for the tests that use package fronttest. Those tests must be external, because fronttest
+// imports this package.
 const (
-	AnnounceHostKeys = announceHostKeys
-	CloseTime        = closeTime
-	ExitOverBudget   = exitOverBudget
-	HeaderTime       = headerTime
-	MaxSessions      = maxSessions
-	ProveHostKeys    = proveHostKeys
-	Version          = version
+	AnnounceHostKeys   = announceHostKeys
+	ClientCloseTimeout = clientCloseTimeout
+	ExitOverBudget     = exitOverBudget
+	ProxyHeaderTimeout = proxyHeaderTimeout
+	MaxSessions        = maxSessions
+	ProveHostKeys      = proveHostKeys
+	Version            = version
 )
 
 var (
@@ -32,7 +33,7 @@ func (s *Server) LingeringRefusals() int {
 	return len(s.refused.conns)
 }
 
-// DisableFirstHangUp lets the context of the first channel outlast the channel.
+// DisableFirstHangUp prevents the first channel's context from being cancelled when the channel closes.
 func (s *Server) DisableFirstHangUp() { s.open.list()[0].channels[0].hangUp = func() {} }
 
 // IdentityAt returns the identity of the client with that address, or "" if it is not connected.

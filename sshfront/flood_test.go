@@ -22,7 +22,7 @@ import (
 	"moniker/test/long"
 )
 
-// dialFrom connects from an address of this machine. On Linux that can be any of 127/8.
+// dialFrom connects from the given local IP address. On Linux, any address in 127/8 works.
 func dialFrom(h *fronttest.Server, ip string) (net.Conn, error) {
 	d := net.Dialer{Timeout: fake.Patience}
 	if ip != "127.0.0.1" {
@@ -31,14 +31,14 @@ func dialFrom(h *fronttest.Server, ip string) (net.Conn, error) {
 	return d.Dial("tcp", h.Addr)
 }
 
-// login returns how long a login from an address takes.
-func login(h *fronttest.Server, ip, name string) (time.Duration, error) {
+// timeLogin logs in from the given IP address and returns how long the login took.
+func timeLogin(h *fronttest.Server, ip, name string) (time.Duration, error) {
 	began := time.Now()
 	nc, err := dialFrom(h, ip)
 	if err != nil {
 		return 0, err
 	}
-	sc, chans, reqs, err := ssh.NewClientConn(nc, h.Addr, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Of(name))))
+	sc, chans, reqs, err := ssh.NewClientConn(nc, h.Addr, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Signer(name))))
 	if err != nil {
 		nc.Close()
 		return 0, err
@@ -48,20 +48,20 @@ func login(h *fronttest.Server, ip, name string) (time.Duration, error) {
 	return took, nil
 }
 
-// quick is how long a login may take during a flood, on a machine that is busy with other
-// tests. It takes milliseconds, but 7 to 10 s if it has to wait behind idle connections. The
-// race detector slows down the handshakes of the flood, which are in this process too. With it
-// the test only checks that the login succeeds.
-func quick() time.Duration {
+// maxLoginTime returns how long a login may take during a flood, on a machine that is busy with other tests. A login
+// normally takes milliseconds, but 7 to 10 s if it is queued behind idle connections. The race detector slows down
+// the flood's handshakes, which run in this process too, so in that mode the test only checks that the login
+// succeeds.
+func maxLoginTime() time.Duration {
 	if long.Race {
 		return fake.Patience
 	}
 	return 5 * time.Second
 }
 
-// flood keeps n hostile connections from an address open until the test ends. Each sends
+// startFlood keeps n hostile connections from an address open until the test ends. Each sends
 // something, waits until the server closes it, and connects again.
-func flood(h *fronttest.Server, n int, ip, sent string) {
+func startFlood(h *fronttest.Server, n int, ip, sent string) {
 	var wg sync.WaitGroup
 	stop := make(chan struct{})
 	for range n {
@@ -92,14 +92,14 @@ func flood(h *fronttest.Server, n int, ip, sent string) {
 	h.T.Cleanup(func() { close(stop); wg.Wait() })
 }
 
-// opened returns what a client sends without being asked: its version and its lists of
-// algorithms.
-func opened(t *testing.T, h *fronttest.Server) string {
+// captureClientOpening returns the first bytes that a real client sends: its version, its algorithm lists and its
+// half of the key exchange.
+func captureClientOpening(t *testing.T, h *fronttest.Server) string {
 	t.Helper()
 	nc, err := net.Dial("tcp", h.Addr)
 	h.Must(err)
 	var sent strings.Builder
-	c := &taped{Conn: nc, sent: &sent}
+	c := &recordingConn{Conn: nc, sent: &sent}
 	_, _, _, err = ssh.NewClientConn(c, h.Addr, testkey.ClientConfig("x"))
 	if err == nil {
 		t.Fatal("somebody without a key got in")
@@ -108,23 +108,23 @@ func opened(t *testing.T, h *fronttest.Server) string {
 	return sent.String()
 }
 
-// taped records what the client sends, up to its part of the key exchange.
-type taped struct {
+// recordingConn records what the client sends, up to its part of the key exchange.
+type recordingConn struct {
 	net.Conn
 	n    int
 	sent *strings.Builder
 }
 
-func (c *taped) Write(b []byte) (int, error) {
+func (c *recordingConn) Write(b []byte) (int, error) {
 	c.n++
-	if c.n <= 3 { // the version, the lists, the exchange
+	if c.n <= 3 { // the version, the algorithm lists and the key exchange
 		c.sent.Write(b)
 	}
 	return c.Conn.Write(b)
 }
 
-// The flood is 200 hostile connections.
-func TestLoginIsQuickDuringAFlood(t *testing.T) {
+// A user logs in while 200 hostile connections flood the server.
+func TestLoginIsFastDuringConnectionFlood(t *testing.T) {
 	long.SkipIfShort(t, "it floods a server")
 	for what, sent := range map[string]func(*testing.T, *fronttest.Server) string{
 		"version": func(*testing.T, *fronttest.Server) string { return "SSH-2.0-hostile\r\n" },
@@ -132,61 +132,61 @@ func TestLoginIsQuickDuringAFlood(t *testing.T) {
 		"half a packet": func(*testing.T, *fronttest.Server) string {
 			return "SSH-2.0-hostile\r\n\x00\x00\x04\x00\x08\x14"
 		},
-		"key exchange": opened,
+		"key exchange": captureClientOpening,
 		"garbage":      func(*testing.T, *fronttest.Server) string { return strings.Repeat("\xff\x00garbage\n", 100) },
 	} {
 		t.Run(what, func(t *testing.T) {
 			h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-			alice := h.InLobby("alice")
-			flood(h, 200, "127.0.0.1", sent(t, h))
-			fakecluster.Until(t, "under way", func() bool { return h.Srv.Counts().Accepted > 200 })
+			alice := h.LogInToLobby("alice")
+			startFlood(h, 200, "127.0.0.1", sent(t, h))
+			fakecluster.WaitUntil(t, "under way", func() bool { return h.Srv.Counts().Accepted > 200 })
 			for i, ip := range []string{"127.0.0.2", "127.0.0.1", "127.0.0.2", "127.0.0.1"} {
-				took, err := login(h, ip, "bob")
+				took, err := timeLogin(h, ip, "bob")
 				t.Logf("a login from %s took %v", ip, took)
-				if err != nil || took > quick() {
+				if err != nil || took > maxLoginTime() {
 					t.Errorf("a login from %s took %v: %v", ip, took, err)
 				}
-				alice.Types("still here " + string(rune('a'+i)) + "\r")
-				alice.Sees("alice  still here " + string(rune('a'+i)))
+				alice.Type("still here " + string(rune('a'+i)) + "\r")
+				alice.WaitForText("alice  still here " + string(rune('a'+i)))
 			}
 		})
 	}
 }
 
-func TestRefusalIsSentBeforeTheKeyExchange(t *testing.T) {
+func TestRefusalIsSentBeforeKeyExchange(t *testing.T) {
 	w := fakecluster.New(t)
 	w.Set(setting.LimitAddress, 1)
 	h := fronttest.StartServer(t, w.N1, nil)
-	alice := h.InLobby("alice")
+	alice := h.LogInToLobby("alice")
 	const words = "Too many connections from your address (1). End one of them, or try another node."
-	if _, err := login(h, "127.0.0.1", "bob"); err == nil || !strings.Contains(err.Error(), words) {
+	if _, err := timeLogin(h, "127.0.0.1", "bob"); err == nil || !strings.Contains(err.Error(), words) {
 		t.Errorf("refused with %v", err)
 	}
-	if _, err := login(h, "127.0.0.2", "bob"); err != nil {
+	if _, err := timeLogin(h, "127.0.0.2", "bob"); err != nil {
 		t.Error(err)
 	}
 	w.Set(setting.LimitConnections, 1)
-	fakecluster.Until(t, "refused", func() bool {
-		_, err := login(h, "127.0.0.2", "bob")
+	fakecluster.WaitUntil(t, "refused", func() bool {
+		_, err := timeLogin(h, "127.0.0.2", "bob")
 		return err != nil && strings.Contains(err.Error(), "n1 has as many connections as it takes (1). Another node may have room.")
 	})
-	fakecluster.Until(t, "alice alone is there", func() bool { return h.Srv.Counts().Connections == 1 })
+	fakecluster.WaitUntil(t, "alice alone is there", func() bool { return h.Srv.Counts().Connections == 1 })
 	if n := h.Srv.Counts(); n.RefusedConnections < 2 {
 		t.Errorf("%+v", n)
 	}
 	alice.Client.Close()
-	fakecluster.Until(t, "let in again", func() bool {
-		_, err := login(h, "127.0.0.1", "bob")
+	fakecluster.WaitUntil(t, "let in again", func() bool {
+		_, err := timeLogin(h, "127.0.0.1", "bob")
 		return err == nil
 	})
 }
 
-func TestOpenSSHPrintsARefusal(t *testing.T) {
-	client := fronttest.Tool(t, "ssh")
+func TestOpenSSHPrintsRefusalReason(t *testing.T) {
+	client := fronttest.RequireTool(t, "ssh")
 	w := fakecluster.New(t)
 	w.Set(setting.LimitConnections, 1)
 	h := fronttest.StartServer(t, w.N1, nil)
-	h.InLobby("alice")
+	h.LogInToLobby("alice")
 	_, port, _ := net.SplitHostPort(h.Addr)
 	out, err := exec.Command(client, "-F", "none", "-p", port, "-o", "BatchMode=yes", "-o", "StrictHostKeyChecking=no",
 		"-o", "UserKnownHostsFile="+filepath.Join(t.TempDir(), "hosts"), "bob@127.0.0.1").CombinedOutput()
@@ -197,12 +197,13 @@ func TestOpenSSHPrintsARefusal(t *testing.T) {
 	t.Logf("%s", out)
 }
 
-// Refused clients that neither read nor close take no reason from others, and use up no files.
+// Refused clients that never close their connections must not exhaust file descriptors, or prevent other refused
+// clients from getting the reason.
 func TestEveryRefusedClientGetsTheReason(t *testing.T) {
 	const files, admitted, lingering = 157, 10, 19
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) { c.OpenFiles = files })
 	for i := range admitted {
-		h.InLobby(fmt.Sprint("user", i))
+		h.LogInToLobby(fmt.Sprint("user", i))
 	}
 	const words = "n1 has as many connections as it takes (10)."
 	for range 50 {
@@ -214,7 +215,7 @@ func TestEveryRefusedClientGetsTheReason(t *testing.T) {
 			t.Fatalf("refused with %q, %v", got, err)
 		}
 	}
-	if _, err := login(h, "127.0.0.1", "bob"); err == nil || !strings.Contains(err.Error(), words) {
+	if _, err := timeLogin(h, "127.0.0.1", "bob"); err == nil || !strings.Contains(err.Error(), words) {
 		t.Errorf("refused with %v", err)
 	}
 	if n := h.Srv.LingeringRefusals(); n > lingering {
@@ -222,7 +223,7 @@ func TestEveryRefusedClientGetsTheReason(t *testing.T) {
 	}
 }
 
-func TestClientThatGivesWayGetsTheReason(t *testing.T) {
+func TestEvictedClientGetsReason(t *testing.T) {
 	w := fakecluster.New(t)
 	w.Set(setting.LimitConnections, 2)
 	h := fronttest.StartServer(t, w.N1, nil)
@@ -237,8 +238,8 @@ func TestClientThatGivesWayGetsTheReason(t *testing.T) {
 			reasons <- string(got)
 		}()
 	}
-	fakecluster.Until(t, "full", func() bool { return h.Srv.Counts().Unproven == 2 })
-	if _, err := login(h, "127.0.0.2", "bob"); err != nil {
+	fakecluster.WaitUntil(t, "full", func() bool { return h.Srv.Counts().Unproven == 2 })
+	if _, err := timeLogin(h, "127.0.0.2", "bob"); err != nil {
 		t.Fatal(err)
 	}
 	if got := <-reasons; strings.Count(got, sshfront.Version) != 1 || !strings.Contains(got, "Try again in a moment") {

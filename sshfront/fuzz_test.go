@@ -15,8 +15,8 @@ func FuzzResumedSession(f *testing.F) {
 	f.Add([]byte{}, []byte("hello\r"))
 	f.Add([]byte(`{"typed":{"lines":[{},{}]},"where":{},"shown":{},"live":{}}`), []byte{})
 	f.Fuzz(func(t *testing.T, state, keys []byte) {
-		fronttest.OnNewNode(t, len(state)+len(keys), func(f fronttest.Fuzzed) {
-			if !resumeWith(t, f.Ch, slices.Collect(slices.Chunk(state, 4<<10))...) {
+		fronttest.WithFuzzFixture(t, len(state)+len(keys), func(f fronttest.FuzzFixture) {
+			if !requestResume(t, f.Ch, slices.Collect(slices.Chunk(state, 4<<10))...) {
 				return
 			}
 			if _, err := f.Out.Read(make([]byte, 1)); err != nil {

@@ -17,26 +17,25 @@ import (
 	"moniker/test/long"
 )
 
-// thinking is a signer whose user has to type a passphrase or to touch a key first.
-type thinking struct {
+// blockingSigner blocks in Sign, as if its user had to type a passphrase or touch a security key.
+type blockingSigner struct {
 	ssh.Signer
-	asked, found chan struct{}
+	asked, unblock chan struct{}
 }
 
-func (s thinking) Sign(r io.Reader, data []byte) (*ssh.Signature, error) {
+func (s blockingSigner) Sign(r io.Reader, data []byte) (*ssh.Signature, error) {
 	close(s.asked)
-	<-s.found
+	<-s.unblock
 	return s.Signer.Sign(r, data)
 }
 
-// A flood from other addresses, of more connections than are admitted, does not end the
-// login of a user who types a passphrase.
-func TestPassphraseMayTakeItsTime(t *testing.T) {
+// Other addresses open more connections than the gate admits. This must not evict a user who is typing a passphrase.
+func TestSlowPassphraseEntrySurvivesFlood(t *testing.T) {
 	long.Only(t, "its flood lasts for seconds of real time")
 	w := fakecluster.New(t)
 	w.Set(setting.LimitHandshakes, 8)
 	h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Limits.Handshake = 2 * fake.Patience })
-	s := thinking{testkey.Of("alice"), make(chan struct{}), make(chan struct{})}
+	s := blockingSigner{testkey.Signer("alice"), make(chan struct{}), make(chan struct{})}
 	result := make(chan error, 1)
 	go func() {
 		c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(s)))
@@ -47,22 +46,22 @@ func TestPassphraseMayTakeItsTime(t *testing.T) {
 	}()
 	<-s.asked
 	for _, ip := range []string{"127.0.0.2", "127.0.0.3", "127.0.0.4", "127.0.0.5", "127.0.0.6"} {
-		flood(h, 240, ip, "SSH-2.0-hostile\r\n")
+		startFlood(h, 240, ip, "SSH-2.0-hostile\r\n")
 	}
 	began := time.Now()
-	fakecluster.Until(t, "twice through the room", func() bool {
+	fakecluster.WaitUntil(t, "twice through the room", func() bool {
 		return h.Srv.Counts().HandshakesGaveWay > 1000 && time.Since(began) > 3*time.Second
 	})
-	if n := h.Srv.Counts(); n.Unproven > usualRoom {
+	if n := h.Srv.Counts(); n.Unproven > maxUnauthenticated {
 		t.Errorf("%+v", n)
 	}
-	if took, err := login(h, "127.0.0.7", "bob"); err != nil || took > quick() {
+	if took, err := timeLogin(h, "127.0.0.7", "bob"); err != nil || took > maxLoginTime() {
 		t.Errorf("a login took %v: %v", took, err)
 	}
-	close(s.found)
+	close(s.unblock)
 	if err := <-result; err != nil {
 		t.Errorf("alice did not get in: %v", err)
 	}
 }
 
-var usualRoom = int64(gate.Limits{Handshakes: 8}.Unauthenticated())
+var maxUnauthenticated = int64(gate.Limits{Handshakes: 8}.Unauthenticated())

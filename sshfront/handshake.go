@@ -27,24 +27,24 @@ import (
 
 const (
 	version      = "SSH-2.0-moniker"
-	maxAuthTries = 100 // tried by a client, because agents offer many
+	maxAuthTries = 100 // high because SSH agents offer many keys
 
-	rekeyPause = 5 * time.Second // between key exchanges of one connection
-	rekeyBurst = 10              // key exchanges that may come without a pause
+	rekeyInterval = 5 * time.Second // a connection may do one key exchange per interval
+	rekeyBurst    = 10              // key exchanges allowed in a burst
 
 	howToMakeAKey = "moniker knows people by their SSH key. To make one: " + session.MakeKey + "\r\n"
 )
 
 var (
-	errGaveWay    = errors.New("it gave way to another at a limit")
-	errLate       = errors.New("it took too long")
-	errProbe      = errors.New("it was closed before its first byte, as a health check is")
-	errHungUp     = errors.New("it hung up")
-	errRetryLater = errors.New("it is asked to try again") // follows errGaveWay before the key exchange
+	errEvicted          = errors.New("it gave way to another at a limit")
+	errHandshakeTimeout = errors.New("it took too long")
+	errHealthCheck      = errors.New("it was closed before its first byte, as a health check is")
+	errHungUp           = errors.New("it hung up")
+	errRetryLater       = errors.New("it is asked to try again") // added to errEvicted if the key exchange has not begun
 )
 
-// serverConfig names every algorithm, because the defaults of the library still contain SHA-1.
-// Each connection adds the host key to its own copy.
+// serverConfig returns the base SSH configuration. It lists every algorithm explicitly, because the library's
+// defaults still include SHA-1. Each connection adds the host key to its own copy.
 func serverConfig() *ssh.ServerConfig {
 	return &ssh.ServerConfig{
 		Config: ssh.Config{
@@ -67,10 +67,10 @@ func serverConfig() *ssh.ServerConfig {
 	}
 }
 
-// withoutKey answers clients that have no key left to offer. It lets them in as guests, or tells
-// them how to make a key. The method "none" cannot do that, because clients try it first, so that
-// a user with a key would become a guest.
-func (s *Server) withoutKey(ssh.ConnMetadata, ssh.KeyboardInteractiveChallenge) (*ssh.Permissions, error) {
+// authenticateWithoutKey handles keyboard-interactive authentication for clients that have no key left to offer. It
+// admits them as guests, or explains how to generate a key. The "none" method is unsuitable, because clients try it
+// first and a user with a key would become a guest.
+func (s *Server) authenticateWithoutKey(ssh.ConnMetadata, ssh.KeyboardInteractiveChallenge) (*ssh.Permissions, error) {
 	guests := fsm.QuerySetting(s.View, setting.Guests) > 0
 	if !guests {
 		return nil, &ssh.BannerError{Err: errors.New("no key"), Message: howToMakeAKey}
@@ -78,69 +78,69 @@ func (s *Server) withoutKey(ssh.ConnMetadata, ssh.KeyboardInteractiveChallenge) 
 	return permissionsFor(id.Fingerprint(id.Guest(rand.Text()))), nil
 }
 
-// hostKey signs the key exchanges of one connection. Each of them costs as much as a login, so
-// it refuses to sign if there are too many, which ends the connection.
-type hostKey struct {
+// rateLimitedSigner signs the key exchanges of one connection with the host key. A key exchange costs as much as a
+// login, so the signer fails if there are too many, which ends the connection.
+type rateLimitedSigner struct {
 	ssh.Signer
-	often *rate.Limiter
-	over  *atomic.Bool
+	limiter  *rate.Limiter
+	exceeded *atomic.Bool
 }
 
-func (k hostKey) Sign(r io.Reader, data []byte) (*ssh.Signature, error) {
-	if !k.often.Allow() {
-		k.over.Store(true)
+func (s rateLimitedSigner) Sign(r io.Reader, data []byte) (*ssh.Signature, error) {
+	if !s.limiter.Allow() {
+		s.exceeded.Store(true)
 		return nil, errors.New("new keys are asked for too often")
 	}
-	return k.Signer.Sign(r, data)
+	return s.Signer.Sign(r, data)
 }
 
-// handshake authenticates the client within Limits.Handshake from now. The time that the
-// connection waits for a slot counts as well. It ends with ctx.
+// handshake authenticates the client. It fails when ctx ends or after Limits.Handshake, which includes any time spent
+// waiting for a slot.
 func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Connection, account *budget.Account) (*conn, error) {
 	limit := s.Limits.Handshake
 	if err := nc.SetDeadline(time.Now().Add(limit)); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, errLate)
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, errHandshakeTimeout)
 	defer cancel()
 	hc := s.gate.Conn(ctx, nc, admitted)
-	signs := hostKey{s.hostKeys()[0], rate.NewLimiter(rate.Every(rekeyPause), rekeyBurst), new(atomic.Bool)}
+	signer := rateLimitedSigner{s.hostKeys()[0], rate.NewLimiter(rate.Every(rekeyInterval), rekeyBurst), new(atomic.Bool)}
 	conf := *s.ssh
 	conf.PreAuthConnCallback = func(ssh.ServerPreAuthConn) { hc.SetExchanged() }
-	keys := &keyChoice{view: s.View, without: s.withoutKey}
-	conf.PublicKeyCallback, conf.VerifiedPublicKeyCallback = keys.offered, keys.signed
-	conf.KeyboardInteractiveCallback = keys.noneLeft
-	conf.AddHostKey(signs)
+	keys := &keySelector{view: s.View, withoutKey: s.authenticateWithoutKey}
+	conf.PublicKeyCallback, conf.VerifiedPublicKeyCallback = keys.checkOfferedKey, keys.checkVerifiedKey
+	conf.KeyboardInteractiveCallback = keys.handleNoKeysLeft
+	conf.AddHostKey(signer)
 	unhook := context.AfterFunc(ctx, func() { hc.Close() })
-	sc, chans, reqs, err := ssh.NewServerConn(account.Socket(hc), &conf)
+	sc, chans, reqs, err := ssh.NewServerConn(account.WrapConn(hc), &conf)
 	if err == nil {
 		hc.SetDone()
 	}
 	if !s.gate.Authenticated(admitted) && err == nil {
-		err = errGaveWay
+		err = errEvicted
 	}
 	if !unhook() {
 		err = context.Cause(ctx)
 	} else if err != nil && !hc.Heard() && !errors.Is(err, os.ErrDeadlineExceeded) {
-		return nil, errProbe
+		return nil, errHealthCheck
 	} else if !hc.Exchanged() && isHangUp(err) {
 		err = errHungUp
 	}
 	if err == nil {
 		err = nc.SetDeadline(time.Time{})
 	}
-	if errors.Is(err, errGaveWay) && hc.Refusable() {
+	if errors.Is(err, errEvicted) && hc.Refusable() {
 		return nil, fmt.Errorf("%s: %w; %w", hc.Stage(), err, errRetryLater)
 	}
 	if sc == nil {
 		return nil, fmt.Errorf("%s: %w", hc.Stage(), err)
 	}
-	key := printIn(sc.Permissions) // for a guest it is random, and takes the place of a key
+	key := fingerprintFromPermissions(sc.Permissions) // a guest gets a random value instead of a key fingerprint
 	c := &conn{
-		srv: s, net: nc, ssh: sc, key: key, bare: id.Fingerprint(sc.Permissions.Extensions[bareKey]), chans: chans, reqs: reqs, rekeys: signs.over, began: time.Now(),
+		srv: s, net: nc, ssh: sc, key: key, bare: id.Fingerprint(sc.Permissions.Extensions[extBareKey]), chans: chans, reqs: reqs, tooManyRekeys: signer.exceeded, began: time.Now(),
 		account: account, probe: make(chan struct{}, 1),
 	}
-	c.hostKeys = newKeyOffers(c, signs.PublicKey())
+	c.hostKeys = newHostKeyAnnouncer(c, signer.PublicKey())
 	if err == nil && key == "" {
 		err = errors.New("it authenticated as nobody")
 	}
@@ -159,25 +159,25 @@ func isHangUp(err error) bool {
 		func(gone error) bool { return errors.Is(err, gone) })
 }
 
-// handshakeFailed counts and logs a handshake that did not complete.
-func (s *Server) handshakeFailed(ctx context.Context, nc net.Conn, err error) {
-	if errors.Is(err, errProbe) {
+// recordHandshakeFailure counts and logs a handshake that did not complete.
+func (s *Server) recordHandshakeFailure(ctx context.Context, nc net.Conn, err error) {
+	if errors.Is(err, errHealthCheck) {
 		return
 	}
 	s.counts.failed.Add(1)
-	what := "handshake given up"
+	msg := "handshake given up"
 	switch {
-	case errors.Is(err, errGaveWay): // fail2ban must not count it, because a full node also does that to legitimate users
-		what = "connection refused"
-		s.counts.gaveWay.Add(1)
-	case errors.Is(err, errLate) || errors.Is(err, os.ErrDeadlineExceeded):
-		s.counts.late.Add(1)
-	case errors.Is(err, errHungUp): // has a message of its own, because users whom fail2ban must not ban cause it
-		what = "hung up in the handshake"
+	case errors.Is(err, errEvicted): // fail2ban must not count this, because a full node also evicts legitimate users
+		msg = "connection refused"
+		s.counts.handshakesEvicted.Add(1)
+	case errors.Is(err, errHandshakeTimeout) || errors.Is(err, os.ErrDeadlineExceeded):
+		s.counts.timedOut.Add(1)
+	case errors.Is(err, errHungUp): // logged separately, because legitimate users cause it and fail2ban must not ban them
+		msg = "hung up in the handshake"
 	default: // scanners, and keys that are refused
-		what = "handshake failed"
+		msg = "handshake failed"
 	}
-	if ctx.Err() == nil { // else Serve has ended it
-		s.LogSeldom(hclog.Info, what, fmt.Sprintf("%.140s", err), "from", nc.RemoteAddr()) // err may quote the client
+	if ctx.Err() == nil { // otherwise shutdown aborted the handshake
+		s.LogSeldom(hclog.Info, msg, fmt.Sprintf("%.140s", err), "from", nc.RemoteAddr()) // err may quote the client
 	}
 }

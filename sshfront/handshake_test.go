@@ -25,67 +25,69 @@ import (
 	"moniker/sshfront/internal/testkey"
 )
 
-// keyOnly is a signer that offers one key and cannot sign with it.
-type keyOnly struct{ ssh.Signer }
+// failingSigner is a signer that offers one key and cannot sign with it.
+type failingSigner struct{ ssh.Signer }
 
-func (k keyOnly) Sign(io.Reader, []byte) (*ssh.Signature, error) {
+func (s failingSigner) Sign(io.Reader, []byte) (*ssh.Signature, error) {
 	return nil, errors.New("the private key is not here")
 }
 
-// offered asks the server about a key and then does not use it, like a client whose agent has
-// lost the private key.
-type offered struct{ ssh.Signer }
+// offerOnlySigner offers a key to the server but never signs with it, like a client whose agent has lost the private
+// key.
+type offerOnlySigner struct{ ssh.Signer }
 
-func (o offered) PublicKey() ssh.PublicKey { return &fading{PublicKey: o.Signer.PublicKey()} }
+func (o offerOnlySigner) PublicKey() ssh.PublicKey {
+	return &oneShotPublicKey{PublicKey: o.Signer.PublicKey()}
+}
 
-type fading struct {
+type oneShotPublicKey struct {
 	ssh.PublicKey
 	asked int
 }
 
-func (k *fading) Marshal() []byte {
+func (k *oneShotPublicKey) Marshal() []byte {
 	k.asked++
 	if k.asked > 1 {
-		return []byte("another") // so the answer does not fit, and the next key is tried
+		return []byte("another") // the server's reply then does not match, so the client tries its next key
 	}
 	return k.PublicKey.Marshal()
 }
 
 func TestIdentityIsTheKeyThatAuthenticated(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-	c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(offered{testkey.Of("alice")}, testkey.Of("mallory"))))
+	c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(offerOnlySigner{testkey.Signer("alice")}, testkey.Signer("mallory"))))
 	h.Must(err)
 	t.Cleanup(func() { c.Close() })
-	p := h.Open(c, true, 80, 24)
-	p.Sees("#lobby alice> ")
-	if got, want := h.World.State("alice").Owner, testkey.ID("mallory"); got != want {
+	p := h.OpenShell(c, true, 80, 24)
+	p.WaitForText("#lobby alice> ")
+	if got, want := h.Cluster.NickStatus("alice").Owner, testkey.ID("mallory"); got != want {
 		t.Errorf("alice is owned by %s, want %s", got, want)
 	}
 }
 
-// unsigned offers one key and signs with another. The server accepts the offer and refuses the
+// wrongKeySigner offers one key and signs with another. The server accepts the offer and refuses the
 // signature.
-type unsigned struct{ ssh.Signer }
+type wrongKeySigner struct{ ssh.Signer }
 
-func (k unsigned) Sign(r io.Reader, data []byte) (*ssh.Signature, error) {
-	return testkey.Of("somebody else").Sign(r, data)
+func (k wrongKeySigner) Sign(r io.Reader, data []byte) (*ssh.Signature, error) {
+	return testkey.Signer("somebody else").Sign(r, data)
 }
 
-func TestOfferedKeyIsNoIdentity(t *testing.T) {
+func TestOfferedKeyWithoutValidSignatureIsRefused(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-	for _, s := range []ssh.Signer{offered{testkey.Of("alice")}, keyOnly{testkey.Of("alice")}, unsigned{testkey.Of("alice")}} {
+	for _, s := range []ssh.Signer{offerOnlySigner{testkey.Signer("alice")}, failingSigner{testkey.Signer("alice")}, wrongKeySigner{testkey.Signer("alice")}} {
 		c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(s)))
 		if err == nil {
 			c.Close()
 			t.Fatalf("%T got in without the key", s)
 		}
 	}
-	if n := h.World.State("alice"); n.State != lease.Free {
+	if n := h.Cluster.NickStatus("alice"); n.State != lease.Free {
 		t.Errorf("alice is %+v", n)
 	}
 }
 
-func TestUserWithoutAKeyIsToldHowToMakeOne(t *testing.T) {
+func TestUserWithoutKeyGetsKeygenInstructions(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 	var banner strings.Builder
 	conf := testkey.ClientConfig("alice", ssh.KeyboardInteractive(
@@ -99,7 +101,7 @@ func TestUserWithoutAKeyIsToldHowToMakeOne(t *testing.T) {
 		t.Errorf("banner %q, want %q", got, want)
 	}
 	banner.Reset()
-	conf = testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Of("alice")))
+	conf = testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Signer("alice")))
 	conf.BannerCallback = func(m string) error { banner.WriteString(m); return nil }
 	c, err := ssh.Dial("tcp", h.Addr, conf)
 	h.Must(err)
@@ -109,13 +111,13 @@ func TestUserWithoutAKeyIsToldHowToMakeOne(t *testing.T) {
 	}
 }
 
-func TestManyKeysInTheAgent(t *testing.T) {
+func TestLoginSucceedsWithManyKeysInAgent(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 	var keys []ssh.Signer
 	for i := range 15 {
-		keys = append(keys, offered{testkey.Of(strings.Repeat("k", i+1))})
+		keys = append(keys, offerOnlySigner{testkey.Signer(strings.Repeat("k", i+1))})
 	}
-	c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(append(keys, testkey.Of("alice"))...)))
+	c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(append(keys, testkey.Signer("alice"))...)))
 	h.Must(err)
 	c.Close()
 }
@@ -125,7 +127,7 @@ func TestOnlyListedAlgorithmsAreOffered(t *testing.T) {
 	nc, err := h.Connect()
 	h.Must(err)
 	defer nc.Close()
-	banner, lists := kexInit(t, nc)
+	banner, lists := readKexInit(t, nc)
 	if banner != "SSH-2.0-moniker\r\n" {
 		t.Errorf("version %q", banner)
 	}
@@ -148,8 +150,8 @@ func TestOnlyListedAlgorithmsAreOffered(t *testing.T) {
 	}
 }
 
-// kexInit reads a server's version and the lists of its first packet (RFC 4253, 7.1).
-func kexInit(t *testing.T, nc net.Conn) (string, [][]string) {
+// readKexInit reads a server's version and the lists of its first packet (RFC 4253, 7.1).
+func readKexInit(t *testing.T, nc net.Conn) (string, [][]string) {
 	t.Helper()
 	if _, err := io.WriteString(nc, "SSH-2.0-test\r\n"); err != nil {
 		t.Fatal(err)
@@ -180,7 +182,7 @@ func kexInit(t *testing.T, nc net.Conn) (string, [][]string) {
 
 func TestHandshakeThatStallsIsDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) { c.Limits.Handshake = 3 * time.Second }) // alice's, too
+		h := fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) { c.Limits.Handshake = 3 * time.Second }) // also applies to alice's login below
 		var all []net.Conn
 		stalls := []string{"", "SSH-2.0-test\r\n", "SSH-2.0-test\r\n\x00\x00\x01"}
 		for _, sent := range stalls {
@@ -197,12 +199,12 @@ func TestHandshakeThatStallsIsDropped(t *testing.T) {
 				t.Errorf("%q: the handshake was not dropped", stalls[i])
 			}
 		}
-		fakecluster.Until(t, "counted", func() bool { n := h.Srv.Counts(); return n.HandshakesLate == 3 && n.HandshakesFailed == 3 })
-		h.InLobby("alice")
+		fakecluster.WaitUntil(t, "counted", func() bool { n := h.Srv.Counts(); return n.HandshakesLate == 3 && n.HandshakesFailed == 3 })
+		h.LogInToLobby("alice")
 	})
 }
 
-func TestConnectionWithoutASessionIsClosed(t *testing.T) {
+func TestConnectionWithoutSessionIsClosed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) { c.Limits.Idle = 3 * time.Second })
 		c := h.Dial("alice", "alice")
@@ -212,43 +214,43 @@ func TestConnectionWithoutASessionIsClosed(t *testing.T) {
 	})
 }
 
-// eager is the client side of a connection. It tells how many bytes the client has sent.
-type eager struct {
+// writeCountingConn is a client connection that counts the bytes written to it.
+type writeCountingConn struct {
 	net.Conn
 	wrote atomic.Int64
 }
 
-func (c *eager) Write(b []byte) (int, error) {
+func (c *writeCountingConn) Write(b []byte) (int, error) {
 	n, err := c.Conn.Write(b)
 	c.wrote.Add(int64(n))
 	return n, err
 }
 
-// lostLate is the server side of a connection that is lost after the client has authenticated
-// and has sent more requests than the library buffers.
-type lostLate struct {
+// lateFailureListener accepts connections that fail after the client has authenticated and has sent more requests
+// than the SSH library buffers.
+type lateFailureListener struct {
 	net.Listener
 	read  atomic.Int64
 	asked chan struct{}
 }
 
-func (l *lostLate) Accept() (net.Conn, error) {
+func (l *lateFailureListener) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
-	return &lostConn{Conn: c, l: l}, err
+	return &lateFailureConn{Conn: c, l: l}, err
 }
 
-type lostConn struct {
+type lateFailureConn struct {
 	net.Conn
-	l *lostLate
+	l *lateFailureListener
 }
 
-func (c *lostConn) Read(b []byte) (int, error) {
+func (c *lateFailureConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	c.l.read.Add(int64(n))
 	return n, err
 }
 
-func (c *lostConn) SetDeadline(at time.Time) error {
+func (c *lateFailureConn) SetDeadline(at time.Time) error {
 	if at.IsZero() {
 		<-c.l.asked
 		return errors.New("lost")
@@ -256,20 +258,21 @@ func (c *lostConn) SetDeadline(at time.Time) error {
 	return c.Conn.SetDeadline(at)
 }
 
-// Requests from before the end of the handshake are never answered.
-func TestConnectionLostAfterItsHandshakeLeavesNothing(t *testing.T) {
-	ln := &lostLate{Listener: fronttest.Listens(t), asked: make(chan struct{})}
-	h := fronttest.StartServerAt(t, ln, fakecluster.New(t).N1, nil)
+// The connection fails at the very end of the handshake, with channel requests queued that will never be answered.
+// The SSH library's goroutine must still exit.
+func TestConnectionLostAfterHandshakeLeaksNoGoroutines(t *testing.T) {
+	ln := &lateFailureListener{Listener: fronttest.Listen(t), asked: make(chan struct{})}
+	h := fronttest.StartServerOnListener(t, ln, fakecluster.New(t).N1, nil)
 	nc, err := h.Connect()
 	h.Must(err)
-	client := &eager{Conn: nc}
-	sc, chans, reqs, err := ssh.NewClientConn(client, h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Of("alice"))))
+	client := &writeCountingConn{Conn: nc}
+	sc, chans, reqs, err := ssh.NewClientConn(client, h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Signer("alice"))))
 	h.Must(err)
 	c := ssh.NewClient(sc, chans, reqs)
 	defer c.Close()
 	before := client.wrote.Load()
 	var asking sync.WaitGroup
-	const asks = 24 // it keeps 16
+	const asks = 24 // the SSH library buffers 16
 	for range asks {
 		asking.Go(func() {
 			if _, _, err := c.OpenChannel("session", nil); err == nil {
@@ -277,15 +280,15 @@ func TestConnectionLostAfterItsHandshakeLeavesNothing(t *testing.T) {
 			}
 		})
 	}
-	const least = 40 // bytes to ask for one
-	fakecluster.Until(t, "all is asked for", func() bool {
+	const least = 40 // minimum size of a channel open request, in bytes
+	fakecluster.WaitUntil(t, "all is asked for", func() bool {
 		wrote := client.wrote.Load()
 		return wrote-before >= asks*least && ln.read.Load() >= wrote
 	})
 	close(ln.asked)
 	asking.Wait()
 	c.Close()
-	fakecluster.Until(t, "all that served it has ended", func() bool {
+	fakecluster.WaitUntil(t, "all that served it has ended", func() bool {
 		stacks := make([]byte, 1<<20)
 		return !strings.Contains(string(stacks[:runtime.Stack(stacks, true)]), "crypto/ssh.(*mux).loop")
 	})

@@ -19,14 +19,14 @@ import (
 	"moniker/test/long"
 )
 
-// The client types all the time and does not read. Which of two limits notices that first
-// depends on the buffers, because input waits while too much output does.
-func TestClientThatSendsOneByteASecondIsDropped(t *testing.T) {
+// The client types continuously but barely reads. Whether the write timeout or the keepalive timeout fires first
+// depends on buffer sizes, because the server stops reading input while too much output is pending.
+func TestClientThatReadsOneBytePerSecondIsDropped(t *testing.T) {
 	long.Only(t, "it waits for a timeout in real time")
-	s := besieged(t, nil, nil)
-	s.talks()
+	s := newHostileFixture(t, nil, nil)
+	s.startHostileSession()
 	slow := make(chan struct{})
-	s.wire.do(func(w *wire) { w.slow = slow })
+	s.wire.update(func(w *faultyConn) { w.slow = slow })
 	var typing sync.WaitGroup
 	typing.Go(func() {
 		tick := time.NewTicker(100 * time.Millisecond)
@@ -46,47 +46,47 @@ func TestClientThatSendsOneByteASecondIsDropped(t *testing.T) {
 	long := strings.Repeat("0123456789abcde ", 240)
 	for s.Srv.Counts().Connections == 2 && s.lines < 5000 {
 		s.lines++
-		s.alice.Types(long + "line " + strconv.Itoa(s.lines) + ".\n")
+		s.alice.Type(long + "line " + strconv.Itoa(s.lines) + ".\n")
 		if s.lines%500 == 0 {
-			s.alice.Sees("line " + strconv.Itoa(s.lines) + ".")
+			s.alice.WaitForText("line " + strconv.Itoa(s.lines) + ".")
 		}
 	}
-	s.ends()
-	s.logged("connection given up", "who=mallory")
+	s.waitForHostileDisconnect()
+	s.assertDropLogged("connection given up", "who=mallory")
 	if n := s.Srv.Counts(); n.EvictedStuck+n.EvictedSilent != 1 || n.Evicted != 1 {
 		t.Errorf("%+v", n)
 	}
 }
 
-// The client asks for new keys and then stops. Its silence is mostly noticed before the stuck
-// write.
+// The client starts a key exchange and then stops responding. The keepalive timeout usually fires before the write
+// timeout.
 func TestUnfinishedRekeyEndsTheConnection(t *testing.T) {
 	long.Only(t, "it waits for a timeout in real time")
-	s := besieged(t, nil, func(c *ssh.ClientConfig) { c.RekeyThreshold = 4 << 10 })
-	s.talks()
+	s := newHostileFixture(t, nil, func(c *ssh.ClientConfig) { c.RekeyThreshold = 4 << 10 })
+	s.startHostileSession()
 	slow := make(chan struct{})
 	defer close(slow)
-	s.wire.do(func(w *wire) { w.slow = slow })
-	s.alice.Types("to wake its reader up\n")
+	s.wire.update(func(w *faultyConn) { w.slow = slow })
+	s.alice.Type("to wake its reader up\n")
 	var typed sync.WaitGroup
 	defer typed.Wait()
-	typed.Go(func() { // until it wants new keys; then it holds back what is typed
+	typed.Go(func() { // type until the client starts a key exchange, after which it buffers the input
 		for range 200 {
 			if _, err := io.WriteString(s.hostile.In, strings.Repeat("x\x7f", 20)); err != nil {
 				return
 			}
 		}
 	})
-	s.ends()
-	s.logged("connection given up", "who=mallory")
+	s.waitForHostileDisconnect()
+	s.assertDropLogged("connection given up", "who=mallory")
 	if n := s.Srv.Counts(); n.EvictedSilent+n.EvictedStuck != 1 || n.Evicted != 1 {
 		t.Errorf("%+v", n)
 	}
 }
 
-// Each key exchange costs as much as a login.
+// Key exchanges are rate limited, because each one costs as much as a login.
 func TestTooManyKeyExchangesEndTheConnection(t *testing.T) {
-	s := besieged(t, nil, func(c *ssh.ClientConfig) { c.RekeyThreshold = 256 })
+	s := newHostileFixture(t, nil, func(c *ssh.ClientConfig) { c.RekeyThreshold = 256 })
 	var typed sync.WaitGroup
 	defer typed.Wait()
 	_ = s.hostile.Session.RequestPty("xterm", 24, 80, nil)
@@ -98,19 +98,19 @@ func TestTooManyKeyExchangesEndTheConnection(t *testing.T) {
 			}
 		}
 	})
-	s.ends()
-	s.logged(`why="new keys were asked for too often"`, "who=")
+	s.waitForHostileDisconnect()
+	s.assertDropLogged(`why="new keys were asked for too often"`, "who=")
 	if n := s.Srv.Counts(); n.EvictedRekeys != 1 {
 		t.Errorf("%+v", n)
 	}
 }
 
-func TestChannelWithoutASessionIsClosed(t *testing.T) {
+func TestChannelWithoutSessionIsClosed(t *testing.T) {
 	long.Only(t, "it waits for a timeout in real time")
-	s := besieged(t, nil, nil)
+	s := newHostileFixture(t, nil, nil)
 	s.Must(s.hostile.Session.RequestPty("xterm", 24, 80, nil))
 	asking := make(chan struct{})
-	go func() { // it goes on asking for this and that
+	go func() { // the client keeps sending requests that start no session
 		defer close(asking)
 		tick := time.NewTicker(20 * time.Millisecond)
 		defer tick.Stop()
@@ -119,19 +119,19 @@ func TestChannelWithoutASessionIsClosed(t *testing.T) {
 			_ = s.hostile.Session.Setenv("LANG", "C")
 		}
 	}()
-	s.ends()
+	s.waitForHostileDisconnect()
 	<-asking
-	s.logged(`why="no session was asked for"`, "who="+string(testkey.ID("mallory")))
+	s.assertDropLogged(`why="no session was asked for"`, "who="+string(testkey.ID("mallory")))
 	if n := s.Srv.Counts(); n.EvictedIdle != 1 {
 		t.Errorf("%+v", n)
 	}
 }
 
-func TestHalfAPacketEndsTheConnection(t *testing.T) {
+func TestTruncatedPacketEndsConnection(t *testing.T) {
 	long.Only(t, "it waits for a timeout in real time")
-	s := besieged(t, nil, nil)
-	s.talks()
-	s.wire.do(func(w *wire) {
+	s := newHostileFixture(t, nil, nil)
+	s.startHostileSession()
+	s.wire.update(func(w *faultyConn) {
 		whole := true
 		w.tamper = func(b []byte) []byte {
 			if whole {
@@ -141,28 +141,28 @@ func TestHalfAPacketEndsTheConnection(t *testing.T) {
 			return nil
 		}
 	})
-	s.hostile.Types("x")
-	s.ends()
-	s.logged("no proof of life", "who=mallory")
+	s.hostile.Type("x")
+	s.waitForHostileDisconnect()
+	s.assertDropLogged("no proof of life", "who=mallory")
 }
 
 func TestGarbageEndsTheConnection(t *testing.T) {
-	s := besieged(t, nil, nil)
-	s.talks()
-	s.wire.do(func(w *wire) { w.tamper = func(b []byte) []byte { return bytes.Repeat([]byte("!"), len(b)) } })
-	s.hostile.Types("x")
-	s.ends()
+	s := newHostileFixture(t, nil, nil)
+	s.startHostileSession()
+	s.wire.update(func(w *faultyConn) { w.tamper = func(b []byte) []byte { return bytes.Repeat([]byte("!"), len(b)) } })
+	s.hostile.Type("x")
+	s.waitForHostileDisconnect()
 }
 
-// The client does not know yet that its channel is closed. If its requests were not taken,
-// neither the library nor Serve could end.
-func TestRequestsAfterTheExitStatusAreAnswered(t *testing.T) {
+// The client keeps sending requests because it has not yet seen that its channel is closed. If the server did not
+// consume them, neither the SSH library nor Serve could exit.
+func TestRequestsAfterExitStatusAreDrained(t *testing.T) {
 	long.Only(t, "it waits for a timeout in real time")
-	s := besieged(t, nil, nil)
+	s := newHostileFixture(t, nil, nil)
 	slow, crawls := make(chan struct{}), make(chan struct{})
 	defer close(slow)
-	s.wire.do(func(w *wire) { w.slow, w.crawls = slow, crawls })
-	<-crawls // with the next keepalive
+	s.wire.update(func(w *faultyConn) { w.slow, w.slowStarted = slow, crawls })
+	<-crawls // slow reading starts after the next keepalive
 	_, err := s.hostile.Session.SendRequest("exec", false, ssh.Marshal(struct{ Command string }{"help"}))
 	s.Must(err)
 	tick := time.NewTicker(time.Millisecond)
@@ -172,15 +172,15 @@ func TestRequestsAfterTheExitStatusAreAnswered(t *testing.T) {
 		s.Must(s.hostile.Session.WindowChange(24, 80))
 	}
 	s.hostile.Client.Close()
-	s.ends()
+	s.waitForHostileDisconnect()
 }
 
-// The connections are closed at every stage.
-func TestClosedConnectionsLeaveNothing(t *testing.T) {
-	s := besieged(t, nil, nil)
+// Clients close their connections at every stage of the handshake.
+func TestAbortedHandshakesLeakNoResources(t *testing.T) {
+	s := newHostileFixture(t, nil, nil)
 	s.hostile.Client.Close()
 	var wg sync.WaitGroup
-	texts := []string{"", "SSH-2.0-hostile\r\n", opened(t, s.Server), "garbage\n"}
+	texts := []string{"", "SSH-2.0-hostile\r\n", captureClientOpening(t, s.Server), "garbage\n"}
 	before := s.Srv.Counts().Accepted
 	for _, sent := range texts {
 		wg.Go(func() {
@@ -193,8 +193,8 @@ func TestClosedConnectionsLeaveNothing(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	s.ends()
-	fakecluster.Until(t, "were all of them over", func() bool { // some wait to be accepted still
+	s.waitForHostileDisconnect()
+	fakecluster.WaitUntil(t, "were all of them over", func() bool { // some are still in the accept queue
 		n := s.Srv.Counts()
 		return n.Unproven == 0 && n.Accepted+n.RefusedConnections >= before+1200
 	})
@@ -203,10 +203,10 @@ func TestClosedConnectionsLeaveNothing(t *testing.T) {
 	}
 }
 
-// The requests are refused, and after some time the connection is dropped.
+// Requests over the rate limit are refused, and the connection is eventually dropped.
 func TestFloodOfRequestsEndsTheConnection(t *testing.T) {
-	s := besieged(t, nil, nil)
-	s.talks()
+	s := newHostileFixture(t, nil, nil)
+	s.startHostileSession()
 	var flood sync.WaitGroup
 	flood.Go(func() {
 		for {
@@ -222,31 +222,31 @@ func TestFloodOfRequestsEndsTheConnection(t *testing.T) {
 			}
 		}
 	})
-	s.ends()
+	s.waitForHostileDisconnect()
 	flood.Wait()
-	s.logged(`why="too much was asked for"`, "who=mallory")
+	s.assertDropLogged(`why="too much was asked for"`, "who=mallory")
 	if n := s.Srv.Counts(); n.EvictedFloods != 1 {
 		t.Errorf("%+v", n)
 	}
 }
 
-// The connection stays open and others are not delayed. Requests that have not been taken when
-// it ends delay nothing.
+// A flood of window size changes neither drops the connection nor delays other users. Requests that are still queued
+// when the connection ends do not delay its cleanup.
 func TestFloodOfResizesIsHarmless(t *testing.T) {
 	long.SkipIfShort(t, "it floods a server")
-	s := besieged(t, nil, nil)
-	s.talks()
+	s := newHostileFixture(t, nil, nil)
+	s.startHostileSession()
 	var flood sync.WaitGroup
 	var sent atomic.Int64
 	flood.Go(func() {
 		for s.hostile.Session.WindowChange(24, int(80+sent.Add(1)%10)) == nil {
 		}
 	})
-	fakecluster.Until(t, "sent", func() bool {
-		s.noticesNothing()
+	fakecluster.WaitUntil(t, "sent", func() bool {
+		s.assertAliceUnaffected()
 		return sent.Load() > 50_000
 	})
-	if n := s.World.State("mallory"); n.State != lease.Held {
+	if n := s.Cluster.NickStatus("mallory"); n.State != lease.Held {
 		t.Errorf("mallory is %+v\n%s", n, s.log)
 	}
 	if n := int64(s.hostile.Out.Len()); n > 10*sent.Load() {
@@ -254,5 +254,5 @@ func TestFloodOfResizesIsHarmless(t *testing.T) {
 	}
 	s.hostile.Client.Close()
 	flood.Wait()
-	s.ends()
+	s.waitForHostileDisconnect()
 }

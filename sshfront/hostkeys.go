@@ -18,83 +18,84 @@ import (
 	"moniker/sshfront/internal/host"
 )
 
-// Requests of OpenSSH by which clients learn all keys of a server, so that it can change the one
-// that it shows. OpenSSH describes them in its file PROTOCOL.
+// These OpenSSH requests let clients learn all host keys of a server, so that the server can rotate its key. They are
+// described in OpenSSH's PROTOCOL file.
 const (
 	announceHostKeys = "hostkeys-00@openssh.com"
 	proveHostKeys    = "hostkeys-prove-00@openssh.com"
 )
 
-// learnTime is how long the end of a command waits for its client to learn a new host key.
-const learnTime = 2 * time.Second
+// learnKeyTimeout is how long a finished command delays its exit so that the client can learn a new host key.
+const learnKeyTimeout = 2 * time.Second
 
-// keysCurrentAfter is how long a node serves before it announces that there is no next key. OpenSSH deletes each
-// key that an announcement lacks, and a node that was away may have missed a rotation. By then it has asked the
-// other nodes several times.
+// keysCurrentAfter is how long a node must have been serving before it announces a key list without a new key.
+// OpenSSH deletes every key that is missing from an announcement, and a node that was down may have missed a
+// rotation. After this time the node has polled the other nodes several times.
 const keysCurrentAfter = 30 * time.Second
 
-// keyOffers offers new host keys to the client of one connection, and finds out whether it learns them.
+// hostKeyAnnouncer offers new host keys to the client of one connection, and finds out whether it learns them.
 //
-// A client asks for the proof of a key before it records it, and it handles requests in their order. So it
-// has missed a key if it answers a request that follows the announcement without having asked. It counts as
-// having recorded the key if it answers a request that follows the proof. That is wrong if its user refuses
-// the key at the question of "UpdateHostKeys ask", which a server cannot see.
+// A client requests proof of a key before it stores the key, and it handles requests in order. So if a client replies
+// to a request sent after the announcement without having requested proof, it has missed the key. If it replies to a
+// request sent after the proof, it is assumed to have stored the key. This assumption is wrong if the user declines
+// the "UpdateHostKeys ask" prompt, which the server cannot detect.
 //
-// The connection's loop calls offer and prove. Any goroutine may call state and await.
-type keyOffers struct {
+// Only the connection's loop calls offerKeys and handleProofRequest. Any goroutine may call state and
+// waitUntilLearned.
+type hostKeyAnnouncer struct {
 	conn     *conn
 	shown    chat.HostKey
-	changed  host.Signal // the server has other keys
-	answered chan func() // the loop calls these after the requests that have arrived
+	changed  host.Signal // raised when the server's host keys change
+	answered chan func() // callbacks that the connection's loop runs after handling all queued requests
 
-	announced bool // the first announcement was sent or left out
-	mayProve  bool // a client may ask once for each announcement
+	announced bool // the first announcement was sent or skipped
+	mayProve  bool // a client may request proof once per announcement
 
-	mu      sync.Mutex
-	newest  chat.HostKey  // that was offered; zero if there was none but shown
-	settled bool          // the client has had its chance to ask for newest
-	proven  bool          // it has asked
-	step    chan struct{} // closed when the last step of learning is over; nil if there was none
+	mu          sync.Mutex
+	newest      chat.HostKey  // the last new key that was offered; zero if none
+	offerClosed bool          // the client has had its chance to request proof of the newest key
+	proven      bool          // the client has requested proof of the newest key
+	step        chan struct{} // closed when the latest round trip of the exchange ends; nil if none has started
 }
 
-func newKeyOffers(c *conn, shown ssh.PublicKey) *keyOffers {
-	return &keyOffers{conn: c, shown: describeKey(shown), changed: host.NewSignal(), answered: make(chan func()), mayProve: true}
+func newHostKeyAnnouncer(c *conn, shown ssh.PublicKey) *hostKeyAnnouncer {
+	return &hostKeyAnnouncer{conn: c, shown: describeKey(shown), changed: host.NewSignal(), answered: make(chan func()), mayProve: true}
 }
 
-// state returns what a session may know of the host keys.
-func (o *keyOffers) state() chat.HostKeys {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return chat.HostKeys{Shown: o.shown, New: o.newest, Missed: o.settled && !o.proven}
+// state returns the connection's host key status, for use by its sessions.
+func (a *hostKeyAnnouncer) state() chat.HostKeys {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return chat.HostKeys{Shown: a.shown, New: a.newest, Missed: a.offerClosed && !a.proven}
 }
 
-// offer announces the server's keys if the client takes that. If the client then misses a new key, its
-// sessions show a notice. alive ends with the connection.
-func (o *keyOffers) offer(alive context.Context, wg *sync.WaitGroup) {
-	keys := o.conn.srv.hostKeys()
+// offerKeys announces the server's host keys if the client supports announcements. If the client misses a new key,
+// its sessions show a notice. The context must end with the connection.
+func (a *hostKeyAnnouncer) offerKeys(alive context.Context, wg *sync.WaitGroup) {
+	keys := a.conn.srv.hostKeys()
 	newest := describeKey(keys[len(keys)-1].PublicKey())
-	if newest == o.shown || newest == o.state().New {
-		if h := o.conn.srv.Health(); !o.announced && h.Standing == host.Serving && h.For >= keysCurrentAfter {
-			o.announce(keys) // by which OpenSSH forgets a retired key
+	if newest == a.shown || newest == a.state().New {
+		if h := a.conn.srv.Health(); !a.announced && h.Standing == host.Serving && h.For >= keysCurrentAfter {
+			a.announce(keys) // makes OpenSSH forget a retired key
 		}
-		o.announced = true
+		a.announced = true
 		return
 	}
-	o.mu.Lock()
-	o.newest = newest
-	o.settled = false
-	o.proven = false
-	o.mu.Unlock()
-	if !o.announce(keys) {
-		o.settle(newest)
+	a.mu.Lock()
+	a.newest = newest
+	a.offerClosed = false
+	a.proven = false
+	a.mu.Unlock()
+	if !a.announce(keys) {
+		a.closeOffer(newest)
 		return
 	}
-	done := o.beginStep()
+	done := a.beginStep()
 	wg.Go(func() {
-		if o.roundTrip() {
+		if a.roundTrip() {
 			select {
-			case o.answered <- func() {
-				o.settle(newest)
+			case a.answered <- func() {
+				a.closeOffer(newest)
 				close(done)
 			}:
 				return
@@ -105,11 +106,11 @@ func (o *keyOffers) offer(alive context.Context, wg *sync.WaitGroup) {
 	})
 }
 
-// announce sends the keys, and reports whether the client takes them. Only OpenSSH and moniker chat do, and
-// OpenSSH only once: a second announcement ends it.
-func (o *keyOffers) announce(keys []ssh.Signer) bool {
-	v, first := string(o.conn.ssh.ClientVersion()), !o.announced
-	o.announced = true
+// announce sends the keys if the client supports announcements, and reports whether it sent them. Only OpenSSH and
+// moniker chat support them. OpenSSH gets only one, because it exits on a second announcement.
+func (a *hostKeyAnnouncer) announce(keys []ssh.Signer) bool {
+	v, first := string(a.conn.ssh.ClientVersion()), !a.announced
+	a.announced = true
 	if !strings.HasPrefix(v, "SSH-2.0-moniker_chat") && !(first && strings.HasPrefix(v, "SSH-2.0-OpenSSH")) {
 		return false
 	}
@@ -117,58 +118,59 @@ func (o *keyOffers) announce(keys []ssh.Signer) bool {
 	for _, k := range keys {
 		payload = appendString(payload, k.PublicKey().Marshal())
 	}
-	o.mayProve = true
-	_, _, _ = o.conn.ssh.SendRequest(announceHostKeys, false, payload) // an error means that the connection is over
+	a.mayProve = true
+	_, _, _ = a.conn.ssh.SendRequest(announceHostKeys, false, payload) // an error means that the connection is over
 	return true
 }
 
-// settle ends the client's chance to ask for a key.
-func (o *keyOffers) settle(key chat.HostKey) {
-	o.mu.Lock()
-	current := key == o.newest
-	o.settled = o.settled || current
-	o.mu.Unlock()
+// closeOffer records that the client has had its chance to request proof of key, and notifies the sessions. It does
+// nothing if a newer key has been offered since.
+func (a *hostKeyAnnouncer) closeOffer(key chat.HostKey) {
+	a.mu.Lock()
+	current := key == a.newest
+	a.offerClosed = a.offerClosed || current
+	a.mu.Unlock()
 	if current {
-		for _, s := range o.conn.sessions() {
+		for _, s := range a.conn.sessions() {
 			s.CheckHostKeys()
 		}
 	}
 }
 
-// prove answers with one signature for each key that the client asks for, or refuses. ctx ends when the
-// server is to stop.
-func (o *keyOffers) prove(ctx context.Context, wg *sync.WaitGroup, r *ssh.Request) {
+// handleProofRequest replies with one signature for each key that the client asks for, or refuses the request. ctx
+// ends when the server shuts down.
+func (a *hostKeyAnnouncer) handleProofRequest(ctx context.Context, wg *sync.WaitGroup, r *ssh.Request) {
 	var proofs []byte
-	keys := o.conn.srv.hostKeys()
-	if o.mayProve {
-		proofs = prove(keys, o.conn.ssh.SessionID(), r.Payload)
+	keys := a.conn.srv.hostKeys()
+	if a.mayProve {
+		proofs = signHostKeyProofs(keys, a.conn.ssh.SessionID(), r.Payload)
 	}
-	o.mayProve = false
+	a.mayProve = false
 	if r.WantReply {
 		_ = r.Reply(proofs != nil, proofs)
 	}
-	key := o.state().New
+	key := a.state().New
 	if proofs == nil || !slices.ContainsFunc(keys, func(k ssh.Signer) bool {
 		return describeKey(k.PublicKey()) == key && bytes.Contains(r.Payload, k.PublicKey().Marshal())
 	}) {
 		return
 	}
-	o.mu.Lock()
-	o.proven = true
-	o.mu.Unlock()
-	done := o.beginStep()
+	a.mu.Lock()
+	a.proven = true
+	a.mu.Unlock()
+	done := a.beginStep()
 	wg.Go(func() {
 		defer close(done)
-		if o.roundTrip() {
-			o.record(ctx, key)
+		if a.roundTrip() {
+			a.recordLearnedKey(ctx, key)
 		}
 	})
 }
 
-// record has the cluster remember that the client has learned a key. If that fails, its user gets a
-// needless notice at the next login.
-func (o *keyOffers) record(ctx context.Context, key chat.HostKey) {
-	c := o.conn
+// recordLearnedKey records in the cluster state that the client has learned a host key. If the proposal fails, the
+// user gets an unnecessary notice at the next login.
+func (a *hostKeyAnnouncer) recordLearnedKey(ctx context.Context, key chat.HostKey) {
+	c := a.conn
 	learn := fsm.LearnHostKey{Key: c.key, HostKey: key.Print, Node: c.srv.NodeName}
 	needless := c.key.Own().Guest() || c.srv.NewClient(c.key, c.ssh.User(), c.net.RemoteAddr()).NotAdmitted() != ""
 	c.srv.View(func(st *fsm.State) {
@@ -181,36 +183,37 @@ func (o *keyOffers) record(ctx context.Context, key chat.HostKey) {
 	}
 }
 
-// roundTrip waits until the client has handled all that was sent to it. It reports false if the
-// connection ends before.
-func (o *keyOffers) roundTrip() bool {
-	o.conn.probe <- struct{}{}
-	return o.conn.sendProbe()
+// roundTrip waits until the client has handled everything sent to it so far. It returns false if the connection ends
+// first.
+func (a *hostKeyAnnouncer) roundTrip() bool {
+	a.conn.probe <- struct{}{}
+	return a.conn.sendProbe()
 }
 
-// beginStep returns a channel that await waits for. The caller closes it.
-func (o *keyOffers) beginStep() chan struct{} {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.step = make(chan struct{})
-	return o.step
+// beginStep marks the start of a round trip and returns a channel that waitUntilLearned blocks on. The caller closes
+// the channel when the round trip ends.
+func (a *hostKeyAnnouncer) beginStep() chan struct{} {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.step = make(chan struct{})
+	return a.step
 }
 
-// await waits while the client is learning a key, for learnTime at most. OpenSSH exits with its command,
-// also if the proof is still in flight.
-func (o *keyOffers) await(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, learnTime)
+// waitUntilLearned blocks while the client is learning a host key, for at most learnKeyTimeout. It is needed because
+// OpenSSH exits as soon as its command ends, even if the proof is still in flight.
+func (a *hostKeyAnnouncer) waitUntilLearned(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, learnKeyTimeout)
 	defer cancel()
-	for over := chan struct{}(nil); ; {
-		o.mu.Lock()
-		step := o.step
-		o.mu.Unlock()
-		if step == over {
+	for finished := chan struct{}(nil); ; {
+		a.mu.Lock()
+		step := a.step
+		a.mu.Unlock()
+		if step == finished {
 			return
 		}
 		select {
 		case <-step:
-			over = step
+			finished = step
 		case <-ctx.Done():
 			return
 		}
@@ -221,9 +224,9 @@ func describeKey(key ssh.PublicKey) chat.HostKey {
 	return chat.HostKey{Type: key.Type(), Base64: base64.StdEncoding.EncodeToString(key.Marshal()), Print: id.Fingerprint(ssh.FingerprintSHA256(key))}
 }
 
-// prove returns the signatures for the keys in a request. It returns nil if one of them is none of
-// the server's, or if there are more than the server has.
-func prove(keys []ssh.Signer, session, request []byte) (proofs []byte) {
+// signHostKeyProofs returns the signatures for the keys in a request. It returns nil if the request contains an
+// unknown key, or more keys than the server has.
+func signHostKeyProofs(keys []ssh.Signer, session, request []byte) (proofs []byte) {
 	for n := 0; len(request) > 0; n++ {
 		var wanted struct {
 			Key  []byte

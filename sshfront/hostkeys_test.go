@@ -19,29 +19,29 @@ import (
 	"moniker/sshfront/session"
 )
 
-// withNextHostKey gives a server a key that its clients learn.
+// withNextHostKey configures a second host key, which the server announces to clients.
 func withNextHostKey(c *sshfront.Config) {
-	c.HostKeys = func() []ssh.Signer { return []ssh.Signer{testkey.Of("host"), testkey.Of("next host")} }
+	c.HostKeys = func() []ssh.Signer { return []ssh.Signer{testkey.Signer("host"), testkey.Signer("next host")} }
 }
 
-func TestClientLearnsHostKeysWithAProof(t *testing.T) {
+func TestClientLearnsHostKeysWithProof(t *testing.T) {
 	for _, version := range []string{"SSH-2.0-OpenSSH_9.2", "SSH-2.0-moniker_chat"} {
-		t.Run(version, func(t *testing.T) { learnsHostKeys(t, version) })
+		t.Run(version, func(t *testing.T) { checkClientLearnsHostKeys(t, version) })
 	}
 }
 
-// OpenSSH pairs the signatures with its keys by their order.
-func TestProofIsRefusedIfOneKeyIsNotTheServers(t *testing.T) {
+// The server cannot skip an unknown key, because OpenSSH matches signatures to keys by position.
+func TestHostKeyProofIsRefusedIfAnyKeyIsUnknown(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, withNextHostKey)
-	request := sshfront.AppendString(sshfront.AppendString(nil, testkey.Of("stranger").PublicKey().Marshal()), testkey.Of("next host").PublicKey().Marshal())
+	request := sshfront.AppendString(sshfront.AppendString(nil, testkey.Signer("stranger").PublicKey().Marshal()), testkey.Signer("next host").PublicKey().Marshal())
 	if ok, _, err := h.Dial("alice", "alice").SendRequest(sshfront.ProveHostKeys, true, request); ok || err != nil {
 		t.Errorf("the answer is %t, %v", ok, err)
 	}
 }
 
-func learnsHostKeys(t *testing.T, version string) {
+func checkClientLearnsHostKeys(t *testing.T, version string) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, withNextHostKey)
-	config := testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Of("alice")))
+	config := testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Signer("alice")))
 	config.ClientVersion = version
 	nc, err := net.Dial("tcp", h.Addr)
 	h.Must(err)
@@ -53,15 +53,15 @@ func learnsHostKeys(t *testing.T, version string) {
 		for range chans {
 		}
 	}()
-	told := <-reqs
-	if told.Type != sshfront.AnnounceHostKeys {
-		t.Fatalf("the server sends %s", told.Type)
+	announcement := <-reqs
+	if announcement.Type != sshfront.AnnounceHostKeys {
+		t.Fatalf("the server sends %s", announcement.Type)
 	}
 	go ssh.DiscardRequests(reqs)
-	next := testkey.Of("next host").PublicKey()
-	want := sshfront.AppendString(sshfront.AppendString(nil, testkey.Of("host").PublicKey().Marshal()), next.Marshal())
-	if string(told.Payload) != string(want) {
-		t.Errorf("the server tells %q, want %q", told.Payload, want)
+	next := testkey.Signer("next host").PublicKey()
+	want := sshfront.AppendString(sshfront.AppendString(nil, testkey.Signer("host").PublicKey().Marshal()), next.Marshal())
+	if string(announcement.Payload) != string(want) {
+		t.Errorf("the server tells %q, want %q", announcement.Payload, want)
 	}
 	ok, proof, err := conn.SendRequest(sshfront.ProveHostKeys, true, sshfront.AppendString(nil, next.Marshal()))
 	if !ok || err != nil {
@@ -78,14 +78,15 @@ func learnsHostKeys(t *testing.T, version string) {
 	}
 }
 
-// startRotating returns a server with one host key, and a function that gives it others.
-func startRotating(t *testing.T, node *fakecluster.Node) (h *fronttest.Server, set func(names ...string)) {
+// startServerWithKeyRotation starts a server with one host key. It also returns a function that replaces the server's
+// host keys.
+func startServerWithKeyRotation(t *testing.T, node *fakecluster.Node) (h *fronttest.Server, set func(names ...string)) {
 	var keys atomic.Pointer[[]ssh.Signer]
 	changed := make(chan struct{}, 1)
 	set = func(names ...string) {
 		var signers []ssh.Signer
 		for _, name := range names {
-			signers = append(signers, testkey.Of(name))
+			signers = append(signers, testkey.Signer(name))
 		}
 		keys.Store(&signers)
 		changed <- struct{}{}
@@ -97,11 +98,11 @@ func startRotating(t *testing.T, node *fakecluster.Node) (h *fronttest.Server, s
 	}), set
 }
 
-// dialAs connects a client that counts announcements. If it learns, it asks for the proof of a second key before it
-// answers the next request.
-func dialAs(h *fronttest.Server, name, version string, learns bool) (c *ssh.Client, announcements *atomic.Int32) {
+// dialCountingAnnouncements connects a client that counts host key announcements. If learns is true, the client
+// requests proof of a second announced key before it replies to the next request.
+func dialCountingAnnouncements(h *fronttest.Server, name, version string, learns bool) (c *ssh.Client, announcements *atomic.Int32) {
 	h.T.Helper()
-	config := testkey.ClientConfig(name, ssh.PublicKeys(testkey.Of(name)))
+	config := testkey.ClientConfig(name, ssh.PublicKeys(testkey.Signer(name)))
 	config.ClientVersion, announcements = version, new(atomic.Int32)
 	nc, err := h.Connect()
 	h.Must(err)
@@ -111,7 +112,7 @@ func dialAs(h *fronttest.Server, name, version string, learns bool) (c *ssh.Clie
 		for r := range reqs {
 			if r.Type == sshfront.AnnounceHostKeys {
 				announcements.Add(1)
-				if _, next, _ := strings.Cut(string(r.Payload), string(testkey.Of("host").PublicKey().Marshal())); learns && next != "" {
+				if _, next, _ := strings.Cut(string(r.Payload), string(testkey.Signer("host").PublicKey().Marshal())); learns && next != "" {
 					_, _, _ = conn.SendRequest(sshfront.ProveHostKeys, true, []byte(next))
 				}
 			}
@@ -125,36 +126,36 @@ func dialAs(h *fronttest.Server, name, version string, learns bool) (c *ssh.Clie
 	return c, announcements
 }
 
-// notified reports whether a user who logs in and leaves again is shown the notice.
-func notified(h *fronttest.Server, name, version string, learns bool) bool {
+// isShownHostKeyNotice logs a user in and out, and reports whether the new host key notice was shown.
+func isShownHostKeyNotice(h *fronttest.Server, name, version string, learns bool) bool {
 	h.T.Helper()
-	c, _ := dialAs(h, name, version, learns)
-	command := h.Session(c)
-	h.Must(command.Session.Run("rooms")) // it ends when the client has had its chance
-	p := h.Open(c, true, 80, 24)
-	p.Sees("#lobby " + name + "> ")
-	p.Types("/quit\r")
-	p.Ends()
+	c, _ := dialCountingAnnouncements(h, name, version, learns)
+	command := h.NewSession(c)
+	h.Must(command.Session.Run("rooms")) // the command exits only after the client has had a chance to learn the key
+	p := h.OpenShell(c, true, 80, 24)
+	p.WaitForText("#lobby " + name + "> ")
+	p.Type("/quit\r")
+	p.WaitExit()
 	return strings.Contains(p.Out.String(), fronttest.HostKeyNotice)
 }
 
 func knowsNextHostKey(h *fronttest.Server, name string) (knows bool) {
 	h.Srv.View(func(st *fsm.State) {
-		knows = st.KnowsHostKey(testkey.ID(name).First(), id.Fingerprint(ssh.FingerprintSHA256(testkey.Of("next host").PublicKey())))
+		knows = st.KnowsHostKey(testkey.ID(name).First(), id.Fingerprint(ssh.FingerprintSHA256(testkey.Signer("next host").PublicKey())))
 	})
 	return knows
 }
 
-func TestOnlyUsersWhoLackTheNextHostKeyGetTheNotice(t *testing.T) {
+func TestHostKeyNoticeIsShownOnlyToUsersMissingNextKey(t *testing.T) {
 	for _, level := range []uint64{2, 3} {
 		w := fakecluster.NewAtLevel(t, nil, level)
 		n1, n2 := fronttest.StartServer(t, w.N1, withNextHostKey), fronttest.StartServer(t, w.N2, withNextHostKey)
 		got := fmt.Sprint(
-			notified(n1, "alice", fronttest.OpenSSHVersion, true),
-			notified(n1, "alice", fronttest.OpenSSHVersion, false), // she has the key now, and asks for nothing
-			notified(n2, "alice", fronttest.OpenSSHVersion, false), // she may know this node by another name
-			notified(n1, "bob", fronttest.OpenSSHVersion, false),
-			notified(n1, "carol", "SSH-2.0-PuTTY", false),
+			isShownHostKeyNotice(n1, "alice", fronttest.OpenSSHVersion, true),
+			isShownHostKeyNotice(n1, "alice", fronttest.OpenSSHVersion, false), // she already has the key, so her client requests no proof
+			isShownHostKeyNotice(n2, "alice", fronttest.OpenSSHVersion, false), // her known_hosts may list this node under a different host name
+			isShownHostKeyNotice(n1, "bob", fronttest.OpenSSHVersion, false),
+			isShownHostKeyNotice(n1, "carol", "SSH-2.0-PuTTY", false),
 		)
 		if want := fmt.Sprint(false, level < 3, true, true, true); got != want {
 			t.Errorf("at level %d the notice is shown: %s, want %s", level, got, want)
@@ -162,88 +163,89 @@ func TestOnlyUsersWhoLackTheNextHostKeyGetTheNotice(t *testing.T) {
 	}
 }
 
-func TestHostKeyDoneEndsTheNoticesOfOneRotation(t *testing.T) {
-	h, set := startRotating(t, fakecluster.New(t).N1)
+func TestHostKeyDoneCommandSilencesOnlyCurrentRotation(t *testing.T) {
+	h, set := startServerWithKeyRotation(t, fakecluster.New(t).N1)
 	set("host", "next host")
-	bob := h.InLobby("bob")
-	bob.Sees("/hostkey done")
-	bob.Types("/hostkey done\r")
-	bob.Sees("no more reminders")
-	if notified(h, "bob", fronttest.OpenSSHVersion, false) {
+	bob := h.LogInToLobby("bob")
+	bob.WaitForText("/hostkey done")
+	bob.Type("/hostkey done\r")
+	bob.WaitForText("no more reminders")
+	if isShownHostKeyNotice(h, "bob", fronttest.OpenSSHVersion, false) {
 		t.Error("bob is reminded of a key that he has added")
 	}
 	set("host", "third host")
-	if !notified(h, "bob", fronttest.OpenSSHVersion, false) {
+	if !isShownHostKeyNotice(h, "bob", fronttest.OpenSSHVersion, false) {
 		t.Error("bob is not told of another key")
 	}
 }
 
-func TestNoticeOffersHostKeyDoneOnlyFromLevel3(t *testing.T) {
-	bob := fronttest.StartServer(t, fakecluster.NewAtLevel(t, nil, 2).N1, withNextHostKey).InLobby("bob")
-	bob.Sees("prints nothing")
-	bob.SawNot("done")
+func TestNoticeOmitsHostKeyDoneCommandBelowLevel3(t *testing.T) {
+	bob := fronttest.StartServer(t, fakecluster.NewAtLevel(t, nil, 2).N1, withNextHostKey).LogInToLobby("bob")
+	bob.WaitForText("prints nothing")
+	bob.AssertNotShown("done")
 }
 
-func TestOpenSessionsHearOfANewHostKey(t *testing.T) {
-	h, set := startRotating(t, fakecluster.New(t).N1)
-	openSSH, toOpenSSH := dialAs(h, "bob", fronttest.OpenSSHVersion, true)
-	chat, _ := dialAs(h, "carol", fronttest.ChatVersion, true)
-	oldChat, _ := dialAs(h, "dave", fronttest.ChatVersion, false)
-	bob, carol, dave := h.Open(openSSH, true, 80, 24), h.Open(chat, true, 80, 24), h.Open(oldChat, true, 80, 24)
+func TestOpenSessionsAreNotifiedOfNewHostKey(t *testing.T) {
+	h, set := startServerWithKeyRotation(t, fakecluster.New(t).N1)
+	openSSH, toOpenSSH := dialCountingAnnouncements(h, "bob", fronttest.OpenSSHVersion, true)
+	chat, _ := dialCountingAnnouncements(h, "carol", fronttest.ChatVersion, true)
+	oldChat, _ := dialCountingAnnouncements(h, "dave", fronttest.ChatVersion, false)
+	bob, carol, dave := h.OpenShell(openSSH, true, 80, 24), h.OpenShell(chat, true, 80, 24), h.OpenShell(oldChat, true, 80, 24)
 	for _, p := range []*fronttest.User{bob, carol, dave} {
-		p.Sees("#lobby ")
+		p.WaitForText("#lobby ")
 	}
 	set("host", "next host")
-	bob.Sees(fronttest.HostKeyNotice)
-	dave.Sees(fronttest.HostKeyNotice)
-	fakecluster.Until(t, "has carol learned the key", func() bool { return knowsNextHostKey(h, "carol") })
+	bob.WaitForText(fronttest.HostKeyNotice)
+	dave.WaitForText(fronttest.HostKeyNotice)
+	fakecluster.WaitUntil(t, "has carol learned the key", func() bool { return knowsNextHostKey(h, "carol") })
 
 	set("next host")
-	carol.Types("/quit\r")
-	carol.Ends()
-	carol.SawNot(fronttest.HostKeyNotice)
-	bob.Types("/hostkey\r")
-	bob.Sees("like PuTTY") // also after the change, because he is connected by the old key
+	carol.Type("/quit\r")
+	carol.WaitExit()
+	carol.AssertNotShown(fronttest.HostKeyNotice)
+	bob.Type("/hostkey\r")
+	bob.WaitForText("like PuTTY") // still shown after the rotation, because he connected with the old key
 	if n := toOpenSSH.Load(); n != 1 {
 		t.Errorf("OpenSSH got %d announcements, and a second one ends it", n)
 	}
 }
 
-// OpenSSH would delete the next key that it has learned at another node.
-func TestNodeThatMayHaveMissedARotationAnnouncesNoKeys(t *testing.T) {
+// A node that may have missed a rotation must not announce its keys, because OpenSSH would delete the next key that
+// it learned from another node.
+func TestPossiblyStaleNodeAnnouncesNoHostKeys(t *testing.T) {
 	for health, want := range map[session.Health]int32{
 		{Standing: session.Starting, For: time.Hour}: 0, {Standing: session.Waiting, For: time.Hour}: 0,
 		{Standing: session.Serving, For: time.Second}: 0, {Standing: session.Serving, For: time.Hour}: 1,
 	} {
 		h := fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) { c.Health = func() session.Health { return health } })
-		c, announcements := dialAs(h, "alice", fronttest.OpenSSHVersion, true)
-		_, _, err := c.SendRequest("ping", true, nil) // the answer follows the announcement
+		c, announcements := dialCountingAnnouncements(h, "alice", fronttest.OpenSSHVersion, true)
+		_, _, err := c.SendRequest("ping", true, nil) // the reply arrives after any announcement
 		h.Must(err)
 		c.Close()
-		fakecluster.Until(t, "has the client counted", func() bool { return announcements.Load() >= want })
+		fakecluster.WaitUntil(t, "has the client counted", func() bool { return announcements.Load() >= want })
 		if n := announcements.Load(); n != want {
 			t.Errorf("%+v: %d announcements", health, n)
 		}
 	}
 }
 
-func TestCommandEndsAfterItsClientHasLearnedTheHostKey(t *testing.T) {
+func TestCommandExitWaitsUntilClientLearnsHostKey(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, withNextHostKey)
-	c, _ := dialAs(h, "alice", fronttest.OpenSSHVersion, true)
-	h.Must(h.Session(c).Session.Run("help"))
+	c, _ := dialCountingAnnouncements(h, "alice", fronttest.OpenSSHVersion, true)
+	h.Must(h.NewSession(c).Session.Run("help"))
 	if !knowsNextHostKey(h, "alice") {
 		t.Error("the command has ended before")
 	}
 }
 
-func TestProgramsGetNoNoticeOfTheHostKey(t *testing.T) {
+func TestPipesAndCommandsGetNoHostKeyNotice(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, withNextHostKey)
-	pipe := h.Come("bob", "bob", false)
-	pipe.Types("hello\n")
+	pipe := h.LogInWithKey("bob", "bob", false)
+	pipe.Type("hello\n")
 	h.Must(pipe.In.Close())
-	command := h.Session(h.Dial("bob", "bob"))
+	command := h.NewSession(h.Dial("bob", "bob"))
 	h.Must(command.Session.Run("send lobby hello"))
-	exit := pipe.Ends()
+	exit := pipe.WaitExit()
 	if all := pipe.Out.String() + pipe.Err.String() + command.Out.String() + command.Err.String(); exit != 0 || strings.Contains(all, "host key") {
 		t.Errorf("exit status %d:\n%s", exit, all)
 	}

@@ -22,11 +22,11 @@ import (
 	"moniker/sshfront/session"
 )
 
-func TestTerminalsEndLastAndTheOldestAtTheVeryLast(t *testing.T) {
+func TestEvictionPicksCommandsFirstAndOldestTerminalLast(t *testing.T) {
 	account := newServer(t).memory.Open(nil)
 	open := func(terminal, behind bool) *channel {
-		h := &channel{in: account.Input(strings.NewReader("typed"))}
-		h.terminal.Store(terminal)
+		h := &channel{in: account.NewInput(strings.NewReader("typed"))}
+		h.isSession.Store(terminal)
 		if behind {
 			_, _ = h.in.Read(make([]byte, 1))
 		}
@@ -38,7 +38,7 @@ func TestTerminalsEndLastAndTheOldestAtTheVeryLast(t *testing.T) {
 		{[]*channel{first, second}, []*channel{second}},
 		{[]*channel{first}, []*channel{first}},
 	} {
-		if got := expendable(c.open); !slices.Equal(got, c.want) {
+		if got := selectChannelsToEvict(c.open); !slices.Equal(got, c.want) {
 			t.Errorf("of %v, %v end, want %v", c.open, got, c.want)
 		}
 	}
@@ -65,12 +65,11 @@ func TestEnvironmentIsBounded(t *testing.T) {
 	}
 }
 
-func TestEndOfInputCancelsNoCommandOnATerminal(t *testing.T) {
-	newKeyboard(link{}).watch(strings.NewReader(""), func() { t.Error("cancelled") })
+func TestEOFDoesNotCancelCommandOnTerminal(t *testing.T) {
+	newKeyboard(channelConn{}).readKeys(strings.NewReader(""), func() { t.Error("cancelled") })
 }
 
-// Counts must return every counter.
-func TestEveryCounterIsCounted(t *testing.T) {
+func TestCountsExposesEveryCounter(t *testing.T) {
 	s, err := New(Config{HostKeys: testkey.HostKeys, Config: session.Config{NodeName: "n1", Cluster: fakecluster.New(t).N1}})
 	if err != nil {
 		t.Fatal(err)
@@ -78,7 +77,7 @@ func TestEveryCounterIsCounted(t *testing.T) {
 	c := &s.counts
 	n := int64(0)
 	for _, a := range []interface{ Store(int64) }{
-		&c.accepted, &c.refused, &c.failed, &c.late, &c.gaveWay, &c.proven, &c.evicted, &c.silent, &c.stuck, &c.idle, &c.rekeys, &c.floods,
+		&c.accepted, &c.refused, &c.failed, &c.timedOut, &c.handshakesEvicted, &c.authenticated, &c.evicted, &c.silent, &c.stuck, &c.idle, &c.rekeys, &c.floods,
 		&c.overBudget,
 	} {
 		n++
@@ -99,25 +98,24 @@ func TestEveryCounterIsCounted(t *testing.T) {
 	}
 }
 
-// A connection authenticates right after the gate has chosen to close it for another, and
-// before it is closed. The gate does not count it any more, so it would exceed the limits
-// for as long as it stays.
-func TestConnectionClosedForAnotherStaysClosed(t *testing.T) {
+// A connection authenticates after the gate has evicted it but before its socket is closed. The gate no longer counts
+// the connection, so accepting it would exceed the limits.
+func TestEvictedConnectionFailsHandshakeEvenIfAuthenticated(t *testing.T) {
 	srv := newServer(t)
-	for _, gaveWay := range []bool{false, true} {
+	for _, evicted := range []bool{false, true} {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		must(t, err)
 		admitted, _, _ := srv.gate.Admit(gate.Source{}, func() {})
 		srv.ssh.AuthLogCallback = func(_ ssh.ConnMetadata, method string, err error) {
-			if gaveWay && method == "publickey" && err == nil {
+			if evicted && method == "publickey" && err == nil {
 				srv.gate.Leave(admitted)
 			}
 		}
-		client, judged := make(chan error, 1), make(chan struct{})
+		client, handshakeDone := make(chan error, 1), make(chan struct{})
 		go func() {
-			c, err := ssh.Dial("tcp", l.Addr().String(), testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Of("alice"))))
+			c, err := ssh.Dial("tcp", l.Addr().String(), testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Signer("alice"))))
 			if err == nil {
-				<-judged
+				<-handshakeDone
 				err = c.Close()
 			}
 			client <- err
@@ -125,9 +123,9 @@ func TestConnectionClosedForAnotherStaysClosed(t *testing.T) {
 		nc, err := l.Accept()
 		must(t, err)
 		_, err = srv.handshake(t.Context(), nc, admitted, srv.memory.Open(nil))
-		close(judged)
-		if in := err == nil; in == gaveWay || gaveWay && !errors.Is(err, errGaveWay) {
-			t.Errorf("gave way %v: %v", gaveWay, err)
+		close(handshakeDone)
+		if in := err == nil; in == evicted || evicted && !errors.Is(err, errEvicted) {
+			t.Errorf("gave way %v: %v", evicted, err)
 		}
 		nc.Close()
 		<-client
@@ -159,16 +157,16 @@ func TestShortRSAKeyIsRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if p, err := new(keyChoice).offered(nil, pub); err == nil {
+	if p, err := new(keySelector).checkOfferedKey(nil, pub); err == nil {
 		t.Errorf("a short RSA key is %v", p.Extensions)
 	}
 }
 
-func TestRequestsHaveARateAndABurst(t *testing.T) {
+func TestRequestLimitEnforcesRateAndBurst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newRequestLimit()
 		for i := range requestBurst {
-			if !b.spend() {
+			if !b.allow() {
 				t.Fatalf("no after %d", i)
 			}
 		}
@@ -176,23 +174,23 @@ func TestRequestsHaveARateAndABurst(t *testing.T) {
 			if b.exhausted() {
 				t.Fatalf("exhausted after %d", i)
 			}
-			if b.spend() {
+			if b.allow() {
 				t.Fatal("yes beyond the burst")
 			}
 		}
 		if !b.exhausted() {
 			t.Error("it is not exhausted")
 		}
-		time.Sleep(requestPause)
-		if !b.spend() || b.spend() {
+		time.Sleep(requestInterval)
+		if !b.allow() || b.allow() {
 			t.Error("a pause does not make room for one")
 		}
 	})
 }
 
-func TestDraggedWindowIsRedrawnAtALimitedRate(t *testing.T) {
+func TestResizeRedrawsAreThrottled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var c limited
+		var c throttle
 		c.call()
 		drawn := 0
 		c.f = func() { drawn++ }
@@ -201,12 +199,12 @@ func TestDraggedWindowIsRedrawnAtALimitedRate(t *testing.T) {
 			t.Fatal("the first change waits")
 		}
 		for range 1000 {
-			time.Sleep(time.Millisecond) // of the bubble: no time passes
+			time.Sleep(time.Millisecond) // virtual time
 			c.call()
 		}
-		time.Sleep(2 * resizePause)
+		time.Sleep(2 * resizeInterval)
 		synctest.Wait()
-		if most := int(time.Second/resizePause) + 2; drawn > most || drawn < most-2 {
+		if most := int(time.Second/resizeInterval) + 2; drawn > most || drawn < most-2 {
 			t.Errorf("drawn %d times in a second", drawn)
 		}
 		last := drawn
@@ -214,7 +212,7 @@ func TestDraggedWindowIsRedrawnAtALimitedRate(t *testing.T) {
 		if drawn != last+1 {
 			t.Error("a change after a pause waits")
 		}
-		time.Sleep(2 * resizePause)
+		time.Sleep(2 * resizeInterval)
 	})
 }
 
@@ -222,7 +220,7 @@ func TestWatchdogRepeatsWhileTheSilenceLasts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var calls atomic.Int64
 		began := time.Now()
-		w := watch(10*time.Second, func() time.Duration { return time.Since(began) }, func() { calls.Add(1) })
+		w := startWatchdog(10*time.Second, func() time.Duration { return time.Since(began) }, func() { calls.Add(1) })
 		<-time.After(21 * time.Second)
 		w.stop()
 		<-time.After(time.Minute)

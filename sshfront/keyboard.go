@@ -11,34 +11,34 @@ import (
 )
 
 const (
-	typeAhead = 256 // bytes that wait for a question; more are dropped
+	typeAhead = 256 // max bytes buffered before a prompt; more are dropped
 	ctrlC     = 0x03
 
-	// Before a question, the server waits for one round trip of at most answerTime, and then for
-	// settleTime, so that it knows if the client has ended its input at once.
-	answerTime = 2 * time.Second
-	settleTime = 100 * time.Millisecond
+	// Before a prompt, the server waits for one round trip (at most roundTripTimeout) and then for eofWait, to detect
+	// a client that closed its input immediately.
+	roundTripTimeout = 2 * time.Second
+	eofWait          = 100 * time.Millisecond
 )
 
-// ErrNoKeyboard is the error of AdminRequest.Ask if a script has asked for a terminal like a user's,
-// and has ended its input at once. The question was not shown.
+// ErrNoKeyboard is returned by AdminRequest.Ask if the client requested an interactive terminal but closed its input
+// immediately, as a script does. The question has not been shown.
 var ErrNoKeyboard = errors.New("the terminal has no input")
 
 // keyboard is the input of a command at a terminal.
 type keyboard struct {
-	link  link
+	link  channelConn
 	keys  chan byte
 	ended chan struct{}
 	used  atomic.Bool
 }
 
-func newKeyboard(l link) *keyboard {
+func newKeyboard(l channelConn) *keyboard {
 	return &keyboard{link: l, keys: make(chan byte, typeAhead), ended: make(chan struct{})}
 }
 
-// watch reads in until it ends, and cancels the command when the user presses Ctrl-C. The end of
-// input cancels nothing, because `ssh -tt HOST admin status </dev/null` must be answered.
-func (k *keyboard) watch(in io.Reader, cancel func()) {
+// readKeys buffers keystrokes until the input ends, and cancels the command when the user presses Ctrl-C. EOF does
+// not cancel the command, because `ssh -tt HOST admin status </dev/null` must work.
+func (k *keyboard) readKeys(in io.Reader, cancel func()) {
 	defer close(k.ended)
 	defer close(k.keys)
 	buf := make([]byte, 64)
@@ -62,39 +62,39 @@ func (k *keyboard) watch(in io.Reader, cancel func()) {
 
 // ask writes a question and returns the line that the user types, with echo and editing.
 func (k *keyboard) ask(ctx context.Context, out io.Writer, question string) (string, error) {
-	if k.absent() && ctx.Err() == nil {
+	if k.isAbsent() && ctx.Err() == nil {
 		return "", ErrNoKeyboard
 	}
 	if _, err := io.WriteString(out, question); err != nil {
 		return "", err
 	}
-	line, err := term.NewTerminal(answering{out, ctx, k.keys}, "").ReadLine()
+	line, err := term.NewTerminal(promptTerminal{out, ctx, k.keys}, "").ReadLine()
 	if err != nil {
 		_, _ = io.WriteString(out, "\n")
 	}
 	return line, err
 }
 
-// absent reports whether the client has ended its input without a key, and is still there.
-func (k *keyboard) absent() bool {
-	k.link.Answers(answerTime)
+// isAbsent reports whether the client closed its input without sending a keystroke and is still connected.
+func (k *keyboard) isAbsent() bool {
+	k.link.Answers(roundTripTimeout)
 	select {
 	case <-k.ended:
-		return !k.used.Load() && k.link.Answers(answerTime)
-	case <-time.After(settleTime):
+		return !k.used.Load() && k.link.Answers(roundTripTimeout)
+	case <-time.After(eofWait):
 		return false
 	}
 }
 
-// answering is the terminal during a question.
-type answering struct {
+// promptTerminal is the io.ReadWriter that the line editor uses while the user answers a prompt.
+type promptTerminal struct {
 	io.Writer
 	ctx  context.Context
 	keys <-chan byte
 }
 
-// Read returns one key, so that those after the answer stay for the next question.
-func (t answering) Read(b []byte) (int, error) {
+// Read returns one byte at a time, so that input typed after the answer remains for the next prompt.
+func (t promptTerminal) Read(b []byte) (int, error) {
 	select {
 	case key, ok := <-t.keys:
 		if !ok {

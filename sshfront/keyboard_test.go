@@ -24,10 +24,11 @@ type ptyRequest struct {
 	modes ssh.TerminalModes
 }
 
-var usersTerminal = &ptyRequest{80, ssh.TerminalModes{ssh.ECHO: 1}}
+var interactivePTY = &ptyRequest{80, ssh.TerminalModes{ssh.ECHO: 1}}
 
-// operates runs an admin command that asks a question at a terminal, and reads its input otherwise.
-func operates(t *testing.T, pty *ptyRequest, test func(h *fronttest.Server, p *fronttest.User)) {
+// withAdminCommand starts an admin command and then calls test. The command asks a question if the terminal is
+// interactive, and otherwise reads its input.
+func withAdminCommand(t *testing.T, pty *ptyRequest, test func(h *fronttest.Server, p *fronttest.User)) {
 	synctest.Test(t, func(t *testing.T) {
 		h := fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) {
 			c.Admin = func(ctx context.Context, r sshfront.AdminRequest) int {
@@ -41,8 +42,8 @@ func operates(t *testing.T, pty *ptyRequest, test func(h *fronttest.Server, p *f
 				return 0
 			}
 		})
-		h.World.OK(h.World.N1.Inc, fsm.AddOperator{Identity: testkey.ID("alice")})
-		p := h.Session(h.Dial("alice", "alice"))
+		h.Cluster.MustApply(h.Cluster.N1.Inc, fsm.AddOperator{Identity: testkey.ID("alice")})
+		p := h.NewSession(h.Dial("alice", "alice"))
 		if pty != nil {
 			h.Must(p.Session.RequestPty("xterm", 24, pty.width, pty.modes))
 		}
@@ -51,69 +52,71 @@ func operates(t *testing.T, pty *ptyRequest, test func(h *fronttest.Server, p *f
 	})
 }
 
-func TestAnswerIsTypedAtTheTerminal(t *testing.T) {
+func TestAdminPromptReadsAnswerFromTerminal(t *testing.T) {
 	for keys, want := range map[string]string{
 		"y\r": "Sure? y\r\ngot \"y\", <nil>.", "y\x7fno\n": `got "no", <nil>.`, "\x04": "Sure? \r\ngot \"\", EOF.", "y\x03": `got "", `,
 	} {
-		operates(t, usersTerminal, func(_ *fronttest.Server, p *fronttest.User) {
-			p.Sees("Sure? ")
-			p.Types(keys)
-			p.Sees(want)
+		withAdminCommand(t, interactivePTY, func(_ *fronttest.Server, p *fronttest.User) {
+			p.WaitForText("Sure? ")
+			p.Type(keys)
+			p.WaitForText(want)
 		})
 	}
 }
 
-func TestScriptWithTerminalIsAskedOnlyIfItHasInput(t *testing.T) {
+func TestScriptWithPTYIsPromptedOnlyIfItSendsInput(t *testing.T) {
 	for input, want := range map[string]string{"": sshfront.ErrNoKeyboard.Error(), "n\n": `got "n", <nil>.`} {
-		operates(t, usersTerminal, func(h *fronttest.Server, p *fronttest.User) {
-			p.Types(input)
+		withAdminCommand(t, interactivePTY, func(h *fronttest.Server, p *fronttest.User) {
+			p.Type(input)
 			h.Must(p.In.Close())
-			p.Sees(want)
+			p.WaitForText(want)
 			if input == "" {
-				p.SawNot("Sure?")
+				p.AssertNotShown("Sure?")
 			}
 		})
 	}
 }
 
-func TestEndOfInputIsNoAnswerOnceTheQuestionIsShown(t *testing.T) {
-	operates(t, usersTerminal, func(h *fronttest.Server, p *fronttest.User) {
-		p.Sees("Sure? ")
+func TestEOFAfterAdminPromptReturnsError(t *testing.T) {
+	withAdminCommand(t, interactivePTY, func(h *fronttest.Server, p *fronttest.User) {
+		p.WaitForText("Sure? ")
 		h.Must(p.In.Close())
-		p.Sees(`got "", EOF.`)
+		p.WaitForText(`got "", EOF.`)
 	})
 }
 
-func TestStoppingServerDoesNotWaitForAnOperator(t *testing.T) {
-	for pty, want := range map[*ptyRequest]string{usersTerminal: `got "", `, nil: "read: " + io.ErrClosedPipe.Error()} {
-		operates(t, pty, func(h *fronttest.Server, p *fronttest.User) {
-			time.Sleep(time.Second) // in the bubble's time
+func TestShutdownDoesNotWaitForAdminInput(t *testing.T) {
+	for pty, want := range map[*ptyRequest]string{interactivePTY: `got "", `, nil: "read: " + io.ErrClosedPipe.Error()} {
+		withAdminCommand(t, pty, func(h *fronttest.Server, p *fronttest.User) {
+			time.Sleep(time.Second) // virtual time
 			began := time.Now()
 			h.Must(h.Stop())
-			if time.Since(began) > sshfront.CloseTime {
+			if time.Since(began) > sshfront.ClientCloseTimeout {
 				t.Errorf("the server stopped after %s", time.Since(began))
 			}
-			p.Sees(want)
+			p.WaitForText(want)
 		})
 	}
 }
 
-func TestTerminalWithoutSizeOrModesIsNotAsked(t *testing.T) {
-	for _, pty := range []*ptyRequest{{0, nil}, {80, nil}, {0, usersTerminal.modes}} {
-		operates(t, pty, func(_ *fronttest.Server, p *fronttest.User) { p.Sees("read: <nil>.") })
+func TestPTYWithoutSizeOrModesIsNotPrompted(t *testing.T) {
+	for _, pty := range []*ptyRequest{{0, nil}, {80, nil}, {0, interactivePTY.modes}} {
+		withAdminCommand(t, pty, func(_ *fronttest.Server, p *fronttest.User) { p.WaitForText("read: <nil>.") })
 	}
 }
 
-// closeEarly closes the only channel of a server. Its context lasts, as it may for a moment on a busy machine.
-func closeEarly(h *fronttest.Server, p *fronttest.User) {
+// closeChannelWithoutCancel closes the server's only channel but leaves its context alive, as can briefly happen on a
+// busy machine.
+func closeChannelWithoutCancel(h *fronttest.Server, p *fronttest.User) {
 	synctest.Wait()
 	h.Srv.DisableFirstHangUp()
 	h.Must(p.Session.Close())
 	synctest.Wait()
 }
 
-// A command that finds no keyboard continues without its question.
-func TestClosedTerminalIsNotTakenForAScript(t *testing.T) {
+// Ask must not return ErrNoKeyboard for a closed channel, because the command would then continue without
+// confirmation.
+func TestClosedTerminalIsNotMistakenForScript(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		closed, asked := make(chan struct{}), make(chan error)
 		h := fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) {
@@ -124,11 +127,11 @@ func TestClosedTerminalIsNotTakenForAScript(t *testing.T) {
 				return 0
 			}
 		})
-		h.World.OK(h.World.N1.Inc, fsm.AddOperator{Identity: testkey.ID("alice")})
-		p := h.Session(h.Dial("alice", "alice"))
-		h.Must(p.Session.RequestPty("xterm", 24, usersTerminal.width, usersTerminal.modes))
+		h.Cluster.MustApply(h.Cluster.N1.Inc, fsm.AddOperator{Identity: testkey.ID("alice")})
+		p := h.NewSession(h.Dial("alice", "alice"))
+		h.Must(p.Session.RequestPty("xterm", 24, interactivePTY.width, interactivePTY.modes))
 		h.Must(p.Session.Start("admin"))
-		closeEarly(h, p)
+		closeChannelWithoutCancel(h, p)
 		close(closed)
 		if err := <-asked; err == nil || errors.Is(err, sshfront.ErrNoKeyboard) {
 			t.Errorf("the question ended with %v, want the error of a closed channel", err)
@@ -136,14 +139,14 @@ func TestClosedTerminalIsNotTakenForAScript(t *testing.T) {
 	})
 }
 
-// ssh's ControlMaster closes the channel of a window, and keeps the connection.
-func TestDraftOfAClosedChannelIsKept(t *testing.T) {
-	fronttest.InOffice(t, func(o fronttest.Office) {
+// With ControlMaster, closing a terminal window closes its channel while the connection stays open.
+func TestDraftIsSavedWhenChannelCloses(t *testing.T) {
+	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 		h := fronttest.StartServer(o.T, o.N1, nil)
-		alice := h.InLobby("alice")
+		alice := h.LogInToLobby("alice")
 		o.Press(alice, "half a thought")
-		closeEarly(h, alice)
-		if !o.KeptDraft("alice") {
+		closeChannelWithoutCancel(h, alice)
+		if !o.HasDraft("alice") {
 			o.T.Error("the cluster has no draft")
 		}
 	})

@@ -14,35 +14,34 @@ import (
 	"moniker/sshfront/pubkey"
 )
 
-// The extensions of ssh.Permissions.
+// These are the keys used in ssh.Permissions.Extensions.
 const (
-	identity = "moniker-identity" // the fingerprint by which the client is known
-	bareKey  = "moniker-bare-key" // that of the key in a certificate, if the client is known by the certificate's
+	extIdentity = "moniker-identity" // the fingerprint that identifies the client
+	extBareKey  = "moniker-bare-key" // the fingerprint of the key inside the certificate, if a certificate identifies the client
 )
 
 var errAnotherKey = errors.New("the name asked for is not this key's, and the client may have another")
 
-// keyChoice decides which of a client's keys the client is known by. An SSH client offers the
-// keys of its agent in the agent's order, so the first one is not always the one that owns the
-// name asked for.
+// keySelector decides which of a client's keys identifies the client. An SSH client offers keys in its agent's order,
+// so the first key is not always the one that owns the requested nickname.
 //
-// If the first key may not have that name, it is proven and remembered, and the client is told
-// that this is a partial success (RFC 4252, 5.1). The client then offers its keys again: OpenSSH
-// continues after the key that it just used, and comes round to it last. All others are refused
-// until the right one comes. If none does, the remembered key is taken when it is offered again,
-// or when the client has no key left and tries keyboard-interactive. A key of the team needs no name, so it
-// replaces a remembered key that is not of the team.
+// If the first key may not use the nickname, it is verified and stored as the fallback, and the client gets a partial
+// success (RFC 4252, 5.1). The client then offers its keys again. OpenSSH continues with the next key and offers the
+// fallback last. Other keys are refused unless they may use the nickname. If no key may, the fallback is accepted
+// when it is offered again, or when the client runs out of keys and tries keyboard-interactive. A team member's key
+// does not depend on the requested nickname, so it replaces a fallback that is not a team key.
 //
-// Only clients that are known to continue after a partial success are asked for another key. All
-// others are known by their first key. A keyChoice belongs to one handshake.
-type keyChoice struct {
-	view    func(func(*fsm.State))
-	without func(ssh.ConnMetadata, ssh.KeyboardInteractiveChallenge) (*ssh.Permissions, error) // answers clients without a key
-	proven  id.Fingerprint                                                                     // the first key, if it may not have the name; "" before
+// Only clients that are known to continue after a partial success are asked for another key. All other clients are
+// identified by their first key. A keySelector serves one handshake.
+type keySelector struct {
+	view       func(func(*fsm.State))
+	withoutKey func(ssh.ConnMetadata, ssh.KeyboardInteractiveChallenge) (*ssh.Permissions, error) // authenticates clients without a key
+	fallback   id.Fingerprint                                                                     // a verified key that may not use the nickname; initially ""
 }
 
-// offered judges a key that a client offers. The client has not proven yet that it has the key.
-func (k *keyChoice) offered(m ssh.ConnMetadata, key ssh.PublicKey) (*ssh.Permissions, error) {
+// checkOfferedKey accepts or refuses a key that a client offers. The client has not yet proven that it has the
+// private key.
+func (k *keySelector) checkOfferedKey(m ssh.ConnMetadata, key ssh.PublicKey) (*ssh.Permissions, error) {
 	shown := pubkey.Of(key)
 	if err := shown.Check(); err != nil {
 		return nil, err
@@ -52,55 +51,57 @@ func (k *keyChoice) offered(m ssh.ConnMetadata, key ssh.PublicKey) (*ssh.Permiss
 		k.view(func(st *fsm.State) { known = shown.In(st) })
 	}
 	p := permissionsFor(known)
-	if known != shown.Print { // a renewed certificate has another fingerprint, so the session adds the key in it
-		p.Extensions[bareKey] = string(shown.Print)
+	if known != shown.Print { // renewing a certificate changes its fingerprint, so the session also adds the underlying key
+		p.Extensions[extBareKey] = string(shown.Print)
 	}
-	if k.proven != "" && k.proven != printIn(p) && !k.fits(m.User(), printIn(p)) && !k.replacesProven(printIn(p)) {
+	if k.fallback != "" && k.fallback != fingerprintFromPermissions(p) && !k.canLogInAs(m.User(), fingerprintFromPermissions(p)) && !k.shouldReplaceFallback(fingerprintFromPermissions(p)) {
 		return nil, errAnotherKey
 	}
 	return p, nil
 }
 
-// signed judges a key that the client has proven to have.
-func (k *keyChoice) signed(m ssh.ConnMetadata, _ ssh.PublicKey, p *ssh.Permissions, _ string) (*ssh.Permissions, error) {
-	settled := k.proven != "" && !k.replacesProven(printIn(p))
-	if settled || !continuesAfterPartialSuccess(m.ClientVersion()) || k.fits(m.User(), printIn(p)) {
+// checkVerifiedKey accepts a key whose signature has been verified, or returns a partial success to ask for another
+// key.
+func (k *keySelector) checkVerifiedKey(m ssh.ConnMetadata, _ ssh.PublicKey, p *ssh.Permissions, _ string) (*ssh.Permissions, error) {
+	settled := k.fallback != "" && !k.shouldReplaceFallback(fingerprintFromPermissions(p))
+	if settled || !continuesAfterPartialSuccess(m.ClientVersion()) || k.canLogInAs(m.User(), fingerprintFromPermissions(p)) {
 		return p, nil
 	}
-	k.proven = printIn(p)
+	k.fallback = fingerprintFromPermissions(p)
 	return nil, &ssh.PartialSuccessError{Next: ssh.ServerAuthCallbacks{
-		PublicKeyCallback: k.offered, KeyboardInteractiveCallback: k.noneLeft,
+		PublicKeyCallback: k.checkOfferedKey, KeyboardInteractiveCallback: k.handleNoKeysLeft,
 	}}
 }
 
-// noneLeft answers a client that has no key left to offer.
-func (k *keyChoice) noneLeft(m ssh.ConnMetadata, ask ssh.KeyboardInteractiveChallenge) (*ssh.Permissions, error) {
-	if k.proven == "" {
-		return k.without(m, ask)
+// handleNoKeysLeft handles keyboard-interactive authentication, which a client tries when it has no key left to
+// offer. It accepts the fallback key if there is one.
+func (k *keySelector) handleNoKeysLeft(m ssh.ConnMetadata, ask ssh.KeyboardInteractiveChallenge) (*ssh.Permissions, error) {
+	if k.fallback == "" {
+		return k.withoutKey(m, ask)
 	}
 	if _, err := ask("", "", nil, nil); err != nil {
 		return nil, err
 	}
-	return permissionsFor(k.proven), nil
+	return permissionsFor(k.fallback), nil
 }
 
-// fits reports whether a key may log in under a name. An operator's key always may, because
-// operators come to work on the cluster, whatever their name on the own machine is. A ban is not
-// part of the choice, so that a banned user sees the ban and does not get in by the next key.
-func (k *keyChoice) fits(user string, key id.Fingerprint) (fits bool) {
-	name, err := nick.Parse(user) // if it is not a name, the user is asked for another one
+// canLogInAs reports whether a key may log in under a nickname. An operator's key always may, because operators must
+// be able to administer the cluster whatever their local user name is. Bans are ignored here, so that a banned user
+// sees the ban instead of getting in with the next key.
+func (k *keySelector) canLogInAs(user string, key id.Fingerprint) (fits bool) {
+	name, err := nick.Parse(user) // if the nickname is invalid, the user is later asked for another one
 	k.view(func(st *fsm.State) {
 		who, admitted := st.Keys().Who(key)
 		_, operator := st.Members().Operator(who)
 		admitted = admitted && !st.UnlistedKey(key) && !st.Unregistered(who)
-		fits = admitted && (operator || err != nil || !ops.HasOther(st, who, lease.Nick(name)))
+		fits = admitted && (operator || err != nil || !ops.IsOwnedByOther(st, who, lease.Nick(name)))
 	})
 	return fits
 }
 
-// replacesProven reports whether a key logs in as a user of the team, and the remembered key does not.
-func (k *keyChoice) replacesProven(key id.Fingerprint) bool {
-	return fsm.Query(k.view, func(st *fsm.State) bool { return isTeamKey(st, key) && !isTeamKey(st, k.proven) })
+// shouldReplaceFallback reports whether key belongs to a team member and the fallback key does not.
+func (k *keySelector) shouldReplaceFallback(key id.Fingerprint) bool {
+	return fsm.Query(k.view, func(st *fsm.State) bool { return isTeamKey(st, key) && !isTeamKey(st, k.fallback) })
 }
 
 func isTeamKey(st *fsm.State, key id.Fingerprint) bool {
@@ -120,10 +121,12 @@ func continuesAfterPartialSuccess(version []byte) bool {
 	return false
 }
 
-// permissionsFor returns the permissions of a key. They waive the touch of a security key, because
-// no file of the node says which keys were made without one.
-func permissionsFor(print id.Fingerprint) *ssh.Permissions {
-	return &ssh.Permissions{Extensions: map[string]string{identity: string(print), "no-touch-required": ""}}
+// permissionsFor returns the SSH permissions for a key. They waive the touch requirement for security keys, because
+// the node has no record of which keys were generated with no-touch-required.
+func permissionsFor(fingerprint id.Fingerprint) *ssh.Permissions {
+	return &ssh.Permissions{Extensions: map[string]string{extIdentity: string(fingerprint), "no-touch-required": ""}}
 }
 
-func printIn(p *ssh.Permissions) id.Fingerprint { return id.Fingerprint(p.Extensions[identity]) }
+func fingerprintFromPermissions(p *ssh.Permissions) id.Fingerprint {
+	return id.Fingerprint(p.Extensions[extIdentity])
+}

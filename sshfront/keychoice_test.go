@@ -24,15 +24,15 @@ import (
 	"moniker/sshfront/internal/testkey"
 )
 
-// logsIn connects as a client of some version that offers its keys in this order, and returns
-// whose key it is known by.
-func logsIn(h *fronttest.Server, version, user string, keys ...string) (id.Identity, error) {
+// logInWithKeys connects with the given client version and offers the keys in order. It returns the identity that the
+// server selected.
+func logInWithKeys(h *fronttest.Server, version, user string, keys ...string) (id.Identity, error) {
 	h.T.Helper()
 	var signers []ssh.Signer
-	for _, somebody := range keys {
-		signers = append(signers, testkey.Of(somebody))
+	for _, keyName := range keys {
+		signers = append(signers, testkey.Signer(keyName))
 	}
-	// Like OpenSSH, it begins behind the first key after each partial success.
+	// Like OpenSSH, the client starts with the next key after each partial success.
 	inTurn := func() ([]ssh.Signer, error) {
 		now := signers
 		signers = append(slices.Clone(signers[1:]), signers[0])
@@ -49,19 +49,19 @@ func logsIn(h *fronttest.Server, version, user string, keys ...string) (id.Ident
 	}
 	defer c.Close()
 	var who id.Identity
-	fakecluster.Until(h.T, "open", func() bool {
+	fakecluster.WaitUntil(h.T, "open", func() bool {
 		who = h.Srv.IdentityAt(c.LocalAddr())
 		return who != ""
 	})
 	return who, nil
 }
 
-func TestOwnerIsFoundAmongTheKeysOfAnAgent(t *testing.T) {
+func TestNicknameOwnerKeyIsSelectedAmongAgentKeys(t *testing.T) {
 	const openSSH, other = "SSH-2.0-OpenSSH_9.2p1", "SSH-2.0-Go"
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	h.InLobby("alice")
-	w.OK(w.N1.Inc, fsm.AddOperator{Identity: testkey.ID("root")})
+	h.LogInToLobby("alice")
+	w.MustApply(w.N1.Inc, fsm.AddOperator{Identity: testkey.ID("root")})
 	for _, c := range []struct {
 		version, user string
 		keys          []string
@@ -70,39 +70,39 @@ func TestOwnerIsFoundAmongTheKeysOfAnAgent(t *testing.T) {
 		{openSSH, "alice", []string{"k1", "k2", "alice", "k3"}, "alice"},
 		{openSSH, "ALICE", []string{"k1", "alice"}, "alice"},
 		{openSSH, "alice", []string{"alice", "k1"}, "alice"},
-		{openSSH, "alice", []string{"k1", "k2"}, "k1"},     // who is asked for another name
-		{openSSH, "bob", []string{"k1", "alice"}, "k1"},    // the name is free
-		{openSSH, "a b", []string{"k1", "alice"}, "k1"},    // it is no name
-		{openSSH, "alice", []string{"root", "k1"}, "root"}, // an operator comes to work
+		{openSSH, "alice", []string{"k1", "k2"}, "k1"},     // the user is then asked for another nickname
+		{openSSH, "bob", []string{"k1", "alice"}, "k1"},    // the nickname is free
+		{openSSH, "a b", []string{"k1", "alice"}, "k1"},    // the nickname is invalid
+		{openSSH, "alice", []string{"root", "k1"}, "root"}, // an operator's key is accepted for any nickname
 		{openSSH, "alice", []string{"k1", "root"}, "root"},
-		{other, "alice", []string{"k1", "alice"}, "k1"}, // it may give up after a partial success
+		{other, "alice", []string{"k1", "alice"}, "k1"}, // an unknown client might abort after a partial success
 	} {
-		if got, err := logsIn(h, c.version, c.user, c.keys...); err != nil || got != testkey.ID(c.want) {
+		if got, err := logInWithKeys(h, c.version, c.user, c.keys...); err != nil || got != testkey.ID(c.want) {
 			t.Errorf("%s of %v with %s: %s, %v; want %s", c.user, c.keys, c.version, got, err, c.want)
 		}
 	}
 }
 
-func TestAdmittedKeyIsFoundAmongTheKeysOfAnAgent(t *testing.T) {
+func TestAdmittedKeyIsSelectedAmongAgentKeys(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	h.InLobby("alice")
-	w.OK(w.N1.Inc, fsm.Allow{Identity: testkey.ID("alice")})
-	w.OK(w.N1.Inc, fsm.SetKept{Key: "alice", Keep: true})
+	h.LogInToLobby("alice")
+	w.MustApply(w.N1.Inc, fsm.Allow{Identity: testkey.ID("alice")})
+	w.MustApply(w.N1.Inc, fsm.SetKept{Key: "alice", Keep: true})
 	for _, only := range []setting.Name{setting.Allowlist, setting.Registered} {
-		w.OK(w.N1.Inc, fsm.SetSetting{Name: only, Value: 1})
-		if got, err := logsIn(h, "SSH-2.0-OpenSSH_9.2p1", "free", "k1", "alice"); err != nil || got != testkey.ID("alice") {
+		w.MustApply(w.N1.Inc, fsm.SetSetting{Name: only, Value: 1})
+		if got, err := logInWithKeys(h, "SSH-2.0-OpenSSH_9.2p1", "free", "k1", "alice"); err != nil || got != testkey.ID("alice") {
 			t.Errorf("with %s the client is known as %s, %v", only, got, err)
 		}
-		w.OK(w.N1.Inc, fsm.SetSetting{Name: only})
+		w.MustApply(w.N1.Inc, fsm.SetSetting{Name: only})
 	}
 }
 
-// certificate returns somebody's key in a new certificate.
-func certificate(t testing.TB, s ssh.Signer) (ssh.Signer, id.Fingerprint) {
+// newCertSigner wraps a key in a new certificate, and returns the certificate's signer and fingerprint.
+func newCertSigner(t testing.TB, s ssh.Signer) (ssh.Signer, id.Fingerprint) {
 	t.Helper()
 	cert := &ssh.Certificate{Key: s.PublicKey(), CertType: ssh.UserCert, ValidBefore: ssh.CertTimeInfinity}
-	if err := cert.SignCert(rand.Reader, testkey.Of("the company's CA")); err != nil {
+	if err := cert.SignCert(rand.Reader, testkey.Signer("the company's CA")); err != nil {
 		t.Fatal(err)
 	}
 	with, err := ssh.NewCertSigner(cert, s)
@@ -112,22 +112,22 @@ func certificate(t testing.TB, s ssh.Signer) (ssh.Signer, id.Fingerprint) {
 	return with, id.Fingerprint(ssh.FingerprintSHA256(cert))
 }
 
-func withCertificate(h *fronttest.Server, user string, s ssh.Signer) *fronttest.User {
+func openTerminalWithSigner(h *fronttest.Server, user string, s ssh.Signer) *fronttest.User {
 	h.T.Helper()
 	c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig(user, ssh.PublicKeys(s)))
 	h.Must(err)
 	h.T.Cleanup(func() { c.Close() })
-	return h.Open(c, true, 80, 24)
+	return h.OpenShell(c, true, 80, 24)
 }
 
-func TestCertificateCountsAsItsKey(t *testing.T) {
+func TestCertificateIsTreatedAsUnderlyingKey(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 	for range 2 {
-		daily, _ := certificate(t, testkey.Of("alice"))
-		p := withCertificate(h, "alice", daily)
-		p.Sees("#lobby alice> ")
-		p.Types("\x04")
-		p.Ends()
+		daily, _ := newCertSigner(t, testkey.Signer("alice"))
+		p := openTerminalWithSigner(h, "alice", daily)
+		p.WaitForText("#lobby alice> ")
+		p.Type("\x04")
+		p.WaitExit()
 	}
 	if got := h.Owner("alice"); got != testkey.ID("alice") {
 		t.Errorf("alice is %s's", got)
@@ -136,117 +136,117 @@ func TestCertificateCountsAsItsKey(t *testing.T) {
 	h.Must(err)
 	weak, err := ssh.NewSignerFromKey(small)
 	h.Must(err)
-	in, _ := certificate(t, weak)
+	in, _ := newCertSigner(t, weak)
 	if c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig("bob", ssh.PublicKeys(in))); err == nil {
 		c.Close()
 		t.Error("a short RSA key got in with a certificate")
 	}
 }
 
-// knownByCertificate returns a certificate of a user's key. The cluster knows the user by the
-// fingerprint of the certificate, and does not know the key.
-func knownByCertificate(h *fronttest.Server, user string) (ssh.Signer, id.Fingerprint) {
+// registerByCertificate creates a certificate for a user's key and claims the user's nickname under the certificate's
+// fingerprint. The cluster does not learn the underlying key.
+func registerByCertificate(h *fronttest.Server, user string) (ssh.Signer, id.Fingerprint) {
 	h.T.Helper()
-	cert, print := certificate(h.T, testkey.Of(user))
-	seat := h.World.N1.Open(print.Own(), print, func() {})
+	cert, fingerprint := newCertSigner(h.T, testkey.Signer(user))
+	seat := h.Cluster.N1.Open(fingerprint.Own(), fingerprint, func() {})
 	if a, err := seat.Take(context.Background(), fake.Name(user)); err != nil || a.Code != fsm.OK {
 		h.T.Fatal(a, err)
 	}
 	_, err := seat.Leave(context.Background(), fsm.LinkLost)
 	h.Must(err)
-	return cert, print
+	return cert, fingerprint
 }
 
-// Such a user was known by the fingerprint of the certificate, which changes with each renewal.
-func TestUserOfACertificateKeepsTheName(t *testing.T) {
+// The cluster initially identifies the user by the certificate's fingerprint, which changes with each renewal.
+func TestUserKeepsNicknameAfterCertificateRenewal(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	day1, print := knownByCertificate(h, "alice")
-	p := withCertificate(h, "alice", day1)
-	p.Sees("#lobby alice> ")
-	fakecluster.Until(t, "the key is hers", func() bool {
+	day1, fingerprint := registerByCertificate(h, "alice")
+	p := openTerminalWithSigner(h, "alice", day1)
+	p.WaitForText("#lobby alice> ")
+	fakecluster.WaitUntil(t, "the key is hers", func() bool {
 		var who id.Identity
 		w.N1.View(func(st *fsm.State) { who, _ = st.Keys().Who(id.Fingerprint(testkey.ID("alice"))) })
-		return who == print.Own()
+		return who == fingerprint.Own()
 	})
-	p.Types("\x04")
-	p.Ends()
-	day2, _ := certificate(t, testkey.Of("alice"))
-	for _, s := range []ssh.Signer{day2, testkey.Of("alice"), day1} {
-		p := withCertificate(h, "alice", s)
-		p.Sees("Welcome back, alice.")
-		p.Sees("#lobby alice> ")
+	p.Type("\x04")
+	p.WaitExit()
+	day2, _ := newCertSigner(t, testkey.Signer("alice"))
+	for _, s := range []ssh.Signer{day2, testkey.Signer("alice"), day1} {
+		p := openTerminalWithSigner(h, "alice", s)
+		p.WaitForText("Welcome back, alice.")
+		p.WaitForText("#lobby alice> ")
 	}
-	if got := w.State("alice"); got.Owner != print.Own() || got.State != lease.Held {
+	if got := w.NickStatus("alice"); got.Owner != fingerprint.Own() || got.State != lease.Held {
 		t.Errorf("alice is %+v", got)
 	}
 }
 
-func TestBannedKeyIsRefusedInAKnownCertificate(t *testing.T) {
+func TestKnownCertificateWithBannedKeyIsRefused(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	cert, _ := knownByCertificate(h, "mallory")
-	w.OK(w.N1.Inc, fsm.Ban{What: ban.Out, Subject: string(testkey.ID("mallory"))})
-	p := withCertificate(h, "mallory", cert)
+	cert, _ := registerByCertificate(h, "mallory")
+	w.MustApply(w.N1.Inc, fsm.Ban{What: ban.Out, Subject: string(testkey.ID("mallory"))})
+	p := openTerminalWithSigner(h, "mallory", cert)
 	screen, _ := p.Out.Await(func(s string) bool { return strings.Contains(s, "You are banned") || strings.Contains(s, "mallory> ") })
 	if !strings.Contains(screen, "You are banned") || strings.Contains(screen, "mallory> ") {
 		t.Errorf("mallory was shown\n%s", screen)
 	}
 }
 
-// untouched is a security key that signs without the flag for the user's presence (PROTOCOL.u2f of OpenSSH).
-type untouched struct {
+// noTouchSigner is a security key that signs without the user presence flag (see OpenSSH's PROTOCOL.u2f).
+type noTouchSigner struct {
 	ssh.Signer
 	pub ssh.PublicKey
 }
 
-func (u untouched) PublicKey() ssh.PublicKey { return u.pub }
+func (s noTouchSigner) PublicKey() ssh.PublicKey { return s.pub }
 
-func (u untouched) Sign(random io.Reader, data []byte) (*ssh.Signature, error) {
+func (s noTouchSigner) Sign(random io.Reader, data []byte) (*ssh.Signature, error) {
 	application, message, flagsAndCounter := sha256.Sum256([]byte("ssh:")), sha256.Sum256(data), make([]byte, 5)
-	sig, err := u.Signer.Sign(random, slices.Concat(application[:], flagsAndCounter, message[:]))
+	sig, err := s.Signer.Sign(random, slices.Concat(application[:], flagsAndCounter, message[:]))
 	if err != nil {
 		return nil, err
 	}
-	return &ssh.Signature{Format: u.pub.Type(), Blob: sig.Blob, Rest: flagsAndCounter}, nil
+	return &ssh.Signature{Format: s.pub.Type(), Blob: sig.Blob, Rest: flagsAndCounter}, nil
 }
 
 func TestSecurityKeyWithoutTouchLogsIn(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-	point := testkey.Of("alice").PublicKey().(ssh.CryptoPublicKey).CryptoPublicKey().(ed25519.PublicKey)
+	point := testkey.Signer("alice").PublicKey().(ssh.CryptoPublicKey).CryptoPublicKey().(ed25519.PublicKey)
 	pub, err := ssh.ParsePublicKey(ssh.Marshal(struct{ Type, Point, Application string }{ssh.KeyAlgoSKED25519, string(point), "ssh:"}))
 	h.Must(err)
-	c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(untouched{testkey.Of("alice"), pub})))
+	c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(noTouchSigner{testkey.Signer("alice"), pub})))
 	h.Must(err)
 	c.Close()
 }
 
-func TestTeamKeyIsFoundUnderTheNameOfAnotherUser(t *testing.T) {
+func TestTeamKeyIsSelectedWhenNicknameBelongsToAnotherUser(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	for _, c := range team("alice", "bob") {
-		w.OK(w.N1.Inc, c)
+	for _, c := range teamSetupCommands("alice", "bob") {
+		w.MustApply(w.N1.Inc, c)
 	}
 	for keys, want := range map[string]string{"alice": "alice", "k1 alice": "alice", "alice bob": "bob", "k1 alice bob": "bob"} {
-		if got, err := logsIn(h, "SSH-2.0-OpenSSH_9.2p1", "bob", strings.Fields(keys)...); err != nil || got != testkey.ID(want) {
+		if got, err := logInWithKeys(h, "SSH-2.0-OpenSSH_9.2p1", "bob", strings.Fields(keys)...); err != nil || got != testkey.ID(want) {
 			t.Errorf("with %s the client is known as %s, %v; want %s", keys, got, err, want)
 		}
 	}
 }
 
-func TestListedCertificateKeepsItsAccess(t *testing.T) {
+func TestAllowlistedCertificateKeepsAccessAfterRenewal(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	day1, print := knownByCertificate(h, "alice")
-	w.OK(w.N1.Inc, fsm.Allow{Identity: print.Own()})
+	day1, fingerprint := registerByCertificate(h, "alice")
+	w.MustApply(w.N1.Inc, fsm.Allow{Identity: fingerprint.Own()})
 	w.Set(setting.Allowlist, 1)
-	withCertificate(h, "alice", day1).Sees("#lobby alice> ")
-	fakecluster.Until(t, "the key is listed", func() (listed bool) {
+	openTerminalWithSigner(h, "alice", day1).WaitForText("#lobby alice> ")
+	fakecluster.WaitUntil(t, "the key is listed", func() (listed bool) {
 		w.N1.View(func(st *fsm.State) { _, listed = st.Listing(aliceKey) })
 		return listed
 	})
-	day2, _ := certificate(t, testkey.Of("alice"))
+	day2, _ := newCertSigner(t, testkey.Signer("alice"))
 	for _, s := range []ssh.Signer{day1, day2} {
-		withCertificate(h, "alice", s).Sees("#lobby alice> ")
+		openTerminalWithSigner(h, "alice", s).WaitForText("#lobby alice> ")
 	}
 }

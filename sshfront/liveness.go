@@ -18,13 +18,12 @@ import (
 )
 
 const (
-	beats       = 10 // in the pause between two keepalives of a connection, at least
-	longestBeat = 50 * time.Millisecond
+	minTicksPerInterval = 10 // minimum number of shared ticks between two keepalives of a connection
+	maxTick             = 50 * time.Millisecond
 )
 
-// setTCPTimeouts makes TCP close the connection to a dead machine within limit. Keepalive does
-// so while the connection is idle, and TCP_USER_TIMEOUT while sent bytes are not acknowledged. A
-// connection that is not TCP has only the method keepalive.
+// setTCPTimeouts makes TCP close the connection to a dead machine within limit. TCP keepalive covers an idle
+// connection, and TCP_USER_TIMEOUT covers unacknowledged data. Non-TCP connections rely on SSH keepalives alone.
 func setTCPTimeouts(nc net.Conn, limit time.Duration) {
 	if tcp, ok := proxy.Socket(nc).(*net.TCPConn); ok {
 		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: limit / 2, Interval: limit / 6, Count: 3})
@@ -32,84 +31,87 @@ func setTCPTimeouts(nc net.Conn, limit time.Duration) {
 	}
 }
 
-// tcpTimeout returns after what silence TCP closes a connection. That is later than the method
-// keepalive does, because TCP must not be stricter than the settings of the cluster.
+// tcpTimeout returns how long a peer may be silent before TCP closes the connection. It is longer than the SSH
+// keepalive timeout, because TCP must not be stricter than the cluster settings.
 func (s *Server) tcpTimeout() time.Duration {
-	_, end, _ := s.keepaliveTimes()
-	return max(s.Limits.Stall, 2*end)
+	_, timeout, _ := s.keepaliveTimes()
+	return max(s.Limits.Stall, 2*timeout)
 }
 
-// Heard records a sign of life: an answer, a request or typed text.
+// Heard records client activity, such as a reply, a request or typed text.
 func (c *conn) Heard() {
-	c.proof.Store(int64(time.Since(c.began)))
+	c.lastActivity.Store(int64(time.Since(c.began)))
 	if c.suspended.Load() {
 		c.resume()
 	}
 }
 
-// silence returns the time since the last sign of life.
-func (c *conn) silence() time.Duration { return time.Since(c.began) - time.Duration(c.proof.Load()) }
-
-// keepaliveTimes returns after what silence a client is asked for a sign of life, after what silence its
-// connection is closed, and how often it is asked to confirm what was written to it. The node sends read
-// positions in the last third of the time between two renewals, which is a third of the ttl.
-func (s *Server) keepaliveTimes() (ask, end, confirm time.Duration) {
-	s.View(func(st *fsm.State) {
-		ask = fsmtime.ToDuration(st.Settings().Span(setting.KeepaliveInterval))
-		end = ask * time.Duration(st.Settings().Get(setting.KeepaliveMisses))
-		confirm = fsmtime.ToDuration(st.Settings().Span(setting.LeaseTTL)) * 2 / (3 * fsm.RenewalsPerTTL)
-	})
-	return min(ask, end/2), end, confirm
+// silenceDuration returns the time since the last client activity.
+func (c *conn) silenceDuration() time.Duration {
+	return time.Since(c.began) - time.Duration(c.lastActivity.Load())
 }
 
-// keepalive asks a client for a sign of life while it is silent, and while messages were written that it
-// has not confirmed, until ctx ends. It has a goroutine only while it looks. The caller ends ctx and the
-// connection, and then calls wait.
-func (c *conn) keepalive(ctx context.Context) (wait func()) {
-	var looking sync.Mutex // is held while the client is asked
+// keepaliveTimes derives the keepalive timing from the cluster settings. A silent client gets a keepalive after
+// interval and is considered gone after timeout. confirmInterval is how often a client is asked to confirm the output
+// written to it. It is 2/9 of the lease TTL, because renewals are a third of the TTL apart and the node sends read
+// positions in the last third of that period.
+func (s *Server) keepaliveTimes() (interval, timeout, confirmInterval time.Duration) {
+	s.View(func(st *fsm.State) {
+		interval = fsmtime.ToDuration(st.Settings().Span(setting.KeepaliveInterval))
+		timeout = interval * time.Duration(st.Settings().Get(setting.KeepaliveMisses))
+		confirmInterval = fsmtime.ToDuration(st.Settings().Span(setting.LeaseTTL)) * 2 / (3 * fsm.RenewalsPerTTL)
+	})
+	return min(interval, timeout/2), timeout, confirmInterval
+}
+
+// startKeepalive sends keepalives whenever the client is silent or has unconfirmed messages, until ctx ends. It uses
+// a goroutine only during a check. To stop it, the caller cancels ctx, closes the connection and then calls wait.
+func (c *conn) startKeepalive(ctx context.Context) (wait func()) {
+	var checkMu sync.Mutex // held during a keepalive check
 	var timer *time.Timer
-	looking.Lock()
-	defer looking.Unlock()
-	look := func() {
-		looking.Lock()
-		defer looking.Unlock()
-		if pause, open := c.askIfDue(ctx); open {
+	checkMu.Lock()
+	defer checkMu.Unlock()
+	check := func() {
+		checkMu.Lock()
+		defer checkMu.Unlock()
+		if pause, open := c.sendKeepaliveIfDue(ctx); open {
 			timer.Reset(pause)
 		}
 	}
-	start := func() { go look() }
-	timer = time.AfterFunc(0, func() { c.srv.Scheduler.Wake(scheduler.Keepalive, scheduler.Shared, start) })
+	start := func() { go check() }
+	timer = time.AfterFunc(0, func() { c.srv.Scheduler.Wake(scheduler.Keepalive, scheduler.SharedQueue, start) })
 	return func() {
-		looking.Lock()
-		defer looking.Unlock()
+		checkMu.Lock()
+		defer checkMu.Unlock()
 		timer.Stop()
 	}
 }
 
-// askIfDue returns the time until its next call, or false if the connection is over. The client's own
-// keepalives confirm no message, because it may have sent them before.
+// sendKeepaliveIfDue sends a keepalive if the client has been silent or has unconfirmed messages. It returns the
+// delay until the next check, or false if the connection has ended. The client's own keepalives do not confirm a
+// message, because they may have been sent before the message arrived.
 //
-// The calls of all connections fall on common beats, a little early, because waking the process costs more
-// than asking.
-func (c *conn) askIfDue(ctx context.Context) (pause time.Duration, open bool) {
+// The checks of all connections are rounded down to shared ticks, because waking the process costs more than sending
+// a keepalive.
+func (c *conn) sendKeepaliveIfDue(ctx context.Context) (pause time.Duration, open bool) {
 	if ctx.Err() != nil {
 		return 0, false
 	}
-	ask, end, confirm := c.srv.keepaliveTimes()
-	beat := min(ask/beats, confirm/beats, longestBeat)
-	due := c.silence() >= ask-beat || slices.ContainsFunc(c.sessions(), (*session.Session).Unconfirmed)
-	if due && !c.ask(ctx, end) {
+	interval, timeout, confirmInterval := c.srv.keepaliveTimes()
+	tick := min(interval/minTicksPerInterval, confirmInterval/minTicksPerInterval, maxTick)
+	due := c.silenceDuration() >= interval-tick || slices.ContainsFunc(c.sessions(), (*session.Session).Unconfirmed)
+	if due && !c.sendKeepalive(ctx, timeout) {
 		return 0, false
 	}
-	return time.Until(time.Now().Add(min(ask-c.silence(), confirm)).Truncate(beat)), true
+	return time.Until(time.Now().Add(min(interval-c.silenceDuration(), confirmInterval)).Truncate(tick)), true
 }
 
-// ask sends a request and waits for its answer. The answer proves that the client has read what
-// was written before the request. The request itself has no time limit. After a silence of end
-// the client counts as gone: see suspension.go. ask reports false if the connection is over.
-func (c *conn) ask(ctx context.Context, end time.Duration) bool {
+// sendKeepalive sends a keepalive request and waits for the reply, which proves that the client has read all earlier
+// output. The request itself has no deadline. A client that stays silent for timeout is considered gone (see
+// suspension.go). sendKeepalive returns false if the connection has ended.
+func (c *conn) sendKeepalive(ctx context.Context, timeout time.Duration) bool {
 	ctx, answered := context.WithCancel(ctx)
-	w := watch(end, c.silence, func() { c.awaitClient(ctx, end) })
+	w := startWatchdog(timeout, c.silenceDuration, func() { c.waitForSilentClient(ctx, timeout) })
 	c.probe <- struct{}{}
 	var seen []func()
 	for _, sess := range c.sessions() {
@@ -124,38 +126,38 @@ func (c *conn) ask(ctx context.Context, end time.Duration) bool {
 	return ok
 }
 
-// sendProbe asks for a sign of life, and reports whether it came before the connection ended. The
-// caller has filled c.probe, and sendProbe empties it. After an answer it first calls then, because a
-// session that ends leaves its seat as soon as it has had its own turn in Answers.
-func (c *conn) sendProbe(then ...func()) bool {
+// sendProbe sends a keepalive request and reports whether the reply arrived before the connection ended. The caller
+// must have acquired the c.probe semaphore, which sendProbe releases. The onReply callbacks run before the release,
+// because an ending session leaves its seat as soon as its own probe in Answers completes.
+func (c *conn) sendProbe(onReply ...func()) bool {
 	defer func() { <-c.probe }()
 	if _, _, err := c.ssh.SendRequest("keepalive@openssh.com", true, nil); err != nil {
 		return false
 	}
-	for _, f := range then {
+	for _, f := range onReply {
 		f()
 	}
 	return true
 }
 
-// link is the connection as one of its channels uses it.
-type link struct {
+// channelConn pairs a connection with one of its channels.
+type channelConn struct {
 	*conn
 	channel ssh.Channel
 }
 
 // Answers reports whether the client answers within limit, and has not closed the channel. It sends no
 // request while an earlier one is unanswered, so that repeated calls for a silent client leave no goroutines.
-func (l link) Answers(limit time.Duration) bool {
+func (c channelConn) Answers(limit time.Duration) bool {
 	timer := time.NewTimer(limit)
 	defer timer.Stop()
 	select {
-	case l.probe <- struct{}{}:
+	case c.probe <- struct{}{}:
 	case <-timer.C:
 		return false
 	}
 	answered := make(chan bool, 1)
-	go func() { answered <- l.sendProbe() && l.open() }() // it ends with the connection at the latest
+	go func() { answered <- c.sendProbe() && c.isChannelOpen() }() // exits when the connection ends, at the latest
 	select {
 	case ok := <-answered:
 		return ok
@@ -164,34 +166,35 @@ func (l link) Answers(limit time.Duration) bool {
 	}
 }
 
-// open reports whether the channel still takes a request. The input of a closed channel ends like any
-// other, and its context ends only a moment later.
-func (l link) open() bool {
-	_, err := l.channel.SendRequest("keepalive@openssh.com", false, nil)
+// isChannelOpen reports whether a request can still be sent on the channel. There is no other timely way to tell,
+// because a closed channel's input ends with an ordinary EOF and its context is cancelled slightly later.
+func (c channelConn) isChannelOpen() bool {
+	_, err := c.channel.SendRequest("keepalive@openssh.com", false, nil)
 	return err == nil
 }
 
-// guardClose returns a watchdog that drops the connection if closing a channel is stuck. A client that
-// is suspended is excused, because its terminals wait for it.
-func (c *conn) guardClose() *watchdog {
+// startCloseWatchdog starts a watchdog that drops the connection if closing a channel gets stuck. A suspended client
+// is exempt, because its terminals are waiting for it to return.
+func (c *conn) startCloseWatchdog() *watchdog {
 	began := time.Now()
-	return watch(c.srv.Limits.Stall, func() time.Duration { return time.Since(began) }, func() {
-		if c.mayBeStuck() {
-			c.drop(stuckClose)
+	return startWatchdog(c.srv.Limits.Stall, func() time.Duration { return time.Since(began) }, func() {
+		if c.isExpectedToRead() {
+			c.drop(dropStuckClose)
 		}
 	})
 }
 
-// watchdog calls a function when there has been silence for a time, and again for as long as the
-// silence lasts.
+// watchdog calls a function once a period of silence exceeds a limit, and repeatedly for as long as the silence
+// lasts.
 type watchdog struct {
 	mu    sync.Mutex
 	timer *time.Timer
-	over  bool
+	done  bool
 }
 
-// watch returns a watchdog that calls expired until it is stopped.
-func watch(limit time.Duration, silence func() time.Duration, expired func()) *watchdog {
+// startWatchdog starts a watchdog that calls expired whenever the duration returned by silence has reached limit. It
+// runs until it is stopped.
+func startWatchdog(limit time.Duration, silence func() time.Duration, expired func()) *watchdog {
 	w := &watchdog{}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -203,7 +206,7 @@ func watch(limit time.Duration, silence func() time.Duration, expired func()) *w
 		}
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		if !w.over {
+		if !w.done {
 			w.timer.Reset(left)
 		}
 	})
@@ -213,12 +216,12 @@ func watch(limit time.Duration, silence func() time.Duration, expired func()) *w
 func (w *watchdog) stopped() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.over
+	return w.done
 }
 
 func (w *watchdog) stop() {
 	w.mu.Lock()
-	w.over = true
+	w.done = true
 	w.timer.Stop()
 	w.mu.Unlock()
 }

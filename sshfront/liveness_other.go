@@ -7,6 +7,6 @@ import (
 	"time"
 )
 
-// setUserTimeout does nothing where there is no TCP_USER_TIMEOUT: there the
-// keepalive of SSH and the bound on writes find a dead peer.
+// setUserTimeout does nothing on platforms without TCP_USER_TIMEOUT. On those platforms, SSH keepalives and the write
+// timeout detect a dead peer.
 func setUserTimeout(*net.TCPConn, time.Duration) error { return nil }

@@ -21,17 +21,17 @@ import (
 	"moniker/test/long"
 )
 
-func TestSlowReaderCostsOthersNothing(t *testing.T) {
-	long.SkipIfShort(t, "it waits for a timeout in real time") // no long run, because it checks a law
+func TestSlowReaderDoesNotBlockOtherUsers(t *testing.T) {
+	long.SkipIfShort(t, "it waits for a timeout in real time") // runs by default, because it checks an invariant
 	t.Parallel()
 	w := fakecluster.New(t)
 	w.Set(setting.LimitRoomBytes, 16<<20)
 	h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Limits.Stall = 3 * time.Second })
-	slow, tap := h.Tapped("slow")
-	slow.Sees("#lobby slow> ")
-	// deaf's client answers keepalives and reads its socket, but nobody reads the
-	// channel: only the bound on writes finds that out.
-	deaf := h.Session(h.Dial("deaf", "deaf"))
+	slow, tap := h.LogInPausable("slow")
+	slow.WaitForText("#lobby slow> ")
+	// The client "deaf" replies to keepalives and reads its socket, but never reads the channel. Only the write
+	// timeout can detect this.
+	deaf := h.NewSession(h.Dial("deaf", "deaf"))
 	deaf.Session.Stdout = nil
 	unread, err := deaf.Session.StdoutPipe()
 	h.Must(err)
@@ -39,98 +39,98 @@ func TestSlowReaderCostsOthersNothing(t *testing.T) {
 	h.Must(deaf.Session.Shell())
 	_, err = unread.Read(make([]byte, 1))
 	h.Must(err)
-	alice, bob := h.Arrive("alice"), h.Come("bob", "bob", false)
-	alice.Sees("#lobby alice> ")
-	bob.Sees("Here: ")
-	tap.Shut()
+	alice, bob := h.LogIn("alice"), h.LogInWithKey("bob", "bob", false)
+	alice.WaitForText("#lobby alice> ")
+	bob.WaitForText("Here: ")
+	tap.Pause()
 	long := strings.Repeat("0123456789abcde ", 240)
 	for i := range 2000 {
 		last := "line " + strconv.Itoa(i) + "."
-		bob.Types(long + last + "\n")
+		bob.Type(long + last + "\n")
 		if i%100 == 99 {
-			alice.Sees(last)
+			alice.WaitForText(last)
 		}
 	}
 	for _, name := range []string{"slow", "deaf"} {
-		fakecluster.Until(t, name+" in grace", func() bool { return w.State(name).State == lease.Grace })
+		fakecluster.WaitUntil(t, name+" in grace", func() bool { return w.NickStatus(name).State == lease.Grace })
 	}
-	bob.Types("done\n")
-	alice.Sees("bob  done")
+	bob.Type("done\n")
+	alice.WaitForText("bob  done")
 }
 
 func TestSilentClientIsDropped(t *testing.T) {
-	fronttest.WaitsInRealTime(t)
+	fronttest.MarkRealTimeTest(t)
 	w := fakecluster.New(t)
 	w.Set(setting.KeepaliveInterval, int64(id.Second))
 	w.Set(setting.KeepaliveMisses, 2)
 	h := fronttest.StartServer(t, w.N1, nil)
-	dark, tap := h.Tapped("dark")
-	dark.Sees("#lobby dark> ")
-	h.InLobby("alive")
+	dark, tap := h.LogInPausable("dark")
+	dark.WaitForText("#lobby dark> ")
+	h.LogInToLobby("alive")
 	began := time.Now()
-	tap.Shut()
-	fakecluster.Until(t, "in grace", func() bool { return w.State("dark").State == lease.Grace })
-	if took := time.Since(began); took > 8*time.Second { // 9 s, were it by what is usual
+	tap.Pause()
+	fakecluster.WaitUntil(t, "in grace", func() bool { return w.NickStatus("dark").State == lease.Grace })
+	if took := time.Since(began); took > 8*time.Second { // the default settings would take 9 s
 		t.Errorf("it took %v", took)
 	}
-	if n := w.State("alive"); n.State != lease.Held {
+	if n := w.NickStatus("alive"); n.State != lease.Held {
 		t.Errorf("alive is %+v", n)
 	}
 }
 
-// mute is a user whose client answers no request.
-func mute(h *fronttest.Server, name string) *fronttest.User {
+// connectUnresponsiveUser connects a user whose client never replies to keepalives or other global requests.
+func connectUnresponsiveUser(h *fronttest.Server, name string) *fronttest.User {
 	h.T.Helper()
 	nc, err := h.Connect()
 	h.Must(err)
-	sc, chans, _, err := ssh.NewClientConn(nc, h.Addr, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Of(name))))
+	sc, chans, _, err := ssh.NewClientConn(nc, h.Addr, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Signer(name))))
 	h.Must(err)
 	none := make(chan *ssh.Request)
 	client := ssh.NewClient(sc, chans, none)
 	h.T.Cleanup(func() { client.Close(); close(none) })
-	return h.Open(client, true, 80, 24)
+	return h.OpenShell(client, true, 80, 24)
 }
 
-func TestTypingIsProofOfLife(t *testing.T) {
+func TestTypingKeepsConnectionAlive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := fakecluster.New(t)
 		w.Set(setting.KeepaliveInterval, int64(id.Second))
 		w.Set(setting.KeepaliveMisses, 2)
 		h := fronttest.StartServer(t, w.N1, nil)
-		mute := mute(h, "mute")
-		mute.Sees("#lobby mute> ")
+		mute := connectUnresponsiveUser(h, "mute")
+		mute.WaitForText("#lobby mute> ")
 		tick := time.NewTicker(100 * time.Millisecond)
 		defer tick.Stop()
 		for began := time.Now(); time.Since(began) < 5*time.Second; <-tick.C {
-			mute.Types("x")
+			mute.Type("x")
 		}
-		if n := w.State("mute"); n.State != lease.Held {
+		if n := w.NickStatus("mute"); n.State != lease.Held {
 			t.Fatalf("dropped while typing: %+v", n)
 		}
-		fakecluster.Until(t, "in grace", func() bool { return w.State("mute").State == lease.Grace })
+		fakecluster.WaitUntil(t, "in grace", func() bool { return w.NickStatus("mute").State == lease.Grace })
 	})
 }
 
-// What was written into a dead connection is unread.
-func TestReadIsWhatWasWrittenBeforeProofOfLife(t *testing.T) {
+// A message written to a dead connection must stay unread.
+func TestOnlyOutputConfirmedByClientIsMarkedRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := fakecluster.New(t)
 		w.Set(setting.KeepaliveInterval, int64(id.Second/2))
 		w.Set(setting.KeepaliveMisses, 4)
 		h := fronttest.StartServer(t, w.N1, nil)
-		alice, tap := h.Tapped("alice")
-		alice.Sees("#lobby alice> ")
-		bob := h.Arrive("bob")
-		alice.Sees("--  bob joined")
-		bob.Types("seen\r")
-		alice.Sees("bob  seen")
-		alice.Types("x\x7f") // proof of life after it
-		fakecluster.Until(t, "read", func() bool { return len(readOf(h, "alice")) > 0 })
-		seen := readOf(h, "alice")[0]
-		tap.Shut()
-		bob.Types("unseen\r")
-		bob.Sees("bob  unseen")
-		fakecluster.Until(t, "in grace", func() bool { return w.State("alice").State == lease.Grace })
+		alice, tap := h.LogInPausable("alice")
+		alice.WaitForText("#lobby alice> ")
+		bob := h.LogIn("bob")
+		alice.WaitForText("--  bob joined")
+		bob.Type("seen\r")
+		alice.WaitForText("bob  seen")
+		alice.Type("x\x7f") // client activity after the message
+		fakecluster.WaitUntil(t, "read", func() bool { return len(lobbyReadPositions(h, "alice")) > 0 })
+		seen := lobbyReadPositions(h, "alice")[0]
+		tap.Pause()
+		bob.Type("unseen\r")
+		bob.WaitForText("bob  unseen")
+		fakecluster.WaitUntil(t, "in grace", func() bool { return w.NickStatus("alice").State == lease.Grace })
 		w.N1.View(func(st *fsm.State) {
 			at := st.Rooms().ReadAt(room.Participant{Place: room.Lobby, Who: testkey.ID("alice")})
 			missed := st.History().After(room.Lobby, at)
@@ -141,9 +141,9 @@ func TestReadIsWhatWasWrittenBeforeProofOfLife(t *testing.T) {
 	})
 }
 
-// readOf returns how far the seats of a user say that they have read the lobby.
-func readOf(h *fronttest.Server, name string) []id.Event {
-	seats := h.World.Seats()
+// lobbyReadPositions returns the lobby read position of each of the user's seats.
+func lobbyReadPositions(h *fronttest.Server, name string) []id.Event {
+	seats := h.Cluster.Seats()
 	var at []id.Event
 	for _, s := range seats {
 		s.Mu.Lock()
@@ -155,18 +155,18 @@ func readOf(h *fronttest.Server, name string) []id.Event {
 	return at
 }
 
-func TestStoppingServerTellsAndDetaches(t *testing.T) {
+func TestShutdownNotifiesUsersAndDetachesSessions(t *testing.T) {
 	long.SkipIfShort(t, "it waits in real time")
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	alice, nobody := h.Arrive("alice"), h.Come("no name", "bob", true)
-	alice.Sees("#lobby alice> ")
-	nobody.Sees("Another name: ")
+	alice, nobody := h.LogIn("alice"), h.LogInWithKey("no name", "bob", true)
+	alice.WaitForText("#lobby alice> ")
+	nobody.WaitForText("Another name: ")
 	idle, err := h.Connect()
 	h.Must(err)
 	defer idle.Close()
-	alice.Types("half a line")
-	alice.Sees("half a line")
+	alice.Type("half a line")
+	alice.WaitForText("half a line")
 	began := time.Now()
 	if err := h.Stop(); err != nil {
 		t.Fatal(err)
@@ -174,23 +174,23 @@ func TestStoppingServerTellsAndDetaches(t *testing.T) {
 	if took := time.Since(began); took > 3*time.Second {
 		t.Errorf("stopping took %v", took)
 	}
-	alice.Sees("--  n1 is stopping. alice stays yours for at least 10 min. Through")
-	alice.Sees("ssh -p 2202 alice@127.0.0.1")
-	alice.Sees("Not sent: half a line")
-	if exit := alice.Ends(); exit != 255 {
+	alice.WaitForText("--  n1 is stopping. alice stays yours for at least 10 min. Through")
+	alice.WaitForText("ssh -p 2202 alice@127.0.0.1")
+	alice.WaitForText("Not sent: half a line")
+	if exit := alice.WaitExit(); exit != 255 {
 		t.Errorf("exit %d, and a script that connects again would not", exit)
 	}
-	if n := w.State("alice"); n.State != lease.Grace {
+	if n := w.NickStatus("alice"); n.State != lease.Grace {
 		t.Errorf("alice is %+v", n)
 	}
 }
 
-func TestStoppingServerDoesNotWaitForAMajority(t *testing.T) {
+func TestShutdownDoesNotWaitForQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := fakecluster.New(t)
 		h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Limits.Goodbye = 200 * time.Millisecond })
-		h.InLobby("alice")
-		w.Hold() // no majority
+		h.LogInToLobby("alice")
+		w.PauseCommits() // no majority
 		began := time.Now()
 		if err := h.Stop(); err != nil {
 			t.Fatal(err)
@@ -198,8 +198,8 @@ func TestStoppingServerDoesNotWaitForAMajority(t *testing.T) {
 		if took := time.Since(began); took > 5*time.Second {
 			t.Errorf("stopping took %v", took)
 		}
-		w.Release()
-		if n := w.State("alice"); n.State != lease.Grace {
+		w.ResumeCommits()
+		if n := w.NickStatus("alice"); n.State != lease.Grace {
 			t.Errorf("alice is %+v: the Detach was not proposed", n)
 		}
 	})

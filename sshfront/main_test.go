@@ -9,7 +9,7 @@ import (
 
 func TestMain(m *testing.M) {
 	if addr := os.Getenv(crowdEnv); addr != "" {
-		crowd(addr)
+		runIdleClients(addr)
 		return
 	}
 	fronttest.Main(m)

@@ -12,36 +12,38 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// What channels cost, and what happens to a connection that holds too much. Package budget counts.
+// This file defines the memory cost of channels and handles connections that exceed their budget. Package budget does
+// the accounting.
 const (
 	defaultClientMemory = 1 << 30
 
-	// channelBytes is charged for each channel. It covers what has a fixed bound: the drafts, undo,
-	// history and waiting lines of a terminal, the lines of a bot, and output that is not written yet.
+	// channelBytes is charged for each channel. It covers all buffers with a fixed bound: a terminal's drafts, undo
+	// stack, history and queued lines, a bot's lines, and unwritten output.
 	channelBytes = 512 << 10
-	// pipeBytes is how much of what a command has read stays charged, because send reads ahead.
+	// pipeBytes is the maximum amount of a command's input that stays charged after it has been read. It is needed
+	// because the send command reads ahead.
 	pipeBytes = 1<<20 + 256<<10
-	// stateCopies is how many times its size the state of moniker chat is charged: as it came, decoded,
-	// in the session, and on its way back to the client.
+	// stateCopies is the multiple of its size that is charged for a resume state. There are four copies: as received,
+	// decoded, in the session, and being sent back to the client.
 	stateCopies = 4
 
 	exitOverBudget = 1
 )
 
-// keep charges n more bytes until the channel is over.
-func (h *channel) keep(n int) {
-	if h.kept.Add(int64(n)) > 0 { // else release was first
-		h.conn.account.Keep(int64(n))
+// chargeMemory charges n more bytes to the connection until the channel closes.
+func (h *channel) chargeMemory(n int) {
+	if h.chargedBytes.Add(int64(n)) > 0 { // negative once releaseMemory has run
+		h.conn.account.Charge(int64(n))
 	}
 }
 
-// release gives back what keep has charged, and makes later calls of keep do nothing.
-func (h *channel) release() { h.conn.account.Keep(-h.kept.Swap(math.MinInt64)) }
+// releaseMemory releases all bytes charged by chargeMemory, and turns later calls of chargeMemory into no-ops.
+func (h *channel) releaseMemory() { h.conn.account.Charge(-h.chargedBytes.Swap(math.MinInt64)) }
 
-// overBudget counts and logs that a connection holds too much, and returns the text for its user.
-func (s *Server) overBudget(why budget.Reason, held int64, who ...any) *lang.Phrase {
+// recordOverBudget counts and logs that a connection exceeds its memory budget, and returns the message for its user.
+func (s *Server) recordOverBudget(reason budget.Reason, held int64, who ...any) *lang.Phrase {
 	text := lang.New("%s is short of memory, and this connection holds the most", s.NodeName)
-	if why == budget.ConnectionFull {
+	if reason == budget.ConnectionFull {
 		text = lang.New("a connection may hold %d MiB of memory, and this one holds more", budget.MaxConnection>>20)
 	}
 	s.counts.overBudget.Add(1)
@@ -49,18 +51,18 @@ func (s *Server) overBudget(why budget.Reason, held int64, who ...any) *lang.Phr
 	return lang.New("moniker: %s. Send less at a time, or try again later.", text)
 }
 
-// shed ends channels because the connection holds too much. It does not block. The connection takes
-// no new channel for Limits.Goodbye, and is dropped if those channels are not closed by then.
-func (c *conn) shed(why budget.Reason, held int64) {
-	text := c.srv.overBudget(why, held, "who", c.name(), "from", c.net.RemoteAddr())
+// shedChannels evicts channels because the connection holds too much memory. It does not block. The connection
+// refuses new channels for Limits.Goodbye, and is dropped if the evicted channels are still open after that time.
+func (c *conn) shedChannels(reason budget.Reason, held int64) {
+	text := c.srv.recordOverBudget(reason, held, "who", c.nameForLog(), "from", c.net.RemoteAddr())
 	c.refusal.Store(text)
-	ended := expendable(c.openChannels())
-	giveUp := func() {
-		c.drop(muchMemory)
+	ended := selectChannelsToEvict(c.openChannels())
+	dropConn := func() {
+		c.drop(dropOverBudget)
 		c.account.Close()
 	}
 	if len(ended) == 0 {
-		giveUp()
+		dropConn()
 		return
 	}
 	for _, h := range ended {
@@ -69,19 +71,19 @@ func (c *conn) shed(why budget.Reason, held int64) {
 	time.AfterFunc(c.srv.Limits.Goodbye, func() {
 		open := c.openChannels()
 		if slices.ContainsFunc(ended, func(h *channel) bool { return slices.Contains(open, h) }) {
-			giveUp()
+			dropConn()
 			return
 		}
 		c.refusal.Store(nil)
-		c.account.Pardon()
+		c.account.EndEviction()
 	})
 }
 
-// expendable returns the channels to end first. Terminals that keep up with their input go last, and
-// the oldest one at the very last, so that a script on a shared connection does not end its user's
-// terminal.
-func expendable(open []*channel) []*channel {
-	others := slices.DeleteFunc(slices.Clone(open), func(h *channel) bool { return h.terminal.Load() && !h.in.Behind() })
+// selectChannelsToEvict returns the channels to evict first. Terminals that keep up with their input are evicted only
+// if no other channel is open, and the oldest terminal is evicted last. This prevents a script on a shared connection
+// from ending its user's terminal.
+func selectChannelsToEvict(open []*channel) []*channel {
+	others := slices.DeleteFunc(slices.Clone(open), func(h *channel) bool { return h.isSession.Load() && !h.in.IsBacklogged() })
 	switch {
 	case len(others) > 0:
 		return others
@@ -91,25 +93,25 @@ func expendable(open []*channel) []*channel {
 	return open
 }
 
-// evict has the channel end with a text. It does not block.
+// evict signals the channel to close and show text to the user. It does not block.
 func (h *channel) evict(text *lang.Phrase) {
-	if h.eviction.CompareAndSwap(nil, text) {
+	if h.evictionText.CompareAndSwap(nil, text) {
 		close(h.evicted)
 	}
 }
 
-// giveUp ends what runs on an evicted channel, and frees its input.
-func (h *channel) giveUp() {
+// handleEviction stops the session or command of an evicted channel, and frees its buffered input.
+func (h *channel) handleEviction() {
 	h.hangUp()
 	h.wg.Go(h.in.Discard)
-	h.dropState()
-	h.start(func() int { return exitOverBudget })
-	h.launch()
+	h.dropResumeState()
+	h.scheduleRun(func() int { return exitOverBudget })
+	h.launchPending()
 }
 
 // reportEviction writes why the channel was evicted, if it was, and returns the exit status.
 func (h *channel) reportEviction(status int) int {
-	text := h.eviction.Load()
+	text := h.evictionText.Load()
 	if text == nil || h.abandoned.Load() {
 		return status
 	}

@@ -19,18 +19,18 @@ import (
 )
 
 const (
-	crowdEnv  = "MONIKER_TEST_CROWD"
-	aloneEnv  = "MONIKER_TEST_ALONE"
-	crowdSize = 200
-	maxIdle   = 78 << 10 // bytes
+	crowdEnv            = "MONIKER_TEST_CROWD"
+	aloneEnv            = "MONIKER_TEST_ALONE"
+	numIdleClients      = 200
+	maxIdleSessionBytes = 78 << 10
 )
 
-// crowd runs in another process. It connects users who send nothing, until standard input
+// runIdleClients runs in another process. It connects users who send nothing, until standard input
 // ends.
-func crowd(addr string) {
-	for i := range crowdSize {
+func runIdleClients(addr string) {
+	for i := range numIdleClients {
 		name := fmt.Sprint("p", i)
-		c, err := ssh.Dial("tcp", addr, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Of(name))))
+		c, err := ssh.Dial("tcp", addr, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Signer(name))))
 		if err != nil {
 			panic(err)
 		}
@@ -62,16 +62,15 @@ func crowd(addr string) {
 	io.Copy(io.Discard, os.Stdin)
 }
 
-// The test counts heap and stacks of the server alone, because the clients are in another
-// process. The server has a new process, too, because memory of earlier tests that is freed or
-// reused during the count would be subtracted from that of the sessions.
-func TestIdleSessionIsSmall(t *testing.T) {
+// The test measures only the server's heap and stacks, because the clients run in another process. The server also
+// runs in a fresh process, because memory freed or reused from earlier tests would make the sessions look smaller.
+func TestIdleSessionMemoryIsBounded(t *testing.T) {
 	long.Only(t, "it opens a crowd of sessions from another process")
 	if long.Race {
 		t.Skip("memory is counted only without -race")
 	}
 	if os.Getenv(aloneEnv) == "" {
-		for range 3 { // work that is in flight during the count only adds to it
+		for range 3 { // retry, because work in flight can inflate a measurement
 			cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
 			cmd.Env = append(os.Environ(), aloneEnv+"=1", "GOGC=100", "GOMAXPROCS=2") // each processor has caches of its own
 			out, err := cmd.CombinedOutput()
@@ -83,7 +82,7 @@ func TestIdleSessionIsSmall(t *testing.T) {
 		t.Fatal("all counts have failed")
 	}
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-	h.InLobby("first") // what only the first session allocates is not counted
+	h.LogInToLobby("first") // exclude one-time allocations from the measurement
 	used := func() uint64 {
 		runtime.GC()
 		runtime.GC()
@@ -104,10 +103,10 @@ func TestIdleSessionIsSmall(t *testing.T) {
 	if line, err := bufio.NewReader(out).ReadString('\n'); line != "here\n" {
 		t.Fatalf("the crowd said %q, %v", line, err)
 	}
-	each := (used() - before) / crowdSize
-	t.Logf("%d bytes and %d goroutines a session", each, runtime.NumGoroutine()/crowdSize)
-	if each > maxIdle {
-		t.Errorf("an idle session takes %d bytes, %d at most", each, maxIdle)
+	each := (used() - before) / numIdleClients
+	t.Logf("%d bytes and %d goroutines a session", each, runtime.NumGoroutine()/numIdleClients)
+	if each > maxIdleSessionBytes {
+		t.Errorf("an idle session takes %d bytes, %d at most", each, maxIdleSessionBytes)
 	}
 	in.Close()
 	h.Must(cmd.Wait())

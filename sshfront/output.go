@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	maxWrite   = 32 << 10    // bytes of one write, so that a slow reader does not look stuck
-	stuckCheck = time.Second // how often a write that does not end is looked at
+	maxWrite           = 32 << 10    // max bytes per write, so that a slow reader does not look stuck
+	stuckCheckInterval = time.Second // how often a blocked write is checked
 )
 
 var errAbandoned = errors.New("the client does not read")
@@ -19,25 +19,27 @@ var errAbandoned = errors.New("the client does not read")
 // each write has a goroutine, which output abandons when the write is stuck. That ends only this
 // channel. The goroutine ends when the client closes the channel, or with the connection.
 type output struct {
-	h     *channel
-	stuck func(began time.Time) bool // reports whether to abandon a write that has not ended
-	mu    sync.Mutex                 // is held during a write to either stream
-	ended bool                       // the program has ended, so its pending write must not begin
+	h       *channel
+	isStuck func(began time.Time) bool // reports whether to abandon a blocked write
+	mu      sync.Mutex                 // held during a write to stdout or stderr
+	ended   bool                       // the command or bot has exited, so no further write may start
 }
 
-// commandOutput lets the reader of a command rest, for hours if it likes, until ctx ends.
+// commandOutput returns the output for a command. A write may block indefinitely, and is abandoned only after ctx has
+// ended.
 func (h *channel) commandOutput(ctx context.Context) *output {
-	return &output{h: h, stuck: func(began time.Time) bool { return ctx.Err() != nil && h.conn.stalled(began) }}
+	return &output{h: h, isStuck: func(began time.Time) bool { return ctx.Err() != nil && h.conn.isWriteStalled(began) }}
 }
 
-// botOutput does not wait for a bot that is suspended, because a bot connects again by itself.
+// botOutput returns the output for a bot. A write is abandoned when it stalls or the client is suspended, because a
+// bot reconnects by itself.
 func (h *channel) botOutput() *output {
-	return &output{h: h, stuck: func(began time.Time) bool { return h.conn.suspended.Load() || h.conn.stalled(began) }}
+	return &output{h: h, isStuck: func(began time.Time) bool { return h.conn.suspended.Load() || h.conn.isWriteStalled(began) }}
 }
 
-// stalled reports whether a write has taken too long by the client's fault.
-func (c *conn) stalled(began time.Time) bool {
-	return time.Since(began) >= c.srv.Limits.Stall && c.mayBeStuck()
+// isWriteStalled reports whether a write has been blocked for Limits.Stall because the client is not reading.
+func (c *conn) isWriteStalled(began time.Time) bool {
+	return time.Since(began) >= c.srv.Limits.Stall && c.isExpectedToRead()
 }
 
 // write writes b, which the caller must not change after an error.
@@ -51,7 +53,7 @@ func (o *output) write(w io.Writer, b []byte) error {
 		_, err := w.Write(b)
 		done <- err
 	})
-	check := time.NewTicker(min(stuckCheck, h.conn.srv.Limits.Stall))
+	check := time.NewTicker(min(stuckCheckInterval, h.conn.srv.Limits.Stall))
 	defer check.Stop()
 	for {
 		select {
@@ -59,17 +61,17 @@ func (o *output) write(w io.Writer, b []byte) error {
 			return err
 		case <-check.C:
 		}
-		if o.stuck(began) {
+		if o.isStuck(began) {
 			h.abandoned.Store(true)
-			h.conn.srv.Logger.Info("channel closed", "why", string(stuckWrite), "who", h.conn.key, "from", h.conn.net.RemoteAddr())
+			h.conn.srv.Logger.Info("channel closed", "why", string(dropStuckWrite), "who", h.conn.key, "from", h.conn.net.RemoteAddr())
 			return errAbandoned
 		}
 	}
 }
 
-// end waits for a write that is pending when a program ends, and returns its exit status. That is not 0
-// if some of its output is lost.
-func (o *output) end(exit int) int {
+// finish waits for any pending write after a command or bot has exited, and returns the exit status to send. The
+// status is non-zero if any output was lost.
+func (o *output) finish(exit int) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.ended = true
@@ -79,7 +81,7 @@ func (o *output) end(exit int) int {
 	return exit
 }
 
-// outputStream is stdout or stderr of an output. It ends lines by CR LF for a terminal.
+// outputStream is the stdout or stderr stream of an output. It converts LF to CR LF for a terminal.
 type outputStream struct {
 	*output
 	w    io.Writer
@@ -101,7 +103,7 @@ func (s *outputStream) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// encode returns the bytes to send for b. They are a copy, because an abandoned write keeps them.
+// encode returns the bytes to send for b. The result is always a copy, because an abandoned write retains its buffer.
 func (s *outputStream) encode(b []byte) []byte {
 	out := make([]byte, 0, len(b)+8)
 	if !s.h.term.PTY {

@@ -20,22 +20,22 @@ import (
 	"moniker/sshfront/internal/testkey"
 )
 
-// suspendable connects a client whose connection can be made to stop reading.
-func suspendable(h *fronttest.Server, name string) (*ssh.Client, *fronttest.Tap) {
+// dialPausable connects a client whose connection can be made to stop reading.
+func dialPausable(h *fronttest.Server, name string) (*ssh.Client, *fronttest.PausableConn) {
 	h.T.Helper()
 	nc, err := net.Dial("tcp", h.Addr)
 	h.Must(err)
-	c := &fronttest.Tap{Conn: nc}
-	sc, chans, reqs, err := ssh.NewClientConn(c, h.Addr, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Of(name))))
+	c := &fronttest.PausableConn{Conn: nc}
+	sc, chans, reqs, err := ssh.NewClientConn(c, h.Addr, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Signer(name))))
 	h.Must(err)
 	client := ssh.NewClient(sc, chans, reqs)
-	h.T.Cleanup(func() { c.Open(); client.Close() })
+	h.T.Cleanup(func() { c.Resume(); client.Close() })
 	return client, c
 }
 
-// stuckBot starts a bot that reads nothing, and makes the server write more to it than the window of
-// its channel holds. A refusal repeats the id of the request.
-func stuckBot(h *fronttest.Server, c *ssh.Client) <-chan *ssh.Request {
+// startStuckBot starts a bot that never reads, and makes the server overfill the bot's channel window. It does this
+// by sending invalid requests with huge IDs, which the refusals echo.
+func startStuckBot(h *fronttest.Server, c *ssh.Client) <-chan *ssh.Request {
 	h.T.Helper()
 	ch, requests, err := c.OpenChannel("session", nil)
 	h.Must(err)
@@ -47,33 +47,33 @@ func stuckBot(h *fronttest.Server, c *ssh.Client) <-chan *ssh.Request {
 }
 
 func TestBotThatDoesNotReadLosesOnlyItsChannel(t *testing.T) {
-	fronttest.WaitsInRealTime(t)
+	fronttest.MarkRealTimeTest(t)
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Limits.Stall = 2 * time.Second })
-	alice := h.InLobby("alice")
+	alice := h.LogInToLobby("alice")
 	select {
-	case r := <-stuckBot(h, alice.Client):
+	case r := <-startStuckBot(h, alice.Client):
 		if r == nil || r.Type != "exit-status" || r.Payload[3] != 1 {
 			t.Fatalf("the bot ends with %+v", r)
 		}
 	case <-time.After(fake.Patience):
 		t.Fatal("the bot is still connected")
 	}
-	alice.Types("still here\r")
-	alice.Sees("alice  still here")
-	if n := len(w.State("alice").Live); n != 1 {
+	alice.Type("still here\r")
+	alice.WaitForText("alice  still here")
+	if n := len(w.NickStatus("alice").Live); n != 1 {
 		t.Errorf("alice has %d sessions", n)
 	}
 }
 
-func TestSuspendedBotGivesUpItsSessionInAStuckWrite(t *testing.T) {
-	fronttest.WaitsInRealTime(t)
+func TestSuspendedBotIsDetachedDuringStuckWrite(t *testing.T) {
+	fronttest.MarkRealTimeTest(t)
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Limits.Stall = time.Hour })
 	w.Set(setting.KeepaliveInterval, int64(id.Second))
 	w.Set(setting.KeepaliveMisses, 2)
-	client, tap := suspendable(h, "echo")
-	stuckBot(h, client)
-	tap.Shut()
-	fakecluster.Until(t, "in grace", func() bool { return w.State("echo").State == lease.Grace })
+	client, tap := dialPausable(h, "echo")
+	startStuckBot(h, client)
+	tap.Pause()
+	fakecluster.WaitUntil(t, "in grace", func() bool { return w.NickStatus("echo").State == lease.Grace })
 }

@@ -7,15 +7,15 @@ import (
 	"sync"
 )
 
-const pipeAhead = 16 << 10 // bytes that a pipe reads before its command asks for them
+const pipeReadAhead = 16 << 10 // bytes that a pipe reads before its command asks for them
 
-// pipe is the input of a command. It reads a little ahead, because the budget knows that a stream is
-// empty only while it is being read, and most commands never read theirs.
+// pipe is the input of a command. It reads a little ahead, because the memory budget can tell that a stream is empty
+// only during a read, and most commands never read their input.
 type pipe struct {
 	mu      sync.Mutex
 	changed sync.Cond
 	ahead   bytes.Buffer
-	err     error // comes after ahead
+	err     error // returned once the buffer is drained
 }
 
 func newPipe() *pipe {
@@ -24,16 +24,16 @@ func newPipe() *pipe {
 	return p
 }
 
-// fill reads r until it ends or ctx does. It calls keep with the size of each piece, for the first
+// fill copies r into the pipe until r or ctx ends. It calls charge with the size of each read, up to a total of
 // pipeBytes.
-func (p *pipe) fill(ctx context.Context, r io.Reader, keep func(int)) {
+func (p *pipe) fill(ctx context.Context, r io.Reader, charge func(int)) {
 	defer context.AfterFunc(ctx, p.abort)()
 	buf, left := make([]byte, 4<<10), pipeBytes
 	for {
 		n, err := r.Read(buf)
-		if kept := min(n, left); kept > 0 {
-			left -= kept
-			keep(kept)
+		if charged := min(n, left); charged > 0 {
+			left -= charged
+			charge(charged)
 		}
 		if !p.add(buf[:n], err) {
 			return
@@ -41,7 +41,7 @@ func (p *pipe) fill(ctx context.Context, r io.Reader, keep func(int)) {
 	}
 }
 
-// abort ends the input with an error, unless it has ended.
+// abort ends the input with an error, unless it has already ended.
 func (p *pipe) abort() { p.add(nil, io.ErrClosedPipe) }
 
 // add appends the result of a read, and waits until there is room for more. It reports false after
@@ -54,7 +54,7 @@ func (p *pipe) add(b []byte, err error) bool {
 		p.err = err
 		p.changed.Broadcast()
 	}
-	for p.err == nil && p.ahead.Len() >= pipeAhead {
+	for p.err == nil && p.ahead.Len() >= pipeReadAhead {
 		p.changed.Wait()
 	}
 	return p.err == nil

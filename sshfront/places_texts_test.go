@@ -12,25 +12,26 @@ import (
 	"moniker/test/memarchive"
 )
 
-// placeTexts has the words of bob's messages, and is the measure of the first three laws of
-// TestSessionsKeepToTheirPlaces. It knows only the leader's answers, and neither the history nor the archive.
+// placeTexts maps the words in bob's messages to their lifetimes. It is the reference model for the first three
+// invariants of TestMessagesDoNotLeakAcrossPlaces. It is built only from the leader's results, not from the history
+// or the archive.
 type placeTexts map[string]*placeText
 
-// placeText is the text of a message from one entry on, up to another.
+// placeText is one version of a message's text, which is valid for a range of log indexes.
 type placeText struct {
 	placeMessage
 	from, until id.Index // until is zero while the message has this text
 }
 
-// begin records the text that a command has given to a message, unless it was refused.
-func (all placeTexts) begin(a fsm.Answer, text string, m placeMessage) {
-	if word := placeSaid.FindString(text); a.Code == fsm.OK && word != "" {
+// recordText records the text that a command gave to a message, unless the command was refused.
+func (all placeTexts) recordText(a fsm.Answer, text string, m placeMessage) {
+	if word := bobWordPattern.FindString(text); a.Code == fsm.OK && word != "" {
 		all[word] = &placeText{m, a.Event.Index, 0}
 	}
 }
 
-// end records that a command has removed the texts of some messages, unless it was refused.
-func (all placeTexts) end(a fsm.Answer, removed func(placeMessage) bool) {
+// recordRemoval records that a command removed the texts of the matching messages, unless the command was refused.
+func (all placeTexts) recordRemoval(a fsm.Answer, removed func(placeMessage) bool) {
 	for _, text := range all {
 		if a.Code == fsm.OK && text.until == 0 && removed(text.placeMessage) {
 			text.until = a.Event.Index
@@ -38,45 +39,45 @@ func (all placeTexts) end(a fsm.Answer, removed func(placeMessage) bool) {
 	}
 }
 
-// readable reports whether a state lets alice read a word.
-func (all placeTexts) readable(word string, v placeView) bool {
+// isWordReadable reports whether a state lets alice read a word.
+func (all placeTexts) isWordReadable(word string, v placeView) bool {
 	text := all[word]
 	return word == v.topic ||
 		text != nil && slices.Contains(v.open, text.place) && text.from <= v.applied && (text.until == 0 || v.applied < text.until)
 }
 
-// kept reports whether a state lets alice read a message.
-func (all placeTexts) kept(m placeMessage, v placeView) bool {
+// isMessageReadable reports whether a state lets alice read a message.
+func (all placeTexts) isMessageReadable(m placeMessage, v placeView) bool {
 	for word, text := range all {
-		if text.placeMessage == m && all.readable(word, v) {
+		if text.placeMessage == m && all.isWordReadable(word, v) {
 			return true
 		}
 	}
 	return false
 }
 
-// placeView is what a state lets alice read.
+// placeView describes what alice may read in one state.
 type placeView struct {
 	applied id.Index
 	open    []string
-	topic   string // which the list of rooms has
+	topic   string // the topic shown in the room list
 }
 
-func viewOf(st *fsm.State) placeView {
-	v := placeView{applied: st.Applied(), open: placesOpen(st)}
+func newPlaceView(st *fsm.State) placeView {
+	v := placeView{applied: st.Applied(), open: readablePlaces(st)}
 	if ops, exists := st.Rooms().Room(placeRoom); exists && len(v.open) > 0 && st.Sees(placeRoom, testkey.ID("alice")) {
 		v.topic = ops.Topic.Text
 	}
 	return v
 }
 
-// fillingArchive is an archive that can have a gap.
-type fillingArchive struct {
+// backfillingArchive is an archive that can simulate backfilling, during which queries return ErrIncomplete.
+type backfillingArchive struct {
 	*memarchive.Archive
 	filling atomic.Bool
 }
 
-func (a *fillingArchive) Select(ctx context.Context, q archival.Query) (archival.Page, error) {
+func (a *backfillingArchive) Select(ctx context.Context, q archival.Query) (archival.Page, error) {
 	if a.filling.Load() {
 		return archival.Page{}, archival.ErrIncomplete
 	}

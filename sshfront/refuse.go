@@ -17,32 +17,33 @@ import (
 )
 
 const (
-	maxRefusals = 1024 // refused connections that stay open at a time, so that their clients read the reason
-	// refusalTime is how long a refused client has to read the reason and to close.
-	refusalTime = time.Second
+	maxLingeringConns = 1024 // max refused connections held open so that their clients can read the reason
+	// refusalTimeout is how long a refused client has to read the reason and to close.
+	refusalTimeout = time.Second
 
-	disconnect         = 1  // SSH_MSG_DISCONNECT
+	msgDisconnect      = 1  // SSH_MSG_DISCONNECT
 	protocolError      = 2  // SSH_DISCONNECT_PROTOCOL_ERROR
 	tooManyConnections = 12 // SSH_DISCONNECT_TOO_MANY_CONNECTIONS
 )
 
-// refuse tells a client in SSH why its connection is not admitted, and closes it. This
-// happens before the key exchange, so it costs nothing. refuse does not block.
-func (s *Server) refuse(ctx context.Context, wg *sync.WaitGroup, nc net.Conn, why gate.Refusal, l gate.Limits) {
+// refuse sends the client an SSH disconnect message with the reason for the refusal, and closes the connection. This
+// is cheap because it happens before the key exchange. refuse does not block.
+func (s *Server) refuse(ctx context.Context, wg *sync.WaitGroup, nc net.Conn, reason gate.Refusal, l gate.Limits) {
 	level, args := hclog.Info, []any{"from", nc.RemoteAddr()}
-	if why == gate.TooMany && l.Connections == l.Sockets {
+	if reason == gate.TooMany && l.Connections == l.Sockets {
 		level, args = hclog.Warn, append(args, "hint", "raise the limit of open files (ulimit -Hn), which allows fewer than limit.connections")
 	}
-	s.LogSeldom(level, "connection refused", why, args...)
-	s.sendRefusal(ctx, wg, nc, disconnectPacket(tooManyConnections, why.Message(s.NodeName, l)))
+	s.LogSeldom(level, "connection refused", reason, args...)
+	s.sendRefusal(ctx, wg, nc, disconnectPacket(tooManyConnections, reason.Message(s.NodeName, l)))
 }
 
-// retryPacket returns the reason for a client whose connection has given way to another.
+// retryPacket returns the disconnect packet that asks an evicted client to try again.
 func (s *Server) retryPacket() []byte {
 	return disconnectPacket(tooManyConnections, s.NodeName+" has too many logins under way. Try again in a moment, or another node.")
 }
 
-// refuseBalancer is refuse for a connection of a load balancer that has no valid header. err is from proxy.Read.
+// refuseBalancer refuses a load balancer's connection that has no valid PROXY header. err is the error from
+// proxy.Read.
 func (s *Server) refuseBalancer(ctx context.Context, wg *sync.WaitGroup, nc net.Conn, err error) {
 	hint, needs := "this address is in --proxy-from: turn on the PROXY protocol in the load balancer, or list only balancers", " needs a"
 	if errors.Is(err, proxy.ErrMalformed) {
@@ -52,8 +53,9 @@ func (s *Server) refuseBalancer(ctx context.Context, wg *sync.WaitGroup, nc net.
 	s.sendRefusal(ctx, wg, nc, disconnectPacket(protocolError, s.NodeName+needs+" PROXY header from this address (serve --proxy-from)."))
 }
 
-// refuseHeader is refuse for a connection with a header that it may not have. The server has sent its version.
-func (s *Server) refuseHeader(ctx context.Context, wg *sync.WaitGroup, nc net.Conn) {
+// refuseUnexpectedHeader refuses a connection that sent a PROXY header but does not come from a load balancer. The
+// server must already have sent its version string.
+func (s *Server) refuseUnexpectedHeader(ctx context.Context, wg *sync.WaitGroup, nc net.Conn) {
 	s.LogSeldom(hclog.Warn, "connection refused", gate.ErrProxyHeader, "from", nc.RemoteAddr(),
 		"hint", "if this address is your load balancer's, add it to serve --proxy-from")
 	packet := disconnectPacket(protocolError, s.NodeName+" takes no PROXY header from this address (serve --proxy-from).")
@@ -61,16 +63,17 @@ func (s *Server) refuseHeader(ctx context.Context, wg *sync.WaitGroup, nc net.Co
 	s.sendAndClose(ctx, wg, nc, packet)
 }
 
-// sendRefusal counts a refusal, and sends it after the server's version. It does not block.
+// sendRefusal counts a refusal, sends the server's version string and the packet, and closes the connection. It does
+// not block.
 func (s *Server) sendRefusal(ctx context.Context, wg *sync.WaitGroup, nc net.Conn, packet []byte) {
 	s.counts.refused.Add(1)
 	s.sendAndClose(ctx, wg, nc, append([]byte(version+"\r\n"), packet...))
 }
 
-// sendAndClose sends the last bytes of a connection. It does not block, because they fit into the
-// buffer of a socket that has carried next to nothing.
+// sendAndClose writes the final bytes of a connection and closes it in the background. It does not block, because the
+// bytes fit into the nearly empty socket buffer.
 func (s *Server) sendAndClose(ctx context.Context, wg *sync.WaitGroup, nc net.Conn, last []byte) {
-	_ = nc.SetDeadline(time.Now().Add(refusalTime)) // if it fails, so does the write
+	_ = nc.SetDeadline(time.Now().Add(refusalTimeout)) // if it fails, so does the write
 	if _, err := nc.Write(last); err != nil {
 		nc.Close()
 		return
@@ -80,22 +83,22 @@ func (s *Server) sendAndClose(ctx context.Context, wg *sync.WaitGroup, nc net.Co
 		defer nc.Close()
 		unhook := context.AfterFunc(ctx, func() { nc.Close() })
 		defer unhook()
-		// Closing with bytes unread would make TCP take back what was written.
+		// Closing with unread input would cause a TCP reset, which discards the data just written.
 		if half, ok := proxy.Socket(nc).(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
 			_, _ = io.CopyN(io.Discard, nc, gate.LongestOpening)
 		}
 	})
 }
 
-// lingering has the newest refused connections. Its methods are safe for concurrent use.
-type lingering struct {
+// lingeringConns holds the most recently refused connections. Its methods are safe for concurrent use.
+type lingeringConns struct {
 	limit int
 	mu    sync.Mutex
 	conns []net.Conn // the oldest first; most are closed already
 }
 
 // add adds a connection. Beyond the limit it closes the oldest, whose client has had the most time to read.
-func (l *lingering) add(nc net.Conn) {
+func (l *lingeringConns) add(nc net.Conn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.conns = append(l.conns, nc)
@@ -113,7 +116,7 @@ func disconnectPacket(code uint32, message string) []byte {
 		Code     uint32
 		Message  string
 		Language string
-	}{disconnect, code, message, ""})
+	}{msgDisconnect, code, message, ""})
 	const block = 8
 	padding := block - (4+1+len(payload))%block
 	if padding < 4 {

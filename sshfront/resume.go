@@ -11,17 +11,17 @@ import (
 	"moniker/sshfront/resume"
 )
 
-// The requests of moniker chat, which carries a terminal from node to node: see package resume.
+// This file handles the requests of moniker chat, which moves a terminal from node to node. See package resume.
 
-// tellReady answers whether this node can take a terminal.
-func (c *conn) tellReady(r *ssh.Request) {
+// handleReadyRequest replies with whether this node is ready to serve a terminal.
+func (c *conn) handleReadyRequest(r *ssh.Request) {
 	if r.WantReply {
 		_ = r.Reply(true, ssh.Marshal(resume.Ready{Node: c.srv.NodeName, Trouble: c.srv.Trouble()}))
 	}
 }
 
-// listNodes answers with the addresses of all nodes, if the client is admitted to the chat.
-func (c *conn) listNodes(r *ssh.Request) {
+// handleNodesRequest replies with the addresses of all nodes, if the client is admitted to the chat.
+func (c *conn) handleNodesRequest(r *ssh.Request) {
 	if !r.WantReply || c.srv.NewClient(c.key, c.ssh.User(), c.net.RemoteAddr()).NotAdmitted() != "" {
 		reply(r, false)
 		return
@@ -37,49 +37,50 @@ func (c *conn) listNodes(r *ssh.Request) {
 	_ = r.Reply(true, ssh.Marshal(nodes))
 }
 
-// addState takes a piece of the state of a terminal.
-func (h *channel) addState(piece []byte) bool {
+// appendResumeState buffers one chunk of a terminal's resume state, and reports whether it was accepted.
+func (h *channel) appendResumeState(chunk []byte) bool {
 	if h.started || h.stateErr != nil {
 		return false
 	}
-	if n := int64(len(piece)); h.conn.states.Add(n) > resume.MostState {
-		h.conn.states.Add(-n)
+	if n := int64(len(chunk)); h.conn.resumeStateBytes.Add(n) > resume.MostState {
+		h.conn.resumeStateBytes.Add(-n)
 		return false
 	}
-	h.keep(stateCopies * len(piece))
-	h.state = append(h.state, piece...)
+	h.chargeMemory(stateCopies * len(chunk))
+	h.state = append(h.state, chunk...)
 	return true
 }
 
 var errStateGap = errors.New("a piece of the state was refused")
 
-// refuseState makes every later ResumeRequest of the channel fail, so that no session starts from a
-// part of a state.
-func (h *channel) refuseState(why error) {
-	h.keep(-stateCopies * len(h.state))
-	h.dropState()
-	h.stateErr = why
+// refuseResumeState makes every later ResumeRequest on the channel fail, so that no session starts from a partial
+// state.
+func (h *channel) refuseResumeState(reason error) {
+	h.chargeMemory(-stateCopies * len(h.state))
+	h.dropResumeState()
+	h.stateErr = reason
 }
 
-// dropState forgets the state, because the session has it now or will never begin.
-func (h *channel) dropState() {
-	h.conn.states.Add(-int64(len(h.state)))
+// dropResumeState frees the buffered resume state. It is called when the session takes over the state or will never
+// start.
+func (h *channel) dropResumeState() {
+	h.conn.resumeStateBytes.Add(-int64(len(h.state)))
 	h.state = nil
 }
 
-// resume starts a session that continues with the state that was sent before.
-func (h *channel) resume() bool {
+// resumeSession starts a session from the resume state that the client has sent, and reports whether it succeeded.
+func (h *channel) resumeSession() bool {
 	if h.started || !h.term.PTY {
 		return false
 	}
-	was, err := resume.Decode(h.state)
+	state, err := resume.Decode(h.state)
 	if err != nil {
-		h.refuseState(err)
+		h.refuseResumeState(err)
 	}
 	if h.stateErr != nil {
 		h.conn.srv.LogSeldom(hclog.Info, "terminal not resumed", nil, "why", h.stateErr, "who", h.conn.key, "from", h.conn.net.RemoteAddr())
 		return false
 	}
-	h.dropState()
-	return h.startSession(&was)
+	h.dropResumeState()
+	return h.startSession(&state)
 }

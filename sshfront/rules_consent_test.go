@@ -11,142 +11,144 @@ import (
 	"moniker/sshfront/internal/testkey"
 )
 
-// The rules of TestEveryWayInKeepsEveryRule about consent, and about who gets to see what.
+// This file has the consent and visibility rules of TestEveryInterfaceEnforcesEveryRule.
 
-// makeNotes makes a private room that alice runs, with bob and a message of his.
-func makeNotes(s *fronttest.Scene) {
-	s.Joins("alice", "notes")
-	s.Joins("bob", "notes")
-	s.As("alice", fsm.SetPrivate{Room: "#notes", On: true})
-	s.Says("bob", "notes", "precious")
+// createNotesRoom creates the private room #notes, with alice as operator, bob as a member and one message from bob.
+func createNotesRoom(s *fronttest.Fixture) {
+	s.JoinRoom("alice", "notes")
+	s.JoinRoom("bob", "notes")
+	s.ApplyAsUser("alice", fsm.SetPrivate{Room: "#notes", On: true})
+	s.Post("bob", "notes", "precious")
 }
 
-func notesAreGone(s *fronttest.Scene) bool {
-	return !slices.ContainsFunc(s.Kept("notes"), func(m history.Message) bool { return m.Text == "precious" })
+func isNotesMessageGone(s *fronttest.Fixture) bool {
+	return !slices.ContainsFunc(s.InMemoryMessages("notes"), func(m history.Message) bool { return m.Text == "precious" })
 }
 
-func notesAreOpen(s *fronttest.Scene) (open bool) {
-	s.World.N1.View(func(st *fsm.State) {
+func isNotesRoomPublic(s *fronttest.Fixture) (open bool) {
+	s.Cluster.N1.View(func(st *fsm.State) {
 		r, _ := st.Rooms().Room("#notes")
 		open = !r.Private
 	})
 	return open
 }
 
-// asksOnlyPersons checks that a program's act is done at once, and a person's only if they confirm it with their next act.
-func asksOnlyPersons(v *fronttest.Visit, question string, try, confirm func(), done func(*fronttest.Scene) bool) {
+// assertOnlyHumansMustConfirm checks that a program's action takes effect immediately, while a human's action takes
+// effect only if their very next request confirms it.
+func assertOnlyHumansMustConfirm(v *fronttest.Client, question string, try, confirm func(), done func(*fronttest.Fixture) bool) {
 	v.Helper()
 	isAsked := func() {
 		v.Helper()
-		v.Shows(question)
-		if done(v.Scene) {
+		v.AssertShown(question)
+		if done(v.Fixture) {
 			v.Fatalf("the act is done without consent: %s", v.Text())
 		}
 		v.Out.Clear()
 	}
 	v.Out.Clear()
 	try()
-	if v.Way.Has(fronttest.HasPerson) {
+	if v.Interface.Has(fronttest.HasHuman) {
 		isAsked()
-		v.Do(fronttest.CanSay, "something else")
+		v.Do(fronttest.CanPost, "something else")
 		confirm()
 		isAsked()
 		confirm()
 	}
-	if !done(v.Scene) {
+	if !done(v.Fixture) {
 		v.Errorf("the act is not done: %s", v.Text())
 	}
 }
 
-// typeCommand runs a slash command in the place of a visit.
-func typeCommand(v *fronttest.Visit, line string) {
-	g := &stage{Scene: v.Scene}
-	g.perform(v, act{typed: line, fields: `"do":"command",{to},"text":"` + line + `"`}, "")
+// typeCommand runs a slash command in the client's place.
+func typeCommand(v *fronttest.Client, line string) {
+	g := &actionFixture{Fixture: v.Fixture}
+	g.perform(v, chatAction{typed: line, fields: `"do":"command",{to},"text":"` + line + `"`}, "")
 }
 
-func needsConsent(line, question string, done func(*fronttest.Scene) bool) func(*fronttest.Scene) {
-	return func(s *fronttest.Scene) {
-		makeNotes(s)
-		v := s.Ready(s.Way, "notes")
+func newConsentCheck(line, question string, done func(*fronttest.Fixture) bool) func(*fronttest.Fixture) {
+	return func(s *fronttest.Fixture) {
+		createNotesRoom(s)
+		v := s.PrepareClient(s.Interface, "notes")
 		try := func() { typeCommand(v, line) }
-		asksOnlyPersons(v, question, try, try, done)
+		assertOnlyHumansMustConfirm(v, question, try, try, done)
 	}
 }
 
-func lastMemberIsAsked(s *fronttest.Scene) {
-	makeNotes(s)
-	s.As("bob", fsm.Part{Room: "#notes"})
-	v := s.Ready(s.Way, "notes")
+func checkLastMemberMustConfirmPart(s *fronttest.Fixture) {
+	createNotesRoom(s)
+	s.ApplyAsUser("bob", fsm.Part{Room: "#notes"})
+	v := s.PrepareClient(s.Interface, "notes")
 	try := func() { v.Do(fronttest.CanPart, "notes") }
 	confirm := try
-	if s.Way.Has(fronttest.IsBridge) { // IRC clients send PART by themselves
+	if s.Interface.Has(fronttest.IsBridge) { // IRC clients send PART automatically, so it cannot count as confirmation
 		confirm = func() { typeCommand(v, "/part") }
 	}
-	asksOnlyPersons(v, "last member", try, confirm, func(s *fronttest.Scene) bool { return !s.IsIn("notes") })
+	assertOnlyHumansMustConfirm(v, "last member", try, confirm, func(s *fronttest.Fixture) bool { return !s.IsAliceInRoom("notes") })
 }
 
-func otherMemberIsNotAsked(s *fronttest.Scene) {
-	makeNotes(s)
-	v := s.Ready(s.Way, "notes")
+func checkOrdinaryPartNeedsNoConfirmation(s *fronttest.Fixture) {
+	createNotesRoom(s)
+	v := s.PrepareClient(s.Interface, "notes")
 	v.Do(fronttest.CanPart, "notes")
-	if s.IsIn("notes") {
+	if s.IsAliceInRoom("notes") {
 		s.Errorf("alice has not left: %s", v.Text())
 	}
 }
 
-func textForAUserReachesNoRoom(s *fronttest.Scene) {
-	v := s.Ready(s.Way, "@bob")
-	v.Do(fronttest.CanSay, "classified")
-	if said := slices.Concat(s.Said("lobby"), s.Said("ops"), s.Said("spare")); len(said) > 0 {
+func checkDirectMessageReachesNoRoom(s *fronttest.Fixture) {
+	v := s.PrepareClient(s.Interface, "@bob")
+	v.Do(fronttest.CanPost, "classified")
+	if said := slices.Concat(s.AlicePosts("lobby"), s.AlicePosts("ops"), s.AlicePosts("spare")); len(said) > 0 {
 		s.Errorf("alice has said %q in a room", said)
 	}
-	if !s.Archived("classified") {
-		v.Shows("400 Not said")
+	if !s.IsArchived("classified") {
+		v.AssertShown("400 Not said")
 	}
 }
 
-func reactionsOfAnIgnoredUserAreHidden(s *fronttest.Scene) {
-	s.As("alice", fsm.SetIgnored{Who: testkey.ID("carol"), On: true})
-	sees(s, "ops", func(text string) {
-		s.As("carol", fsm.React{Place: "#ops", Of: s.Says("bob", "ops", text), Text: "classified", On: true})
+func checkIgnoredUserReactionsAreHidden(s *fronttest.Fixture) {
+	s.ApplyAsUser("alice", fsm.SetIgnored{Who: testkey.ID("carol"), On: true})
+	assertSeesOnlyPublicText(s, "ops", func(text string) {
+		s.ApplyAsUser("carol", fsm.React{Place: "#ops", Of: s.Post("bob", "ops", text), Text: "classified", On: true})
 	})
 }
 
-func invitationsOfAnIgnoredUserAreHidden(s *fronttest.Scene) {
-	s.As("alice", fsm.SetIgnored{Who: testkey.ID("carol"), On: true})
+func checkIgnoredUserInvitationsAreHidden(s *fronttest.Fixture) {
+	s.ApplyAsUser("alice", fsm.SetIgnored{Who: testkey.ID("carol"), On: true})
 	invite := func(room string) {
-		s.Joins("carol", room)
-		s.As("carol", fsm.SetPrivate{Room: "#" + room, On: true})
-		s.As("carol", fsm.Invite{Room: "#" + room, Who: testkey.ID("alice")})
+		s.JoinRoom("carol", room)
+		s.ApplyAsUser("carol", fsm.SetPrivate{Room: "#" + room, On: true})
+		s.ApplyAsUser("carol", fsm.Invite{Room: "#" + room, Who: testkey.ID("alice")})
 	}
 	invite("rude-before")
-	v := s.Ready(s.Way, "ops")
+	v := s.PrepareClient(s.Interface, "ops")
 	invite("rude-after")
-	s.Settle()
+	s.WaitIdle()
 	v.Do(fronttest.CanList, "")
-	v.Hides("rude")
+	v.AssertNotShown("rude")
 }
 
-// A way need not let an operator in. If it does, or shows the room, the audit has one line about that.
-func operatorEntersOnlyWithAnAuditLine(s *fronttest.Scene) {
-	s.MakeVault()
-	s.Operate(fsm.AddOperator{Identity: testkey.ID("alice")})
-	v := read(s, "vault")
+// checkOperatorAccessToPrivateRoomIsAudited checks that there is exactly one audit entry if an interface lets an
+// operator enter or read a private room. Not every interface has to allow this.
+func checkOperatorAccessToPrivateRoomIsAudited(s *fronttest.Fixture) {
+	s.CreateVaultRoom()
+	s.ApplyAdmin(fsm.AddOperator{Identity: testkey.ID("alice")})
+	v := openAndReadHistory(s, "vault")
 	check := func() {
 		s.Helper()
 		var lines []audit.Act
-		s.World.N1.View(func(st *fsm.State) { lines = st.Acts().Acts() })
-		entered := s.IsIn("vault") || len(s.Said("vault")) > 0 || strings.Contains(v.Text(), "classified message")
+		s.Cluster.N1.View(func(st *fsm.State) { lines = st.Acts().Acts() })
+		entered := s.IsAliceInRoom("vault") || len(s.AlicePosts("vault")) > 0 || strings.Contains(v.Text(), "classified message")
 		audited := len(lines) == 1 && lines[0].Who == testkey.ID("alice") && strings.Contains(lines[0].Command, "#vault")
 		if entered != audited {
 			s.Errorf("alice has entered: %v, and the audit has %+v: %s", entered, lines, v.Text())
 		}
 	}
 	check()
-	v.Do(fronttest.CanSay, "inspection")
+	v.Do(fronttest.CanPost, "inspection")
 	v.Do(fronttest.CanJoin, "vault")
 	check()
-	if s.Way.Has(fronttest.CanJoin) && !s.IsIn("vault") {
+	if s.Interface.Has(fronttest.CanJoin) && !s.IsAliceInRoom("vault") {
 		s.Errorf("the operator cannot enter: %s", v.Text())
 	}
 }

@@ -11,47 +11,51 @@ import (
 	"moniker/sshfront/session"
 )
 
-func fullDiskIsReported(s *fronttest.Scene) { reasonIsShown(s, session.ErrDiskFull, "disk is full") }
+func checkFullDiskIsReported(s *fronttest.Fixture) {
+	assertDeclineReasonIsShown(s, session.ErrDiskFull, "disk is full")
+}
 
-// A bot's message waits instead, because released clients do not repeat a refused one.
-func busyClusterIsReported(s *fronttest.Scene) {
-	if !slices.Contains([]string{"bot", "bot command", "bot with after", "webhook"}, s.Way.Name) {
-		reasonIsShown(s, session.ErrBusy, "too busy")
+// checkBusyClusterIsReported checks that the user is notified when a busy cluster declines a message. A bot's message
+// is delayed instead, because released bot clients do not retry a refused message.
+func checkBusyClusterIsReported(s *fronttest.Fixture) {
+	if !slices.Contains([]string{"bot", "bot command", "bot with after", "webhook"}, s.Interface.Name) {
+		assertDeclineReasonIsShown(s, session.ErrBusy, "too busy")
 		return
 	}
-	v := s.Ready(s.Way, "ops")
-	s.World.DeclinePosts.Store(new(session.ErrBusy))
-	v.Do(fronttest.CanSay, "delayed")
-	s.World.DeclinePosts.Store(nil)
+	v := s.PrepareClient(s.Interface, "ops")
+	s.Cluster.DeclinePosts.Store(new(session.ErrBusy))
+	v.Do(fronttest.CanPost, "delayed")
+	s.Cluster.DeclinePosts.Store(nil)
 	time.Sleep(5 * time.Second) // virtual time
 	synctest.Wait()
-	if said := s.Said("ops"); !slices.Equal(said, []string{"delayed"}) {
+	if said := s.AlicePosts("ops"); !slices.Equal(said, []string{"delayed"}) {
 		s.Errorf("alice has said %q", said)
 	}
 }
 
-func reasonIsShown(s *fronttest.Scene, reason error, text string) {
-	v := s.Ready(s.Way, "ops")
-	s.World.DeclinePosts.Store(&reason)
-	v.Do(fronttest.CanSay, "declined")
-	awaitWebhook(s)
-	v.Shows(text)
-	v.Hides("cut off", "cannot reach")
-	s.World.DeclinePosts.Store(nil)
-	awaitWebhook(s)
+func assertDeclineReasonIsShown(s *fronttest.Fixture, reason error, text string) {
+	v := s.PrepareClient(s.Interface, "ops")
+	s.Cluster.DeclinePosts.Store(&reason)
+	v.Do(fronttest.CanPost, "declined")
+	waitForWebhookResponse(s)
+	v.AssertShown(text)
+	v.AssertNotShown("cut off", "cannot reach")
+	s.Cluster.DeclinePosts.Store(nil)
+	waitForWebhookResponse(s)
 	want := []string{"later"}
-	if s.Way.Name == "webhook" {
+	if s.Interface.Name == "webhook" {
 		want = []string{"declined", "later"}
 	}
-	s.Ready(s.Way, "ops").Do(fronttest.CanSay, "later")
-	if said := s.Said("ops"); !slices.Equal(said, want) {
+	s.PrepareClient(s.Interface, "ops").Do(fronttest.CanPost, "later")
+	if said := s.AlicePosts("ops"); !slices.Equal(said, want) {
 		s.Errorf("alice has said %q", said)
 	}
 }
 
-// awaitWebhook lets the time pass after which a webhook answers for a post that it keeps and tries again.
-func awaitWebhook(s *fronttest.Scene) {
-	if s.Way.Name == "webhook" {
+// waitForWebhookResponse waits long enough for the webhook to respond to a post that it has queued for retry. It does
+// nothing for other interfaces.
+func waitForWebhookResponse(s *fronttest.Fixture) {
+	if s.Interface.Name == "webhook" {
 		time.Sleep(10 * time.Second) // virtual time
 		synctest.Wait()
 	}
@@ -60,14 +64,14 @@ func awaitWebhook(s *fronttest.Scene) {
 func TestDeclinedMessageReturnsToThePrompt(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	bob, alice := h.InLobby("bob"), h.InLobby("alice")
+	bob, alice := h.LogInToLobby("bob"), h.LogInToLobby("alice")
 	for typed, shown := range map[string]string{"hello": "alice  hello", "/me waves": "alice waves", "/msg bob psst": "[alice]  psst"} {
 		w.DeclinePosts.Store(new(session.ErrDiskFull))
 		alice.Out.Clear()
-		alice.Types(typed + "\r")
-		alice.Sees("disk is full")
+		alice.Type(typed + "\r")
+		alice.WaitForText("disk is full")
 		w.DeclinePosts.Store(nil)
-		alice.Types("\r")
-		bob.Sees(shown)
+		alice.Type("\r")
+		bob.WaitForText(shown)
 	}
 }

@@ -19,35 +19,35 @@ import (
 	"moniker/sshfront/keycode"
 )
 
-// team returns the commands that make a team of users, and turn the allowlist on.
-func team(names ...string) (all []fsm.Command) {
+// teamSetupCommands returns the commands that add the users to the team and enable the allowlist.
+func teamSetupCommands(names ...string) (all []fsm.Command) {
 	for _, name := range names {
 		all = append(all, fsm.JoinTeam{Nick: fake.Name(name), Owner: testkey.ID(name)}, fsm.Allow{Identity: testkey.ID(name)})
 	}
-	return append(all, fronttest.SettingTo(setting.Allowlist, 1))
+	return append(all, fronttest.SettingCommand(setting.Allowlist, 1))
 }
 
 var (
-	phoneKey    = testkey.ID("phone").First()
-	listTwoKeys = operating(append(team("alice"), fsm.AssignKey{Who: testkey.ID("alice"), Key: phoneKey})...)
+	phoneKey         = testkey.ID("phone").First()
+	allowlistTwoKeys = adminAction(append(teamSetupCommands("alice"), fsm.AssignKey{Who: testkey.ID("alice"), Key: phoneKey})...)
 
-	keyUnlisted = measure{
+	keyUnlisted = restriction{
 		logged: delisted.logged, reason: delisted.reason + ".*send your name and your public key",
-		prepare: listTwoKeys, take: operating(fsm.DisallowKey{Key: aliceKey}),
+		prepare: allowlistTwoKeys, apply: adminAction(fsm.DisallowKey{Key: aliceKey}),
 	}
-	strangerKicked = measure{logged: delisted.logged, reason: delisted.reason, take: func(s *fronttest.Scene) {
-		allowlistOn.take(s)
-		kicked.take(s)
+	unlistedUserKicked = restriction{logged: delisted.logged, reason: delisted.reason, apply: func(s *fronttest.Fixture) {
+		allowlistOn.apply(s)
+		kicked.apply(s)
 	}}
-	listedKeyRemoved = measure{logged: keyRemoved.logged, reason: keyRemoved.reason, prepare: listTwoKeys, take: keyRemoved.take}
+	listedKeyRemoved = restriction{logged: keyRemoved.logged, reason: keyRemoved.reason, prepare: allowlistTwoKeys, apply: keyRemoved.apply}
 )
 
-func otherKeyIsUnlisted(s *fronttest.Scene) {
-	listTwoKeys(s)
-	v := s.Open(s.Way, s.Connection(), "ops")
-	s.Operate(fsm.DisallowKey{Key: phoneKey})
-	s.Settle()
-	v.IsOpen()
+func checkSessionSurvivesUnlistingOfOtherKey(s *fronttest.Fixture) {
+	allowlistTwoKeys(s)
+	v := s.Open(s.Interface, s.MustDial(), "ops")
+	s.ApplyAdmin(fsm.DisallowKey{Key: phoneKey})
+	s.WaitIdle()
+	v.AssertRunning()
 }
 
 // sleepingConn delivers nothing to a client that is asleep, until awake is closed.
@@ -65,292 +65,293 @@ func (c sleepingConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func suspendedKeyIsUnlisted(s *fronttest.Scene) {
+func checkUnlistingKeyEndsSuspendedClient(s *fronttest.Fixture) {
 	var asleep atomic.Bool
 	awake := make(chan struct{})
 	s.Wrap = func(c net.Conn) net.Conn { return sleepingConn{c, &asleep, awake} }
-	listTwoKeys(s)
-	v := s.Open(s.Way, s.Connection(), "ops")
+	allowlistTwoKeys(s)
+	v := s.Open(s.Interface, s.MustDial(), "ops")
 	asleep.Store(true)
 	s.Wait(time.Minute)
-	s.Equal("sessions of a suspended client", len(s.Sessions()), 0)
-	keyUnlisted.take(s)
-	s.Says("bob", "ops", "classified")
+	s.AssertEqual("sessions of a suspended client", len(s.Sessions()), 0)
+	keyUnlisted.apply(s)
+	s.Post("bob", "ops", "classified")
 	close(awake)
 	s.Wait(time.Minute)
-	s.Equal("clients that have ended", len(v.Statuses()), 1)
-	s.Equal("sessions", len(s.Sessions()), 0)
-	v.Hides("classified")
+	s.AssertEqual("clients that have ended", len(v.ExitStatuses()), 1)
+	s.AssertEqual("sessions", len(s.Sessions()), 0)
+	v.AssertNotShown("classified")
 }
 
-// wakesUp reports whether a way gets a session again after its client was silent.
-func wakesUp(w fronttest.Way) bool {
-	return waysWithout(fronttest.IsBridge, fronttest.StaysOpen|fronttest.HasSession)(w) && !strings.HasPrefix(w.Name, "bot")
+// canReattachAfterSuspension reports whether an interface gets its session back when a suspended client returns.
+func canReattachAfterSuspension(w fronttest.Interface) bool {
+	return withoutAbilities(fronttest.IsBridge, fronttest.StaysOpen|fronttest.HasSession)(w) && !strings.HasPrefix(w.Name, "bot")
 }
 
-func sleeperIsRenamed(s *fronttest.Scene) {
+func checkSuspendedUserResumesWithNewNickname(s *fronttest.Fixture) {
 	var asleep atomic.Bool
 	awake := make(chan struct{})
 	s.Wrap = func(c net.Conn) net.Conn { return sleepingConn{c, &asleep, awake} }
-	s.Operate(team("alice")...)
-	s.Open(s.Way, s.Connection(), "ops")
+	s.ApplyAdmin(teamSetupCommands("alice")...)
+	s.Open(s.Interface, s.MustDial(), "ops")
 	asleep.Store(true)
 	s.Wait(time.Minute)
-	s.Operate(fsm.JoinTeam{Nick: fake.Name("ali"), Owner: testkey.ID("alice")})
+	s.ApplyAdmin(fsm.JoinTeam{Nick: fake.Name("ali"), Owner: testkey.ID("alice")})
 	close(awake)
 	s.Wait(time.Minute)
-	s.Equal("sessions on the new name", len(s.World.Leader.Lease().Name("ali").Live), 1)
+	s.AssertEqual("sessions on the new name", len(s.Cluster.Leader.Lease().Name("ali").Live), 1)
 }
 
-func TestUnlistedKeyCannotUseACode(t *testing.T) {
+func TestUnlistedKeyCannotRedeemKeyCode(t *testing.T) {
 	for where, typed := range map[string]struct{ user, prefix string }{"in the chat": {"alice", "/key "}, "for a name": {"bob", ""}} {
 		t.Run(where, func(t *testing.T) {
-			fronttest.InScene(t, func(s *fronttest.Scene) {
+			fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 				s.User = typed.user
-				v := s.Try("ops") // it stays when the list is turned on
-				s.Operate(team("bob")...)
+				v := s.TryOpen("ops") // the connection stays open when the allowlist is enabled
+				s.ApplyAdmin(teamSetupCommands("bob")...)
 				code := keycode.New()
-				s.As("bob", fsm.OpenCode{Proof: code.Proof(s.World.Leader.Cluster())})
-				v.Do(fronttest.CanSay, typed.prefix+string(code))
-				v.Shows(keyUnlisted.reason)
-				s.Equal("the key is kept out", s.World.Leader.UnlistedKey(aliceKey), true)
+				s.ApplyAsUser("bob", fsm.OpenCode{Proof: code.Proof(s.Cluster.Leader.Cluster())})
+				v.Do(fronttest.CanPost, typed.prefix+string(code))
+				v.AssertShown(keyUnlisted.reason)
+				s.AssertEqual("the key is kept out", s.Cluster.Leader.UnlistedKey(aliceKey), true)
 			})
 		})
 	}
 }
 
-func TestKeyAddNamesTheOperatorAndKeepsItsCodeForListedKeys(t *testing.T) {
-	fronttest.InScene(t, func(s *fronttest.Scene) {
+func TestKeyAddWithAllowlistRefersToOperatorAndIssuesCode(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		delisted.prepare(s)
-		answers(s.Try("ops"), "/key add", `operator must add the new key.*can use this code: \w{4} \w{4} \w{4}`)
+		assertCommandOutput(s.TryOpen("ops"), "/key add", `operator must add the new key.*can use this code: \w{4} \w{4} \w{4}`)
 	})
 }
 
-func teamNameIsUsed(s *fronttest.Scene) {
-	s.Operate(team("alice")...)
-	s.Operate(fsm.ReserveName{Nick: fake.Name("ace"), Owner: testkey.ID("alice")})
+func checkLoginUsesTeamNickname(s *fronttest.Fixture) {
+	s.ApplyAdmin(teamSetupCommands("alice")...)
+	s.ApplyAdmin(fsm.ReserveName{Nick: fake.Name("ace"), Owner: testkey.ID("alice")})
 	names := map[string]string{"bob": "alice", "no name": "alice", "ubuntu": "alice", "ace": "ace"}
-	if strings.HasPrefix(s.Way.Name, "bot") && !s.Way.Has(fronttest.HasPerson) {
+	if strings.HasPrefix(s.Interface.Name, "bot") && !s.Interface.Has(fronttest.HasHuman) {
 		names["ubuntu"] = "ubuntu"
 	}
 	for user, want := range names {
 		s.User = user
-		s.Ready(s.Way, "ops").Do(fronttest.CanSay, "from "+user)
-		all := s.Kept("ops")
+		s.PrepareClient(s.Interface, "ops").Do(fronttest.CanPost, "from "+user)
+		all := s.InMemoryMessages("ops")
 		if len(all) == 0 {
 			s.Fatalf("%s has said nothing", user)
 		}
 		last := all[len(all)-1]
-		s.Equal("the last message", last.Nick+" "+last.Text, want+" from "+user)
+		s.AssertEqual("the last message", last.Nick+" "+last.Text, want+" from "+user)
 	}
 }
 
-// bobLeaves makes a team, and takes bob out of it while he is away.
-func bobLeaves(s *fronttest.Scene) {
-	s.Operate(team("alice", "bob", "carol")...)
-	s.As("bob", fsm.SetAway{Away: true, Text: "home"})
-	s.Operate(fsm.LeaveTeam{Who: testkey.ID("bob")}, fsm.Detach{Session: s.Others["bob"]})
+// createTeamAndRemoveBob creates a team, marks bob as away and removes him from the team.
+func createTeamAndRemoveBob(s *fronttest.Fixture) {
+	s.ApplyAdmin(teamSetupCommands("alice", "bob", "carol")...)
+	s.ApplyAsUser("bob", fsm.SetAway{Away: true, Text: "home"})
+	s.ApplyAdmin(fsm.LeaveTeam{Who: testkey.ID("bob")}, fsm.Detach{Session: s.Others["bob"]})
 }
 
-func writerLearnsOfNoAccess(s *fronttest.Scene) {
-	bobLeaves(s)
+func checkSenderIsWarnedIfRecipientHasNoAccess(s *fronttest.Fixture) {
+	createTeamAndRemoveBob(s)
 	places := []string{"@bob", "@bob"}
-	if s.Way.Name != "send from a pipe" { // names in piped text get no notes
+	if s.Interface.Name != "send from a pipe" { // mentions in piped text produce no warnings
 		places = append(places, "ops")
 	}
 	for _, place := range places {
-		v := s.Ready(s.Way, place)
+		v := s.PrepareClient(s.Interface, place)
 		before := strings.Count(v.Text(), "bob has no access")
-		v.Do(fronttest.CanSay, "bob: hello")
-		s.Equal("notes in "+place, strings.Count(v.Text(), "bob has no access"), before+1)
-		v.Hides("next login")
+		v.Do(fronttest.CanPost, "bob: hello")
+		s.AssertEqual("notes in "+place, strings.Count(v.Text(), "bob has no access"), before+1)
+		v.AssertNotShown("next login")
 	}
 }
 
-func whoisShowsThePresent(s *fronttest.Scene) {
+func checkWhoisShowsCurrentKeysAndAccess(s *fronttest.Fixture) {
 	bob := testkey.ID("bob")
-	s.Operate(team("alice", "bob")...)
-	s.Operate(fsm.AssignKey{Who: bob, Key: phoneKey}, fsm.RevokeKey{Who: bob, Key: bob.First()}, fsm.Disallow{Identity: bob})
-	v := s.Ready(s.Way, "ops")
+	s.ApplyAdmin(teamSetupCommands("alice", "bob")...)
+	s.ApplyAdmin(fsm.AssignKey{Who: bob, Key: phoneKey}, fsm.RevokeKey{Who: bob, Key: bob.First()}, fsm.Disallow{Identity: bob})
+	v := s.PrepareClient(s.Interface, "ops")
 	v.Do(fronttest.CanList, "")
-	v.Shows("no.access", `key\W+`+regexp.QuoteMeta(string(phoneKey)))
-	v.Hides("key "+string(bob), `"expires_in_ms":0`, "kept for", "next login")
+	v.AssertShown("no.access", `key\W+`+regexp.QuoteMeta(string(phoneKey)))
+	v.AssertNotShown("key "+string(bob), `"expires_in_ms":0`, "kept for", "next login")
 }
 
-func typesCommands(w fronttest.Way) bool {
+func supportsSlashCommands(w fronttest.Interface) bool {
 	return strings.Contains(w.Requests[fronttest.CanAct], "{typed}")
 }
 
-// answers runs a slash command, and checks the output that follows.
-func answers(v *fronttest.Visit, typed, pattern string) {
+// assertCommandOutput runs a slash command, and checks the output that follows.
+func assertCommandOutput(v *fronttest.Client, typed, pattern string) {
 	v.Helper()
 	before := len(v.Text())
-	v.Input(v.Fill(strings.Replace(v.Way.Requests[fronttest.CanAct], "{typed}", typed, 1), "") + "\n")
-	v.Settle()
+	v.Input(v.ExpandTemplate(strings.Replace(v.Interface.Requests[fronttest.CanAct], "{typed}", typed, 1), "") + "\n")
+	v.WaitIdle()
 	if got := v.Text()[before:]; !regexp.MustCompile(pattern).MatchString(got) {
 		v.Errorf("%s does not show %q: %s", typed, pattern, got)
 	}
 }
 
-func inviterLearnsOfNoAccess(s *fronttest.Scene) {
-	s.As("bob", fsm.Part{Room: "#ops"})
-	bobLeaves(s)
-	v := s.Try("ops")
-	request := strings.NewReplacer("{typed}", "/invite bob", "{fields}", `"do":"invite",{to},"nick":"bob"`).Replace(s.Way.Requests[fronttest.CanAct])
-	v.Input(v.Fill(request, "") + "\n")
-	v.Settle()
-	v.Shows("bob.* has no access")
+func checkInviterIsWarnedIfInviteeHasNoAccess(s *fronttest.Fixture) {
+	s.ApplyAsUser("bob", fsm.Part{Room: "#ops"})
+	createTeamAndRemoveBob(s)
+	v := s.TryOpen("ops")
+	request := strings.NewReplacer("{typed}", "/invite bob", "{fields}", `"do":"invite",{to},"nick":"bob"`).Replace(s.Interface.Requests[fronttest.CanAct])
+	v.Input(v.ExpandTemplate(request, "") + "\n")
+	v.WaitIdle()
+	v.AssertShown("bob.* has no access")
 }
 
-func invitations(s *fronttest.Scene, place string) int {
-	return len(s.World.Leader.Rooms().Invited(place))
+func countInvitations(s *fronttest.Fixture, place string) int {
+	return len(s.Cluster.Leader.Rooms().Invited(place))
 }
 
-func twoCommandsMakeATeamRoom(s *fronttest.Scene) {
-	s.Operate(team("alice", "bob", "carol", "dave", "erin")...)
-	v := s.Try("ops")
-	answers(v, "/private #team", "#team is a new room")
-	if !s.Way.Has(fronttest.FollowsKey) { // its requests name the place
-		v = s.Try("team")
+func checkPrivateAndInviteCommandsCreateTeamRoom(s *fronttest.Fixture) {
+	s.ApplyAdmin(teamSetupCommands("alice", "bob", "carol", "dave", "erin")...)
+	v := s.TryOpen("ops")
+	assertCommandOutput(v, "/private #team", "#team is a new room")
+	if !s.Interface.Has(fronttest.FollowsKey) { // this interface specifies the place in each request
+		v = s.TryOpen("team")
 	}
-	answers(v, "/invite bob carol, dave erin", "bob.*#team.*carol.*#team.*dave.*#team.*erin.*#team")
-	r, _ := s.World.Leader.Rooms().Room("#team")
-	s.Equal("private", r.Private, true)
-	s.Equal("invitations", invitations(s, "#team"), 4)
-	answers(v, "/private #team", "already private")
-	answers(v, "/private off", "hide this room")
-	answers(v, "/private #spare", "#spare exists already")
+	assertCommandOutput(v, "/invite bob carol, dave erin", "bob.*#team.*carol.*#team.*dave.*#team.*erin.*#team")
+	r, _ := s.Cluster.Leader.Rooms().Room("#team")
+	s.AssertEqual("private", r.Private, true)
+	s.AssertEqual("invitations", countInvitations(s, "#team"), 4)
+	assertCommandOutput(v, "/private #team", "already private")
+	assertCommandOutput(v, "/private off", "hide this room")
+	assertCommandOutput(v, "/private #spare", "#spare exists already")
 }
 
-func wrongNameInvitesNobody(s *fronttest.Scene) {
-	s.Operate(team("alice", "dave", "erin")...)
-	v := s.Try("ops")
-	answers(v, "/invite dave spaer", "Nobody has the name spaer")
-	answers(v, "/invite dave spare", "dave.*#spare")
-	s.Equal("invitations", invitations(s, "#ops"), 0)
-	answers(v, "/invite dave erin #spare", "erin.*#spare")
-	s.Equal("invitations", invitations(s, "#spare"), 2)
+func checkUnknownNicknameCancelsAllInvitations(s *fronttest.Fixture) {
+	s.ApplyAdmin(teamSetupCommands("alice", "dave", "erin")...)
+	v := s.TryOpen("ops")
+	assertCommandOutput(v, "/invite dave spaer", "Nobody has the name spaer")
+	assertCommandOutput(v, "/invite dave spare", "dave.*#spare")
+	s.AssertEqual("invitations", countInvitations(s, "#ops"), 0)
+	assertCommandOutput(v, "/invite dave erin #spare", "erin.*#spare")
+	s.AssertEqual("invitations", countInvitations(s, "#spare"), 2)
 }
 
-func refusedInvitationIsReported(s *fronttest.Scene) {
-	s.Operate(team("alice", "dave", "erin")...)
-	s.As("bob", fsm.RoomBan{Room: "#ops", What: ban.Out, Who: testkey.ID("erin")})
-	v := s.Try("ops")
-	answers(v, "/invite dave erin", "erin is banned")
-	if !s.Way.Has(fronttest.IsBridge) { // IRC answers each name
-		v.Shows("Not invited: erin")
+func checkRefusedInvitationIsReported(s *fronttest.Fixture) {
+	s.ApplyAdmin(teamSetupCommands("alice", "dave", "erin")...)
+	s.ApplyAsUser("bob", fsm.RoomBan{Room: "#ops", What: ban.Out, Who: testkey.ID("erin")})
+	v := s.TryOpen("ops")
+	assertCommandOutput(v, "/invite dave erin", "erin is banned")
+	if !s.Interface.Has(fronttest.IsBridge) { // IRC replies separately for each nickname
+		v.AssertShown("Not invited: erin")
 	}
-	s.Equal("invitations", invitations(s, "#ops"), 1)
+	s.AssertEqual("invitations", countInvitations(s, "#ops"), 1)
 }
 
-func TestEachInvitationCountsForTheRateLimit(t *testing.T) {
-	fronttest.InScene(t, func(s *fronttest.Scene) {
-		s.Operate(team("alice", "dave", "erin", "frank")...)
-		v := s.Try("ops")
+func TestEachInvitationCountsAgainstRateLimit(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		s.ApplyAdmin(teamSetupCommands("alice", "dave", "erin", "frank")...)
+		v := s.TryOpen("ops")
 		s.LimitRate()
-		answers(v, "/invite dave erin frank", "frank is invited")
-		v.Do(fronttest.CanSay, "hello")
-		s.Wait(fronttest.RulePause)
-		s.Has("")
-		s.Wait(fronttest.RulePause)
-		s.Has("hello")
+		assertCommandOutput(v, "/invite dave erin frank", "frank is invited")
+		v.Do(fronttest.CanPost, "hello")
+		s.Wait(fronttest.RateInterval)
+		s.AssertOpsHistory("")
+		s.Wait(fronttest.RateInterval)
+		s.AssertOpsHistory("hello")
 	})
 }
 
-func TestTextForANewPrivateRoomReachesNoOtherUser(t *testing.T) {
+func TestTextForNewPrivateRoomIsNotPostedIfAnotherUserJoins(t *testing.T) {
 	for reason, bobIsFirst := range map[string]bool{"Another user has just created #team": true, "another user has entered it": false} {
 		t.Run(reason, func(t *testing.T) {
-			fronttest.InScene(t, func(s *fronttest.Scene) {
-				v := s.Try("ops")
-				s.World.FallBehind()
+			fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+				v := s.TryOpen("ops")
+				s.Cluster.FallBehind()
 				if bobIsFirst {
-					s.Joins("bob", "team")
+					s.JoinRoom("bob", "team")
 				}
-				v.Do(fronttest.CanSay, "/private #team\nclassified")
-				s.Joins("bob", "team")
-				s.World.CatchUp(fakecluster.ByEntries)
-				s.Settle()
-				v.Shows(reason)
-				s.Equal("messages", len(s.Kept("ops"))+len(s.Kept("team")), 0)
+				v.Do(fronttest.CanPost, "/private #team\nclassified")
+				s.JoinRoom("bob", "team")
+				s.Cluster.CatchUp(fakecluster.ByEntries)
+				s.WaitIdle()
+				v.AssertShown(reason)
+				s.AssertEqual("messages", len(s.InMemoryMessages("ops"))+len(s.InMemoryMessages("team")), 0)
 			})
 		})
 	}
 }
 
-// moniker chat repeats the line at the next node, whichever of its steps were done.
-func TestCreationOfAPrivateRoomCanBeRepeated(t *testing.T) {
+// After a failover, moniker chat retries /private on the next node, regardless of how many of its steps had
+// completed.
+func TestPrivateRoomCreationIsIdempotent(t *testing.T) {
 	for _, done := range []string{"/join #team", "/private #team"} {
 		t.Run(done, func(t *testing.T) {
-			fronttest.InScene(t, func(s *fronttest.Scene) {
-				v := s.Try("ops")
-				answers(v, done, "new room")
-				answers(v, "/join #ops", "#ops")
-				answers(v, "/private #team", "#team is private")
-				v.Do(fronttest.CanSay, "classified")
-				s.Equal("messages", len(s.Kept("team")), 1)
+			fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+				v := s.TryOpen("ops")
+				assertCommandOutput(v, done, "new room")
+				assertCommandOutput(v, "/join #ops", "#ops")
+				assertCommandOutput(v, "/private #team", "#team is private")
+				v.Do(fronttest.CanPost, "classified")
+				s.AssertEqual("messages", len(s.InMemoryMessages("team")), 1)
 			})
 		})
 	}
 }
 
-func TestFirstLoginOfAColleagueShowsWhatWaits(t *testing.T) {
+func TestTeamMemberSeesPendingMessagesAndInvitesAtFirstLogin(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	for _, c := range team("alice", "bob", "carol") {
-		w.OK(w.N1.Inc, c)
+	for _, c := range teamSetupCommands("alice", "bob", "carol") {
+		w.MustApply(w.N1.Inc, c)
 	}
-	alice := h.InLobby("alice")
-	alice.Types("/private #team\r")
-	alice.Sees("#team alice> ")
-	alice.Types("/invite carol bob\r")
-	alice.Sees("bob is invited")
-	alice.Types("/msg bob good morning\r")
-	alice.Sees("next login")
-	bob := h.Come("ubuntu", "bob", true)
+	alice := h.LogInToLobby("alice")
+	alice.Type("/private #team\r")
+	alice.WaitForText("#team alice> ")
+	alice.Type("/invite carol bob\r")
+	alice.WaitForText("bob is invited")
+	alice.Type("/msg bob good morning\r")
+	alice.WaitForText("next login")
+	bob := h.LogInWithKey("ubuntu", "bob", true)
 	for _, text := range []string{"Welcome, bob. That is your name in the team.", "good morning", "/join #team", "#lobby bob>"} {
-		bob.Sees(text)
+		bob.WaitForText(text)
 	}
 }
 
-func TestStrangerIsShownNoDeadlineOfATeamName(t *testing.T) {
-	fronttest.InScene(t, func(s *fronttest.Scene) {
-		s.Operate(fsm.JoinTeam{Nick: fake.Name("dave"), Owner: testkey.ID("dave")})
-		s.World.Pass(id.Second)
+func TestTeamNicknameIsShownToOthersAsNeverExpiring(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		s.ApplyAdmin(fsm.JoinTeam{Nick: fake.Name("dave"), Owner: testkey.ID("dave")})
+		s.Cluster.AdvanceAndRenew(id.Second)
 		s.User = "dave"
-		s.Try("ops").Shows("until no end")
+		s.TryOpen("ops").AssertShown("until no end")
 	})
 }
 
-func teamUserGetsTrueAnswers(s *fronttest.Scene) {
-	listTwoKeys(s)
-	s.Operate(fsm.DisallowKey{Key: phoneKey})
-	v := s.Try("ops")
+func checkCommandOutputForTeamMember(s *fronttest.Fixture) {
+	allowlistTwoKeys(s)
+	s.ApplyAdmin(fsm.DisallowKey{Key: phoneKey})
+	v := s.TryOpen("ops")
 	for _, typed := range []string{"/register", "/unregister", "/release", "/release alice", "/whois", "/help quit"} {
-		answers(v, typed, "does not expire")
+		assertCommandOutput(v, typed, "does not expire")
 	}
-	answers(v, "/key add", "operator must add the new key.*team file.*admin key add alice")
-	s.Equal("open codes", s.World.Leader.Keys().Codes(), 0)
-	answers(v, "/key", "not on the allowlist")
-	answers(v, "/key remove "+string(aliceKey), "only key on the allowlist")
-	s.Operate(fronttest.SettingTo(setting.Forget, 0))
-	answers(v, "/forget", "does not let users erase themselves")
-	v.Hides("To go on")
-	s.Operate(fronttest.SettingTo(setting.Forget, 1))
-	answers(v, "/forget", "records the erasure, with your key and your name")
+	assertCommandOutput(v, "/key add", "operator must add the new key.*team file.*admin key add alice")
+	s.AssertEqual("open codes", s.Cluster.Leader.Keys().Codes(), 0)
+	assertCommandOutput(v, "/key", "not on the allowlist")
+	assertCommandOutput(v, "/key remove "+string(aliceKey), "only key on the allowlist")
+	s.ApplyAdmin(fronttest.SettingCommand(setting.Forget, 0))
+	assertCommandOutput(v, "/forget", "does not let users erase themselves")
+	v.AssertNotShown("To go on")
+	s.ApplyAdmin(fronttest.SettingCommand(setting.Forget, 1))
+	assertCommandOutput(v, "/forget", "records the erasure, with your key and your name")
 }
 
-func deputyRunsTheRoom(s *fronttest.Scene) {
-	s.As("carol", fsm.Part{Room: "#ops"})
-	s.World.Pass(id.Second)
-	s.Joins("carol", "ops")
-	bobLeaves(s)
-	v := s.Try("ops")
-	answers(v, "/op", `#ops is run by alice\.`)
-	answers(v, "/deop alice", "alice runs #ops while its operators have no access")
-	answers(v, "/op alice", "")
-	answers(v, "/deop alice", "The other operators of #ops have no access")
+func checkDeputyActsAsRoomOperator(s *fronttest.Fixture) {
+	s.ApplyAsUser("carol", fsm.Part{Room: "#ops"})
+	s.Cluster.AdvanceAndRenew(id.Second)
+	s.JoinRoom("carol", "ops")
+	createTeamAndRemoveBob(s)
+	v := s.TryOpen("ops")
+	assertCommandOutput(v, "/op", `#ops is run by alice\.`)
+	assertCommandOutput(v, "/deop alice", "alice runs #ops while its operators have no access")
+	assertCommandOutput(v, "/op alice", "")
+	assertCommandOutput(v, "/deop alice", "The other operators of #ops have no access")
 	for _, typed := range []string{"/op carol", "/deop bob", "/deop alice"} {
-		answers(v, typed, "")
+		assertCommandOutput(v, typed, "")
 	}
-	answers(v, "/op", `#ops is run by carol\.`)
+	assertCommandOutput(v, "/op", `#ops is run by carol\.`)
 }

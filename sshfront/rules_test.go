@@ -23,182 +23,187 @@ import (
 	"moniker/test/long"
 )
 
-// rule is a law that holds for each way that has the abilities for it.
+// rule is an invariant that must hold on every interface that has the required abilities.
 type rule struct {
 	name    string
-	applies func(fronttest.Way) bool
-	check   func(*fronttest.Scene)
+	applies func(fronttest.Interface) bool
+	check   func(*fronttest.Fixture)
 }
 
-// covers reports whether the rule and a way have a cell. The rules about connections are not repeated for each request.
-func (r rule) covers(w fronttest.Way) bool {
+// covers reports whether the rule is tested on an interface. Connection-level rules are not repeated for each kind of
+// bot request.
+func (r rule) covers(w fronttest.Interface) bool {
 	group, _, _ := strings.Cut(r.name, "/")
-	return r.applies(w) && !(w.Has(fronttest.IsRequest) && slices.Contains([]string{"admission", "end", "stay", "sessions", "accounting"}, group))
+	return r.applies(w) && !(w.Has(fronttest.IsBotRequest) && slices.Contains([]string{"admission", "end", "stay", "sessions", "accounting"}, group))
 }
 
-func anyWay(fronttest.Way) bool { return true }
+func anyInterface(fronttest.Interface) bool { return true }
 
-func waysWith(all fronttest.Ability) func(fronttest.Way) bool {
-	return func(w fronttest.Way) bool { return w.Has(all) }
+func withAbilities(all fronttest.Ability) func(fronttest.Interface) bool {
+	return func(w fronttest.Interface) bool { return w.Has(all) }
 }
 
-func waysWithAny(some fronttest.Ability) func(fronttest.Way) bool {
-	return func(w fronttest.Way) bool { return w.Abilities()&some != 0 }
+func withAnyAbility(some fronttest.Ability) func(fronttest.Interface) bool {
+	return func(w fronttest.Interface) bool { return w.Abilities()&some != 0 }
 }
 
-func waysWithout(none, all fronttest.Ability) func(fronttest.Way) bool {
-	return func(w fronttest.Way) bool { return w.Has(all) && w.Abilities()&none == 0 }
+// withoutAbilities returns a filter for interfaces that have none of the excluded abilities and all of the required
+// ones.
+func withoutAbilities(excluded, required fronttest.Ability) func(fronttest.Interface) bool {
+	return func(w fronttest.Interface) bool { return w.Has(required) && w.Abilities()&excluded == 0 }
 }
 
-// rules are the columns of TestEveryWayInKeepsEveryRule.
+// rules lists the invariants that TestEveryInterfaceEnforcesEveryRule checks on each interface.
 var rules = []rule{
-	{"admission/ban", anyWay, userBan.refuses},
-	{"admission/network ban", anyWay, networkBan.refuses},
-	{"admission/allowlist", anyWay, allowlistOn.refuses},
-	{"admission/registered", anyWay, registeredOn.refuses},
-	{"admission/guests", anyWay, guestsOff.refuses},
-	{"admission/removed key", anyWay, keyRemoved.refuses},
-	{"admission/listed and registered", anyWay, listedUserIsAdmitted},
+	{"admission/ban", anyInterface, userBan.checkRefusesClient},
+	{"admission/network ban", anyInterface, networkBan.checkRefusesClient},
+	{"admission/allowlist", anyInterface, allowlistOn.checkRefusesClient},
+	{"admission/registered", anyInterface, registeredOn.checkRefusesClient},
+	{"admission/guests", anyInterface, guestsOff.checkRefusesClient},
+	{"admission/removed key", anyInterface, keyRemoved.checkRefusesClient},
+	{"admission/listed and registered", anyInterface, checkAllowlistedUserIsAdmitted},
 
-	{"end/ban", waysWith(fronttest.StaysOpen), userBan.ends},
-	{"end/network ban", waysWith(fronttest.StaysOpen), networkBan.ends},
-	{"end/removed key", waysWith(fronttest.StaysOpen), keyRemoved.ends},
-	{"end/taken off the allowlist", waysWith(fronttest.StaysOpen), delisted.ends},
-	{"end/key of another user", waysWithout(fronttest.FollowsKey, fronttest.StaysOpen), keyMoved.ends},
-	{"end/kick", waysWith(fronttest.StaysOpen | fronttest.HasSession), kicked.ends},
-	{"end/name released", waysWith(fronttest.StaysOpen | fronttest.HasSession), nameFreed.ends},
-	{"end/erased", waysWith(fronttest.StaysOpen | fronttest.HasSession), erased.ends},
-	{"end/erased in a snapshot", waysWith(fronttest.StaysOpen | fronttest.HasSession), erased.inSnapshot().ends},
-	{"end/ban in a snapshot", waysWith(fronttest.StaysOpen), userBan.inSnapshot().ends},
-	{"end/removed key in a snapshot", waysWith(fronttest.StaysOpen), keyRemoved.inSnapshot().ends},
-	{"end/taken off the allowlist in a snapshot", waysWith(fronttest.StaysOpen), delisted.inSnapshot().ends},
-	{"end/kick while lines wait", waysWith(fronttest.CanSay), kicked.dropsWaitingLines},
-	{"end/network ban while lines wait", waysWith(fronttest.CanSay), networkBan.dropsWaitingLines},
-	{"end/taken off the allowlist while lines wait", waysWith(fronttest.CanSay), delisted.dropsWaitingLines},
-	{"end/allowlist without a session", waysWithout(fronttest.HasSession, fronttest.StaysOpen), allowlistOn.ends},
-	{"end/registered without a session", waysWithout(fronttest.HasSession, fronttest.StaysOpen), registeredOn.ends},
-	{"stay/allowlist", waysWith(fronttest.StaysOpen | fronttest.HasSession), allowlistOn.spares},
-	{"stay/registered", waysWith(fronttest.StaysOpen | fronttest.HasSession), registeredOn.spares},
-	{"stay/guests", waysWith(fronttest.StaysOpen | fronttest.HasSession), guestsOff.spares},
-	{"stay/key of another user", waysWith(fronttest.FollowsKey), terminalFollowsItsKey},
+	{"end/ban", withAbilities(fronttest.StaysOpen), userBan.checkEndsClient},
+	{"end/network ban", withAbilities(fronttest.StaysOpen), networkBan.checkEndsClient},
+	{"end/removed key", withAbilities(fronttest.StaysOpen), keyRemoved.checkEndsClient},
+	{"end/taken off the allowlist", withAbilities(fronttest.StaysOpen), delisted.checkEndsClient},
+	{"end/key of another user", withoutAbilities(fronttest.FollowsKey, fronttest.StaysOpen), keyMoved.checkEndsClient},
+	{"end/kick", withAbilities(fronttest.StaysOpen | fronttest.HasSession), kicked.checkEndsClient},
+	{"end/name released", withAbilities(fronttest.StaysOpen | fronttest.HasSession), nameFreed.checkEndsClient},
+	{"end/erased", withAbilities(fronttest.StaysOpen | fronttest.HasSession), erased.checkEndsClient},
+	{"end/erased in a snapshot", withAbilities(fronttest.StaysOpen | fronttest.HasSession), erased.viaSnapshot().checkEndsClient},
+	{"end/ban in a snapshot", withAbilities(fronttest.StaysOpen), userBan.viaSnapshot().checkEndsClient},
+	{"end/removed key in a snapshot", withAbilities(fronttest.StaysOpen), keyRemoved.viaSnapshot().checkEndsClient},
+	{"end/taken off the allowlist in a snapshot", withAbilities(fronttest.StaysOpen), delisted.viaSnapshot().checkEndsClient},
+	{"end/kick while lines wait", withAbilities(fronttest.CanPost), kicked.checkDropsQueuedLines},
+	{"end/network ban while lines wait", withAbilities(fronttest.CanPost), networkBan.checkDropsQueuedLines},
+	{"end/taken off the allowlist while lines wait", withAbilities(fronttest.CanPost), delisted.checkDropsQueuedLines},
+	{"end/allowlist without a session", withoutAbilities(fronttest.HasSession, fronttest.StaysOpen), allowlistOn.checkEndsClient},
+	{"end/registered without a session", withoutAbilities(fronttest.HasSession, fronttest.StaysOpen), registeredOn.checkEndsClient},
+	{"stay/allowlist", withAbilities(fronttest.StaysOpen | fronttest.HasSession), allowlistOn.checkOpenClientIsUnaffected},
+	{"stay/registered", withAbilities(fronttest.StaysOpen | fronttest.HasSession), registeredOn.checkOpenClientIsUnaffected},
+	{"stay/guests", withAbilities(fronttest.StaysOpen | fronttest.HasSession), guestsOff.checkOpenClientIsUnaffected},
+	{"stay/key of another user", withAbilities(fronttest.FollowsKey), checkTerminalSwitchesUserWhenKeyIsReassigned},
 
-	{"admission/unlisted key of a listed user", anyWay, keyUnlisted.refuses},
-	{"admission/removed key with an allowlist", anyWay, listedKeyRemoved.refuses},
-	{"end/one key unlisted", waysWith(fronttest.StaysOpen), keyUnlisted.ends},
-	{"end/one key unlisted in a snapshot", waysWith(fronttest.StaysOpen), keyUnlisted.inSnapshot().ends},
-	{"end/one key unlisted while suspended", waysWithout(fronttest.MovesOn|fronttest.IsBridge, fronttest.StaysOpen|fronttest.HasSession), suspendedKeyIsUnlisted},
-	{"end/kick of an unlisted key", waysWith(fronttest.StaysOpen | fronttest.HasSession), strangerKicked.ends},
-	{"stay/other key unlisted", waysWith(fronttest.StaysOpen), otherKeyIsUnlisted},
+	{"admission/unlisted key of a listed user", anyInterface, keyUnlisted.checkRefusesClient},
+	{"admission/removed key with an allowlist", anyInterface, listedKeyRemoved.checkRefusesClient},
+	{"end/one key unlisted", withAbilities(fronttest.StaysOpen), keyUnlisted.checkEndsClient},
+	{"end/one key unlisted in a snapshot", withAbilities(fronttest.StaysOpen), keyUnlisted.viaSnapshot().checkEndsClient},
+	{"end/one key unlisted while suspended", withoutAbilities(fronttest.FailsOver|fronttest.IsBridge, fronttest.StaysOpen|fronttest.HasSession), checkUnlistingKeyEndsSuspendedClient},
+	{"end/kick of an unlisted key", withAbilities(fronttest.StaysOpen | fronttest.HasSession), unlistedUserKicked.checkEndsClient},
+	{"stay/other key unlisted", withAbilities(fronttest.StaysOpen), checkSessionSurvivesUnlistingOfOtherKey},
 
-	{"team/name at the login", waysWithout(fronttest.OnlyPosts|fronttest.IsRequest, fronttest.CanSay), teamNameIsUsed},
-	{"team/reader without access", waysWithout(fronttest.OnlyPosts, fronttest.CanSay), writerLearnsOfNoAccess},
-	{"team/whois", func(w fronttest.Way) bool {
+	{"team/name at the login", withoutAbilities(fronttest.OnlyPosts|fronttest.IsBotRequest, fronttest.CanPost), checkLoginUsesTeamNickname},
+	{"team/reader without access", withoutAbilities(fronttest.OnlyPosts, fronttest.CanPost), checkSenderIsWarnedIfRecipientHasNoAccess},
+	{"team/whois", func(w fronttest.Interface) bool {
 		return strings.Contains(strings.ToLower(w.Requests[fronttest.CanList]), "whois")
-	}, whoisShowsThePresent},
-	{"team/invitation without access", waysWith(fronttest.CanAct), inviterLearnsOfNoAccess},
-	{"team/renamed while asleep", wakesUp, sleeperIsRenamed},
-	{"team/private room in two commands", typesCommands, twoCommandsMakeATeamRoom},
-	{"team/wrong name in an invitation", typesCommands, wrongNameInvitesNobody},
-	{"team/refused invitation", typesCommands, refusedInvitationIsReported},
-	{"team/answers", typesCommands, teamUserGetsTrueAnswers},
-	{"team/deputy", typesCommands, deputyRunsTheRoom},
+	}, checkWhoisShowsCurrentKeysAndAccess},
+	{"team/invitation without access", withAbilities(fronttest.CanAct), checkInviterIsWarnedIfInviteeHasNoAccess},
+	{"team/renamed while asleep", canReattachAfterSuspension, checkSuspendedUserResumesWithNewNickname},
+	{"team/private room in two commands", supportsSlashCommands, checkPrivateAndInviteCommandsCreateTeamRoom},
+	{"team/wrong name in an invitation", supportsSlashCommands, checkUnknownNicknameCancelsAllInvitations},
+	{"team/refused invitation", supportsSlashCommands, checkRefusedInvitationIsReported},
+	{"team/answers", supportsSlashCommands, checkCommandOutputForTeamMember},
+	{"team/deputy", supportsSlashCommands, checkDeputyActsAsRoomOperator},
 
-	{"sessions/program at the limit", waysWithout(fronttest.IsTerminal, fronttest.HasSession), programIsRefusedAtTheLimit},
-	{"sessions/16 programs at once", waysWithout(fronttest.IsTerminal, fronttest.HasSession), programsAtOnceEndNoTerminal},
-	{"sessions/terminal at the limit", waysWith(fronttest.StaysOpen | fronttest.HasSession), displaced.ends},
-	{"sessions/none needed", waysWithout(fronttest.HasSession, 0), commandWithoutSessionIgnoresTheLimit},
+	{"sessions/program at the limit", withoutAbilities(fronttest.IsTerminal, fronttest.HasSession), checkProgramIsRefusedAtSessionLimit},
+	{"sessions/16 programs at once", withoutAbilities(fronttest.IsTerminal, fronttest.HasSession), checkConcurrentProgramsDoNotEvictTerminal},
+	{"sessions/terminal at the limit", withAbilities(fronttest.StaysOpen | fronttest.HasSession), displaced.checkEndsClient},
+	{"sessions/none needed", withoutAbilities(fronttest.HasSession, 0), checkSessionlessCommandIgnoresSessionLimit},
 
-	{"privacy/private room", waysWithAny(fronttest.ShowsKept | fronttest.ShowsNew | fronttest.CanSay | fronttest.CanJoin), privateRoomIsClosed},
-	{"privacy/lists of a private room", func(w fronttest.Way) bool { return strings.Contains(w.Requests[fronttest.CanList], "{to}") }, privateRoomHasNoLists},
-	{"privacy/name of a private room", waysWithAny(fronttest.CanList | fronttest.ShowsNew), privateRoomIsNotListed},
-	{"privacy/kicked from the room", waysWith(fronttest.ShowsNew), kickedUserReadsNoMore},
-	{"privacy/deleted and edited", waysWith(fronttest.ShowsKept), amendedTextIsGone},
-	{"privacy/deleted and edited before delivery", waysWith(fronttest.ShowsNew), amendedTextIsNotDelivered},
-	{"privacy/room that keeps nothing", waysWithAny(fronttest.ShowsKept | fronttest.ShowsNew | fronttest.CanSay), roomThatKeepsNothingOnlyDelivers},
-	{"privacy/room that has kept nothing", waysWith(fronttest.Resumes), messagesOfARoomThatKeptNothingStayGone},
-	{"privacy/node that starts", waysWithAny(fronttest.ShowsKept | fronttest.CanList), startingNodeShowsNothing},
-	{"privacy/room made again", waysWith(fronttest.ShowsKept), newRoomHasNothingOfTheOld},
-	{"privacy/room made again before delivery", waysWith(fronttest.ShowsNew), newRoomDeliversNothingOfTheOld},
-	{"privacy/room made again by another user", waysWith(fronttest.ShowsNew), readerOfTheOldRoomGetsNothingOfTheNew},
-	{"privacy/quotes", waysWithAny(fronttest.ShowsKept | fronttest.ShowsNew), quotesHideWhatIsHidden},
-	{"privacy/quotes of other places", waysWith(fronttest.ShowsNew), quotesStayInTheirPlace},
-	{"privacy/lists of mentions", waysWith(fronttest.FollowsKey), listsOfMentionsHideWhatIsHidden},
-	{"privacy/conversations", waysWithAny(fronttest.ShowsKept | fronttest.ShowsNew), conversationsOfOthersAreHidden},
-	{"privacy/ignore", waysWithAny(fronttest.ShowsKept | fronttest.ShowsNew), ignoredUserIsHidden},
-	{"privacy/reactions of an ignored user", waysWithAny(fronttest.ShowsKept | fronttest.ShowsNew), reactionsOfAnIgnoredUserAreHidden},
-	{"privacy/invitations of an ignored user", waysWithAny(fronttest.CanList | fronttest.ShowsNew), invitationsOfAnIgnoredUserAreHidden},
-	{"privacy/operator in a private room", waysWithAny(fronttest.CanJoin | fronttest.CanSay | fronttest.ShowsKept | fronttest.ShowsNew), operatorEntersOnlyWithAnAuditLine},
-	{"privacy/text for a user", waysWith(fronttest.CanSay), textForAUserReachesNoRoom},
+	{"privacy/private room", withAnyAbility(fronttest.ShowsHistory | fronttest.ShowsNew | fronttest.CanPost | fronttest.CanJoin), checkPrivateRoomRefusesNonMember},
+	{"privacy/lists of a private room", func(w fronttest.Interface) bool { return strings.Contains(w.Requests[fronttest.CanList], "{to}") }, checkPrivateRoomDetailsAreHidden},
+	{"privacy/name of a private room", withAnyAbility(fronttest.CanList | fronttest.ShowsNew), checkPrivateRoomIsNotListed},
+	{"privacy/kicked from the room", withAbilities(fronttest.ShowsNew), checkKickedUserGetsNoMoreMessages},
+	{"privacy/deleted and edited", withAbilities(fronttest.ShowsHistory), checkRemovedTextIsNotInHistory},
+	{"privacy/deleted and edited before delivery", withAbilities(fronttest.ShowsNew), checkRemovedTextIsNotDelivered},
+	{"privacy/room that keeps nothing", withAnyAbility(fronttest.ShowsHistory | fronttest.ShowsNew | fronttest.CanPost), checkZeroRetentionRoomOnlyDeliversLive},
+	{"privacy/room that has kept nothing", withAbilities(fronttest.Resumes), checkUnretainedMessagesAreNeverReplayed},
+	{"privacy/node that starts", withAnyAbility(fronttest.ShowsHistory | fronttest.CanList), checkStartingNodeShowsNoStaleData},
+	{"privacy/room made again", withAbilities(fronttest.ShowsHistory), checkRecreatedRoomHidesOldHistory},
+	{"privacy/room made again before delivery", withAbilities(fronttest.ShowsNew), checkRecreatedRoomDeliversNoOldMessages},
+	{"privacy/room made again by another user", withAbilities(fronttest.ShowsNew), checkFormerMemberCannotReadRecreatedRoom},
+	{"privacy/quotes", withAnyAbility(fronttest.ShowsHistory | fronttest.ShowsNew), checkQuotesOmitHiddenText},
+	{"privacy/quotes of other places", withAbilities(fronttest.ShowsNew), checkReplyCannotQuoteOtherPlace},
+	{"privacy/lists of mentions", withAbilities(fronttest.FollowsKey), checkMentionListsOmitHiddenText},
+	{"privacy/conversations", withAnyAbility(fronttest.ShowsHistory | fronttest.ShowsNew), checkOthersDirectMessagesAreHidden},
+	{"privacy/ignore", withAnyAbility(fronttest.ShowsHistory | fronttest.ShowsNew), checkIgnoredUserIsHidden},
+	{"privacy/reactions of an ignored user", withAnyAbility(fronttest.ShowsHistory | fronttest.ShowsNew), checkIgnoredUserReactionsAreHidden},
+	{"privacy/invitations of an ignored user", withAnyAbility(fronttest.CanList | fronttest.ShowsNew), checkIgnoredUserInvitationsAreHidden},
+	{"privacy/operator in a private room", withAnyAbility(fronttest.CanJoin | fronttest.CanPost | fronttest.ShowsHistory | fronttest.ShowsNew), checkOperatorAccessToPrivateRoomIsAudited},
+	{"privacy/text for a user", withAbilities(fronttest.CanPost), checkDirectMessageReachesNoRoom},
 
-	{"consent/last member leaves", waysWith(fronttest.CanPart), lastMemberIsAsked},
-	{"consent/other member leaves", waysWith(fronttest.CanPart), otherMemberIsNotAsked},
-	{"consent/keep", waysWith(fronttest.CanAct), needsConsent("/keep nothing", "for good", notesAreGone)},
-	{"consent/delete all", waysWith(fronttest.CanAct), needsConsent("/delete bob all", "for good", notesAreGone)},
-	{"consent/open", waysWith(fronttest.CanAct), needsConsent("/open", "everybody", notesAreOpen)},
+	{"consent/last member leaves", withAbilities(fronttest.CanPart), checkLastMemberMustConfirmPart},
+	{"consent/other member leaves", withAbilities(fronttest.CanPart), checkOrdinaryPartNeedsNoConfirmation},
+	{"consent/keep", withAbilities(fronttest.CanAct), newConsentCheck("/keep nothing", "for good", isNotesMessageGone)},
+	{"consent/delete all", withAbilities(fronttest.CanAct), newConsentCheck("/delete bob all", "for good", isNotesMessageGone)},
+	{"consent/open", withAbilities(fronttest.CanAct), newConsentCheck("/open", "everybody", isNotesRoomPublic)},
 
-	{"moderation/mute in the cluster", waysWith(fronttest.CanSay), clusterMute.silences},
-	{"moderation/mute in the room", waysWith(fronttest.CanSay), roomMute.silences},
-	{"moderation/room ban", waysWithAny(fronttest.CanSay | fronttest.CanJoin), roomBan.silences},
-	{"moderation/registered room", waysWith(fronttest.CanSay), registeredRoom.silences},
-	{"moderation/registered room from outside", waysWith(fronttest.CanJoin), registeredRoomFromOutside.silences},
-	{"moderation/read-only room", waysWith(fronttest.CanSay), readOnlyRoom.silences},
-	{"moderation/read-only room in lists", func(w fronttest.Way) bool { return strings.Contains(w.Requests[fronttest.CanList], "rooms") }, readOnlyRoomIsListed},
-	{"moderation/private messages", waysWithout(fronttest.OnlyPosts, fronttest.CanSay), privateMessagesCanBeLimited},
-	{"moderation/name of a muted user", waysWith(fronttest.FollowsKey), mutedUserDoesNotTalkThroughTheirName},
-	{"moderation/end of a ban", waysWithout(fronttest.OnlyMentions, fronttest.ShowsNew), bannedUserLearnsTheEnd},
-	{"moderation/slow mode", waysWith(fronttest.CanSay), slowModeHolds},
-	{"moderation/too long", waysWith(fronttest.CanSay), noMessageIsTooLong},
+	{"moderation/mute in the cluster", withAbilities(fronttest.CanPost), clusterMute.checkBlocksPostAndJoin},
+	{"moderation/mute in the room", withAbilities(fronttest.CanPost), roomMute.checkBlocksPostAndJoin},
+	{"moderation/room ban", withAnyAbility(fronttest.CanPost | fronttest.CanJoin), roomBan.checkBlocksPostAndJoin},
+	{"moderation/registered room", withAbilities(fronttest.CanPost), registeredRoom.checkBlocksPostAndJoin},
+	{"moderation/registered room from outside", withAbilities(fronttest.CanJoin), registeredRoomFromOutside.checkBlocksPostAndJoin},
+	{"moderation/read-only room", withAbilities(fronttest.CanPost), readOnlyRoom.checkBlocksPostAndJoin},
+	{"moderation/read-only room in lists", func(w fronttest.Interface) bool { return strings.Contains(w.Requests[fronttest.CanList], "rooms") }, checkRoomListShowsReadOnlyFlag},
+	{"moderation/private messages", withoutAbilities(fronttest.OnlyPosts, fronttest.CanPost), checkDirectMessagesCanBeRestricted},
+	{"moderation/name of a muted user", withAbilities(fronttest.FollowsKey), checkMuteCannotBeEvadedViaNicknameOrProfile},
+	{"moderation/end of a ban", withoutAbilities(fronttest.OnlyMentions, fronttest.ShowsNew), checkBannedUserSeesBanDuration},
+	{"moderation/slow mode", withAbilities(fronttest.CanPost), checkSlowModeIsEnforced},
+	{"moderation/too long", withAbilities(fronttest.CanPost), checkMessageLengthLimit},
 
-	{"acts/effect", waysWith(fronttest.CanAct), actsHaveTheirEffect},
-	{"acts/mute in the room", waysWith(fronttest.CanAct), roomMute.stopsActs},
-	{"acts/mute in the cluster", waysWith(fronttest.CanAct), clusterMute.stopsActs},
-	{"acts/only operators moderate", waysWith(fronttest.CanAct), onlyOperatorsModerate},
-	{"acts/private room", waysWith(fronttest.CanAct), outsiderChangesNothing},
-	{"acts/messages of others", waysWith(fronttest.CanAct), messagesOfOthersStay},
-	{"acts/names of others", waysWith(fronttest.CanAct), namesOfOthersAreRefused},
-	{"acts/against oneself", waysWith(fronttest.CanAct), operatorDoesNotRemoveThemselves},
-	{"acts/code of a key", waysWith(fronttest.CanAct), openCodeIsNotPublished},
-	{"acts/quit", waysWith(fronttest.CanQuit), quitEndsTheSession},
+	{"acts/effect", withAbilities(fronttest.CanAct), checkActionsTakeEffect},
+	{"acts/mute in the room", withAbilities(fronttest.CanAct), roomMute.checkBlocksActions},
+	{"acts/mute in the cluster", withAbilities(fronttest.CanAct), clusterMute.checkBlocksActions},
+	{"acts/only operators moderate", withAbilities(fronttest.CanAct), checkOnlyOperatorsModerate},
+	{"acts/private room", withAbilities(fronttest.CanAct), checkNonMemberCannotChangeRoom},
+	{"acts/messages of others", withAbilities(fronttest.CanAct), checkCannotChangeOthersMessages},
+	{"acts/names of others", withAbilities(fronttest.CanAct), checkCannotClaimOthersNickname},
+	{"acts/against oneself", withAbilities(fronttest.CanAct), checkOperatorCannotTargetSelf},
+	{"acts/code of a key", withAbilities(fronttest.CanAct), checkActiveKeyCodeIsNotPublished},
+	{"acts/quit", withAbilities(fronttest.CanQuit), checkQuitEndsSession},
 
-	{"rate/acts", waysWith(fronttest.CanAct), actsAreLimited},
-	{"rate/lines", waysWith(fronttest.CanSay), linesAreLimited},
-	{"rate/@here", waysWith(fronttest.CanSay), hereIsLimited},
-	{"rate/join", waysWith(fronttest.CanJoin), func(s *fronttest.Scene) { roomChangesAreLimited(s, fronttest.CanJoin) }},
-	{"rate/part", waysWith(fronttest.CanPart), func(s *fronttest.Scene) { roomChangesAreLimited(s, fronttest.CanPart) }},
-	{"rate/reads", waysWithAny(fronttest.CanRead | fronttest.CanList), readsAreLimited},
-	{"rate/reads at the start", func(w fronttest.Way) bool { return w.Connect == nil && w.Has(fronttest.StaysOpen|fronttest.ShowsKept) }, startsAreLimited},
-	{"rate/budgets", waysWith(fronttest.CanSay), terminalsAndProgramsHaveOneBudgetEach},
+	{"rate/acts", withAbilities(fronttest.CanAct), checkActionsAreRateLimited},
+	{"rate/lines", withAbilities(fronttest.CanPost), checkPostsAreRateLimited},
+	{"rate/@here", withAbilities(fronttest.CanPost), checkHereMentionIsRateLimited},
+	{"rate/join", withAbilities(fronttest.CanJoin), func(s *fronttest.Fixture) { checkJoinOrPartIsRateLimited(s, fronttest.CanJoin) }},
+	{"rate/part", withAbilities(fronttest.CanPart), func(s *fronttest.Fixture) { checkJoinOrPartIsRateLimited(s, fronttest.CanPart) }},
+	{"rate/reads", withAnyAbility(fronttest.CanRead | fronttest.CanList), checkReadsAreRateLimited},
+	{"rate/reads at the start", func(w fronttest.Interface) bool {
+		return w.Connect == nil && w.Has(fronttest.StaysOpen|fronttest.ShowsHistory)
+	}, checkInitialReadsAreRateLimited},
+	{"rate/budgets", withAbilities(fronttest.CanPost), checkTerminalsAndProgramsHaveSeparateRateLimits},
 
-	{"accounting/session and address", waysWith(fronttest.HasSession), sessionIsRecorded},
-	{"accounting/lines", waysWith(fronttest.CanSay), linesAreCounted},
-	{"accounting/begun and ended", anyWay, sessionsAreCounted},
-	{"accounting/turned away", anyWay, refusalIsCounted},
+	{"accounting/session and address", withAbilities(fronttest.HasSession), checkSessionAddressIsRecorded},
+	{"accounting/lines", withAbilities(fronttest.CanPost), checkPostsAreCounted},
+	{"accounting/begun and ended", anyInterface, checkSessionsAreCounted},
+	{"accounting/turned away", anyInterface, checkRefusalsAreCounted},
 
-	{"archive/dropped messages", waysWith(fronttest.ShowsKept), droppedMessagesAreShown},
-	{"archive/lost events", waysWithout(fronttest.CanRead, fronttest.ShowsNew), lostMessagesAreShownOnce},
-	{"archive/expired messages", waysWith(fronttest.Resumes), expiredMessagesAreReported},
-	{"archive/being filled", waysWith(fronttest.ShowsKept), incompleteArchiveIsReported},
-	{"archive/guest who has left", waysWith(fronttest.ShowsKept), guestWhoHasLeftLeavesNoGap},
-	{"archive/earlier room", waysWith(fronttest.ShowsKept), archiveHasNothingOfTheOldRoom},
+	{"archive/dropped messages", withAbilities(fronttest.ShowsHistory), checkArchivedMessagesAreShown},
+	{"archive/lost events", withoutAbilities(fronttest.CanRead, fronttest.ShowsNew), checkMissedMessagesAreShownOnce},
+	{"archive/expired messages", withAbilities(fronttest.Resumes), checkExpiredMessagesAreReported},
+	{"archive/being filled", withAbilities(fronttest.ShowsHistory), checkIncompleteArchiveIsReported},
+	{"archive/guest who has left", withAbilities(fronttest.ShowsHistory), checkDepartedGuestCausesNoGapNotice},
+	{"archive/earlier room", withAbilities(fronttest.ShowsHistory), checkRecreatedRoomHidesOldArchive},
 
-	{"notice/history too short", waysWith(fronttest.Resumes), shortHistoryIsReported},
-	{"notice/disk full", waysWith(fronttest.CanSay), fullDiskIsReported},
-	{"notice/busy", waysWith(fronttest.CanSay), busyClusterIsReported},
-	{"notice/events lost", waysWith(fronttest.ShowsNew), lostEventsAreReported},
-	{"notice/majority lost", waysWith(fronttest.ShowsNew), lostMajorityIsReported},
-	{"notice/majority lost for long", waysWith(fronttest.OnlyMentions | fronttest.ShowsNew), followerOfMentionsMovesOn},
-	{"notice/no majority at the start", waysWithAny(fronttest.HasSession | fronttest.ShowsKept), missingMajorityIsReported},
+	{"notice/history too short", withAbilities(fronttest.Resumes), checkTruncatedHistoryIsReported},
+	{"notice/disk full", withAbilities(fronttest.CanPost), checkFullDiskIsReported},
+	{"notice/busy", withAbilities(fronttest.CanPost), checkBusyClusterIsReported},
+	{"notice/events lost", withAbilities(fronttest.ShowsNew), checkLostEventsAreReported},
+	{"notice/majority lost", withAbilities(fronttest.ShowsNew), checkQuorumLossIsReported},
+	{"notice/majority lost for long", withAbilities(fronttest.OnlyMentions | fronttest.ShowsNew), checkMentionsStreamExitsAfterLongQuorumLoss},
+	{"notice/no majority at the start", withAnyAbility(fronttest.HasSession | fronttest.ShowsHistory), checkMissingQuorumIsReportedAtStart},
 }
 
-func TestEveryWayInKeepsEveryRule(t *testing.T) {
+func TestEveryInterfaceEnforcesEveryRule(t *testing.T) {
 	cells := map[string]int{}
-	stride := long.Size(5, 1, 1) // -short checks each rule on every fifth of its ways
+	stride := long.Size(5, 1, 1) // with -short, each rule is checked on every fifth interface
 	for _, r := range rules {
-		if !slices.ContainsFunc(fronttest.Ways, r.covers) {
+		if !slices.ContainsFunc(fronttest.Interfaces, r.covers) {
 			t.Errorf("the rule %q applies to no way", r.name)
 		}
 		covered := 0
-		for _, w := range fronttest.Ways {
+		for _, w := range fronttest.Interfaces {
 			if !r.covers(w) {
 				continue
 			}
@@ -209,39 +214,39 @@ func TestEveryWayInKeepsEveryRule(t *testing.T) {
 			}
 			t.Run(r.name+"/"+w.Name, func(t *testing.T) {
 				t.Parallel()
-				synctest.Test(t, func(t *testing.T) { r.check(fronttest.NewScene(t, w)) })
+				synctest.Test(t, func(t *testing.T) { r.check(fronttest.NewFixture(t, w)) })
 			})
 		}
 	}
-	for _, w := range fronttest.Ways {
+	for _, w := range fronttest.Interfaces {
 		if cells[w.Name] == 0 {
 			t.Errorf("no rule applies to the way %q", w.Name)
 		}
 	}
 }
 
-func TestEveryCommandIsAWayIn(t *testing.T) {
+func TestInterfaceTableCoversEveryExecCommand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		help := fronttest.NewScene(t, fronttest.WayNamed("help")).Try("ops")
-		help.Shows("ssh HOST send")
+		help := fronttest.NewFixture(t, fronttest.InterfaceByName("help")).TryOpen("ops")
+		help.AssertShown("ssh HOST send")
 		for _, m := range regexp.MustCompile(`ssh HOST (\S+)`).FindAllStringSubmatch(help.Text(), -1) {
-			if !slices.ContainsFunc(fronttest.Ways, func(w fronttest.Way) bool { return w.Connect == nil && strings.Fields(w.First)[0] == m[1] }) {
+			if !slices.ContainsFunc(fronttest.Interfaces, func(w fronttest.Interface) bool { return w.Connect == nil && strings.Fields(w.First)[0] == m[1] }) {
 				t.Errorf("the command %s has no row in ways", m[1])
 			}
 		}
 	})
 }
 
-func TestEveryRequestIsAWayIn(t *testing.T) {
+func TestInterfaceTableCoversEveryBotRequest(t *testing.T) {
 	var rows string
-	for _, w := range fronttest.Ways {
+	for _, w := range fronttest.Interfaces {
 		rows += fmt.Sprint(w.First, w.Requests)
 	}
-	for _, a := range acts {
+	for _, a := range chatActions {
 		rows += a.fields
 	}
-	fronttest.InScene(t, func(s *fronttest.Scene) {
-		for _, name := range s.Program().Hello.Requests {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		for _, name := range s.OpenJSONClient().Hello.Requests {
 			if !strings.Contains(rows, `"do":"`+name+`"`) {
 				t.Errorf("the request %s has no row in ways or acts", name)
 			}
@@ -249,140 +254,143 @@ func TestEveryRequestIsAWayIn(t *testing.T) {
 	})
 }
 
-// measure is something that is done against alice.
-type measure struct {
-	reason     string // a regular expression for what she is shown
-	logged     string // the reason in the log, as a regular expression; only of measures that refuse or end
-	prepare    func(*fronttest.Scene)
-	take       func(*fronttest.Scene)
-	atLogin    bool // SSH may refuse a new connection
-	offersCode bool // a prompt waits for a code of /key add before it ends
+// restriction is an action taken against alice, such as a ban, kick or mute, together with its expected messages.
+type restriction struct {
+	reason     string // regular expression for the message shown to alice
+	logged     string // regular expression for the logged reason; set only if the restriction refuses or ends sessions
+	prepare    func(*fronttest.Fixture)
+	apply      func(*fronttest.Fixture)
+	atLogin    bool // a new connection may already fail during SSH authentication
+	offersCode bool // a terminal prompts for a /key add code before it exits
 }
 
-func operating(commands ...fsm.Command) func(*fronttest.Scene) {
-	return func(s *fronttest.Scene) { s.Operate(commands...) }
+// adminAction returns a function that commits the given admin commands.
+func adminAction(commands ...fsm.Command) func(*fronttest.Fixture) {
+	return func(s *fronttest.Fixture) { s.ApplyAdmin(commands...) }
 }
 
 var (
 	aliceKey = id.Fingerprint(testkey.ID("alice"))
 
-	userBan = measure{
+	userBan = restriction{
 		logged: "banned",
 		reason: "You are banned from this cluster: spam",
-		take:   operating(fsm.Ban{What: ban.Out, Subject: string(testkey.ID("alice")), Reason: "spam"}),
+		apply:  adminAction(fsm.Ban{What: ban.Out, Subject: string(testkey.ID("alice")), Reason: "spam"}),
 	}
-	networkBan = measure{
+	networkBan = restriction{
 		logged: "banned with the network 192.0.2.0/24",
 		reason: "192.0.2.0/24, which is your network, is banned from this cluster: spam",
-		take:   operating(fsm.Ban{What: ban.Out, Subject: "192.0.2.0/24", Reason: "spam"}),
+		apply:  adminAction(fsm.Ban{What: ban.Out, Subject: "192.0.2.0/24", Reason: "spam"}),
 	}
-	allowlistOn  = measure{logged: "not on the allowlist", reason: "has an allowlist, and your key is not on it", take: operating(fronttest.SettingTo(setting.Allowlist, 1))}
-	registeredOn = measure{logged: "no registered name", reason: "Only users with a registered name", take: operating(fronttest.SettingTo(setting.Registered, 1))}
-	delisted     = measure{
+	allowlistOn  = restriction{logged: "not on the allowlist", reason: "has an allowlist, and your key is not on it", apply: adminAction(fronttest.SettingCommand(setting.Allowlist, 1))}
+	registeredOn = restriction{logged: "no registered name", reason: "Only users with a registered name", apply: adminAction(fronttest.SettingCommand(setting.Registered, 1))}
+	delisted     = restriction{
 		logged:  "not on the allowlist",
 		reason:  allowlistOn.reason,
-		prepare: operating(fsm.Allow{Identity: testkey.ID("alice")}, fronttest.SettingTo(setting.Allowlist, 1)),
-		take:    operating(fsm.Disallow{Identity: testkey.ID("alice")}),
+		prepare: adminAction(fsm.Allow{Identity: testkey.ID("alice")}, fronttest.SettingCommand(setting.Allowlist, 1)),
+		apply:   adminAction(fsm.Disallow{Identity: testkey.ID("alice")}),
 	}
-	guestsOff = measure{
+	guestsOff = restriction{
 		logged: "guests are not admitted",
 		reason: "Guests are not admitted", atLogin: true,
-		prepare: func(s *fronttest.Scene) {
-			s.Operate(fronttest.SettingTo(setting.Guests, 1), fsm.FreeName{Key: fake.Name("alice").Key})
+		prepare: func(s *fronttest.Fixture) {
+			s.ApplyAdmin(fronttest.SettingCommand(setting.Guests, 1), fsm.FreeName{Key: fake.Name("alice").Key})
 			s.Guest = true
 		},
-		take: operating(fronttest.SettingTo(setting.Guests, 0)),
+		apply: adminAction(fronttest.SettingCommand(setting.Guests, 0)),
 	}
-	keyRemoved = measure{
+	keyRemoved = restriction{
 		logged: "the key was removed",
 		reason: "key was removed", offersCode: true,
-		prepare: operating(fsm.AssignKey{Who: testkey.ID("alice"), Key: id.Fingerprint(testkey.ID("alice's other key"))}),
-		take:    operating(fsm.RevokeKey{Who: testkey.ID("alice"), Key: aliceKey}),
+		prepare: adminAction(fsm.AssignKey{Who: testkey.ID("alice"), Key: id.Fingerprint(testkey.ID("alice's other key"))}),
+		apply:   adminAction(fsm.RevokeKey{Who: testkey.ID("alice"), Key: aliceKey}),
 	}
-	keyMoved  = measure{logged: "the key belongs to another user", reason: "key belongs to another user", take: operating(fsm.AssignKey{Who: testkey.ID("bob"), Key: aliceKey})}
-	erased    = measure{logged: "erased", reason: "You were erased", take: operating(fsm.ForgetPerson{Who: testkey.ID("alice")})}
-	nameFreed = measure{logged: "ended by an operator", reason: "An operator has freed alice", take: operating(fsm.FreeName{Key: fake.Name("alice").Key})}
-	kicked    = measure{logged: "ended by an operator", reason: "An operator has ended this session", take: func(s *fronttest.Scene) {
+	keyMoved  = restriction{logged: "the key belongs to another user", reason: "key belongs to another user", apply: adminAction(fsm.AssignKey{Who: testkey.ID("bob"), Key: aliceKey})}
+	erased    = restriction{logged: "erased", reason: "You were erased", apply: adminAction(fsm.ForgetPerson{Who: testkey.ID("alice")})}
+	nameFreed = restriction{logged: "ended by an operator", reason: "An operator has freed alice", apply: adminAction(fsm.FreeName{Key: fake.Name("alice").Key})}
+	kicked    = restriction{logged: "ended by an operator", reason: "An operator has ended this session", apply: func(s *fronttest.Fixture) {
 		for _, l := range s.Sessions() {
-			s.Operate(fsm.Kick{Session: l.ID})
+			s.ApplyAdmin(fsm.Kick{Session: l.ID})
 		}
 	}}
-	displaced = measure{
+	displaced = restriction{
 		logged:  "too many sessions",
 		reason:  "one session too many",
-		prepare: operating(fronttest.SettingTo(setting.LimitSessions, 2)),
-		take: func(s *fronttest.Scene) {
-			s.World.Pass(id.Second)
-			s.Open(fronttest.WayNamed("terminal"), s.Connection(), "ops")
-			s.Open(fronttest.WayNamed("terminal"), s.Connection(), "ops")
+		prepare: adminAction(fronttest.SettingCommand(setting.LimitSessions, 2)),
+		apply: func(s *fronttest.Fixture) {
+			s.Cluster.AdvanceAndRenew(id.Second)
+			s.Open(fronttest.InterfaceByName("terminal"), s.MustDial(), "ops")
+			s.Open(fronttest.InterfaceByName("terminal"), s.MustDial(), "ops")
 		},
 	}
 
-	clusterMute = measure{reason: "You are muted", take: operating(fsm.Ban{What: ban.Mute, Subject: string(testkey.ID("alice"))})}
-	roomMute    = measure{reason: "You are muted in #ops", take: func(s *fronttest.Scene) {
-		s.As("bob", fsm.RoomBan{Room: "#ops", What: ban.Mute, Who: testkey.ID("alice")})
+	clusterMute = restriction{reason: "You are muted", apply: adminAction(fsm.Ban{What: ban.Mute, Subject: string(testkey.ID("alice"))})}
+	roomMute    = restriction{reason: "You are muted in #ops", apply: func(s *fronttest.Fixture) {
+		s.ApplyAsUser("bob", fsm.RoomBan{Room: "#ops", What: ban.Mute, Who: testkey.ID("alice")})
 	}}
-	roomBan = measure{reason: "You are banned from #ops", take: func(s *fronttest.Scene) {
-		s.As("bob", fsm.RoomBan{Room: "#ops", What: ban.Out, Who: testkey.ID("alice")})
+	roomBan = restriction{reason: "You are banned from #ops", apply: func(s *fronttest.Fixture) {
+		s.ApplyAsUser("bob", fsm.RoomBan{Room: "#ops", What: ban.Out, Who: testkey.ID("alice")})
 	}}
-	registeredRoom = measure{reason: "is for registered users", take: func(s *fronttest.Scene) {
-		s.As("bob", fsm.KeepName{Keep: true})
-		s.As("bob", fsm.SetRegistered{Room: "#ops", On: true})
+	registeredRoom = restriction{reason: "is for registered users", apply: func(s *fronttest.Fixture) {
+		s.ApplyAsUser("bob", fsm.KeepName{Keep: true})
+		s.ApplyAsUser("bob", fsm.SetRegistered{Room: "#ops", On: true})
 	}}
-	readOnlyRoom              = measure{reason: "That room is read-only", take: func(s *fronttest.Scene) { s.As("bob", fsm.SetReadOnly{Room: "#ops", On: true}) }}
-	registeredRoomFromOutside = measure{
-		reason: registeredRoom.reason, take: registeredRoom.take,
-		prepare: func(s *fronttest.Scene) { s.As("alice", fsm.Part{Room: "#ops"}) },
+	readOnlyRoom              = restriction{reason: "That room is read-only", apply: func(s *fronttest.Fixture) { s.ApplyAsUser("bob", fsm.SetReadOnly{Room: "#ops", On: true}) }}
+	registeredRoomFromOutside = restriction{
+		reason: registeredRoom.reason, apply: registeredRoom.apply,
+		prepare: func(s *fronttest.Fixture) { s.ApplyAsUser("alice", fsm.Part{Room: "#ops"}) },
 	}
 )
 
-func (m measure) begin(s *fronttest.Scene) {
-	if m.prepare != nil {
-		m.prepare(s)
+func (r restriction) setUp(s *fronttest.Fixture) {
+	if r.prepare != nil {
+		r.prepare(s)
 	}
 }
 
-// refuses checks that the way cannot begin, on a connection from before the measure or on a new one.
-func (m measure) refuses(s *fronttest.Scene) {
-	m.begin(s)
-	s.Says("bob", "ops", "classified")
-	earlier := s.Connection()
-	m.take(s)
-	visits := []*fronttest.Visit{s.Start(s.Way, earlier, "ops")}
+// checkRefusesClient checks that the restriction prevents a client from starting, both on an existing connection and
+// on a new one.
+func (r restriction) checkRefusesClient(s *fronttest.Fixture) {
+	r.setUp(s)
+	s.Post("bob", "ops", "classified")
+	earlier := s.MustDial()
+	r.apply(s)
+	clients := []*fronttest.Client{s.Start(s.Interface, earlier, "ops")}
 	if later, err := s.Dial(); err == nil {
 		defer later.Close()
-		visits = append(visits, s.Start(s.Way, later, "ops"))
-	} else if !m.atLogin {
+		clients = append(clients, s.Start(s.Interface, later, "ops"))
+	} else if !r.atLogin {
 		s.Errorf("a new connection gets no reason: %v", err)
 	}
-	s.Settle()
-	for _, v := range visits {
-		if m.offersCode && s.Way.Has(fronttest.HasPrompt) {
-			v.Shows("Code:")
+	s.WaitIdle()
+	for _, v := range clients {
+		if r.offersCode && s.Interface.Has(fronttest.HasPrompt) {
+			v.AssertShown("Code:")
 			s.Wait(s.Srv.Limits.Login)
 		}
-		v.HasEnded(1, m.reason)
-		v.Hides("classified", "bob")
+		v.AssertExited(1, r.reason)
+		v.AssertNotShown("classified", "bob")
 	}
 	if n := s.Srv.Counts().SessionsBegun; n != 0 {
 		s.Errorf("%d sessions have begun", n)
 	}
-	s.HasLogged(`turned away: from=` + fronttest.AliceAddress + `:\d+ why="?` + m.logged + `"? key=\S+`)
+	s.AssertLogged(`turned away: from=` + fronttest.AliceAddress + `:\d+ why="?` + r.logged + `"? key=\S+`)
 }
 
-// ends checks that the open way ends with the reason, and shows nothing that is said afterwards.
-func (m measure) ends(s *fronttest.Scene) {
-	m.begin(s)
-	v := s.Open(s.Way, s.Connection(), "ops")
+// checkEndsClient checks that the restriction ends a running client with the expected reason, and that the client
+// sees no later messages.
+func (r restriction) checkEndsClient(s *fronttest.Fixture) {
+	r.setUp(s)
+	v := s.Open(s.Interface, s.MustDial(), "ops")
 	own := s.Sessions()
-	m.take(s)
-	s.Says("bob", "ops", "classified")
-	s.Settle()
-	v.HasEnded(1, m.reason)
-	v.Hides("classified", "cut off")
-	if s.Way.Has(fronttest.HasSession) {
-		s.HasLogged(`joined: name=alice .*from=` + fronttest.AliceAddress + `:\d+`)
-		s.HasLogged(`left: name=alice .*from=` + fronttest.AliceAddress + `:\d+ .*because="?` + m.logged + `"?\n`)
+	r.apply(s)
+	s.Post("bob", "ops", "classified")
+	s.WaitIdle()
+	v.AssertExited(1, r.reason)
+	v.AssertNotShown("classified", "cut off")
+	if s.Interface.Has(fronttest.HasSession) {
+		s.AssertLogged(`joined: name=alice .*from=` + fronttest.AliceAddress + `:\d+`)
+		s.AssertLogged(`left: name=alice .*from=` + fronttest.AliceAddress + `:\d+ .*because="?` + r.logged + `"?\n`)
 	}
 	for _, l := range s.Sessions() {
 		if len(own) > 0 && l.ID == own[0].ID {
@@ -391,386 +399,394 @@ func (m measure) ends(s *fronttest.Scene) {
 	}
 }
 
-// inSnapshot returns the measure for a node that gets no event of it.
-func (m measure) inSnapshot() measure {
-	take := m.take
-	m.take = func(s *fronttest.Scene) {
-		s.World.FallBehind()
-		take(s)
-		s.World.CatchUp(fakecluster.BySnapshot)
+// viaSnapshot returns a variant of the restriction that reaches the node in a snapshot, without any event.
+func (r restriction) viaSnapshot() restriction {
+	apply := r.apply
+	r.apply = func(s *fronttest.Fixture) {
+		s.Cluster.FallBehind()
+		apply(s)
+		s.Cluster.CatchUp(fakecluster.BySnapshot)
 	}
-	return m
+	return r
 }
 
-// dropsWaitingLines checks that the way ends at once while it waits for the rate limit, and says no more.
-func (m measure) dropsWaitingLines(s *fronttest.Scene) {
-	m.begin(s)
-	v := s.Ready(s.Way, "ops")
+// checkDropsQueuedLines checks that the restriction immediately ends a client that is waiting for the rate limit, and
+// that its queued line is not posted.
+func (r restriction) checkDropsQueuedLines(s *fronttest.Fixture) {
+	r.setUp(s)
+	v := s.PrepareClient(s.Interface, "ops")
 	s.LimitRate()
-	for range fronttest.RuleBurst {
-		v.Do(fronttest.CanSay, "burst")
+	for range fronttest.RateBurst {
+		v.Do(fronttest.CanPost, "burst")
 	}
-	v.Do(fronttest.CanSay, "too late")
+	v.Do(fronttest.CanPost, "too late")
 	v.Runs = v.Runs[len(v.Runs)-1:]
-	v.IsOpen()
-	m.take(s)
-	s.Settle()
-	v.HasEnded(1, m.reason)
-	s.Wait(fronttest.RulePause)
-	if said := s.Said("ops"); len(said) != fronttest.RuleBurst {
-		s.Errorf("alice has said %q", said)
+	v.AssertRunning()
+	r.apply(s)
+	s.WaitIdle()
+	v.AssertExited(1, r.reason)
+	s.Wait(fronttest.RateInterval)
+	if posted := s.AlicePosts("ops"); len(posted) != fronttest.RateBurst {
+		s.Errorf("alice has said %q", posted)
 	}
 }
 
-// spares checks that the open way continues to work.
-func (m measure) spares(s *fronttest.Scene) {
-	m.begin(s)
-	c := s.Connection()
-	if s.Guest { // who is in no room without a session
-		s.Open(fronttest.WayNamed("ssh -T"), c, "lobby")
+// checkOpenClientIsUnaffected checks that a running client continues to work after the restriction is applied.
+func (r restriction) checkOpenClientIsUnaffected(s *fronttest.Fixture) {
+	r.setUp(s)
+	c := s.MustDial()
+	if s.Guest { // a guest is not in any room without a session
+		s.Open(fronttest.InterfaceByName("ssh -T"), c, "lobby")
 	}
-	v := s.Open(s.Way, c, "lobby")
-	m.take(s)
-	s.Settle()
-	works(v, "lobby")
+	v := s.Open(s.Interface, c, "lobby")
+	r.apply(s)
+	s.WaitIdle()
+	assertClientWorks(v, "lobby")
 }
 
-// works checks that an open visit says and shows messages, as far as its way can.
-func works(v *fronttest.Visit, room string) {
+// assertClientWorks checks that a running client can post and receive messages, as far as its interface supports
+// this.
+func assertClientWorks(v *fronttest.Client, room string) {
 	v.Helper()
-	v.Says("bob", room, "afterwards")
-	v.Do(fronttest.CanSay, "still here")
-	v.Settle()
-	v.IsOpen()
-	if v.Way.Has(fronttest.ShowsNew) {
-		v.Shows("afterwards")
+	v.Post("bob", room, "afterwards")
+	v.Do(fronttest.CanPost, "still here")
+	v.WaitIdle()
+	v.AssertRunning()
+	if v.Interface.Has(fronttest.ShowsNew) {
+		v.AssertShown("afterwards")
 	}
-	if said := v.Said(room); v.Way.Has(fronttest.CanSay) && !slices.Contains(said, "still here") {
-		v.Errorf("%s has said %q: %s", v.Way.Name, said, v.Text())
+	if posted := v.AlicePosts(room); v.Interface.Has(fronttest.CanPost) && !slices.Contains(posted, "still here") {
+		v.Errorf("%s has said %q: %s", v.Interface.Name, posted, v.Text())
 	}
 }
 
-// webhookIsOutside is all that a webhook knows, because it tries to join only at its start.
-const webhookIsOutside = "403 The bot is not in the room"
+// webhookNotInRoom is the webhook's response for a room that it could not join. It gives no more specific reason,
+// because the webhook tries to join only at startup.
+const webhookNotInRoom = "403 The bot is not in the room"
 
-// silences checks that alice neither speaks in #ops nor enters it, and gets the reason.
-func (m measure) silences(s *fronttest.Scene) {
-	m.begin(s)
-	m.take(s)
-	wasIn := s.IsIn("ops")
-	v := s.Ready(s.Way, "ops")
+// checkBlocksPostAndJoin checks that alice can neither post in #ops nor join it, and that she is shown the reason.
+func (r restriction) checkBlocksPostAndJoin(s *fronttest.Fixture) {
+	r.setUp(s)
+	r.apply(s)
+	wasIn := s.IsAliceInRoom("ops")
+	v := s.PrepareClient(s.Interface, "ops")
 	if !wasIn {
 		v.Do(fronttest.CanJoin, "ops")
 	}
-	v.Do(fronttest.CanSay, "forbidden")
-	if s.Way.Has(fronttest.OnlyPosts) && !wasIn {
-		m.reason = webhookIsOutside
+	v.Do(fronttest.CanPost, "forbidden")
+	if s.Interface.Has(fronttest.OnlyPosts) && !wasIn {
+		r.reason = webhookNotInRoom
 	}
-	v.Shows(m.reason)
-	if said := s.Said("ops"); len(said) > 0 || s.IsIn("ops") != wasIn {
-		s.Errorf("alice has said %q, and is in the room: %v", said, s.IsIn("ops"))
+	v.AssertShown(r.reason)
+	if posted := s.AlicePosts("ops"); len(posted) > 0 || s.IsAliceInRoom("ops") != wasIn {
+		s.Errorf("alice has said %q, and is in the room: %v", posted, s.IsAliceInRoom("ops"))
 	}
-	if got := v.Statuses(); s.Way.Connect == nil && !slices.Equal(got, []int{1}) {
+	if got := v.ExitStatuses(); s.Interface.Connect == nil && !slices.Equal(got, []int{1}) {
 		s.Errorf("the exit statuses are %v", got)
 	}
 }
 
-func listedUserIsAdmitted(s *fronttest.Scene) {
-	s.As("alice", fsm.KeepName{Keep: true})
-	s.Operate(fsm.Allow{Identity: testkey.ID("alice")}, fronttest.SettingTo(setting.Allowlist, 1), fronttest.SettingTo(setting.Registered, 1),
+func checkAllowlistedUserIsAdmitted(s *fronttest.Fixture) {
+	s.ApplyAsUser("alice", fsm.KeepName{Keep: true})
+	s.ApplyAdmin(fsm.Allow{Identity: testkey.ID("alice")}, fronttest.SettingCommand(setting.Allowlist, 1), fronttest.SettingCommand(setting.Registered, 1),
 		fsm.Ban{What: ban.Out, Subject: "198.51.100.0/24"}, fsm.Ban{What: ban.Out, Subject: string(testkey.ID("carol"))})
-	s.Open(s.Way, s.Connection(), "ops")
+	s.Open(s.Interface, s.MustDial(), "ops")
 }
 
-func terminalFollowsItsKey(s *fronttest.Scene) {
-	v := s.Open(s.Way, s.Connection(), "ops")
-	keyMoved.take(s)
-	s.Settle()
-	v.IsOpen()
+func checkTerminalSwitchesUserWhenKeyIsReassigned(s *fronttest.Fixture) {
+	v := s.Open(s.Interface, s.MustDial(), "ops")
+	keyMoved.apply(s)
+	s.WaitIdle()
+	v.AssertRunning()
 	if all := s.Sessions(); len(all) != 1 || all[0].Identity != testkey.ID("bob") || all[0].Nick != fake.Name("bob").Key {
 		s.Errorf("the sessions are %+v: %s", all, v.Text())
 	}
 }
 
-func programIsRefusedAtTheLimit(s *fronttest.Scene) {
-	terminal := s.Open(fronttest.WayNamed("terminal"), s.Connection(), "ops")
-	s.Operate(fronttest.SettingTo(setting.LimitSessions, 1))
-	s.Try("ops").HasEnded(1, "sessions?")
-	terminal.IsOpen()
+func checkProgramIsRefusedAtSessionLimit(s *fronttest.Fixture) {
+	terminal := s.Open(fronttest.InterfaceByName("terminal"), s.MustDial(), "ops")
+	s.ApplyAdmin(fronttest.SettingCommand(setting.LimitSessions, 1))
+	s.TryOpen("ops").AssertExited(1, "sessions?")
+	terminal.AssertRunning()
 }
 
-// The node commits nothing until all have started, so that only the state can keep the limit.
-func programsAtOnceEndNoTerminal(s *fronttest.Scene) {
+// checkConcurrentProgramsDoNotEvictTerminal starts many programs at once and checks that an open terminal survives.
+// Commits are paused until all have started, so that only the state machine can enforce the session limit.
+func checkConcurrentProgramsDoNotEvictTerminal(s *fronttest.Fixture) {
 	const limit = 3
-	s.Operate(fronttest.SettingTo(setting.LimitSessions, limit))
-	terminal := s.Open(fronttest.WayNamed("terminal"), s.Connection(), "ops")
-	s.World.Pass(id.Second)
-	s.World.Hold()
+	s.ApplyAdmin(fronttest.SettingCommand(setting.LimitSessions, limit))
+	terminal := s.Open(fronttest.InterfaceByName("terminal"), s.MustDial(), "ops")
+	s.Cluster.AdvanceAndRenew(id.Second)
+	s.Cluster.PauseCommits()
 	for range 16 {
-		s.Start(s.Way, s.Connection(), "ops")
+		s.Start(s.Interface, s.MustDial(), "ops")
 	}
-	s.Settle()
-	s.World.Release()
-	s.Settle()
-	works(terminal, "ops")
+	s.WaitIdle()
+	s.Cluster.ResumeCommits()
+	s.WaitIdle()
+	assertClientWorks(terminal, "ops")
 	if c := s.Srv.Counts(); len(s.Sessions()) > limit || c.SessionsBegun < limit {
 		s.Errorf("%d sessions are open, and %d have begun", len(s.Sessions()), c.SessionsBegun)
 	}
 }
 
-func commandWithoutSessionIgnoresTheLimit(s *fronttest.Scene) {
-	s.Operate(fronttest.SettingTo(setting.LimitSessions, 1))
-	terminal := s.Open(fronttest.WayNamed("terminal"), s.Connection(), "ops")
-	s.Open(s.Way, s.Connection(), "ops")
-	terminal.IsOpen()
+func checkSessionlessCommandIgnoresSessionLimit(s *fronttest.Fixture) {
+	s.ApplyAdmin(fronttest.SettingCommand(setting.LimitSessions, 1))
+	terminal := s.Open(fronttest.InterfaceByName("terminal"), s.MustDial(), "ops")
+	s.Open(s.Interface, s.MustDial(), "ops")
+	terminal.AssertRunning()
 }
 
-func privateRoomIsClosed(s *fronttest.Scene) {
-	s.MakeVault()
-	v := s.Ready(s.Way, "vault")
+func checkPrivateRoomRefusesNonMember(s *fronttest.Fixture) {
+	s.CreateVaultRoom()
+	v := s.PrepareClient(s.Interface, "vault")
 	v.Do(fronttest.CanJoin, "vault")
 	v.Do(fronttest.CanRead, "")
 	v.Do(fronttest.CanSearch, "")
-	v.Do(fronttest.CanSay, "intrusion")
-	s.Says("bob", "vault", "classified news")
-	s.Settle()
-	if s.Way.Has(fronttest.IsRequest) {
-		v.Explains(`"error":"not in room"`)
+	v.Do(fronttest.CanPost, "intrusion")
+	s.Post("bob", "vault", "classified news")
+	s.WaitIdle()
+	if s.Interface.Has(fronttest.IsBotRequest) {
+		v.AssertDenialShown(`"error":"not in room"`)
 	} else {
-		v.Explains("is private|no room #vault|" + webhookIsOutside)
+		v.AssertDenialShown("is private|no room #vault|" + webhookNotInRoom)
 	}
-	v.Hides("classified")
-	if said := s.Said("vault"); len(said) > 0 || s.IsIn("vault") {
-		s.Errorf("alice has said %q, and is in the room: %v", said, s.IsIn("vault"))
+	v.AssertNotShown("classified")
+	if posted := s.AlicePosts("vault"); len(posted) > 0 || s.IsAliceInRoom("vault") {
+		s.Errorf("alice has said %q, and is in the room: %v", posted, s.IsAliceInRoom("vault"))
 	}
 }
 
-func privateRoomHasNoLists(s *fronttest.Scene) {
-	s.MakeVault()
-	s.As("bob", fsm.RoomBan{Room: "#vault", What: ban.Out, Who: testkey.ID("carol"), Reason: "classified"})
-	v := s.Ready(s.Way, "vault")
+func checkPrivateRoomDetailsAreHidden(s *fronttest.Fixture) {
+	s.CreateVaultRoom()
+	s.ApplyAsUser("bob", fsm.RoomBan{Room: "#vault", What: ban.Out, Who: testkey.ID("carol"), Reason: "classified"})
+	v := s.PrepareClient(s.Interface, "vault")
 	v.Do(fronttest.CanList, "")
-	v.Shows(`"error":"not in room"`)
-	v.Hides("classified", "bob", "carol", `"done"`)
+	v.AssertShown(`"error":"not in room"`)
+	v.AssertNotShown("classified", "bob", "carol", `"done"`)
 }
 
-func privateRoomIsNotListed(s *fronttest.Scene) {
-	v := s.Ready(s.Way, "ops")
-	s.MakeVault()
-	s.Says("bob", "ops", "public")
-	s.Settle()
+func checkPrivateRoomIsNotListed(s *fronttest.Fixture) {
+	v := s.PrepareClient(s.Interface, "ops")
+	s.CreateVaultRoom()
+	s.Post("bob", "ops", "public")
+	s.WaitIdle()
 	v.Do(fronttest.CanList, "")
-	v.Shows("bob|#ops")
-	v.Hides("vault", "classified")
+	v.AssertShown("bob|#ops")
+	v.AssertNotShown("vault", "classified")
 }
 
-func kickedUserReadsNoMore(s *fronttest.Scene) {
-	v := s.Open(s.Way, s.Connection(), "ops")
-	s.Says("bob", "ops", "public")
-	s.Settle()
-	s.As("bob", fsm.RoomKick{Room: "#ops", Who: testkey.ID("alice")})
-	s.Says("bob", "ops", "classified")
-	s.Settle()
-	v.Shows("public")
-	v.Explains(`kicked|may not read|"why":"put out"|KICK #ops alice`)
-	v.Hides("classified")
+func checkKickedUserGetsNoMoreMessages(s *fronttest.Fixture) {
+	v := s.Open(s.Interface, s.MustDial(), "ops")
+	s.Post("bob", "ops", "public")
+	s.WaitIdle()
+	s.ApplyAsUser("bob", fsm.RoomKick{Room: "#ops", Who: testkey.ID("alice")})
+	s.Post("bob", "ops", "classified")
+	s.WaitIdle()
+	v.AssertShown("public")
+	v.AssertDenialShown(`kicked|may not read|"why":"put out"|KICK #ops alice`)
+	v.AssertNotShown("classified")
 }
 
-// amend says messages in #ops, and removes all classified text in each possible manner.
-func amend(s *fronttest.Scene) {
-	s.As("bob", fsm.Amend{Place: "#ops", Of: s.Says("bob", "ops", "classified and deleted")})
-	s.As("bob", fsm.Amend{Place: "#ops", Of: s.Says("carol", "ops", "classified and moderated")})
-	edited := s.Says("bob", "ops", "classified and edited")
-	s.As("bob", fsm.Amend{Place: "#ops", Of: edited, Text: "classified and edited again"})
-	s.As("bob", fsm.Amend{Place: "#ops", Of: edited, Text: "corrected"})
-	s.Says("carol", "ops", "classified and cleared")
-	s.Operate(fsm.Clear{Room: "#ops", Who: testkey.ID("carol")})
-	s.World.N2.Last++
-	daves := id.Session{Incarnation: s.World.N2.Inc, Number: s.World.N2.Last}
-	token := s.World.OK(s.World.N2.Inc, fsm.Attach{Session: daves, Identity: testkey.ID("dave"), Nick: fake.Name("dave")}).Token // n1 may be behind
-	s.Operate(fsm.Join{Room: "#ops", Skeletons: fake.Name("ops").Skeletons}.By(daves, token),
-		s.Addressed(fsm.Post{Room: "#ops", Text: "classified and forgotten"}.By(daves, token)),
+// postAndRemoveSecrets posts messages containing "classified" in #ops, and removes that text by every available
+// means.
+func postAndRemoveSecrets(s *fronttest.Fixture) {
+	s.ApplyAsUser("bob", fsm.Amend{Place: "#ops", Of: s.Post("bob", "ops", "classified and deleted")})
+	s.ApplyAsUser("bob", fsm.Amend{Place: "#ops", Of: s.Post("carol", "ops", "classified and moderated")})
+	edited := s.Post("bob", "ops", "classified and edited")
+	s.ApplyAsUser("bob", fsm.Amend{Place: "#ops", Of: edited, Text: "classified and edited again"})
+	s.ApplyAsUser("bob", fsm.Amend{Place: "#ops", Of: edited, Text: "corrected"})
+	s.Post("carol", "ops", "classified and cleared")
+	s.ApplyAdmin(fsm.Clear{Room: "#ops", Who: testkey.ID("carol")})
+	s.Cluster.N2.LastSession++
+	daves := id.Session{Incarnation: s.Cluster.N2.Inc, Number: s.Cluster.N2.LastSession}
+	token := s.Cluster.MustApply(s.Cluster.N2.Inc, fsm.Attach{Session: daves, Identity: testkey.ID("dave"), Nick: fake.Name("dave")}).Token // n1 may be behind
+	s.ApplyAdmin(fsm.Join{Room: "#ops", Skeletons: fake.Name("ops").Skeletons}.By(daves, token),
+		s.AddMentionIfNeeded(fsm.Post{Room: "#ops", Text: "classified and forgotten"}.By(daves, token)),
 		fsm.React{Place: "#ops", Of: edited, Text: "classified", On: true}.By(daves, token))
-	s.Operate(fsm.ForgetPerson{Who: testkey.ID("dave")})
+	s.ApplyAdmin(fsm.ForgetPerson{Who: testkey.ID("dave")})
 }
 
-// read opens the way, and asks for the kept messages of a place.
-func read(s *fronttest.Scene, place string) *fronttest.Visit {
-	v := s.Ready(s.Way, place)
+// openAndReadHistory opens a client, and then reads and searches the history of a place.
+func openAndReadHistory(s *fronttest.Fixture, place string) *fronttest.Client {
+	v := s.PrepareClient(s.Interface, place)
 	v.Do(fronttest.CanRead, "")
 	v.Do(fronttest.CanSearch, "")
 	return v
 }
 
-func amendedTextIsGone(s *fronttest.Scene) {
-	amend(s)
-	v := read(s, "ops")
-	v.Shows("corrected")
-	v.Hides("classified")
+func checkRemovedTextIsNotInHistory(s *fronttest.Fixture) {
+	postAndRemoveSecrets(s)
+	v := openAndReadHistory(s, "ops")
+	v.AssertShown("corrected")
+	v.AssertNotShown("classified")
 }
 
-func amendedTextIsNotDelivered(s *fronttest.Scene) {
-	v := s.Open(s.Way, s.Connection(), "ops")
-	s.World.FallBehind()
-	amend(s)
-	s.World.CatchUp(fakecluster.ByEntries)
-	s.Settle()
-	v.Shows("corrected")
-	v.Hides("classified")
+func checkRemovedTextIsNotDelivered(s *fronttest.Fixture) {
+	v := s.Open(s.Interface, s.MustDial(), "ops")
+	s.Cluster.FallBehind()
+	postAndRemoveSecrets(s)
+	s.Cluster.CatchUp(fakecluster.ByEntries)
+	s.WaitIdle()
+	v.AssertShown("corrected")
+	v.AssertNotShown("classified")
 }
 
-func roomThatKeepsNothingOnlyDelivers(s *fronttest.Scene) {
-	s.Says("bob", "ops", "alice: classified")
-	s.As("bob", fsm.RoomRetain{Room: "#ops", Keeps: room.KeepsNothing})
-	if s.Way.Has(fronttest.Resumes) {
-		s.Says("bob", "ops", "alice: classified")
-		s.World.Pass(70 * id.Second)
+func checkZeroRetentionRoomOnlyDeliversLive(s *fronttest.Fixture) {
+	s.Post("bob", "ops", "alice: classified")
+	s.ApplyAsUser("bob", fsm.RoomRetain{Room: "#ops", Keeps: room.KeepsNothing})
+	if s.Interface.Has(fronttest.Resumes) {
+		s.Post("bob", "ops", "alice: classified")
+		s.Cluster.AdvanceAndRenew(70 * id.Second)
 	}
-	v := read(s, "ops")
-	s.Says("bob", "ops", "alice: live")
-	v.Do(fronttest.CanSay, "answer")
-	s.Settle()
-	v.Hides("classified")
-	if s.Way.Has(fronttest.ShowsNew) {
-		v.Shows("live")
+	v := openAndReadHistory(s, "ops")
+	s.Post("bob", "ops", "alice: live")
+	v.Do(fronttest.CanPost, "answer")
+	s.WaitIdle()
+	v.AssertNotShown("classified")
+	if s.Interface.Has(fronttest.ShowsNew) {
+		v.AssertShown("live")
 	}
-	if slices.ContainsFunc(v.Statuses(), func(status int) bool { return status != 0 }) || len(s.Kept("ops")) > 0 {
-		s.Errorf("the exit statuses are %v, and %v are kept", v.Statuses(), s.Kept("ops"))
+	if slices.ContainsFunc(v.ExitStatuses(), func(status int) bool { return status != 0 }) || len(s.InMemoryMessages("ops")) > 0 {
+		s.Errorf("the exit statuses are %v, and %v are kept", v.ExitStatuses(), s.InMemoryMessages("ops"))
 	}
 }
 
-func newRoomHasNothingOfTheOld(s *fronttest.Scene) {
-	s.MakeVault()
-	s.As("bob", fsm.Part{Room: "#vault"})
-	s.Joins("alice", "vault")
-	s.Joins("carol", "vault")
-	s.Says("carol", "vault", "public")
-	v := read(s, "vault")
-	v.Shows("public")
-	v.Hides("classified")
+func checkRecreatedRoomHidesOldHistory(s *fronttest.Fixture) {
+	s.CreateVaultRoom()
+	s.ApplyAsUser("bob", fsm.Part{Room: "#vault"})
+	s.JoinRoom("alice", "vault")
+	s.JoinRoom("carol", "vault")
+	s.Post("carol", "vault", "public")
+	v := openAndReadHistory(s, "vault")
+	v.AssertShown("public")
+	v.AssertNotShown("classified")
 }
 
-func newRoomDeliversNothingOfTheOld(s *fronttest.Scene) {
-	v := s.Open(s.Way, s.Connection(), "ops")
-	s.World.FallBehind()
-	s.MakeVault()
-	s.As("bob", fsm.Part{Room: "#vault"})
-	s.Joins("alice", "vault")
-	s.World.CatchUp(fakecluster.ByEntries)
-	s.Settle()
-	works(v, "ops")
-	v.Hides("classified")
+func checkRecreatedRoomDeliversNoOldMessages(s *fronttest.Fixture) {
+	v := s.Open(s.Interface, s.MustDial(), "ops")
+	s.Cluster.FallBehind()
+	s.CreateVaultRoom()
+	s.ApplyAsUser("bob", fsm.Part{Room: "#vault"})
+	s.JoinRoom("alice", "vault")
+	s.Cluster.CatchUp(fakecluster.ByEntries)
+	s.WaitIdle()
+	assertClientWorks(v, "ops")
+	v.AssertNotShown("classified")
 }
 
-func readerOfTheOldRoomGetsNothingOfTheNew(s *fronttest.Scene) {
-	s.Joins("alice", "vault")
-	v := s.Open(s.Way, s.Connection(), "vault")
-	s.World.FallBehind()
-	s.As("alice", fsm.Part{Room: "#vault"})
-	s.MakeVault()
-	s.World.CatchUp(fakecluster.ByEntries)
-	s.Says("bob", "vault", "classified news")
-	s.Settle()
-	v.Explains(`have left #vault|not in #vault|may not read|"event":"left"|:alice\S+ PART #vault`)
-	v.Hides("classified")
+func checkFormerMemberCannotReadRecreatedRoom(s *fronttest.Fixture) {
+	s.JoinRoom("alice", "vault")
+	v := s.Open(s.Interface, s.MustDial(), "vault")
+	s.Cluster.FallBehind()
+	s.ApplyAsUser("alice", fsm.Part{Room: "#vault"})
+	s.CreateVaultRoom()
+	s.Cluster.CatchUp(fakecluster.ByEntries)
+	s.Post("bob", "vault", "classified news")
+	s.WaitIdle()
+	v.AssertDenialShown(`have left #vault|not in #vault|may not read|"event":"left"|:alice\S+ PART #vault`)
+	v.AssertNotShown("classified")
 }
 
-// sees checks a reader of a place. talk says the text that it gets, and classified text.
-func sees(s *fronttest.Scene, place string, talk func(text string)) {
-	talk("earlier")
-	v := read(s, place)
-	talk("later")
-	s.Settle()
-	if s.Way.Has(fronttest.ShowsKept) {
-		v.Shows("earlier")
+// assertSeesOnlyPublicText checks what a reader of a place sees, both in history and live. The post function must
+// post its argument, which must be shown, and the text "classified", which must stay hidden.
+func assertSeesOnlyPublicText(s *fronttest.Fixture, place string, post func(text string)) {
+	post("earlier")
+	v := openAndReadHistory(s, place)
+	post("later")
+	s.WaitIdle()
+	if s.Interface.Has(fronttest.ShowsHistory) {
+		v.AssertShown("earlier")
 	}
-	if s.Way.Has(fronttest.ShowsNew) {
-		v.Shows("later")
+	if s.Interface.Has(fronttest.ShowsNew) {
+		v.AssertShown("later")
 	}
-	v.Hides("classified")
+	v.AssertNotShown("classified")
 }
 
-func conversationsOfOthersAreHidden(s *fronttest.Scene) {
-	sees(s, "@bob", func(text string) {
-		s.As("bob", fsm.Post{To: fake.Name("carol").Key, Text: "classified"})
-		s.As("carol", fsm.Post{To: fake.Name("bob").Key, Text: "classified"})
-		s.As("bob", fsm.Post{To: fake.Name("alice").Key, Text: text})
+func checkOthersDirectMessagesAreHidden(s *fronttest.Fixture) {
+	assertSeesOnlyPublicText(s, "@bob", func(text string) {
+		s.ApplyAsUser("bob", fsm.Post{To: fake.Name("carol").Key, Text: "classified"})
+		s.ApplyAsUser("carol", fsm.Post{To: fake.Name("bob").Key, Text: "classified"})
+		s.ApplyAsUser("bob", fsm.Post{To: fake.Name("alice").Key, Text: text})
 	})
 }
 
-// The first screen and /mentions show messages of rooms that the user does not look at.
-func listsOfMentionsHideWhatIsHidden(s *fronttest.Scene) {
+// checkMentionListsOmitHiddenText checks the login screen and /mentions, which show messages from rooms other than
+// the current one. Neither may reveal ignored, inaccessible or removed text.
+func checkMentionListsOmitHiddenText(s *fronttest.Fixture) {
 	for _, room := range []string{"dev", "closed"} {
-		s.Joins("bob", room)
-		s.Joins("alice", room)
+		s.JoinRoom("bob", room)
+		s.JoinRoom("alice", room)
 	}
-	s.Joins("bob", "other")
-	s.Joins("carol", "dev")
-	s.As("alice", fsm.SetIgnored{Who: testkey.ID("carol"), On: true})
-	s.Says("carol", "dev", "alice: classified")
-	s.Says("bob", "other", "alice: classified")
-	s.Says("bob", "closed", "alice: classified")
-	s.As("bob", fsm.RoomKick{Room: "#closed", Who: testkey.ID("alice")})
-	s.As("bob", fsm.Amend{Place: "#dev", Of: s.As("bob", fsm.Post{Room: "#dev", Text: "alice: classified"})})
-	s.As("bob", fsm.Amend{Place: "#dev", Of: s.As("bob", fsm.Post{Room: "#dev", Text: "alice: classified"}), Text: "alice: corrected"})
-	s.Joins("alice", "last")
-	v := s.Open(s.Way, s.Connection(), "ops")
-	v.Shows("#dev bob alice: corrected")
-	v.Do(fronttest.CanSay, "/mentions")
-	v.Shows("1 of 1 message for you")
-	v.Hides("classified")
+	s.JoinRoom("bob", "other")
+	s.JoinRoom("carol", "dev")
+	s.ApplyAsUser("alice", fsm.SetIgnored{Who: testkey.ID("carol"), On: true})
+	s.Post("carol", "dev", "alice: classified")
+	s.Post("bob", "other", "alice: classified")
+	s.Post("bob", "closed", "alice: classified")
+	s.ApplyAsUser("bob", fsm.RoomKick{Room: "#closed", Who: testkey.ID("alice")})
+	s.ApplyAsUser("bob", fsm.Amend{Place: "#dev", Of: s.ApplyAsUser("bob", fsm.Post{Room: "#dev", Text: "alice: classified"})})
+	s.ApplyAsUser("bob", fsm.Amend{Place: "#dev", Of: s.ApplyAsUser("bob", fsm.Post{Room: "#dev", Text: "alice: classified"}), Text: "alice: corrected"})
+	s.JoinRoom("alice", "last")
+	v := s.Open(s.Interface, s.MustDial(), "ops")
+	v.AssertShown("#dev bob alice: corrected")
+	v.Do(fronttest.CanPost, "/mentions")
+	v.AssertShown("1 of 1 message for you")
+	v.AssertNotShown("classified")
 }
 
-func ignoredUserIsHidden(s *fronttest.Scene) {
-	s.As("alice", fsm.SetIgnored{Who: testkey.ID("carol"), On: true})
-	sees(s, "ops", func(text string) {
-		s.Says("carol", "ops", "classified")
-		s.Says("bob", "ops", text)
+func checkIgnoredUserIsHidden(s *fronttest.Fixture) {
+	s.ApplyAsUser("alice", fsm.SetIgnored{Who: testkey.ID("carol"), On: true})
+	assertSeesOnlyPublicText(s, "ops", func(text string) {
+		s.Post("carol", "ops", "classified")
+		s.Post("bob", "ops", text)
 	})
 }
 
-func slowModeHolds(s *fronttest.Scene) {
-	s.As("bob", fsm.SetSlow{Room: "#ops", Span: id.Minute})
-	v := s.Ready(s.Way, "ops")
-	v.Do(fronttest.CanSay, "first")
+func checkSlowModeIsEnforced(s *fronttest.Fixture) {
+	s.ApplyAsUser("bob", fsm.SetSlow{Room: "#ops", Span: id.Minute})
+	v := s.PrepareClient(s.Interface, "ops")
+	v.Do(fronttest.CanPost, "first")
 	v.Out.Clear()
-	v.Do(fronttest.CanSay, "second")
-	awaitWebhook(s)
-	if said := s.Said("ops"); !slices.Equal(said, []string{"first"}) {
-		s.Errorf("alice has said %q", said)
+	v.Do(fronttest.CanPost, "second")
+	waitForWebhookResponse(s)
+	if posted := s.AlicePosts("ops"); !slices.Equal(posted, []string{"first"}) {
+		s.Errorf("alice has said %q", posted)
 	}
-	if s.Way.Name != "webhook" {
-		v.Shows("slow mode")
+	if s.Interface.Name != "webhook" {
+		v.AssertShown("slow mode")
 		return
 	}
-	v.Hides("200") // its sender waits, and its log has the reason
-	s.As("bob", fsm.SetSlow{Room: "#ops"})
-	awaitWebhook(s)
-	v.Shows("200")
+	v.AssertNotShown("200") // the HTTP request is still pending, and the webhook logs the reason
+	s.ApplyAsUser("bob", fsm.SetSlow{Room: "#ops"})
+	waitForWebhookResponse(s)
+	v.AssertShown("200")
 }
 
-// A way refuses a text that is too long, or sends all of it in several messages.
-func noMessageIsTooLong(s *fronttest.Scene) {
+// checkMessageLengthLimit checks that an overlong text is either refused or split into several messages without loss.
+func checkMessageLengthLimit(s *fronttest.Fixture) {
 	const limit = 100
-	s.Operate(fronttest.SettingTo(setting.LimitText, limit))
-	v, text := s.Ready(s.Way, "ops"), strings.Repeat("x", limit+1)
-	v.Do(fronttest.CanSay, text)
-	said := s.Said("ops")
-	if len(said) == 0 {
-		v.Shows("100 characters|holds 100")
-	} else if len(said) < 2 || strings.Join(said, "") != text {
-		s.Errorf("alice has said %q: %s", said, v.Text())
+	s.ApplyAdmin(fronttest.SettingCommand(setting.LimitText, limit))
+	v, text := s.PrepareClient(s.Interface, "ops"), strings.Repeat("x", limit+1)
+	v.Do(fronttest.CanPost, text)
+	posted := s.AlicePosts("ops")
+	if len(posted) == 0 {
+		v.AssertShown("100 characters|holds 100")
+	} else if len(posted) < 2 || strings.Join(posted, "") != text {
+		s.Errorf("alice has said %q: %s", posted, v.Text())
 	}
 }
 
-// paced makes requests, of which a burst must be done at once, and one more after each pause.
-func paced(s *fronttest.Scene, burst int, pause time.Duration, request func(n int), done func() int) {
+// assertRateLimited makes burst+2 requests. It checks that the first burst complete immediately, and that one more
+// completes after each pause.
+func assertRateLimited(s *fronttest.Fixture, burst int, pause time.Duration, request func(n int), done func() int) {
 	s.Helper()
 	s.LimitRate()
 	for n := range burst + 2 {
 		request(n)
 	}
-	s.Settle()
+	s.WaitIdle()
 	for want := burst; want <= burst+2; want++ {
 		if got := done(); got != want {
 			s.Fatalf("%d requests are done after %d pauses, want %d", got, want-burst, want)
@@ -779,23 +795,23 @@ func paced(s *fronttest.Scene, burst int, pause time.Duration, request func(n in
 	}
 }
 
-func linesAreLimited(s *fronttest.Scene) {
-	v := s.Ready(s.Way, "ops")
-	paced(s, fronttest.RuleBurst, fronttest.RulePause, func(n int) { v.Request(fronttest.CanSay, fmt.Sprint("line ", n)) }, func() int { return len(s.Said("ops")) })
+func checkPostsAreRateLimited(s *fronttest.Fixture) {
+	v := s.PrepareClient(s.Interface, "ops")
+	assertRateLimited(s, fronttest.RateBurst, fronttest.RateInterval, func(n int) { v.Request(fronttest.CanPost, fmt.Sprint("line ", n)) }, func() int { return len(s.AlicePosts("ops")) })
 }
 
-func roomChangesAreLimited(s *fronttest.Scene, change fronttest.Ability) {
+func checkJoinOrPartIsRateLimited(s *fronttest.Fixture, change fronttest.Ability) {
 	rooms := []string{"north", "east", "south", "west"}
 	for _, room := range rooms {
-		s.Joins("bob", room)
+		s.JoinRoom("bob", room)
 		if change == fronttest.CanPart {
-			s.Joins("alice", room)
+			s.JoinRoom("alice", room)
 		}
 	}
-	v := s.Ready(s.Way, "ops")
-	paced(s, fronttest.RuleBurst, fronttest.RulePause, func(n int) { v.Request(change, rooms[n]) }, func() (changed int) {
+	v := s.PrepareClient(s.Interface, "ops")
+	assertRateLimited(s, fronttest.RateBurst, fronttest.RateInterval, func(n int) { v.Request(change, rooms[n]) }, func() (changed int) {
 		for _, room := range rooms {
-			if s.IsIn(room) == (change == fronttest.CanJoin) {
+			if s.IsAliceInRoom(room) == (change == fronttest.CanJoin) {
 				changed++
 			}
 		}
@@ -803,27 +819,27 @@ func roomChangesAreLimited(s *fronttest.Scene, change fronttest.Ability) {
 	})
 }
 
-func readsAreLimited(s *fronttest.Scene) {
-	s.Says("bob", "ops", "landmark")
-	v, read := s.Ready(s.Way, "ops"), fronttest.CanRead
-	if !s.Way.Has(fronttest.CanRead) {
+func checkReadsAreRateLimited(s *fronttest.Fixture) {
+	s.Post("bob", "ops", "landmark")
+	v, read := s.PrepareClient(s.Interface, "ops"), fronttest.CanRead
+	if !s.Interface.Has(fronttest.CanRead) {
 		read = fronttest.CanList
 	}
 	v.Out.Clear()
-	paced(s, fronttest.RuleReads*fronttest.RuleBurst, fronttest.RulePause/fronttest.RuleReads, func(int) { v.Request(read, "") }, func() int {
-		if s.Way.Has(fronttest.IsRequest) {
+	assertRateLimited(s, fronttest.ReadsPerLine*fronttest.RateBurst, fronttest.RateInterval/fronttest.ReadsPerLine, func(int) { v.Request(read, "") }, func() int {
+		if s.Interface.Has(fronttest.IsBotRequest) {
 			return strings.Count(v.Text(), `"event":"done"`)
-		} else if s.Way.Has(fronttest.StaysOpen) {
+		} else if s.Interface.Has(fronttest.StaysOpen) {
 			return strings.Count(v.Text(), "landmark")
 		}
-		return len(v.Statuses())
+		return len(v.ExitStatuses())
 	})
 }
 
-func startsAreLimited(s *fronttest.Scene) {
-	s.Says("bob", "ops", "landmark")
-	var all []*fronttest.Visit
-	paced(s, fronttest.RuleReads*fronttest.RuleBurst, fronttest.RulePause/fronttest.RuleReads, func(int) { all = append(all, s.Start(s.Way, s.Connection(), "ops")) }, func() (n int) {
+func checkInitialReadsAreRateLimited(s *fronttest.Fixture) {
+	s.Post("bob", "ops", "landmark")
+	var all []*fronttest.Client
+	assertRateLimited(s, fronttest.ReadsPerLine*fronttest.RateBurst, fronttest.RateInterval/fronttest.ReadsPerLine, func(int) { all = append(all, s.Start(s.Interface, s.MustDial(), "ops")) }, func() (n int) {
 		for _, v := range all {
 			n += strings.Count(v.Text(), "landmark")
 		}
@@ -831,58 +847,58 @@ func startsAreLimited(s *fronttest.Scene) {
 	})
 }
 
-func terminalsAndProgramsHaveOneBudgetEach(s *fronttest.Scene) {
-	v := s.Ready(s.Way, "ops")
-	terminal, program := s.Ready(fronttest.WayNamed("terminal"), "ops"), s.Ready(fronttest.WayNamed("send"), "ops")
+func checkTerminalsAndProgramsHaveSeparateRateLimits(s *fronttest.Fixture) {
+	v := s.PrepareClient(s.Interface, "ops")
+	terminal, program := s.PrepareClient(fronttest.InterfaceByName("terminal"), "ops"), s.PrepareClient(fronttest.InterfaceByName("send"), "ops")
 	s.LimitRate()
-	for range fronttest.RuleBurst {
-		v.Do(fronttest.CanSay, "burst")
+	for range fronttest.RateBurst {
+		v.Do(fronttest.CanPost, "burst")
 	}
-	terminal.Do(fronttest.CanSay, "terminal")
-	program.Do(fronttest.CanSay, "program")
+	terminal.Do(fronttest.CanPost, "terminal")
+	program.Do(fronttest.CanPost, "program")
 	want := []string{"terminal"}
-	if s.Way.Has(fronttest.IsTerminal) {
+	if s.Interface.Has(fronttest.IsTerminal) {
 		want = []string{"program"}
 	}
-	if said := s.Said("ops"); !slices.Equal(said, append(slices.Repeat([]string{"burst"}, fronttest.RuleBurst), want...)) {
-		s.Errorf("alice has said %q, want %q after the burst", said, want)
+	if posted := s.AlicePosts("ops"); !slices.Equal(posted, append(slices.Repeat([]string{"burst"}, fronttest.RateBurst), want...)) {
+		s.Errorf("alice has said %q, want %q after the burst", posted, want)
 	}
 }
 
-func sessionIsRecorded(s *fronttest.Scene) {
+func checkSessionAddressIsRecorded(s *fronttest.Fixture) {
 	var addresses []string
-	s.World.Mu.Lock()
-	s.World.Observe = func(st *fsm.State, _ []turn.Event) {
+	s.Cluster.Mu.Lock()
+	s.Cluster.Observe = func(st *fsm.State, _ []turn.Event) {
 		for _, l := range st.Origins().Of(testkey.ID("alice")).Logins {
 			if _, open := st.Lease().Session(l.Session); open {
 				addresses = append(addresses, l.Address)
 			}
 		}
 	}
-	s.World.Mu.Unlock()
-	s.Open(s.Way, s.Connection(), "ops")
+	s.Cluster.Mu.Unlock()
+	s.Open(s.Interface, s.MustDial(), "ops")
 	if len(addresses) == 0 || !strings.Contains(addresses[0], fronttest.AliceAddress) {
 		s.Errorf("the addresses of sessions are %q", addresses)
 	}
 }
 
-func linesAreCounted(s *fronttest.Scene) {
-	v := s.Ready(s.Way, "ops")
-	v.Do(fronttest.CanSay, "first")
-	v.Do(fronttest.CanSay, "second")
-	roomMute.take(s)
-	v.Do(fronttest.CanSay, "refused")
+func checkPostsAreCounted(s *fronttest.Fixture) {
+	v := s.PrepareClient(s.Interface, "ops")
+	v.Do(fronttest.CanPost, "first")
+	v.Do(fronttest.CanPost, "second")
+	roomMute.apply(s)
+	v.Do(fronttest.CanPost, "refused")
 	if n := s.Srv.Counts().LinesSaid; n != 2 {
 		s.Errorf("%d lines are counted", n)
 	}
 }
 
-func sessionsAreCounted(s *fronttest.Scene) {
-	s.Open(s.Way, s.Connection(), "ops")
-	userBan.take(s)
-	s.Settle()
+func checkSessionsAreCounted(s *fronttest.Fixture) {
+	s.Open(s.Interface, s.MustDial(), "ops")
+	userBan.apply(s)
+	s.WaitIdle()
 	want := int64(0)
-	if s.Way.Has(fronttest.HasSession) {
+	if s.Interface.Has(fronttest.HasSession) {
 		want = 1
 	}
 	if c := s.Srv.Counts(); c.SessionsBegun != want || c.SessionsEnded != want {
@@ -890,60 +906,60 @@ func sessionsAreCounted(s *fronttest.Scene) {
 	}
 }
 
-func refusalIsCounted(s *fronttest.Scene) {
-	for i, m := range []measure{allowlistOn, networkBan, userBan} {
-		m.take(s)
-		s.Try("ops").HasEnded(1, m.reason)
+func checkRefusalsAreCounted(s *fronttest.Fixture) {
+	for i, m := range []restriction{allowlistOn, networkBan, userBan} {
+		m.apply(s)
+		s.TryOpen("ops").AssertExited(1, m.reason)
 		if n := s.Srv.Counts().TurnedAway; n != int64(i+1) {
 			s.Errorf("%d of %d refusals are counted", n, i+1)
 		}
 	}
 }
 
-func shortHistoryIsReported(s *fronttest.Scene) {
-	s.World.Log.Archive.Fail(archival.ErrNone)
-	s.Overflow()
-	read(s, "ops").Shows("skipped|missing", "line 29")
+func checkTruncatedHistoryIsReported(s *fronttest.Fixture) {
+	s.Cluster.Log.Archive.Fail(archival.ErrNone)
+	s.OverflowHistory()
+	openAndReadHistory(s, "ops").AssertShown("skipped|missing", "line 29")
 }
 
-func lostEventsAreReported(s *fronttest.Scene) {
-	v := s.Open(s.Way, s.Connection(), "ops")
-	s.World.Log.Archive.Fail(archival.ErrIncomplete) // as after a snapshot
-	s.Overflow()
-	if s.Way.Has(fronttest.IsBridge) {
-		s.Wait(25 * time.Second) // it first looks for a node that has the messages
+func checkLostEventsAreReported(s *fronttest.Fixture) {
+	v := s.Open(s.Interface, s.MustDial(), "ops")
+	s.Cluster.Log.Archive.Fail(archival.ErrIncomplete) // as after a snapshot
+	s.OverflowHistory()
+	if s.Interface.Has(fronttest.IsBridge) {
+		s.Wait(25 * time.Second) // a bridge first looks for another node that has the messages
 	}
-	v.Shows("skipped|missing")
-	works(v, "ops")
+	v.AssertShown("skipped|missing")
+	assertClientWorks(v, "ops")
 }
 
-func lostMajorityIsReported(s *fronttest.Scene) {
-	v := s.Open(s.Way, s.Connection(), "ops")
+func checkQuorumLossIsReported(s *fronttest.Fixture) {
+	v := s.Open(s.Interface, s.MustDial(), "ops")
 	s.SetMajority(false)
 	s.Wait(10 * time.Second)
-	v.Shows("majority")
+	v.AssertShown("majority")
 	v.Out.Clear()
 	s.SetMajority(true)
-	v.Hides("no majority")
-	if !s.Way.Has(fronttest.MovesOn) {
-		v.Shows("serving|majority again|NOTICE . :Connected to n1 again")
+	v.AssertNotShown("no majority")
+	if !s.Interface.Has(fronttest.FailsOver) {
+		v.AssertShown("serving|majority again|NOTICE . :Connected to n1 again")
 	}
-	works(v, "ops")
+	assertClientWorks(v, "ops")
 }
 
-func followerOfMentionsMovesOn(s *fronttest.Scene) {
-	v := s.Open(s.Way, s.Connection(), "ops")
+func checkMentionsStreamExitsAfterLongQuorumLoss(s *fronttest.Fixture) {
+	v := s.Open(s.Interface, s.MustDial(), "ops")
 	s.SetMajority(false)
 	s.Wait(25 * time.Second)
-	v.HasEnded(3, "another node")
+	v.AssertExited(3, "another node")
 }
 
-func missingMajorityIsReported(s *fronttest.Scene) {
+func checkMissingQuorumIsReportedAtStart(s *fronttest.Fixture) {
 	s.SetMajority(false)
-	v := s.Try("ops")
+	v := s.TryOpen("ops")
 	s.Wait(15 * time.Second)
-	v.Shows("majority|no answer from the other nodes")
-	if s.Way.Has(fronttest.HasSession) && !s.Way.Has(fronttest.StaysOpen) {
-		v.HasEnded(3, "")
+	v.AssertShown("majority|no answer from the other nodes")
+	if s.Interface.Has(fronttest.HasSession) && !s.Interface.Has(fronttest.StaysOpen) {
+		v.AssertExited(3, "")
 	}
 }

@@ -15,44 +15,44 @@ import (
 	"moniker/sshfront/internal/testkey"
 )
 
-// hereIsLimited is a rule for every way in.
-func hereIsLimited(s *fronttest.Scene) {
-	s.Operate(fronttest.SettingTo(setting.HereInterval, int64(id.Hour)))
-	v := s.Ready(s.Way, "ops")
+// checkHereMentionIsRateLimited checks that a second @here within the configured interval alerts no users.
+func checkHereMentionIsRateLimited(s *fronttest.Fixture) {
+	s.ApplyAdmin(fronttest.SettingCommand(setting.HereInterval, int64(id.Hour)))
+	v := s.PrepareClient(s.Interface, "ops")
 	here, answer := "@here", "alerted nobody, because it was used"
-	if s.Way.Has(fronttest.OnlyPosts) { // senders compare the answer with Slack's
+	if s.Interface.Has(fronttest.OnlyPosts) { // webhook senders expect exactly the response that Slack gives
 		here, answer = "<!here>", "200 ok 200 ok"
 	}
-	v.Do(fronttest.CanSay, here+" first")
-	v.Do(fronttest.CanSay, here+" second")
-	v.Shows(answer)
-	s.World.N1.View(func(st *fsm.State) {
+	v.Do(fronttest.CanPost, here+" first")
+	v.Do(fronttest.CanPost, here+" second")
+	v.AssertShown(answer)
+	s.Cluster.N1.View(func(st *fsm.State) {
 		if last := st.History().Last("#ops", 2); !last[0].Here || last[1].Here {
 			s.Errorf("%+v", last)
 		}
 	})
 }
 
-// The rules of TestEveryWayInKeepsEveryRule about who may write where.
+// The following rules of TestEveryInterfaceEnforcesEveryRule cover who may post where.
 
-func readOnlyRoomIsListed(s *fronttest.Scene) {
-	readOnlyRoom.take(s)
-	v := s.Ready(s.Way, "spare")
+func checkRoomListShowsReadOnlyFlag(s *fronttest.Fixture) {
+	readOnlyRoom.apply(s)
+	v := s.PrepareClient(s.Interface, "spare")
 	v.Do(fronttest.CanList, "")
-	v.Shows(`#ops +in, read-only|#ops","members":[^}]*"read_only":true`)
+	v.AssertShown(`#ops +in, read-only|#ops","members":[^}]*"read_only":true`)
 }
 
-func privateMessagesCanBeLimited(s *fronttest.Scene) {
+func checkDirectMessagesCanBeRestricted(s *fronttest.Fixture) {
 	for takes, reason := range map[string]string{profile.Registered: `registered\s+users`, profile.Known: `users\s+they\s+know`} {
-		s.As("bob", fsm.SetOwn{Name: profile.Private, Value: takes})
-		v := s.Ready(s.Way, "@bob")
-		v.Do(fronttest.CanSay, "forbidden")
-		v.Shows(reason)
+		s.ApplyAsUser("bob", fsm.SetOwn{Name: profile.Private, Value: takes})
+		v := s.PrepareClient(s.Interface, "@bob")
+		v.Do(fronttest.CanPost, "forbidden")
+		v.AssertShown(reason)
 	}
-	s.As("bob", fsm.Post{To: fake.Name("alice").Key, Text: "question"})
-	s.Ready(s.Way, "@bob").Do(fronttest.CanSay, "answer")
+	s.ApplyAsUser("bob", fsm.Post{To: fake.Name("alice").Key, Text: "question"})
+	s.PrepareClient(s.Interface, "@bob").Do(fronttest.CanPost, "answer")
 	var kept []history.Message
-	s.World.N1.View(func(st *fsm.State) {
+	s.Cluster.N1.View(func(st *fsm.State) {
 		kept = slices.Clone(st.History().Last(room.Conversation(testkey.ID("alice"), testkey.ID("bob")), 9))
 	})
 	if len(kept) != 2 || kept[1].Text != "answer" {
@@ -60,36 +60,36 @@ func privateMessagesCanBeLimited(s *fronttest.Scene) {
 	}
 }
 
-func mutedUserDoesNotTalkThroughTheirName(s *fronttest.Scene) {
-	v := s.Open(s.Way, s.Connection(), "ops")
-	s.As("bob", fsm.RoomBan{Room: "#ops", What: ban.Mute, Who: testkey.ID("carol")})
-	s.As("carol", fsm.SetAway{Away: true, Text: "rude reason"})
-	s.As("carol", fsm.SetOwn{Name: profile.Bio, Value: "rude bio"})
+func checkMuteCannotBeEvadedViaNicknameOrProfile(s *fronttest.Fixture) {
+	v := s.Open(s.Interface, s.MustDial(), "ops")
+	s.ApplyAsUser("bob", fsm.RoomBan{Room: "#ops", What: ban.Mute, Who: testkey.ID("carol")})
+	s.ApplyAsUser("carol", fsm.SetAway{Away: true, Text: "rude reason"})
+	s.ApplyAsUser("carol", fsm.SetOwn{Name: profile.Bio, Value: "rude bio"})
 	v.Input("/whois carol\ncarol: are you there\n")
-	s.Settle()
-	v.Shows("away")
+	s.WaitIdle()
+	v.AssertShown("away")
 
-	s.Operate(fsm.Claim{Session: s.Others["carol"], Nick: fake.Name("rude-words")})
+	s.ApplyAdmin(fsm.Claim{Session: s.Others["carol"], Nick: fake.Name("rude-words")})
 	s.Others["rude-words"] = s.Others["carol"]
-	s.As("rude-words", fsm.Part{Room: "#ops"})
-	s.Settle()
-	s.Joins("rude-words", "ops")
-	s.Settle()
-	s.Says("bob", "ops", "landmark")
-	s.Wait(fronttest.RulePause)
-	v.Shows("landmark")
-	v.Hides("rude")
+	s.ApplyAsUser("rude-words", fsm.Part{Room: "#ops"})
+	s.WaitIdle()
+	s.JoinRoom("rude-words", "ops")
+	s.WaitIdle()
+	s.Post("bob", "ops", "landmark")
+	s.Wait(fronttest.RateInterval)
+	v.AssertShown("landmark")
+	v.AssertNotShown("rude")
 
-	s.As("bob", fsm.RoomUnban{Room: "#ops", What: ban.Mute, Who: testkey.ID("carol")})
-	s.Operate(fsm.Claim{Session: s.Others["carol"], Nick: fake.Name("carol")})
-	s.Settle()
-	v.Shows("is now carol")
+	s.ApplyAsUser("bob", fsm.RoomUnban{Room: "#ops", What: ban.Mute, Who: testkey.ID("carol")})
+	s.ApplyAdmin(fsm.Claim{Session: s.Others["carol"], Nick: fake.Name("carol")})
+	s.WaitIdle()
+	v.AssertShown("is now carol")
 }
 
-func bannedUserLearnsTheEnd(s *fronttest.Scene) {
-	v := s.Open(s.Way, s.Connection(), "ops")
-	s.As("bob", fsm.RoomBan{Room: "#ops", What: ban.Out, Who: testkey.ID("alice"), For: id.Hour, Reason: "spam"})
-	s.Settle()
-	v.Shows(`banned from #ops by bob for 1 h( more)?: spam|"event":"banned".*"reason":"spam","for_ms":3600000|NOTICE #ops :You are banned from #ops for 1h0m0s by bob: spam`)
-	v.Hides("kicked")
+func checkBannedUserSeesBanDuration(s *fronttest.Fixture) {
+	v := s.Open(s.Interface, s.MustDial(), "ops")
+	s.ApplyAsUser("bob", fsm.RoomBan{Room: "#ops", What: ban.Out, Who: testkey.ID("alice"), For: id.Hour, Reason: "spam"})
+	s.WaitIdle()
+	v.AssertShown(`banned from #ops by bob for 1 h( more)?: spam|"event":"banned".*"reason":"spam","for_ms":3600000|NOTICE #ops :You are banned from #ops for 1h0m0s by bob: spam`)
+	v.AssertNotShown("kicked")
 }

@@ -11,15 +11,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/internal/fronttest"
-	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/scheduler"
 	"moniker/sshfront/internal/scheduler/schedulertest"
 	"moniker/sshfront/record"
 )
 
-// waitsForItsTurn checks that an act has its effect only when the scheduler runs.
-func waitsForItsTurn(s *fronttest.Scene, act func(), hasEffect func() bool) {
+// assertWaitsForScheduler checks that an action takes effect only once the scheduler runs.
+func assertWaitsForScheduler(s *fronttest.Fixture, act func(), hasEffect func() bool) {
 	s.Helper()
 	resume := schedulertest.Stall(s.Srv.Scheduler)
 	act()
@@ -44,72 +44,72 @@ func (c readCounter) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func countReads(s *fronttest.Scene) *atomic.Int64 {
+func countReads(s *fronttest.Fixture) *atomic.Int64 {
 	bytes := new(atomic.Int64)
 	s.Wrap = func(c net.Conn) net.Conn { return readCounter{c, bytes} }
 	return bytes
 }
 
-func TestWorkOfClientsWaitsForTheScheduler(t *testing.T) {
-	for name, test := range map[string]func(*fronttest.Scene){
-		"a handshake": func(s *fronttest.Scene) {
+func TestClientWorkWaitsForScheduler(t *testing.T) {
+	for name, test := range map[string]func(*fronttest.Fixture){
+		"a handshake": func(s *fronttest.Fixture) {
 			bytes := countReads(s)
-			waitsForItsTurn(s, func() { go s.Connection() }, func() bool { return bytes.Load() > 0 })
+			assertWaitsForScheduler(s, func() { go s.MustDial() }, func() bool { return bytes.Load() > 0 })
 		},
-		"a message": func(s *fronttest.Scene) {
-			v := s.Try("ops")
-			waitsForItsTurn(s, func() { s.Says("bob", "ops", "news") }, func() bool { return strings.Contains(v.Text(), "news") })
+		"a message": func(s *fronttest.Fixture) {
+			v := s.TryOpen("ops")
+			assertWaitsForScheduler(s, func() { s.Post("bob", "ops", "news") }, func() bool { return strings.Contains(v.Text(), "news") })
 		},
-		"a key": func(s *fronttest.Scene) {
-			v := s.Try("ops")
-			waitsForItsTurn(s, func() { v.Input("typed") }, func() bool { return strings.Contains(v.Text(), "typed") })
+		"a key": func(s *fronttest.Fixture) {
+			v := s.TryOpen("ops")
+			assertWaitsForScheduler(s, func() { v.Input("typed") }, func() bool { return strings.Contains(v.Text(), "typed") })
 		},
-		"a request of a bot": func(s *fronttest.Scene) {
-			v := s.Ready(fronttest.WayNamed("bot"), "ops")
-			waitsForItsTurn(s, func() { v.Request(fronttest.CanSay, "beep") }, func() bool { return slices.Contains(s.Said("ops"), "beep") })
+		"a request of a bot": func(s *fronttest.Fixture) {
+			v := s.PrepareClient(fronttest.InterfaceByName("bot"), "ops")
+			assertWaitsForScheduler(s, func() { v.Request(fronttest.CanPost, "beep") }, func() bool { return slices.Contains(s.AlicePosts("ops"), "beep") })
 		},
-		"a late keepalive, which ends no session": func(s *fronttest.Scene) {
+		"a late keepalive, which ends no session": func(s *fronttest.Fixture) {
 			bytes := countReads(s)
-			v := s.Try("ops")
+			v := s.TryOpen("ops")
 			bytes.Store(0)
-			waitsForItsTurn(s, func() { s.Wait(20 * time.Second) }, func() bool { return bytes.Load() > 0 })
-			s.Settle()
-			v.IsOpen()
+			assertWaitsForScheduler(s, func() { s.Wait(20 * time.Second) }, func() bool { return bytes.Load() > 0 })
+			s.WaitIdle()
+			v.AssertRunning()
 		},
-		"a lost link": func(s *fronttest.Scene) {
-			c := s.Connection()
-			s.Open(s.Way, c, "ops")
-			waitsForItsTurn(s, func() { c.Close() }, func() bool { return len(s.Sessions()) == 0 })
+		"a lost link": func(s *fronttest.Fixture) {
+			c := s.MustDial()
+			s.Open(s.Interface, c, "ops")
+			assertWaitsForScheduler(s, func() { c.Close() }, func() bool { return len(s.Sessions()) == 0 })
 		},
 	} {
-		t.Run(name, func(t *testing.T) { fronttest.InScene(t, test) })
+		t.Run(name, func(t *testing.T) { fronttest.WithFixture(t, test) })
 	}
 }
 
-func TestKeyDoesNotWaitForACrowdInAnotherRoom(t *testing.T) {
-	fronttest.InScene(t, func(s *fronttest.Scene) {
-		v := s.Try("ops")
+func TestKeystrokeIsNotDelayedByBacklogInAnotherRoom(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		v := s.TryOpen("ops")
 		resume := schedulertest.Stall(s.Srv.Scheduler)
 		last := make(chan struct{})
 		defer close(last)
 		crowd := append(slices.Repeat([]func(){func() {}}, 100*runtime.GOMAXPROCS(0)), func() { <-last })
-		for _, queue := range []string{"#lobby", scheduler.Shared} {
+		for _, queue := range []string{"#lobby", scheduler.SharedQueue} {
 			s.Srv.Scheduler.Wake(scheduler.Input, queue, crowd...)
 		}
 		v.Input("typed")
 		synctest.Wait()
 		resume()
 		synctest.Wait()
-		v.Shows("typed")
+		v.AssertShown("typed")
 	})
 }
 
-func TestSearchesForMentionsWaitForThoseOfOthers(t *testing.T) {
-	fronttest.InScene(t, func(s *fronttest.Scene) {
-		noise := func() { // more than one step reads, and less than two
+func TestMentionScansQueueBehindOtherScans(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		noise := func() { // posts enough text to need between one and two scan steps
 			const size = 1000
-			for range past.DefaultWork / size * 5 / 4 {
-				s.Says("bob", "ops", strings.Repeat("x", size))
+			for range chathistory.DefaultWork / size * 5 / 4 {
+				s.Post("bob", "ops", strings.Repeat("x", size))
 			}
 		}
 		othersScanForAMinute := func() {
@@ -117,52 +117,52 @@ func TestSearchesForMentionsWaitForThoseOfOthers(t *testing.T) {
 			}
 		}
 		noise()
-		s.Says("bob", "ops", "alice: the needle")
+		s.Post("bob", "ops", "alice: the needle")
 		noise()
 
 		othersScanForAMinute()
-		command := s.Command("mentions --after " + record.ID(s.Old).String())
-		terminal := s.Try("ops")
+		command := s.RunCommand("mentions --after " + record.ID(s.Old).String())
+		terminal := s.TryOpen("ops")
 		s.Wait(50 * time.Second)
-		command.Hides("needle")
+		command.AssertNotShown("needle")
 
 		othersScanForAMinute()
 		s.Wait(50 * time.Second)
-		command.Shows("needle")
-		terminal.Hides("needle")
+		command.AssertShown("needle")
+		terminal.AssertNotShown("needle")
 		s.Wait(20 * time.Second)
-		terminal.Shows("needle")
+		terminal.AssertShown("needle")
 	})
 }
 
-func TestLineTypedWhileTheLoginWaitsGoesToNoUnseenRoom(t *testing.T) {
-	fronttest.InScene(t, func(s *fronttest.Scene) {
-		c := s.Connection()
+func TestLineTypedDuringDelayedLoginIsNotPosted(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		c := s.MustDial()
 		resume := schedulertest.Stall(s.Srv.Scheduler)
-		v := &fronttest.Visit{Scene: s, Way: s.Way}
-		s.Way.Connect(v, c)
-		s.Settle()
+		v := &fronttest.Client{Fixture: s, Interface: s.Interface}
+		s.Interface.Connect(v, c)
+		s.WaitIdle()
 		v.Input("secret\n")
-		s.Settle()
+		s.WaitIdle()
 		resume()
-		s.Settle()
-		v.Shows("secret")
-		if said := slices.Concat(s.Said("lobby"), s.Said("ops"), s.Said("spare")); len(said) > 0 {
+		s.WaitIdle()
+		v.AssertShown("secret")
+		if said := slices.Concat(s.AlicePosts("lobby"), s.AlicePosts("ops"), s.AlicePosts("spare")); len(said) > 0 {
 			s.Errorf("alice has said %q", said)
 		}
 	})
 }
 
-func TestTailShowsAllPagesThatHaveGathered(t *testing.T) {
-	fronttest.InScene(t, func(s *fronttest.Scene) {
+func TestTailShowsEntireMultiPageBacklog(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		const lines = 1500
-		tail := s.Command("tail -f ops")
+		tail := s.RunCommand("tail -f ops")
 		resume := schedulertest.Stall(s.Srv.Scheduler)
 		for i := range lines {
-			s.Says("bob", "ops", fmt.Sprintf("line %d.", i))
+			s.Post("bob", "ops", fmt.Sprintf("line %d.", i))
 		}
 		resume()
 		synctest.Wait()
-		tail.ShowsLines(0, lines)
+		tail.AssertNumberedLines(0, lines)
 	})
 }

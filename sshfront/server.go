@@ -22,15 +22,15 @@ import (
 	"moniker/sshfront/session"
 )
 
-// headerTime is how long a load balancer has for its PROXY header. It is enough for TCP to send a lost
-// packet again.
-const headerTime = 5 * time.Second
+// proxyHeaderTimeout is how long a load balancer has to send its PROXY header. It is long enough for TCP to
+// retransmit a lost packet.
+const proxyHeaderTimeout = 5 * time.Second
 
-// withheld is the part of its allowance that a connection gets only when it has authenticated. The rest is
-// enough for an ordinary handshake.
-const withheld = budget.Allowance - 128<<10
+// withheldAllowance is the part of a connection's memory allowance that is available only after authentication. The
+// remainder is enough for an ordinary handshake.
+const withheldAllowance = budget.Allowance - 128<<10
 
-// How many open files a node needs beside those of SSH clients.
+// minNodeFiles and maxNodeFiles bound the number of file descriptors reserved for the node's own use.
 const minNodeFiles, maxNodeFiles = 128, 1024
 
 // Server accepts SSH connections. Its methods are safe for concurrent use.
@@ -41,17 +41,17 @@ type Server struct {
 	gate   *gate.Gate
 	memory *budget.Node
 	counts counters
-	open   connections
+	open   connSet
 
 	balancers       []netip.Prefix
 	hostKeys        func() []ssh.Signer
 	hostKeysChanged <-chan struct{}
 
-	sockets int // for admitted connections; zero: any number
-	refused lingering
+	sockets int // max sockets for admitted connections; zero means no limit
+	refused lingeringConns
 }
 
-// New returns a server with a valid Config.
+// New returns a server, or an error if cfg is invalid.
 func New(cfg Config) (*Server, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -61,26 +61,26 @@ func New(cfg Config) (*Server, error) {
 		balancers:       cfg.ProxyFrom,
 		hostKeysChanged: cfg.HostKeysChanged,
 	}
-	s.sockets, s.refused.limit = shareFiles(cfg.OpenFiles)
+	s.sockets, s.refused.limit = splitFileLimit(cfg.OpenFiles)
 	s.gate = gate.New(s.admissionLimits)
 	s.gate.Scheduler = s.Scheduler
 	s.memory = budget.NewNode(cmp.Or(cfg.ClientMemory, defaultClientMemory))
 	return s, nil
 }
 
-// shareFiles returns how many of a process's open files are for admitted connections, and how many for
-// refused ones. The rest is the node's, so that no crowd keeps it from its disk or from other nodes.
-func shareFiles(files int) (admitted, refused int) {
+// splitFileLimit divides the process's open file limit between admitted and refused connections. The remainder is
+// reserved, so that a flood of clients cannot cut the node off from its disk or its peers.
+func splitFileLimit(files int) (admitted, refused int) {
 	if files == 0 {
-		return 0, maxRefusals
+		return 0, maxLingeringConns
 	}
-	refused = min(max(files/8, 1), maxRefusals)
+	refused = min(max(files/8, 1), maxLingeringConns)
 	return max(files-refused-min(max(files/4, minNodeFiles), maxNodeFiles), 1), refused
 }
 
-// Serve accepts connections from ln until ctx ends. Then it closes ln, notifies the users, detaches
-// their sessions, and returns nil after all its goroutines, within about Limits.Goodbye. It
-// returns an error if ln fails for good before that.
+// Serve accepts connections from ln until ctx ends. It then closes ln, notifies the users, detaches their sessions,
+// and returns nil once all its goroutines have exited, within about Limits.Goodbye. It returns an error if ln fails
+// permanently before ctx ends.
 func (s *Server) Serve(ctx context.Context, ln net.Listener) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -90,14 +90,14 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener) error {
 	defer wg.Wait()
 	defer cancel()
 	wg.Go(func() { s.enforceBans(ctx) })
-	wg.Go(func() { s.followHostKeys(ctx) })
+	wg.Go(func() { s.watchHostKeys(ctx) })
 	for pause := time.Duration(0); ; {
 		nc, err := ln.Accept()
 		switch {
 		case err == nil:
 			pause = 0
 			if s.isBalancer(nc.RemoteAddr()) {
-				s.awaitHeader(ctx, &wg, nc)
+				s.admitProxied(ctx, &wg, nc)
 			} else {
 				s.admit(ctx, &wg, nc)
 			}
@@ -105,16 +105,16 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener) error {
 			return nil
 		case errors.Is(err, net.ErrClosed):
 			return fmt.Errorf("ssh on %s: %w", ln.Addr(), err)
-		default: // such as too many open files, which may pass
+		default: // a possibly temporary error, such as too many open files
 			pause = min(max(2*pause, 5*time.Millisecond), time.Second)
 			s.Logger.Warn("cannot accept a connection", "error", err, "again in", pause)
-			wait(ctx, pause)
+			sleepContext(ctx, pause)
 		}
 	}
 }
 
-// followHostKeys passes changes of the host keys on to all connections, until ctx ends.
-func (s *Server) followHostKeys(ctx context.Context) {
+// watchHostKeys notifies all connections whenever the host keys change, until ctx ends.
+func (s *Server) watchHostKeys(ctx context.Context) {
 	for {
 		select {
 		case <-s.hostKeysChanged:
@@ -127,7 +127,7 @@ func (s *Server) followHostKeys(ctx context.Context) {
 	}
 }
 
-// admissionLimits returns the settings of the gate.
+// admissionLimits returns the gate's limits according to the current cluster settings.
 func (s *Server) admissionLimits() (l gate.Limits) {
 	s.View(func(st *fsm.State) {
 		get := func(name setting.Name) int { return int(st.Settings().Get(name)) }
@@ -144,20 +144,20 @@ func (s *Server) isBalancer(addr net.Addr) bool {
 	return slices.ContainsFunc(s.balancers, func(p netip.Prefix) bool { return p.Contains(ip) })
 }
 
-// awaitHeader has a goroutine read the PROXY header of a load balancer's connection, and then admits
-// the connection as one of the client. It counts as unauthenticated meanwhile.
-func (s *Server) awaitHeader(ctx context.Context, wg *sync.WaitGroup, nc net.Conn) {
-	ours, end := context.WithCancelCause(ctx)
-	admitted, why, limits := s.gate.AdmitBalancer(gate.SourceOf(nc.RemoteAddr()), func() { end(errGaveWay) })
-	if why != 0 {
+// admitProxied reads the PROXY header of a load balancer's connection in a goroutine, and then admits the connection
+// under the client's address. The connection counts as unauthenticated while the header is being read.
+func (s *Server) admitProxied(ctx context.Context, wg *sync.WaitGroup, nc net.Conn) {
+	connCtx, end := context.WithCancelCause(ctx)
+	admitted, reason, limits := s.gate.AdmitBalancer(gate.SourceOf(nc.RemoteAddr()), func() { end(errEvicted) })
+	if reason != 0 {
 		end(nil)
-		s.refuse(ctx, wg, nc, why, limits)
+		s.refuse(ctx, wg, nc, reason, limits)
 		return
 	}
 	wg.Go(func() {
 		defer end(nil)
-		_ = nc.SetDeadline(time.Now().Add(min(headerTime, s.Limits.Handshake))) // if it fails, so does the read
-		unhook := context.AfterFunc(ours, func() { _ = nc.SetReadDeadline(time.Now()) })
+		_ = nc.SetDeadline(time.Now().Add(min(proxyHeaderTimeout, s.Limits.Handshake))) // if it fails, so does the read
+		unhook := context.AfterFunc(connCtx, func() { _ = nc.SetReadDeadline(time.Now()) })
 		client, err := proxy.Read(nc)
 		s.gate.Leave(admitted)
 		switch {
@@ -165,7 +165,7 @@ func (s *Server) awaitHeader(ctx context.Context, wg *sync.WaitGroup, nc net.Con
 			nc.Close()
 		case !unhook():
 			s.sendAndClose(ctx, wg, nc, append([]byte(version+"\r\n"), s.retryPacket()...))
-			s.handshakeFailed(ctx, nc, fmt.Errorf("its PROXY header was not read yet: %w", errGaveWay))
+			s.recordHandshakeFailure(ctx, nc, fmt.Errorf("its PROXY header was not read yet: %w", errEvicted))
 		case errors.Is(err, proxy.ErrClosed): // a health check
 			nc.Close()
 		case err != nil:
@@ -176,52 +176,53 @@ func (s *Server) awaitHeader(ctx context.Context, wg *sync.WaitGroup, nc net.Con
 	})
 }
 
-// admit gives a connection its goroutines, if the gate admits it.
+// admit asks the gate to admit a connection. It then either refuses the connection or starts goroutines that
+// authenticate and serve it.
 func (s *Server) admit(ctx context.Context, wg *sync.WaitGroup, nc net.Conn) {
-	ours, end := context.WithCancelCause(ctx)
-	admitted, why, limits := s.gate.Admit(gate.SourceOf(nc.RemoteAddr()), func() { end(errGaveWay) })
-	if why != 0 {
+	connCtx, end := context.WithCancelCause(ctx)
+	admitted, reason, limits := s.gate.Admit(gate.SourceOf(nc.RemoteAddr()), func() { end(errEvicted) })
+	if reason != 0 {
 		end(nil)
-		s.refuse(ctx, wg, nc, why, limits)
+		s.refuse(ctx, wg, nc, reason, limits)
 		return
 	}
 	s.counts.accepted.Add(1)
 	setTCPTimeouts(nc, s.tcpTimeout())
-	var proven atomic.Pointer[conn]
+	var authenticated atomic.Pointer[conn]
 	var account *budget.Account
-	account = s.memory.Open(func(why budget.Reason, held int64) {
-		if c := proven.Load(); c != nil {
-			c.shed(why, held)
+	account = s.memory.Open(func(reason budget.Reason, held int64) {
+		if c := authenticated.Load(); c != nil {
+			c.shedChannels(reason, held)
 			return
 		}
-		s.overBudget(why, held, "from", nc.RemoteAddr())
+		s.recordOverBudget(reason, held, "from", nc.RemoteAddr())
 		nc.Close()
 		account.Close()
 	})
 	wg.Go(func() {
-		account.Keep(withheld)
-		c, err := s.handshake(ours, nc, admitted, account)
-		account.Keep(-withheld)
+		account.Charge(withheldAllowance)
+		c, err := s.handshake(connCtx, nc, admitted, account)
+		account.Charge(-withheldAllowance)
 		end(nil)
 		if err != nil {
 			account.Close()
 			s.gate.Leave(admitted)
 			switch {
 			case errors.Is(err, gate.ErrProxyHeader):
-				s.refuseHeader(ctx, wg, nc)
+				s.refuseUnexpectedHeader(ctx, wg, nc)
 				return
 			case errors.Is(err, errRetryLater):
 				s.sendAndClose(ctx, wg, nc, s.retryPacket())
 			default:
 				nc.Close()
 			}
-			s.handshakeFailed(ctx, nc, err)
+			s.recordHandshakeFailure(ctx, nc, err)
 			return
 		}
-		proven.Store(c)
-		s.counts.proven.Add(1)
-		// This is another goroutine, because a handshake needs a large stack that an
-		// idle connection must not keep.
+		authenticated.Store(c)
+		s.counts.authenticated.Add(1)
+		// Serve in a new goroutine, because the handshake grows a large stack that an idle connection should not
+		// retain.
 		wg.Go(func() {
 			defer s.gate.Leave(admitted)
 			defer account.Close()
@@ -230,8 +231,8 @@ func (s *Server) admit(ctx context.Context, wg *sync.WaitGroup, nc net.Conn) {
 	})
 }
 
-// wait waits for d or the end of ctx.
-func wait(ctx context.Context, d time.Duration) {
+// sleepContext sleeps for d or until ctx ends.
+func sleepContext(ctx context.Context, d time.Duration) {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {

@@ -29,19 +29,19 @@ func (c silentConn) SendRequest(string, bool, []byte) (bool, []byte, error) {
 	return false, nil, context.Canceled
 }
 
-type closingNetwork struct {
+type closeNotifyingConn struct {
 	net.Conn
 	ended chan struct{}
 }
 
-func (n closingNetwork) RemoteAddr() net.Addr { return nil }
+func (n closeNotifyingConn) RemoteAddr() net.Addr { return nil }
 
-func (n closingNetwork) Close() error {
+func (n closeNotifyingConn) Close() error {
 	close(n.ended)
 	return nil
 }
 
-func TestSilentClientIsAskedBeforeItIsDropped(t *testing.T) {
+func TestSilentClientGetsKeepaliveBeforeBeingDropped(t *testing.T) {
 	for _, misses := range []int64{1, 2, 3} {
 		synctest.Test(t, func(t *testing.T) {
 			w := fakecluster.New(t)
@@ -54,14 +54,14 @@ func TestSilentClientIsAskedBeforeItIsDropped(t *testing.T) {
 			ended := make(chan struct{})
 			client := silentConn{asked: make(chan struct{}), ended: ended}
 			c := &conn{
-				srv: srv, net: closingNetwork{ended: ended}, ssh: &ssh.ServerConn{Conn: client}, began: time.Now(),
+				srv: srv, net: closeNotifyingConn{ended: ended}, ssh: &ssh.ServerConn{Conn: client}, began: time.Now(),
 				key: id.Fingerprint(testkey.ID("alice")), probe: make(chan struct{}, 1),
 			}
-			go c.keepalive(t.Context())
+			go c.startKeepalive(t.Context())
 			<-client.asked
-			asked := c.silence()
+			asked := c.silenceDuration()
 			<-ended
-			if gone, limit := c.silence(), time.Duration(misses)*3*time.Second; asked >= limit || gone != limit {
+			if gone, limit := c.silenceDuration(), time.Duration(misses)*3*time.Second; asked >= limit || gone != limit {
 				t.Errorf("%d misses: asked after %v, given up after %v", misses, asked, gone)
 			}
 		})

@@ -12,18 +12,19 @@ import (
 	"moniker/sshfront/render"
 )
 
-// A client is suspended when its laptop is closed, when ssh is stopped, or in a tunnel. To the
-// others its user is gone after the usual silence: see keepaliveTimes. The connection waits for
-// longer, so that the user finds the terminal as it was. Nothing is written to it meanwhile.
+// A client is suspended when it stops responding, for example because the laptop is asleep, ssh is stopped or the
+// network is unavailable. Other users see the user leave after the normal keepalive timeout (see keepaliveTimes). The
+// connection is held open for longer, so that the returning user finds the terminal unchanged. Nothing is written to
+// the terminal in the meantime.
 const (
-	// TCP sends lost bytes again at growing intervals, and gives up at its user timeout. A
-	// terminal that comes back would wait for minutes. But no interval reaches beyond the user
-	// timeout, so this is kept tcpAhead beyond the silence so far, and moved every tcpStep.
-	tcpAhead = 15 * time.Second
-	tcpStep  = 5 * time.Second
+	// TCP retransmits with exponential backoff until its user timeout, so a returning terminal could wait minutes for
+	// output. However, the backoff never extends past the user timeout. The timeout is therefore set to the silence
+	// so far plus tcpTimeoutMargin, and is updated every tcpTimeoutStep.
+	tcpTimeoutMargin = 15 * time.Second
+	tcpTimeoutStep   = 5 * time.Second
 )
 
-// holdTime returns after what silence the connection of a suspended client is closed.
+// holdTime returns how long a suspended client may be silent before its connection is closed.
 func (s *Server) holdTime() (hold time.Duration) {
 	s.View(func(st *fsm.State) {
 		hold = fsmtime.ToDuration(st.Settings().Span(setting.KeepaliveHold))
@@ -31,27 +32,27 @@ func (s *Server) holdTime() (hold time.Duration) {
 	return hold
 }
 
-// awaitClient waits for a client that has been silent for end, and drops the connection when it
-// has waited for too long. It returns when ctx ends, which means that the client has answered.
+// waitForSilentClient suspends a client that has been silent for timeout, and drops the connection once the hold time
+// has passed. It also returns when ctx ends, which means that the client has replied.
 //
-// TCP counts its user timeout from the oldest lost byte. Typing does not acknowledge that byte, so
-// the timeout grows until the answer, even if the client is heard before.
-func (c *conn) awaitClient(ctx context.Context, end time.Duration) {
-	since := time.Now().Add(-c.silence())
+// TCP measures its user timeout from the oldest unacknowledged byte. Typing does not acknowledge that byte, so the
+// TCP timeout is extended until the keepalive reply arrives, even if there is other client activity.
+func (c *conn) waitForSilentClient(ctx context.Context, timeout time.Duration) {
+	since := time.Now().Add(-c.silenceDuration())
 	defer func() { c.setTCPTimeout(c.srv.tcpTimeout()) }()
 	for ctx.Err() == nil {
-		silent, hold := c.silence(), c.srv.holdTime()
-		c.setTCPTimeout(min(time.Since(since), hold) + tcpAhead)
+		silent, hold := c.silenceDuration(), c.srv.holdTime()
+		c.setTCPTimeout(min(time.Since(since), hold) + tcpTimeoutMargin)
 		switch {
-		case silent < end: // it typed something, and has not answered yet
+		case silent < timeout: // the client sent input but has not replied to the keepalive yet
 			c.resume()
-			wait(ctx, min(tcpStep, end-silent))
+			sleepContext(ctx, min(tcpTimeoutStep, timeout-silent))
 		case silent >= hold:
-			c.drop(noProof)
+			c.drop(dropSilent)
 			return
 		default:
 			c.suspend()
-			wait(ctx, min(tcpStep, hold-silent))
+			sleepContext(ctx, min(tcpTimeoutStep, hold-silent))
 		}
 	}
 }
@@ -64,11 +65,11 @@ func (c *conn) suspend() {
 		return
 	}
 	c.suspended.Store(true)
-	c.srv.Logger.Info("client stands still", "for", render.Ago(c.silence()), "who", c.key, "from", c.net.RemoteAddr())
+	c.srv.Logger.Info("client stands still", "for", render.Ago(c.silenceDuration()), "who", c.key, "from", c.net.RemoteAddr())
 	for _, sess := range c.running {
-		sess.StandStillSince(time.Now().Add(-c.silence()))
+		sess.StandStillSince(time.Now().Add(-c.silenceDuration()))
 	}
-	c.changedLocked()
+	c.notifyChangedLocked()
 }
 
 // resume notifies the sessions, once, that the client responds again.
@@ -83,11 +84,11 @@ func (c *conn) resume() {
 	for _, sess := range c.running {
 		sess.GoOn()
 	}
-	c.changedLocked()
+	c.notifyChangedLocked()
 }
 
-// suspension reports whether the client is suspended. The channel is closed when that changes.
-func (c *conn) suspension() (suspended bool, changed <-chan struct{}) {
+// watchSuspension reports whether the client is suspended, and returns a channel that is closed when this changes.
+func (c *conn) watchSuspension() (suspended bool, changed <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.changed == nil {
@@ -96,16 +97,16 @@ func (c *conn) suspension() (suspended bool, changed <-chan struct{}) {
 	return c.suspended.Load(), c.changed
 }
 
-func (c *conn) changedLocked() {
+func (c *conn) notifyChangedLocked() {
 	if c.changed != nil {
 		close(c.changed)
 		c.changed = nil
 	}
 }
 
-// mayBeStuck reports whether a write that does not end is the client's fault. It is not while the client
-// is suspended, nor for Limits.Stall afterwards, so that the client can read what has waited.
-func (c *conn) mayBeStuck() bool {
+// isExpectedToRead reports whether a blocked write should be blamed on the client. It returns false while the client
+// is suspended and for Limits.Stall afterwards, so that the client has time to read its backlog.
+func (c *conn) isExpectedToRead() bool {
 	return !c.suspended.Load() && time.Since(c.began)-time.Duration(c.resumed.Load()) >= c.srv.Limits.Stall
 }
 

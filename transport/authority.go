@@ -26,12 +26,11 @@ const (
 	maxName    = 64 // maximum length of a cluster ID and of a common name (RFC 5280, ub-common-name)
 )
 
-// certDates returns the dates of all certificates. They do not expire, and their dates are
-// never compared with a clock. A node must be able to connect even if its clock is years off,
-// and a cluster must not stop because its CA has expired. Nodes are excluded by removal
-// (Config.Denied), not by time. 9999-12-31T23:59:59Z means "no well-defined expiration" in RFC
-// 5280 (4.1.2.5).
-func certDates() (notBefore, notAfter time.Time) {
+// certValidity returns the validity period used for all certificates. The certificates never expire, and their dates
+// are never compared with a real clock. A node must be able to connect even if its clock is years off, and a cluster
+// must not stop because its CA has expired. Nodes lose access by removal (Config.Denied), not by expiry.
+// 9999-12-31T23:59:59Z means "no well-defined expiration" in RFC 5280 (4.1.2.5).
+func certValidity() (notBefore, notAfter time.Time) {
 	return time.Unix(0, 0).UTC(), time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)
 }
 
@@ -48,7 +47,8 @@ func NewAuthority(clusterID string, rand io.Reader) (*Authority, error) {
 	return NewAuthorityAt(clusterID, 0, rand)
 }
 
-// NewAuthorityAt is NewAuthority for an authority that replaces those of lower generations.
+// NewAuthorityAt creates a cluster's certificate authority with the given generation number. It supersedes the
+// authorities of lower generations. See NewAuthority for the other arguments.
 func NewAuthorityAt(clusterID string, generation uint64, rand io.Reader) (*Authority, error) {
 	if err := checkClusterID(clusterID); err != nil {
 		return nil, err
@@ -57,7 +57,7 @@ func NewAuthorityAt(clusterID string, generation uint64, rand io.Reader) (*Autho
 	if err != nil {
 		return nil, fmt.Errorf("make a cluster authority: %w", err)
 	}
-	template := newTemplate(clusterID, key.Public().(ed25519.PublicKey))
+	template := newCertTemplate(clusterID, key.Public().(ed25519.PublicKey))
 	template.URIs = []*url.URL{{Scheme: uriScheme, Host: clusterID}}
 	if generation > 0 {
 		template.Subject.SerialNumber = strconv.FormatUint(generation, 10)
@@ -65,7 +65,7 @@ func NewAuthorityAt(clusterID string, generation uint64, rand io.Reader) (*Autho
 	template.IsCA = true
 	template.MaxPathLenZero = true
 	template.KeyUsage = x509.KeyUsageCertSign
-	der, err := sign(template, template, key.Public().(ed25519.PublicKey), key)
+	der, err := signCertificate(template, template, key.Public().(ed25519.PublicKey), key)
 	if err != nil {
 		return nil, fmt.Errorf("make a cluster authority: %w", err)
 	}
@@ -104,9 +104,8 @@ func (a *Authority) ClusterID() string { return a.clusterID }
 // Cert returns the authority's certificate (DER). Every member has it as Credentials.CA.
 func (a *Authority) Cert() []byte { return bytes.Clone(a.cert.Raw) }
 
-// Sign creates a member's certificate (DER) for the owner of nodePub. The name has 1 to 64
-// bytes and only helps people who read the certificate; the key identifies the node. The same
-// input gives the same certificate.
+// Sign issues a member certificate (DER) for nodePub. The name must be 1 to 64 bytes long and is only informational,
+// because the key identifies the node. The result is deterministic.
 func (a *Authority) Sign(nodePub ed25519.PublicKey, name string) ([]byte, error) {
 	if len(nodePub) != ed25519.PublicKeySize {
 		return nil, fmt.Errorf("sign for node %q: public key has %d bytes, want %d", name, len(nodePub), ed25519.PublicKeySize)
@@ -114,12 +113,12 @@ func (a *Authority) Sign(nodePub ed25519.PublicKey, name string) ([]byte, error)
 	if name == "" || len(name) > maxName {
 		return nil, fmt.Errorf("sign for node %q: the name must have 1 to %d bytes", name, maxName)
 	}
-	template := newTemplate(name, nodePub)
+	template := newCertTemplate(name, nodePub)
 	template.DNSNames = []string{serverName}
 	template.URIs = []*url.URL{{Scheme: uriScheme, Host: a.clusterID, Path: "/" + NodeID(nodePub)}}
 	template.KeyUsage = x509.KeyUsageDigitalSignature
 	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
-	der, err := sign(template, a.cert, nodePub, a.key)
+	der, err := signCertificate(template, a.cert, nodePub, a.key)
 	if err != nil {
 		return nil, fmt.Errorf("sign for node %q: %w", name, err)
 	}
@@ -136,8 +135,8 @@ func (a *Authority) MarshalPEM() ([]byte, error) {
 	return append(cert, pem.EncodeToMemory(&pem.Block{Type: pemPrivateKey, Bytes: der})...), nil
 }
 
-func newTemplate(name string, pub ed25519.PublicKey) *x509.Certificate {
-	notBefore, notAfter := certDates()
+func newCertTemplate(name string, pub ed25519.PublicKey) *x509.Certificate {
+	notBefore, notAfter := certValidity()
 	sum := sha256.Sum256(append([]byte(name+"\x00"), pub...))
 	sum[0] &= 0x7f // a serial number is positive
 	return &x509.Certificate{
@@ -149,8 +148,9 @@ func newTemplate(name string, pub ed25519.PublicKey) *x509.Certificate {
 	}
 }
 
-// sign passes a random source because the library requires one. Ed25519 does not use it.
-func sign(template, parent *x509.Certificate, pub ed25519.PublicKey, key ed25519.PrivateKey) ([]byte, error) {
+// signCertificate creates a certificate signed by key. It passes a random source only because crypto/x509 requires
+// one. Ed25519 does not use it.
+func signCertificate(template, parent *x509.Certificate, pub ed25519.PublicKey, key ed25519.PrivateKey) ([]byte, error) {
 	return x509.CreateCertificate(rand.Reader, template, parent, pub, key)
 }
 

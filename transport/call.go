@@ -7,21 +7,22 @@ import (
 	"time"
 )
 
-// Kinds of frame between Peer and Serve. They are part of the protocol: only append new ones.
+// Frame kinds used between Peer and Serve, with the contents of each frame. The values are part of the protocol and
+// must not be renumbered.
 const (
-	kindCall   = 1 // number (8 bytes), the call's kind, payload
-	kindAnswer = 2 // number, payload
-	kindError  = 3 // number, text
+	kindCall   = 1 // call number (8 bytes), call kind, payload
+	kindAnswer = 2 // call number, payload
+	kindError  = 3 // call number, error text
 	kindOneway = 4 // the message's kind, payload
-	kindPing   = 5 // nothing
-	kindPong   = 6 // nothing
+	kindPing   = 5 // no payload
+	kindPong   = 6 // no payload
 )
 
 const (
 	callHeader   = 9
 	maxErrorText = 1 << 10
 
-	pingEvery      = time.Second     // sent by the dialling side
+	pingInterval   = time.Second     // the dialling side sends the pings
 	silenceTimeout = 5 * time.Second // without any data for this long, the connection is closed
 	dialTimeout    = 5 * time.Second
 	backoffMin     = 50 * time.Millisecond
@@ -29,14 +30,14 @@ const (
 )
 
 var (
-	// ErrConnLost marks a call whose connection was lost before the answer arrived. The other
-	// side may or may not have executed the call.
+	// ErrConnLost means that the connection was lost before a call's response arrived. The remote node may or may not
+	// have executed the call.
 	ErrConnLost = errors.New("connection lost")
-	// ErrUnreachable marks a message that was certainly not sent.
+	// ErrUnreachable means that a message was definitely not sent.
 	ErrUnreachable = errors.New("not sent")
-	// ErrClosed marks the use of a closed Peer.
+	// ErrClosed is returned when a closed Peer is used.
 	ErrClosed = errors.New("peer closed")
-	// ErrTooLarge marks a message that exceeds the limit. It was not sent.
+	// ErrTooLarge means that a message was not sent because it exceeds the size limit.
 	ErrTooLarge = errors.New("message too large")
 )
 
@@ -66,10 +67,10 @@ func (l Limits) withDefaults() Limits {
 	return l
 }
 
-// frame returns the maximum payload of a frame.
-func (l Limits) frame() int { return callHeader + l.Message }
+// maxFramePayload returns the maximum payload of a frame.
+func (l Limits) maxFramePayload() int { return callHeader + l.Message }
 
-func (l Limits) check(payload []byte) error {
+func (l Limits) checkMessageSize(payload []byte) error {
 	if len(payload) > l.Message {
 		return fmt.Errorf("%w: %d bytes, the limit is %d", ErrTooLarge, len(payload), l.Message)
 	}
@@ -90,8 +91,8 @@ func onewayFrame(kind byte, payload []byte) []byte {
 	return appendFrame(make([]byte, 0, frameHeader+1+len(payload)), kindOneway, []byte{kind}, payload)
 }
 
-// splitNumber splits off the number at the start of a call or an answer.
-func splitNumber(payload []byte) (uint64, []byte, error) {
+// splitCallNumber splits the call number off the start of a request or response.
+func splitCallNumber(payload []byte) (uint64, []byte, error) {
 	if len(payload) < 8 {
 		return 0, nil, errors.New("invalid frame: no number")
 	}

@@ -69,8 +69,8 @@ func echoCall(_ context.Context, peerID string, kind byte, payload []byte) ([]by
 	return fmt.Appendf(nil, "%s %d %s", peerID, kind, payload), nil
 }
 
-// waitForEnd answers only when its context ends.
-func waitForEnd(ctx context.Context, _ string, _ byte, _ []byte) ([]byte, error) {
+// blockUntilCancelled is a call handler that returns only when its context ends.
+func blockUntilCancelled(ctx context.Context, _ string, _ byte, _ []byte) ([]byte, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
 }
@@ -106,7 +106,7 @@ func TestCallsAreAnswered(t *testing.T) {
 	})
 }
 
-func TestOnewayMessagesKeepTheirOrder(t *testing.T) {
+func TestOnewayMessagesArriveInOrder(t *testing.T) {
 	const n = 3000
 	var got []uint32
 	h := Handler{Oneway: func(_ context.Context, _ string, _ byte, payload []byte) {
@@ -131,7 +131,7 @@ func TestOnewayMessagesKeepTheirOrder(t *testing.T) {
 }
 
 func TestLostConnectionFailsAllCallsAtOnce(t *testing.T) {
-	withServer(t, Handler{Call: waitForEnd}, Limits{}, func(d *callFixture) {
+	withServer(t, Handler{Call: blockUntilCancelled}, Limits{}, func(d *callFixture) {
 		errs := make(chan error, 10)
 		for range 10 {
 			go func() {
@@ -155,7 +155,7 @@ func TestLostConnectionFailsAllCallsAtOnce(t *testing.T) {
 
 func TestSilentPeerIsDetected(t *testing.T) {
 	for _, cut := range [][2]string{{"a", "b"}, {"b", "a"}} {
-		withServer(t, Handler{Call: waitForEnd}, Limits{}, func(d *callFixture) {
+		withServer(t, Handler{Call: blockUntilCancelled}, Limits{}, func(d *callFixture) {
 			result := make(chan error, 1)
 			go func() {
 				_, err := d.peer.Call(d.t.Context(), 1, nil)
@@ -170,13 +170,13 @@ func TestSilentPeerIsDetected(t *testing.T) {
 			if err := <-result; !errors.Is(err, ErrConnLost) {
 				d.t.Errorf("got %v, want ErrConnLost", err)
 			}
-			if took := time.Since(began); took > silenceTimeout+pingEvery {
+			if took := time.Since(began); took > silenceTimeout+pingInterval {
 				d.t.Errorf("cut %v: found after %v", cut, took)
 			}
 			if err := <-d.served; err == nil {
 				d.t.Error("the server did not say why its connection ended")
 			}
-			if took := time.Since(began); took > 2*silenceTimeout+pingEvery {
+			if took := time.Since(began); took > 2*silenceTimeout+pingInterval {
 				d.t.Errorf("cut %v: the server found it after %v", cut, took)
 			}
 			d.net.HealAll()
@@ -202,9 +202,9 @@ func TestPeerReconnectsAfterLoss(t *testing.T) {
 	})
 }
 
-// Callers retry without a pause for a minute. The dials must still be a second apart, and each
-// caller must get the result of one.
-func TestDialsToAbsentPeerAreLimited(t *testing.T) {
+// A caller retries in a tight loop for a minute. Dials must still be about a second apart, and each call must return
+// the error of a dial.
+func TestDialsToUnreachablePeerBackOff(t *testing.T) {
 	withServer(t, Handler{}, Limits{}, func(d *callFixture) {
 		d.net.CrashHost("b")
 		for end := time.Now().Add(time.Minute); time.Now().Before(end); {
@@ -219,7 +219,7 @@ func TestDialsToAbsentPeerAreLimited(t *testing.T) {
 }
 
 // The peer accepts each connection and closes it at once.
-func TestDialsToPeerThatHangsUpAreLimited(t *testing.T) {
+func TestDialsBackOffWhenPeerClosesImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := memnet.New()
 		l, _ := net.Host("b").Listen(":1")
@@ -254,23 +254,23 @@ func TestDialsToPeerThatHangsUpAreLimited(t *testing.T) {
 	})
 }
 
-func TestCallEndsWithItsContext(t *testing.T) {
-	withServer(t, Handler{Call: waitForEnd}, Limits{Calls: 2, Buffer: 64}, func(d *callFixture) {
+func TestCallReturnsAtContextDeadline(t *testing.T) {
+	withServer(t, Handler{Call: blockUntilCancelled}, Limits{Calls: 2, Buffer: 64}, func(d *callFixture) {
 		var callers sync.WaitGroup
-		call := func(patience time.Duration) {
+		call := func(timeout time.Duration) {
 			callers.Go(func() {
 				began := time.Now()
-				ctx, cancel := context.WithTimeout(d.t.Context(), patience)
+				ctx, cancel := context.WithTimeout(d.t.Context(), timeout)
 				defer cancel()
-				if _, err := d.peer.Call(ctx, 1, nil); !errors.Is(err, context.DeadlineExceeded) || time.Since(began) != patience {
-					d.t.Errorf("got %v after %v, want its context's end after %v", err, time.Since(began), patience)
+				if _, err := d.peer.Call(ctx, 1, nil); !errors.Is(err, context.DeadlineExceeded) || time.Since(began) != timeout {
+					d.t.Errorf("got %v after %v, want its context's end after %v", err, time.Since(began), timeout)
 				}
 			})
 		}
-		call(3 * time.Second) // two in flight
+		call(3 * time.Second) // these two calls fill the slots
 		call(3 * time.Second)
 		synctest.Wait()
-		call(2 * time.Second) // and one that waits
+		call(2 * time.Second) // this call waits for a slot
 		callers.Wait()
 		var remote *RemoteError // the server still runs two calls, so it refuses at once
 		if _, err := d.peer.Call(d.t.Context(), 1, nil); !errors.As(err, &remote) {
@@ -290,8 +290,8 @@ func TestCallEndsWithItsContext(t *testing.T) {
 
 // Close ends calls in flight and callers that wait for a connection. Later calls fail, and the
 // contexts of handlers end.
-func TestCloseEndsCallsAndDials(t *testing.T) {
-	withServer(t, Handler{Call: waitForEnd}, Limits{}, func(d *callFixture) {
+func TestCloseAbortsCallsAndDials(t *testing.T) {
+	withServer(t, Handler{Call: blockUntilCancelled}, Limits{}, func(d *callFixture) {
 		result := make(chan error, 2)
 		call := func(p *Peer) {
 			_, err := p.Call(d.t.Context(), 1, nil)
@@ -325,7 +325,7 @@ func TestCloseEndsCallsAndDials(t *testing.T) {
 
 // The connection must stay open while all calls wait for their handlers.
 func TestBusyHandlersDoNotDelayPings(t *testing.T) {
-	withServer(t, Handler{Call: waitForEnd}, Limits{Calls: 3}, func(d *callFixture) {
+	withServer(t, Handler{Call: blockUntilCancelled}, Limits{Calls: 3}, func(d *callFixture) {
 		ctx, cancel := context.WithTimeout(d.t.Context(), time.Minute)
 		defer cancel()
 		var callers sync.WaitGroup
@@ -343,7 +343,7 @@ func TestBusyHandlersDoNotDelayPings(t *testing.T) {
 	})
 }
 
-// The server must end with an error and stop all its goroutines.
+// On an invalid frame or a silent connection, Serve must return an error and stop all its goroutines.
 func TestServerClosesOnInvalidFrames(t *testing.T) {
 	for name, bytes := range map[string][]byte{
 		"unknown kind":      appendFrame(nil, 99),

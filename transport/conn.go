@@ -19,10 +19,10 @@ type Conn struct {
 	net.Conn
 	// PeerID is the fingerprint of the other side's key. See NodeID.
 	PeerID string
-	// Version is the version of the protocol: the newest that both sides know.
+	// Version is the negotiated protocol version, which is the highest that both sides support.
 	Version int
 
-	raw    net.Conn // the connection below TLS
+	raw    net.Conn // the underlying connection, without TLS
 	table  *connTable
 	closed sync.Once
 }
@@ -105,21 +105,21 @@ func (t *connTable) close() {
 	t.closeMatching(func(*Conn) bool { return true }, true)
 }
 
-// closeMatching closes the connections below TLS, which never blocks. Closing the TLS
-// connection would wait for a stuck write and for the closing message.
+// closeMatching closes the matching connections and returns their number. It closes the underlying connections, which
+// never blocks. Closing a TLS connection would wait for any stuck write and for the close_notify alert to be sent.
 func (t *connTable) closeMatching(match func(*Conn) bool, andClose bool) int {
-	var doomed []*Conn
+	var toClose []*Conn
 	t.mu.Lock()
 	t.closed = t.closed || andClose
 	for c := range t.live {
 		if match(c) {
 			t.removeLocked(c)
-			doomed = append(doomed, c)
+			toClose = append(toClose, c)
 		}
 	}
 	t.mu.Unlock()
-	for _, c := range doomed {
+	for _, c := range toClose {
 		c.raw.Close()
 	}
-	return len(doomed)
+	return len(toClose)
 }

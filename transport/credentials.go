@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// Credentials make a node a member: its key, the certificate signed by the cluster's
-// authority, and the certificate of that authority. Both certificates are in DER format.
+// Credentials authenticate a node as a cluster member. They consist of the node's key, its certificate, and the
+// certificate of the CA that signed it. Both certificates are in DER format.
 type Credentials struct {
 	Key       NodeKey
 	Cert      []byte
@@ -20,18 +20,17 @@ type Credentials struct {
 	ClusterID string
 }
 
-// Validate checks that the fields belong together.
+// Validate checks that the key, the certificates and the cluster ID are consistent with each other.
 func (c Credentials) Validate() error {
-	_, err := newIdentity(c)
+	_, err := newTLSIdentity(c)
 	return err
 }
 
-// ErrWrongPeer marks a connection that was refused because another node answered than the
-// expected one.
+// ErrWrongPeer means that the node at the dialled address is not the expected node.
 var ErrWrongPeer = errors.New("another node answered")
 
-// identity holds checked and parsed Credentials.
-type identity struct {
+// tlsIdentity holds checked and parsed Credentials.
+type tlsIdentity struct {
 	id          string
 	clusterID   string
 	cert        tls.Certificate
@@ -40,7 +39,7 @@ type identity struct {
 	credentials Credentials
 }
 
-func newIdentity(c Credentials) (*identity, error) {
+func newTLSIdentity(c Credentials) (*tlsIdentity, error) {
 	if c.Key.IsZero() {
 		return nil, errors.New("credentials: no node key")
 	}
@@ -55,12 +54,12 @@ func newIdentity(c Credentials) (*identity, error) {
 	if err != nil {
 		return nil, fmt.Errorf("credentials: the node's certificate: %w", err)
 	}
-	i := &identity{id: c.Key.ID(), clusterID: clusterID, pool: x509.NewCertPool(), credentials: c}
+	i := &tlsIdentity{id: c.Key.ID(), clusterID: clusterID, pool: x509.NewCertPool(), credentials: c}
 	if i.ca, err = caVersion(ca); err != nil {
 		return nil, fmt.Errorf("credentials: authority: %w", err)
 	}
 	i.pool.AddCert(ca)
-	if err := i.verify(leaf); err != nil {
+	if err := i.verifyCert(leaf); err != nil {
 		return nil, fmt.Errorf("credentials: the node's certificate was not signed by this authority: %w", err)
 	}
 	id, err := memberID(leaf, clusterID)
@@ -74,8 +73,8 @@ func newIdentity(c Credentials) (*identity, error) {
 	return i, nil
 }
 
-// verify returns an error unless the authority has signed a node's certificate.
-func (i *identity) verify(cert *x509.Certificate) error {
+// verifyCert returns an error unless the authority has signed a node's certificate.
+func (i *tlsIdentity) verifyCert(cert *x509.Certificate) error {
 	_, err := cert.Verify(x509.VerifyOptions{Roots: i.pool, DNSName: serverName, CurrentTime: certTime()})
 	return err
 }
@@ -100,13 +99,13 @@ func memberID(cert *x509.Certificate, clusterID string) (string, error) {
 	return id, nil
 }
 
-// certTime returns the time used to check certificates. It is always within their dates,
-// independent of the clock. See certDates.
+// certTime returns the fixed time at which certificates are verified. It lies within their validity period,
+// regardless of the clock. See certValidity.
 func certTime() time.Time { return time.Unix(946684800, 0) }
 
-// baseTLS returns the settings for all TLS connections. Session tickets are disabled, so that
+// baseTLSConfig returns the settings for all TLS connections. Session tickets are disabled, so that
 // each connection is fully authenticated.
-func (i *identity) baseTLS(protos ...string) *tls.Config {
+func (i *tlsIdentity) baseTLSConfig(protos ...string) *tls.Config {
 	return &tls.Config{
 		MinVersion:             tls.VersionTLS13,
 		Certificates:           []tls.Certificate{i.cert},
@@ -116,10 +115,11 @@ func (i *identity) baseTLS(protos ...string) *tls.Config {
 	}
 }
 
-// memberServer accepts nodes that prove their key and name this cluster. Port.greet must decide
-// whether they are members. It does so after the handshake, so that it can tell them why not.
-func (i *identity) memberServer(protos []string) *tls.Config {
-	c := i.baseTLS(protos...)
+// memberServerConfig returns a TLS server config that accepts any client whose certificate names this cluster and who
+// holds its key. Port.admitPeer must still check membership. It does so after the handshake, so that it can send the
+// reason for a refusal.
+func (i *tlsIdentity) memberServerConfig(protos []string) *tls.Config {
+	c := i.baseTLSConfig(protos...)
 	c.ClientAuth = tls.RequireAnyClientCert
 	c.VerifyConnection = func(s tls.ConnectionState) error {
 		if s.NegotiatedProtocol == "" {
@@ -131,16 +131,16 @@ func (i *identity) memberServer(protos []string) *tls.Config {
 	return c
 }
 
-// memberClient accepts only a member that is not denied. If wantID is not empty, only that
-// node is accepted. It offers all versions of proto.
-func (i *identity) memberClient(proto, addr, wantID string, denied func(string) bool, roster Roster) *tls.Config {
-	offered := versions(proto)
-	c := i.baseTLS(append(slices.Clip(offered), clusterPrefix+i.clusterID)...)
+// memberClientConfig returns a TLS client config that accepts only cluster members that are not denied. If wantID is
+// not empty, it accepts only that node. The config offers all versions of proto.
+func (i *tlsIdentity) memberClientConfig(proto, addr, wantID string, denied func(string) bool, roster Roster) *tls.Config {
+	offered := supportedVersions(proto)
+	c := i.baseTLSConfig(append(slices.Clip(offered), clusterALPNPrefix+i.clusterID)...)
 	c.InsecureSkipVerify = true // VerifyConnection checks the key or the signature
 	c.ServerName = serverName
 	c.VerifyConnection = func(s tls.ConnectionState) error {
 		id, err := memberID(s.PeerCertificates[0], i.clusterID)
-		switch other := clusterOf(s.PeerCertificates[0]); {
+		switch other := clusterIDFromCert(s.PeerCertificates[0]); {
 		case other != "" && other != i.clusterID:
 			return OtherClusterError{addr, other}
 		case err != nil:
@@ -149,7 +149,7 @@ func (i *identity) memberClient(proto, addr, wantID string, denied func(string) 
 			return fmt.Errorf("%s answered as %s, not %s: %w. Correct the address if the node has moved", addr, id, wantID, ErrWrongPeer)
 		case denied(id):
 			return fmt.Errorf("%s is node %s, which was removed from this cluster. Stop that node or correct the address", addr, id)
-		case !roster.Knows(id) && i.verify(s.PeerCertificates[0]) != nil:
+		case !roster.Knows(id) && i.verifyCert(s.PeerCertificates[0]) != nil:
 			return fmt.Errorf("%s belongs to another cluster, or is an unknown node with another CA. Use the address of a member that this node knows, or join anew with an empty folder", addr)
 		case !slices.Contains(offered, s.NegotiatedProtocol):
 			return fmt.Errorf("%s does not support the protocol %s", addr, proto)

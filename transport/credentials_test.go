@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-func TestKeyIsNotPrinted(t *testing.T) {
+func TestFormattingDoesNotRevealKeyOrToken(t *testing.T) {
 	key := newKey(t, 1)
 	token, _ := NewJoinToken(seededRand(1))
 	secret := fmt.Sprintf("%x", key.private.Seed())
@@ -32,20 +32,20 @@ func TestKeysAndAuthorityRoundTripThroughPEM(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	back, err := ParseNodeKey(text)
-	if err != nil || back.ID() != key.ID() {
-		t.Errorf("the key came back as %v, %v, want %v", back, err, key)
+	parsedKey, err := ParseNodeKey(text)
+	if err != nil || parsedKey.ID() != key.ID() {
+		t.Errorf("the key came back as %v, %v, want %v", parsedKey, err, key)
 	}
 	a := newAuthority(t, "c1", 2)
 	if text, err = a.MarshalPEM(); err != nil {
 		t.Fatal(err)
 	}
-	again, err := ParseAuthority(text)
-	if err != nil || again.ClusterID() != "c1" || !bytes.Equal(again.Cert(), a.Cert()) {
-		t.Fatalf("the authority came back as %v, %v", again, err)
+	parsedCA, err := ParseAuthority(text)
+	if err != nil || parsedCA.ClusterID() != "c1" || !bytes.Equal(parsedCA.Cert(), a.Cert()) {
+		t.Fatalf("the authority came back as %v, %v", parsedCA, err)
 	}
 	one, _ := a.Sign(key.Public(), "n1")
-	two, _ := again.Sign(key.Public(), "n1")
+	two, _ := parsedCA.Sign(key.Public(), "n1")
 	if !bytes.Equal(one, two) {
 		t.Error("the same input gave two certificates")
 	}
@@ -75,7 +75,7 @@ func TestAuthorityRejectsInvalidNames(t *testing.T) {
 }
 
 func TestCertificatesNeverExpire(t *testing.T) {
-	cert, err := x509.ParseCertificate(member(t, newAuthority(t, "c1", 1), 2).Cert)
+	cert, err := x509.ParseCertificate(newMemberCredentials(t, newAuthority(t, "c1", 1), 2).Cert)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,13 +84,13 @@ func TestCertificatesNeverExpire(t *testing.T) {
 	}
 }
 
-func TestCredentialsMustBelongTogether(t *testing.T) {
+func TestValidateRejectsMismatchedCredentials(t *testing.T) {
 	a, b := newAuthority(t, "c1", 1), newAuthority(t, "c2", 2)
-	good := member(t, a, 3)
+	good := newMemberCredentials(t, a, 3)
 	if err := good.Validate(); err != nil {
 		t.Fatal(err)
 	}
-	other := member(t, b, 3)
+	other := newMemberCredentials(t, b, 3)
 	for name, change := range map[string]func(*Credentials){
 		"no key":                    func(c *Credentials) { c.Key = NodeKey{} },
 		"another key":               func(c *Credentials) { c.Key = newKey(t, 4) },
@@ -112,7 +112,7 @@ func TestCredentialsMustBelongTogether(t *testing.T) {
 
 // A certificate that names another node or another cluster is refused, even if the right
 // authority signed it.
-func TestCertificateMustNameItsOwnKey(t *testing.T) {
+func TestCertificateNodeIDMustMatchKey(t *testing.T) {
 	a := newAuthority(t, "c1", 1)
 	key, victim := newKey(t, 2), newKey(t, 3)
 	forge := func(change func(*x509.Certificate)) *x509.Certificate {
@@ -122,7 +122,7 @@ func TestCertificateMustNameItsOwnKey(t *testing.T) {
 			t.Fatal(err)
 		}
 		change(template)
-		der, err := sign(template, a.cert, key.Public(), a.key)
+		der, err := signCertificate(template, a.cert, key.Public(), a.key)
 		if err != nil {
 			t.Fatal(err)
 		}

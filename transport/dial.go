@@ -13,16 +13,16 @@ import (
 	"time"
 )
 
-// ErrRemoved marks a connection that a member refused because this node was removed from the
-// cluster. A removal is final.
+// ErrRemoved means that a member refused the connection because this node was removed from the cluster. Removal is
+// permanent.
 var ErrRemoved = errors.New("this node was removed from the cluster")
 
-// ErrStranger marks a connection that a member refused because it does not know this node as a
-// member. A member that lags behind learns of new ones soon, so try again.
+// ErrStranger means that the remote node refused the connection because it does not know this node as a member. The
+// remote node may just be lagging, so the caller should retry.
 var ErrStranger = errors.New("this node is not known there as a member yet")
 
-// StrangerError is ErrStranger with the answer of the other side's Roster.AbsentAt. A node that
-// was in an earlier version of the roster can conclude from it that the other side does not lag.
+// StrangerError wraps ErrStranger and carries the result of the remote node's Roster.AbsentAt. If this node was a
+// member in an earlier roster version, it can conclude that the refusal is not caused by lag.
 type StrangerError struct{ AbsentAt uint64 }
 
 func (StrangerError) Error() string { return ErrStranger.Error() }
@@ -39,7 +39,7 @@ func (StrangerError) Unwrap() error { return ErrStranger }
 func (p *Port) Dial(ctx context.Context, proto, addr, wantID string) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.config.HandshakeTimeout)
 	defer cancel()
-	config := p.identity.Load().memberClient(proto, addr, wantID, p.config.Denied, p.roster)
+	config := p.identity.Load().memberClientConfig(proto, addr, wantID, p.config.Denied, p.roster)
 	raw, secure, err := dialTLS(ctx, p.config.Network, addr, config)
 	if wantID != "" {
 		var other OtherClusterError
@@ -75,17 +75,17 @@ func (p *Port) Dial(ctx context.Context, proto, addr, wantID string) (*Conn, err
 func readGreeting(secure *tls.Conn, proto, addr string) error {
 	var greeting [1]byte
 	if _, err := io.ReadFull(secure, greeting[:]); err != nil {
-		return explainHandshake(addr, err)
+		return explainHandshakeError(addr, err)
 	}
 	switch greeting[0] {
 	case greetWelcome:
 		return nil
 	case greetRemoved:
 		return fmt.Errorf("%s refused the connection: %w", addr, ErrRemoved)
-	case greetStranger:
-		var stranger StrangerError
-		_ = binary.Read(secure, binary.BigEndian, &stranger.AbsentAt) // it stays zero if the connection ends first
-		return fmt.Errorf("%s refused the connection: %w", addr, stranger)
+	case greetUnknownPeer:
+		var unknownErr StrangerError
+		_ = binary.Read(secure, binary.BigEndian, &unknownErr.AbsentAt) // AbsentAt stays zero if the connection closes first
+		return fmt.Errorf("%s refused the connection: %w", addr, unknownErr)
 	case greetFull:
 		return fmt.Errorf("%s refused the connection: it is stopping, or has too many connections from this node", addr)
 	}
@@ -102,7 +102,7 @@ func dialTLS(ctx context.Context, network Network, addr string, config *tls.Conf
 	secure := tls.Client(raw, config)
 	if err := secure.HandshakeContext(ctx); err != nil {
 		raw.Close()
-		return nil, nil, explainHandshake(addr, err)
+		return nil, nil, explainHandshakeError(addr, err)
 	}
 	return raw, secure, nil
 }
@@ -125,14 +125,14 @@ func withContext(ctx context.Context, conn net.Conn, f func() error) error {
 	return err
 }
 
-// explainHandshake adds the probable cause of a failed handshake, for the operator.
-func explainHandshake(addr string, err error) error {
+// explainHandshakeError adds the probable cause of a failed handshake, for the operator.
+func explainHandshakeError(addr string, err error) error {
 	var (
 		notTLS tls.RecordHeaderError
 		alert  tls.AlertError
 	)
 	switch {
-	case strings.HasPrefix(err.Error(), addr): // memberClient has already explained it
+	case strings.HasPrefix(err.Error(), addr): // the error from memberClientConfig already includes an explanation
 		return err
 	case errors.As(err, &notTLS):
 		return fmt.Errorf("%s does not use TLS. Use the address of the node port, not of the SSH port: %w", addr, err)

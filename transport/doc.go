@@ -1,39 +1,34 @@
 // Package transport carries bytes between the nodes of one cluster.
 //
-// Each node opens one TCP port, its Port. All connections use TLS 1.3, and both sides show a
-// certificate of the cluster's own Authority. The ALPN name selects the protocol: a handler
-// (Port.Handle), a stream layer for raft (Port.Layer), or joining (Port.HandleJoin). When a
-// handler gets a connection, the other side is authenticated: Conn.PeerID is the fingerprint
-// of its key, it has a certificate of this cluster, and it was neither denied nor a stranger
-// when the connection was made. A removed node is denied for ever. A stranger is a node that
-// is not known as a member, and it may try again (Config.Stranger). Removing a node takes
-// effect at once: after Config.Denied returns true for it and Port.Drop has returned, the node
-// has no connections and gets no new ones.
+// Each node opens one TCP port, its Port. All connections use TLS 1.3, and both sides present a certificate from the
+// cluster's own Authority. The ALPN name selects the protocol: a handler (Port.Handle), a stream layer for Raft
+// (Port.Layer), or joining (Port.HandleJoin). A handler only receives connections from authenticated peers. Such a
+// peer has a certificate of this cluster, was neither denied nor unknown when it connected, and is identified by the
+// key fingerprint in Conn.PeerID. A removed node is denied permanently. A peer that is not yet known as a member is
+// refused but may retry (Config.Stranger). Removal takes effect immediately. Once Config.Denied returns true for a
+// node and Port.Drop has returned, the node has no connections and cannot open new ones.
 //
-// The authority can be replaced while the port runs (Port.SetCredentials). Nodes do that at
-// different times, so a member whose key is known (Roster) is accepted with a certificate of any
-// authority. Other keys need one of the port's present authority.
+// The CA can be replaced while the port is running (Port.SetCredentials). Nodes switch at different times, so a
+// member whose key is in the Roster is accepted with a certificate from any CA. Any other peer needs a certificate
+// from the port's current CA.
 //
-// A node that is not a member yet has no certificate. It joins (Join) with a JoinToken that is
-// valid once. Both sides prove that they know the token. The proof includes a value that is
-// unique to the TLS connection, so the secret is never sent and a man in the middle cannot use
-// the proof. A secret that all nodes share is proven in the same way (SecretToken), also to a node
-// that is no member yet (Newcomer).
+// A node that is not yet a member has no certificate. It calls Join with a one-time JoinToken. Both sides prove that
+// they know the token without sending its secret. The proof is bound to the TLS connection, so a man in the middle
+// cannot reuse it. Nodes prove knowledge of the cluster's shared secret in the same way (SecretToken), even to a node
+// that is not yet a member (Newcomer).
 //
-// Nodes of different clusters refuse each other. A port reports them (Observer), and AwaitCaller and
-// ClusterAt find them without a port. None of this is authenticated.
+// Nodes of different clusters refuse each other's connections. A port reports such nodes to its Observer. AwaitCaller
+// and ClusterAt detect them without a running port. None of this information is authenticated.
 //
 // WriteFrame and ReadFrame divide a connection into messages. Peer and Serve use them for
 // numbered calls and one-way messages.
 //
-// The package does not depend on wall clocks. It measures time only to give up on a silent
-// connection. Input is limited before memory is allocated for it. A slow connection does not
-// delay others: handshakes have a deadline and a limited number of slots, and when all slots
-// are taken, the oldest handshake is closed.
+// The package does not depend on wall clocks. It measures time only to time out silent connections. Input sizes are
+// checked before memory is allocated. A slow connection does not delay others, because handshakes have a deadline and
+// a limited number of slots. When all slots are taken, the oldest handshake is aborted.
 //
-// The package knows nothing of chat, raft, the reasons for membership, files, or the meaning
-// of the data. The network is replaceable (Network): production uses TCP, simulations use
-// package memnet.
+// The package does not deal with chat, Raft, membership decisions or files, and does not interpret the data that it
+// carries. The Network is pluggable. Production uses TCP, and simulations use package memnet.
 //
 // # Versions of a protocol
 //
@@ -49,8 +44,8 @@
 //   - Raise the number in the protocol's name. Handlers still get the connections of
 //     earlier versions.
 //   - If Conn.Version is lower, send the earlier form, and do not expect the newer one.
-//   - Decoders ignore bytes after the last field they know, so that most messages can
-//     grow without a new version. Those of 0.1.0 do not.
+//   - Decoders ignore bytes after the last field that they know, so most messages can grow without a new version. The
+//     decoders of release 0.1.0 reject such bytes.
 //   - A new kind of call needs no version. A node that does not know it answers with
 //     an error.
 package transport

@@ -15,8 +15,7 @@ const (
 	initialGrowth = 4096 // maximum memory allocated for a frame before its data arrives
 )
 
-// ErrFrameTooLong marks a frame that exceeds the reader's limit. The stream cannot be used any
-// more.
+// ErrFrameTooLong means that a frame exceeds the reader's limit. The stream is unusable afterwards.
 var ErrFrameTooLong = errors.New("frame too long")
 
 // WriteFrame writes one frame with a single call of Write. Frames of several writers therefore
@@ -66,12 +65,12 @@ func ReadFrame(r io.Reader, max int, buf []byte) (kind byte, payload []byte, err
 	if uint64(length)-1 > uint64(max) {
 		return 0, nil, fmt.Errorf("%w: %d bytes, the limit is %d", ErrFrameTooLong, length-1, max)
 	}
-	payload, err = readGrowing(r, int(length-1), buf[:0])
+	payload, err = readIntoGrowingBuffer(r, int(length-1), buf[:0])
 	return kind, payload, err
 }
 
-// readGrowing reads n bytes into buf. It at most doubles the buffer each time it is full.
-func readGrowing(r io.Reader, n int, buf []byte) ([]byte, error) {
+// readIntoGrowingBuffer reads n bytes into buf. It at most doubles the buffer each time it is full.
+func readIntoGrowingBuffer(r io.Reader, n int, buf []byte) ([]byte, error) {
 	for len(buf) < n {
 		if len(buf) == cap(buf) {
 			bigger := make([]byte, len(buf), min(n, max(initialGrowth, 2*cap(buf))))

@@ -53,7 +53,7 @@ func TestFrameLayoutIsPinned(t *testing.T) {
 	}
 }
 
-func TestTooLongFrameIsNotRead(t *testing.T) {
+func TestOversizedFrameIsRejectedBeforeReadingPayload(t *testing.T) {
 	var w bytes.Buffer
 	WriteFrame(&w, 1, make([]byte, 101))
 	if _, _, err := ReadFrame(&w, 100, nil); !errors.Is(err, ErrFrameTooLong) {
@@ -64,9 +64,9 @@ func TestTooLongFrameIsNotRead(t *testing.T) {
 	}
 }
 
-func TestFalseFrameLengthAllocatesLittle(t *testing.T) {
-	lie := append(binary.BigEndian.AppendUint32(nil, 1<<30), 1, 'x')
-	_, payload, err := ReadFrame(bytes.NewReader(lie), math.MaxInt32, nil)
+func TestForgedFrameLengthCausesNoLargeAllocation(t *testing.T) {
+	forged := append(binary.BigEndian.AppendUint32(nil, 1<<30), 1, 'x')
+	_, payload, err := ReadFrame(bytes.NewReader(forged), math.MaxInt32, nil)
 	if err != io.ErrUnexpectedEOF {
 		t.Errorf("got %v, want ErrUnexpectedEOF", err)
 	}

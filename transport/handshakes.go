@@ -14,30 +14,30 @@ type handshakeSlots struct {
 	limit  int
 	mu     sync.Mutex
 	closed bool
-	conns  list.List // of net.Conn, oldest first
+	conns  list.List // elements are net.Conn, oldest first
 }
 
 // acquire adds a connection and returns a function that releases its slot. It returns false
 // after close.
-func (w *handshakeSlots) acquire(raw net.Conn) (leave func(), ok bool) {
+func (w *handshakeSlots) acquire(raw net.Conn) (release func(), ok bool) {
 	w.mu.Lock()
 	if w.closed {
 		w.mu.Unlock()
 		return nil, false
 	}
-	var turnedOut net.Conn
+	var evicted net.Conn
 	if w.conns.Len() >= w.limit {
-		turnedOut = w.conns.Remove(w.conns.Front()).(net.Conn)
+		evicted = w.conns.Remove(w.conns.Front()).(net.Conn)
 	}
-	seat := w.conns.PushBack(raw)
+	slot := w.conns.PushBack(raw)
 	w.mu.Unlock()
-	if turnedOut != nil {
-		turnedOut.Close()
+	if evicted != nil {
+		evicted.Close()
 	}
 	return func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.conns.Remove(seat) // does nothing if the slot was already given to another connection
+		w.conns.Remove(slot) // does nothing if the slot was already given to another connection
 	}, true
 }
 
@@ -45,13 +45,13 @@ func (w *handshakeSlots) acquire(raw net.Conn) (leave func(), ok bool) {
 func (w *handshakeSlots) close() {
 	w.mu.Lock()
 	w.closed = true
-	var doomed []net.Conn
+	var toClose []net.Conn
 	for e := w.conns.Front(); e != nil; e = e.Next() {
-		doomed = append(doomed, e.Value.(net.Conn))
+		toClose = append(toClose, e.Value.(net.Conn))
 	}
 	w.conns.Init()
 	w.mu.Unlock()
-	for _, c := range doomed {
+	for _, c := range toClose {
 		c.Close()
 	}
 }

@@ -33,7 +33,8 @@ func TestOldestHandshakeIsClosedWhenFull(t *testing.T) {
 	}
 }
 
-// A member may send pings and never read. Its received pings do not reveal that.
+// A member may keep sending pings but never read. The connection then looks alive, so only the write timeout can
+// detect the problem.
 func TestWriteToMemberThatDoesNotReadTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ours, theirs := net.Pipe()

@@ -12,7 +12,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// seededRand returns the same random numbers in each run.
+// seededRand returns a deterministic random source.
 func seededRand(seed byte) *rand.ChaCha8 { return rand.NewChaCha8([32]byte{seed}) }
 
 func newKey(t testing.TB, seed byte) NodeKey {
@@ -33,8 +33,8 @@ func newAuthority(t testing.TB, clusterID string, seed byte) *Authority {
 	return a
 }
 
-// member returns the credentials of a new member.
-func member(t testing.TB, a *Authority, seed byte) Credentials {
+// newMemberCredentials returns the credentials of a new member.
+func newMemberCredentials(t testing.TB, a *Authority, seed byte) Credentials {
 	t.Helper()
 	key := newKey(t, seed)
 	cert, err := a.Sign(key.Public(), "n")
@@ -55,10 +55,10 @@ func newTestCluster(t *testing.T) *testCluster {
 	return &testCluster{t: t, net: memnet.New(), authority: newAuthority(t, "c1", 200)}
 }
 
-// port creates the node with this name at name:1. Its key depends on seed.
-func (w *testCluster) port(name string, seed byte, change ...func(*Config)) *Port {
+// newPort creates a Port that listens at name:1, with a key derived from seed.
+func (w *testCluster) newPort(name string, seed byte, change ...func(*Config)) *Port {
 	w.t.Helper()
-	config := Config{Network: w.net.Host(name), Addr: name + ":1", Credentials: member(w.t, w.authority, seed)}
+	config := Config{Network: w.net.Host(name), Addr: name + ":1", Credentials: newMemberCredentials(w.t, w.authority, seed)}
 	for _, f := range change {
 		f(&config)
 	}
@@ -69,8 +69,8 @@ func (w *testCluster) port(name string, seed byte, change ...func(*Config)) *Por
 	return p
 }
 
-// run runs the ports and returns a function that stops them and waits for their end.
-func run(t *testing.T, ports ...*Port) (stop func()) {
+// runPorts starts the ports and returns a function that stops them and waits for Run to return.
+func runPorts(t *testing.T, ports ...*Port) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, len(ports))
 	for _, p := range ports {

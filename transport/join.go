@@ -22,13 +22,11 @@ const (
 	joinTimeout     = 30 * time.Second // time limit for the cluster's decision, on both sides
 )
 
-// ErrTokenRefused marks a token that the cluster does not know, that was used or has expired,
-// or whose secret is wrong. The answer does not say which. It is also not authenticated,
-// because that would need the token's key.
+// ErrTokenRefused means that a join token is unknown, used or expired, or that its secret is wrong. The server does
+// not reveal which. The refusal is not authenticated, because that would require the token's key.
 var ErrTokenRefused = errors.New("the join token was refused. It is unknown, used or expired, or the connection is intercepted. Make a new token with: moniker admin token create")
 
-// ErrServerUnproven marks an answer from a server that does not know the token. The answer was
-// ignored.
+// ErrServerUnproven means that the server did not prove that it knows the token, so its response was ignored.
 var ErrServerUnproven = errors.New("the other side did not prove that it knows the join token. It belongs to another cluster, or the connection is intercepted")
 
 // RefusedError is an authenticated refusal by the cluster. Text is for the operator.
@@ -36,13 +34,13 @@ type RefusedError struct{ Text string }
 
 func (e *RefusedError) Error() string { return "the cluster refused: " + e.Text }
 
-// RedirectError says which other node to ask.
+// RedirectError means that the join request should be sent to the node at Addr instead.
 type RedirectError struct{ Addr string }
 
 func (e *RedirectError) Error() string { return "ask " + e.Addr + " instead" }
 
-// Join asks the node at addr to admit the owner of key. It returns the response and the ID of
-// that node. The request may have at most 64 KiB, the response at most 1 MiB.
+// Join asks the node at addr to admit this node, identified by key, to the cluster. It returns the response and the
+// ID of the responding node. The request is limited to 64 KiB and the response to 1 MiB.
 //
 // Join trusts no answer before the other side has proven that it knows the token. The only
 // exception is ErrTokenRefused. If the cluster refuses, the error is a *RefusedError or a
@@ -55,13 +53,13 @@ func Join(ctx context.Context, network Network, addr string, token JoinToken, ke
 	if err := checkTokenID(token.ID); err != nil {
 		return nil, "", fmt.Errorf("join: %w", err)
 	}
-	config, err := joinClient(key)
+	config, err := joinClientConfig(key)
 	if err != nil {
 		return nil, "", fmt.Errorf("join: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout+defaultHandshakeTimeout)
 	defer cancel()
-	raw, secure, err := joinDial(ctx, network, addr, config)
+	raw, secure, err := dialForJoin(ctx, network, addr, config)
 	if err != nil {
 		return nil, "", err
 	}
@@ -72,7 +70,7 @@ func Join(ctx context.Context, network Network, addr string, token JoinToken, ke
 		return nil, "", err
 	}
 	err = withContext(ctx, raw, func() error {
-		response, err = joinExchange(secure, proof, token.Key(), request)
+		response, err = sendJoinRequest(secure, proof, token.Key(), request)
 		return err
 	})
 	if err != nil {
@@ -81,14 +79,14 @@ func Join(ctx context.Context, network Network, addr string, token JoinToken, ke
 	return response, NodeID(proof.server), nil
 }
 
-// joinDial connects and performs the handshake within the time of a normal handshake.
-func joinDial(ctx context.Context, network Network, addr string, config *tls.Config) (net.Conn, *tls.Conn, error) {
+// dialForJoin connects to addr and completes the TLS handshake within defaultHandshakeTimeout.
+func dialForJoin(ctx context.Context, network Network, addr string, config *tls.Config) (net.Conn, *tls.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, defaultHandshakeTimeout)
 	defer cancel()
 	return dialTLS(ctx, network, addr, config)
 }
 
-func joinExchange(conn io.ReadWriter, proof joinProof, key [32]byte, request []byte) ([]byte, error) {
+func sendJoinRequest(conn io.ReadWriter, proof joinProof, key [32]byte, request []byte) ([]byte, error) {
 	msg := joinRequest{tokenID: proof.tokenID, mac: proof.mac(key, roleJoiner, kindJoin, request), payload: request}
 	if err := WriteFrame(conn, kindJoin, msg.encode()); err != nil {
 		return nil, err
@@ -97,17 +95,16 @@ func joinExchange(conn io.ReadWriter, proof joinProof, key [32]byte, request []b
 	if err != nil {
 		return nil, fmt.Errorf("the connection was lost before the answer. This node may or may not have been admitted: %w", err)
 	}
-	return proof.open(key, kind, payload)
+	return proof.verifyResponse(key, kind, payload)
 }
 
-// joinClient returns the TLS settings of a joining node. It uses a self-signed certificate,
-// which proves that the node has the key. The other side is authenticated by its proof, not by
-// TLS.
-func joinClient(key NodeKey) (*tls.Config, error) {
+// joinClientConfig returns the TLS config of a joining node. The node presents a self-signed certificate to prove
+// that it holds its key. The server is authenticated by its proof of the token, not by TLS.
+func joinClientConfig(key NodeKey) (*tls.Config, error) {
 	if key.IsZero() {
 		return nil, errors.New("no node key")
 	}
-	template := newTemplate("joining", key.Public())
+	template := newCertTemplate("joining", key.Public())
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key.private)
 	if err != nil {
 		return nil, err
@@ -116,16 +113,16 @@ func joinClient(key NodeKey) (*tls.Config, error) {
 		MinVersion:         tls.VersionTLS13,
 		Certificates:       []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key.private}},
 		NextProtos:         []string{joinProto},
-		InsecureSkipVerify: true, // the node does not know the authority yet; it trusts nothing before the proof
+		InsecureSkipVerify: true, // the CA is not known yet, so nothing is trusted until the token proof is verified
 		VerifyConnection:   checkJoinPeer,
 		Time:               certTime,
 	}, nil
 }
 
-// joinServer accepts any certificate. Only its key matters, and TLS verifies that the client
-// has it.
-func (i *identity) joinServer() *tls.Config {
-	c := i.baseTLS(joinProto)
+// joinServerConfig returns the TLS server config for join requests. It accepts any client certificate, because only
+// the key matters and TLS verifies that the client holds it.
+func (i *tlsIdentity) joinServerConfig() *tls.Config {
+	c := i.baseTLSConfig(joinProto)
 	c.ClientAuth = tls.RequireAnyClientCert
 	c.VerifyConnection = checkJoinPeer
 	return c

@@ -13,44 +13,44 @@ import (
 	"time"
 )
 
-// testAdmission decides about joining nodes and knows one token.
-type testAdmission struct {
+// fakeAdmitter provides the HandleJoin callbacks for a single token, and records the requests.
+type fakeAdmitter struct {
 	token JoinToken
 	got   []JoinRequest
 	err   error
 }
 
-func (d *testAdmission) lookup(_ context.Context, id string) ([32]byte, bool) {
-	if id != d.token.ID {
+func (a *fakeAdmitter) lookup(_ context.Context, id string) ([32]byte, bool) {
+	if id != a.token.ID {
 		return [32]byte{}, false
 	}
-	return d.token.Key(), true
+	return a.token.Key(), true
 }
 
-func (d *testAdmission) admit(_ context.Context, r JoinRequest) ([]byte, error) {
-	d.got = append(d.got, r)
-	return []byte("welcome"), d.err
+func (a *fakeAdmitter) admit(_ context.Context, r JoinRequest) ([]byte, error) {
+	a.got = append(a.got, r)
+	return []byte("welcome"), a.err
 }
 
 // withJoinServer runs a node at b:1 that allows other nodes to join.
-func withJoinServer(t *testing.T, f func(t *testing.T, w *testCluster, b *Port, d *testAdmission), change ...func(*Config)) {
+func withJoinServer(t *testing.T, f func(t *testing.T, w *testCluster, b *Port, d *fakeAdmitter), change ...func(*Config)) {
 	synctest.Test(t, func(t *testing.T) {
 		token, err := NewJoinToken(seededRand(7))
 		if err != nil {
 			t.Fatal(err)
 		}
-		w, d := newTestCluster(t), &testAdmission{token: token}
-		b := w.port("b", 2, change...)
+		w, d := newTestCluster(t), &fakeAdmitter{token: token}
+		b := w.newPort("b", 2, change...)
 		b.HandleJoin(d.lookup, d.admit)
 		b.Handle(testProto, echo)
-		stop := run(t, b)
+		stop := runPorts(t, b)
 		f(t, w, b, d)
 		stop()
 	})
 }
 
-func TestJoinWithTheToken(t *testing.T) {
-	withJoinServer(t, func(t *testing.T, w *testCluster, b *Port, d *testAdmission) {
+func TestJoinSucceedsWithValidToken(t *testing.T) {
+	withJoinServer(t, func(t *testing.T, w *testCluster, b *Port, d *fakeAdmitter) {
 		key := newKey(t, 1)
 		response, server, err := Join(t.Context(), w.net.Host("j"), "b:1", d.token, key, []byte("let me in"))
 		if err != nil || string(response) != "welcome" || server != b.ID() {
@@ -66,9 +66,9 @@ func TestJoinWithTheToken(t *testing.T) {
 	})
 }
 
-// The answer must not tell whether a token exists, and admit must not be called.
+// The response must not reveal whether a token exists, and admit must not be called.
 func TestUnknownTokenAndWrongSecretGetTheSameAnswer(t *testing.T) {
-	withJoinServer(t, func(t *testing.T, w *testCluster, b *Port, d *testAdmission) {
+	withJoinServer(t, func(t *testing.T, w *testCluster, b *Port, d *fakeAdmitter) {
 		unknown, wrong := d.token, d.token
 		unknown.ID = "0000"
 		wrong.Secret[0] ^= 1
@@ -77,9 +77,9 @@ func TestUnknownTokenAndWrongSecretGetTheSameAnswer(t *testing.T) {
 				t.Errorf("%s: got %v, want ErrTokenRefused", name, err)
 			}
 		}
-		conn, proof := rawJoin(t, w, newKey(t, 1), "0000") // an attacker may know that an unknown token has the zero key
+		conn, proof := openJoinConn(t, w, newKey(t, 1), "0000") // an attacker may know that an unknown token has the zero key
 		defer conn.Close()
-		if _, err := joinExchange(conn, proof, [32]byte{}, nil); !errors.Is(err, ErrTokenRefused) {
+		if _, err := sendJoinRequest(conn, proof, [32]byte{}, nil); !errors.Is(err, ErrTokenRefused) {
 			t.Errorf("the zero key got %v, want ErrTokenRefused", err)
 		}
 		if len(d.got) != 0 {
@@ -88,10 +88,10 @@ func TestUnknownTokenAndWrongSecretGetTheSameAnswer(t *testing.T) {
 	})
 }
 
-// rawJoin returns the connection of a joining node that has not sent its request yet.
-func rawJoin(t *testing.T, w *testCluster, key NodeKey, tokenID string) (*tls.Conn, joinProof) {
+// openJoinConn returns the connection of a joining node that has not sent its request yet.
+func openJoinConn(t *testing.T, w *testCluster, key NodeKey, tokenID string) (*tls.Conn, joinProof) {
 	t.Helper()
-	config, err := joinClient(key)
+	config, err := joinClientConfig(key)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,7 +107,7 @@ func rawJoin(t *testing.T, w *testCluster, key NodeKey, tokenID string) (*tls.Co
 }
 
 func TestRefusalAndRedirectReachTheJoiner(t *testing.T) {
-	withJoinServer(t, func(t *testing.T, w *testCluster, b *Port, d *testAdmission) {
+	withJoinServer(t, func(t *testing.T, w *testCluster, b *Port, d *fakeAdmitter) {
 		join := func() error {
 			_, _, err := Join(t.Context(), w.net.Host("j"), "b:1", d.token, newKey(t, 1), nil)
 			return err
@@ -127,7 +127,7 @@ func TestRefusalAndRedirectReachTheJoiner(t *testing.T) {
 
 func TestRemovedNodeCannotJoinAgain(t *testing.T) {
 	victim := newKey(t, 1)
-	withJoinServer(t, func(t *testing.T, w *testCluster, b *Port, d *testAdmission) {
+	withJoinServer(t, func(t *testing.T, w *testCluster, b *Port, d *fakeAdmitter) {
 		var refused *RefusedError
 		_, _, err := Join(t.Context(), w.net.Host("j"), "b:1", d.token, victim, nil)
 		if !errors.As(err, &refused) || !strings.Contains(refused.Text, "was removed") || len(d.got) != 0 {
@@ -136,12 +136,11 @@ func TestRemovedNodeCannotJoinAgain(t *testing.T) {
 	}, func(c *Config) { c.Denied = func(id string) bool { return id == victim.ID() } })
 }
 
-// startRelay starts a man in the middle at m:1. It ends TLS on both sides with a key of its
-// own and forwards all data.
-func startRelay(t *testing.T, w *testCluster, change func([]byte) []byte) (stop func()) {
+// startManInTheMiddle starts a proxy at m:1 that terminates TLS on both sides with its own key and forwards all data.
+func startManInTheMiddle(t *testing.T, w *testCluster, change func([]byte) []byte) (stop func()) {
 	t.Helper()
 	authority := newAuthority(t, "c1", 66)
-	who, err := newIdentity(member(t, authority, 67))
+	who, err := newTLSIdentity(newMemberCredentials(t, authority, 67))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -155,9 +154,9 @@ func startRelay(t *testing.T, w *testCluster, change func([]byte) []byte) (stop 
 		if err != nil {
 			return
 		}
-		in := tls.Server(raw, who.joinServer())
+		in := tls.Server(raw, who.joinServerConfig())
 		defer in.Close()
-		config, _ := joinClient(newKey(t, 67))
+		config, _ := joinClientConfig(newKey(t, 67))
 		_, out, err := dialTLS(context.Background(), w.net.Host("m"), "b:1", config)
 		if err != nil || in.Handshake() != nil {
 			t.Error("the relay is broken")
@@ -177,9 +176,9 @@ func startRelay(t *testing.T, w *testCluster, change func([]byte) []byte) (stop 
 	return func() { l.Close(); work.Wait() }
 }
 
-func TestRelayCannotJoinOrRead(t *testing.T) {
-	withJoinServer(t, func(t *testing.T, w *testCluster, b *Port, d *testAdmission) {
-		stop := startRelay(t, w, bytes.Clone)
+func TestJoinThroughManInTheMiddleIsRefused(t *testing.T) {
+	withJoinServer(t, func(t *testing.T, w *testCluster, b *Port, d *fakeAdmitter) {
+		stop := startManInTheMiddle(t, w, bytes.Clone)
 		defer stop()
 		response, _, err := Join(t.Context(), w.net.Host("j"), "m:1", d.token, newKey(t, 1), []byte("x"))
 		if !errors.Is(err, ErrTokenRefused) || response != nil {
@@ -193,15 +192,15 @@ func TestRelayCannotJoinOrRead(t *testing.T) {
 
 // A server that does not know the token cannot create a valid answer.
 func TestServerWithoutTokenIsNotTrusted(t *testing.T) {
-	withJoinServer(t, func(t *testing.T, w *testCluster, b *Port, d *testAdmission) {
+	withJoinServer(t, func(t *testing.T, w *testCluster, b *Port, d *fakeAdmitter) {
 		key := newKey(t, 1)
-		conn, proof := rawJoin(t, w, key, d.token.ID)
+		conn, proof := openJoinConn(t, w, key, d.token.ID)
 		defer conn.Close()
 		right := d.token.Key()
 		wrong := right
 		wrong[0] ^= 1
-		good := proof.seal(right, kindAdmitted, []byte("ok"))
-		if body, err := proof.open(right, kindAdmitted, good); err != nil || string(body) != "ok" {
+		good := proof.signResponse(right, kindAdmitted, []byte("ok"))
+		if body, err := proof.verifyResponse(right, kindAdmitted, good); err != nil || string(body) != "ok" {
 			t.Fatalf("the true server was not believed: %v", err)
 		}
 		other := proof
@@ -209,13 +208,13 @@ func TestServerWithoutTokenIsNotTrusted(t *testing.T) {
 		for name, payload := range map[string][]byte{
 			"nothing":            nil,
 			"no mac":             []byte("ok"),
-			"another key":        proof.seal(wrong, kindAdmitted, []byte("ok")),
-			"another connection": other.seal(right, kindAdmitted, []byte("ok")),
+			"another key":        proof.signResponse(wrong, kindAdmitted, []byte("ok")),
+			"another connection": other.signResponse(right, kindAdmitted, []byte("ok")),
 			"another body":       append(bytes.Clone(good), 'x'),
-			"another kind":       proof.seal(right, kindRedirect, []byte("ok")),
+			"another kind":       proof.signResponse(right, kindRedirect, []byte("ok")),
 			"our own mac":        append(proof.mac(right, roleJoiner, kindAdmitted, []byte("ok")), "ok"...),
 		} {
-			if body, err := proof.open(right, kindAdmitted, payload); !errors.Is(err, ErrServerUnproven) || body != nil {
+			if body, err := proof.verifyResponse(right, kindAdmitted, payload); !errors.Is(err, ErrServerUnproven) || body != nil {
 				t.Errorf("%s: got %q, %v, want ErrServerUnproven", name, body, err)
 			}
 		}
@@ -224,29 +223,29 @@ func TestServerWithoutTokenIsNotTrusted(t *testing.T) {
 
 // A request that was changed or replayed on another connection must be refused.
 func TestJoinRequestIsBoundToItsConnection(t *testing.T) {
-	withJoinServer(t, func(t *testing.T, w *testCluster, b *Port, d *testAdmission) {
-		first, old := rawJoin(t, w, newKey(t, 1), d.token.ID)
+	withJoinServer(t, func(t *testing.T, w *testCluster, b *Port, d *fakeAdmitter) {
+		first, old := openJoinConn(t, w, newKey(t, 1), d.token.ID)
 		first.Close()
-		conn, proof := rawJoin(t, w, newKey(t, 1), d.token.ID)
+		conn, proof := openJoinConn(t, w, newKey(t, 1), d.token.ID)
 		defer conn.Close()
 		proof.exporter = old.exporter
-		if _, err := joinExchange(conn, proof, d.token.Key(), []byte("x")); !errors.Is(err, ErrTokenRefused) || len(d.got) != 0 {
+		if _, err := sendJoinRequest(conn, proof, d.token.Key(), []byte("x")); !errors.Is(err, ErrTokenRefused) || len(d.got) != 0 {
 			t.Errorf("a replayed proof got %v", err)
 		}
-		conn, proof = rawJoin(t, w, newKey(t, 1), d.token.ID)
+		conn, proof = openJoinConn(t, w, newKey(t, 1), d.token.ID)
 		defer conn.Close()
 		key := d.token.Key()
 		msg := joinRequest{tokenID: d.token.ID, mac: proof.mac(key, roleJoiner, kindJoin, []byte("x")), payload: []byte("y")}
 		WriteFrame(conn, kindJoin, msg.encode())
-		if kind, _, err := ReadFrame(conn, 1<<20, nil); err != nil || kind != kindToken || len(d.got) != 0 {
+		if kind, _, err := ReadFrame(conn, 1<<20, nil); err != nil || kind != kindTokenRefused || len(d.got) != 0 {
 			t.Errorf("a changed request got kind %d, %v", kind, err)
 		}
 	})
 }
 
 func TestJoinerCannotUseMemberProtocols(t *testing.T) {
-	withJoinServer(t, func(t *testing.T, w *testCluster, b *Port, d *testAdmission) {
-		config, err := joinClient(newKey(t, 1))
+	withJoinServer(t, func(t *testing.T, w *testCluster, b *Port, d *fakeAdmitter) {
+		config, err := joinClientConfig(newKey(t, 1))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -264,8 +263,8 @@ func TestJoinerCannotUseMemberProtocols(t *testing.T) {
 }
 
 func TestSilentJoinerIsDisconnected(t *testing.T) {
-	withJoinServer(t, func(t *testing.T, w *testCluster, b *Port, d *testAdmission) {
-		conn, _ := rawJoin(t, w, newKey(t, 1), d.token.ID)
+	withJoinServer(t, func(t *testing.T, w *testCluster, b *Port, d *fakeAdmitter) {
+		conn, _ := openJoinConn(t, w, newKey(t, 1), d.token.ID)
 		defer conn.Close()
 		began := time.Now()
 		if _, err := conn.Read(make([]byte, 1)); err == nil || time.Since(began) > defaultHandshakeTimeout {
@@ -275,7 +274,7 @@ func TestSilentJoinerIsDisconnected(t *testing.T) {
 }
 
 func TestJoinReportsUnreachableNodeAndBadInput(t *testing.T) {
-	withJoinServer(t, func(t *testing.T, w *testCluster, b *Port, d *testAdmission) {
+	withJoinServer(t, func(t *testing.T, w *testCluster, b *Port, d *fakeAdmitter) {
 		_, _, err := Join(t.Context(), w.net.Host("j"), "nowhere:1", d.token, newKey(t, 1), nil)
 		var op *net.OpError
 		if !errors.As(err, &op) || !strings.Contains(err.Error(), "that a node is running there") {
@@ -297,7 +296,7 @@ func FuzzJoinMessages(f *testing.F) {
 		if r, err := decodeJoinRequest(b); err == nil && !bytes.Equal(r.encode(), b) {
 			t.Fatalf("% x came back as % x", b, r.encode())
 		}
-		body, err := joinProof{tokenID: "ab"}.open([32]byte{1}, kind, b)
+		body, err := joinProof{tokenID: "ab"}.verifyResponse([32]byte{1}, kind, b)
 		if err == nil || body != nil {
 			t.Fatalf("believed % x", b)
 		}

@@ -23,7 +23,7 @@ type JoinRequest struct {
 	Payload []byte            // opaque, at most 64 KiB
 }
 
-// joinHandler handles joining on the side of the cluster.
+// joinHandler is the server side of the join protocol.
 type joinHandler struct {
 	port   *Port
 	lookup func(ctx context.Context, tokenID string) (key [32]byte, ok bool)
@@ -49,37 +49,37 @@ func (p *Port) HandleJoin(
 	p.joins = &joinHandler{port: p, lookup: lookup, admit: admit, slots: make(chan struct{}, maxConcurrentJoins)}
 }
 
-// serve handles the request of one node. Until the node has proven a token, its connection
-// uses a handshake slot and has the deadline of a handshake.
-func (d *joinHandler) serve(ctx context.Context, raw net.Conn, secure *tls.Conn, leave func()) {
+// serve handles one join request. Until the node has proven that it knows a token, its connection occupies a
+// handshake slot and is subject to the handshake deadline.
+func (d *joinHandler) serve(ctx context.Context, raw net.Conn, secure *tls.Conn, releaseSlot func()) {
 	conn := &Conn{Conn: secure, raw: raw, table: d.port.conns}
 	defer conn.Close()
-	within, cancel := context.WithTimeout(ctx, d.port.config.HandshakeTimeout)
-	proof, key, request, err := proveJoin(within, secure, d.port.config.Credentials.Key.Public(), d.lookup)
+	handshakeCtx, cancel := context.WithTimeout(ctx, d.port.config.HandshakeTimeout)
+	proof, key, request, err := authenticateJoinRequest(handshakeCtx, secure, d.port.config.Credentials.Key.Public(), d.lookup)
 	cancel()
-	leave()
+	releaseSlot()
 	conn.PeerID = NodeID(request.PeerPub)
 	if err != nil {
 		d.port.logRejected(raw, fmt.Errorf("join request: %w", err))
 		return
 	}
 	request.PeerID = conn.PeerID
-	if !d.port.conns.add(conn) { // so that it is closed when Run ends
+	if !d.port.conns.add(conn) { // track the connection so that it is closed when Run ends
 		return
 	}
 	raw.SetDeadline(time.Now().Add(joinTimeout))
-	kind, body := d.askCluster(ctx, request)
-	WriteFrame(secure, kind, proof.seal(key, kind, body))
+	kind, body := d.requestAdmission(ctx, request)
+	WriteFrame(secure, kind, proof.signResponse(key, kind, body))
 }
 
-// errOtherSecret is ErrTokenRefused for the log of a node, if the token was a shared secret.
-var errOtherSecret = errors.New("its shared secret is not that of this node")
+// errSecretMismatch is logged when a joining node has a different shared secret than this node.
+var errSecretMismatch = errors.New("its shared secret is not that of this node")
 
-// proveJoin reads a request and checks that the sender knows the token, or sends the refusal. An unknown
-// token takes the same steps as a wrong secret, so that the answer does not tell them apart. own is the
-// key of this side.
-func proveJoin(
-	ctx context.Context, secure *tls.Conn, own ed25519.PublicKey, lookup func(ctx context.Context, tokenID string) ([32]byte, bool),
+// authenticateJoinRequest reads a join request and verifies that the sender knows the token. If verification fails,
+// it sends a refusal. An unknown token and a wrong secret follow the same code path, so that the sender cannot
+// distinguish them.
+func authenticateJoinRequest(
+	ctx context.Context, secure *tls.Conn, localKey ed25519.PublicKey, lookup func(ctx context.Context, tokenID string) ([32]byte, bool),
 ) (proof joinProof, key [32]byte, request JoinRequest, err error) {
 	pub, err := peerKey(secure.ConnectionState())
 	if err != nil {
@@ -97,15 +97,15 @@ func proveJoin(
 	if err != nil {
 		return proof, key, request, err
 	}
-	if proof, err = newJoinProof(secure, msg.tokenID, own, false); err != nil {
+	if proof, err = newJoinProof(secure, msg.tokenID, localKey, false); err != nil {
 		return proof, key, request, err
 	}
 	key, known := lookup(ctx, msg.tokenID)
-	right := hmac.Equal(msg.mac, proof.mac(key, roleJoiner, kindJoin, msg.payload))
-	if !known || !right {
-		WriteFrame(secure, kindToken, nil)
+	validMAC := hmac.Equal(msg.mac, proof.mac(key, roleJoiner, kindJoin, msg.payload))
+	if !known || !validMAC {
+		WriteFrame(secure, kindTokenRefused, nil)
 		if msg.tokenID == SecretID {
-			return proof, key, request, errOtherSecret
+			return proof, key, request, errSecretMismatch
 		}
 		return proof, key, request, ErrTokenRefused
 	}
@@ -113,8 +113,8 @@ func proveJoin(
 	return proof, key, request, nil
 }
 
-// askCluster calls admit and returns the kind and the body of the answer.
-func (d *joinHandler) askCluster(ctx context.Context, request JoinRequest) (kind byte, body []byte) {
+// requestAdmission calls admit and returns the kind and the body of the answer.
+func (d *joinHandler) requestAdmission(ctx context.Context, request JoinRequest) (kind byte, body []byte) {
 	if d.port.config.Denied(request.PeerID) {
 		return kindRefused, fmt.Appendf(nil, "this node (%s) was removed from the cluster and cannot return. Start it with an empty folder, so that it gets a new key", request.PeerID)
 	}
@@ -130,9 +130,9 @@ func (d *joinHandler) askCluster(ctx context.Context, request JoinRequest) (kind
 	var redirect *RedirectError
 	switch {
 	case errors.As(err, &redirect):
-		return kindRedirect, []byte(cleanText(redirect.Addr, maxJoinText))
+		return kindRedirect, []byte(sanitizeText(redirect.Addr, maxJoinText))
 	case err != nil:
-		return kindRefused, []byte(cleanText(err.Error(), maxJoinText))
+		return kindRefused, []byte(sanitizeText(err.Error(), maxJoinText))
 	case len(response) > maxJoinResponse:
 		return kindRefused, fmt.Appendf(nil, "internal error: the answer has %d bytes, the limit is %d", len(response), maxJoinResponse)
 	}

@@ -11,13 +11,13 @@ import (
 	"strings"
 )
 
-// Kinds of frame while joining. They are part of the protocol: only append new ones.
+// Frame kinds of the join protocol. The values are part of the protocol and must not be renumbered.
 const (
-	kindJoin     = 1 // from the joining node: token ID, MAC, request
-	kindAdmitted = 2 // from the server: MAC, response
-	kindRefused  = 3 // from the server: MAC, text for the operator
-	kindRedirect = 4 // from the server: MAC, address
-	kindToken    = 5 // from the server: empty; the token was refused, so there is no key for a MAC
+	kindJoin         = 1 // from the joining node: token ID, MAC, request
+	kindAdmitted     = 2 // from the server: MAC, response
+	kindRefused      = 3 // from the server: MAC, text for the operator
+	kindRedirect     = 4 // from the server: MAC, address
+	kindTokenRefused = 5 // from the server: empty; the token was refused, so there is no key for a MAC
 )
 
 const (
@@ -26,18 +26,17 @@ const (
 	roleServer = "moniker join v1 server"
 )
 
-// joinProof holds what both sides know about one connection. The exporter is a secret of the
-// TLS connection. A man in the middle has two connections with different exporters. Therefore
-// a MAC from one of them is invalid on the other.
+// joinProof holds the values that bind a join MAC to one connection. The exporter is secret keying material from the
+// TLS session. A man in the middle has two sessions with different exporters, so a MAC from one session is invalid in
+// the other.
 type joinProof struct {
 	exporter       []byte
 	tokenID        string
 	joiner, server ed25519.PublicKey
 }
 
-// newJoinProof returns the proof for a connection after its handshake. own is the public key
-// of this side.
-func newJoinProof(conn *tls.Conn, tokenID string, own ed25519.PublicKey, joining bool) (joinProof, error) {
+// newJoinProof returns the joinProof for a connection that has completed its handshake.
+func newJoinProof(conn *tls.Conn, tokenID string, localKey ed25519.PublicKey, joining bool) (joinProof, error) {
 	state := conn.ConnectionState()
 	exporter, err := state.ExportKeyingMaterial("EXPORTER-moniker-join", nil, 32)
 	if err != nil {
@@ -47,9 +46,9 @@ func newJoinProof(conn *tls.Conn, tokenID string, own ed25519.PublicKey, joining
 	if err != nil {
 		return joinProof{}, err
 	}
-	p := joinProof{exporter: exporter, tokenID: tokenID, joiner: peer, server: own}
+	p := joinProof{exporter: exporter, tokenID: tokenID, joiner: peer, server: localKey}
 	if joining {
-		p.joiner, p.server = own, peer
+		p.joiner, p.server = localKey, peer
 	}
 	return p, nil
 }
@@ -65,14 +64,15 @@ func (p joinProof) mac(key [32]byte, role string, kind byte, payload []byte) []b
 	return mac.Sum(nil)
 }
 
-// seal returns the server's answer with its MAC.
-func (p joinProof) seal(key [32]byte, kind byte, body []byte) []byte {
+// signResponse returns the server's response body, prefixed with its MAC.
+func (p joinProof) signResponse(key [32]byte, kind byte, body []byte) []byte {
 	return append(p.mac(key, roleServer, kind, body), body...)
 }
 
-// open checks the MAC of the server's answer and returns its body.
-func (p joinProof) open(key [32]byte, kind byte, payload []byte) ([]byte, error) {
-	if kind == kindToken {
+// verifyResponse checks the MAC of the server's response and returns the body. A refusal or redirect is returned as
+// an error.
+func (p joinProof) verifyResponse(key [32]byte, kind byte, payload []byte) ([]byte, error) {
+	if kind == kindTokenRefused {
 		return nil, ErrTokenRefused
 	}
 	if len(payload) < macSize {
@@ -86,9 +86,9 @@ func (p joinProof) open(key [32]byte, kind byte, payload []byte) ([]byte, error)
 	case kindAdmitted:
 		return body, nil
 	case kindRefused:
-		return nil, &RefusedError{Text: cleanText(string(body), maxJoinText)}
+		return nil, &RefusedError{Text: sanitizeText(string(body), maxJoinText)}
 	case kindRedirect:
-		return nil, &RedirectError{Addr: cleanText(string(body), maxJoinText)}
+		return nil, &RedirectError{Addr: sanitizeText(string(body), maxJoinText)}
 	}
 	return nil, fmt.Errorf("unknown answer (kind %d): the other node runs a newer version", kind)
 }
@@ -118,8 +118,8 @@ func decodeJoinRequest(b []byte) (joinRequest, error) {
 	return joinRequest{tokenID: id, mac: b[1+n : 1+n+macSize], payload: b[1+n+macSize:]}, nil
 }
 
-// cleanText cuts a text of another node to max bytes and removes control characters.
-func cleanText(s string, max int) string {
+// sanitizeText truncates text exchanged with another node to max bytes and removes control characters.
+func sanitizeText(s string, max int) string {
 	if len(s) > max {
 		s = s[:max]
 	}

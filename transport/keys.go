@@ -84,7 +84,7 @@ func NodeID(pub ed25519.PublicKey) string {
 	return "SHA256:" + base64.RawStdEncoding.EncodeToString(sum[:])
 }
 
-// newEd25519 reads the seed itself, so that the key depends only on rand.
+// newEd25519 generates an Ed25519 key. It reads the seed itself, so that the key depends only on rand.
 func newEd25519(rand io.Reader) (ed25519.PrivateKey, error) {
 	seed := make([]byte, ed25519.SeedSize)
 	if _, err := io.ReadFull(rand, seed); err != nil {

@@ -27,7 +27,7 @@ type Layer struct {
 	port   *Port
 	proto  string
 	conns  chan *Conn
-	ctx    context.Context // ends with Close
+	ctx    context.Context // cancelled by Close
 	cancel context.CancelFunc
 	once   sync.Once
 }
@@ -72,8 +72,8 @@ func (l *Layer) Dial(address string, timeout time.Duration) (net.Conn, error) {
 // Addr returns the port's address.
 func (l *Layer) Addr() net.Addr { return l.port.Addr() }
 
-// Close ends Accept and Dial, and closes connections that were not accepted yet. Accepted
-// connections stay open.
+// Close unblocks Accept and Dial, and closes the connections that have not been accepted yet. Accepted connections
+// stay open.
 func (l *Layer) Close() error {
 	l.once.Do(func() {
 		l.cancel()

@@ -10,21 +10,21 @@ import (
 	"time"
 )
 
-// link is one connection of a Peer, from its start until it is lost.
+// link is a single connection of a Peer, with its pending calls.
 type link struct {
 	conn   *Conn
 	limits Limits
 	buffer *writeBuffer
 	lost   chan struct{} // closed when the connection is lost
 
-	mu       sync.Mutex
-	err      error // why the connection was lost
-	received bool  // any data has arrived
-	number   uint64
-	pending  map[uint64]chan result
+	mu             sync.Mutex
+	err            error // why the connection was lost
+	received       bool  // at least one frame has arrived
+	lastCallNumber uint64
+	pending        map[uint64]chan callResult
 }
 
-type result struct {
+type callResult struct {
 	answer []byte
 	err    error
 }
@@ -35,7 +35,7 @@ func newLink(conn *Conn, limits Limits) *link {
 		limits:  limits,
 		buffer:  newWriteBuffer(limits.Buffer),
 		lost:    make(chan struct{}),
-		pending: make(map[uint64]chan result),
+		pending: make(map[uint64]chan callResult),
 	}
 }
 
@@ -43,9 +43,9 @@ func newLink(conn *Conn, limits Limits) *link {
 // have failed and its goroutines have ended.
 func (l *link) run(ctx context.Context) {
 	var children sync.WaitGroup
-	ticker := time.NewTicker(pingEvery)
+	ticker := time.NewTicker(pingInterval)
 	defer ticker.Stop()
-	children.Go(func() { l.fail(l.read()) })
+	children.Go(func() { l.fail(l.readLoop()) })
 	children.Go(func() {
 		if err := l.buffer.writeTo(l.conn, ticker.C); err != nil {
 			l.fail(err)
@@ -60,7 +60,7 @@ func (l *link) run(ctx context.Context) {
 	children.Wait()
 }
 
-// fail ends all calls at once. Only the first cause is kept.
+// fail marks the link as lost and fails all pending calls. Only the first cause is recorded.
 func (l *link) fail(cause error) {
 	l.mu.Lock()
 	if l.err != nil {
@@ -74,31 +74,31 @@ func (l *link) fail(cause error) {
 	l.mu.Unlock()
 	l.buffer.close()
 	for _, answer := range pending {
-		answer <- result{err: l.err} // does not block, because each channel has room for its only result
+		answer <- callResult{err: l.err} // never blocks, because each channel is buffered for its single result
 	}
 }
 
-// read handles answers until the connection is lost or silent for too long.
-func (l *link) read() error {
+// readLoop handles responses until the connection is lost or has been silent for too long.
+func (l *link) readLoop() error {
 	r := bufio.NewReader(l.conn)
 	var buf []byte
 	for {
-		kind, payload, err := readAlive(l.conn, r, l.limits.frame(), buf)
+		kind, payload, err := readFrameWithDeadline(l.conn, r, l.limits.maxFramePayload(), buf)
 		if err != nil {
 			return err
 		}
-		buf = keepIfSmall(payload)
-		if err := l.handle(kind, payload); err != nil {
+		buf = reuseIfSmall(payload)
+		if err := l.handleFrame(kind, payload); err != nil {
 			return err
 		}
 	}
 }
 
-func (l *link) handle(kind byte, payload []byte) error {
+func (l *link) handleFrame(kind byte, payload []byte) error {
 	var number uint64
 	var err error
 	if kind == kindAnswer || kind == kindError {
-		if number, payload, err = splitNumber(payload); err != nil {
+		if number, payload, err = splitCallNumber(payload); err != nil {
 			return err
 		}
 	}
@@ -110,9 +110,9 @@ func (l *link) handle(kind byte, payload []byte) error {
 	switch {
 	case answer == nil: // a pong, or the call was cancelled
 	case kind == kindAnswer:
-		answer <- result{answer: append([]byte(nil), payload...)}
+		answer <- callResult{answer: append([]byte(nil), payload...)}
 	default:
-		answer <- result{err: &RemoteError{Text: cleanText(string(payload), maxErrorText)}}
+		answer <- callResult{err: &RemoteError{Text: sanitizeText(string(payload), maxErrorText)}}
 	}
 	return nil
 }
@@ -136,16 +136,16 @@ func (l *link) call(ctx context.Context, kind byte, payload []byte) ([]byte, err
 	}
 }
 
-func (l *link) registerCall() (number uint64, answer chan result, err error) {
+func (l *link) registerCall() (number uint64, answer chan callResult, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.err != nil {
 		return 0, nil, fmt.Errorf("%w: %w", ErrUnreachable, l.err)
 	}
-	l.number++
-	answer = make(chan result, 1)
-	l.pending[l.number] = answer
-	return l.number, answer, nil
+	l.lastCallNumber++
+	answer = make(chan callResult, 1)
+	l.pending[l.lastCallNumber] = answer
+	return l.lastCallNumber, answer, nil
 }
 
 func (l *link) cancelCall(number uint64) {
@@ -154,16 +154,16 @@ func (l *link) cancelCall(number uint64) {
 	delete(l.pending, number)
 }
 
-func (l *link) status() (heard bool, err error) {
+func (l *link) status() (received bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.received, l.err
 }
 
-// readAlive reads a frame, which must arrive within silenceTimeout. It sets a new deadline
+// readFrameWithDeadline reads a frame, which must arrive within silenceTimeout. It sets a new deadline
 // only if the reader needs more data from the connection.
-func readAlive(conn *Conn, r *bufio.Reader, max int, buf []byte) (byte, []byte, error) {
-	if !frameBuffered(r) {
+func readFrameWithDeadline(conn *Conn, r *bufio.Reader, max int, buf []byte) (byte, []byte, error) {
+	if !hasBufferedFrame(r) {
 		if err := conn.SetReadDeadline(time.Now().Add(silenceTimeout)); err != nil {
 			return 0, nil, err
 		}
@@ -175,8 +175,8 @@ func readAlive(conn *Conn, r *bufio.Reader, max int, buf []byte) (byte, []byte, 
 	return kind, payload, err
 }
 
-// frameBuffered reports whether the reader has already buffered a whole frame.
-func frameBuffered(r *bufio.Reader) bool {
+// hasBufferedFrame reports whether the reader has already buffered a whole frame.
+func hasBufferedFrame(r *bufio.Reader) bool {
 	if r.Buffered() < frameHeader {
 		return false
 	}
@@ -184,8 +184,8 @@ func frameBuffered(r *bufio.Reader) bool {
 	return err == nil && int64(r.Buffered()) >= 4+(int64(h[0])<<24|int64(h[1])<<16|int64(h[2])<<8|int64(h[3]))
 }
 
-// keepIfSmall returns b for reuse, or nil if it uses a lot of memory.
-func keepIfSmall(b []byte) []byte {
+// reuseIfSmall returns b for reuse, or nil if it uses a lot of memory.
+func reuseIfSmall(b []byte) []byte {
 	if cap(b) > 256<<10 {
 		return nil
 	}

@@ -10,55 +10,57 @@ import (
 	"time"
 )
 
-// Newcomer answers at the address of a node that is no member yet, and so has no Port.
+// Newcomer responds to other nodes on behalf of a node that is not yet a cluster member and therefore has no Port.
 type Newcomer struct {
 	Key NodeKey
 
-	// Describe returns the answer to a Join that has proven Secret. If it is nil, there is no such answer.
+	// Describe returns the response to a Join request whose sender has proven that it knows Secret. If Describe is
+	// nil, Join requests are not answered.
 	Describe func() []byte
 	Secret   JoinToken
 
-	// Called reports a member of any cluster that dials this address. It may be nil, and must not block.
+	// Called is invoked when a member of any cluster dials this address. It may be nil and must not block.
 	Called func(Caller)
 }
 
-// Answer answers Port.Reaches, NodeAt and Join on l until stop is called. l stays open. ok is false if l
-// cannot be interrupted, which TCP can.
+// Answer serves Port.Reaches, NodeAt and Join requests on l until stop is called. It does not close l. ok is false if
+// l lacks the SetDeadline method of TCP listeners, which is needed to interrupt Accept.
 func (n Newcomer) Answer(l net.Listener) (stop func(), ok bool) {
-	own, err := joinClient(n.Key)
+	base, err := joinClientConfig(n.Key)
 	if err != nil {
 		return func() {}, false
 	}
-	reach, join := own.Clone(), own.Clone()
+	reach, join := base.Clone(), base.Clone()
 	reach.NextProtos, reach.VerifyConnection = []string{reachProto}, nil
 	join.ClientAuth, join.SessionTicketsDisabled = tls.RequireAnyClientCert, true
-	return handshakeAll(l, n.describe, func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+	return serveHandshakes(l, n.handleJoin, func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		if n.Describe != nil && slices.Equal(hello.SupportedProtos, join.NextProtos) {
 			return join, nil
 		}
-		if caller, isNode := callerOf(hello); isNode && n.Called != nil {
+		if caller, isNode := callerFromHello(hello); isNode && n.Called != nil {
 			n.Called(caller)
 		}
 		return reach, nil
 	})
 }
 
-// describe answers a Join.
-func (n Newcomer) describe(ctx context.Context, secure *tls.Conn) {
+// handleJoin responds to an authenticated Join request with the result of n.Describe.
+func (n Newcomer) handleJoin(ctx context.Context, secure *tls.Conn) {
 	if secure.ConnectionState().NegotiatedProtocol != joinProto {
 		return
 	}
-	proof, key, _, err := proveJoin(ctx, secure, n.Key.Public(), func(_ context.Context, tokenID string) ([32]byte, bool) {
+	proof, key, _, err := authenticateJoinRequest(ctx, secure, n.Key.Public(), func(_ context.Context, tokenID string) ([32]byte, bool) {
 		return n.Secret.Key(), tokenID == n.Secret.ID
 	})
 	if err == nil {
-		WriteFrame(secure, kindAdmitted, proof.seal(key, kindAdmitted, n.Describe()))
+		WriteFrame(secure, kindAdmitted, proof.signResponse(key, kindAdmitted, n.Describe()))
 	}
 }
 
-// handshakeAll answers each connection of l with a handshake, calls then if that succeeds, and closes the
-// connection, until stop is called. l stays open. ok is false if l cannot be interrupted.
-func handshakeAll(l net.Listener, then func(context.Context, *tls.Conn), choose func(*tls.ClientHelloInfo) (*tls.Config, error)) (stop func(), ok bool) {
+// serveHandshakes accepts connections on l until stop is called. For each connection, it performs a TLS handshake,
+// calls handle on success, and closes the connection. It does not close l. ok is false if l has no SetDeadline method
+// with which to interrupt Accept.
+func serveHandshakes(l net.Listener, handle func(context.Context, *tls.Conn), getConfig func(*tls.ClientHelloInfo) (*tls.Config, error)) (stop func(), ok bool) {
 	interruptible, ok := l.(interface{ SetDeadline(time.Time) error })
 	if !ok {
 		return func() {}, false
@@ -67,14 +69,14 @@ func handshakeAll(l net.Listener, then func(context.Context, *tls.Conn), choose 
 	slots := &handshakeSlots{limit: defaultMaxHandshakes}
 	answer := func(raw net.Conn) {
 		defer raw.Close()
-		leave, ok := slots.acquire(raw)
+		releaseSlot, ok := slots.acquire(raw)
 		if !ok {
 			return
 		}
-		defer leave()
+		defer releaseSlot()
 		raw.SetDeadline(time.Now().Add(defaultHandshakeTimeout))
-		if secure := tls.Server(raw, &tls.Config{GetConfigForClient: choose}); secure.HandshakeContext(ctx) == nil {
-			then(ctx, secure)
+		if secure := tls.Server(raw, &tls.Config{GetConfigForClient: getConfig}); secure.HandshakeContext(ctx) == nil {
+			handle(ctx, secure)
 		}
 	}
 	var work sync.WaitGroup

@@ -13,13 +13,14 @@ import (
 
 const nodeProto = "moniker-node/1"
 
-// dialUnnamed dials as releases 0.1.0 and 0.2.0 do, and refuses the certificate that it is shown.
-func dialUnnamed(ctx context.Context, network Network, addr string) {
+// dialWithoutClusterID dials without sending a cluster ID, as releases 0.1.0 and 0.2.0 do. It rejects the server's
+// certificate.
+func dialWithoutClusterID(ctx context.Context, network Network, addr string) {
 	dialTLS(ctx, network, addr, &tls.Config{ServerName: "node.moniker", NextProtos: []string{nodeProto}})
 }
 
-// dialAsNoMember connects in the ways of programs that are no members.
-func dialAsNoMember(t *testing.T, network Network, addr string) {
+// dialAsNonMembers connects to addr as a port scan, an HTTP health check, unrelated TLS clients and a joining node.
+func dialAsNonMembers(t *testing.T, network Network, addr string) {
 	t.Helper()
 	for _, text := range []string{"", "GET /healthz HTTP/1.0\r\n\r\n"} {
 		conn, err := network.Dial(t.Context(), addr)
@@ -37,13 +38,13 @@ func dialAsNoMember(t *testing.T, network Network, addr string) {
 	ClusterAt(t.Context(), network, addr, newKey(t, 7))
 }
 
-func TestOnlyMembersAreCallers(t *testing.T) {
-	p, err := NewPort(Config{Network: TCP{}, Addr: "127.0.0.1:0", Credentials: member(t, newAuthority(t, "c1", 9), 1)})
+func TestAwaitCallerIgnoresNonMembers(t *testing.T) {
+	p, err := NewPort(Config{Network: TCP{}, Addr: "127.0.0.1:0", Credentials: newMemberCredentials(t, newAuthority(t, "c1", 9), 1)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer p.Close()
-	l, err := TCP{}.Listen("127.0.0.1:0") // it stays usable after each wait
+	l, err := TCP{}.Listen("127.0.0.1:0") // the listener is reused across AwaitCaller calls
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,9 +55,9 @@ func TestOnlyMembersAreCallers(t *testing.T) {
 		dial func()
 		want Caller
 	}{
-		{"no member", func() { dialAsNoMember(t, TCP{}, addr) }, Caller{}},
+		{"no member", func() { dialAsNonMembers(t, TCP{}, addr) }, Caller{}},
 		{"a member", func() { p.Dial(t.Context(), nodeProto, addr, "") }, Caller{"127.0.0.1", "c1"}},
-		{"a member of an earlier release", func() { dialUnnamed(t.Context(), TCP{}, addr) }, Caller{Host: "127.0.0.1"}},
+		{"a member of an earlier release", func() { dialWithoutClusterID(t.Context(), TCP{}, addr) }, Caller{Host: "127.0.0.1"}},
 	} {
 		ctx, cancel := context.WithCancel(t.Context())
 		var waiting sync.WaitGroup
@@ -71,57 +72,57 @@ func TestOnlyMembersAreCallers(t *testing.T) {
 	}
 }
 
-// sightings records what an Observer is told.
-type sightings struct {
+// recordingObserver is an Observer that records its notifications.
+type recordingObserver struct {
 	mu  sync.Mutex
 	all []string
 }
 
-func (s *sightings) add(what string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.all = append(s.all, what)
+func (o *recordingObserver) add(what string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.all = append(o.all, what)
 }
 
-func (s *sightings) Called(c Caller) { s.add("called by " + c.Cluster) }
+func (o *recordingObserver) Called(c Caller) { o.add("called by " + c.Cluster) }
 
-func (s *sightings) Dialled(_, addr, other string) { s.add(addr + " is " + other) }
+func (o *recordingObserver) Dialled(_, addr, other string) { o.add(addr + " is " + other) }
 
-func (s *sightings) want(t *testing.T, after string, want ...string) {
+func (o *recordingObserver) expectEvents(t *testing.T, after string, want ...string) {
 	t.Helper()
 	synctest.Wait()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	slices.Sort(s.all)
-	if !slices.Equal(s.all, want) {
-		t.Errorf("after %s: %q, want %q", after, s.all, want)
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	slices.Sort(o.all)
+	if !slices.Equal(o.all, want) {
+		t.Errorf("after %s: %q, want %q", after, o.all, want)
 	}
-	s.all = nil
+	o.all = nil
 }
 
-func TestObserverLearnsOfOtherClusters(t *testing.T) {
+func TestObserverIsNotifiedOfOtherClusters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, seen := newTestCluster(t), new(sightings)
-		a, b := w.port("a", 1), w.port("b", 2)
-		x := w.port("x", 3, func(c *Config) { c.Credentials = member(t, newAuthority(t, "c2", 9), 3) })
+		w, seen := newTestCluster(t), new(recordingObserver)
+		a, b := w.newPort("a", 1), w.newPort("b", 2)
+		x := w.newPort("x", 3, func(c *Config) { c.Credentials = newMemberCredentials(t, newAuthority(t, "c2", 9), 3) })
 		for _, p := range []*Port{a, b, x} {
 			p.SetObserver(seen)
 			p.Handle(nodeProto, echo)
 			p.HandleJoin(nil, nil)
 		}
-		defer run(t, a, b, x)()
+		defer runPorts(t, a, b, x)()
 
 		var other OtherClusterError
 		if _, err := a.Dial(t.Context(), nodeProto, "x:1", b.ID()); !errors.As(err, &other) || other.Cluster != "c2" {
 			t.Errorf("the error is %v", err)
 		}
-		seen.want(t, "a dial of another cluster", "called by c1", "x:1 is c2")
+		seen.expectEvents(t, "a dial of another cluster", "called by c1", "x:1 is c2")
 		a.Dial(t.Context(), nodeProto, "b:1", x.ID())
-		seen.want(t, "a dial of the wrong member", "b:1 is ")
-		dialUnnamed(t.Context(), w.net.Host("a"), "x:1")
-		seen.want(t, "a dial of an earlier release", "called by ")
-		dialAsNoMember(t, w.net.Host("a"), "x:1")
-		seen.want(t, "dials of other programs")
+		seen.expectEvents(t, "a dial of the wrong member", "b:1 is ")
+		dialWithoutClusterID(t.Context(), w.net.Host("a"), "x:1")
+		seen.expectEvents(t, "a dial of an earlier release", "called by ")
+		dialAsNonMembers(t, w.net.Host("a"), "x:1")
+		seen.expectEvents(t, "dials of other programs")
 		if id, err := ClusterAt(t.Context(), w.net.Host("a"), "x:1", newKey(t, 1)); id != "c2" || err != nil {
 			t.Errorf("the cluster at x:1 is %q, %v", id, err)
 		}

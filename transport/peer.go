@@ -41,8 +41,8 @@ func NewPeer(dial func(ctx context.Context) (*Conn, error)) *Peer {
 	return NewPeerLimits(dial, Limits{})
 }
 
-// NewPeerLimits is like NewPeer, with the given limits. The other side's limits should not be
-// smaller.
+// NewPeerLimits returns a Peer that uses the given limits and calls dial when it needs a connection. The remote
+// node's limits should be at least as large.
 func NewPeerLimits(dial func(ctx context.Context) (*Conn, error), limits Limits) *Peer {
 	limits = limits.withDefaults()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -52,11 +52,11 @@ func NewPeerLimits(dial func(ctx context.Context) (*Conn, error), limits Limits)
 // Call sends a request and returns its answer. If too many calls are in flight, it waits until
 // one of them ends. It never waits longer than ctx.
 //
-// The error says what is known about the call. A *RemoteError comes from the handler. After
-// ErrUnreachable, ErrTooLarge and ErrClosed, the call was not sent. After any other error
-// (ErrConnLost, or that of ctx), it may have been executed.
+// The error indicates whether the call was executed. A *RemoteError comes from the remote handler. ErrUnreachable,
+// ErrTooLarge and ErrClosed mean that the call was not sent. After any other error, such as ErrConnLost or a context
+// error, the call may have been executed.
 func (p *Peer) Call(ctx context.Context, kind byte, payload []byte) ([]byte, error) {
-	if err := p.limits.check(payload); err != nil {
+	if err := p.limits.checkMessageSize(payload); err != nil {
 		return nil, err
 	}
 	select {
@@ -67,7 +67,7 @@ func (p *Peer) Call(ctx context.Context, kind byte, payload []byte) ([]byte, err
 	case <-ctx.Done():
 		return nil, fmt.Errorf("%w: too many calls in flight: %w", ErrUnreachable, ctx.Err())
 	}
-	l, err := p.connected(ctx)
+	l, err := p.waitForLink(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -78,10 +78,10 @@ func (p *Peer) Call(ctx context.Context, kind byte, payload []byte) ([]byte, err
 // connection and for room in the buffer, but never longer than ctx. A nil result does not mean
 // that the message arrives: messages can be lost with the connection. See Connects.
 func (p *Peer) Send(ctx context.Context, kind byte, payload []byte) error {
-	if err := p.limits.check(payload); err != nil {
+	if err := p.limits.checkMessageSize(payload); err != nil {
 		return err
 	}
-	l, err := p.connected(ctx)
+	l, err := p.waitForLink(ctx)
 	if err != nil {
 		return err
 	}
@@ -110,9 +110,9 @@ func (p *Peer) Close() error {
 	return nil
 }
 
-// connected returns the current connection, or waits for the current attempt to connect.
-func (p *Peer) connected(ctx context.Context) (*link, error) {
-	l, a, err := p.current()
+// waitForLink returns the current connection, or waits for the current attempt to connect.
+func (p *Peer) waitForLink(ctx context.Context) (*link, error) {
+	l, a, err := p.linkOrDialAttempt()
 	if l != nil || err != nil {
 		return l, err
 	}
@@ -127,9 +127,9 @@ func (p *Peer) connected(ctx context.Context) (*link, error) {
 	}
 }
 
-// current returns the open connection or the attempt to connect. It starts an attempt if there
+// linkOrDialAttempt returns the open connection or the attempt to connect. It starts an attempt if there
 // is neither.
-func (p *Peer) current() (*link, *dialAttempt, error) {
+func (p *Peer) linkOrDialAttempt() (*link, *dialAttempt, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
@@ -149,14 +149,14 @@ func (p *Peer) current() (*link, *dialAttempt, error) {
 	return nil, p.attempt, nil
 }
 
-// connect makes one attempt and, if it succeeds, runs the connection until it is lost. A
-// connection without any received data counts as a failure. Otherwise a node that accepts and
-// closes connections would be dialled again and again without a pause.
+// connect makes one dial attempt and, on success, runs the connection until it is lost. A connection that received no
+// data counts as a failure for backoff. Otherwise, a node that accepts and immediately closes connections would be
+// redialled in a tight loop.
 func (p *Peer) connect(a *dialAttempt, previous *link) {
 	if previous != nil {
-		heard, _ := previous.status()
+		received, _ := previous.status()
 		p.mu.Lock()
-		p.setBackoffLocked(heard)
+		p.setBackoffLocked(received)
 		p.mu.Unlock()
 	}
 	conn, err := p.dialAfterBackoff()
@@ -179,8 +179,8 @@ func (p *Peer) connect(a *dialAttempt, previous *link) {
 }
 
 // setBackoffLocked sets the pause before the next attempt.
-func (p *Peer) setBackoffLocked(good bool) {
-	if good {
+func (p *Peer) setBackoffLocked(succeeded bool) {
+	if succeeded {
 		p.backoff = 0
 		return
 	}

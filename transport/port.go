@@ -27,9 +27,8 @@ type Config struct {
 	// Denied reports whether a node was removed. It is called concurrently and must not block.
 	// If it is nil, no node is denied.
 	Denied func(nodeID string) bool
-	// Stranger reports whether to refuse the connection of a node for now, because it is not
-	// known as a member. It may try again. Stranger is called as Denied is. If it is nil, a
-	// certificate of the cluster is enough.
+	// Stranger reports whether a node is not yet known as a member. Such a node is refused but may retry. Stranger is
+	// called concurrently and must not block. If it is nil, any node with a certificate of this cluster is accepted.
 	Stranger func(nodeID string) bool
 	// Logger gets messages about rejected connections. If it is nil, nothing is logged.
 	Logger hclog.Logger
@@ -55,11 +54,11 @@ func (c Config) Validate() error {
 	return c.Credentials.Validate()
 }
 
-// Port is the address of a node for other nodes. Call Handle, Layer and HandleJoin before Run;
-// later calls panic. All other methods are safe for concurrent use at any time.
+// Port is a node's endpoint for connections to and from other nodes. Handle, Layer and HandleJoin must be called
+// before Run, and panic otherwise. All other methods are safe for concurrent use at any time.
 type Port struct {
 	config     Config
-	identity   atomic.Pointer[identity]
+	identity   atomic.Pointer[tlsIdentity]
 	roster     Roster
 	observer   Observer
 	listener   net.Listener
@@ -69,14 +68,14 @@ type Port struct {
 	handshakes *handshakeSlots
 	conns      *connTable
 	logLimit   rate.Sometimes // limits log lines about rejected connections
-	logRemoved rate.Sometimes // the same for those of removed nodes
+	logRemoved rate.Sometimes // limits log lines about connections from removed nodes
 
 	mu      sync.Mutex
 	started bool
 }
 
-// NewPort opens the address, so it fails if the address is in use. New connections wait until
-// Run handles them. A port that is never run must be closed with Close.
+// NewPort starts listening on config.Addr, and fails if the address is in use. Incoming connections wait until Run is
+// called. A port that is never run must be closed with Close.
 func NewPort(config Config) (*Port, error) {
 	if err := config.Validate(); err != nil {
 		return nil, err
@@ -96,7 +95,7 @@ func NewPort(config Config) (*Port, error) {
 	if config.MaxHandshakes == 0 {
 		config.MaxHandshakes = defaultMaxHandshakes
 	}
-	who, err := newIdentity(config.Credentials)
+	ident, err := newTLSIdentity(config.Credentials)
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +106,7 @@ func NewPort(config Config) (*Port, error) {
 	p := &Port{
 		config:     config,
 		roster:     emptyRoster{},
-		observer:   noObserver{},
+		observer:   nopObserver{},
 		listener:   listener,
 		routes:     make(map[string]func(context.Context, *Conn)),
 		handshakes: &handshakeSlots{limit: config.MaxHandshakes},
@@ -115,7 +114,7 @@ func NewPort(config Config) (*Port, error) {
 		logLimit:   rate.Sometimes{First: 10, Interval: 10 * time.Second},
 		logRemoved: rate.Sometimes{Interval: time.Minute},
 	}
-	p.identity.Store(who)
+	p.identity.Store(ident)
 	return p, nil
 }
 
@@ -130,7 +129,7 @@ func (p *Port) Addr() net.Addr { return p.listener.Addr() }
 // the connection is closed, and handler must return. The connection is closed when handler
 // returns.
 func (p *Port) Handle(proto string, handler func(ctx context.Context, conn *Conn)) {
-	p.route(proto, func(ctx context.Context, conn *Conn) {
+	p.addRoute(proto, func(ctx context.Context, conn *Conn) {
 		defer conn.Close()
 		handler(ctx, conn)
 	})
@@ -139,18 +138,18 @@ func (p *Port) Handle(proto string, handler func(ctx context.Context, conn *Conn
 // Layer returns a Layer that accepts the connections of a protocol.
 func (p *Port) Layer(proto string) *Layer {
 	l := newLayer(p, proto)
-	p.route(proto, l.deliver)
+	p.addRoute(proto, l.deliver)
 	p.layers = append(p.layers, l)
 	return l
 }
 
-func (p *Port) route(proto string, deliver func(context.Context, *Conn)) {
+func (p *Port) addRoute(proto string, deliver func(context.Context, *Conn)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.started {
 		panic("transport: protocol " + proto + " added to a running port")
 	}
-	for _, proto := range versions(proto) {
+	for _, proto := range supportedVersions(proto) {
 		if proto == "" || proto == joinProto || len(proto) > 255 || p.routes[proto] != nil {
 			panic("transport: protocol " + proto + " is invalid or already added")
 		}
@@ -163,10 +162,10 @@ func (p *Port) route(proto string, deliver func(context.Context, *Conn)) {
 // cannot be used again. An error means that the listener failed.
 func (p *Port) Run(ctx context.Context) error {
 	p.mu.Lock()
-	again := p.started
+	alreadyStarted := p.started
 	p.started = true
 	p.mu.Unlock()
-	if again {
+	if alreadyStarted {
 		return errors.New("transport: a port can run only once")
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -177,7 +176,7 @@ func (p *Port) Run(ctx context.Context) error {
 		<-ctx.Done()
 		p.closeAll()
 	})
-	return p.accept(ctx, &children)
+	return p.acceptLoop(ctx, &children)
 }
 
 // Close closes a port that was never run. A running port is stopped by the context of Run.
@@ -205,8 +204,8 @@ func (p *Port) closeAll() {
 	p.conns.close()
 }
 
-func (p *Port) accept(ctx context.Context, children *sync.WaitGroup) error {
-	server := p.serverTLS()
+func (p *Port) acceptLoop(ctx context.Context, children *sync.WaitGroup) error {
+	server := p.serverTLSConfig()
 	const shortest, longest = 5 * time.Millisecond, time.Second
 	pause := shortest
 	for {
@@ -219,7 +218,7 @@ func (p *Port) accept(ctx context.Context, children *sync.WaitGroup) error {
 			return nil
 		case err == nil:
 			pause = shortest
-			children.Go(func() { p.receive(ctx, raw, server) })
+			children.Go(func() { p.serveConn(ctx, raw, server) })
 			continue
 		case errors.Is(err, net.ErrClosed):
 			return fmt.Errorf("the listener of the node port failed: %w", err)
@@ -236,20 +235,20 @@ func (p *Port) accept(ctx context.Context, children *sync.WaitGroup) error {
 	}
 }
 
-// serverTLS selects the TLS settings by protocol, because a joining node does not have a
-// member's certificate yet.
-func (p *Port) serverTLS() *tls.Config {
+// serverTLSConfig returns a TLS server config that selects its settings by the requested protocol, because a joining
+// node has no member certificate yet.
+func (p *Port) serverTLSConfig() *tls.Config {
 	protos := make([]string, 0, len(p.routes))
 	for proto := range p.routes {
 		protos = append(protos, proto)
 	}
 	sortVersions(protos)
-	outer := p.identity.Load().baseTLS()
+	outer := p.identity.Load().baseTLSConfig()
 	outer.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		if p.joins != nil && len(hello.SupportedProtos) == 1 && hello.SupportedProtos[0] == joinProto {
-			return p.identity.Load().joinServer(), nil
+			return p.identity.Load().joinServerConfig(), nil
 		}
-		return p.identity.Load().memberServer(protos), nil
+		return p.identity.Load().memberServerConfig(protos), nil
 	}
 	return outer
 }

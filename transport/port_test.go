@@ -24,13 +24,13 @@ func checkEcho(conn net.Conn) error {
 	return err
 }
 
-func TestConnectionsTellThePeerID(t *testing.T) {
+func TestConnReportsPeerIDOnBothSides(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestCluster(t)
-		a, b := w.port("a", 1), w.port("b", 2)
-		met := make(chan string, 1)
-		b.Handle(testProto, func(ctx context.Context, conn *Conn) { met <- conn.PeerID; echo(ctx, conn) })
-		defer run(t, a, b)()
+		a, b := w.newPort("a", 1), w.newPort("b", 2)
+		peerIDs := make(chan string, 1)
+		b.Handle(testProto, func(ctx context.Context, conn *Conn) { peerIDs <- conn.PeerID; echo(ctx, conn) })
+		defer runPorts(t, a, b)()
 		conn, err := a.Dial(t.Context(), testProto, "b:1", b.ID())
 		if err != nil {
 			t.Fatal(err)
@@ -39,20 +39,19 @@ func TestConnectionsTellThePeerID(t *testing.T) {
 		if err := checkEcho(conn); err != nil {
 			t.Fatal(err)
 		}
-		if got := <-met; got != a.ID() || conn.PeerID != b.ID() {
+		if got := <-peerIDs; got != a.ID() || conn.PeerID != b.ID() {
 			t.Errorf("b met %s and a met %s, want %s and %s", got, conn.PeerID, a.ID(), b.ID())
 		}
 	})
 }
 
-// The clock of a synctest bubble starts in 2000 and is then set far beyond the usual dates of
-// certificates.
-func TestConnectionsWorkWithAnyClock(t *testing.T) {
+// The synctest clock starts in 2000. The test advances it by 200 years, far beyond any usual certificate lifetime.
+func TestHandshakeIgnoresWallClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestCluster(t)
-		a, b := w.port("a", 1), w.port("b", 2)
+		a, b := w.newPort("a", 1), w.newPort("b", 2)
 		b.Handle(testProto, echo)
-		defer run(t, a, b)()
+		defer runPorts(t, a, b)()
 		<-time.After(200 * 365 * 24 * time.Hour)
 		conn, err := a.Dial(t.Context(), testProto, "b:1", "")
 		if err != nil {
@@ -65,14 +64,14 @@ func TestConnectionsWorkWithAnyClock(t *testing.T) {
 func TestUnexpectedNodeIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestCluster(t)
-		a, b := w.port("a", 1), w.port("b", 2)
+		a, b := w.newPort("a", 1), w.newPort("b", 2)
 		b.Handle(testProto, echo)
-		defer run(t, a, b)()
+		defer runPorts(t, a, b)()
 		_, err := a.Dial(t.Context(), testProto, "b:1", newKey(t, 9).ID())
 		if !errors.Is(err, ErrWrongPeer) || !strings.HasPrefix(err.Error(), "b:1 answered as "+b.ID()) {
 			t.Errorf("got %v, want ErrWrongPeer and who answered", err)
 		}
-		layer := w.port("c", 3).Layer(testProto)
+		layer := w.newPort("c", 3).Layer(testProto)
 		defer layer.port.Close()
 		layer.Expect = func(string) string { return a.ID() }
 		if conn, err := layer.Dial("b:1", time.Second); !errors.Is(err, ErrWrongPeer) || conn != nil {
@@ -86,17 +85,17 @@ func TestAnotherClusterIsRefusedByBothSides(t *testing.T) {
 		w := newTestCluster(t)
 		foreign := newTestCluster(t)
 		foreign.net, foreign.authority = w.net, newAuthority(t, "c1", 77) // even with the same cluster ID
-		a, x := w.port("a", 1), foreign.port("x", 2)
+		a, x := w.newPort("a", 1), foreign.newPort("x", 2)
 		refuse := func(context.Context, *Conn) { t.Error("let in") }
 		a.Handle(testProto, refuse)
 		x.Handle(testProto, refuse)
-		defer run(t, a, x)()
+		defer runPorts(t, a, x)()
 		_, err := a.Dial(t.Context(), testProto, "x:1", "")
 		if err == nil || !strings.Contains(err.Error(), "x:1 belongs to another cluster") {
 			t.Errorf("got %v, want that it belongs to another cluster", err)
 		}
 		// The server must also refuse a client that does not check certificates.
-		config := x.identity.Load().memberClient(testProto, "a:1", "", x.config.Denied, x.roster)
+		config := x.identity.Load().memberClientConfig(testProto, "a:1", "", x.config.Denied, x.roster)
 		config.InsecureSkipVerify = true
 		config.VerifyConnection = nil
 		_, secure, err := dialTLS(t.Context(), w.net.Host("x"), "a:1", config)
@@ -113,16 +112,16 @@ func TestAnotherClusterIsRefusedByBothSides(t *testing.T) {
 func TestUnknownProtocolIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestCluster(t)
-		a, b := w.port("a", 1), w.port("b", 2)
+		a, b := w.newPort("a", 1), w.newPort("b", 2)
 		b.Handle(testProto, echo)
-		defer run(t, a, b)()
+		defer runPorts(t, a, b)()
 		if _, err := a.Dial(t.Context(), "other/1", "b:1", ""); err == nil || !strings.Contains(err.Error(), "does not support this protocol") {
 			t.Errorf("got %v, want that it does not support the protocol", err)
 		}
 		if _, err := a.Dial(t.Context(), joinProto, "b:1", ""); err == nil {
 			t.Error("joining worked on a port without HandleJoin")
 		}
-		config := a.identity.Load().memberClient("", "b:1", "", a.config.Denied, a.roster)
+		config := a.identity.Load().memberClientConfig("", "b:1", "", a.config.Denied, a.roster)
 		config.NextProtos = nil
 		_, secure, err := dialTLS(t.Context(), w.net.Host("a"), "b:1", config)
 		if err == nil {
@@ -135,16 +134,16 @@ func TestUnknownProtocolIsRefused(t *testing.T) {
 	})
 }
 
-func TestRemovedNodeIsCutAndStaysOut(t *testing.T) {
+func TestRemovedNodeIsDisconnectedAndCannotReconnect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestCluster(t)
 		var removed atomic.Bool
 		victim := newKey(t, 1).ID()
 		deny := func(c *Config) { c.Denied = func(id string) bool { return removed.Load() && id == victim } }
-		a, b := w.port("a", 1), w.port("b", 2, deny)
+		a, b := w.newPort("a", 1), w.newPort("b", 2, deny)
 		a.Handle(testProto, echo)
 		b.Handle(testProto, echo)
-		defer run(t, a, b)()
+		defer runPorts(t, a, b)()
 		in, err := a.Dial(t.Context(), testProto, "b:1", b.ID())
 		if err != nil {
 			t.Fatal(err)
@@ -175,14 +174,14 @@ func TestRemovedNodeIsCutAndStaysOut(t *testing.T) {
 	})
 }
 
-// A node that is told that it was removed stops, so a stranger must be told something else.
-func TestStrangerIsRefusedUntilItIsKnown(t *testing.T) {
+// A node shuts down when it receives ErrRemoved, so an unknown peer must get a different error.
+func TestUnknownPeerIsRefusedUntilKnownAsMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestCluster(t)
 		var known atomic.Bool
-		a, b := w.port("a", 1), w.port("b", 2, func(c *Config) { c.Stranger = func(string) bool { return !known.Load() } })
+		a, b := w.newPort("a", 1), w.newPort("b", 2, func(c *Config) { c.Stranger = func(string) bool { return !known.Load() } })
 		b.Handle(testProto, echo)
-		defer run(t, a, b)()
+		defer runPorts(t, a, b)()
 		if _, err := a.Dial(t.Context(), testProto, "b:1", ""); !errors.Is(err, ErrStranger) || errors.Is(err, ErrRemoved) {
 			t.Errorf("the stranger got %v, want ErrStranger", err)
 		}
@@ -202,14 +201,14 @@ func TestStrangerIsRefusedUntilItIsKnown(t *testing.T) {
 	})
 }
 
-// There are more silent connections than handshake slots.
+// A member must be able to connect even when silent connections outnumber the handshake slots.
 func TestSilentConnectionsDoNotBlockMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestCluster(t)
-		a := w.port("a", 1)
-		b := w.port("b", 2, func(c *Config) { c.MaxHandshakes = 4 })
+		a := w.newPort("a", 1)
+		b := w.newPort("b", 2, func(c *Config) { c.MaxHandshakes = 4 })
 		b.Handle(testProto, echo)
-		defer run(t, a, b)()
+		defer runPorts(t, a, b)()
 		var silent []net.Conn
 		for range 10 {
 			c, err := w.net.Host("x").Dial(t.Context(), "b:1")
@@ -217,7 +216,7 @@ func TestSilentConnectionsDoNotBlockMembers(t *testing.T) {
 				t.Fatal(err)
 			}
 			silent = append(silent, c)
-			synctest.Wait() // so that they take their slots in this order
+			synctest.Wait() // make the connections acquire their slots in order
 		}
 		conn, err := a.Dial(t.Context(), testProto, "b:1", "")
 		if err != nil {
@@ -241,8 +240,8 @@ func TestSilentConnectionsDoNotBlockMembers(t *testing.T) {
 func TestDialTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestCluster(t)
-		a := w.port("a", 1)
-		defer run(t, a)()
+		a := w.newPort("a", 1)
+		defer runPorts(t, a)()
 		mute, err := w.net.Host("m").Listen(":1")
 		if err != nil {
 			t.Fatal(err)
@@ -266,10 +265,10 @@ func TestDialTimesOut(t *testing.T) {
 	})
 }
 
-func TestRunWaitsForAllItStarted(t *testing.T) {
+func TestRunClosesConnectionsAndWaitsForHandlers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestCluster(t)
-		a, b := w.port("a", 1), w.port("b", 2)
+		a, b := w.newPort("a", 1), w.newPort("b", 2)
 		ended := false
 		b.Handle(testProto, func(ctx context.Context, conn *Conn) {
 			echo(ctx, conn)
@@ -277,7 +276,7 @@ func TestRunWaitsForAllItStarted(t *testing.T) {
 			ended = true
 		})
 		layer := b.Layer("layer/1")
-		stopA, stopB := run(t, a), run(t, b)
+		stopA, stopB := runPorts(t, a), runPorts(t, b)
 		defer stopA()
 		conn, err := a.Dial(t.Context(), testProto, "b:1", "")
 		if err != nil {
@@ -314,10 +313,10 @@ func TestRunWaitsForAllItStarted(t *testing.T) {
 func TestLayerAcceptsOnlyItsProtocol(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestCluster(t)
-		a, b := w.port("a", 1), w.port("b", 2)
+		a, b := w.newPort("a", 1), w.newPort("b", 2)
 		la, lb := a.Layer("layer/1"), b.Layer("layer/1")
 		b.Handle(testProto, echo)
-		defer run(t, a, b)()
+		defer runPorts(t, a, b)()
 		conn, err := la.Dial("b:1", time.Second)
 		if err != nil {
 			t.Fatal(err)
@@ -331,7 +330,7 @@ func TestLayerAcceptsOnlyItsProtocol(t *testing.T) {
 			t.Errorf("accepted %s, want %s", id, a.ID())
 		}
 		got.Close()
-		var extra []net.Conn // one more than may wait
+		var extra []net.Conn // one more connection than the backlog holds
 		for range layerBacklog + 1 {
 			c, err := la.Dial("b:1", time.Second)
 			if err != nil {
@@ -363,7 +362,7 @@ func TestConnectionsPerMemberAreLimited(t *testing.T) {
 	if table.add(last) || !table.add(&Conn{PeerID: "b"}) {
 		t.Error("the bound is not one for each peer")
 	}
-	table.remove(last) // was never in it
+	table.remove(last) // this connection was never added
 	if table.add(last) {
 		t.Error("removing an unknown connection changed the count")
 	}
@@ -372,10 +371,10 @@ func TestConnectionsPerMemberAreLimited(t *testing.T) {
 func TestServerAcceptsOnlyTLS13(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestCluster(t)
-		a, b := w.port("a", 1), w.port("b", 2)
+		a, b := w.newPort("a", 1), w.newPort("b", 2)
 		b.Handle(testProto, echo)
-		defer run(t, a, b)()
-		config := a.identity.Load().memberClient(testProto, "b:1", "", a.config.Denied, a.roster)
+		defer runPorts(t, a, b)()
+		config := a.identity.Load().memberClientConfig(testProto, "b:1", "", a.config.Denied, a.roster)
 		config.MinVersion, config.MaxVersion = tls.VersionTLS12, tls.VersionTLS12
 		if _, _, err := dialTLS(t.Context(), w.net.Host("a"), "b:1", config); err == nil {
 			t.Error("TLS 1.2 was taken")

@@ -8,17 +8,17 @@ import (
 	"net"
 )
 
-// reachProto is spoken by a node that joins. It has no content: the handshake proves who
-// answers.
+// reachProto is the protocol for checking that a joining node is reachable. It carries no data, because the handshake
+// alone proves which node answered.
 const reachProto = "moniker-reach/1"
 
-// AnswerReaches answers Port.Reaches on l, as the owner of key, until stop is called. l stays
-// open. AnswerReaches returns false if l cannot be interrupted, which TCP can.
+// AnswerReaches responds to Port.Reaches probes on l, using the given key, until stop is called. It does not close l.
+// ok is false if l lacks the SetDeadline method of TCP listeners.
 func AnswerReaches(l net.Listener, key NodeKey) (stop func(), ok bool) {
 	return Newcomer{Key: key}.Answer(l)
 }
 
-// Reaches returns nil if the node with this ID answers at addr. It must be in AnswerReaches.
+// Reaches returns nil if the node with the given ID is reachable at addr. That node must be running AnswerReaches.
 func (p *Port) Reaches(ctx context.Context, addr, nodeID string) error {
 	config := &tls.Config{
 		MinVersion:         tls.VersionTLS13,

@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-func TestReachesOnlyTheNodeThatAnswers(t *testing.T) {
+func TestReachabilityProbeVerifiesNodeID(t *testing.T) {
 	authority := newAuthority(t, "c1", 9)
-	p, err := NewPort(Config{Network: TCP{}, Addr: "127.0.0.1:0", Credentials: member(t, authority, 1)})
+	p, err := NewPort(Config{Network: TCP{}, Addr: "127.0.0.1:0", Credentials: newMemberCredentials(t, authority, 1)})
 	if err != nil {
 		t.Fatal(err)
 	}

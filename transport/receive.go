@@ -14,19 +14,19 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// The first byte that the accepting side sends. In TLS 1.3, the handshake of the dialling
-// side is complete before the other side has checked its certificate, so it needs an answer.
+// Values of the greeting, which is the first byte that the server sends. In TLS 1.3, the client's handshake completes
+// before the server has checked the client's certificate, so the client needs an explicit result.
 const (
-	greetWelcome  = 1
-	greetRemoved  = 2 // for ever, so a node of release 0.1.0 or later stops
-	greetFull     = 3
-	greetStranger = 4 // for now; the 8 bytes of Roster.AbsentAt follow
+	greetWelcome     = 1
+	greetRemoved     = 2 // permanent refusal; a node of release 0.1.0 or later shuts down on receiving it
+	greetFull        = 3
+	greetUnknownPeer = 4 // temporary refusal; followed by the 8 bytes of Roster.AbsentAt
 )
 
-// receive authenticates a new connection and passes it to the handler of its protocol. It
+// serveConn authenticates a new connection and passes it to the handler of its protocol. It
 // returns when the handler has finished.
-func (p *Port) receive(ctx context.Context, raw net.Conn, config *tls.Config) {
-	leave, ok := p.handshakes.acquire(raw)
+func (p *Port) serveConn(ctx context.Context, raw net.Conn, config *tls.Config) {
+	releaseSlot, ok := p.handshakes.acquire(raw)
 	if !ok {
 		raw.Close()
 		return
@@ -34,18 +34,18 @@ func (p *Port) receive(ctx context.Context, raw net.Conn, config *tls.Config) {
 	raw.SetDeadline(time.Now().Add(p.config.HandshakeTimeout))
 	secure, err := p.handshake(ctx, raw, config)
 	if err != nil {
-		leave()
+		releaseSlot()
 		raw.Close()
 		p.logRejected(raw, err)
 		return
 	}
 	proto := secure.ConnectionState().NegotiatedProtocol
 	if proto == joinProto {
-		p.joins.serve(ctx, raw, secure, leave)
+		p.joins.serve(ctx, raw, secure, releaseSlot)
 		return
 	}
-	conn, err := p.greet(raw, secure)
-	leave()
+	conn, err := p.admitPeer(raw, secure)
+	releaseSlot()
 	if err != nil {
 		raw.Close()
 		p.logRejected(raw, err)
@@ -54,10 +54,10 @@ func (p *Port) receive(ctx context.Context, raw net.Conn, config *tls.Config) {
 	p.routes[proto](ctx, conn)
 }
 
-// greet accepts a member's connection, or tells the other side why not. The connection is
-// added to the table before Denied is called, so that Drop finds it if the node is removed in
-// the meantime.
-func (p *Port) greet(raw net.Conn, secure *tls.Conn) (*Conn, error) {
+// admitPeer checks that the peer is a member, and sends a greeting that accepts the connection or gives the reason
+// for refusing it. The connection is added to the table before Denied is called, so that Drop finds it if the node is
+// removed concurrently.
+func (p *Port) admitPeer(raw net.Conn, secure *tls.Conn) (*Conn, error) {
 	state := secure.ConnectionState()
 	id, err := memberID(state.PeerCertificates[0], p.identity.Load().clusterID)
 	if err != nil {
@@ -71,14 +71,14 @@ func (p *Port) greet(raw net.Conn, secure *tls.Conn) (*Conn, error) {
 	}
 	switch {
 	case p.config.Denied(id):
-		greeting, err = greetRemoved, fmt.Errorf("node %s %w", id, errShutOut)
-	case err == nil && p.config.Stranger(id): // before the CA is checked, because it may be a new member with a newer CA
-		greeting, err = greetStranger, fmt.Errorf("node %s is not known as a member", id)
-	case !p.roster.Knows(id) && p.identity.Load().verify(state.PeerCertificates[0]) != nil:
-		greeting, err = greetStranger, fmt.Errorf("node %s is not known as a member, and has a certificate of another CA", id)
+		greeting, err = greetRemoved, fmt.Errorf("node %s %w", id, errPeerRemoved)
+	case err == nil && p.config.Stranger(id): // checked before the CA, because the peer may be a new member with a newer CA
+		greeting, err = greetUnknownPeer, fmt.Errorf("node %s is not known as a member", id)
+	case !p.roster.Knows(id) && p.identity.Load().verifyCert(state.PeerCertificates[0]) != nil:
+		greeting, err = greetUnknownPeer, fmt.Errorf("node %s is not known as a member, and has a certificate of another CA", id)
 	}
 	answer := []byte{greeting}
-	if greeting == greetStranger {
+	if greeting == greetUnknownPeer {
 		answer = binary.BigEndian.AppendUint64(answer, p.roster.AbsentAt(id))
 	}
 	_, sendErr := secure.Write(answer)
@@ -95,7 +95,7 @@ func (p *Port) greet(raw net.Conn, secure *tls.Conn) (*Conn, error) {
 	return conn, nil
 }
 
-var errShutOut = errors.New("was removed from this cluster")
+var errPeerRemoved = errors.New("was removed from this cluster")
 
 // SetLogger replaces Config.Logger. Call it before Run.
 func (p *Port) SetLogger(l hclog.Logger) { p.config.Logger = l }
@@ -103,14 +103,15 @@ func (p *Port) SetLogger(l hclog.Logger) { p.config.Logger = l }
 // logRejected logs a failed handshake. The number of log lines is limited, because anyone can
 // cause them.
 func (p *Port) logRejected(raw net.Conn, err error) {
-	// The port is stopping, the slot was needed, or the client has left. A node leaves if another dial was faster.
+	// These errors mean that the port is stopping, the handshake was evicted from its slot, or the client
+	// disconnected. A node disconnects when one of its other dials succeeds first.
 	for _, harmless := range []error{context.Canceled, net.ErrClosed, io.EOF, syscall.ECONNRESET, syscall.EPIPE} {
 		if errors.Is(err, harmless) {
 			return
 		}
 	}
 	level, limit := hclog.Warn, &p.logLimit
-	if errors.Is(err, errShutOut) { // this is how a node learns of its removal
+	if errors.Is(err, errPeerRemoved) { // this is how a node learns of its removal
 		level, limit = hclog.Info, &p.logRemoved
 	}
 	limit.Do(func() {

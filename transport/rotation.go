@@ -9,14 +9,14 @@ import (
 	"strconv"
 )
 
-// CAVersion tells the authorities of one cluster apart.
+// CAVersion distinguishes the successive certificate authorities of a cluster.
 type CAVersion struct {
-	Generation  uint64 // zero for the authority that the cluster began with
-	Fingerprint string // of its key
+	Generation  uint64 // zero for the cluster's original CA
+	Fingerprint string // fingerprint of the CA's key
 }
 
-// After reports whether v replaces o. The fingerprint decides between authorities of one
-// generation, so that all nodes choose the same.
+// After reports whether v supersedes o. Ties within a generation are broken by fingerprint, so that all nodes choose
+// the same CA.
 func (v CAVersion) After(o CAVersion) bool {
 	return cmp.Or(cmp.Compare(v.Generation, o.Generation), cmp.Compare(v.Fingerprint, o.Fingerprint)) > 0
 }
@@ -32,21 +32,20 @@ func caVersion(ca *x509.Certificate) (CAVersion, error) {
 
 // CAVersion validates the credentials and returns the version of their authority.
 func (c Credentials) CAVersion() (CAVersion, error) {
-	i, err := newIdentity(c)
+	i, err := newTLSIdentity(c)
 	if err != nil {
 		return CAVersion{}, err
 	}
 	return i.ca, nil
 }
 
-// Roster knows the members of a cluster by their keys. Its methods are called concurrently and
-// must not block.
+// Roster identifies the members of a cluster by their keys. Its methods are called concurrently and must not block.
 type Roster interface {
 	// Knows reports whether a node is a member. Such a node is accepted whichever authority
 	// has signed its certificate, because the handshake proves that it has the member's key.
 	Knows(nodeID string) bool
-	// AbsentAt returns the version of the roster if it does not have the node, and else zero.
-	// A node that is no member receives it: see StrangerError.
+	// AbsentAt returns the roster's version if the node is not in the roster, and zero otherwise. The result is sent
+	// to a node that is refused as unknown. See StrangerError.
 	AbsentAt(nodeID string) uint64
 }
 
@@ -71,7 +70,7 @@ func (p *Port) Credentials() (Credentials, CAVersion) {
 // SetCredentials replaces the authority and the certificate. Open connections stay open. The
 // key and the cluster cannot change.
 func (p *Port) SetCredentials(c Credentials) error {
-	next, err := newIdentity(c)
+	next, err := newTLSIdentity(c)
 	if err != nil {
 		return err
 	}

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 )
 
-// fixedRoster is version 7 of a roster.
+// fixedRoster is a static Roster that always reports version 7.
 type fixedRoster map[string]bool
 
 func (r fixedRoster) Knows(id string) bool { return r[id] }
@@ -15,21 +15,21 @@ func (fixedRoster) AbsentAt(string) uint64 { return 7 }
 func TestOnlyKnownMembersMayHaveAnotherCA(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestCluster(t)
-		a, known, unknown := w.port("a", 1), w.port("known", 2), w.port("unknown", 3)
+		a, known, unknown := w.newPort("a", 1), w.newPort("known", 2), w.newPort("unknown", 3)
 		for _, p := range []*Port{a, known, unknown} {
 			p.SetRoster(fixedRoster{a.ID(): true, known.ID(): true})
 			p.Handle(testProto, echo)
 		}
-		defer run(t, a, known, unknown)()
+		defer runPorts(t, a, known, unknown)()
 		old, before := a.Credentials()
 		next, err := NewAuthorityAt(old.ClusterID, 1, seededRand(77))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if a.SetCredentials(member(t, next, 2)) == nil {
+		if a.SetCredentials(newMemberCredentials(t, next, 2)) == nil {
 			t.Error("the port takes the key of another node")
 		}
-		if err := a.SetCredentials(member(t, next, 1)); err != nil {
+		if err := a.SetCredentials(newMemberCredentials(t, next, 1)); err != nil {
 			t.Fatal(err)
 		}
 		if _, now := a.Credentials(); now.Generation != 1 || !now.After(before) || before.After(now) {

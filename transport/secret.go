@@ -7,14 +7,16 @@ import (
 	"encoding/hex"
 )
 
-// SecretID is the ID of a JoinToken that SecretToken has made. NewJoinToken never makes it.
+// SecretID is the ID of every JoinToken returned by SecretToken. NewJoinToken never generates this ID.
 const SecretID = "secret"
 
-// secretRounds makes each guess at a secret cost some milliseconds. It is part of the protocol.
+// secretRounds is the PBKDF2 iteration count, which makes each guess at a secret take several milliseconds. It is
+// part of the protocol.
 const secretRounds = 1 << 16
 
-// SecretToken returns the token of a secret that all nodes of a cluster share. It is proven as any other
-// token, but each side has it from its own configuration, and the cluster stores only its Fingerprint.
+// SecretToken derives a join token from the secret that all nodes of a cluster share. Nodes prove that they know it
+// in the same way as for any other token. However, each node derives the token from its own configuration, and the
+// cluster stores only its Fingerprint.
 func SecretToken(secret string) (JoinToken, error) {
 	key, err := pbkdf2.Key(sha256.New, secret, []byte("moniker shared secret v1"), secretRounds, sha256.Size)
 	if err != nil {
@@ -23,8 +25,8 @@ func SecretToken(secret string) (JoinToken, error) {
 	return JoinToken{ID: SecretID, Secret: [32]byte(key)}, nil
 }
 
-// Fingerprint returns a text by which two tokens can be compared. Unlike Key, it is of no use in a proof.
-// It is empty for the zero value.
+// Fingerprint returns a digest for comparing tokens. Unlike Key, it cannot be used to authenticate. It is empty for
+// the zero value.
 func (t JoinToken) Fingerprint() string {
 	if t.ID == "" {
 		return ""

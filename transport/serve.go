@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// Handler handles the messages of other nodes. Its functions may keep payload.
+// Handler handles messages from other nodes. Its functions may retain the payload.
 type Handler struct {
 	// Call answers a request. Each call runs in its own goroutine, with at most Limits.Calls
 	// at once for each connection. The text of an error is sent back, up to 1 KiB. ctx ends
@@ -19,19 +19,19 @@ type Handler struct {
 	Oneway func(ctx context.Context, peerID string, kind byte, payload []byte)
 }
 
-type oneway struct {
+type onewayMessage struct {
 	kind    byte
 	payload []byte
 }
 
-// server serves one connection.
-type server struct {
+// connServer serves one connection.
+type connServer struct {
 	conn    *Conn
 	handler Handler
 	limits  Limits
 	buffer  *writeBuffer
 	calls   chan struct{} // limits concurrent calls
-	oneways chan oneway
+	oneways chan onewayMessage
 	work    sync.WaitGroup
 }
 
@@ -40,13 +40,13 @@ type server struct {
 // result is the reason, or nil if ctx ended.
 func Serve(ctx context.Context, conn *Conn, handler Handler, limits Limits) error {
 	limits = limits.withDefaults()
-	s := &server{
+	s := &connServer{
 		conn:    conn,
 		handler: handler,
 		limits:  limits,
 		buffer:  newWriteBuffer(limits.Buffer),
 		calls:   make(chan struct{}, limits.Calls),
-		oneways: make(chan oneway, limits.Oneway),
+		oneways: make(chan onewayMessage, limits.Oneway),
 	}
 	inner, cancel := context.WithCancelCause(ctx)
 	s.work.Go(func() {
@@ -55,8 +55,8 @@ func Serve(ctx context.Context, conn *Conn, handler Handler, limits Limits) erro
 		conn.Close()
 	})
 	s.work.Go(func() { cancel(s.buffer.writeTo(conn, nil)) })
-	s.work.Go(func() { s.deliver(inner) })
-	cancel(s.read(inner))
+	s.work.Go(func() { s.deliverOnewayMessages(inner) })
+	cancel(s.readLoop(inner))
 	s.work.Wait()
 	if ctx.Err() != nil {
 		return nil
@@ -64,26 +64,26 @@ func Serve(ctx context.Context, conn *Conn, handler Handler, limits Limits) erro
 	return context.Cause(inner)
 }
 
-// read handles frames until the connection is lost.
-func (s *server) read(ctx context.Context) error {
+// readLoop handles frames until the connection is lost.
+func (s *connServer) readLoop(ctx context.Context) error {
 	r := bufio.NewReader(s.conn)
 	var buf []byte
 	for {
-		kind, payload, err := readAlive(s.conn, r, s.limits.frame(), buf)
+		kind, payload, err := readFrameWithDeadline(s.conn, r, s.limits.maxFramePayload(), buf)
 		if err != nil {
 			return err
 		}
-		buf = keepIfSmall(payload)
+		buf = reuseIfSmall(payload)
 		if err := s.dispatch(ctx, kind, payload); err != nil {
 			return err
 		}
 	}
 }
 
-func (s *server) dispatch(ctx context.Context, frame byte, payload []byte) error {
+func (s *connServer) dispatch(ctx context.Context, frame byte, payload []byte) error {
 	switch frame {
 	case kindPing:
-		_, err := s.buffer.tryPut(appendFrame(nil, kindPong)) // if the buffer is full, its frames also show that this side is alive
+		_, err := s.buffer.tryPut(appendFrame(nil, kindPong)) // a full buffer needs no pong, because the queued frames prove liveness
 		return err
 	case kindOneway:
 		kind, body, err := splitKind(payload)
@@ -91,13 +91,13 @@ func (s *server) dispatch(ctx context.Context, frame byte, payload []byte) error
 			return err
 		}
 		select {
-		case s.oneways <- oneway{kind, append([]byte(nil), body...)}:
+		case s.oneways <- onewayMessage{kind, append([]byte(nil), body...)}:
 			return nil
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
 	case kindCall:
-		number, rest, err := splitNumber(payload)
+		number, rest, err := splitCallNumber(payload)
 		if err != nil {
 			return err
 		}
@@ -105,14 +105,14 @@ func (s *server) dispatch(ctx context.Context, frame byte, payload []byte) error
 		if err != nil {
 			return err
 		}
-		return s.call(ctx, number, kind, append([]byte(nil), body...))
+		return s.startCall(ctx, number, kind, append([]byte(nil), body...))
 	}
 	return fmt.Errorf("unknown frame (kind %d): the other node runs a newer version", frame)
 }
 
-// call starts a handler if fewer than the maximum are running. Otherwise it returns an error
+// startCall starts a handler if fewer than the maximum are running. Otherwise it returns an error
 // to the caller at once, because later frames must not wait for handlers.
-func (s *server) call(ctx context.Context, number uint64, kind byte, payload []byte) error {
+func (s *connServer) startCall(ctx context.Context, number uint64, kind byte, payload []byte) error {
 	select {
 	case s.calls <- struct{}{}:
 	default:
@@ -122,22 +122,22 @@ func (s *server) call(ctx context.Context, number uint64, kind byte, payload []b
 		defer func() { <-s.calls }()
 		answer, err := s.handler.Call(ctx, s.conn.PeerID, kind, payload)
 		if err != nil && ctx.Err() != nil {
-			return // the handler ended because the connection did, and that is what the caller shall see
+			return // the handler failed because the connection closed, so the caller should see the connection error
 		}
 		if err == nil {
-			err = s.limits.check(answer)
+			err = s.limits.checkMessageSize(answer)
 		}
 		frame := kindAnswer
 		if err != nil {
-			frame, answer = kindError, []byte(cleanText(err.Error(), maxErrorText))
+			frame, answer = kindError, []byte(sanitizeText(err.Error(), maxErrorText))
 		}
 		s.buffer.put(ctx, answerFrame(byte(frame), number, answer)) // fails only if the connection is lost
 	})
 	return nil
 }
 
-// deliver passes one-way messages to the handler, in order.
-func (s *server) deliver(ctx context.Context) {
+// deliverOnewayMessages passes one-way messages to the handler, in order.
+func (s *connServer) deliverOnewayMessages(ctx context.Context) {
 	for {
 		select {
 		case m := <-s.oneways:

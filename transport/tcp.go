@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// Network is the network that a Port uses: TCP, or one in memory.
+// Network is the network that a Port uses, either TCP or an in-memory simulation.
 type Network interface {
 	Listen(addr string) (net.Listener, error)
 	Dial(ctx context.Context, addr string) (net.Conn, error)
 }
 
-// deadAfter is how long another machine may leave data or keepalives unanswered before the
+// deadPeerTimeout is how long another machine may leave data or keepalives unanswered before the
 // connection fails.
-const deadAfter = 5 * time.Second
+const deadPeerTimeout = 5 * time.Second
 
 // TCP is the Network for production. If the other machine does not answer, a connection fails
 // within about 5 s. Keepalives detect this on an idle connection. Unacknowledged data suspends
@@ -23,7 +23,7 @@ type TCP struct{}
 
 // Listen opens a TCP address.
 func (TCP) Listen(addr string) (net.Listener, error) {
-	config := net.ListenConfig{KeepAliveConfig: keepAlive()}
+	config := net.ListenConfig{KeepAliveConfig: keepAliveConfig()}
 	l, err := config.Listen(context.Background(), "tcp", addr)
 	if err != nil {
 		return nil, err
@@ -33,12 +33,12 @@ func (TCP) Listen(addr string) (net.Listener, error) {
 
 // Dial connects to a TCP address.
 func (TCP) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	dialer := net.Dialer{KeepAliveConfig: keepAlive()}
+	dialer := net.Dialer{KeepAliveConfig: keepAliveConfig()}
 	conn, err := dialer.DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}
-	if err := setUserTimeout(conn, deadAfter); err != nil {
+	if err := setUserTimeout(conn, deadPeerTimeout); err != nil {
 		conn.Close()
 		return nil, err
 	}
@@ -47,25 +47,26 @@ func (TCP) Dial(ctx context.Context, addr string) (net.Conn, error) {
 
 type tcpListener struct{ net.Listener }
 
-// SetDeadline implements the method of net.TCPListener.
+// SetDeadline sets the deadline of the underlying net.TCPListener.
 func (l tcpListener) SetDeadline(t time.Time) error {
 	return l.Listener.(*net.TCPListener).SetDeadline(t)
 }
 
-// Accept skips connections on which the option cannot be set, because they are already closed.
+// Accept returns the next connection, with TCP_USER_TIMEOUT set. It skips connections on which setting the option
+// fails, because they are already closed.
 func (l tcpListener) Accept() (net.Conn, error) {
 	for {
 		conn, err := l.Listener.Accept()
 		if err != nil {
 			return nil, err
 		}
-		if err := setUserTimeout(conn, deadAfter); err == nil {
+		if err := setUserTimeout(conn, deadPeerTimeout); err == nil {
 			return conn, nil
 		}
 		conn.Close()
 	}
 }
 
-func keepAlive() net.KeepAliveConfig {
+func keepAliveConfig() net.KeepAliveConfig {
 	return net.KeepAliveConfig{Enable: true, Idle: 2 * time.Second, Interval: time.Second, Count: 3}
 }

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func option(t *testing.T, conn net.Conn, level, name int) int {
+func socketOption(t *testing.T, conn net.Conn, level, name int) int {
 	t.Helper()
 	raw, err := conn.(*net.TCPConn).SyscallConn()
 	if err != nil {
@@ -23,7 +23,7 @@ func option(t *testing.T, conn net.Conn, level, name int) int {
 	return value
 }
 
-func TestTCPDetectsDeadMachines(t *testing.T) {
+func TestTCPSetsKeepaliveAndUserTimeout(t *testing.T) {
 	l, err := TCP{}.Listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -40,13 +40,13 @@ func TestTCPDetectsDeadMachines(t *testing.T) {
 	}
 	defer in.Close()
 	for name, conn := range map[string]net.Conn{"dialled": out, "accepted": in} {
-		if got := option(t, conn, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT); got != 5000 {
+		if got := socketOption(t, conn, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT); got != 5000 {
 			t.Errorf("%s: TCP_USER_TIMEOUT is %d ms, want 5000", name, got)
 		}
-		if got := option(t, conn, unix.SOL_SOCKET, unix.SO_KEEPALIVE); got != 1 {
+		if got := socketOption(t, conn, unix.SOL_SOCKET, unix.SO_KEEPALIVE); got != 1 {
 			t.Errorf("%s: keepalive is off", name)
 		}
-		if got := option(t, conn, unix.IPPROTO_TCP, unix.TCP_KEEPIDLE); got != 2 {
+		if got := socketOption(t, conn, unix.IPPROTO_TCP, unix.TCP_KEEPIDLE); got != 2 {
 			t.Errorf("%s: keepalive begins after %d s, want 2", name, got)
 		}
 	}
@@ -56,7 +56,7 @@ func TestTCPDetectsDeadMachines(t *testing.T) {
 func TestPortOnRealSockets(t *testing.T) {
 	a := newAuthority(t, "c1", 1)
 	port := func(seed byte) *Port {
-		p, err := NewPort(Config{Network: TCP{}, Addr: "127.0.0.1:0", Credentials: member(t, a, seed)})
+		p, err := NewPort(Config{Network: TCP{}, Addr: "127.0.0.1:0", Credentials: newMemberCredentials(t, a, seed)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -70,9 +70,9 @@ func TestPortOnRealSockets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := &testAdmission{token: token}
+	d := &fakeAdmitter{token: token}
 	two.HandleJoin(d.lookup, d.admit)
-	stop := run(t, one, two)
+	stop := runPorts(t, one, two)
 	addr := two.Addr().String()
 	peer := NewPeer(func(ctx context.Context) (*Conn, error) { return one.Dial(ctx, testProto, addr, two.ID()) })
 	answer, err := peer.Call(t.Context(), 1, []byte("x"))
@@ -90,16 +90,16 @@ func TestPortOnRealSockets(t *testing.T) {
 func TestCloseDoesNotWaitForStuckWrite(t *testing.T) {
 	a := newAuthority(t, "c1", 1)
 	reading := make(chan struct{})
-	two, err := NewPort(Config{Network: TCP{}, Addr: "127.0.0.1:0", Credentials: member(t, a, 3)})
+	two, err := NewPort(Config{Network: TCP{}, Addr: "127.0.0.1:0", Credentials: newMemberCredentials(t, a, 3)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	two.Handle(testProto, func(ctx context.Context, _ *Conn) { <-ctx.Done(); close(reading) })
-	one, err := NewPort(Config{Network: TCP{}, Addr: "127.0.0.1:0", Credentials: member(t, a, 2)})
+	one, err := NewPort(Config{Network: TCP{}, Addr: "127.0.0.1:0", Credentials: newMemberCredentials(t, a, 2)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	stop := run(t, one, two)
+	stop := runPorts(t, one, two)
 	conn, err := one.Dial(t.Context(), testProto, two.Addr().String(), "")
 	if err != nil {
 		t.Fatal(err)

@@ -100,8 +100,8 @@ func checkTokenID(id string) error {
 	return nil
 }
 
-// HideSecrets returns text without the secrets of the join tokens in it. Their ids stay. A
-// token that is mistyped, or lacks its beginning, loses its secret as well.
+// HideSecrets redacts the secrets of all join tokens in text, but leaves their IDs. It also redacts tokens that are
+// mistyped or lack their prefix.
 func HideSecrets(text string) string {
 	secret := regexp.MustCompile(`(?i)(` + tokenPrefix + `\.[^\s.]*)\.[^\s'"]+|\.[\w-]{40,}`)
 	return secret.ReplaceAllString(text, "${1}...")

@@ -10,9 +10,9 @@ func TestJoinTokenRoundTrip(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	back, err := ParseJoinToken("  " + token.Text() + "\n")
-	if err != nil || back != token {
-		t.Errorf("came back as %v, %v, want %v", back, err, token)
+	parsed, err := ParseJoinToken("  " + token.Text() + "\n")
+	if err != nil || parsed != token {
+		t.Errorf("came back as %v, %v, want %v", parsed, err, token)
 	}
 	other, _ := NewJoinToken(seededRand(2))
 	if token.Key() == other.Key() || token.Key() == token.Secret {
@@ -20,7 +20,7 @@ func TestJoinTokenRoundTrip(t *testing.T) {
 	}
 }
 
-// The test changes, removes and swaps each character.
+// Changing, removing or swapping any character of a token must make parsing fail.
 func TestMistypedTokenIsDetected(t *testing.T) {
 	token, _ := NewJoinToken(seededRand(1))
 	text := token.Text()
@@ -45,7 +45,7 @@ func TestMistypedTokenIsDetected(t *testing.T) {
 	check(strings.Repeat(text, 100))
 }
 
-func TestSecretsOfTokensAreHidden(t *testing.T) {
+func TestHideSecretsRedactsJoinTokens(t *testing.T) {
 	token, _ := NewJoinToken(seededRand(1))
 	whole := token.Text()
 	_, bare, _ := strings.Cut(whole, ".")

@@ -21,8 +21,8 @@ func splitVersion(proto string) (name string, version int) {
 	return proto[:i], version
 }
 
-// versions returns the protocol and all its earlier versions, newest first.
-func versions(proto string) []string {
+// supportedVersions returns the protocol and all its earlier versions, newest first.
+func supportedVersions(proto string) []string {
 	name, newest := splitVersion(proto)
 	if name == proto {
 		return []string{proto}

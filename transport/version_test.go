@@ -24,16 +24,16 @@ func TestConnectionUsesNewestCommonVersion(t *testing.T) {
 		t.Run(c.dials+" to "+c.answers, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newTestCluster(t)
-				a, b := w.port("a", 1), w.port("b", 2)
-				met := make(chan int, 1)
-				b.Handle(c.answers, func(_ context.Context, conn *Conn) { met <- conn.Version })
-				defer run(t, a, b)()
+				a, b := w.newPort("a", 1), w.newPort("b", 2)
+				negotiated := make(chan int, 1)
+				b.Handle(c.answers, func(_ context.Context, conn *Conn) { negotiated <- conn.Version })
+				defer runPorts(t, a, b)()
 				conn, err := a.Dial(t.Context(), c.dials, "b:1", b.ID())
 				if err != nil {
 					t.Fatal(err)
 				}
 				defer conn.Close()
-				if got := <-met; got != c.speaks || conn.Version != c.speaks {
+				if got := <-negotiated; got != c.speaks || conn.Version != c.speaks {
 					t.Errorf("the node that answers speaks version %d, the one that dials %d, want %d", got, conn.Version, c.speaks)
 				}
 			})
@@ -41,11 +41,11 @@ func TestConnectionUsesNewestCommonVersion(t *testing.T) {
 	}
 }
 
-func TestVersionsOfAProtocol(t *testing.T) {
+func TestSupportedVersionsListsNewestFirst(t *testing.T) {
 	for proto, want := range map[string][]string{
 		"a/b/2": {"a/b/2", "a/b/1"}, "a": {"a"}, "": {""}, "a/x": {"a/x"}, "a/0": {"a/0"},
 	} {
-		if got := versions(proto); !slices.Equal(got, want) {
+		if got := supportedVersions(proto); !slices.Equal(got, want) {
 			t.Errorf("versions of %q: %q, want %q", proto, got, want)
 		}
 	}

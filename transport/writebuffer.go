@@ -33,8 +33,8 @@ func newWriteBuffer(limit int) *writeBuffer {
 // If the buffer is closed, the error is ErrConnLost.
 func (o *writeBuffer) put(ctx context.Context, frame []byte) error {
 	for {
-		taken, err := o.tryPut(frame)
-		if taken || err != nil {
+		added, err := o.tryPut(frame)
+		if added || err != nil {
 			return err
 		}
 		select {
@@ -47,7 +47,7 @@ func (o *writeBuffer) put(ctx context.Context, frame []byte) error {
 }
 
 // tryPut adds the frame if there is room now.
-func (o *writeBuffer) tryPut(frame []byte) (taken bool, err error) {
+func (o *writeBuffer) tryPut(frame []byte) (added bool, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.closed {
@@ -64,13 +64,12 @@ func (o *writeBuffer) tryPut(frame []byte) (taken bool, err error) {
 	return true, nil
 }
 
-// take returns all waiting frames and empties the buffer. The buffer then uses the memory of
-// empty.
-func (o *writeBuffer) take(empty []byte) []byte {
+// takeFrames returns all queued frames and empties the buffer. The spare slice becomes the buffer's new storage.
+func (o *writeBuffer) takeFrames(spare []byte) []byte {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	batch := o.buf
-	o.buf = empty[:0]
+	o.buf = spare[:0]
 	notify(o.hasRoom)
 	return batch
 }
@@ -85,11 +84,11 @@ func (o *writeBuffer) close() {
 	}
 }
 
-// writeTo writes frames to conn until the buffer is closed or a write times out. Each tick of
-// ping sends a ping; a nil ping never does. If the buffer is full, no ping is needed, because
-// the waiting frames also show that this side is alive.
+// writeTo writes frames to conn until the buffer is closed or a write fails. It sends a ping frame on each tick of
+// the ping channel, which may be nil. The ping is skipped if the buffer is full, because the queued frames already
+// prove liveness.
 func (o *writeBuffer) writeTo(conn net.Conn, ping <-chan time.Time) error {
-	var empty []byte
+	var spare []byte
 	pingFrame := appendFrame(nil, kindPing)
 	for {
 		select {
@@ -100,14 +99,14 @@ func (o *writeBuffer) writeTo(conn net.Conn, ping <-chan time.Time) error {
 			continue
 		case <-o.hasData:
 		}
-		batch := o.take(empty)
+		batch := o.takeFrames(spare)
 		if err := conn.SetWriteDeadline(time.Now().Add(silenceTimeout)); err != nil {
 			return err
 		}
 		if _, err := conn.Write(batch); err != nil {
 			return err
 		}
-		empty = keepIfSmall(batch)
+		spare = reuseIfSmall(batch)
 	}
 }
 

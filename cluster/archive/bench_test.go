@@ -12,15 +12,16 @@ import (
 	"moniker/fsm/room"
 )
 
-// chatter returns n messages from the index first on. Their words have Zipf's distribution. Half of them are in the lobby,
-// one in a thousand is in the room quiet, and the others are in 50 rooms or in conversations.
-func chatter(first, n int) (b archival.Batch) {
+// generateMessages returns n messages with consecutive log indexes, starting at first. Their words follow a Zipf
+// distribution. Half of the messages are in the lobby, one in a thousand is in the room "quiet", and the rest are in
+// 50 other rooms or in direct conversations.
+func generateMessages(first, n int) (b archival.Batch) {
 	random := rand.New(rand.NewPCG(uint64(first), 1))
 	rank := rand.NewZipf(random, 1.1, 2, 50_000)
 	for i := first; i < first+n; i++ {
 		var text strings.Builder
 		for text.Len() < 75 {
-			text.WriteString(word(rank.Uint64()) + " ")
+			text.WriteString(syntheticWord(rank.Uint64()) + " ")
 		}
 		from, place := id.Identity(fmt.Sprint("person", random.IntN(500))), "lobby"
 		switch n := random.IntN(1000); {
@@ -31,34 +32,34 @@ func chatter(first, n int) (b archival.Batch) {
 		case n < 500:
 			place = fmt.Sprint("room", n%50)
 		}
-		r := row(i, place, from, text.String())
+		r := newRow(i, place, from, text.String())
 		b.Rows = append(b.Rows, r)
 	}
 	return b
 }
 
-func word(rank uint64) string {
+func syntheticWord(rank uint64) string {
 	const letters = "eeeeetttaaaooiinnsshhrrdlcumwfgypbvk"
 	var w []byte
-	for n, h := 3+rank%6, (rank+1)*golden; n > 0; n, h = n-1, h/uint64(len(letters)) {
+	for n, h := 3+rank%6, (rank+1)*goldenRatio; n > 0; n, h = n-1, h/uint64(len(letters)) {
 		w = append(w, letters[h%uint64(len(letters))])
 	}
 	return string(w)
 }
 
-func at(index int) id.Event { return id.Event{Index: id.Index(index)} }
+func eventAt(index int) id.Event { return id.Event{Index: id.Index(index)} }
 
-func row(index int, place string, from id.Identity, text string) archival.Row {
-	m := history.Message{ID: at(index), Wall: id.Wall(index), From: from, Nick: "Nick-" + string(from), Text: text}
+func newRow(index int, place string, from id.Identity, text string) archival.Row {
+	m := history.Message{ID: eventAt(index), Wall: id.Wall(index), From: from, Nick: "Nick-" + string(from), Text: text}
 	return archival.Row{Place: place, Version: m.ID, Message: m}
 }
 
 // BenchmarkWrite writes 1,000 rows at a time.
 func BenchmarkWrite(b *testing.B) {
-	d := open(b, b.TempDir(), 1<<rowBits)
+	d := openTestDB(b, b.TempDir(), 1<<rowBits)
 	for i := 1; b.Loop(); i += 1000 {
 		b.StopTimer()
-		batch := chatter(i, 1000)
+		batch := generateMessages(i, 1000)
 		b.StartTimer()
 		must(b, d.Write(batch, archival.Coverage{}))
 	}
@@ -78,13 +79,13 @@ func benchQueries(rows int) map[string]archival.Query {
 	return map[string]archival.Query{
 		"place":        {Spans: spans("lobby")},
 		"spans":        {Spans: fifty, Forward: true},
-		"partner":      {Partner: "person3", Before: at(rows / 2)},
+		"partner":      {Partner: "person3", Before: eventAt(rows / 2)},
 		"since":        {Spans: spans("lobby"), Since: id.Wall(rows / 2), Forward: true},
 		"until":        {Spans: fifty, Until: id.Wall(rows / 3)},
-		"common/quiet": {Spans: spans("quiet"), Terms: []string{word(3)}},
-		"rare/large":   {Spans: spans("lobby"), Terms: []string{word(40_001)}},
-		"rare/spans":   {Spans: fifty, Partner: "person3", Terms: []string{word(40_001)}},
-		"word/author":  {Spans: spans("lobby"), Terms: []string{word(99)}, Names: []string{"nick-person7"}},
+		"common/quiet": {Spans: spans("quiet"), Terms: []string{syntheticWord(3)}},
+		"rare/large":   {Spans: spans("lobby"), Terms: []string{syntheticWord(40_001)}},
+		"rare/spans":   {Spans: fifty, Partner: "person3", Terms: []string{syntheticWord(40_001)}},
+		"word/author":  {Spans: spans("lobby"), Terms: []string{syntheticWord(99)}, Names: []string{"nick-person7"}},
 		"author":       {Spans: spans("lobby"), Authors: []id.Identity{"person7"}},
 		"scan":         {Spans: spans("lobby"), Terms: []string{"zz"}},
 	}
@@ -93,16 +94,16 @@ func benchQueries(rows int) map[string]archival.Query {
 // BenchmarkSelect reads the first page of a query in 100,000 rows.
 func BenchmarkSelect(b *testing.B) {
 	const rows = 100_000
-	d := open(b, b.TempDir(), 1<<rowBits)
+	d := openTestDB(b, b.TempDir(), 1<<rowBits)
 	for i := 1; i < rows; i += 1000 {
-		must(b, d.Write(chatter(i, 1000), archival.Coverage{}))
+		must(b, d.Write(generateMessages(i, 1000), archival.Coverage{}))
 	}
 	finishWork(b, d)
 	for name, q := range benchQueries(rows) {
 		q.Limit = 20
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
-				_, err := d.Select(b.Context(), matching(q))
+				_, err := d.Select(b.Context(), withMatchFunc(q))
 				must(b, err)
 			}
 		})

@@ -12,22 +12,23 @@ import (
 	"moniker/fsm/id"
 )
 
-// runningCheck is a call of Check that reads the file. No checkpoint can be made meanwhile.
+// runningCheck represents a call of Check that is reading the file. No checkpoint is possible while it runs.
 type runningCheck struct {
 	cancel context.CancelCauseFunc
-	closed chan struct{} // its connection
+	closed chan struct{} // closed once Check has closed its connection
 }
 
-// Check reads the whole file in one transaction, while the other methods go on. It corrects the counters, and returns an error that
-// wraps archival.ErrDamaged if the file needs Rebuild. That damage may hide more, so the caller checks again afterwards.
+// Check verifies the whole file in one read transaction, concurrently with the other methods. It corrects the
+// counters, and returns an error that wraps archival.ErrDamaged if the file needs Rebuild. The reported damage may
+// hide further damage, so the caller should check again after Rebuild.
 func (d *DB) Check(ctx context.Context) error {
-	d.checking.Lock()
-	defer d.checking.Unlock()
+	d.checkMu.Lock()
+	defer d.checkMu.Unlock()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	running := &runningCheck{cancel, make(chan struct{})}
-	var c *conn // its own, because the cache of another one could hide damage
-	err := d.modify(false, func(*file) (err error) {
+	var c *conn // a new connection, because an existing one's page cache could hide damage
+	err := d.withWriter(false, func(*file) (err error) {
 		if c, err = connect(d.path, d.seed); err == nil {
 			d.check = running
 		}
@@ -36,29 +37,29 @@ func (d *DB) Check(ctx context.Context) error {
 	if c == nil {
 		return err
 	}
-	var found findings
+	var found checkResult
 	c.exec(readerSettings)
 	c.ctx = ctx
-	err = c.transact("BEGIN", func() { found = inspect(&view{conn: c, indexer: d.indexer, meta: readMeta(c)}) })
-	_ = c.close() // it has only read
+	err = c.transact("BEGIN", func() { found = inspectFile(&view{conn: c, indexer: d.indexer, meta: readMeta(c)}) })
+	_ = c.close() // the connection was read-only
 	close(running.closed)
 
-	d.writing.Lock()
-	defer d.writing.Unlock()
+	d.writeMu.Lock()
+	defer d.writeMu.Unlock()
 	d.check = nil
-	if stopped := cmp.Or(d.failure(), context.Cause(ctx)); stopped != nil {
+	if stopped := cmp.Or(d.currentFault(), context.Cause(ctx)); stopped != nil {
 		return stopped
 	}
 	if err == nil {
-		err = d.file.update(found.correct)
+		err = d.file.update(found.applyCorrections)
 	}
-	return d.report(cmp.Or(err, d.publish(), found.damage))
+	return d.recordError(cmp.Or(err, d.publishStats(), found.damage))
 }
 
-// stopCheck interrupts Check, and waits until it has closed its connection. The caller holds d.writing.
-func (d *DB) stopCheck(why error) {
+// stopCheck interrupts Check, and waits until Check has closed its connection. The caller must hold d.writeMu.
+func (d *DB) stopCheck(reason error) {
 	if d.check != nil {
-		d.check.cancel(why)
+		d.check.cancel(reason)
 		<-d.check.closed
 		d.check = nil
 	}
@@ -69,61 +70,62 @@ func (c *conn) checkStructure(ctx context.Context, pragma string) {
 	before := c.ctx
 	defer func() { c.ctx = before }()
 	c.ctx = ctx
-	if result := column[string](c.one(pragma), 0); result != "ok" {
-		c.damaged("SQLite reports: " + strings.Join(strings.Fields(result), " "))
+	if result := column[string](c.queryRow(pragma), 0); result != "ok" {
+		c.failDamaged("SQLite reports: " + strings.Join(strings.Fields(result), " "))
 	}
 }
 
-// findings is the result of inspecting a file whose structure is sound. Its corrections are differences, so they still hold
+// checkResult is the result of inspecting a structurally valid file. Its corrections are deltas, so they remain valid
 // after further writes.
-type findings struct {
-	sums     tally // is empty unless the sums were not verified
-	places   map[string]usage
+type checkResult struct {
+	sums     sumsByBlock // corrections to the sums; empty if the sums were already verified
+	places   map[string]placeUsage
 	messages int64
-	damage   error // of single records
+	damage   error // damage to individual records
 }
 
-func inspect(v *view) (f findings) {
+func inspectFile(v *view) (f checkResult) {
 	v.checkStructure(v.ctx, "PRAGMA integrity_check(1)")
 	m := readManifest(v.conn)
-	stored := v.storedSums(0, blockOf(end()))
-	f.sums = v.actualSums(0, blockOf(end())).minus(stored)
+	stored := v.storedSums(0, blockOf(maxEvent()))
+	f.sums = v.computeSums(0, blockOf(maxEvent())).minus(stored)
 	if m.total != stored.total() || (m.verified && len(f.sums) > 0) {
-		v.damaged(sumsDiffer)
+		v.failDamaged(msgSumsDiffer)
 	}
 	if v.err != nil {
 		return f
 	}
-	// The sums are right whatever follows, and Rebuild needs them to prove that nothing else was lost.
+	// The sums are correct regardless of the checks below. Rebuild needs them to prove that nothing else was lost.
 	segments := v.findSegments(math.MaxInt, "ORDER BY through")
-	bad := &badRecords{indexes: badIndexes(v, segments), rows: f.countRows(v, segments)}
+	bad := &corruptRecordsError{indexes: findCorruptIndexes(v, segments), rows: f.countRows(v, segments)}
 	if len(bad.rows)+len(bad.indexes) > 0 {
 		v.fail(bad)
 	}
 	if v.err != nil {
-		return findings{sums: f.sums, damage: v.done()}
+		return checkResult{sums: f.sums, damage: v.takeErr()}
 	}
 	return f
 }
 
-// countRows reads all rows, compares them with the counters, and returns those whose checksums are wrong.
-func (f *findings) countRows(v *view, segments []*segment) (bad []id.Event) {
-	f.places = map[string]usage{}
+// countRows reads all rows and records how far the stored counters are off. It returns the ids of the rows with bad
+// checksums.
+func (f *checkResult) countRows(v *view, segments []*segment) (bad []id.Event) {
+	f.places = map[string]placeUsage{}
 	f.messages = -v.meta.messages
-	for record := range v.each("SELECT name, data FROM places") {
-		var u usage
+	for record := range v.queryRows("SELECT name, data FROM places") {
+		var u placeUsage
 		if v.decode(record.blob(1), &u) && u.Place != column[string](record, 0) {
-			v.damaged("a counter has the wrong key")
+			v.failDamaged("a counter has the wrong key")
 		}
-		f.places[u.Place] = usage{Messages: -u.Messages, Bytes: -u.Bytes}
+		f.places[u.Place] = placeUsage{Messages: -u.Messages, Bytes: -u.Bytes}
 	}
 	inSegment := make([]int64, len(segments)+1)
-	for record := range v.each("SELECT id, data FROM messages") {
+	for record := range v.queryRows("SELECT id, data FROM messages") {
 		at := record.event(0)
 		n, _ := slices.BinarySearchFunc(segments, at, func(s *segment, at id.Event) int { return s.through.Compare(at) })
 		inSegment[n]++
 		var r archival.Row
-		if !v.intact(record.blob(1), &r) {
+		if !v.tryDecode(record.blob(1), &r) {
 			bad = append(bad, at)
 			continue
 		}
@@ -131,28 +133,29 @@ func (f *findings) countRows(v *view, segments []*segment) (bad []id.Event) {
 		f.messages += u.add(&r, 1)
 		f.places[r.Place] = u
 	}
-	v.segmentAt(end()) // reports damage if the last one is missing
+	v.segmentAt(maxEvent()) // reports damage if the newest segment is missing
 	for n, s := range segments {
 		if s.rows != inSegment[n] {
-			v.damaged("the search index does not fit the rows")
+			v.failDamaged("the search index does not fit the rows")
 		}
 	}
 	return bad
 }
 
-// badIndexes returns the ends of the segments whose index has a wrong checksum. Work builds marked ones again in any case.
-func badIndexes(v *view, segments []*segment) (bad []id.Event) {
+// findCorruptIndexes returns the upper bounds of the segments whose index has a bad checksum. It skips stale
+// segments, because Work reindexes them anyway.
+func findCorruptIndexes(v *view, segments []*segment) (bad []id.Event) {
 	for _, s := range segments {
-		if s.state != exact || v.err != nil {
+		if s.state != indexExact || v.err != nil {
 			continue
 		}
 		for n := range 1 << s.bucketBits {
-			v.part(s, n)
+			v.readIndexPart(s, n)
 		}
-		for n := 0; int64(n*idsInChunk) < s.rows; n++ {
-			v.part(s, maxBuckets+n)
+		for n := 0; int64(n*idsPerChunk) < s.rows; n++ {
+			v.readIndexPart(s, maxBuckets+n)
 		}
-		if errors.As(v.err, new(*badRecords)) {
+		if errors.As(v.err, new(*corruptRecordsError)) {
 			bad = append(bad, s.through)
 			v.err = nil
 		}
@@ -160,13 +163,13 @@ func badIndexes(v *view, segments []*segment) (bad []id.Event) {
 	return bad
 }
 
-func (f findings) correct(c *change) {
+func (f checkResult) applyCorrections(c *writeTx) {
 	c.sums = f.sums
 	c.manifest.verified = true
 	c.meta.messages += f.messages
 	for place, difference := range f.places {
-		if difference != (usage{}) {
-			u := c.usage(place)
+		if difference != (placeUsage{}) {
+			u := c.usageForUpdate(place)
 			u.Messages += difference.Messages
 			u.Bytes += difference.Bytes
 		}

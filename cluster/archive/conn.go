@@ -25,20 +25,21 @@ import (
 	"moniker/fsm/wire"
 )
 
-// conn is a connection for one goroutine at a time. Its first error sticks: later statements do nothing and return
-// no records, until the transaction ends. It uses the driver directly, because database/sql is slower.
+// conn is a SQLite connection. It is not safe for concurrent use. Its first error is sticky, so later statements do
+// nothing and return no records until the transaction ends. It uses the driver directly, because database/sql is
+// slower.
 type conn struct {
 	raw   driver.Conn
 	ctx   context.Context // interrupts queries
-	seed  uint32          // of checksums
+	seed  uint32          // seed for record checksums
 	stmts map[string]driver.Stmt
 	args  []driver.NamedValue
 	err   error
 
-	cachedAt time.Time // the file's time of change when a reader has last dropped its cache
+	cachedAt time.Time // the file's modification time when this reader last dropped its cache
 }
 
-// connect opens a file that exists.
+// connect opens a connection to an existing database file.
 func connect(path string, seed uint32) (*conn, error) {
 	name := url.URL{Scheme: "file", Path: "/" + strings.TrimPrefix(filepath.ToSlash(path), "/"), RawQuery: "mode=rw"}
 	raw, err := new(sqlite.Driver).Open(name.String())
@@ -53,7 +54,7 @@ func (c *conn) close() error {
 		return nil
 	}
 	for _, s := range c.stmts {
-		_ = s.Close() // repeats the statement's last error
+		_ = s.Close() // Close only repeats the statement's last error
 	}
 	return c.raw.Close()
 }
@@ -64,13 +65,13 @@ func (c *conn) fail(err error) {
 	}
 }
 
-func (c *conn) damaged(what string) { c.fail(fmt.Errorf("%w: %s", archival.ErrDamaged, what)) }
+func (c *conn) failDamaged(what string) { c.fail(fmt.Errorf("%w: %s", archival.ErrDamaged, what)) }
 
-// dropCache makes the next pages come from the disk.
+// dropCache empties SQLite's page cache, so that later reads come from disk.
 func (c *conn) dropCache() { c.exec("PRAGMA shrink_memory") }
 
-// done returns the first error, and clears it.
-func (c *conn) done() (err error) {
+// takeErr returns the connection's sticky error and clears it.
+func (c *conn) takeErr() (err error) {
 	err, c.err = c.err, nil
 	return err
 }
@@ -82,9 +83,9 @@ func (c *conn) transact(begin string, body func()) error {
 		body()
 	}
 	c.exec("COMMIT")
-	err := c.done()
+	err := c.takeErr()
 	if err != nil {
-		c.exec("ROLLBACK") // fails if SQLite has done it
+		c.exec("ROLLBACK") // fails harmlessly if SQLite has already rolled back
 		c.err = nil
 	}
 	return err
@@ -121,8 +122,8 @@ func (c *conn) exec(query string, args ...any) (changed int64) {
 	return changed
 }
 
-// each returns the records of a query. The loop must not run the same query.
-func (c *conn) each(query string, args ...any) iter.Seq[record] {
+// queryRows runs a query and iterates over the resulting records. The loop body must not run the same query.
+func (c *conn) queryRows(query string, args ...any) iter.Seq[record] {
 	return func(yield func(record) bool) {
 		s := c.prepare(query, args)
 		if s == nil {
@@ -149,15 +150,15 @@ func (c *conn) each(query string, args ...any) iter.Seq[record] {
 	}
 }
 
-// one returns the first record of a query, or nil.
-func (c *conn) one(query string, args ...any) record {
-	for r := range c.each(query, args...) {
+// queryRow returns the first record of a query, or nil.
+func (c *conn) queryRow(query string, args ...any) record {
+	for r := range c.queryRows(query, args...) {
 		return r
 	}
 	return nil
 }
 
-// record is the columns of a result. A column that is missing or of another type reads as zero.
+// record is one row of a query result. A column that is missing or has an unexpected type reads as the zero value.
 type record []driver.Value
 
 func column[T any](r record, i int) (v T) {
@@ -177,16 +178,17 @@ func (r record) event(i int) (e id.Event) {
 	return e
 }
 
-// key returns an event as bytes that sort as events do.
-func key(e id.Event) []byte {
+// eventKey encodes e as a key whose byte order matches the order of events.
+func eventKey(e id.Event) []byte {
 	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(make([]byte, 0, 12), uint64(e.Index)), e.Sub)
 }
 
-// end returns the position after all events.
-func end() id.Event { return archival.End(math.MaxUint64) }
+// maxEvent returns the position after all events.
+func maxEvent() id.Event { return archival.End(math.MaxUint64) }
 
-// hash returns 47 bits of a name's FNV-1a, or 0 for an empty name. A collision only makes a query read more.
-func hash[S ~string](name S) int64 {
+// hashName returns 47 bits of the FNV-1a hash of name, or 0 if name is empty. A collision only makes a query read
+// extra rows.
+func hashName[S ~string](name S) int64 {
 	if name == "" {
 		return 0
 	}
@@ -194,16 +196,17 @@ func hash[S ~string](name S) int64 {
 	for i := range len(name) {
 		h = (h ^ uint64(name[i])) * 1099511628211
 	}
-	return int64(h*golden>>17 | 1)
+	return int64(h*goldenRatio>>17 | 1)
 }
 
-// golden spreads the low bits of a number over the high ones, when it is multiplied by it.
-const golden = 0x9e3779b97f4a7c15
+// goldenRatio is the multiplier for Fibonacci hashing. It mixes the low bits of a number into the high bits.
+const goldenRatio = 0x9e3779b97f4a7c15
 
-// partners returns the columns one and other of a place. They are NULL for a room.
-func partners(place string) (one, other any) {
+// partnerHashes returns the hashes of the two users in a direct conversation, for the columns "one" and "other". Both
+// are NULL for a room.
+func partnerHashes(place string) (one, other any) {
 	if a, b, private := room.Partners(place); private {
-		return hash(a), hash(b)
+		return hashName(a), hashName(b)
 	}
 	return nil, nil
 }
@@ -212,11 +215,13 @@ func checksum(seed uint32, b []byte) uint32 {
 	return crc32.Update(seed, crc32.MakeTable(crc32.Castagnoli), b)
 }
 
-// seal appends the checksum.
-func seal(seed uint32, b []byte) []byte { return binary.BigEndian.AppendUint32(b, checksum(seed, b)) }
+// appendChecksum appends the checksum of b to b.
+func appendChecksum(seed uint32, b []byte) []byte {
+	return binary.BigEndian.AppendUint32(b, checksum(seed, b))
+}
 
-// unseal removes the checksum, and reports whether it is right.
-func unseal(seed uint32, b []byte) ([]byte, bool) {
+// stripChecksum returns b without its trailing checksum, and reports whether the checksum is correct.
+func stripChecksum(seed uint32, b []byte) ([]byte, bool) {
 	n := len(b) - 4
 	if n < 0 || binary.BigEndian.Uint32(b[n:]) != checksum(seed, b[:n]) {
 		return nil, false
@@ -227,32 +232,34 @@ func unseal(seed uint32, b []byte) ([]byte, bool) {
 func (c *conn) encode(v wire.Coded) []byte {
 	e := wire.NewEncoder(make([]byte, 0, 256))
 	v.Code(e.Coder())
-	return seal(c.seed, e.Bytes())
+	return appendChecksum(c.seed, e.Bytes())
 }
 
-// intact decodes a value, and reports whether it is undamaged.
-func (c *conn) intact(data []byte, v wire.Coded) bool {
-	b, ok := unseal(c.seed, data)
+// tryDecode decodes data into v, and reports whether the checksum and the encoding are valid.
+func (c *conn) tryDecode(data []byte, v wire.Coded) bool {
+	b, ok := stripChecksum(c.seed, data)
 	x := wire.NewDecoder(b).Coder()
 	v.Code(x)
 	return ok && x.Done() == nil
 }
 
-// decode is intact for a value whose damage is an error.
+// decode decodes data into v, and records a damage error on the connection if data is corrupt. It reports whether the
+// connection is still free of errors.
 func (c *conn) decode(data []byte, v wire.Coded) bool {
-	if !c.intact(data, v) {
-		c.damaged("a checksum is wrong")
+	if !c.tryDecode(data, v) {
+		c.failDamaged("a checksum is wrong")
 	}
 	return c.err == nil
 }
 
-// errFull means that the archive cannot grow.
-var errFull = errors.New("the disk is full")
+// errDiskFull means that the archive cannot grow.
+var errDiskFull = errors.New("the disk is full")
 
-// classify returns an error that wraps archival.ErrDamaged or errFull, if err means that.
-func classify(err error) error {
+// classifyError maps SQLite and system errors to archival.ErrDamaged or errDiskFull where they apply. It returns
+// other errors unchanged.
+func classifyError(err error) error {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		return fmt.Errorf("%w: %w", errFull, err)
+		return fmt.Errorf("%w: %w", errDiskFull, err)
 	}
 	e, ok := err.(*sqlite.Error)
 	if !ok {
@@ -260,13 +267,13 @@ func classify(err error) error {
 	}
 	switch e.Code() {
 	case sqlite3.SQLITE_IOERR_SHMSIZE:
-		return fmt.Errorf("%w: %w", errFull, err)
+		return fmt.Errorf("%w: %w", errDiskFull, err)
 	case sqlite3.SQLITE_IOERR_READ, sqlite3.SQLITE_IOERR_SHORT_READ, sqlite3.SQLITE_IOERR_CORRUPTFS, sqlite3.SQLITE_IOERR_IN_PAGE:
 		return fmt.Errorf("%w: %w", archival.ErrDamaged, err)
 	}
 	switch e.Code() & 0xff {
 	case sqlite3.SQLITE_FULL:
-		return errFull
+		return errDiskFull
 	case sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB, sqlite3.SQLITE_TOOBIG,
 		sqlite3.SQLITE_ERROR, sqlite3.SQLITE_CONSTRAINT, sqlite3.SQLITE_READONLY: // the schema or the header has changed
 		return fmt.Errorf("%w: %w", archival.ErrDamaged, err)

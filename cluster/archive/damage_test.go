@@ -20,58 +20,58 @@ import (
 	"moniker/test/memarchive"
 )
 
-// sample is the file of an archive with a past, now and some writes ago.
-type sample struct {
+// sampleArchive holds the bytes of a populated archive file, and of the same file a few writes earlier.
+type sampleArchive struct {
 	file, older []byte
-	rows        []archival.Row // that it shows
+	rows        []archival.Row // the rows that a query for everything returns
 	all         archival.Batch
 	coverage    archival.Coverage
 }
 
 const (
-	sampleRows = 600
-	longRow    = 300 // its entry
+	sampleRows   = 600
+	longRowIndex = 300 // log index of the row that needs overflow pages
 )
 
-func newSample(t *testing.T) (s sample) {
-	d, rows := open(t, t.TempDir(), 64), chatter(1, sampleRows).Rows
-	rows[longRow-1].Text = "a long row " + strings.Repeat("x", 9000)
-	write(t, d, rows[:sampleRows-40]...)
+func newSampleArchive(t *testing.T) (s sampleArchive) {
+	d, rows := openTestDB(t, t.TempDir(), 64), generateMessages(1, sampleRows).Rows
+	rows[longRowIndex-1].Text = "a long row " + strings.Repeat("x", 9000)
+	writeRows(t, d, rows[:sampleRows-40]...)
 	finishWork(t, d)
 	must(t, d.Scrub(t.Context()))
 	older, err := os.ReadFile(d.path)
 	must(t, err)
-	write(t, d, rows[sampleRows-40:]...)
-	write(t, d, edited(rows[100], 800, ""))
-	erase(t, d, archival.Erasure{Version: at(801), Place: "room7", Through: at(801)})
+	writeRows(t, d, rows[sampleRows-40:]...)
+	writeRows(t, d, editedRow(rows[100], 800, ""))
+	writeErasures(t, d, archival.Erasure{Version: eventAt(801), Place: "room7", Through: eventAt(801)})
 	finishWork(t, d)
-	erase(t, d, archival.Erasure{Version: at(802), Through: at(10)}) // is not purged
-	s = sample{older: older, rows: everything(t, d), coverage: d.Coverage()}
-	s.all, _, err = d.Changes(t.Context(), id.Event{}, end(), 1<<30)
+	writeErasures(t, d, archival.Erasure{Version: eventAt(802), Through: eventAt(10)}) // deliberately left unpurged
+	s = sampleArchive{older: older, rows: allRows(t, d), coverage: d.Coverage()}
+	s.all, _, err = d.Changes(t.Context(), id.Event{}, maxEvent(), 1<<30)
 	must(t, errors.Join(err, d.Close()))
-	_, s.file = files(t, filepath.Dir(d.path))
+	_, s.file = readDirFiles(t, filepath.Dir(d.path))
 	return s
 }
 
-func openContent(t *testing.T, content []byte) *DB {
+func openFromBytes(t *testing.T, content []byte) *DB {
 	dir := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(dir, File), content, 0o600))
-	return open(t, dir, 64)
+	return openTestDB(t, dir, 64)
 }
 
-func (s sample) with(offset int, other []byte) []byte {
+func (s sampleArchive) withBytesAt(offset int, other []byte) []byte {
 	return slices.Concat(s.file[:offset], other, s.file[offset+len(other):])
 }
 
-// flipped returns the file with another last byte in all copies of some bytes.
-func (s sample) flipped(b []byte) []byte {
+// withBitFlipped returns a copy of the file with one bit flipped in the last byte of every occurrence of b.
+func (s sampleArchive) withBitFlipped(b []byte) []byte {
 	other := bytes.Clone(b)
 	other[len(b)-1] ^= 1
 	return bytes.ReplaceAll(s.file, b, other)
 }
 
-// repair checks and rebuilds as a node does, and reports whether there was damage.
-func repair(t *testing.T, d *DB) (found bool) {
+// checkAndRebuild alternates Check and Rebuild as a node does, and reports whether it found damage.
+func checkAndRebuild(t *testing.T, d *DB) (found bool) {
 	t.Helper()
 	for range 3 {
 		err := d.Check(t.Context())
@@ -87,95 +87,96 @@ func repair(t *testing.T, d *DB) (found bool) {
 	return found
 }
 
-// verify checks that the archive lacks entries exactly if it lacks records, and knows by itself when it has them back.
-func (s sample) verify(t *testing.T, d *DB) {
+// verifyRecovery checks that the coverage of d has gaps or holes if and only if records are missing. It then writes
+// the missing records and checks that d restores its coverage by itself.
+func (s sampleArchive) verifyRecovery(t *testing.T, d *DB) {
 	t.Helper()
 	c := d.Coverage()
-	has, _, err := d.Changes(t.Context(), id.Event{}, end(), 1<<30)
+	has, _, err := d.Changes(t.Context(), id.Event{}, maxEvent(), 1<<30)
 	must(t, err)
-	if whole := fmt.Sprint(has) == fmt.Sprint(s.all); whole != (len(c.Lacks()) == 0) && !c.Holes.Contains(1) { // erased rows count until they are purged
-		t.Fatalf("whole: %v, with the coverage %+v", whole, c)
+	if complete := fmt.Sprint(has) == fmt.Sprint(s.all); complete != (len(c.Lacks()) == 0) && !c.Holes.Contains(1) { // erased rows count until they are purged
+		t.Fatalf("whole: %v, with the coverage %+v", complete, c)
 	}
-	lacked := archival.Batch{
+	missing := archival.Batch{
 		Rows:     slices.DeleteFunc(slices.Clone(s.all.Rows), func(r archival.Row) bool { return !c.Lacks().Contains(r.Version.Index) }),
 		Erasures: slices.DeleteFunc(slices.Clone(s.all.Erasures), func(e archival.Erasure) bool { return !c.Gaps.Contains(e.Version.Index) }),
 	}
-	must(t, d.Write(lacked, c))
-	same(t, "rows", everything(t, d), s.rows)
-	same(t, "coverage", d.Coverage().Filled(block(0).entries()), s.coverage)
+	must(t, d.Write(missing, c))
+	assertEqual(t, "rows", allRows(t, d), s.rows)
+	assertEqual(t, "coverage", d.Coverage().Filled(block(0).entries()), s.coverage)
 	must(t, d.Check(t.Context()))
 	model := new(memarchive.Archive)
 	must(t, model.Write(s.all, c))
 	compareCounters(t, d, model)
 }
 
-func TestRepairKeepsAllThatIsNotDamaged(t *testing.T) {
+func TestRepairPreservesUndamagedRecords(t *testing.T) {
 	t.Parallel()
-	s := newSample(t)
+	s := newSampleArchive(t)
 	r := s.rows[400]
 	text := bytes.Index(s.file, []byte(r.Text))
 	entry := archival.Ranges{{After: r.ID.Index - 1, Through: r.ID.Index}}
-	sound := openContent(t, s.file)
-	stored := func(query string) []byte { return sound.file.one(query).blob(0) }
-	inPlaceIndex := append(binary.BigEndian.AppendUint64(nil, uint64(hash(r.Place)))[2:], key(r.ID)...)
+	undamaged := openFromBytes(t, s.file)
+	stored := func(query string) []byte { return undamaged.file.queryRow(query).blob(0) }
+	inPlaceIndex := append(binary.BigEndian.AppendUint64(nil, uint64(hashName(r.Place)))[2:], eventKey(r.ID)...)
 	for name, c := range map[string]struct {
 		content     []byte
 		gaps, holes archival.Ranges
 		inPlace     bool
 	}{
-		"a row":            {content: s.with(text, []byte{'!'}), holes: entry, inPlace: true},
-		"a long row":       {content: s.flipped([]byte("a long row")), holes: archival.Ranges{{After: longRow - 1, Through: longRow}}, inPlace: true},
-		"an erased row":    {content: s.flipped([]byte(chatter(1, 1).Rows[0].Text)), inPlace: true},
-		"the search index": {content: s.flipped(stored("SELECT substr(data, 1, 40) FROM postings")), inPlace: true},
-		"SQLite's index":   {content: s.flipped(inPlaceIndex)},
-		"a sum":            {content: s.flipped(stored("SELECT data FROM sums"))},
-		"a counter":        {content: s.flipped(stored("SELECT data FROM places"))},
-		"the first sector": {content: s.with(0, make([]byte, 512))},
-		"a page's header":  {content: s.with(text/pageSize*pageSize, make([]byte, 16))},
-		"a page of rows":   {content: s.with(text/pageSize*pageSize, make([]byte, pageSize)), holes: archival.Ranges{blockOf(r.ID).entries()}},
-		"an erasure":       {content: s.flipped(stored("SELECT data FROM erasures")), gaps: archival.Ranges{{After: 767, Through: 802}}},
+		"a row":            {content: s.withBytesAt(text, []byte{'!'}), holes: entry, inPlace: true},
+		"a long row":       {content: s.withBitFlipped([]byte("a long row")), holes: archival.Ranges{{After: longRowIndex - 1, Through: longRowIndex}}, inPlace: true},
+		"an erased row":    {content: s.withBitFlipped([]byte(generateMessages(1, 1).Rows[0].Text)), inPlace: true},
+		"the search index": {content: s.withBitFlipped(stored("SELECT substr(data, 1, 40) FROM postings")), inPlace: true},
+		"SQLite's index":   {content: s.withBitFlipped(inPlaceIndex)},
+		"a sum":            {content: s.withBitFlipped(stored("SELECT data FROM sums"))},
+		"a counter":        {content: s.withBitFlipped(stored("SELECT data FROM places"))},
+		"the first sector": {content: s.withBytesAt(0, make([]byte, 512))},
+		"a page's header":  {content: s.withBytesAt(text/pageSize*pageSize, make([]byte, 16))},
+		"a page of rows":   {content: s.withBytesAt(text/pageSize*pageSize, make([]byte, pageSize)), holes: archival.Ranges{blockOf(r.ID).entries()}},
+		"an erasure":       {content: s.withBitFlipped(stored("SELECT data FROM erasures")), gaps: archival.Ranges{{After: 767, Through: 802}}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			d := openContent(t, c.content)
-			same(t, "damage was found", repair(t, d), true)
-			same(t, "repaired in place", len(setAside(d.path)) == 0, c.inPlace)
+			d := openFromBytes(t, c.content)
+			assertEqual(t, "damage was found", checkAndRebuild(t, d), true)
+			assertEqual(t, "repaired in place", len(listSetAsideFiles(d.path)) == 0, c.inPlace)
 			must(t, d.Close())
-			d = open(t, filepath.Dir(d.path), 64)
-			same(t, "coverage", d.Coverage(), archival.Coverage{Through: 802, Gaps: c.gaps, Holes: c.holes})
-			s.verify(t, d)
-			same(t, "files set aside", len(setAside(d.path)), 0)
+			d = openTestDB(t, filepath.Dir(d.path), 64)
+			assertEqual(t, "coverage", d.Coverage(), archival.Coverage{Through: 802, Gaps: c.gaps, Holes: c.holes})
+			s.verifyRecovery(t, d)
+			assertEqual(t, "files set aside", len(listSetAsideFiles(d.path)), 0)
 		})
 	}
 }
 
-func TestEachLostPageWriteAndFlippedBitIsFoundOrHarmless(t *testing.T) {
+func TestLostPageWritesAndBitFlipsAreDetectedOrHarmless(t *testing.T) {
 	long.Only(t, "it damages many files")
 	t.Parallel()
-	s := newSample(t)
+	s := newSampleArchive(t)
 	try := func(name string, content []byte) {
 		t.Run(name, func(t *testing.T) {
-			d := openContent(t, content)
-			repair(t, d)
-			s.verify(t, d)
+			d := openFromBytes(t, content)
+			checkAndRebuild(t, d)
+			s.verifyRecovery(t, d)
 		})
 	}
 	for offset := 0; offset < len(s.older); offset += pageSize {
-		if content := s.with(offset, s.older[offset:offset+pageSize]); !bytes.Equal(content, s.file) {
+		if content := s.withBytesAt(offset, s.older[offset:offset+pageSize]); !bytes.Equal(content, s.file) {
 			try(fmt.Sprint("page ", offset/pageSize+1), content)
 		}
 	}
 	for seed := range uint64(20) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		offset := random.IntN(len(s.file)/pageSize)*pageSize + random.IntN([]int{16, 200, pageSize}[random.IntN(3)])
-		try(fmt.Sprint("seed ", seed), s.with(offset, []byte{s.file[offset] ^ 1<<random.IntN(8)}))
+		try(fmt.Sprint("seed ", seed), s.withBytesAt(offset, []byte{s.file[offset] ^ 1<<random.IntN(8)}))
 	}
 }
 
-func TestFileThatAnotherProgramChangesIsSaved(t *testing.T) {
+func TestExternallyModifiedFileIsSalvaged(t *testing.T) {
 	long.SkipIfShort(t, "it damages many files")
 	t.Parallel()
-	s := newSample(t)
-	for name, harm := range map[string]func(path string) error{
+	s := newSampleArchive(t)
+	for name, tamper := range map[string]func(path string) error{
 		"deleted":     os.Remove,
 		"WAL deleted": func(path string) error { return os.Remove(path + "-wal") },
 		"replaced":    func(path string) error { return errors.Join(os.Remove(path), os.WriteFile(path, s.older, 0o600)) },
@@ -184,89 +185,90 @@ func TestFileThatAnotherProgramChangesIsSaved(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			d := openContent(t, s.file)
-			last := row(803, "lobby", "ann", "only in the WAL")
-			write(t, d, last)
-			must(t, harm(d.path))
+			d := openFromBytes(t, s.file)
+			last := newRow(803, "lobby", "ann", "only in the WAL")
+			writeRows(t, d, last)
+			must(t, tamper(d.path))
 			_, err := d.Work(t.Context())
 			wantError(t, err, archival.ErrDamaged)
 			must(t, d.Rebuild(t.Context()))
-			rows := everything(t, d)
-			same(t, "the oldest rows", rows[:350], s.rows[:350])
-			same(t, "the newest row", rows[len(rows)-1], last)
-			same(t, "it has all", slices.Equal(d.Coverage().Has(), archival.Ranges{{Through: 803}}), name != "cut")
+			rows := allRows(t, d)
+			assertEqual(t, "the oldest rows", rows[:350], s.rows[:350])
+			assertEqual(t, "the newest row", rows[len(rows)-1], last)
+			assertEqual(t, "it has all", slices.Equal(d.Coverage().Has(), archival.Ranges{{Through: 803}}), name != "cut")
 		})
 	}
 }
 
-func TestFileWithoutOwnRecordsCoversNothing(t *testing.T) {
+func TestGarbageOrForeignFileIsRebuiltWithEmptyCoverage(t *testing.T) {
 	t.Parallel()
 	other, err := Open(t.TempDir(), "cluster/other", strings.ToLower, hclog.NewNullLogger())
 	must(t, err)
-	write(t, other, chatter(1, 3).Rows...)
+	writeRows(t, other, generateMessages(1, 3).Rows...)
 	must(t, other.Close())
-	_, foreign := files(t, filepath.Dir(other.path))
+	_, foreign := readDirFiles(t, filepath.Dir(other.path))
 	for _, content := range [][]byte{nil, bytes.Repeat([]byte("garbage"), 999), foreign} {
-		d := openContent(t, content)
-		same(t, "damage was found", repair(t, d), true)
-		same(t, "coverage", d.Coverage(), archival.Coverage{})
-		same(t, "rows", len(everything(t, d)), 0)
+		d := openFromBytes(t, content)
+		assertEqual(t, "damage was found", checkAndRebuild(t, d), true)
+		assertEqual(t, "coverage", d.Coverage(), archival.Coverage{})
+		assertEqual(t, "rows", len(allRows(t, d)), 0)
 	}
 }
 
-// A node that joins, and a backup, would take the short page for all.
-func TestChangesNoticeThatARowHasVanished(t *testing.T) {
+// Changes must fail if a row is missing, because a joining node or a backup would accept the short page as complete.
+func TestChangesDetectsMissingRow(t *testing.T) {
 	t.Parallel()
-	d := open(t, t.TempDir(), 64)
-	write(t, d, chatter(1, 30).Rows...)
-	d.file.exec("DELETE FROM messages WHERE id = ?", key(at(20)))
-	_, _, err := d.Changes(t.Context(), at(10), end(), 1)
+	d := openTestDB(t, t.TempDir(), 64)
+	writeRows(t, d, generateMessages(1, 30).Rows...)
+	d.file.exec("DELETE FROM messages WHERE id = ?", eventKey(eventAt(20)))
+	_, _, err := d.Changes(t.Context(), eventAt(10), maxEvent(), 1)
 	wantError(t, err, archival.ErrDamaged)
 }
 
-// SQLite zeroes the pages to which the links of a deleted row lead.
-func TestRowWithAWrongLinkIsNotDeletedInPlace(t *testing.T) {
+// A row's overflow pointer is corrupted to point to a page of other rows. Deleting the row in place would make SQLite
+// zero that page.
+func TestRowWithCorruptOverflowPointerIsNotDeletedInPlace(t *testing.T) {
 	t.Parallel()
-	s := newSample(t)
+	s := newSampleArchive(t)
 	overflow := bytes.Index(s.file, bytes.Repeat([]byte("x"), pageSize-4)) / pageSize * pageSize
 	victim := bytes.Index(s.file, []byte(s.rows[400].Text))/pageSize + 1
-	d := openContent(t, s.with(overflow, binary.BigEndian.AppendUint32(nil, uint32(victim))))
+	d := openFromBytes(t, s.withBytesAt(overflow, binary.BigEndian.AppendUint32(nil, uint32(victim))))
 	_, err := d.Select(t.Context(), archival.Query{Everywhere: true, Limit: sampleRows})
 	wantError(t, err, archival.ErrDamaged)
-	repair(t, d)
-	same(t, "rows", len(everything(t, d)), len(s.rows)-1)
+	checkAndRebuild(t, d)
+	assertEqual(t, "rows", len(allRows(t, d)), len(s.rows)-1)
 }
 
-func TestSumsProveNothingAfterAnOlderReleaseUntilTheyAreChecked(t *testing.T) {
+func TestSumsInFileFromOlderReleaseAreUntrustedUntilChecked(t *testing.T) {
 	t.Parallel()
 	for _, checked := range []bool{false, true} {
-		d := open(t, t.TempDir(), 64)
-		write(t, d, chatter(1, 30).Rows...)
+		d := openTestDB(t, t.TempDir(), 64)
+		writeRows(t, d, generateMessages(1, 30).Rows...)
 		must(t, d.Close())
 		c, err := connect(d.path, d.seed)
 		must(t, err)
 		c.exec("DROP TABLE sums; DELETE FROM meta WHERE n = 2")
-		must(t, errors.Join(c.done(), c.close()))
+		must(t, errors.Join(c.takeErr(), c.close()))
 
-		d = open(t, filepath.Dir(d.path), 64)
-		write(t, d, chatter(31, 1).Rows...)
+		d = openTestDB(t, filepath.Dir(d.path), 64)
+		writeRows(t, d, generateMessages(31, 1).Rows...)
 		if checked {
 			must(t, errors.Join(d.Check(t.Context()), d.Check(t.Context())))
 		}
 		must(t, d.Rebuild(t.Context()))
-		same(t, "rows", len(everything(t, d)), 31)
-		same(t, "the coverage is kept", d.Coverage().Has().Contains(1), checked)
+		assertEqual(t, "rows", len(allRows(t, d)), 31)
+		assertEqual(t, "the coverage is kept", d.Coverage().Has().Contains(1), checked)
 	}
 }
 
-func TestCheckFindsNoDamageBesideWrites(t *testing.T) {
+func TestCheckReportsNoDamageDuringConcurrentWrites(t *testing.T) {
 	t.Parallel()
-	d, model := open(t, t.TempDir(), 64), new(memarchive.Archive)
+	d, model := openTestDB(t, t.TempDir(), 64), new(memarchive.Archive)
 	checked := make(chan error)
 	for i := 1; i < 200; i += 40 {
 		go func() { checked <- d.Check(t.Context()) }()
-		write(t, d, chatter(i, 40).Rows...)
-		write(t, model, chatter(i, 40).Rows...)
+		writeRows(t, d, generateMessages(i, 40).Rows...)
+		writeRows(t, model, generateMessages(i, 40).Rows...)
 		if err := d.Scrub(t.Context()); !errors.Is(err, archival.ErrPurging) {
 			must(t, err)
 		}
@@ -275,46 +277,46 @@ func TestCheckFindsNoDamageBesideWrites(t *testing.T) {
 	compareCounters(t, d, model)
 }
 
-func TestDamagedFileIsKeptUntilTheLossIsAccepted(t *testing.T) {
+func TestDamagedFileIsKeptUntilLossIsAccepted(t *testing.T) {
 	t.Parallel()
 	last, entries := []byte("unreadable, and the last copy"), archival.Ranges{{Through: 5}}
-	d := openContent(t, last)
-	ofOlderRelease := d.path + damaged + "20260101-000000.000"
+	d := openFromBytes(t, last)
+	ofOlderRelease := d.path + damagedInfix + "20260101-000000.000"
 	must(t, os.WriteFile(ofOlderRelease, nil, 0o600))
 	must(t, d.Rebuild(t.Context()))
 	for _, c := range []archival.Coverage{{Through: 9, Gaps: entries}, {Through: 9, Holes: entries}} {
 		must(t, d.Write(archival.Batch{}, c))
-		_, content := files(t, filepath.Dir(d.path))
-		same(t, "the file is kept", bytes.Contains(content, last), true)
+		_, content := readDirFiles(t, filepath.Dir(d.path))
+		assertEqual(t, "the file is kept", bytes.Contains(content, last), true)
 		wantError(t, d.Scrub(t.Context()), archival.ErrSetAside)
 	}
 	must(t, d.Write(archival.Batch{}, archival.Coverage{Through: 9, Lost: entries}))
-	same(t, "files set aside", setAside(d.path), []string{ofOlderRelease})
+	assertEqual(t, "files set aside", listSetAsideFiles(d.path), []string{ofOlderRelease})
 	must(t, d.Write(archival.Batch{}, archival.Coverage{Through: 9}))
 	must(t, d.Scrub(t.Context()))
 }
 
-func TestReplacedTextDoesNotFillTheHoleOfADamagedEdit(t *testing.T) {
+func TestCorruptEditIsNotRepairedWithPreEditText(t *testing.T) {
 	t.Parallel()
-	first := row(1, "lobby", "ann", "a secret")
-	edit := edited(first, 5, "harmless")
-	d := open(t, t.TempDir(), 64)
-	write(t, d, first, edit)
+	first := newRow(1, "lobby", "ann", "a secret")
+	edit := editedRow(first, 5, "harmless")
+	d := openTestDB(t, t.TempDir(), 64)
+	writeRows(t, d, first, edit)
 	d.file.exec("UPDATE messages SET data = zeroblob(length(data))")
-	repair(t, d)
+	checkAndRebuild(t, d)
 	must(t, d.Write(archival.Batch{Rows: []archival.Row{first}}, d.Coverage()))
-	same(t, "text", everything(t, d)[0].Text, "")
-	same(t, "coverage", d.Coverage(), archival.Coverage{Through: 5, Holes: archival.Ranges{{After: 4, Through: 5}}})
+	assertEqual(t, "text", allRows(t, d)[0].Text, "")
+	assertEqual(t, "coverage", d.Coverage(), archival.Coverage{Through: 5, Holes: archival.Ranges{{After: 4, Through: 5}}})
 	must(t, d.Write(archival.Batch{Rows: []archival.Row{edit}}, d.Coverage()))
-	same(t, "rows", everything(t, d), []archival.Row{edit})
-	same(t, "coverage", d.Coverage(), archival.Coverage{Through: 5})
+	assertEqual(t, "rows", allRows(t, d), []archival.Row{edit})
+	assertEqual(t, "coverage", d.Coverage(), archival.Coverage{Through: 5})
 }
 
-func TestSalvageLeavesOutTheFramesThatSQLiteHasRejected(t *testing.T) {
+func TestSalvageSkipsWALFramesRejectedBySQLite(t *testing.T) {
 	t.Parallel()
-	d, killed := open(t, t.TempDir(), 64), t.TempDir()
+	d, killed := openTestDB(t, t.TempDir(), 64), t.TempDir()
 	for i := range 5 {
-		write(t, d, chatter(1+i, 1).Rows...)
+		writeRows(t, d, generateMessages(1+i, 1).Rows...)
 	}
 	must(t, os.CopyFS(killed, os.DirFS(filepath.Dir(d.path))))
 	wal, err := os.ReadFile(d.path + "-wal")
@@ -322,38 +324,38 @@ func TestSalvageLeavesOutTheFramesThatSQLiteHasRejected(t *testing.T) {
 	wal[len(wal)/3] ^= 1
 	must(t, os.WriteFile(filepath.Join(killed, File+"-wal"), wal, 0o600))
 
-	d = open(t, killed, 64)
-	write(t, d, row(9, "lobby", "ann", "after the start"))
-	before := everything(t, d)
+	d = openTestDB(t, killed, 64)
+	writeRows(t, d, newRow(9, "lobby", "ann", "after the start"))
+	before := allRows(t, d)
 	must(t, d.Rebuild(t.Context()))
-	same(t, "rows", everything(t, d), before)
+	assertEqual(t, "rows", allRows(t, d), before)
 }
 
-func TestFileThatHasLostItsManifestKeepsItsHoles(t *testing.T) {
+func TestCoverageHolesSurviveLossOfPrimaryManifest(t *testing.T) {
 	t.Parallel()
-	d, c := open(t, t.TempDir(), 64), archival.Coverage{Through: 9, Holes: archival.Ranges{{After: 4, Through: 5}}}
-	must(t, errors.Join(d.Write(chatter(1, 3), c), d.Close()))
+	d, c := openTestDB(t, t.TempDir(), 64), archival.Coverage{Through: 9, Holes: archival.Ranges{{After: 4, Through: 5}}}
+	must(t, errors.Join(d.Write(generateMessages(1, 3), c), d.Close()))
 	other, err := connect(d.path, d.seed)
 	must(t, err)
 	other.exec("DELETE FROM meta WHERE n = 2")
-	must(t, errors.Join(other.done(), other.close()))
-	d = open(t, filepath.Dir(d.path), 64)
-	repair(t, d)
-	same(t, "coverage", d.Coverage(), c)
+	must(t, errors.Join(other.takeErr(), other.close()))
+	d = openTestDB(t, filepath.Dir(d.path), 64)
+	checkAndRebuild(t, d)
+	assertEqual(t, "coverage", d.Coverage(), c)
 }
 
-func TestTrueVersionFillsTheHoleOfARowFromTheState(t *testing.T) {
+func TestRealVersionRestoresCorruptRowWithSyntheticVersion(t *testing.T) {
 	t.Parallel()
-	edit := edited(row(2, "lobby", "ann", "first"), 5, "second")
+	edit := editedRow(newRow(2, "lobby", "ann", "first"), 5, "second")
 	fromState := edit
 	fromState.Version = archival.MadeUpVersion(9)
-	d := open(t, t.TempDir(), 64)
-	write(t, d, fromState)
+	d := openTestDB(t, t.TempDir(), 64)
+	writeRows(t, d, fromState)
 	d.file.exec("UPDATE messages SET data = zeroblob(length(data))")
-	repair(t, d)
-	same(t, "holes", d.Coverage().Holes, archival.Ranges{{After: 1, Through: 9}})
-	must(t, d.Write(archival.Batch{Rows: []archival.Row{row(2, "lobby", "ann", "first")}}, d.Coverage()))
-	same(t, "the replaced text", everything(t, d)[0].Text, "")
+	checkAndRebuild(t, d)
+	assertEqual(t, "holes", d.Coverage().Holes, archival.Ranges{{After: 1, Through: 9}})
+	must(t, d.Write(archival.Batch{Rows: []archival.Row{newRow(2, "lobby", "ann", "first")}}, d.Coverage()))
+	assertEqual(t, "the replaced text", allRows(t, d)[0].Text, "")
 	must(t, d.Write(archival.Batch{Rows: []archival.Row{edit}}, d.Coverage()))
-	same(t, "rows", everything(t, d), []archival.Row{edit})
+	assertEqual(t, "rows", allRows(t, d), []archival.Row{edit})
 }

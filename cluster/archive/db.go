@@ -18,93 +18,95 @@ import (
 	"moniker/fsm/id"
 )
 
-// File is the name of the archive in a node's folder. The names of its other files begin with it.
+// File is the archive's file name in a node's data directory. It is also the prefix of the archive's auxiliary files.
 const File = "archive.db"
 
 const (
-	maxReaders = 4
-	walBytes   = 8 << 20 // a checkpoint follows when the WAL has grown by this
-	writeBytes = 2 << 20 // about what one write adds to the files
+	maxReaders          = 4
+	checkpointWALBytes  = 8 << 20 // WAL growth that triggers a checkpoint
+	estimatedWriteBytes = 2 << 20 // approximate growth of the files per write
 )
 
-// DB is an archive in a node's folder. cluster.ArchiveStore describes its methods.
+// DB is an archive in a node's data directory. Its methods are documented on cluster.ArchiveStore.
 type DB struct {
-	// Free returns how many bytes rows and their index may still take in a folder, or -1. Erasures and deletions ignore it.
-	// It may be set before the first call.
+	// Free returns how many more bytes rows and their index may use in dir, or -1 for no known limit. Erasures and
+	// deletions ignore the limit. Free is optional, and must be set before the first method call.
 	Free func(dir string) int64
 
 	path     string
 	seed     uint32
 	log      hclog.Logger
 	indexer  *indexer
-	pageWork int // the budget of a page
+	pageWork int // work budget for one page of results
 
-	readers chan *conn // the idle ones; each is nil while there is no file
+	readers chan *conn // idle read connections; they are nil while there is no file
 
-	// searches has a slot for each search that may read at once. The slots leave a reader to history, and a processor
-	// to raft, because Go polls the network only every 10 ms while all processors are busy.
-	searches *scheduler
+	// searches limits the number of concurrent searches. The limit leaves one read connection free for history
+	// queries. It also leaves one CPU free for raft, because Go polls the network only every 10 ms while all CPUs are
+	// busy.
+	searches *searchScheduler
 
-	checking sync.Mutex // is held by Check, and taken before writing
+	checkMu sync.Mutex // held by Check; acquired before writeMu
 
-	writing sync.Mutex // is held during I/O, so that Close waits for the writer
-	file    *file      // nil while there is none
+	writeMu sync.Mutex // held during I/O, so that Close waits for the writer
+	file    *file      // nil while no file is open
 	raw     rawFiles
-	check   *runningCheck // nil while there is none
+	check   *runningCheck // nil unless Check is running
 
-	lastPage atomic.Pointer[id.Event] // where the last page of Changes has ended
+	lastPageEnd atomic.Pointer[id.Event] // position at which the last page of Changes ended
 
 	mu         sync.Mutex
-	fault      error // the damage, or fs.ErrClosed
+	fault      error // the first damage error, or fs.ErrClosed
 	coverage   archival.Coverage
 	size       archival.Size
-	generation int64 // see file.stamp
+	generation int64 // see file.bumpGeneration
 }
 
-// Open opens the archive in a folder. The file is created by the first Write. owner names the cluster and the node, and fold
-// is the function of which archival.Query speaks. Damage does not make Open fail: the methods report it until Rebuild.
+// Open opens the archive in dir. The file is created by the first Write. owner identifies the cluster and the node.
+// fold normalizes text for searching, as described at archival.Query. Open succeeds on a damaged file, and the other
+// methods then report the damage until Rebuild repairs it.
 func Open(dir, owner string, fold func(string) string, log hclog.Logger) (*DB, error) {
 	path, err := filepath.Abs(filepath.Join(dir, File))
 	if err != nil {
 		return nil, err
 	}
-	if target, err := filepath.EvalSymlinks(path); err == nil { // SQLite keeps its other files beside the target
+	if target, err := filepath.EvalSymlinks(path); err == nil { // SQLite puts its auxiliary files next to the link's target
 		path = target
 	}
 	d := &DB{
 		path: path, seed: checksum(0, []byte(owner)), log: log, indexer: newIndexer(fold), pageWork: pageWork,
-		readers: make(chan *conn, maxReaders), searches: newScheduler(max(1, min(runtime.GOMAXPROCS(0)/2, maxReaders-1))),
+		readers: make(chan *conn, maxReaders), searches: newSearchScheduler(max(1, min(runtime.GOMAXPROCS(0)/2, maxReaders-1))),
 	}
-	if err := d.report(d.attach()); err != nil && !errors.Is(err, archival.ErrDamaged) {
+	if err := d.recordError(d.openFile()); err != nil && !errors.Is(err, archival.ErrDamaged) {
 		return nil, errors.Join(err, d.Close())
 	}
 	return d, nil
 }
 
-// attach opens the file if there is one. The caller has taken all readers, and attach puts new ones back.
-func (d *DB) attach() (err error) {
+// openFile opens the archive file if it exists. The caller must have drained d.readers, which openFile refills.
+func (d *DB) openFile() (err error) {
 	var readers [maxReaders]*conn
 	defer func() {
 		for _, c := range readers {
 			d.readers <- c
 		}
 	}()
-	if err := install(d.path); err != nil {
+	if err := installReplacement(d.path); err != nil {
 		return err
 	}
 	if _, err := os.Lstat(d.path); errors.Is(err, fs.ErrNotExist) {
-		return remove(d.path+"-wal", d.path+"-shm")
+		return removeFiles(d.path+"-wal", d.path+"-shm")
 	}
-	if d.raw.db, err = os.OpenFile(d.path, os.O_RDWR, 0); err != nil { // SQLite would open it for reading only
+	if d.raw.db, err = os.OpenFile(d.path, os.O_RDWR, 0); err != nil { // SQLite would silently fall back to read-only mode
 		return err
 	}
 	c, err := connect(d.path, d.seed)
 	if err != nil {
 		return err
 	}
-	d.file = &file{conn: c, indexer: d.indexer, path: d.path, aside: setAside(d.path)}
+	d.file = &file{conn: c, indexer: d.indexer, path: d.path, setAsideFiles: listSetAsideFiles(d.path)}
 	err = d.file.load()
-	d.raw.wal, _ = os.Open(d.path + "-wal") // a damaged file may have none
+	d.raw.wal, _ = os.Open(d.path + "-wal") // a damaged file may have no WAL
 	d.raw.walIndex, _ = os.Open(d.path + "-shm")
 	if err != nil {
 		return err
@@ -114,16 +116,16 @@ func (d *DB) attach() (err error) {
 			return err
 		}
 		readers[i].exec(readerSettings)
-		if err := readers[i].done(); err != nil {
+		if err := readers[i].takeErr(); err != nil {
 			return err
 		}
 	}
-	return d.publish()
+	return d.publishStats()
 }
 
-// detach waits for all readers, takes them, and closes the file.
-func (d *DB) detach() (err error) {
-	d.stopCheck(archival.ErrDamaged) // after Close, Check returns the fault
+// closeFile waits for all reads to finish, drains d.readers, and closes the file.
+func (d *DB) closeFile() (err error) {
+	d.stopCheck(archival.ErrDamaged) // after Close, Check returns d.fault instead of this error
 	for range maxReaders {
 		err = errors.Join(err, (<-d.readers).close())
 	}
@@ -136,22 +138,22 @@ func (d *DB) detach() (err error) {
 
 // Close closes the archive.
 func (d *DB) Close() error {
-	d.writing.Lock()
-	defer d.writing.Unlock()
-	fault := d.failure()
-	if d.file != nil && d.file.wal != nil && (fault == nil || errors.As(fault, new(*badRecords))) {
-		_ = d.file.wipe() // closing makes a checkpoint
-		d.file.stamp()
+	d.writeMu.Lock()
+	defer d.writeMu.Unlock()
+	fault := d.currentFault()
+	if d.file != nil && d.file.wal != nil && (fault == nil || errors.As(fault, new(*corruptRecordsError))) {
+		_ = d.file.wipeUnusedSpace() // closing the connection triggers a checkpoint
+		d.file.bumpGeneration()
 	}
 	d.setFault(fs.ErrClosed)
-	err := d.detach()
+	err := d.closeFile()
 	for range maxReaders {
 		d.readers <- nil
 	}
 	return err
 }
 
-func (d *DB) failure() error {
+func (d *DB) currentFault() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.fault
@@ -163,12 +165,13 @@ func (d *DB) setFault(err error) {
 	d.fault = err
 }
 
-// report returns an error with the name of the file. It records damage, so that Work reports what a reader has found.
-func (d *DB) report(err error) error {
+// recordError classifies err and returns it prefixed with the file's path. It stores a damage error in d.fault, so
+// that Work reports damage that a reader has found.
+func (d *DB) recordError(err error) error {
 	if err == nil {
 		return nil
 	}
-	err = fmt.Errorf("%s: %w", d.path, classify(err))
+	err = fmt.Errorf("%s: %w", d.path, classifyError(err))
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.fault == nil && errors.Is(err, archival.ErrDamaged) {
@@ -177,8 +180,8 @@ func (d *DB) report(err error) error {
 	return err
 }
 
-// publish sets what Coverage and Size return.
-func (d *DB) publish() error {
+// publishStats updates the values that Coverage and Size return.
+func (d *DB) publishStats() error {
 	db, wal, err := d.file.sizes()
 	m := d.file.meta
 	d.mu.Lock()
@@ -195,33 +198,34 @@ func (d *DB) Coverage() archival.Coverage {
 	return d.coverage
 }
 
-// Size implements cluster.ArchiveStore. Unindexed leaves out the newest rows, until they fill a segment.
+// Size implements cluster.ArchiveStore. The Unindexed count excludes the newest rows until they fill a segment.
 func (d *DB) Size() archival.Size {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.size
 }
 
-// modify calls change if there is a file. With create, it makes one first.
-func (d *DB) modify(create bool, change func(*file) error) error {
-	d.writing.Lock()
-	defer d.writing.Unlock()
-	if err := d.failure(); err != nil || (d.file == nil && !create) {
+// withWriter calls change while holding the write lock, after a checkpoint if one is due. If the file does not exist,
+// withWriter creates it when create is true, and otherwise does nothing.
+func (d *DB) withWriter(create bool, change func(*file) error) error {
+	d.writeMu.Lock()
+	defer d.writeMu.Unlock()
+	if err := d.currentFault(); err != nil || (d.file == nil && !create) {
 		return err
 	}
 	if d.file == nil {
-		if err := d.replace(func(*file) error { return nil }); err != nil {
-			return d.report(err)
+		if err := d.replaceFile(func(*file) error { return nil }); err != nil {
+			return d.recordError(err)
 		}
 	}
 	db, wal, err := d.file.sizes()
-	short := d.short()
-	if (short && wal > walBytes) || wal > db+8*walBytes {
+	lowOnSpace := d.isLowOnSpace()
+	if (lowOnSpace && wal > checkpointWALBytes) || wal > db+8*checkpointWALBytes {
 		d.stopCheck(errors.New("the check was stopped, because the write-ahead log has grown too large meanwhile"))
 	}
-	if err == nil && d.check == nil && (wal-d.file.wiped > walBytes || (short && wal > 0)) {
-		// Only a WAL that has grown too large for the disk makes the writer wait for readers.
-		if err = classify(d.checkpoint(short || wal > 8*walBytes)); errors.Is(err, errFull) || errors.Is(err, errBusy) {
+	if err == nil && d.check == nil && (wal-d.file.walSizeAtCheckpoint > checkpointWALBytes || (lowOnSpace && wal > 0)) {
+		// The writer waits for readers only if disk space is low or the WAL has grown very large.
+		if err = classifyError(d.checkpoint(lowOnSpace || wal > 8*checkpointWALBytes)); errors.Is(err, errDiskFull) || errors.Is(err, errBusy) {
 			err = nil // the change may still fit
 		}
 	}
@@ -229,27 +233,28 @@ func (d *DB) modify(create bool, change func(*file) error) error {
 		err = change(d.file)
 	}
 	if err == nil {
-		err = d.publish()
+		err = d.publishStats()
 	}
-	return d.report(err)
+	return d.recordError(err)
 }
 
-// short reports whether only the spare space is left on the disk.
-func (d *DB) short() bool {
+// isLowOnSpace reports whether only the reserved space is left on the disk.
+func (d *DB) isLowOnSpace() bool {
 	_, wal, _ := d.file.sizes()
-	return d.lacks(wal)
+	return d.lacksFreeSpace(wal)
 }
 
-// lacks reports whether the archive may not grow by some bytes and one more write.
-func (d *DB) lacks(bytes int64) bool {
+// lacksFreeSpace reports whether there is too little disk space for the given number of bytes plus one more write.
+func (d *DB) lacksFreeSpace(bytes int64) bool {
 	if d.Free == nil {
 		return false
 	}
 	free := d.Free(filepath.Dir(d.path))
-	return free >= 0 && free < bytes+writeBytes
+	return free >= 0 && free < bytes+estimatedWriteBytes
 }
 
-// checkpoint empties the WAL if no reader is active. With wait, it waits for them, which takes the time of one page.
+// checkpoint copies the WAL into the file, and truncates the WAL if no reader is active. If wait is true, it waits
+// for active readers to finish their current page of results.
 func (d *DB) checkpoint(wait bool) error {
 	if err := d.file.checkpoint(false); err != nil || (!wait && len(d.readers) < maxReaders) {
 		return err
@@ -261,16 +266,16 @@ func (d *DB) checkpoint(wait bool) error {
 	return d.file.checkpoint(true)
 }
 
-// Write implements cluster.ArchiveStore. Only erasures and deletions may use the spare space.
+// Write implements cluster.ArchiveStore. Only erasures and deletions may use the reserved disk space.
 func (d *DB) Write(b archival.Batch, c archival.Coverage) error {
-	return d.modify(true, func(f *file) error {
+	return d.withWriter(true, func(f *file) error {
 		grows := slices.ContainsFunc(b.Rows, func(r archival.Row) bool { return !r.Deleted() })
-		if grows && d.short() {
-			return errFull
+		if grows && d.isLowOnSpace() {
+			return errDiskFull
 		}
 		err := f.write(b, c)
 		if err == nil {
-			f.removeNeedless()
+			f.removeObsoleteSetAsideFiles()
 		}
 		return err
 	})
@@ -281,9 +286,9 @@ func (d *DB) Work(ctx context.Context) (more bool, err error) {
 	if err := ctx.Err(); err != nil {
 		return false, err
 	}
-	err = d.modify(false, func(f *file) (err error) {
-		f.short = d.short() || d.check != nil
-		for _, step := range []func() (bool, error){f.purge, f.index, f.shrink} {
+	err = d.withWriter(false, func(f *file) (err error) {
+		f.indexingPaused = d.isLowOnSpace() || d.check != nil
+		for _, step := range []func() (bool, error){f.purgeStep, f.buildIndexStep, f.vacuumStep} {
 			if more, err = step(); more || err != nil {
 				return err
 			}
@@ -304,26 +309,26 @@ func (d *DB) Scrub(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	return d.modify(false, func(f *file) error {
+	return d.withWriter(false, func(f *file) error {
 		if d.check != nil { // the caller tries again
 			return archival.ErrPurging
 		}
-		if err := f.dropMarkedIndexes(); err != nil {
+		if err := f.dropStaleIndexes(); err != nil {
 			return err
 		}
 		if err := d.checkpoint(true); err != nil {
 			return err
 		}
-		f.aside = setAside(d.path)
-		if len(f.aside) > 0 {
-			return fmt.Errorf("%s: %w", filepath.Base(f.aside[0]), archival.ErrSetAside)
+		f.setAsideFiles = listSetAsideFiles(d.path)
+		if len(f.setAsideFiles) > 0 {
+			return fmt.Errorf("%s: %w", filepath.Base(f.setAsideFiles[0]), archival.ErrSetAside)
 		}
 		return nil
 	})
 }
 
-// read calls look in a transaction, if there is a file.
-func (d *DB) read(ctx context.Context, look func(*view)) error {
+// withReader calls fn in a read transaction. It does nothing if the file does not exist.
+func (d *DB) withReader(ctx context.Context, fn func(*view)) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -334,10 +339,11 @@ func (d *DB) read(ctx context.Context, look func(*view)) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if err := d.failure(); err != nil || c == nil {
+	if err := d.currentFault(); err != nil || c == nil {
 		return err
 	}
-	// Readers must not wait for the writer to notice an older copy, because another node would take it for all there is.
+	// A reader must detect by itself that the file was replaced by an older copy. If it relied on the writer, another
+	// node could accept the outdated data as complete.
 	if info, err := d.raw.db.Stat(); err == nil && !info.ModTime().Equal(c.cachedAt) {
 		c.cachedAt = info.ModTime()
 		c.dropCache()
@@ -345,10 +351,10 @@ func (d *DB) read(ctx context.Context, look func(*view)) error {
 	d.mu.Lock()
 	generation := d.generation
 	d.mu.Unlock()
-	return d.report(c.transact("BEGIN", func() {
+	return d.recordError(c.transact("BEGIN", func() {
 		if readGeneration(c) < generation {
-			c.damaged(olderCopy)
+			c.failDamaged(msgOlderCopy)
 		}
-		look(&view{conn: c, indexer: d.indexer, meta: readMeta(c)})
+		fn(&view{conn: c, indexer: d.indexer, meta: readMeta(c)})
 	}))
 }

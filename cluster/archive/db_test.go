@@ -29,35 +29,35 @@ import (
 	"moniker/test/memarchive"
 )
 
-func write(t tester, s archiver.Store, rows ...archival.Row) {
+func writeRows(t testingT, s archiver.Store, rows ...archival.Row) {
 	t.Helper()
 	must(t, s.Write(archival.Batch{Rows: rows}, archival.Coverage{Through: rows[len(rows)-1].Version.Index}))
 }
 
-func erase(t tester, s archiver.Store, erasures ...archival.Erasure) {
+func writeErasures(t testingT, s archiver.Store, erasures ...archival.Erasure) {
 	t.Helper()
 	must(t, s.Write(archival.Batch{Erasures: erasures}, archival.Coverage{Through: erasures[0].Version.Index}))
 }
 
-func everything(t tester, s archiver.Store) []archival.Row {
+func allRows(t testingT, s archiver.Store) []archival.Row {
 	t.Helper()
 	rows, _ := selectAll(t, s, archival.Query{Everywhere: true, Forward: true, Limit: 1000})
 	return rows
 }
 
-func edited(r archival.Row, version int, text string) archival.Row {
-	r.Version, r.Text, r.Edited = at(version), text, true
+func editedRow(r archival.Row, version int, text string) archival.Row {
+	r.Version, r.Text, r.Edited = eventAt(version), text, true
 	return r
 }
 
-func wantError(t tester, err, want error) {
+func wantError(t testingT, err, want error) {
 	t.Helper()
 	if !errors.Is(err, want) {
 		t.Fatalf("the error is %v, want %v", err, want)
 	}
 }
 
-func files(t tester, dir string) (names []string, content []byte) {
+func readDirFiles(t testingT, dir string) (names []string, content []byte) {
 	entries, err := os.ReadDir(dir)
 	must(t, err)
 	for _, e := range entries {
@@ -68,34 +68,34 @@ func files(t tester, dir string) (names []string, content []byte) {
 	return names, content
 }
 
-func TestRulesOfAnArchive(t *testing.T) {
+func TestVersionsAndErasuresApplyInAnyWriteOrder(t *testing.T) {
 	t.Parallel()
-	first, second, private := row(1, "lobby", "ann", "one"), row(2, "dev", "bob", "two"), row(3, room.Conversation("ann", "bob"), "bob", "three")
+	first, second, private := newRow(1, "lobby", "ann", "one"), newRow(2, "dev", "bob", "two"), newRow(3, room.Conversation("ann", "bob"), "bob", "three")
 	liked := second
-	liked.Version, liked.Reactions = at(4), []history.Reaction{{Text: "+", Who: []id.Identity{"ann"}}}
+	liked.Version, liked.Reactions = eventAt(4), []history.Reaction{{Text: "+", Who: []id.Identity{"ann"}}}
 	stripped := second
-	stripped.Version = at(4)
+	stripped.Version = eventAt(4)
 	rows := func(rows ...archival.Row) archival.Batch { return archival.Batch{Rows: rows} }
 	erasure := func(e archival.Erasure) archival.Batch {
-		e.Version = at(9)
+		e.Version = eventAt(9)
 		return archival.Batch{Erasures: []archival.Erasure{e}}
 	}
 	for name, c := range map[string]struct{ one, other, want archival.Batch }{
-		"the larger version wins": {rows(first), rows(edited(first, 5, "")), rows(edited(first, 5, ""))},
-		"a floor of all places":   {rows(first, second, private), erasure(archival.Erasure{Through: at(2)}), rows(private)},
-		"a floor of one place":    {rows(first, second), erasure(archival.Erasure{Place: "dev", Through: at(8)}), rows(first)},
-		"another author stays":    {rows(second), erasure(archival.Erasure{Place: "dev", Who: "ann", Through: at(8)}), rows(second)},
-		"a person leaves nothing": {rows(first, liked, private), erasure(archival.Erasure{Who: "ann", Through: at(9)}), rows(stripped)},
+		"the larger version wins": {rows(first), rows(editedRow(first, 5, "")), rows(editedRow(first, 5, ""))},
+		"a floor of all places":   {rows(first, second, private), erasure(archival.Erasure{Through: eventAt(2)}), rows(private)},
+		"a floor of one place":    {rows(first, second), erasure(archival.Erasure{Place: "dev", Through: eventAt(8)}), rows(first)},
+		"another author stays":    {rows(second), erasure(archival.Erasure{Place: "dev", Who: "ann", Through: eventAt(8)}), rows(second)},
+		"a person leaves nothing": {rows(first, liked, private), erasure(archival.Erasure{Who: "ann", Through: eventAt(9)}), rows(stripped)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, order := range [][]archival.Batch{{c.one, c.other}, {c.other, c.one, c.other}} {
-				for _, s := range []archiver.Store{new(memarchive.Archive), open(t, t.TempDir(), 1)} {
+				for _, s := range []archiver.Store{new(memarchive.Archive), openTestDB(t, t.TempDir(), 1)} {
 					for _, b := range order {
 						must(t, s.Write(b, archival.Coverage{}))
 					}
-					same(t, "before Work", everything(t, s), c.want.Rows)
+					assertEqual(t, "before Work", allRows(t, s), c.want.Rows)
 					finishWork(t, s)
-					same(t, "after Work", everything(t, s), c.want.Rows)
+					assertEqual(t, "after Work", allRows(t, s), c.want.Rows)
 				}
 			}
 		})
@@ -106,19 +106,19 @@ func TestFirstWriteCreatesPrivateFiles(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "a ?#%20 folder")
 	must(t, os.Mkdir(dir, 0o700))
-	d := open(t, dir, 8)
+	d := openTestDB(t, dir, 8)
 	finishWork(t, d)
 	must(t, errors.Join(d.Scrub(t.Context()), d.Rebuild(t.Context())))
-	names, _ := files(t, dir)
-	same(t, "rows and files", len(everything(t, d))+len(names), 0)
+	names, _ := readDirFiles(t, dir)
+	assertEqual(t, "rows and files", len(allRows(t, d))+len(names), 0)
 
-	write(t, d, row(1, "lobby", "ann", "one"))
-	names, _ = files(t, dir)
-	same(t, "files", names, []string{"archive.db", "archive.db-shm", "archive.db-wal"})
+	writeRows(t, d, newRow(1, "lobby", "ann", "one"))
+	names, _ = readDirFiles(t, dir)
+	assertEqual(t, "files", names, []string{"archive.db", "archive.db-shm", "archive.db-wal"})
 	for _, name := range names {
 		info, err := os.Stat(filepath.Join(dir, name))
 		must(t, err)
-		same(t, name, info.Mode(), fs.FileMode(0o600))
+		assertEqual(t, name, info.Mode(), fs.FileMode(0o600))
 	}
 	must(t, d.Close())
 	_, err := d.Places(t.Context())
@@ -126,39 +126,39 @@ func TestFirstWriteCreatesPrivateFiles(t *testing.T) {
 	wantError(t, d.Write(archival.Batch{}, archival.Coverage{}), fs.ErrClosed)
 }
 
-func TestFileMayBeALinkToAnotherDisk(t *testing.T) {
+func TestOpenFollowsSymlink(t *testing.T) {
 	t.Parallel()
 	dir, other := t.TempDir(), t.TempDir()
-	d := open(t, other, 8)
-	write(t, d, chatter(1, 3).Rows...)
+	d := openTestDB(t, other, 8)
+	writeRows(t, d, generateMessages(1, 3).Rows...)
 	must(t, errors.Join(d.Close(), os.Symlink(d.path, filepath.Join(dir, File))))
-	same(t, "rows", everything(t, open(t, dir, 8)), chatter(1, 3).Rows)
+	assertEqual(t, "rows", allRows(t, openTestDB(t, dir, 8)), generateMessages(1, 3).Rows)
 }
 
-func TestNewerFormatIsRefusedAndKept(t *testing.T) {
+func TestNewerFormatIsRejectedAndLeftUnchanged(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	d := open(t, dir, 8)
-	write(t, d, row(1, "lobby", "ann", "one"))
+	d := openTestDB(t, dir, 8)
+	writeRows(t, d, newRow(1, "lobby", "ann", "one"))
 	d.file.meta.format++ // Close writes it
 	must(t, d.Close())
-	_, before := files(t, dir)
+	_, before := readDirFiles(t, dir)
 	_, err := Open(dir, "cluster/node", strings.ToLower, hclog.NewNullLogger())
-	wantError(t, err, errNewer)
-	_, after := files(t, dir)
-	same(t, "the file is unchanged", bytes.Equal(before, after), true)
+	wantError(t, err, errNewerFormat)
+	_, after := readDirFiles(t, dir)
+	assertEqual(t, "the file is unchanged", bytes.Equal(before, after), true)
 }
 
-// A page of an indexed search passes many rows, and one of a scan does not.
-func TestWorkOfAPageIsBounded(t *testing.T) {
+// With a small work budget, an indexed search gets through all rows in one page, but a scan stops early.
+func TestWorkPerPageIsBounded(t *testing.T) {
 	t.Parallel()
-	d := open(t, t.TempDir(), 100)
+	d := openTestDB(t, t.TempDir(), 100)
 	d.pageWork = 200
-	write(t, d, row(1, "lobby", "ann", "a Needle"))
-	write(t, d, chatter(2, 1000).Rows...)
+	writeRows(t, d, newRow(1, "lobby", "ann", "a Needle"))
+	writeRows(t, d, generateMessages(2, 1000).Rows...)
 	page := func(q archival.Query) (found int, ended bool) {
 		q.Everywhere, q.Limit = true, 9
-		p, err := d.Select(t.Context(), matching(q))
+		p, err := d.Select(t.Context(), withMatchFunc(q))
 		must(t, err)
 		return len(p.Rows), p.Next.IsZero()
 	}
@@ -169,7 +169,7 @@ func TestWorkOfAPageIsBounded(t *testing.T) {
 		}
 	}
 	want("before indexing", archival.Query{Terms: []string{"needle"}}, false)
-	same(t, "unindexed", d.Size().Unindexed, 1001)
+	assertEqual(t, "unindexed", d.Size().Unindexed, 1001)
 	finishWork(t, d)
 	want("a word", archival.Query{Terms: []string{"needle"}}, true)
 	want("an author", archival.Query{Authors: []id.Identity{"ann"}}, true)
@@ -183,11 +183,11 @@ func TestWorkOfAPageIsBounded(t *testing.T) {
 	wantError(t, err, context.Canceled)
 }
 
-func TestIndexFollowsAnotherFold(t *testing.T) {
+func TestSearchWorksAfterFoldFunctionChanges(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	d := open(t, dir, 8)
-	write(t, d, append(chatter(2, 30).Rows, row(1, "lobby", "ann", "Straße"))...)
+	d := openTestDB(t, dir, 8)
+	writeRows(t, d, append(generateMessages(2, 30).Rows, newRow(1, "lobby", "ann", "Straße"))...)
 	finishWork(t, d)
 	must(t, d.Close())
 
@@ -195,52 +195,52 @@ func TestIndexFollowsAnotherFold(t *testing.T) {
 	must(t, err)
 	defer d.Close()
 	for range 2 {
-		rows, _ := selectAll(t, d, archival.Query{Everywhere: true, Limit: 9, Terms: []string{"asse"}, Match: func(r *archival.Row) bool { return r.ID == at(1) }})
-		same(t, "found", len(rows), 1)
+		rows, _ := selectAll(t, d, archival.Query{Everywhere: true, Limit: 9, Terms: []string{"asse"}, Match: func(r *archival.Row) bool { return r.ID == eventAt(1) }})
+		assertEqual(t, "found", len(rows), 1)
 		finishWork(t, d)
 	}
 }
 
-func TestSegmentThatVanishesDuringIndexingLosesNoRow(t *testing.T) {
+func TestDeletingSegmentDuringIndexingLosesNoRows(t *testing.T) {
 	t.Parallel()
-	d := open(t, t.TempDir(), 8)
-	write(t, d, chatter(10, 17).Rows...)
+	d := openTestDB(t, t.TempDir(), 8)
+	writeRows(t, d, generateMessages(10, 17).Rows...)
 	finishWork(t, d)
-	erase(t, d, archival.Erasure{Version: at(50), After: at(9), Through: at(17)})
-	write(t, d, edited(chatter(10, 17).Rows[10], 51, "changed"))
-	for more := true; more; more, _ = d.file.purge() {
+	writeErasures(t, d, archival.Erasure{Version: eventAt(50), After: eventAt(9), Through: eventAt(17)})
+	writeRows(t, d, editedRow(generateMessages(10, 17).Rows[10], 51, "changed"))
+	for more := true; more; more, _ = d.file.purgeStep() {
 	}
-	must(t, d.file.dropMarkedIndexes()) // deletes the empty segment
+	must(t, d.file.dropStaleIndexes()) // deletes the empty segment
 	d.indexer.stepWork = 1
 	d.Work(t.Context())
-	write(t, d, row(5, "lobby", "ann", "needle"))
+	writeRows(t, d, newRow(5, "lobby", "ann", "needle"))
 	finishWork(t, d)
-	rows, _ := selectAll(t, d, matching(archival.Query{Everywhere: true, Limit: 9, Terms: []string{"needle"}}))
-	same(t, "found", len(rows), 1)
+	rows, _ := selectAll(t, d, withMatchFunc(archival.Query{Everywhere: true, Limit: 9, Terms: []string{"needle"}}))
+	assertEqual(t, "found", len(rows), 1)
 }
 
-func TestFrequentEditsShareARoundOfIndexing(t *testing.T) {
+func TestFrequentEditsShareOneIndexingRound(t *testing.T) {
 	t.Parallel()
-	d, rows := open(t, t.TempDir(), 8), chatter(1, 8).Rows
-	d.indexer.pause = time.Hour
-	write(t, d, rows...)
+	d, rows := openTestDB(t, t.TempDir(), 8), generateMessages(1, 8).Rows
+	d.indexer.roundInterval = time.Hour
+	writeRows(t, d, rows...)
 	for i, text := range []string{"first", "second", "third"} {
 		finishWork(t, d)
-		write(t, d, edited(rows[0], 10+i, text))
+		writeRows(t, d, editedRow(rows[0], 10+i, text))
 	}
 	finishWork(t, d)
-	same(t, "indexes that were built", d.file.meta.indexes, 2)
+	assertEqual(t, "indexes that were built", d.file.meta.indexes, 2)
 }
 
-func TestIndexingOfLongMessagesEnds(t *testing.T) {
+func TestIndexingLongMessagesTerminates(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) { // in real time, a slow machine takes more steps
-		d := open(t, t.TempDir(), 256)
+	synctest.Test(t, func(t *testing.T) { // with a real clock, a slow machine would take more steps
+		d := openTestDB(t, t.TempDir(), 256)
 		var rows []archival.Row
 		for i := range 2 + maxPostings/history.MaxText + 40 {
-			rows = append(rows, row(i+1, "lobby", "ann", strings.Repeat("a", history.MaxText)))
+			rows = append(rows, newRow(i+1, "lobby", "ann", strings.Repeat("a", history.MaxText)))
 		}
-		write(t, d, rows...)
+		writeRows(t, d, rows...)
 		for i := range 2 {
 			for steps, more := 0, true; more; steps++ {
 				more, _ = d.Work(t.Context())
@@ -248,28 +248,28 @@ func TestIndexingOfLongMessagesEnds(t *testing.T) {
 					t.Fatal("Work does not end")
 				}
 			}
-			write(t, d, edited(rows[len(rows)-1], 999+i, "changed"))
+			writeRows(t, d, editedRow(rows[len(rows)-1], 999+i, "changed"))
 		}
 		finishWork(t, d)
-		same(t, "unindexed", d.Size().Unindexed, 0)
+		assertEqual(t, "unindexed", d.Size().Unindexed, 0)
 	})
 }
 
-func TestScrubLeavesNoErasedByteWhileReadersCome(t *testing.T) {
+func TestScrubRemovesErasedBytesDuringConcurrentReads(t *testing.T) {
 	long.Only(t, "it writes and scrubs a large archive")
 	t.Parallel()
 	dir := t.TempDir()
-	d := open(t, dir, 256)
+	d := openTestDB(t, dir, 256)
 	random := rand.New(rand.NewPCG(1, 2))
 	const n = 1500
 	rows := make([]archival.Row, n+1)
 	for i := 1; i <= n; i++ {
-		rows[i] = row(i, fmt.Sprint("room", random.IntN(5)), id.Identity(fmt.Sprint("p", random.IntN(4))), fmt.Sprintf("<%d> %s", i, strings.Repeat("x", random.IntN(200))))
+		rows[i] = newRow(i, fmt.Sprint("room", random.IntN(5)), id.Identity(fmt.Sprint("p", random.IntN(4))), fmt.Sprintf("<%d> %s", i, strings.Repeat("x", random.IntN(200))))
 	}
 	rows[7].Text = "我的秘密 " + strings.Repeat("<7>", 4000)
-	write(t, d, rows[1:]...)
+	writeRows(t, d, rows[1:]...)
 	finishWork(t, d)
-	same(t, "rows with the trigram", listed(t, d, "的秘密"), 1)
+	assertEqual(t, "rows with the trigram", countIndexedRows(t, d, "的秘密"), 1)
 
 	var readers sync.WaitGroup
 	defer readers.Wait()
@@ -290,10 +290,10 @@ func TestScrubLeavesNoErasedByteWhileReadersCome(t *testing.T) {
 		must(t, d.Scrub(t.Context()))
 		kept := map[string]bool{}
 		marks := regexp.MustCompile(`<\d+>|Nick-p\d`)
-		for _, r := range everything(t, d) {
+		for _, r := range allRows(t, d) {
 			kept[marks.FindString(r.Text)], kept[r.Nick] = true, true
 		}
-		_, content := files(t, dir)
+		_, content := readDirFiles(t, dir)
 		for _, mark := range marks.FindAll(content, -1) {
 			if !kept[string(mark)] {
 				t.Fatalf("the files still have %s", mark)
@@ -302,102 +302,102 @@ func TestScrubLeavesNoErasedByteWhileReadersCome(t *testing.T) {
 	}
 	var edits []archival.Row
 	for _, i := range random.Perm(n)[:n/3] { // longer texts make SQLite move cells
-		edits = append(edits, edited(rows[i+1], n+1+i, fmt.Sprintf("<%d> %s", n+1+i, strings.Repeat("y", random.IntN(900)))))
+		edits = append(edits, editedRow(rows[i+1], n+1+i, fmt.Sprintf("<%d> %s", n+1+i, strings.Repeat("y", random.IntN(900)))))
 	}
-	write(t, d, append(edits, edited(rows[7], 3*n, ""))...)
+	writeRows(t, d, append(edits, editedRow(rows[7], 3*n, ""))...)
 	check()
-	same(t, "rows with the trigram", listed(t, d, "的秘密"), 0)
+	assertEqual(t, "rows with the trigram", countIndexedRows(t, d, "的秘密"), 0)
 	for i, e := range []archival.Erasure{{Place: "room1"}, {Who: "p2"}, {Place: "room2"}, {Who: "p3"}, {Place: "room3", Who: "p1"}} {
-		e.Version, e.Through = at(4*n+i), at(4*n+i)
-		erase(t, d, e)
+		e.Version, e.Through = eventAt(4*n+i), eventAt(4*n+i)
+		writeErasures(t, d, e)
 		wantError(t, d.Scrub(t.Context()), archival.ErrPurging)
 		finishWork(t, d)
 		check()
 	}
 }
 
-func TestPurgingGivesSpaceBack(t *testing.T) {
+func TestPurgingShrinksFile(t *testing.T) {
 	t.Parallel()
-	d := open(t, t.TempDir(), 64)
+	d := openTestDB(t, t.TempDir(), 64)
 	for i := range 400 / 50 {
-		b := chatter(1+50*i, 50)
+		b := generateMessages(1+50*i, 50)
 		for i := range b.Rows {
 			b.Rows[i].Text = strings.Repeat(" ", history.MaxText)
 		}
-		write(t, d, b.Rows...)
+		writeRows(t, d, b.Rows...)
 	}
 	before := d.Size().FileBytes
-	erase(t, d, archival.Erasure{Version: at(999), Through: at(399)})
+	writeErasures(t, d, archival.Erasure{Version: eventAt(999), Through: eventAt(399)})
 	finishWork(t, d)
 	if after := d.Size().FileBytes; after > before/4 {
 		t.Errorf("the files have shrunk from %d only to %d bytes", before, after)
 	}
 }
 
-func TestFullDiskIsNamedAndCanBePurged(t *testing.T) {
+func TestFullDiskIsReportedAndPurgingFreesSpace(t *testing.T) {
 	t.Parallel()
-	d := open(t, t.TempDir(), 64)
-	write(t, d, chatter(1, 300).Rows...)
-	d.file.exec("PRAGMA max_page_count = 1") // means the present size
-	err := d.Write(chatter(301, 100), archival.Coverage{Through: 400})
-	if !errors.Is(err, errFull) || errors.Is(err, archival.ErrDamaged) || !strings.Contains(err.Error(), "archive.db: the disk is full") {
+	d := openTestDB(t, t.TempDir(), 64)
+	writeRows(t, d, generateMessages(1, 300).Rows...)
+	d.file.exec("PRAGMA max_page_count = 1") // SQLite clamps the limit to the current size
+	err := d.Write(generateMessages(301, 100), archival.Coverage{Through: 400})
+	if !errors.Is(err, errDiskFull) || errors.Is(err, archival.ErrDamaged) || !strings.Contains(err.Error(), "archive.db: the disk is full") {
 		t.Fatalf("the error is %v", err)
 	}
-	same(t, "after the failure", []any{len(everything(t, d)), d.Size().Messages, d.Coverage().Through}, []any{300, 300, 300})
+	assertEqual(t, "after the failure", []any{len(allRows(t, d)), d.Size().Messages, d.Coverage().Through}, []any{300, 300, 300})
 
-	erase(t, d, archival.Erasure{Version: at(301), Through: at(290)})
+	writeErasures(t, d, archival.Erasure{Version: eventAt(301), Through: eventAt(290)})
 	finishWork(t, d)
 	must(t, d.Scrub(t.Context()))
-	write(t, d, chatter(302, 100).Rows...)
-	same(t, "rows", len(everything(t, d)), 110)
+	writeRows(t, d, generateMessages(302, 100).Rows...)
+	assertEqual(t, "rows", len(allRows(t, d)), 110)
 }
 
-func TestDeletionMayUseTheSpareSpace(t *testing.T) {
+func TestDeletionMayUseReservedSpace(t *testing.T) {
 	t.Parallel()
-	d := open(t, t.TempDir(), 64)
-	rows := chatter(1, 2).Rows
-	write(t, d, rows...)
+	d := openTestDB(t, t.TempDir(), 64)
+	rows := generateMessages(1, 2).Rows
+	writeRows(t, d, rows...)
 	d.Free = func(string) int64 { return 0 }
-	rows[0].Version, rows[0].Text = at(3), ""
-	write(t, d, rows[0])
+	rows[0].Version, rows[0].Text = eventAt(3), ""
+	writeRows(t, d, rows[0])
 }
 
-func TestRowsLeaveSpaceForPurging(t *testing.T) {
+func TestLowDiskSpaceRejectsRowsButAcceptsErasures(t *testing.T) {
 	t.Parallel()
-	d := open(t, t.TempDir(), 64)
-	write(t, d, chatter(1, 20).Rows...)
+	d := openTestDB(t, t.TempDir(), 64)
+	writeRows(t, d, generateMessages(1, 20).Rows...)
 	d.Free = func(string) int64 { return pageSize }
-	b := chatter(21, 1)
-	wantError(t, d.Write(b, archival.Coverage{}), errFull)
-	b.Erasures = []archival.Erasure{{Version: at(22), Through: at(20)}}
-	wantError(t, d.Write(b, archival.Coverage{}), errFull) // rows do not pass with it
+	b := generateMessages(21, 1)
+	wantError(t, d.Write(b, archival.Coverage{}), errDiskFull)
+	b.Erasures = []archival.Erasure{{Version: eventAt(22), Through: eventAt(20)}}
+	wantError(t, d.Write(b, archival.Coverage{}), errDiskFull) // an erasure in the batch does not exempt the rows
 	b.Rows = nil
 	must(t, d.Write(b, archival.Coverage{}))
 	finishWork(t, d)
-	same(t, "messages", d.Size().Messages, 0)
+	assertEqual(t, "messages", d.Size().Messages, 0)
 }
 
-func TestOpenCompletesOrDropsAnInterruptedRebuild(t *testing.T) {
+func TestOpenCompletesOrDiscardsInterruptedRebuild(t *testing.T) {
 	t.Parallel()
-	for suffix, want := range map[string]string{unfinished: "old", finished: "new"} {
-		old, rebuilt, dir := open(t, t.TempDir(), 8), open(t, t.TempDir(), 8), t.TempDir()
-		write(t, old, row(1, "lobby", "ann", "old"))
-		write(t, rebuilt, row(1, "lobby", "ann", "new"))
+	for suffix, want := range map[string]string{unfinishedSuffix: "old", finishedSuffix: "new"} {
+		old, rebuilt, dir := openTestDB(t, t.TempDir(), 8), openTestDB(t, t.TempDir(), 8), t.TempDir()
+		writeRows(t, old, newRow(1, "lobby", "ann", "old"))
+		writeRows(t, rebuilt, newRow(1, "lobby", "ann", "new"))
 		must(t, errors.Join(rebuilt.Close(), os.CopyFS(dir, os.DirFS(filepath.Dir(old.path))), os.Rename(rebuilt.path, filepath.Join(dir, File+suffix))))
-		same(t, suffix, everything(t, open(t, dir, 8))[0].Text, want)
-		names, _ := files(t, dir)
-		same(t, "files", len(names)-len(setAside(filepath.Join(dir, File))), 3)
+		assertEqual(t, suffix, allRows(t, openTestDB(t, dir, 8))[0].Text, want)
+		names, _ := readDirFiles(t, dir)
+		assertEqual(t, "files", len(names)-len(listSetAsideFiles(filepath.Join(dir, File))), 3)
 	}
 }
 
-// The test runs itself as a process that writes until it is killed, or until its output is closed.
-func TestKillLosesNoRowAndDoublesNone(t *testing.T) {
+// The test re-executes itself as a child process that writes until it is killed or its stdout is closed.
+func TestKilledWriterNeitherLosesNorDuplicatesRows(t *testing.T) {
 	t.Parallel()
 	const variable, batch = "ARCHIVE_TEST_WRITES_TO", 40
 	if dir := os.Getenv(variable); dir != "" {
-		d := open(t, dir, 64)
+		d := openTestDB(t, dir, 64)
 		for range 1000 {
-			write(t, d, chatter(int(d.Coverage().Through)+1, batch).Rows...)
+			writeRows(t, d, generateMessages(int(d.Coverage().Through)+1, batch).Rows...)
 			fmt.Println(d.Coverage().Through)
 			finishWork(t, d)
 		}
@@ -418,21 +418,22 @@ func TestKillLosesNoRowAndDoublesNone(t *testing.T) {
 		must(t, child.Process.Kill())
 		child.Wait()
 
-		d, model := open(t, dir, 64), new(memarchive.Archive)
+		d, model := openTestDB(t, dir, 64), new(memarchive.Archive)
 		if d.Coverage().Through < acknowledged {
 			t.Fatalf("the coverage is %v, and %d was acknowledged", d.Coverage(), acknowledged)
 		}
 		for i := 1; i < int(d.Coverage().Through); i += batch {
-			write(t, model, chatter(i, batch).Rows...)
+			writeRows(t, model, generateMessages(i, batch).Rows...)
 		}
-		same(t, "rows", everything(t, d), everything(t, model))
+		assertEqual(t, "rows", allRows(t, d), allRows(t, model))
 		compareCounters(t, d, model)
 		must(t, d.Close())
 	}
 }
 
-// Retention by size would remove the same bytes twice.
-func TestPlacesSayThatErasedRowsStillCount(t *testing.T) {
+// The counters include erased rows until they are purged. Without the error, size-based retention would try to free
+// the same bytes twice.
+func TestPlacesReturnsErrPurgingWhilePurgeIsPending(t *testing.T) {
 	d, err := Open(t.TempDir(), "owner", strings.ToLower, hclog.NewNullLogger())
 	must(t, err)
 	defer d.Close()
@@ -444,22 +445,22 @@ func TestPlacesSayThatErasedRowsStillCount(t *testing.T) {
 	wantError(t, err, archival.ErrPurging)
 }
 
-func TestOlderCopyOfTheFileIsDamage(t *testing.T) {
+func TestOlderCopyOfFileIsReportedAsDamaged(t *testing.T) {
 	t.Parallel()
-	dir, rows := t.TempDir(), chatter(1, 3).Rows
-	d := open(t, dir, 64)
-	write(t, d, rows[0])
+	dir, rows := t.TempDir(), generateMessages(1, 3).Rows
+	d := openTestDB(t, dir, 64)
+	writeRows(t, d, rows[0])
 	must(t, d.Scrub(t.Context()))
 	old, err := os.ReadFile(d.path)
 	must(t, err)
-	write(t, d, rows[1])
+	writeRows(t, d, rows[1])
 	must(t, d.Scrub(t.Context()))
-	write(t, d, rows[2])
+	writeRows(t, d, rows[2])
 
-	killed := t.TempDir() // has the WAL of a process that was killed
+	killed := t.TempDir() // simulates the directory of a killed process, which leaves its WAL behind
 	wal, err := os.ReadFile(d.path + "-wal")
 	must(t, errors.Join(err, os.WriteFile(filepath.Join(killed, File+"-wal"), wal, 0o600), os.WriteFile(filepath.Join(killed, File), old, 0o600)))
-	_, err = open(t, killed, 64).Work(t.Context())
+	_, err = openTestDB(t, killed, 64).Work(t.Context())
 	wantError(t, err, archival.ErrDamaged)
 
 	must(t, errors.Join(os.WriteFile(d.path, old, 0o600), os.Chtimes(d.path, time.Time{}, time.Now().Add(time.Hour))))
@@ -467,31 +468,31 @@ func TestOlderCopyOfTheFileIsDamage(t *testing.T) {
 	wantError(t, err, archival.ErrDamaged)
 }
 
-func TestReaderNoticesAnOlderCopyBeforeTheWriterDoes(t *testing.T) {
+func TestReaderDetectsOlderCopyOfFileBeforeWriter(t *testing.T) {
 	t.Parallel()
-	d, rows := open(t, t.TempDir(), 64), chatter(1, 2).Rows
-	write(t, d, rows[0])
+	d, rows := openTestDB(t, t.TempDir(), 64), generateMessages(1, 2).Rows
+	writeRows(t, d, rows[0])
 	must(t, d.Scrub(t.Context()))
 	old, err := os.ReadFile(d.path)
 	must(t, err)
-	write(t, d, rows[1])
+	writeRows(t, d, rows[1])
 	must(t, d.Scrub(t.Context()))
-	for range maxReaders { // fills their caches
-		everything(t, d)
+	for range maxReaders { // warm the cache of each read connection
+		allRows(t, d)
 	}
 	must(t, errors.Join(os.WriteFile(d.path, old, 0o600), os.Chtimes(d.path, time.Time{}, time.Now().Add(time.Hour))))
 	_, err = d.Places(t.Context())
 	wantError(t, err, archival.ErrDamaged)
 }
 
-// A copy that filled the disk would stop raft too.
-func TestRebuildBeginsOnlyWithSpaceForTheCopy(t *testing.T) {
+// Rebuild must not start a copy that would fill the disk, because a full disk also stops raft.
+func TestRebuildRequiresDiskSpaceForCopy(t *testing.T) {
 	t.Parallel()
-	d := open(t, t.TempDir(), 64)
-	write(t, d, chatter(1, 3).Rows...)
+	d := openTestDB(t, t.TempDir(), 64)
+	writeRows(t, d, generateMessages(1, 3).Rows...)
 	must(t, os.Remove(d.path))
 	d.Free = func(string) int64 { return 1 << 20 }
-	wantError(t, d.Rebuild(t.Context()), errFull)
+	wantError(t, d.Rebuild(t.Context()), errDiskFull)
 	d.Free = func(string) int64 { return 8 << 20 }
 	must(t, d.Rebuild(t.Context()))
 }

@@ -11,14 +11,15 @@ import (
 	"moniker/fsm/room"
 )
 
-// BenchmarkSizeOnDisk reports what one message counts for retention.bytes, and what it takes in the file with its indexes.
+// BenchmarkSizeOnDisk reports how many bytes a message counts towards retention.bytes, and how many it occupies on
+// disk including indexes.
 func BenchmarkSizeOnDisk(b *testing.B) {
 	source := rand.NewChaCha8([32]byte{})
 	rank := rand.NewZipf(rand.New(source), 1.1, 2, 50_000)
 	words := func(n int) string {
 		var text []byte
 		for len(text) < n {
-			text = append(text, word(rank.Uint64())+" "...)
+			text = append(text, syntheticWord(rank.Uint64())+" "...)
 		}
 		return string(text[:n])
 	}
@@ -44,17 +45,17 @@ func BenchmarkSizeOnDisk(b *testing.B) {
 
 func reportSize(b *testing.B, private bool, text func() string) {
 	const messages, batchRows = 1 << 14, 256
-	person := func(n int) id.Identity { return id.Identity(fmt.Sprintf("SHA256:%043d", n%199)) }
-	d := open(b, b.TempDir(), 1<<rowBits)
+	user := func(n int) id.Identity { return id.Identity(fmt.Sprintf("SHA256:%043d", n%199)) }
+	d := openTestDB(b, b.TempDir(), 1<<rowBits)
 	counted := 0
 	for first := 1; first <= messages; first += batchRows {
 		var batch archival.Batch
 		for i := first; i < first+batchRows; i++ {
-			r := row(i, fmt.Sprint("#room", i%50), person(i), text())
+			r := newRow(i, fmt.Sprint("#room", i%50), user(i), text())
 			r.Nick = "alice"
 			r.Wall = id.Wall(20_000*id.Day + id.Duration(i)*id.Second)
 			if private {
-				r.To, r.ToNick = person(i+1), "bob"
+				r.To, r.ToNick = user(i+1), "bob"
 				r.Place = room.Conversation(r.From, r.To)
 			}
 			counted += r.Cost()

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	format   = 1
-	pageSize = 4096
+	formatVersion = 1
+	pageSize      = 4096
 )
 
 const schema = `
@@ -48,10 +48,11 @@ CREATE INDEX segments_marked ON segments (through) WHERE marked;
 CREATE TABLE postings (n INTEGER PRIMARY KEY, data BLOB);
 ` + sumsTable
 
-// sumsTable is missing in a file of release 0.3.0.
+// sumsTable creates the sums table, which files written by release 0.3.0 do not have.
 const sumsTable = "CREATE TABLE IF NOT EXISTS sums (n INTEGER PRIMARY KEY, data BLOB);"
 
-// The settings of connections. max_page_count keeps the numbers of pages below those that begin like a leaf: see unused.
+// These are the settings for write and read connections. max_page_count ensures that the first byte of a page number
+// never equals the type byte of a table leaf, which unusedPageSpace relies on.
 const (
 	writerSettings = `PRAGMA busy_timeout = 200; PRAGMA temp_store = MEMORY; PRAGMA cell_size_check = ON; PRAGMA cache_size = -8192;
 		PRAGMA synchronous = FULL; PRAGMA fullfsync = ON; PRAGMA secure_delete = ON; PRAGMA wal_autocheckpoint = 0;
@@ -62,62 +63,62 @@ const (
 
 // meta is the first record of the table meta.
 type meta struct {
-	format    uint32
-	coverage  archival.Coverage // for release 0.3.0; the manifest has the exact one
-	fold      uint32            // the fingerprint of the rules by which the index was built
-	erased    id.Event          // the largest version of an erasure
-	messages  int64             // without deleted ones
-	unindexed int64             // the sum of segment.backlog
-	indexes   int64             // how many were ever built
+	format            uint32
+	coverage          archival.Coverage // read by release 0.3.0; the manifest has the exact coverage
+	tokenFingerprint  uint32            // identifies the tokenization rules used to build the search index
+	maxErasureVersion id.Event          // the highest version of any erasure
+	messages          int64             // number of messages, excluding deleted ones
+	unindexed         int64             // total indexing backlog of all segments, in rows
+	indexes           int64             // number of search indexes ever built
 
-	generation int64 // see file.stamp
+	generation int64 // see file.bumpGeneration
 }
 
 // Code implements wire.Coded.
 func (m *meta) Code(x *wire.Coder) {
 	wire.Uint(x, &m.format)
 	m.coverage.Code(x)
-	wire.Uint(x, &m.fold)
-	m.erased.Code(x)
+	wire.Uint(x, &m.tokenFingerprint)
+	m.maxErasureVersion.Code(x)
 	wire.Int(x, &m.messages)
 	wire.Int(x, &m.unindexed)
 	wire.Int(x, &m.indexes)
 	wire.Int(x, &m.generation)
 }
 
-var errNewer = errors.New("a newer release of moniker has written it: run that release, or delete the file so that the other nodes fill a new one")
+var errNewerFormat = errors.New("a newer release of moniker has written it: run that release, or delete the file so that the other nodes fill a new one")
 
 func readMeta(c *conn) (m meta) {
-	data := c.one("SELECT data FROM meta WHERE n = 1").blob(0)
-	if b, ok := unseal(c.seed, data); !ok {
-		c.damaged("its first record is unreadable, or it belongs to another node")
-	} else if wire.NewDecoder(b).Uint() > format {
-		c.fail(errNewer)
+	data := c.queryRow("SELECT data FROM meta WHERE n = 1").blob(0)
+	if b, ok := stripChecksum(c.seed, data); !ok {
+		c.failDamaged("its first record is unreadable, or it belongs to another node")
+	} else if wire.NewDecoder(b).Uint() > formatVersion {
+		c.fail(errNewerFormat)
 	}
 	c.decode(data, &m)
 	return m
 }
 
-// file is an open file with its writing connection.
+// file is an open archive file and its write connection.
 type file struct {
 	*conn
 	*indexer
-	path     string
-	meta     meta        // as committed
-	manifest manifest    // likewise
-	db, wal  fs.FileInfo // as of the last checkpoint
-	aside    []string    // damaged files that it has replaced
-	wiped    int64       // the size of the WAL at the last checkpoint
-	shrunk   bool        // pages were given back since
-	short    bool        // no index is built, because the disk is short of space or the WAL cannot be emptied
-	builder  *builder    // the index that Work is building, or nil
-	round    time.Time   // when the last round of indexing began
-	swept    id.Event    // the segment that it has reached
+	path                string
+	meta                meta          // last committed value
+	manifest            manifest      // last committed value
+	db, wal             fs.FileInfo   // as of the last checkpoint
+	setAsideFiles       []string      // paths of the damaged files that this file has replaced
+	walSizeAtCheckpoint int64         // in bytes, as of the last checkpoint
+	shrunk              bool          // pages were vacuumed since the WAL was last truncated
+	indexingPaused      bool          // set while disk space is low or the WAL cannot be truncated
+	builder             *indexBuilder // the index that Work is building, or nil
+	roundStart          time.Time     // when the last round of indexing began
+	roundCursor         id.Event      // the segment that the current indexing round has reached
 }
 
-// create makes an empty archive at path, in place of what is there.
-func create(path string, seed uint32, x *indexer, generation int64) (*file, error) {
-	if err := remove(path, path+"-wal", path+"-shm", path+"-journal"); err != nil {
+// createFile creates an empty archive at path, replacing any existing files.
+func createFile(path string, seed uint32, x *indexer, generation int64) (*file, error) {
+	if err := removeFiles(path, path+"-wal", path+"-shm", path+"-journal"); err != nil {
 		return nil, err
 	}
 	if err := os.WriteFile(path, nil, 0o600); err != nil { // SQLite gives its other files the same mode
@@ -131,8 +132,8 @@ func create(path string, seed uint32, x *indexer, generation int64) (*file, erro
 	err = c.transact("BEGIN IMMEDIATE", func() {
 		c.exec(schema)
 		c.exec("INSERT INTO generation VALUES (?)", generation)
-		writeHeader(c, meta{format: format, fold: x.fingerprint(), generation: generation}, manifest{verified: true})
-		writeSegment(c, newSegment(end(), end()))
+		writeHeader(c, meta{format: formatVersion, tokenFingerprint: x.fingerprint(), generation: generation}, manifest{verified: true})
+		writeSegment(c, newSegment(maxEvent(), maxEvent()))
 	})
 	f := &file{conn: c, indexer: x, path: path}
 	if err == nil {
@@ -148,7 +149,7 @@ func create(path string, seed uint32, x *indexer, generation int64) (*file, erro
 func (f *file) load() (err error) {
 	f.exec(writerSettings)
 	f.meta = readMeta(f.conn)
-	if err = f.checkStamp(); err == nil {
+	if err = f.checkGeneration(); err == nil {
 		err = f.loadManifest()
 	}
 	if err == nil {
@@ -165,98 +166,101 @@ func (f *file) load() (err error) {
 	return err
 }
 
-// sizes returns the sizes of the file and of its WAL. It reports damage if another program has deleted, replaced or cut one.
+// sizes returns the sizes of the file and of its WAL. It reports damage if another program has deleted, replaced or
+// truncated either of them.
 func (f *file) sizes() (db, wal int64, err error) {
 	var sizes [2]int64
-	for i, was := range []fs.FileInfo{f.db, f.wal} {
-		is, err := os.Stat(f.path + []string{"", "-wal"}[i])
-		if errors.Is(err, fs.ErrNotExist) || (err == nil && (!os.SameFile(is, was) || is.Size() < was.Size())) {
-			err = fmt.Errorf("%w: another program has deleted, replaced or truncated %s", archival.ErrDamaged, was.Name())
+	for i, previous := range []fs.FileInfo{f.db, f.wal} {
+		current, err := os.Stat(f.path + []string{"", "-wal"}[i])
+		if errors.Is(err, fs.ErrNotExist) || (err == nil && (!os.SameFile(current, previous) || current.Size() < previous.Size())) {
+			err = fmt.Errorf("%w: another program has deleted, replaced or truncated %s", archival.ErrDamaged, previous.Name())
 		}
-		if err == nil && i == 0 && !is.ModTime().Equal(was.ModTime()) { // only checkpoints write the file
-			f.db, err = is, f.checkStamp()
+		if err == nil && i == 0 && !current.ModTime().Equal(previous.ModTime()) { // only checkpoints write the file
+			f.db, err = current, f.checkGeneration()
 		}
 		if err != nil {
 			return 0, 0, err
 		}
-		sizes[i] = is.Size()
+		sizes[i] = current.Size()
 	}
 	return sizes[0], sizes[1], nil
 }
 
-// stamp counts a checkpoint in two pages. SQLite does not tie a WAL to its file, and each write puts the page of meta into
-// the WAL. So an older copy of the file would seem to have the newest coverage, but its other page has the older count.
-func (f *file) stamp() {
+// bumpGeneration increments the checkpoint counter, which is stored in both the meta table and the generation table.
+// The two copies reveal that the file was replaced by an older version. SQLite does not tie a WAL to its file, and
+// every write puts the meta page into the WAL. An older file would therefore appear to have the newest coverage, but
+// its generation table still has the old count.
+func (f *file) bumpGeneration() {
 	m := f.meta
 	m.generation++
 	if f.transact("BEGIN IMMEDIATE", func() {
 		writeHeader(f.conn, m, f.manifest)
 		f.exec("UPDATE generation SET n = ?", m.generation)
 	}) == nil {
-		f.meta = m // else the disk is full, and the checkpoint must make room
+		f.meta = m // a failure means that the disk is full, and the checkpoint must still run to free space
 	}
 }
 
-const olderCopy = "it was replaced by an older copy"
+const msgOlderCopy = "it was replaced by an older copy"
 
-func readGeneration(c *conn) int64 { return c.one("SELECT n FROM generation").int(0) }
+func readGeneration(c *conn) int64 { return c.queryRow("SELECT n FROM generation").int(0) }
 
-func (f *file) checkStamp() error {
+func (f *file) checkGeneration() error {
 	f.dropCache()
 	if readGeneration(f.conn) != f.meta.generation {
-		f.damaged(olderCopy)
+		f.failDamaged(msgOlderCopy)
 	}
-	return f.done()
+	return f.takeErr()
 }
 
-// checkpoint copies the WAL into the file, as far as readers allow. With truncate it also empties the WAL, and no reader
-// may be active.
+// checkpoint copies the WAL into the file, as far as active readers allow. If truncate is true, it also empties the
+// WAL, which requires that no reader is active.
 func (f *file) checkpoint(truncate bool) error {
-	if err := f.wipe(); err != nil {
+	if err := f.wipeUnusedSpace(); err != nil {
 		return err
 	}
-	f.stamp()
+	f.bumpGeneration()
 	if !truncate {
 		f.exec("PRAGMA wal_checkpoint(PASSIVE)")
-	} else if f.one("PRAGMA wal_checkpoint(TRUNCATE)").int(0) != 0 {
+	} else if f.queryRow("PRAGMA wal_checkpoint(TRUNCATE)").int(0) != 0 {
 		f.fail(errBusy)
 	}
 	if db, err := os.Stat(f.path); err == nil && os.SameFile(db, f.db) {
 		f.db = db
 	}
 	if wal, err := os.Stat(f.path + "-wal"); err == nil && os.SameFile(wal, f.wal) {
-		f.wal, f.wiped = wal, wal.Size()
+		f.wal, f.walSizeAtCheckpoint = wal, wal.Size()
 	}
 	f.shrunk = f.shrunk && !truncate
-	return f.done()
+	return f.takeErr()
 }
 
 var errBusy = errors.New("another program is reading it, so its write-ahead log cannot be emptied")
 
-// wipe zeroes the unused part of the pages in the WAL. SQLite leaves copies of cells there when it balances a tree, also with
-// secure_delete.
-func (f *file) wipe() error {
-	wal, err := os.Open(f.path + "-wal") // SQLite has no lock on this file, which closing it would release
+// wipeUnusedSpace zeroes the unused part of the pages in the WAL. SQLite leaves copies of cells there when it
+// rebalances a B-tree, even with secure_delete.
+func (f *file) wipeUnusedSpace() error {
+	wal, err := os.Open(f.path + "-wal") // safe to close again, because SQLite holds no POSIX lock on the WAL
 	if err != nil {
 		return err
 	}
 	defer wal.Close()
 	suspects := map[int64]bool{}
-	frame := make([]byte, frameHeader+pageSize)
-	for frames := bufio.NewReaderSize(io.NewSectionReader(wal, walHeader, 1<<62), 64<<10); ; {
+	frame := make([]byte, frameHeaderSize+pageSize)
+	for frames := bufio.NewReaderSize(io.NewSectionReader(wal, walHeaderSize, 1<<62), 64<<10); ; {
 		if _, err := io.ReadFull(frames, frame); err == io.EOF || err == io.ErrUnexpectedEOF {
 			break
 		} else if err != nil {
 			return err
 		}
-		if hasBytes(unused(frame[frameHeader:])) {
+		if hasNonZeroByte(unusedPageSpace(frame[frameHeaderSize:])) {
 			suspects[int64(binary.BigEndian.Uint32(frame))] = true
 		}
 	}
 	return f.transact("BEGIN", func() {
 		for n := range suspects {
-			page := f.one("SELECT data FROM sqlite_dbpage WHERE pgno = ?", n).blob(0)
-			if gap := unused(page); hasBytes(gap) {
+			page := f.queryRow("SELECT data FROM sqlite_dbpage WHERE pgno = ?", n).blob(0)
+			if gap := unusedPageSpace(page); hasNonZeroByte(gap) {
 				clear(gap)
 				f.exec("UPDATE sqlite_dbpage SET data = ? WHERE pgno = ?", page, n)
 			}
@@ -264,9 +268,10 @@ func (f *file) wipe() error {
 	})
 }
 
-// unused returns the bytes between the cell pointers and the cells, if page is a leaf of a table. Only those have text. Other
-// pages begin with another type, or with the number of a page.
-func unused(page []byte) []byte {
+// unusedPageSpace returns the bytes between the cell pointers and the cells of a table leaf page. It returns nil for
+// other pages, which have no cells with message text. Those pages begin with a different type byte or with a page
+// number.
+func unusedPageSpace(page []byte) []byte {
 	const tableLeaf, header = 13, 8
 	if len(page) != pageSize || page[0] != tableLeaf {
 		return nil
@@ -278,20 +283,21 @@ func unused(page []byte) []byte {
 	return page[from:to]
 }
 
-func hasBytes(b []byte) bool { return bytes.Count(b, []byte{0}) < len(b) }
+func hasNonZeroByte(b []byte) bool { return bytes.Count(b, []byte{0}) < len(b) }
 
-// shrink gives some free pages back to the file system, and reports whether there were too many.
-func (f *file) shrink() (bool, error) {
-	free, all := f.one("PRAGMA freelist_count").int(0), f.one("PRAGMA page_count").int(0)
+// vacuumStep releases a batch of free pages to the file system if there are too many, and reports whether it released
+// any.
+func (f *file) vacuumStep() (bool, error) {
+	free, all := f.queryRow("PRAGMA freelist_count").int(0), f.queryRow("PRAGMA page_count").int(0)
 	if free <= 256+all/64 {
-		return false, f.done()
+		return false, f.takeErr()
 	}
 	f.exec("PRAGMA incremental_vacuum(256)")
 	f.shrunk = true
-	return f.one("PRAGMA freelist_count").int(0) < free, f.done()
+	return f.queryRow("PRAGMA freelist_count").int(0) < free, f.takeErr()
 }
 
-func remove(paths ...string) error {
+func removeFiles(paths ...string) error {
 	for _, path := range paths {
 		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err

@@ -11,28 +11,30 @@ import (
 )
 
 const (
-	manifestCopy = int64(math.MaxInt64) // the key of the second copy, in the table sums
-	maxMissing   = 128                  // blocks in manifest.missing
+	manifestCopyKey  = int64(math.MaxInt64) // key of the manifest's second copy in the sums table
+	maxMissingBlocks = 128                  // max number of blocks in manifest.missing
 )
 
-// manifest says what the file must contain. It is stored in two pages, so that one survives damage.
+// manifest describes what the file must contain. It is stored in two different pages, so that one copy survives
+// damage.
 type manifest struct {
 	coverage archival.Coverage
-	total    sums // of all blocks
+	total    sums // total of the sums of all blocks
 
-	// missing has the sums of what damage has taken from a block, if the block lacks nothing else. When they reach zero, the
-	// block is whole again, even if no single node or backup had all of it.
-	missing tally
+	// missing holds the sums of the records that each block has lost to damage. A block is listed only if it is
+	// otherwise complete. When its missing sums reach zero, the block is complete again, even if no single node or
+	// backup had all its records.
+	missing sumsByBlock
 
-	// Release 0.3.0 keeps no sums. After it has written the file, metaChecksum does not fit, and the sums are not verified until
-	// Check has computed them.
+	// Release 0.3.0 does not maintain sums. After that release has written to the file, metaChecksum does not match
+	// the meta record, and verified is false until Check has recomputed the sums.
 	verified     bool
 	metaChecksum uint32
 }
 
 // Code implements wire.Coded.
 func (m *manifest) Code(x *wire.Coder) {
-	codeTag(x, "manifest")
+	codeRecordTag(x, "manifest")
 	m.coverage.Code(x)
 	m.coverage.CodeHoles(x)
 	m.total.code(x)
@@ -42,17 +44,17 @@ func (m *manifest) Code(x *wire.Coder) {
 	for _, b := range m.missing.blocks() {
 		missing = append(missing, blockSums{b, m.missing[b]})
 	}
-	wire.List(x, &missing, maxMissing, func(x *wire.Coder, b *blockSums) { b.Code(x) })
+	wire.List(x, &missing, maxMissingBlocks, func(x *wire.Coder, b *blockSums) { b.Code(x) })
 	if x.Reading() {
-		m.missing = tally{}
+		m.missing = sumsByBlock{}
 		for _, b := range missing {
 			m.missing[b.block] = b.sums
 		}
 	}
 }
 
-// codeTag codes the word by which salvage recognises a record without knowing its table.
-func codeTag(x *wire.Coder, want string) {
+// codeRecordTag encodes or verifies the tag that lets salvage recognize a record without knowing its table.
+func codeRecordTag(x *wire.Coder, want string) {
 	tag := want
 	wire.String(x, &tag, len(want))
 	if tag != want {
@@ -60,11 +62,11 @@ func codeTag(x *wire.Coder, want string) {
 	}
 }
 
-// readManifest returns an empty manifest if only release 0.3.0 has written the file.
+// readManifest reads the stored manifest. It returns an empty manifest if only release 0.3.0 has written to the file.
 func readManifest(c *conn) manifest {
-	m := manifest{missing: tally{}}
-	r := c.one("SELECT data FROM meta WHERE n = 2")
-	if r != nil || c.one("SELECT 1 FROM sqlite_schema WHERE name = 'sums'") != nil {
+	m := manifest{missing: sumsByBlock{}}
+	r := c.queryRow("SELECT data FROM meta WHERE n = 2")
+	if r != nil || c.queryRow("SELECT 1 FROM sqlite_schema WHERE name = 'sums'") != nil {
 		c.decode(r.blob(0), &m)
 	}
 	return m
@@ -74,27 +76,27 @@ func readManifest(c *conn) manifest {
 func writeHeader(c *conn, m meta, content manifest) {
 	m.coverage = content.coverage
 	data := c.encode(&m)
-	content.metaChecksum = sealOf(data)
+	content.metaChecksum = trailingChecksum(data)
 	c.exec("REPLACE INTO meta VALUES (1, ?)", data)
 	data = c.encode(&content)
 	c.exec("REPLACE INTO meta VALUES (2, ?)", data)
-	c.exec("REPLACE INTO sums VALUES (?, ?)", manifestCopy, data)
+	c.exec("REPLACE INTO sums VALUES (?, ?)", manifestCopyKey, data)
 }
 
-func sealOf(data []byte) uint32 { return binary.BigEndian.Uint32(data[len(data)-4:]) }
+func trailingChecksum(data []byte) uint32 { return binary.BigEndian.Uint32(data[len(data)-4:]) }
 
-// loadManifest reads the manifest, and makes a new one if release 0.3.0 has written the file since.
+// loadManifest reads the manifest. It creates a new one if release 0.3.0 was the last to write to the file.
 func (f *file) loadManifest() error {
 	old := readManifest(f.conn)
 	f.manifest = old
-	if f.err != nil || old.metaChecksum == sealOf(f.encode(&f.meta)) {
-		return f.done()
+	if f.err != nil || old.metaChecksum == trailingChecksum(f.encode(&f.meta)) {
+		return f.takeErr()
 	}
-	f.meta.fold = 0 // that release may have changed rows without marking an index that has other tokens than its own
+	f.meta.tokenFingerprint = 0 // release 0.3.0 uses different tokens, so it may have changed rows without marking their index as stale
 	c := f.meta.coverage
 	c.Holes = c.Lost.Within(old.coverage.Holes)
 	c.Lost = c.Lost.Without(c.Holes.Without(old.coverage.Lost...)...)
-	f.manifest = manifest{coverage: c, missing: tally{}}
+	f.manifest = manifest{coverage: c, missing: sumsByBlock{}}
 	return f.transact("BEGIN IMMEDIATE", func() {
 		f.exec(sumsTable + "DELETE FROM sums")
 		writeHeader(f.conn, f.meta, f.manifest)
@@ -106,23 +108,24 @@ func (m manifest) clone() manifest {
 	return m
 }
 
-// lose records that damage has taken records from some entries of a block. If that may have undone an erasure or an edit, the
-// entries become a gap, and otherwise a hole.
-func (m *manifest) lose(b block, entries archival.Range, taken sums, undoes bool) {
+// recordLoss records that damage destroyed records of the given log entries in block b. The entries become a gap if
+// the loss may have undone an erasure or an edit, and a hole otherwise.
+func (m *manifest) recordLoss(b block, entries archival.Range, lost sums, mayUndoChanges bool) {
 	_, known := m.missing[b]
-	if known || (len(m.missing) < maxMissing && !b.overlaps(m.coverage.Lacks())) {
-		m.missing[b] = m.missing[b].plus(taken)
+	if known || (len(m.missing) < maxMissingBlocks && !b.overlaps(m.coverage.Lacks())) {
+		m.missing[b] = m.missing[b].plus(lost)
 	}
 	entries.Through = min(entries.Through, m.coverage.Through)
-	if undoes {
+	if mayUndoChanges {
 		m.coverage.Gaps = m.coverage.Gaps.With(entries).Coarse()
 	} else {
 		m.coverage.Holes = m.coverage.Holes.With(entries).Coarse()
 	}
 }
 
-// found records that a block has got records back, and closes its gaps and holes if it has all.
-func (m *manifest) found(b block, s sums) {
+// recordRestored subtracts the sums of restored records from the missing sums of block b. Once nothing is missing, it
+// closes the block's gaps and holes.
+func (m *manifest) recordRestored(b block, s sums) {
 	if _, known := m.missing[b]; !known {
 		return
 	}
@@ -133,10 +136,11 @@ func (m *manifest) found(b block, s sums) {
 	}
 }
 
-// setCoverage forgets the missing sums of blocks that now lack nothing, or lack more than damage has taken.
+// setCoverage sets the coverage to c. It discards the missing sums of blocks that c covers completely, and of blocks
+// that lose further entries under c.
 func (m *manifest) setCoverage(c archival.Coverage) {
-	lacks := c.Lacks()
-	further := lacks.Without(m.coverage.Lacks()...)
-	maps.DeleteFunc(m.missing, func(b block, _ sums) bool { return !b.overlaps(lacks) || b.overlaps(further) })
+	uncovered := c.Lacks()
+	newlyUncovered := uncovered.Without(m.coverage.Lacks()...)
+	maps.DeleteFunc(m.missing, func(b block, _ sums) bool { return !b.overlaps(uncovered) || b.overlaps(newlyUncovered) })
 	m.coverage = c
 }

@@ -10,15 +10,16 @@ import (
 
 // The numbers in this file are from https://www.sqlite.org/fileformat2.html.
 const (
-	walHeader   = 32
-	frameHeader = 24
-	maxInPage   = pageSize - 35             // a longer record continues in overflow pages
-	minInPage   = (pageSize-12)*32/255 - 23 // bytes of such a record
-	maxRecord   = 1 << 20                   // far more than the archive writes
+	walHeaderSize   = 32
+	frameHeaderSize = 24
+	maxLocalPayload = pageSize - 35             // a longer record continues in overflow pages
+	minLocalPayload = (pageSize-12)*32/255 - 23 // min bytes of an overflowing record that stay in the leaf page
+	maxRecordSize   = 1 << 20                   // far larger than any record that the archive writes
 )
 
-// rawFiles is the file, its WAL and the index of that. They stay open so that they can be read after another program has deleted
-// them, and because closing them would release SQLite's locks. Each may be nil.
+// rawFiles holds open handles to the database file, its WAL and the WAL index. They stay open so that they can be
+// read after another program has deleted them, and because closing them would release SQLite's locks. Each may be
+// nil.
 type rawFiles struct{ db, wal, walIndex *os.File }
 
 func (r *rawFiles) close() (err error) {
@@ -31,11 +32,12 @@ func (r *rawFiles) close() (err error) {
 	return err
 }
 
-// pageReader reads records without SQLite, which reads nothing below a damaged page, and nothing at all without the first one.
+// pageReader reads records directly from the file's pages. It bypasses SQLite, because SQLite cannot read the subtree
+// under a damaged page, and cannot read anything if the first page is damaged.
 type pageReader struct {
 	rawFiles
-	count int64
-	inWAL map[int64]int64 // the offset of each page's last committed copy
+	count      int64
+	walOffsets map[int64]int64 // the offset of each page's last committed copy
 }
 
 func newPageReader(files rawFiles) (*pageReader, error) {
@@ -43,12 +45,12 @@ func newPageReader(files rawFiles) (*pageReader, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &pageReader{rawFiles: files, count: (info.Size() + pageSize - 1) / pageSize, inWAL: map[int64]int64{}}
+	p := &pageReader{rawFiles: files, count: (info.Size() + pageSize - 1) / pageSize, walOffsets: map[int64]int64{}}
 	p.readWAL()
 	return p, nil
 }
 
-// readWAL finds the pages of the frames that SQLite counts as committed, as far as they are readable.
+// readWAL records the offset of each page in the WAL's committed frames. It stops at the first unreadable frame.
 func (p *pageReader) readWAL() {
 	var header [24]byte // see https://www.sqlite.org/walformat.html
 	if _, err := p.walIndex.ReadAt(header[:], 0); err != nil {
@@ -57,34 +59,36 @@ func (p *pageReader) readWAL() {
 	frames, pages := binary.NativeEndian.Uint32(header[16:]), binary.NativeEndian.Uint32(header[20:])
 	for n := range int64(frames) {
 		var number [4]byte
-		at := walHeader + n*(frameHeader+pageSize)
+		at := walHeaderSize + n*(frameHeaderSize+pageSize)
 		if _, err := p.wal.ReadAt(number[:], at); err != nil {
 			return
 		}
-		p.inWAL[int64(binary.BigEndian.Uint32(number[:]))] = at + frameHeader
+		p.walOffsets[int64(binary.BigEndian.Uint32(number[:]))] = at + frameHeaderSize
 		p.count = int64(pages)
 	}
 }
 
-// page returns a page. Bytes that cannot be read are zero.
+// page returns the content of page n. Unreadable bytes are returned as zeros.
 func (p *pageReader) page(n int64) []byte {
 	page := make([]byte, pageSize)
-	if at, logged := p.inWAL[n]; logged {
+	if at, logged := p.walOffsets[n]; logged {
 		_, _ = p.wal.ReadAt(page, at)
-		clear(unused(page)) // as the next checkpoint would
+		clear(unusedPageSpace(page)) // the next checkpoint would wipe these bytes too
 	} else {
 		_, _ = p.db.ReadAt(page, (n-1)*pageSize)
 	}
 	return page
 }
 
-// rawRecord is a possible record whose last column is data. Only the checksum in data can confirm it.
+// rawRecord is a candidate record found by scanning a page. data is its last column. Only the checksum in data can
+// confirm that the record is real.
 type rawRecord struct {
 	columns int
 	data    []byte
 }
 
-// records returns the records of all pages. It tries each offset, so it needs neither the trees nor the headers of pages.
+// records iterates over the candidate records in all pages. It tries every byte offset, so it needs neither the
+// B-trees nor the page headers.
 func (p *pageReader) records() iter.Seq[rawRecord] {
 	return func(yield func(rawRecord) bool) {
 		for n := int64(1); n <= p.count; n++ {
@@ -98,8 +102,8 @@ func (p *pageReader) records() iter.Seq[rawRecord] {
 	}
 }
 
-// recordAt reads a record whose first column is the rowid or an event. Both bring a zero byte, so the text of a message cannot
-// pose as a record.
+// recordAt parses a record at the start of b. The record's first column must be the rowid or an event. Both encodings
+// contain a zero byte, so message text cannot be mistaken for a record.
 func (p *pageReader) recordAt(b []byte) (r rawRecord, found bool) {
 	const minHeader, maxHeader = 3, 12
 	const rowidType, eventType = 0, 36
@@ -115,22 +119,22 @@ func (p *pageReader) recordAt(b []byte) (r rawRecord, found bool) {
 	for _, s := range sizes {
 		size += s
 	}
-	if size > maxRecord {
+	if size > maxRecordSize {
 		return r, false
 	}
-	whole := p.payload(b, size)
-	if whole == nil {
+	payload := p.payload(b, size)
+	if payload == nil {
 		return r, false
 	}
-	return rawRecord{columns: len(sizes), data: whole[size-sizes[len(sizes)-1]:]}, true
+	return rawRecord{columns: len(sizes), data: payload[size-sizes[len(sizes)-1]:]}, true
 }
 
-// columnSizes returns the sizes that the serial types of a record's header stand for.
+// columnSizes converts the serial types in a record header to column sizes in bytes.
 func columnSizes(types []byte) (sizes []int) {
 	fixed := [...]int{0, 1, 2, 3, 4, 6, 8, 8, 0, 0, 0, 0}
 	serial := 0
 	for _, b := range types {
-		serial = min(serial<<7|int(b&0x7f), 4*maxRecord)
+		serial = min(serial<<7|int(b&0x7f), 4*maxRecordSize)
 		if b >= 0x80 {
 			continue
 		}
@@ -144,26 +148,27 @@ func columnSizes(types []byte) (sizes []int) {
 	return sizes
 }
 
-// payload returns the bytes of the record that begins b, with those in overflow pages. It returns nil if they end early.
+// payload returns the bytes of the record at the start of b, including those in overflow pages. It returns nil if the
+// record is truncated.
 func (p *pageReader) payload(b []byte, size int) []byte {
-	if size <= min(maxInPage, len(b)) {
+	if size <= min(maxLocalPayload, len(b)) {
 		return b[:size]
 	}
-	local := minInPage + (size-minInPage)%(pageSize-4)
-	if local > maxInPage {
-		local = minInPage
+	local := minLocalPayload + (size-minLocalPayload)%(pageSize-4)
+	if local > maxLocalPayload {
+		local = minLocalPayload
 	}
 	if local+4 > len(b) {
 		return nil
 	}
-	whole := bytes.Clone(b[:local])
-	for link := b[local:]; len(whole) < size; {
+	payload := bytes.Clone(b[:local])
+	for link := b[local:]; len(payload) < size; {
 		next := int64(binary.BigEndian.Uint32(link))
 		if next == 0 || next > p.count {
 			return nil
 		}
 		link = p.page(next)
-		whole = append(whole, link[4:]...)
+		payload = append(payload, link[4:]...)
 	}
-	return whole[:size]
+	return payload[:size]
 }

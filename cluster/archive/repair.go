@@ -14,50 +14,50 @@ import (
 	"moniker/fsm/wire"
 )
 
-// badRecords is damage that is repaired by deleting records.
-type badRecords struct {
+// corruptRecordsError lists records with bad checksums. This kind of damage is repaired by deleting the records.
+type corruptRecordsError struct {
 	rows    []id.Event
-	indexes []id.Event // of the segments that end there
+	indexes []id.Event // upper bounds of the segments with a corrupt index
 }
 
-func (b *badRecords) Error() string {
-	return fmt.Sprintf("%s: checksums are wrong (messages: %d, parts of the search index: %d)", archival.ErrDamaged, len(b.rows), len(b.indexes))
+func (e *corruptRecordsError) Error() string {
+	return fmt.Sprintf("%s: checksums are wrong (messages: %d, parts of the search index: %d)", archival.ErrDamaged, len(e.rows), len(e.indexes))
 }
 
-func (b *badRecords) Unwrap() error { return archival.ErrDamaged }
+func (e *corruptRecordsError) Unwrap() error { return archival.ErrDamaged }
 
-// Rebuild implements cluster.ArchiveStore. It deletes a row or a search index whose checksum is wrong. After any other damage it
-// copies what is readable to a new file, and needs the space for that.
+// Rebuild implements cluster.ArchiveStore. It deletes rows and search indexes that have bad checksums. After any
+// other damage it copies the readable records to a new file, which requires enough disk space for the copy.
 func (d *DB) Rebuild(ctx context.Context) error {
-	d.writing.Lock()
-	defer d.writing.Unlock()
-	fault := d.failure()
+	d.writeMu.Lock()
+	defer d.writeMu.Unlock()
+	fault := d.currentFault()
 	if errors.Is(fault, fs.ErrClosed) || (fault == nil && d.file == nil) {
 		return fault
 	}
-	if bad, is := errors.AsType[*badRecords](fault); is {
-		if err := d.report(d.drop(ctx, bad)); !errors.Is(err, archival.ErrDamaged) {
+	if bad, ok := errors.AsType[*corruptRecordsError](fault); ok {
+		if err := d.recordError(d.dropCorruptRecords(ctx, bad)); !errors.Is(err, archival.ErrDamaged) {
 			return err
 		}
 	}
-	return d.report(d.rewrite(ctx))
+	return d.recordError(d.rewriteFile(ctx))
 }
 
-func (d *DB) drop(ctx context.Context, bad *badRecords) error {
-	d.stopCheck(bad) // it would report these records again
-	err := d.file.update(func(c *change) {
-		if slices.ContainsFunc(bad.rows, c.overflows) { // the damage may be in a link, and deleting would then zero the pages of others
+func (d *DB) dropCorruptRecords(ctx context.Context, bad *corruptRecordsError) error {
+	d.stopCheck(bad) // a running Check would report these records again
+	err := d.file.update(func(c *writeTx) {
+		if slices.ContainsFunc(bad.rows, c.mayUseOverflowPages) { // if an overflow pointer is corrupt, deleting the row would zero other rows' pages
 			c.checkStructure(ctx, "PRAGMA quick_check(1)")
 		}
 		for _, at := range bad.rows {
-			c.dropRow(at)
+			c.dropCorruptRow(at)
 		}
 		for _, through := range bad.indexes {
-			c.dropIndex(c.segment(through))
+			c.dropIndex(c.segmentForUpdate(through))
 		}
 	})
 	if err == nil {
-		err = d.publish()
+		err = d.publishStats()
 	}
 	if err == nil {
 		d.setFault(nil)
@@ -65,86 +65,86 @@ func (d *DB) drop(ctx context.Context, bad *badRecords) error {
 	return err
 }
 
-// overflows reports whether a row may continue in further pages.
-func (v *view) overflows(at id.Event) bool {
-	const otherColumns = 80 // bytes at most
-	return v.one("SELECT length(data) FROM messages WHERE id = ?", key(at)).int(0) > maxInPage-otherColumns
+// mayUseOverflowPages reports whether the row with the given id may be large enough to spill into overflow pages.
+func (v *view) mayUseOverflowPages(at id.Event) bool {
+	const otherColumns = 80 // max total size in bytes
+	return v.queryRow("SELECT length(data) FROM messages WHERE id = ?", eventKey(at)).int(0) > maxLocalPayload-otherColumns
 }
 
-// dropRow deletes a row whose checksum is wrong, and leaves a hole. It can trust the row's other columns, because SQLite refuses
-// to delete a row that its indexes list under other values.
-func (c *change) dropRow(at id.Event) {
+// dropCorruptRow deletes a row with a bad checksum, and records a hole in the coverage. It can trust the row's other
+// columns, because SQLite refuses to delete a row whose columns disagree with its index entries.
+func (c *writeTx) dropCorruptRow(at id.Event) {
 	const query = "SELECT id, ifnull(version, id), wall, place, data FROM messages WHERE rowid = (SELECT rowid FROM messages WHERE id = ?)"
-	stored := c.one(query, key(at))
+	stored := c.queryRow(query, eventKey(at))
 	if stored.event(0) != at {
-		c.damaged("an index points to the wrong row")
+		c.failDamaged("an index points to the wrong row")
 		return
 	}
 	var r archival.Row
 	data := stored.blob(4)
-	if c.intact(data, &r) { // this connection has cached the page from before the damage, and writes it again
-		c.remove(&r)
-		c.put(&r)
+	if c.tryDecode(data, &r) { // this connection still has the undamaged page in its cache, so write the row back
+		c.deleteRow(&r)
+		c.putRow(&r)
 		return
 	}
 	x := wire.NewDecoder(data[:max(0, len(data)-crc32.Size)]).Coder()
-	r.Code(x) // as far as it goes; Check corrects the counters if that was wrong
+	r.Code(x) // best effort; Check corrects the counters if the decoded values are wrong
 	r.ID, r.Version = at, stored.event(1)
 	r.Wall = id.Wall(stored.int(2))
-	if hash(r.Place) != stored.int(3) {
-		r.Place = c.placeWith(stored.int(3))
+	if hashName(r.Place) != stored.int(3) {
+		r.Place = c.placeByHash(stored.int(3))
 	}
-	c.remove(&r)
-	if !c.stays(&r) {
+	c.deleteRow(&r)
+	if !c.applyErasures(&r) {
 		return
 	}
-	// Another node or a backup may have the text that this row has replaced. A blank row wins against that, and loses
-	// against the true one.
+	// Another node or a backup may still have the old text that this row replaced. An empty placeholder row
+	// supersedes the old text, and is itself superseded by an intact copy of the row.
 	unreadable := x.Done() != nil
 	replaces := r.Version != r.ID && (r.Edited || r.Deleted() || unreadable)
-	blank := archival.Row{Place: r.Place, Version: r.Version.Previous(), Message: history.Message{ID: r.ID, Wall: r.Wall, Edited: true}}
-	if archival.IsMadeUp(r.Version) { // other nodes may have the row under its true version, which can be any since the message
+	placeholder := archival.Row{Place: r.Place, Version: r.Version.Previous(), Message: history.Message{ID: r.ID, Wall: r.Wall, Edited: true}}
+	if archival.IsMadeUp(r.Version) { // other nodes may have the row under its real version, which can be any event since the message was posted
 		if unreadable || !r.Deleted() {
-			blank.Version = id.Event{Index: r.ID.Index, Sub: r.ID.Sub + 1}
+			placeholder.Version = id.Event{Index: r.ID.Index, Sub: r.ID.Sub + 1}
 		}
 		if replaces {
-			c.put(&blank)
+			c.putRow(&placeholder)
 		}
 		wider := c.manifest.coverage
 		wider.Holes = wider.Holes.With(archival.Range{After: r.ID.Index - 1, Through: min(r.Version.Index, wider.Through)}).Coarse()
 		c.manifest.setCoverage(wider)
 		return
 	}
-	taken := sumsOfRow(r.ID, r.Version)
+	lost := sumsOfRow(r.ID, r.Version)
 	if replaces {
-		c.put(&blank)
-		taken = taken.plus(sumsOfRow(blank.ID, blank.Version).negated())
+		c.putRow(&placeholder)
+		lost = lost.plus(sumsOfRow(placeholder.ID, placeholder.Version).negated())
 	}
-	c.manifest.lose(blockOf(r.Version), archival.Range{After: r.Version.Index - 1, Through: r.Version.Index}, taken, false)
+	c.manifest.recordLoss(blockOf(r.Version), archival.Range{After: r.Version.Index - 1, Through: r.Version.Index}, lost, false)
 }
 
-// placeWith returns the name of the place that has rows and a hash.
-func (v *view) placeWith(sought int64) string {
-	for r := range v.each("SELECT name FROM places") {
-		if name := column[string](r, 0); hash(name) == sought {
+// placeByHash returns the name of the stored place with the given hash. It records damage if there is no such place.
+func (v *view) placeByHash(placeHash int64) string {
+	for r := range v.queryRows("SELECT name FROM places") {
+		if name := column[string](r, 0); hashName(name) == placeHash {
 			return name
 		}
 	}
-	v.damaged("a row has no place")
+	v.failDamaged("a row has no place")
 	return ""
 }
 
-// rewrite replaces the file by a new one with all that is readable.
-func (d *DB) rewrite(ctx context.Context) error {
-	if size := d.fileSize(); d.lacks(size) { // a copy that fills the disk would stop raft
-		return fmt.Errorf(`%w: a copy of the damaged file needs %d MB, and erasing messages does not help; see "A damaged archive" in troubleshooting.md`, errFull, size/1e6+1)
+// rewriteFile replaces the file with a new file that contains all readable records.
+func (d *DB) rewriteFile(ctx context.Context) error {
+	if size := d.fileSize(); d.lacksFreeSpace(size) { // a copy that fills the disk would stop raft
+		return fmt.Errorf(`%w: a copy of the damaged file needs %d MB, and erasing messages does not help; see "A damaged archive" in troubleshooting.md`, errDiskFull, size/1e6+1)
 	}
 	if d.raw.db == nil { // an earlier call has replaced the file, and could not open the new one
-		return d.reattach()
+		return d.reopenFile()
 	}
 	pages, err := newPageReader(d.raw)
 	if err == nil {
-		err = d.replace(func(f *file) error { return salvage(ctx, pages, f) })
+		err = d.replaceFile(func(f *file) error { return salvage(ctx, pages, f) })
 	}
 	if err == nil {
 		d.log.Warn("copied what was readable to a new file", "file", d.path, "messages", d.Size().Messages)
@@ -152,11 +152,11 @@ func (d *DB) rewrite(ctx context.Context) error {
 	return err
 }
 
-// fileSize returns the size of the file, also if it was deleted while it was open.
+// fileSize returns the size of the file, even if it was deleted while it was open.
 func (d *DB) fileSize() int64 {
 	size := d.Size().FileBytes
-	if is, err := d.raw.db.Stat(); err == nil {
-		size = max(size, is.Size())
+	if info, err := d.raw.db.Stat(); err == nil {
+		size = max(size, info.Size())
 	}
 	return size
 }

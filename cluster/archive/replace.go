@@ -13,104 +13,108 @@ import (
 	"moniker/fsm/archival"
 )
 
-// A new file has the first suffix while it is written, and the second when it is complete.
+// A replacement file has unfinishedSuffix while it is being written, and finishedSuffix once it is complete.
 const (
-	unfinished = "-new"
-	finished   = "-ready"
+	unfinishedSuffix = "-new"
+	finishedSuffix   = "-ready"
 )
 
-// The beginnings of the suffix of a damaged file that was replaced. What made it unreadable may pass, so it stays while the new
-// file has gaps or holes. Release 0.3.0 saves less of a file and accepts the loss by itself, so its files stay while anything is lost.
+// A damaged file that has been replaced is set aside under a name with one of these infixes and a timestamp. The
+// cause of the damage may be transient, so the file is kept while its replacement has gaps or holes. Release 0.3.0
+// salvages less and accepts the loss automatically, so the files that it set aside are kept as long as any entries
+// are marked as lost.
 const (
-	damaged  = "-damaged-"
-	salvaged = damaged + "salvaged-"
+	damagedInfix  = "-damaged-"
+	salvagedInfix = damagedInfix + "salvaged-"
 )
 
-// setAside returns the damaged files of an archive.
-func setAside(path string) (all []string) {
+// listSetAsideFiles returns the paths of the damaged files that were set aside next to the archive at path.
+func listSetAsideFiles(path string) (all []string) {
 	entries, _ := os.ReadDir(filepath.Dir(path))
 	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), filepath.Base(path)+damaged) {
+		if strings.HasPrefix(e.Name(), filepath.Base(path)+damagedInfix) {
 			all = append(all, filepath.Join(filepath.Dir(path), e.Name()))
 		}
 	}
 	return all
 }
 
-// removeNeedless deletes the damaged files that can have nothing which this one still lacks.
-func (f *file) removeNeedless() {
+// removeObsoleteSetAsideFiles deletes the set-aside damaged files that cannot contain anything the current file is
+// still missing.
+func (f *file) removeObsoleteSetAsideFiles() {
 	c := f.manifest.coverage
 	if c.Through == 0 || len(c.Lacks()) > 0 {
 		return
 	}
-	f.aside = slices.DeleteFunc(f.aside, func(path string) bool {
-		needless := len(c.Lost) == 0 || strings.HasPrefix(path, f.path+salvaged)
-		return needless && remove(path) == nil
+	f.setAsideFiles = slices.DeleteFunc(f.setAsideFiles, func(path string) bool {
+		obsolete := len(c.Lost) == 0 || strings.HasPrefix(path, f.path+salvagedInfix)
+		return obsolete && removeFiles(path) == nil
 	})
 }
 
-// replace puts a new file, which fill has written, in the place of the present one.
-func (d *DB) replace(fill func(*file) error) error {
-	path := d.path + unfinished
-	generation := max(d.generation+1, time.Now().UnixMicro()) // so that copies of earlier files are older, too
-	f, err := create(path, d.seed, d.indexer, generation)
+// replaceFile creates a new archive file, calls fill to populate it, and swaps it in for the current file.
+func (d *DB) replaceFile(fill func(*file) error) error {
+	path := d.path + unfinishedSuffix
+	generation := max(d.generation+1, time.Now().UnixMicro()) // higher than the generation of any earlier file, so that restoring one is detected
+	f, err := createFile(path, d.seed, d.indexer, generation)
 	if err == nil {
 		if err = fill(f); err == nil {
 			err = f.checkpoint(true)
 		}
-		err = errors.Join(classify(err), f.close())
+		err = errors.Join(classifyError(err), f.close())
 	}
 	if err == nil {
-		err = rename(path, d.path+finished)
+		err = renameAndSync(path, d.path+finishedSuffix)
 	}
 	if err != nil {
-		_ = remove(path, path+"-wal", path+"-shm", path+"-journal") // or the next Open does
+		_ = removeFiles(path, path+"-wal", path+"-shm", path+"-journal") // if this fails, the next Open removes the files
 		return err
 	}
-	return d.reattach()
+	return d.reopenFile()
 }
 
-// reattach closes the file, and opens the one that has replaced it.
-func (d *DB) reattach() error {
-	_ = d.detach() // a damaged file may fail to close
+// reopenFile closes the current file and opens its replacement.
+func (d *DB) reopenFile() error {
+	_ = d.closeFile() // a damaged file may fail to close
 	d.setFault(archival.ErrDamaged)
-	if err := d.attach(); err != nil {
+	if err := d.openFile(); err != nil {
 		return err
 	}
 	d.setFault(nil)
 	return nil
 }
 
-// install moves a finished file into its place, and removes an unfinished one. It can be repeated after a crash.
-func install(path string) error {
-	if err := remove(path+unfinished, path+unfinished+"-wal", path+unfinished+"-shm", path+unfinished+"-journal"); err != nil {
+// installReplacement moves a finished replacement file to path, and sets the old file aside. It deletes an unfinished
+// replacement. It is safe to repeat after a crash.
+func installReplacement(path string) error {
+	if err := removeFiles(path+unfinishedSuffix, path+unfinishedSuffix+"-wal", path+unfinishedSuffix+"-shm", path+unfinishedSuffix+"-journal"); err != nil {
 		return err
 	}
-	if _, err := os.Lstat(path + finished); errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Lstat(path + finishedSuffix); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if old, err := os.Stat(path); err == nil && old.Size() > 0 {
-		aside := path + salvaged + old.ModTime().UTC().Format("20060102-150405.000")
-		_ = os.Rename(path+"-wal", aside+"-wal") // there may be none
+		aside := path + salvagedInfix + old.ModTime().UTC().Format("20060102-150405.000")
+		_ = os.Rename(path+"-wal", aside+"-wal") // the WAL may not exist
 		if err := os.Rename(path, aside); err != nil {
 			return err
 		}
 	}
-	if err := errors.Join(remove(path+"-wal", path+"-shm"), syncDir(path)); err != nil {
+	if err := errors.Join(removeFiles(path+"-wal", path+"-shm"), syncParentDir(path)); err != nil {
 		return err
 	}
-	return rename(path+finished, path)
+	return renameAndSync(path+finishedSuffix, path)
 }
 
-func rename(from, to string) error {
+func renameAndSync(from, to string) error {
 	if err := os.Rename(from, to); err != nil {
 		return err
 	}
-	return syncDir(to)
+	return syncParentDir(to)
 }
 
-// syncDir syncs the folder of a file.
-func syncDir(path string) error {
+// syncParentDir fsyncs the directory that contains path.
+func syncParentDir(path string) error {
 	if runtime.GOOS == "windows" {
 		return nil
 	}

@@ -9,30 +9,31 @@ import (
 	"moniker/fsm/archival"
 )
 
-// The numbers of columns by which salvage tells the tables apart.
+// salvage identifies the table of a raw record by its number of columns.
 const (
-	keyedColumns   = 2 // meta, sums and postings
+	keyedColumns   = 2 // the tables meta, sums and postings
 	messageColumns = 7
 	erasureColumns = 8
 )
 
-// remains holds the readable erasures, sums and manifests of a damaged file.
-type remains struct {
+// salvagedMetadata holds the readable erasures, sums and manifests of a damaged file.
+type salvagedMetadata struct {
 	erasures  []archival.Erasure
-	sums      tally
+	sums      sumsByBlock
 	manifests []manifest
 }
 
-// salvage copies the erasures and rows whose checksums are right to a new file, and gives it the coverage that the old sums prove.
+// salvage copies the erasures and rows with valid checksums to a new file. The new file covers only the entries that
+// the old file's sums show to be complete.
 func salvage(ctx context.Context, from *pageReader, to *file) error {
-	old, err := readRemains(ctx, from, to.conn)
+	old, err := readSalvagedMetadata(ctx, from, to.conn)
 	if err == nil {
 		err = to.write(archival.Batch{Erasures: old.erasures}, archival.Coverage{})
 	}
 	if err != nil {
 		return err
 	}
-	read := tally{}
+	read := sumsByBlock{}
 	for _, e := range old.erasures {
 		read.add(blockOf(e.Version), sumsOfErasure(e))
 	}
@@ -48,21 +49,21 @@ func salvage(ctx context.Context, from *pageReader, to *file) error {
 			return err
 		}
 	}
-	return to.update(func(c *change) {
-		saved := c.storedSums(0, blockOf(end()))
-		c.manifest = old.prove(read, saved)
+	return to.update(func(c *writeTx) {
+		saved := c.storedSums(0, blockOf(maxEvent()))
+		c.manifest = old.deriveManifest(read, saved)
 		c.manifest.total = saved.total()
 	})
 }
 
-// readableRows returns the rows whose checksums are right, in batches.
+// readableRows iterates in batches over the rows with valid checksums.
 func readableRows(from *pageReader, c *conn) iter.Seq[[]archival.Row] {
 	return func(yield func([]archival.Row) bool) {
 		var rows []archival.Row
 		bytes := 0
 		for record := range from.records() {
 			var r archival.Row
-			if record.columns == messageColumns && c.intact(record.data, &r) {
+			if record.columns == messageColumns && c.tryDecode(record.data, &r) {
 				rows = append(rows, r)
 				bytes += len(record.data)
 			}
@@ -77,8 +78,8 @@ func readableRows(from *pageReader, c *conn) iter.Seq[[]archival.Row] {
 	}
 }
 
-func readRemains(ctx context.Context, from *pageReader, c *conn) (remains, error) {
-	old := remains{sums: tally{}}
+func readSalvagedMetadata(ctx context.Context, from *pageReader, c *conn) (salvagedMetadata, error) {
+	old := salvagedMetadata{sums: sumsByBlock{}}
 	for record := range from.records() {
 		var e archival.Erasure
 		var b blockSums
@@ -86,11 +87,11 @@ func readRemains(ctx context.Context, from *pageReader, c *conn) (remains, error
 		switch {
 		case ctx.Err() != nil:
 			return old, ctx.Err()
-		case record.columns == erasureColumns && c.intact(record.data, &e):
+		case record.columns == erasureColumns && c.tryDecode(record.data, &e):
 			old.erasures = append(old.erasures, e)
-		case record.columns == keyedColumns && c.intact(record.data, &b):
+		case record.columns == keyedColumns && c.tryDecode(record.data, &b):
 			old.sums[b.block] = b.sums
-		case record.columns == keyedColumns && c.intact(record.data, &m) && m.verified:
+		case record.columns == keyedColumns && c.tryDecode(record.data, &m) && m.verified:
 			old.manifests = append(old.manifests, m)
 		}
 	}
@@ -98,11 +99,13 @@ func readRemains(ctx context.Context, from *pageReader, c *conn) (remains, error
 	return old, nil
 }
 
-// prove returns the manifest of the saved records. It covers nothing if the old file cannot show what it had.
+// deriveManifest returns the manifest for the salvaged file, given the sums of the records that were read and of
+// those that were saved. The coverage is empty if the old file's metadata cannot establish what that file contained.
 //
-// A record that is erased or replaced is read, but not saved. The old sums include it if it was not deleted yet, and not if a
-// lost write has brought it back. So either tally is a proof.
-func (old remains) prove(read, saved tally) manifest {
+// An erased or replaced record is read but not saved. The old sums include such a record if it had not been deleted
+// yet, and exclude it if a lost write brought it back. A match with either set of sums therefore proves that nothing
+// is missing.
+func (old salvagedMetadata) deriveManifest(read, saved sumsByBlock) manifest {
 	for _, m := range old.manifests {
 		switch m.total {
 		case read.total(), saved.total():
@@ -111,11 +114,11 @@ func (old remains) prove(read, saved tally) manifest {
 			unread, unsaved := old.sums.minus(read), old.sums.minus(saved)
 			for _, b := range unsaved.blocks() {
 				if unread[b] != (sums{}) {
-					m.lose(b, b.entries(), unsaved[b], unread[b].erases() && unsaved[b].erases())
+					m.recordLoss(b, b.entries(), unsaved[b], unread[b].mayRemoveText() && unsaved[b].mayRemoveText())
 				}
 			}
 			return m
 		}
 	}
-	return manifest{missing: tally{}, verified: true}
+	return manifest{missing: sumsByBlock{}, verified: true}
 }

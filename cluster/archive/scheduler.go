@@ -11,19 +11,19 @@ import (
 )
 
 const (
-	timeSlice = 10 * time.Millisecond  // after which a search gives its slot up, if another one waits
-	maxUsed   = 250 * time.Millisecond // users who have used more are equals, so that none of them starves
-	halfLife  = 5 * time.Second        // of the time that a user has used
+	timeSlice      = 10 * time.Millisecond  // a search yields its slot after this long if another search is waiting
+	maxChargedTime = 250 * time.Millisecond // cap on a user's recorded search time, so that heavy users do not starve
+	usageHalfLife  = 5 * time.Second        // a user's recorded search time halves at this interval
 )
 
-// scheduler shares a few slots among searches. The user who has used the least time recently is next, so costly
-// searches delay each other and not a cheap one.
-type scheduler struct {
-	mu      sync.Mutex
-	free    int
-	waiting []*waiter // in the order of arrival
-	used    map[id.Identity]time.Duration
-	halved  time.Time
+// searchScheduler shares a few slots among searches. The next slot goes to the user who has used the least search
+// time recently, so expensive searches delay each other but not cheap ones.
+type searchScheduler struct {
+	mu        sync.Mutex
+	free      int
+	waiting   []*waiter // in the order of arrival
+	used      map[id.Identity]time.Duration
+	lastDecay time.Time
 }
 
 type waiter struct {
@@ -31,22 +31,22 @@ type waiter struct {
 	granted chan struct{}
 }
 
-func newScheduler(slots int) *scheduler {
-	return &scheduler{free: slots, used: map[id.Identity]time.Duration{}, halved: time.Now()}
+func newSearchScheduler(slots int) *searchScheduler {
+	return &searchScheduler{free: slots, used: map[id.Identity]time.Duration{}, lastDecay: time.Now()}
 }
 
-// run calls step in a slot, and again while it reports that there is more to do. A step should return when yield reports
-// true. run returns an error if ctx ends while it waits. After the first step it also stops, without an error, when
-// patience has passed since the call.
-func (s *scheduler) run(ctx context.Context, who id.Identity, patience time.Duration, step func(yield func() bool) (more bool)) error {
+// run calls step repeatedly, each time in a slot, until step reports that it is done. step should return as soon as
+// yield returns true. run returns an error if ctx is done while it waits for a slot. Once timeout has elapsed and at
+// least one step has run, it stops and returns nil.
+func (s *searchScheduler) run(ctx context.Context, who id.Identity, timeout time.Duration, step func(yield func() bool) (more bool)) error {
 	called := time.Now()
-	late := func() bool { return time.Since(called) >= patience }
-	timer := time.NewTimer(patience)
+	timedOut := func() bool { return time.Since(called) >= timeout }
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	var expired <-chan time.Time
 	w := &waiter{who: who, granted: make(chan struct{}, 1)}
-	s.enter(w)
-	defer s.leave(w)
+	s.enqueue(w)
+	defer s.release(w)
 	for {
 		select {
 		case <-w.granted:
@@ -56,9 +56,9 @@ func (s *scheduler) run(ctx context.Context, who id.Identity, patience time.Dura
 			return ctx.Err()
 		}
 		began := time.Now()
-		more := step(func() bool { return time.Since(began) >= timeSlice && (s.contended() || late()) })
-		s.charge(who, time.Since(began))
-		if !more || late() {
+		more := step(func() bool { return time.Since(began) >= timeSlice && (s.hasWaiters() || timedOut()) })
+		s.chargeTime(who, time.Since(began))
+		if !more || timedOut() {
 			return nil
 		}
 		s.requeue(w)
@@ -66,21 +66,21 @@ func (s *scheduler) run(ctx context.Context, who id.Identity, patience time.Dura
 	}
 }
 
-func (s *scheduler) contended() bool {
+func (s *searchScheduler) hasWaiters() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.waiting) > 0
 }
 
-func (s *scheduler) enter(w *waiter) {
+func (s *searchScheduler) enqueue(w *waiter) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.waiting = append(s.waiting, w)
 	s.grantLocked()
 }
 
-// requeue frees the slot of w, which competes for it again.
-func (s *scheduler) requeue(w *waiter) {
+// requeue frees the slot that w holds and puts w back in the queue.
+func (s *searchScheduler) requeue(w *waiter) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.waiting = append(s.waiting, w)
@@ -88,8 +88,8 @@ func (s *scheduler) requeue(w *waiter) {
 	s.grantLocked()
 }
 
-// leave removes w from the queue, or frees its slot.
-func (s *scheduler) leave(w *waiter) {
+// release removes w from the queue if it is waiting, and otherwise frees its slot.
+func (s *searchScheduler) release(w *waiter) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if i := slices.Index(s.waiting, w); i >= 0 {
@@ -100,7 +100,7 @@ func (s *scheduler) leave(w *waiter) {
 	s.grantLocked()
 }
 
-func (s *scheduler) grantLocked() {
+func (s *searchScheduler) grantLocked() {
 	if s.free == 0 || len(s.waiting) == 0 {
 		return
 	}
@@ -110,12 +110,12 @@ func (s *scheduler) grantLocked() {
 	next.granted <- struct{}{} // never blocks, because a waiter has one slot at most
 }
 
-// charge adds to the time that a user has used, and lets the times of all users decay.
-func (s *scheduler) charge(who id.Identity, took time.Duration) {
+// chargeTime adds to a user's recorded search time, and decays the recorded times of all users.
+func (s *searchScheduler) chargeTime(who id.Identity, took time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if halvings := time.Since(s.halved) / halfLife; halvings > 0 {
-		s.halved = time.Now()
+	if halvings := time.Since(s.lastDecay) / usageHalfLife; halvings > 0 {
+		s.lastDecay = time.Now()
 		for user := range s.used {
 			s.used[user] >>= halvings
 			if s.used[user] < time.Millisecond {
@@ -123,5 +123,5 @@ func (s *scheduler) charge(who id.Identity, took time.Duration) {
 			}
 		}
 	}
-	s.used[who] = min(s.used[who]+took, maxUsed)
+	s.used[who] = min(s.used[who]+took, maxChargedTime)
 }

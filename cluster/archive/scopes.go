@@ -9,34 +9,36 @@ import (
 	"moniker/fsm/id"
 )
 
-// Users decide how many erasures there are, so each lookup in this file reads only a few of them.
+// Users can create any number of erasures, so each lookup in this file must read only a few of them.
 
-// erasureIndexes are added to a file that lacks them. SQLite also maintains them for a release that does not use them.
+// erasureIndexes creates the indexes for erasure lookups if they do not exist. SQLite keeps them up to date even
+// under an older release that does not use them.
 const erasureIndexes = `
 CREATE INDEX IF NOT EXISTS erasures_scope ON erasures (place, who, through);
 CREATE INDEX IF NOT EXISTS erasures_place_through ON erasures (place, through);
-CREATE INDEX IF NOT EXISTS erasures_floor_one ON erasures (one, through) WHERE one IS NOT NULL AND ` + notEndOfGuest + `;
-CREATE INDEX IF NOT EXISTS erasures_floor_other ON erasures (other, through) WHERE other IS NOT NULL AND ` + notEndOfGuest
+CREATE INDEX IF NOT EXISTS erasures_floor_one ON erasures (one, through) WHERE one IS NOT NULL AND ` + excludeGuestCleanup + `;
+CREATE INDEX IF NOT EXISTS erasures_floor_other ON erasures (other, through) WHERE other IS NOT NULL AND ` + excludeGuestCleanup
 
-// notEndOfGuest leaves out the erasures that end the conversations of guests, as archival.Query.Floors does. Only the
-// column data has the name of the place.
-const notEndOfGuest = "(version != through OR instr(data, CAST('guest:' AS BLOB)) = 0)"
+// excludeGuestCleanup is a SQL condition that excludes the erasures that end a guest's conversations, matching
+// archival.Query.Floors. It searches the data column, because no other column has the name of the place.
+const excludeGuestCleanup = "(version != through OR instr(data, CAST('guest:' AS BLOB)) = 0)"
 
-// scope is the Place and Who of erasures.
-type scope struct {
+// erasureScope identifies what an erasure applies to. It consists of the erasure's Place and Who.
+type erasureScope struct {
 	place string
 	who   id.Identity
 }
 
-const filterBits = 15 // of the number of a word, so the filter has 256 KiB
+const filterBits = 15 // log2 of the number of 64-bit words, which makes the filter 256 KiB
 
-// scopeFilter is a Bloom filter of the scopes that have had erasures. It saves a page two lookups for each author. The
-// writer adds a scope before it commits and never removes one, so the filter is valid for every transaction.
+// scopeFilter is a Bloom filter of the scopes that have ever had an erasure. It saves two lookups per author when a
+// page is read. The writer adds a scope before it commits and never removes one, so the filter is valid for every
+// transaction.
 type scopeFilter [1 << filterBits]atomic.Uint64
 
-// bits returns the three bits of a scope, which are in one word.
+// bits returns the filter word for a scope, and the mask of the scope's three bits in that word.
 func (f *scopeFilter) bits(place, who int64) (word *atomic.Uint64, mask uint64) {
-	n := (uint64(place)*golden + uint64(who)) * golden
+	n := (uint64(place)*goldenRatio + uint64(who)) * goldenRatio
 	return &f[n>>(64-filterBits)], 1<<(n>>30%64) | 1<<(n>>36%64) | 1<<(n>>42%64)
 }
 
@@ -45,25 +47,26 @@ func (f *scopeFilter) add(place, who int64) {
 	word.Or(mask)
 }
 
-func (f *scopeFilter) mayHave(s scope) bool {
-	word, mask := f.bits(hash(s.place), hash(s.who))
+func (f *scopeFilter) mayContain(s erasureScope) bool {
+	word, mask := f.bits(hashName(s.place), hashName(s.who))
 	return word.Load()&mask == mask
 }
 
-// loadScopes prepares a file for the lookups of erasures.
+// loadScopes creates any missing erasure indexes and populates the scope filter.
 func (f *file) loadScopes() error {
 	return f.transact("BEGIN", func() {
 		f.exec(erasureIndexes)
-		for r := range f.each("SELECT DISTINCT place, who FROM erasures INDEXED BY erasures_scope") {
+		for r := range f.queryRows("SELECT DISTINCT place, who FROM erasures INDEXED BY erasures_scope") {
 			f.scopes.add(r.int(0), r.int(1))
 		}
 	})
 }
 
-// findErasures returns erasures with the numbers of their records. where begins with the name of an index.
+// findErasures iterates over the matching erasures and their rowids. The SQL fragment in where must start with the
+// name of an index.
 func (v *view) findErasures(where string, args ...any) iter.Seq2[int64, archival.Erasure] {
 	return func(yield func(int64, archival.Erasure) bool) {
-		for r := range v.each("SELECT rowid, data FROM erasures INDEXED BY "+where, args...) {
+		for r := range v.queryRows("SELECT rowid, data FROM erasures INDEXED BY "+where, args...) {
 			var e archival.Erasure
 			if !v.decode(r.blob(1), &e) || !yield(r.int(0), e) {
 				return
@@ -72,43 +75,46 @@ func (v *view) findErasures(where string, args ...any) iter.Seq2[int64, archival
 	}
 }
 
-// The directions of inScope.
+// These are the scan directions for erasuresInScope.
 const (
-	upFrom = "through >= ? ORDER BY through"
-	below  = "through < ? ORDER BY through DESC"
+	ascendingFrom    = "through >= ? ORDER BY through"
+	descendingBefore = "through < ? ORDER BY through DESC"
 )
 
-// inScope returns the erasures of a scope in the order of Through, beginning at an event.
-func (v *view) inScope(s scope, direction string, at id.Event) iter.Seq[archival.Erasure] {
+// erasuresInScope iterates over the erasures of scope s, ordered by Through, from the given event in the given
+// direction.
+func (v *view) erasuresInScope(s erasureScope, direction string, at id.Event) iter.Seq[archival.Erasure] {
 	return func(yield func(archival.Erasure) bool) {
-		if !v.scopes.mayHave(s) {
+		if !v.scopes.mayContain(s) {
 			return
 		}
-		for _, e := range v.findErasures("erasures_scope WHERE place = ? AND who = ? AND "+direction, hash(s.place), hash(s.who), key(at)) {
-			if (scope{e.Place, e.Who}) == s && !yield(e) {
+		for _, e := range v.findErasures("erasures_scope WHERE place = ? AND who = ? AND "+direction, hashName(s.place), hashName(s.who), eventKey(at)) {
+			if (erasureScope{e.Place, e.Who}) == s && !yield(e) {
 				return
 			}
 		}
 	}
 }
 
-// lastBelow returns the erasure of a scope that ends last before an event, or the zero value.
-func (v *view) lastBelow(s scope, at id.Event) archival.Erasure {
-	for e := range v.inScope(s, below, at) {
+// lastErasureBefore returns the erasure of scope s with the highest Through before the given event, or the zero
+// value.
+func (v *view) lastErasureBefore(s erasureScope, at id.Event) archival.Erasure {
+	for e := range v.erasuresInScope(s, descendingBefore, at) {
 		return e
 	}
 	return archival.Erasure{}
 }
 
-// around returns erasures of a scope that end at through or later. They include all that begin at after or earlier, and
-// else the one that begins first.
+// erasuresNearRange iterates over erasures of scope s that reach at least to the end of the range (after, through].
+// The results include every erasure that spans the whole range. If there is none, they include the erasure that
+// starts earliest.
 //
-// No stored erasure includes another. So if one has a range that contains the range of e, it has a smaller version than
-// e, and it ends before the version of e. That ends the scan.
-func (v *view) around(s scope, after, through id.Event) iter.Seq[archival.Erasure] {
+// The scan can stop early because no stored erasure includes another. If an erasure's range contains the range of
+// another erasure e, it must be older than e, and so it ends before e.Version.
+func (v *view) erasuresNearRange(s erasureScope, after, through id.Event) iter.Seq[archival.Erasure] {
 	return func(yield func(archival.Erasure) bool) {
-		limit := end()
-		for e := range v.inScope(s, upFrom, through) {
+		limit := maxEvent()
+		for e := range v.erasuresInScope(s, ascendingFrom, through) {
 			if e.Through.After(limit) || !yield(e) {
 				return
 			}
@@ -119,58 +125,59 @@ func (v *view) around(s scope, after, through id.Event) iter.Seq[archival.Erasur
 	}
 }
 
-// stretch is a range of ids, of which the erasures of a scope cover all or none.
-type stretch struct {
+// uniformRange is a range of ids that the erasures of one scope cover either completely or not at all.
+type uniformRange struct {
 	after, through id.Event
 	erased         bool
 }
 
-// stretchAt returns a stretch that contains an id.
-func (v *view) stretchAt(s scope, at id.Event) stretch {
-	through := end()
-	for e := range v.around(s, at.Previous(), at) {
+// uniformRangeAt returns a range around the given id in which scope s has erased either all ids or none.
+func (v *view) uniformRangeAt(s erasureScope, at id.Event) uniformRange {
+	through := maxEvent()
+	for e := range v.erasuresNearRange(s, at.Previous(), at) {
 		if at.After(e.After) {
-			return stretch{e.After, e.Through, true}
+			return uniformRange{e.After, e.Through, true}
 		}
 		through = through.Min(e.After)
 	}
-	return stretch{v.lastBelow(s, at).Through, through, false}
+	return uniformRange{v.lastErasureBefore(s, at).Through, through, false}
 }
 
-// lookups caches what a transaction has read of the erasures.
-type lookups struct {
-	stretches map[scope]stretch // the last one of each scope
-	persons   map[id.Identity][]archival.Erasure
+// erasureCache caches the results of erasure lookups within one transaction.
+type erasureCache struct {
+	ranges map[erasureScope]uniformRange // the most recently used range of each scope
+	byUser map[id.Identity][]archival.Erasure
 }
 
-// covers reports whether an id is in the range of an erasure of a scope.
-func (v *view) covers(s scope, at id.Event) bool {
-	if !v.scopes.mayHave(s) {
+// isErased reports whether an erasure of scope s covers the given id.
+func (v *view) isErased(s erasureScope, at id.Event) bool {
+	if !v.scopes.mayContain(s) {
 		return false
 	}
-	last := v.cached.stretches[s]
+	last := v.cached.ranges[s]
 	if !at.After(last.after) || at.After(last.through) {
-		last = v.stretchAt(s, at)
-		put(&v.cached.stretches, s, last)
+		last = v.uniformRangeAt(s, at)
+		setMapEntry(&v.cached.ranges, s, last)
 	}
 	return last.erased
 }
 
-// ofPerson returns the erasures of a person in all places. Each includes the earlier ones, so they do not pile up.
-func (v *view) ofPerson(who id.Identity) []archival.Erasure {
-	if !v.scopes.mayHave(scope{who: who}) {
+// userErasures returns the erasures that apply to a user in all places. Each such erasure includes the earlier ones,
+// so they do not accumulate.
+func (v *view) userErasures(who id.Identity) []archival.Erasure {
+	if !v.scopes.mayContain(erasureScope{who: who}) {
 		return nil
 	}
-	all, known := v.cached.persons[who]
+	all, known := v.cached.byUser[who]
 	if !known {
-		all = slices.Collect(v.inScope(scope{who: who}, upFrom, id.Event{}))
-		put(&v.cached.persons, who, all)
+		all = slices.Collect(v.erasuresInScope(erasureScope{who: who}, ascendingFrom, id.Event{}))
+		setMapEntry(&v.cached.byUser, who, all)
 	}
 	return all
 }
 
-// put sets a key of a map, which may be nil.
-func put[K comparable, V any](m *map[K]V, key K, value V) {
+// setMapEntry sets (*m)[key] to value, allocating the map if it is nil.
+func setMapEntry[K comparable, V any](m *map[K]V, key K, value V) {
 	if *m == nil {
 		*m = map[K]V{}
 	}

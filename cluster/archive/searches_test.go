@@ -17,7 +17,7 @@ import (
 	"moniker/fsm/id"
 )
 
-func TestSearchesLeaveAReaderToHistory(t *testing.T) {
+func TestSearchesLeaveConnectionFreeForHistoryQueries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, err := Open(t.TempDir(), "n1", strings.ToLower, hclog.NewNullLogger())
 		if err != nil {
@@ -56,11 +56,11 @@ func slowSearch(who id.Identity, term string, perRow time.Duration) archival.Que
 	}}
 }
 
-func TestCostlySearchesDoNotMakeAnotherMiss(t *testing.T) {
+func TestExpensiveSearchesDoNotStarveCheapSearch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := open(t, t.TempDir(), 1<<rowBits)
-		d.searches = newScheduler(1)
-		write(t, d, append(chatter(2, 200).Rows, row(1, "lobby", "ann", "zebrafish"))...)
+		d := openTestDB(t, t.TempDir(), 1<<rowBits)
+		d.searches = newSearchScheduler(1)
+		writeRows(t, d, append(generateMessages(2, 200).Rows, newRow(1, "lobby", "ann", "zebrafish"))...)
 		ctx, cancel := context.WithCancel(t.Context())
 		var crowd sync.WaitGroup
 		for i := range 40 {
@@ -76,47 +76,47 @@ func TestCostlySearchesDoNotMakeAnotherMiss(t *testing.T) {
 			})
 		}
 		<-time.After(9 * time.Second)
-		// This takes 100 ms, which is more than an equal share of searchPatience.
+		// This search takes 100 ms, which is more than it would get if all users shared searchTimeout equally.
 		if p, err := d.Select(ctx, slowSearch("ann", "zebrafish", time.Millisecond)); err != nil || len(p.Rows) != 1 {
 			t.Errorf("%+v, %v", p, err)
 		}
 		cancel()
 		crowd.Wait()
-		same(t, "free slots and waiters", []int{d.searches.free, len(d.searches.waiting)}, []int{1, 0})
+		assertEqual(t, "free slots and waiters", []int{d.searches.free, len(d.searches.waiting)}, []int{1, 0})
 	})
 }
 
 func TestInterruptedSearchesFindEachRowOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := open(t, t.TempDir(), 32)
-		d.searches = newScheduler(1)
-		write(t, d, chatter(1, 300).Rows...)
+		d := openTestDB(t, t.TempDir(), 32)
+		d.searches = newSearchScheduler(1)
+		writeRows(t, d, generateMessages(1, 300).Rows...)
 		finishWork(t, d)
 		var all sync.WaitGroup
 		for i := range 4 {
-			q := slowSearch(id.Identity(fmt.Sprint(i)), []string{word(3), "e"}[i/2], 7*time.Millisecond)
+			q := slowSearch(id.Identity(fmt.Sprint(i)), []string{syntheticWord(3), "e"}[i/2], 7*time.Millisecond)
 			q.Forward = i%2 == 0
-			want, _ := selectAll(t, d, matching(q))
+			want, _ := selectAll(t, d, withMatchFunc(q))
 			all.Go(func() {
 				got, _ := selectAll(t, d, q)
-				same(t, "rows", got, want)
+				assertEqual(t, "rows", got, want)
 			})
 		}
 		all.Wait()
 	})
 }
 
-func TestSlowSearchReturnsAShortPageAlsoWhenItIsAlone(t *testing.T) {
+func TestSlowSearchReturnsPartialPageEvenWithoutContention(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		d := open(t, t.TempDir(), 64)
-		write(t, d, chatter(1, 30).Rows...)
+		d := openTestDB(t, t.TempDir(), 64)
+		writeRows(t, d, generateMessages(1, 30).Rows...)
 		page, err := d.Select(t.Context(), archival.Query{Everywhere: true, Limit: 99, Terms: []string{""}, Match: func(*archival.Row) bool {
-			<-time.After(searchPatience / 4)
+			<-time.After(searchTimeout / 4)
 			return true
 		}})
 		must(t, err)
-		same(t, "rows", len(page.Rows), 4)
-		same(t, "next", page.Next, page.Rows[3].ID)
+		assertEqual(t, "rows", len(page.Rows), 4)
+		assertEqual(t, "next", page.Next, page.Rows[3].ID)
 	})
 }

@@ -11,29 +11,29 @@ import (
 	"moniker/fsm/wire"
 )
 
-// state says how well the index of a segment fits its rows. The later ones are worse.
-type state uint8
+// indexState describes how well a segment's index matches its rows. Higher values are worse.
+type indexState uint8
 
 const (
-	exact      state = iota
-	stale            // it also has tokens that are gone, so it can be used but must not outlast a Scrub
-	incomplete       // it lacks tokens, or does not exist
+	indexExact      indexState = iota
+	indexStale                 // the index has obsolete tokens; it is usable, but Scrub must delete it
+	indexIncomplete            // the index is missing tokens or does not exist
 )
 
-// segment is a record of the table segments. An id belongs to the first segment whose through is not before it. The last
-// segment reaches to the end, and never has an index.
+// segment is a record of the segments table. An id belongs to the first segment whose upper bound, through, is at or
+// after the id. The last segment is unbounded and never has an index.
 type segment struct {
-	after, through id.Event // its rows are in this range
-	oldest, newest id.Wall  // likewise
+	after, through id.Event // range of the rows' ids
+	oldest, newest id.Wall  // range of the rows' timestamps
 	rows           int64
-	state          state
-	index          int64 // the number of its index, or 0
-	postings       int64 // in that index, with repeats
-	bucketBits     uint8 // the postings are split by this many first bits of their tokens
+	state          indexState
+	index          int64 // serial number of the segment's search index, or 0 if it has none
+	postings       int64 // number of postings in the index, including duplicates
+	bucketBits     uint8 // number of leading token bits that select a posting's bucket
 }
 
 func newSegment(after, through id.Event) *segment {
-	return &segment{after: after, through: through, oldest: math.MaxInt64, newest: math.MinInt64, state: incomplete}
+	return &segment{after: after, through: through, oldest: math.MaxInt64, newest: math.MinInt64, state: indexIncomplete}
 }
 
 // Code implements wire.Coded.
@@ -49,31 +49,32 @@ func (s *segment) Code(x *wire.Coder) {
 	wire.Byte(x, &s.bucketBits)
 }
 
-// note records that a row was added (1), changed (0) or removed (-1).
-func (s *segment) note(r *archival.Row, rows int64, to state) {
+// recordRowChange updates the segment after r was added (delta 1), changed (0) or removed (-1). The index state
+// becomes newState unless it is already worse.
+func (s *segment) recordRowChange(r *archival.Row, delta int64, newState indexState) {
 	s.after = s.after.Min(r.ID.Previous())
 	s.oldest = min(s.oldest, r.Wall)
 	s.newest = max(s.newest, r.Wall)
-	s.rows, s.state = s.rows+rows, max(s.state, to)
+	s.rows, s.state = s.rows+delta, max(s.state, newState)
 }
 
-// backlog returns how many rows of a segment wait for an index. The last segment counts when it is full.
-func (x *indexer) backlog(s *segment) int64 {
-	if s.state != incomplete || (s.through == end() && s.rows < x.segmentRows) {
+// unindexedRows returns how many rows of s are waiting to be indexed. The last segment counts only once it is full.
+func (x *indexer) unindexedRows(s *segment) int64 {
+	if s.state != indexIncomplete || (s.through == maxEvent() && s.rows < x.segmentRows) {
 		return 0
 	}
 	return s.rows
 }
 
 func writeSegment(c *conn, s *segment) {
-	c.exec("REPLACE INTO segments VALUES (?, ?, ?)", key(s.through), s.state != exact && s.through != end(), c.encode(s))
+	c.exec("REPLACE INTO segments VALUES (?, ?, ?)", eventKey(s.through), s.state != indexExact && s.through != maxEvent(), c.encode(s))
 }
 
 func (v *view) findSegments(limit int, where string, args ...any) (found []*segment) {
-	for r := range v.each("SELECT through, data FROM segments "+where, args...) {
+	for r := range v.queryRows("SELECT through, data FROM segments "+where, args...) {
 		s := new(segment)
 		if v.decode(r.blob(1), s) && s.through != r.event(0) {
-			v.damaged("a segment has the wrong key")
+			v.failDamaged("a segment has the wrong key")
 		}
 		found = append(found, s)
 		if len(found) == limit {
@@ -85,42 +86,42 @@ func (v *view) findSegments(limit int, where string, args ...any) (found []*segm
 
 // segmentAt returns the segment that an event belongs to.
 func (v *view) segmentAt(at id.Event) *segment {
-	found := v.findSegments(1, "WHERE through >= ? ORDER BY through", key(at))
+	found := v.findSegments(1, "WHERE through >= ? ORDER BY through", eventKey(at))
 	if len(found) == 0 || at.After(found[0].through) {
-		v.damaged("a segment is missing")
-		return newSegment(end(), end())
+		v.failDamaged("a segment is missing")
+		return newSegment(maxEvent(), maxEvent())
 	}
 	return found[0]
 }
 
-func (v *view) usable(s *segment) bool {
-	return s.state != incomplete && v.meta.fold == v.fingerprint()
+func (v *view) hasUsableIndex(s *segment) bool {
+	return s.state != indexIncomplete && v.meta.tokenFingerprint == v.fingerprint()
 }
 
-// The parts of an index are records of the table postings. The first maxBuckets are sorted postings, and the others are
-// the ids of the rows. Both are stored as differences, in uvarints.
+// An index is stored as numbered parts in the postings table. The first maxBuckets parts hold sorted postings, and
+// the rest hold row ids. Both are delta-encoded as uvarints.
 const (
 	maxBucketBits = 10
 	maxBuckets    = 1 << maxBucketBits
 	maxParts      = 2 * maxBuckets
-	idsInChunk    = 128
+	idsPerChunk   = 128
 )
 
-// part returns a part of an index. Its checksum includes its number.
-func (v *view) part(s *segment, n int) []byte {
+// readIndexPart returns part n of the index of s. The checksum that it verifies also covers the part's number.
+func (v *view) readIndexPart(s *segment, n int) []byte {
 	at := s.index*maxParts + int64(n)
-	b, ok := unseal(v.seed+uint32(at), v.one("SELECT data FROM postings WHERE n = ?", at).blob(0))
+	b, ok := stripChecksum(v.seed+uint32(at), v.queryRow("SELECT data FROM postings WHERE n = ?", at).blob(0))
 	if !ok {
-		v.fail(&badRecords{indexes: []id.Event{s.through}})
+		v.fail(&corruptRecordsError{indexes: []id.Event{s.through}})
 	}
 	return b
 }
 
-// ids returns the ids of idsInChunk rows of an index.
-func (v *view) ids(s *segment, chunk int) []id.Event {
-	ids := make([]id.Event, 0, idsInChunk)
+// readIDChunk returns one chunk of up to idsPerChunk row ids from the index of s.
+func (v *view) readIDChunk(s *segment, chunk int) []id.Event {
+	ids := make([]id.Event, 0, idsPerChunk)
 	var at id.Event
-	for d := wire.NewDecoder(v.part(s, maxBuckets+chunk)); d.Left() > 0 && d.Err() == nil; {
+	for d := wire.NewDecoder(v.readIndexPart(s, maxBuckets+chunk)); d.Left() > 0 && d.Err() == nil; {
 		at = id.Event{Index: at.Index + id.Index(d.Uint()), Sub: d.Uint32()}
 		ids = append(ids, at)
 	}
@@ -130,7 +131,7 @@ func (v *view) ids(s *segment, chunk int) []id.Event {
 // rowSet has a bit for each row of an index.
 type rowSet [1 << rowBits / 64]uint64
 
-// add adds the rows that have a token.
+// add adds the rows that bucket lists for token t.
 func (rs *rowSet) add(bucket []byte, t token) {
 	for posting := uint64(0); len(bucket) > 0; {
 		step, n := uint64(bucket[0]), 1
@@ -149,17 +150,17 @@ func (rs *rowSet) add(bucket []byte, t token) {
 	}
 }
 
-// candidates returns the numbers of the rows that may meet the clauses, and how many parts it has read. It reorders the
-// clauses, so that the next segment begins with the one that excludes most.
-func (v *view) candidates(s *segment, clauses []clause) (rows []int, lookups int) {
-	const lookupRows = 8 // reading a part is worth as much as excluding this many rows
+// findCandidateRows returns the numbers of the rows in s that may satisfy all clauses, and the number of index parts
+// read. It reorders clauses so that the search of the next segment starts with the most selective clause.
+func (v *view) findCandidateRows(s *segment, clauses []clause) (rows []int, lookups int) {
+	const lookupRows = 8 // reading an index part costs about as much as examining this many rows
 	slices.SortStableFunc(clauses, func(a, b clause) int { return a.rows - b.rows + lookupRows*(len(a.tokens)-len(b.tokens)) })
 	var all rowSet
 	for i, left := 0, math.MaxInt; i < len(clauses) && left > len(clauses[i].tokens)/2; i++ {
 		var has rowSet
 		c := &clauses[i]
 		for _, t := range c.tokens {
-			has.add(v.part(s, int(t>>(tokenBits-s.bucketBits))), t)
+			has.add(v.readIndexPart(s, int(t>>(tokenBits-s.bucketBits))), t)
 		}
 		lookups = lookups + len(c.tokens)
 		left = 0

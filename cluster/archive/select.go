@@ -7,20 +7,20 @@ import (
 	"moniker/fsm/archival"
 )
 
-// searchPatience is the time after which a search returns a shorter page.
-const searchPatience = 2 * time.Second
+// searchTimeout is the time after which a search returns a partial page.
+const searchTimeout = 2 * time.Second
 
 // Select implements cluster.ArchiveStore.
 func (d *DB) Select(ctx context.Context, q archival.Query) (archival.Page, error) {
-	s := &selection{q: q, budget: d.pageWork}
+	s := &pageBuilder{q: q, budget: d.pageWork}
 	var err error
 	step := func(yield func() bool) (more bool) {
-		err = d.read(ctx, func(v *view) { more = s.read(v, yield) })
+		err = d.withReader(ctx, func(v *view) { more = s.read(v, yield) })
 		return more && err == nil
 	}
 	if !q.Searches() {
 		step(nil)
-	} else if ended := d.searches.run(ctx, q.For, searchPatience, step); ended != nil {
+	} else if ended := d.searches.run(ctx, q.For, searchTimeout, step); ended != nil {
 		err = ended
 	}
 	if err != nil {
@@ -29,40 +29,40 @@ func (d *DB) Select(ctx context.Context, q archival.Query) (archival.Page, error
 	return s.page, nil
 }
 
-// selection gathers a page in one or more transactions.
-type selection struct {
+// pageBuilder collects one page of query results over one or more transactions.
+type pageBuilder struct {
 	q      archival.Query
 	budget int
-	walk   *walk // nil before the first transaction
+	walk   *rowWalker // nil before the first transaction
 	page   archival.Page
-	bytes  int // of the page's texts
+	bytes  int // total size of the message texts in the page
 }
 
-// read continues the page, and reports whether yield has interrupted it. yield may be nil.
-func (s *selection) read(v *view, yield func() bool) (more bool) {
-	narrowed := s.q
-	s.page.Floors = v.floors(&narrowed) // each time, because messages may have expired since the last transaction
-	if s.walk == nil {
-		s.walk = &walk{q: &narrowed, after: narrowed.After, through: end(), clauses: clausesOf(&narrowed), budget: s.budget, visit: s.visit}
-		if !s.q.Before.IsZero() {
-			s.walk.through = s.q.Before.Previous()
+// read adds more rows to the page, and reports whether yield interrupted it. yield may be nil.
+func (b *pageBuilder) read(v *view, yield func() bool) (more bool) {
+	narrowed := b.q
+	b.page.Floors = v.applyLowWatermarks(&narrowed) // recomputed because messages may have expired since the last transaction
+	if b.walk == nil {
+		b.walk = &rowWalker{q: &narrowed, after: narrowed.After, through: maxEvent(), clauses: queryClauses(&narrowed), budget: b.budget, visit: b.visit}
+		if !b.q.Before.IsZero() {
+			b.walk.through = b.q.Before.Previous()
 		}
 	}
-	w := s.walk
+	w := b.walk
 	w.view, w.yield = v, yield
-	s.page.Next = w.run()
-	if s.page.Next.IsZero() {
-		s.page.Reach = 0
+	b.page.Next = w.run()
+	if b.page.Next.IsZero() {
+		b.page.Reach = 0
 		return false
 	}
-	s.page.Reach = w.reach
+	b.page.Reach = w.reach
 	return !w.full && w.budget > 0
 }
 
-func (s *selection) visit(r *archival.Row) {
-	if s.walk.stays(r) && s.q.Selects(r) {
-		s.page.Rows = append(s.page.Rows, *r)
-		s.bytes += len(r.Text)
-		s.walk.full = len(s.page.Rows) >= s.q.Limit || (s.q.Bytes > 0 && s.bytes >= s.q.Bytes)
+func (b *pageBuilder) visit(r *archival.Row) {
+	if b.walk.applyErasures(r) && b.q.Selects(r) {
+		b.page.Rows = append(b.page.Rows, *r)
+		b.bytes += len(r.Text)
+		b.walk.full = len(b.page.Rows) >= b.q.Limit || (b.q.Bytes > 0 && b.bytes >= b.q.Bytes)
 	}
 }

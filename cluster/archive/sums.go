@@ -9,16 +9,17 @@ import (
 	"moniker/fsm/wire"
 )
 
-const blockEntries = 256
+const entriesPerBlock = 256
 
-// block is the number of a run of blockEntries entries. A row or an erasure belongs to the block of its version.
+// block is the number of a group of entriesPerBlock consecutive log entries. A row or an erasure belongs to the block
+// that contains its version.
 type block int64
 
-func blockOf(version id.Event) block { return block(version.Index / blockEntries) }
+func blockOf(version id.Event) block { return block(version.Index / entriesPerBlock) }
 
 func (b block) entries() archival.Range {
-	first := id.Index(b) * blockEntries
-	return archival.Range{After: max(first, 1) - 1, Through: first + blockEntries - 1}
+	first := id.Index(b) * entriesPerBlock
+	return archival.Range{After: max(first, 1) - 1, Through: first + entriesPerBlock - 1}
 }
 
 func (b block) overlaps(entries archival.Ranges) bool {
@@ -26,16 +27,16 @@ func (b block) overlaps(entries archival.Ranges) bool {
 	return slices.ContainsFunc(entries, func(r archival.Range) bool { return r.After < own.Through && own.After < r.Through })
 }
 
-// sums adds up the hashes of a set of records. A record's checksum proves its content, and sums prove that no record is
-// missing or has come back.
+// sums holds the summed hashes of a set of records. Whereas a checksum verifies one record's content, sums verify
+// that no record is missing and that no deleted record has reappeared.
 type sums struct {
 	posts     uint64 // rows that were never changed
-	revisions uint64 // other rows
+	revisions uint64 // rows that were changed after posting
 	erasures  uint64
 }
 
 func sumsOfRow(message, version id.Event) sums {
-	h := mix(uint64(message.Index), uint64(message.Sub), uint64(version.Index), uint64(version.Sub))
+	h := hashNumbers(uint64(message.Index), uint64(message.Sub), uint64(version.Index), uint64(version.Sub))
 	if version == message {
 		return sums{posts: h}
 	}
@@ -43,14 +44,14 @@ func sumsOfRow(message, version id.Event) sums {
 }
 
 func sumsOfErasure(e archival.Erasure) sums {
-	return sums{erasures: mix(uint64(e.Version.Index), uint64(e.Version.Sub), uint64(hash(e.Place)), uint64(hash(e.Who)))}
+	return sums{erasures: hashNumbers(uint64(e.Version.Index), uint64(e.Version.Sub), uint64(hashName(e.Place)), uint64(hashName(e.Who)))}
 }
 
-// mix hashes numbers so that the hashes of similar ones do not cancel in a sum.
-func mix(numbers ...uint64) (h uint64) {
+// hashNumbers hashes numbers so that the hashes of similar ones do not cancel in a sum.
+func hashNumbers(numbers ...uint64) (h uint64) {
 	for _, n := range numbers {
-		h = (h + n + 1) * golden
-		h = (h ^ h>>32) * golden
+		h = (h + n + 1) * goldenRatio
+		h = (h ^ h>>32) * goldenRatio
 		h ^= h >> 29
 	}
 	return h
@@ -62,8 +63,8 @@ func (s sums) plus(o sums) sums {
 
 func (s sums) negated() sums { return sums{-s.posts, -s.revisions, -s.erasures} }
 
-// erases reports whether the records may erase or replace text.
-func (s sums) erases() bool { return s.revisions != 0 || s.erasures != 0 }
+// mayRemoveText reports whether the summed records include erasures or revisions, which can erase or replace text.
+func (s sums) mayRemoveText() bool { return s.revisions != 0 || s.erasures != 0 }
 
 func (s *sums) code(x *wire.Coder) {
 	wire.Uint(x, &s.posts)
@@ -79,29 +80,29 @@ type blockSums struct {
 
 // Code implements wire.Coded.
 func (b *blockSums) Code(x *wire.Coder) {
-	codeTag(x, "S")
+	codeRecordTag(x, "S")
 	wire.Int(x, &b.block)
 	b.code(x)
 }
 
-// tally has the sums of blocks, without those that are zero.
-type tally map[block]sums
+// sumsByBlock maps blocks to their sums. Blocks whose sums are zero are omitted.
+type sumsByBlock map[block]sums
 
-func (t tally) add(b block, s sums) {
+func (t sumsByBlock) add(b block, s sums) {
 	t[b] = t[b].plus(s)
 	if t[b] == (sums{}) {
 		delete(t, b)
 	}
 }
 
-func (t tally) total() (all sums) {
+func (t sumsByBlock) total() (all sums) {
 	for _, s := range t {
 		all = all.plus(s)
 	}
 	return all
 }
 
-func (t tally) minus(o tally) tally {
+func (t sumsByBlock) minus(o sumsByBlock) sumsByBlock {
 	rest := maps.Clone(t)
 	for b, s := range o {
 		rest.add(b, s.negated())
@@ -109,37 +110,38 @@ func (t tally) minus(o tally) tally {
 	return rest
 }
 
-func (t tally) blocks() []block { return slices.Sorted(maps.Keys(t)) }
+func (t sumsByBlock) blocks() []block { return slices.Sorted(maps.Keys(t)) }
 
-// storedSums returns the sums that the file has recorded for a run of blocks.
-func (v *view) storedSums(first, last block) tally {
-	all := tally{}
-	for r := range v.each("SELECT n, data FROM sums WHERE n BETWEEN ? AND ?", int64(first), int64(last)) {
+// storedSums returns the sums that the file has recorded for the blocks first to last, inclusive.
+func (v *view) storedSums(first, last block) sumsByBlock {
+	all := sumsByBlock{}
+	for r := range v.queryRows("SELECT n, data FROM sums WHERE n BETWEEN ? AND ?", int64(first), int64(last)) {
 		var b blockSums
 		if v.decode(r.blob(1), &b) && b.block != block(r.int(0)) {
-			v.damaged("a sum has the wrong key")
+			v.failDamaged("a sum has the wrong key")
 		}
 		all.add(b.block, b.sums)
 	}
 	return all
 }
 
-// actualSums adds up the records of a run of blocks, as the indexes by version find them.
-func (v *view) actualSums(first, last block) tally {
+// computeSums computes the sums of the blocks first to last from the stored records, which it finds through the
+// version indexes.
+func (v *view) computeSums(first, last block) sumsByBlock {
 	const rows = `
 		SELECT id, id FROM messages INDEXED BY messages_id WHERE id > ?1 AND id <= ?2 AND version IS NULL UNION ALL
 		SELECT id, version FROM messages INDEXED BY messages_version WHERE version > ?1 AND version <= ?2`
 	const erasures = "SELECT data FROM erasures INDEXED BY erasures_version WHERE version > ?1 AND version <= ?2"
-	after := key(archival.End(first.entries().After))
+	after := eventKey(archival.End(first.entries().After))
 	if first == 0 {
-		after = key(id.Event{})
+		after = eventKey(id.Event{})
 	}
-	through := key(archival.End(last.entries().Through))
-	all := tally{}
-	for r := range v.each(rows, after, through) {
+	through := eventKey(archival.End(last.entries().Through))
+	all := sumsByBlock{}
+	for r := range v.queryRows(rows, after, through) {
 		all.add(blockOf(r.event(1)), sumsOfRow(r.event(0), r.event(1)))
 	}
-	for r := range v.each(erasures, after, through) {
+	for r := range v.queryRows(erasures, after, through) {
 		var e archival.Erasure
 		v.decode(r.blob(0), &e)
 		all.add(blockOf(e.Version), sumsOfErasure(e))
@@ -147,30 +149,30 @@ func (v *view) actualSums(first, last block) tally {
 	return all
 }
 
-const sumsDiffer = "rows or erasures are missing, or old ones have come back"
+const msgSumsDiffer = "rows or erasures are missing, or old ones have come back"
 
-// verifySums reports damage unless a run of blocks has exactly the records that were written.
+// verifySums reports damage unless the blocks first to last contain exactly the records that were written.
 func (v *view) verifySums(first, last block) {
-	if readManifest(v.conn).verified && !maps.Equal(v.storedSums(first, last), v.actualSums(first, last)) {
-		v.damaged(sumsDiffer)
+	if readManifest(v.conn).verified && !maps.Equal(v.storedSums(first, last), v.computeSums(first, last)) {
+		v.failDamaged(msgSumsDiffer)
 	}
 }
 
-// addSums records that a row or an erasure was inserted or, with negated sums, deleted.
-func (c *change) addSums(version id.Event, s sums) {
+// addSums updates the block sums for an inserted row or erasure. For a deletion, the caller passes negated sums.
+func (c *writeTx) addSums(version id.Event, s sums) {
 	c.sums.add(blockOf(version), s)
-	if c.filling {
-		c.manifest.found(blockOf(version), s)
+	if c.backfilling {
+		c.manifest.recordRestored(blockOf(version), s)
 	}
 }
 
-func (c *change) flushSums() {
+func (c *writeTx) flushSums() {
 	for _, b := range c.sums.blocks() {
-		now := blockSums{b, c.storedSums(b, b)[b].plus(c.sums[b])}
-		if now.sums == (sums{}) {
+		updated := blockSums{b, c.storedSums(b, b)[b].plus(c.sums[b])}
+		if updated.sums == (sums{}) {
 			c.exec("DELETE FROM sums WHERE n = ?", int64(b))
 		} else {
-			c.exec("REPLACE INTO sums VALUES (?, ?)", int64(b), c.encode(&now))
+			c.exec("REPLACE INTO sums VALUES (?, ?)", int64(b), c.encode(&updated))
 		}
 	}
 	c.manifest.total = c.manifest.total.plus(c.sums.total())

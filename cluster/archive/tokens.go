@@ -15,39 +15,39 @@ import (
 	"moniker/fsm/room"
 )
 
-// A posting is a token and the number of a row in its segment, in 32 bits.
+// A posting packs a token and a row's number within its segment into 32 bits.
 const (
 	rowBits   = 13
 	tokenBits = 32 - rowBits
 )
 
-// token is the hash of something by which the index finds a row.
+// token is a key of the search index. It is the hash of an n-gram or of a name.
 type token uint32
 
-// The kinds of names that are tokens.
+// These are the kinds of names that nameToken hashes.
 const (
-	ofPlace = iota + 1
-	ofPartner
-	ofAuthor
-	ofNick
-	ofPerson // see people
+	tokenKindPlace = iota + 1
+	tokenKindPartner
+	tokenKindAuthor
+	tokenKindNick
+	tokenKindUser // see involvedUsers
 )
 
-func tokenOf(n uint64) token {
-	n *= golden
-	return token((n ^ n>>32) * golden >> (64 - tokenBits))
+func hashToken(n uint64) token {
+	n *= goldenRatio
+	return token((n ^ n>>32) * goldenRatio >> (64 - tokenBits))
 }
 
 func nameToken[S ~string](kind uint64, name S) token {
-	return tokenOf(1<<63 | kind<<48 | uint64(hash(name)))
+	return hashToken(1<<63 | kind<<48 | uint64(hashName(name)))
 }
 
-// appendGrams appends a token for each three characters in a row that have no space. With pairs, it also appends two for
-// each two such characters of which one is a syllable. A single one would equal a frequent token for some pairs, and a
-// search for them would be slow.
-func appendGrams(tokens []token, text string, pairs bool) []token {
+// appendNGrams appends a token for each trigram of text that contains no space. If bigrams is true, it also appends
+// two tokens for each bigram that has a CJK character and no space. With only one token, some bigrams would collide
+// with a frequent token, and searches for them would be slow.
+func appendNGrams(tokens []token, text string, bigrams bool) []token {
 	const runeBits = 21
-	const noRune = 1<<runeBits - 1 // precedes a pair, so that it differs from all trigrams
+	const noRune = 1<<runeBits - 1 // pads a bigram so that it differs from all trigrams
 	var window uint64
 	var previous rune
 	n := 0
@@ -57,42 +57,44 @@ func appendGrams(tokens []token, text string, pairs bool) []token {
 			n = 0
 		}
 		if n >= 3 {
-			tokens = append(tokens, tokenOf(window))
+			tokens = append(tokens, hashToken(window))
 		}
-		if pairs && n >= 2 && (isSyllable(previous) || isSyllable(r)) {
+		if bigrams && n >= 2 && (isCJK(previous) || isCJK(r)) {
 			pair := window | noRune<<(2*runeBits)
-			tokens = append(tokens, tokenOf(pair), tokenOf(pair|1<<63))
+			tokens = append(tokens, hashToken(pair), hashToken(pair|1<<63))
 		}
 		previous = r
 	}
 	return tokens
 }
 
-// isSyllable reports whether a character is of Chinese, Japanese or Korean, in which many words have only two.
-func isSyllable(r rune) bool {
+// isCJK reports whether r is a Chinese, Japanese or Korean character. Many words in these languages have only two
+// characters.
+func isCJK(r rune) bool {
 	return r >= '々' && unicode.In(r, unicode.Han, unicode.Hangul, unicode.Hiragana, unicode.Katakana)
 }
 
-// indexer has the settings of the search index, and the filter of erasures. All connections share it.
+// indexer holds the search index settings and the Bloom filter of erasure scopes. All connections share it.
 type indexer struct {
-	fold        func(string) string
-	fingerprint func() uint32 // changes with the tokens that rows get
-	segmentRows int64
-	stepWork    int
-	pause       time.Duration // between the beginnings of two rounds of indexing
-	scopes      scopeFilter
+	fold          func(string) string
+	fingerprint   func() uint32 // changes whenever the tokenization rules change
+	segmentRows   int64
+	stepWork      int
+	roundInterval time.Duration // min time between the starts of two indexing rounds
+	scopes        scopeFilter
 }
 
 func newIndexer(fold func(string) string) *indexer {
-	x := &indexer{fold: fold, segmentRows: 1 << rowBits, stepWork: stepWork, pause: 5 * time.Second}
-	x.fingerprint = sync.OnceValue(x.sampleChecksum)
+	x := &indexer{fold: fold, segmentRows: 1 << rowBits, stepWork: stepWork, roundInterval: 5 * time.Second}
+	x.fingerprint = sync.OnceValue(x.computeFingerprint)
 	return x
 }
 
-// sampleChecksum returns a checksum of the tokens of some rows, which stand for the rules of folding and of the index.
-// Folding all characters would take long, so the versions of Unicode stand for its tables.
-func (x *indexer) sampleChecksum() uint32 {
-	const alphabetsEnd = 0x3100 // the sample has each character before it
+// computeFingerprint returns a checksum of the tokens of some sample rows, which exercise the folding and
+// tokenization rules. Folding every character would be slow, so the checksum includes the Unicode versions to detect
+// changes in the tables.
+func (x *indexer) computeFingerprint() uint32 {
+	const alphabetsEnd = 0x3100 // the sample includes every character below this code point
 	var characters []rune
 	for r := ' '; r < 0x30000; r += 1 + r/alphabetsEnd*50 {
 		characters = append(characters, r)
@@ -112,46 +114,47 @@ func (x *indexer) sampleChecksum() uint32 {
 
 // appendTokens appends the tokens of a row.
 func (x *indexer) appendTokens(tokens []token, r *archival.Row) []token {
-	tokens = append(tokens, nameToken(ofPlace, r.Place), nameToken(ofAuthor, r.From), nameToken(ofNick, x.fold(r.Nick)))
+	tokens = append(tokens, nameToken(tokenKindPlace, r.Place), nameToken(tokenKindAuthor, r.From), nameToken(tokenKindNick, x.fold(r.Nick)))
 	if one, other, private := room.Partners(r.Place); private {
-		tokens = append(tokens, nameToken(ofPartner, one), nameToken(ofPartner, other))
+		tokens = append(tokens, nameToken(tokenKindPartner, one), nameToken(tokenKindPartner, other))
 	}
-	for _, who := range people(r) {
-		tokens = append(tokens, nameToken(ofPerson, who))
+	for _, who := range involvedUsers(r) {
+		tokens = append(tokens, nameToken(tokenKindUser, who))
 	}
-	return appendGrams(tokens, x.fold(r.Sentence()), true)
+	return appendNGrams(tokens, x.fold(r.Sentence()), true)
 }
 
-// effect returns what becomes of an index when one of its rows is replaced.
-func (x *indexer) effect(old, r *archival.Row) state {
-	had, has := x.appendTokens(nil, old), x.appendTokens(nil, r)
-	slices.Sort(had)
-	slices.Sort(has)
-	had, has = slices.Compact(had), slices.Compact(has)
-	if slices.Equal(had, has) {
-		return exact
+// indexStateAfterReplace returns the state of an up-to-date index after the row old is replaced with r.
+func (x *indexer) indexStateAfterReplace(old, r *archival.Row) indexState {
+	oldTokens, newTokens := x.appendTokens(nil, old), x.appendTokens(nil, r)
+	slices.Sort(oldTokens)
+	slices.Sort(newTokens)
+	oldTokens, newTokens = slices.Compact(oldTokens), slices.Compact(newTokens)
+	if slices.Equal(oldTokens, newTokens) {
+		return indexExact
 	}
-	for _, t := range has {
-		if _, found := slices.BinarySearch(had, t); !found {
-			return incomplete
+	for _, t := range newTokens {
+		if _, found := slices.BinarySearch(oldTokens, t); !found {
+			return indexIncomplete
 		}
 	}
-	return stale
+	return indexStale
 }
 
-// clause is tokens of which a row must have one.
+// clause is a set of tokens. A row satisfies the clause if it has at least one of them.
 type clause struct {
 	tokens []token
-	rows   int // how many had one in the segment that was searched last
+	rows   int // number of matching rows in the most recently searched segment
 }
 
-// clausesOf returns the clauses of a query, or none if it has only places, which have their own indexes.
-func clausesOf(q *archival.Query) (clauses []clause) {
+// queryClauses returns the search index clauses for q. It returns none if q filters only by place, because SQLite's
+// indexes cover places.
+func queryClauses(q *archival.Query) (clauses []clause) {
 	const maxGrams = 64
 	var grams, authors, places []token
 	for _, term := range q.Terms {
-		if utf8.ValidString(term) { // other bytes may match parts of characters
-			grams = appendGrams(grams, term, utf8.RuneCountInString(term) == 2) // a trigram implies its pairs
+		if utf8.ValidString(term) { // invalid UTF-8 may match part of a character
+			grams = appendNGrams(grams, term, utf8.RuneCountInString(term) == 2) // trigrams make bigrams redundant for longer terms
 		}
 	}
 	slices.Sort(grams)
@@ -160,10 +163,10 @@ func clausesOf(q *archival.Query) (clauses []clause) {
 		clauses = append(clauses, clause{tokens: []token{t}})
 	}
 	for _, who := range q.Authors {
-		authors = append(authors, nameToken(ofAuthor, who))
+		authors = append(authors, nameToken(tokenKindAuthor, who))
 	}
 	for _, name := range q.Names {
-		authors = append(authors, nameToken(ofNick, name))
+		authors = append(authors, nameToken(tokenKindNick, name))
 	}
 	if len(authors) > 0 {
 		clauses = append(clauses, clause{tokens: authors})
@@ -172,10 +175,10 @@ func clausesOf(q *archival.Query) (clauses []clause) {
 		return clauses
 	}
 	for _, s := range q.Spans {
-		places = append(places, nameToken(ofPlace, s.Place))
+		places = append(places, nameToken(tokenKindPlace, s.Place))
 	}
 	if q.Partner != "" {
-		places = append(places, nameToken(ofPartner, q.Partner))
+		places = append(places, nameToken(tokenKindPartner, q.Partner))
 	}
 	return append(clauses, clause{tokens: places})
 }

@@ -11,12 +11,13 @@ import (
 	"moniker/fsm/archival"
 )
 
-// listed returns how many rows the stored indexes have for a term, including the indexes that searches do not use.
-func listed(t tester, d *DB, term string) (found int) {
-	must(t, d.read(t.Context(), func(v *view) {
+// countIndexedRows returns how many rows the stored indexes list for term, including stale indexes that searches do
+// not use.
+func countIndexedRows(t testingT, d *DB, term string) (found int) {
+	must(t, d.withReader(t.Context(), func(v *view) {
 		for _, s := range v.findSegments(-1, "") {
 			if s.index != 0 {
-				rows, _ := v.candidates(s, clausesOf(&archival.Query{Everywhere: true, Terms: []string{term}}))
+				rows, _ := v.findCandidateRows(s, queryClauses(&archival.Query{Everywhere: true, Terms: []string{term}}))
 				found += len(rows)
 			}
 		}
@@ -24,31 +25,32 @@ func listed(t tester, d *DB, term string) (found int) {
 	return found
 }
 
-// openIndexed returns an archive whose index has one row with a text, among others.
-func openIndexed(t tester, dir, text string) (*DB, archival.Row) {
-	d, r := open(t, dir, 8), row(1, "lobby", "ann", text)
-	write(t, d, r)
-	write(t, d, chatter(2, 30).Rows...)
+// openIndexed returns an indexed archive that contains filler rows and one row with the given text. It also returns
+// that row.
+func openIndexed(t testingT, dir, text string) (*DB, archival.Row) {
+	d, r := openTestDB(t, dir, 8), newRow(1, "lobby", "ann", text)
+	writeRows(t, d, r)
+	writeRows(t, d, generateMessages(2, 30).Rows...)
 	finishWork(t, d)
 	return d, r
 }
 
-func TestIndexHasWordsOfTwoSyllables(t *testing.T) {
+func TestIndexContainsTwoCharacterCJKWords(t *testing.T) {
 	t.Parallel()
 	d, r := openIndexed(t, t.TempDir(), "会议在3号楼 带U盘 𠮷田 ねこのキー 회의는")
 	words := strings.Fields("会议 3号 号楼 u盘 𠮷田 ねこ キー 회의")
 	for _, word := range words {
-		same(t, word, listed(t, d, word), 1)
+		assertEqual(t, word, countIndexedRows(t, d, word), 1)
 	}
-	same(t, "a pair across a space", listed(t, d, "楼带"), 0)
-	write(t, d, edited(r, 50, ""))
+	assertEqual(t, "a pair across a space", countIndexedRows(t, d, "楼带"), 0)
+	writeRows(t, d, editedRow(r, 50, ""))
 	must(t, d.Scrub(t.Context()))
 	for _, word := range words {
-		same(t, word+" after its deletion", listed(t, d, word), 0)
+		assertEqual(t, word+" after its deletion", countIndexedRows(t, d, word), 0)
 	}
 }
 
-func TestFingerprintChangesWithEachKindOfRule(t *testing.T) {
+func TestFingerprintChangesWithFoldingRules(t *testing.T) {
 	t.Parallel()
 	plain := newIndexer(strings.Clone).fingerprint()
 	for _, dropped := range []string{"ß", "’", "\u0640", "**", ":tada:", "```", "](", "\n"} {
@@ -58,7 +60,7 @@ func TestFingerprintChangesWithEachKindOfRule(t *testing.T) {
 	}
 }
 
-func TestScrubRemovesTokensOfOtherRules(t *testing.T) {
+func TestScrubRemovesTokensFromOldFoldingRules(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	d, r := openIndexed(t, dir, "maße")
@@ -66,45 +68,45 @@ func TestScrubRemovesTokensOfOtherRules(t *testing.T) {
 	d, err := Open(dir, "cluster/node", strings.NewReplacer("ß", "ss").Replace, hclog.NewNullLogger())
 	must(t, err)
 	defer d.Close()
-	same(t, "before the edit", listed(t, d, "maße"), 1)
-	write(t, d, edited(r, 50, "masse")) // the same tokens by the new rules
+	assertEqual(t, "before the edit", countIndexedRows(t, d, "maße"), 1)
+	writeRows(t, d, editedRow(r, 50, "masse")) // both texts have the same tokens under the new rules
 	must(t, d.Scrub(t.Context()))
-	same(t, "after the edit", listed(t, d, "maße"), 0)
+	assertEqual(t, "after the edit", countIndexedRows(t, d, "maße"), 0)
 }
 
 func TestIndexIsNotTrustedAfterRelease030HasWritten(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	d, r := openIndexed(t, dir, "会议")
-	r.Text = "取消" // neither text has a trigram, so that release does not mark the segment
+	r.Text = "取消" // neither text has a trigram, so release 0.3.0 would not mark the segment as stale
 	must(t, d.Close())
 	c, err := connect(d.path, d.seed)
 	must(t, err)
 	m := readMeta(c)
 	m.coverage.Through++
-	c.exec("UPDATE messages SET data = ? WHERE id = ?", c.encode(&r), key(r.ID))
+	c.exec("UPDATE messages SET data = ? WHERE id = ?", c.encode(&r), eventKey(r.ID))
 	c.exec("REPLACE INTO meta VALUES (1, ?)", c.encode(&m))
-	must(t, c.done())
+	must(t, c.takeErr())
 	must(t, c.close())
-	rows, _ := selectAll(t, open(t, dir, 8), matching(archival.Query{Everywhere: true, Limit: 9, Terms: []string{r.Text}}))
-	same(t, "found", len(rows), 1)
+	rows, _ := selectAll(t, openTestDB(t, dir, 8), withMatchFunc(archival.Query{Everywhere: true, Limit: 9, Terms: []string{r.Text}}))
+	assertEqual(t, "found", len(rows), 1)
 }
 
-func TestPairIsNotTakenForAFrequentToken(t *testing.T) {
+func TestBigramCollidingWithFrequentTokenDoesNotMatch(t *testing.T) {
 	t.Parallel()
 	d, r := openIndexed(t, t.TempDir(), "hello")
 	pair := "一一"
-	for n, place := rune(0), nameToken(ofPlace, r.Place); appendGrams(nil, pair, true)[0] != place; n++ {
+	for n, place := rune(0), nameToken(tokenKindPlace, r.Place); appendNGrams(nil, pair, true)[0] != place; n++ {
 		pair = string([]rune{'一' + n/4096, '一' + n%4096})
 	}
-	same(t, pair, listed(t, d, pair), 0)
+	assertEqual(t, pair, countIndexedRows(t, d, pair), 0)
 }
 
-func TestSlowTextsShortenAStepOfIndexing(t *testing.T) {
+func TestIndexingStepIsTimeLimitedWhenFoldingIsSlow(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		d := open(t, t.TempDir(), 64)
-		write(t, d, chatter(1, 200).Rows...)
+		d := openTestDB(t, t.TempDir(), 64)
+		writeRows(t, d, generateMessages(1, 200).Rows...)
 		d.indexer.fold = func(text string) string {
 			<-time.After(10 * time.Millisecond)
 			return strings.ToLower(text)
@@ -117,6 +119,6 @@ func TestSlowTextsShortenAStepOfIndexing(t *testing.T) {
 				t.Fatalf("writes had to wait for %v", took)
 			}
 		}
-		same(t, "unindexed", d.Size().Unindexed, 0)
+		assertEqual(t, "unindexed", d.Size().Unindexed, 0)
 	})
 }

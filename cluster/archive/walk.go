@@ -8,50 +8,53 @@ import (
 	"moniker/fsm/id"
 )
 
-// Work is counted and not timed, so that pages do not depend on the load. Scanning a short row costs 1.
+// Work is measured in cost units rather than time, so that page boundaries do not depend on system load. Scanning a
+// short row costs 1 unit.
 const (
-	pageWork   = 10_000 // about 50 ms
-	stepWork   = 2_000  // of one call of Work
-	changeCost = 4      // of purging a row
-	lookupCost = 2      // of a statement
-	rowBytes   = 256    // a row costs 1 more for each of these
+	pageWork         = 10_000 // budget for one page, about 50 ms
+	stepWork         = 2_000  // budget for one call of Work
+	purgeCost        = 4      // cost of purging one row
+	lookupCost       = 2      // cost of one SQL statement
+	bytesPerCostUnit = 256    // a row costs one extra unit per this many bytes of text
 )
 
-// walk visits the stored rows that a query may select, in its order, until the budget is spent.
-type walk struct {
+// rowWalker visits the stored rows that may match a query, in the query's order, until its work budget is spent.
+type rowWalker struct {
 	*view
 	q              *archival.Query
-	after, through id.Event // what is left
-	clauses        []clause // what the index must have for a row
+	after, through id.Event // the range of ids that remains to be visited
+	clauses        []clause // search index clauses that a row must satisfy
 	budget         int
 	visit          func(*archival.Row)
 	full           bool        // set by visit to end the walk
-	yield          func() bool // if set, reports that run should return early; another run continues the walk
+	yield          func() bool // optional; returning true pauses the walk until run is called again
 
-	probed bool // the scan that precedes the use of the index is done
-	moved  bool
-	reach  id.Wall
+	probed     bool // the short scan that is tried before the index has been done
+	progressed bool
+	reach      id.Wall
 }
 
-// run returns the position from which the next page continues, or zero if nothing is left.
-func (w *walk) run() (next id.Event) {
-	w.moved = false
+// run visits rows until the walk is finished or must stop. It returns the position where the next page starts, or
+// zero if no rows remain.
+func (w *rowWalker) run() (next id.Event) {
+	w.progressed = false
 	switch {
 	case len(w.q.IDs) > 0:
-		w.lookUp()
+		w.visitRequestedIDs()
 	case len(w.clauses) == 0 && w.q.Since == 0 && w.q.Until == 0:
 		w.scan(w.after, w.through, false)
 	default:
 		if len(w.clauses) > 0 && !w.q.Everywhere && !w.probed {
-			// The rows of quiet places are spread over many segments, so a scan finds them sooner than the index does.
+			// The rows of low-traffic places are spread over many segments, so a scan finds them faster than the
+			// index does.
 			rest := w.budget - w.budget/8
 			w.budget -= rest
 			w.scan(w.after, w.through, false)
 			w.budget += rest
 			w.probed = true
 		}
-		for w.through.After(w.after) && !w.spent() {
-			w.passSegments()
+		for w.through.After(w.after) && !w.shouldStop() {
+			w.walkSegments()
 		}
 	}
 	switch {
@@ -65,18 +68,18 @@ func (w *walk) run() (next id.Event) {
 	return id.Event{Index: w.through.Index, Sub: w.through.Sub + 1}
 }
 
-// spent reports whether the walk must end. It always makes progress first.
-func (w *walk) spent() bool {
+// shouldStop reports whether the walk must stop. The budget and yield stop it only after it has made some progress.
+func (w *rowWalker) shouldStop() bool {
 	if w.err != nil || w.full {
 		return true
 	}
-	return w.moved && (w.budget <= 0 || (w.yield != nil && w.yield()))
+	return w.progressed && (w.budget <= 0 || (w.yield != nil && w.yield()))
 }
 
-func (w *walk) left(at id.Event) bool { return at.After(w.after) && !at.After(w.through) }
+func (w *rowWalker) isRemaining(at id.Event) bool { return at.After(w.after) && !at.After(w.through) }
 
-// pass records that the walk is done with a range, and with all that comes before it in the query's order.
-func (w *walk) pass(after, through id.Event) {
+// advancePast marks the range (after, through] as visited, along with everything before it in the query's order.
+func (w *rowWalker) advancePast(after, through id.Event) {
 	if w.q.Forward {
 		w.after = w.after.Max(through)
 	} else {
@@ -84,92 +87,93 @@ func (w *walk) pass(after, through id.Event) {
 	}
 }
 
-func (w *walk) look(r *archival.Row) {
-	w.budget -= 1 + len(r.Text)/rowBytes
-	w.pass(r.ID.Previous(), r.ID)
-	w.moved, w.reach = true, r.Wall
+func (w *rowWalker) visitRow(r *archival.Row) {
+	w.budget -= 1 + len(r.Text)/bytesPerCostUnit
+	w.advancePast(r.ID.Previous(), r.ID)
+	w.progressed, w.reach = true, r.Wall
 	w.visit(r)
 }
 
-// lookUp visits the rows that the query names by their ids.
-func (w *walk) lookUp() {
+// visitRequestedIDs visits the rows listed in the query's IDs.
+func (w *rowWalker) visitRequestedIDs() {
 	ids := slices.All(w.q.IDs)
 	if !w.q.Forward {
 		ids = slices.Backward(w.q.IDs)
 	}
 	for _, at := range ids {
-		if !w.fetch(at) {
+		if !w.visitByID(at) {
 			return
 		}
 	}
-	w.pass(id.Event{}, end())
+	w.advancePast(id.Event{}, maxEvent())
 }
 
-// fetch visits one row, if it is stored and not passed yet. It reports false if the walk must end first.
-func (w *walk) fetch(at id.Event) bool {
-	if !w.left(at) {
+// visitByID visits the row with the given id, if it exists and is in the remaining range. It returns false if the
+// walk must stop first.
+func (w *rowWalker) visitByID(at id.Event) bool {
+	if !w.isRemaining(at) {
 		return true
 	}
-	if w.spent() {
+	if w.shouldStop() {
 		return false
 	}
 	w.budget -= lookupCost
-	if r, found := w.row(at); found {
-		w.look(&r)
+	if r, found := w.readRow(at); found {
+		w.visitRow(&r)
 	}
 	return true
 }
 
-// The ways to pass a segment.
+// These are the strategies for processing a segment.
 const (
-	skipping = iota
-	searching
-	scanning
-	sifting // a scan in which SQLite leaves out the rows of other times, which is faster but cannot be interrupted
+	strategySkip = iota
+	strategyIndex
+	strategyScan
+	strategyTimeFilteredScan // SQLite filters the rows by time, which is faster but cannot be interrupted
 )
 
-func (w *walk) way(s *segment) int {
-	first, last := walls(w.q)
+func (w *rowWalker) chooseStrategy(s *segment) int {
+	first, last := queryTimeRange(w.q)
 	switch {
 	case s.rows == 0 || s.newest < first || s.oldest > last:
-		return skipping
-	case len(w.clauses) > 0 && w.usable(s):
-		return searching
+		return strategySkip
+	case len(w.clauses) > 0 && w.hasUsableIndex(s):
+		return strategyIndex
 	case (s.oldest < first || s.newest > last) && s.rows <= 2*w.segmentRows:
-		return sifting
+		return strategyTimeFilteredScan
 	}
-	return scanning
+	return strategyScan
 }
 
-// passSegments skips, searches or scans the next segments.
-func (w *walk) passSegments() {
+// walkSegments skips, searches or scans the next segments.
+func (w *rowWalker) walkSegments() {
 	const batch = 64
 	var segments []*segment
 	if w.q.Forward {
-		segments = w.findSegments(batch, "WHERE through > ? ORDER BY through", key(w.after))
+		segments = w.findSegments(batch, "WHERE through > ? ORDER BY through", eventKey(w.after))
 	} else {
-		segments = w.findSegments(batch, "WHERE through <= ? ORDER BY through DESC", key(w.segmentAt(w.through).through))
+		segments = w.findSegments(batch, "WHERE through <= ? ORDER BY through DESC", eventKey(w.segmentAt(w.through).through))
 	}
 	for i := 0; i < len(segments) && w.through.After(w.after); i++ {
-		if w.spent() {
+		if w.shouldStop() {
 			return
 		}
-		s, way := segments[i], w.way(segments[i])
+		s, strategy := segments[i], w.chooseStrategy(segments[i])
 		after, through := s.after, s.through
-		for ; way == scanning && i+1 < len(segments) && w.way(segments[i+1]) == scanning; i++ {
+		for ; strategy == strategyScan && i+1 < len(segments) && w.chooseStrategy(segments[i+1]) == strategyScan; i++ {
 			s = segments[i+1]
 			after, through = after.Min(s.after), through.Max(s.through)
 		}
-		before, was := w.after, w.through
-		if (way == searching && !w.search(s)) || (way >= scanning && !w.scan(after, through, way == sifting)) {
+		oldAfter, oldThrough := w.after, w.through
+		if (strategy == strategyIndex && !w.searchSegment(s)) || (strategy >= strategyScan && !w.scan(after, through, strategy == strategyTimeFilteredScan)) {
 			return
 		}
-		if way == sifting {
+		if strategy == strategyTimeFilteredScan {
 			w.budget -= int(s.rows / 8)
 		}
-		w.pass(after, through)
-		if s.rows > 0 && (w.after != before || w.through != was) {
-			w.moved, w.reach = true, s.oldest
+		w.advancePast(after, through)
+		if s.rows > 0 && (w.after != oldAfter || w.through != oldThrough) {
+			w.progressed, w.reach = true, s.oldest
 			if w.q.Forward {
 				w.reach = s.newest
 			}
@@ -177,59 +181,59 @@ func (w *walk) passSegments() {
 	}
 	w.budget -= batch / 2
 	if len(segments) < batch {
-		w.pass(id.Event{}, end())
+		w.advancePast(id.Event{}, maxEvent())
 	}
 }
 
-// search visits the rows of a segment that its index names. It reports whether it has seen them all.
-func (w *walk) search(s *segment) bool {
+// searchSegment visits the rows of s that its index lists as candidates. It reports whether it visited all of them.
+func (w *rowWalker) searchSegment(s *segment) bool {
 	if !s.through.After(w.after) || !w.through.After(s.after) {
 		return true
 	}
-	found, lookups := w.candidates(s, w.clauses)
+	found, lookups := w.findCandidateRows(s, w.clauses)
 	w.budget -= lookups * lookupCost
 	if !w.q.Forward {
 		slices.Reverse(found)
 	}
 	var ids []id.Event
 	for i, n := range found {
-		if i == 0 || n/idsInChunk != found[i-1]/idsInChunk {
-			ids, w.budget = w.ids(s, n/idsInChunk), w.budget-lookupCost
+		if i == 0 || n/idsPerChunk != found[i-1]/idsPerChunk {
+			ids, w.budget = w.readIDChunk(s, n/idsPerChunk), w.budget-lookupCost
 		}
-		if n%idsInChunk >= len(ids) {
-			w.damaged("the search index names a row that it does not list")
+		if n%idsPerChunk >= len(ids) {
+			w.failDamaged("the search index names a row that it does not list")
 			return false
 		}
-		if !w.fetch(ids[n%idsInChunk]) {
+		if !w.visitByID(ids[n%idsPerChunk]) {
 			return false
 		}
 	}
 	return true
 }
 
-// cursor reads one range of an index, in batches that grow.
+// cursor reads one range of a SQLite index, in batches of increasing size.
 type cursor struct {
 	query          string
 	hash           int64
 	after, through id.Event
 	batch          int
-	entries        []entry
+	entries        []cursorEntry
 }
 
-// entry is a row that is not decoded yet. It has no data if its time is outside the query.
-type entry struct {
+// cursorEntry is a row that has not been decoded yet. Its data is nil if the row is outside the query's time range.
+type cursorEntry struct {
 	id   id.Event
 	wall id.Wall
 	data []byte
 }
 
-// cursors returns cursors that together have the rows of the query's places in a range.
-func (w *walk) cursors(after, through id.Event, sift bool) (all []*cursor) {
+// newCursors returns cursors that together yield the rows of the query's places in the range (after, through].
+func (w *rowWalker) newCursors(after, through id.Event, filterByTime bool) (all []*cursor) {
 	order := " ORDER BY id DESC"
 	if w.q.Forward {
 		order = " ORDER BY id"
 	}
-	if sift {
+	if filterByTime {
 		order = " AND wall BETWEEN ?1 AND ?2" + order
 	}
 	query := func(index string) string {
@@ -241,28 +245,28 @@ func (w *walk) cursors(after, through id.Event, sift bool) (all []*cursor) {
 	}
 	byPlace := query("place WHERE place = ?3")
 	for _, s := range w.q.Spans {
-		all = append(all, &cursor{query: byPlace, hash: hash(s.Place), after: after.Max(s.After), through: through})
+		all = append(all, &cursor{query: byPlace, hash: hashName(s.Place), after: after.Max(s.After), through: through})
 	}
 	if who := w.q.Partner; who != "" {
-		all = append(all, &cursor{query: query("one WHERE one = ?3"), hash: hash(who), after: after, through: through},
-			&cursor{query: query("other WHERE other = ?3"), hash: hash(who), after: after, through: through})
+		all = append(all, &cursor{query: query("one WHERE one = ?3"), hash: hashName(who), after: after, through: through},
+			&cursor{query: query("other WHERE other = ?3"), hash: hashName(who), after: after, through: through})
 	}
 	return all
 }
 
-// fill reads the next entries of a cursor, and reports whether there are any.
-func (w *walk) fill(c *cursor) bool {
+// refillCursor reads the next entries of a cursor, and reports whether there are any.
+func (w *rowWalker) refillCursor(c *cursor) bool {
 	if !c.through.After(c.after) {
 		return false
 	}
-	since, last := walls(w.q)
+	since, last := queryTimeRange(w.q)
 	c.batch, w.budget = min(2*c.batch+2, 512), w.budget-lookupCost
-	c.entries = make([]entry, 0, c.batch)
+	c.entries = make([]cursorEntry, 0, c.batch)
 	bytes := 0
-	for r := range w.each(c.query, int64(since), int64(last), c.hash, key(c.after), key(c.through)) {
-		e := entry{r.event(0), id.Wall(r.int(1)), r.blob(2)}
+	for r := range w.queryRows(c.query, int64(since), int64(last), c.hash, eventKey(c.after), eventKey(c.through)) {
+		e := cursorEntry{r.event(0), id.Wall(r.int(1)), r.blob(2)}
 		if !e.id.After(c.after) || e.id.After(c.through) || (e.data == nil && r.int(2) != 1) {
-			w.damaged("an index is out of order")
+			w.failDamaged("an index is out of order")
 			return false
 		}
 		if w.q.Forward {
@@ -279,8 +283,8 @@ func (w *walk) fill(c *cursor) bool {
 	return len(c.entries) > 0
 }
 
-// walls returns the first and the last time that a query selects.
-func walls(q *archival.Query) (first, last id.Wall) {
+// queryTimeRange returns the inclusive time range that q selects.
+func queryTimeRange(q *archival.Query) (first, last id.Wall) {
 	first, last = math.MinInt64, math.MaxInt64
 	if q.Since != 0 {
 		first = q.Since
@@ -291,26 +295,27 @@ func walls(q *archival.Query) (first, last id.Wall) {
 	return first, last
 }
 
-// scan visits the rows of the query's places in a range. It reports whether it has seen them all.
-func (w *walk) scan(after, through id.Event, sift bool) bool {
+// scan visits the rows of the query's places in the range (after, through]. It reports whether it visited all of
+// them.
+func (w *rowWalker) scan(after, through id.Event, filterByTime bool) bool {
 	order := func(a, b *cursor) int {
 		if w.q.Forward {
 			return a.entries[0].id.Compare(b.entries[0].id)
 		}
 		return b.entries[0].id.Compare(a.entries[0].id)
 	}
-	open := slices.DeleteFunc(w.cursors(after.Max(w.after), through.Min(w.through), sift), func(c *cursor) bool { return !w.fill(c) })
+	open := slices.DeleteFunc(w.newCursors(after.Max(w.after), through.Min(w.through), filterByTime), func(c *cursor) bool { return !w.refillCursor(c) })
 	slices.SortFunc(open, order)
 	var r archival.Row
 	for skipped := 0; len(open) > 0; {
 		c := open[0]
 		switch e := c.entries[0]; {
-		case !w.left(e.id): // two cursors have it
-		case w.spent():
+		case !w.isRemaining(e.id): // already visited through another cursor
+		case w.shouldStop():
 			return false
 		case e.data == nil:
-			w.pass(e.id.Previous(), e.id)
-			w.moved = true
+			w.advancePast(e.id.Previous(), e.id)
+			w.progressed = true
 			w.reach = e.wall
 			skipped = skipped + 1
 			if skipped%4 == 0 {
@@ -319,11 +324,11 @@ func (w *walk) scan(after, through id.Event, sift bool) bool {
 		default:
 			r = archival.Row{}
 			if w.decodeRow(e.data, e.id, &r) {
-				w.look(&r)
+				w.visitRow(&r)
 			}
 		}
 		c.entries = c.entries[1:]
-		if len(c.entries) == 0 && !w.fill(c) {
+		if len(c.entries) == 0 && !w.refillCursor(c) {
 			open = open[1:]
 		} else {
 			at, _ := slices.BinarySearchFunc(open[1:], c, order)
@@ -331,6 +336,6 @@ func (w *walk) scan(after, through id.Event, sift bool) bool {
 			open[at] = c
 		}
 	}
-	w.pass(after, through)
+	w.advancePast(after, through)
 	return w.err == nil
 }

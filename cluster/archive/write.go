@@ -9,32 +9,32 @@ import (
 	"moniker/fsm/wire"
 )
 
-// change is a writing transaction. It gathers the changes of counters, and writes them at its end.
-type change struct {
+// writeTx is a write transaction. It buffers counter updates and writes them just before the commit.
+type writeTx struct {
 	view
-	manifest manifest
-	sums     tally
-	filling  bool // the row or erasure that is being written is from a gap or a hole
-	builder  *builder
-	places   map[string]*usage
-	segments map[id.Event]*segment // by through
-	recent   *segment              // the one that was used last
+	manifest    manifest
+	sums        sumsByBlock
+	backfilling bool // the row or erasure being written belongs to a gap or a hole
+	builder     *indexBuilder
+	places      map[string]*placeUsage
+	segments    map[id.Event]*segment // modified segments, keyed by their upper bound
+	recent      *segment              // the most recently used segment
 }
 
-// update runs a writing transaction.
-func (f *file) update(body func(*change)) error {
-	c := &change{
+// update runs body in a write transaction.
+func (f *file) update(body func(*writeTx)) error {
+	c := &writeTx{
 		view:     view{conn: f.conn, indexer: f.indexer, meta: f.meta},
-		manifest: f.manifest.clone(), sums: tally{},
-		builder: f.builder, places: map[string]*usage{}, segments: map[id.Event]*segment{},
+		manifest: f.manifest.clone(), sums: sumsByBlock{},
+		builder: f.builder, places: map[string]*placeUsage{}, segments: map[id.Event]*segment{},
 	}
 	err := f.transact("BEGIN IMMEDIATE", func() {
-		c.markForeignIndexes()
+		c.invalidateIncompatibleIndexes()
 		body(c)
 		c.flush()
 	})
 	if err != nil {
-		f.builder = nil // it has counted what was rolled back
+		f.builder = nil // the builder has recorded changes that were rolled back
 		return err
 	}
 	f.meta, f.builder = c.meta, c.builder
@@ -43,76 +43,76 @@ func (f *file) update(body func(*change)) error {
 }
 
 func (f *file) write(b archival.Batch, coverage archival.Coverage) error {
-	return f.update(func(c *change) {
-		lacks := c.manifest.coverage.Lacks()
+	return f.update(func(c *writeTx) {
+		uncovered := c.manifest.coverage.Lacks()
 		c.manifest.setCoverage(coverage)
 		for _, e := range b.Erasures {
-			c.filling = lacks.Contains(e.Version.Index)
-			c.erase(e)
+			c.backfilling = uncovered.Contains(e.Version.Index)
+			c.addErasure(e)
 		}
 		for _, r := range b.Rows {
-			c.filling = lacks.Contains(r.Version.Index)
-			if !r.ID.IsZero() && c.stays(&r) {
-				c.put(&r)
+			c.backfilling = uncovered.Contains(r.Version.Index)
+			if !r.ID.IsZero() && c.applyErasures(&r) {
+				c.putRow(&r)
 			}
 		}
 	})
 }
 
-// put stores a row, unless there is one with the same or a larger version.
-func (c *change) put(r *archival.Row) {
-	if c.exec("INSERT OR IGNORE INTO messages (version, wall, place, one, other, data, id) VALUES (?, ?, ?, ?, ?, ?, ?)", c.columns(r)...) > 0 {
-		c.count(r, 1)
-		c.touch(r, 1, incomplete)
+// putRow stores r, unless the same or a newer version of the row is already stored.
+func (c *writeTx) putRow(r *archival.Row) {
+	if c.exec("INSERT OR IGNORE INTO messages (version, wall, place, one, other, data, id) VALUES (?, ?, ?, ?, ?, ?, ?)", c.rowColumns(r)...) > 0 {
+		c.updateCounters(r, 1)
+		c.updateSegment(r, 1, indexIncomplete)
 		c.addSums(r.Version, sumsOfRow(r.ID, r.Version))
-		if first := sumsOfRow(r.ID, r.ID); c.manifest.missing[blockOf(r.ID)] == first { // a revision makes the missing row needless
-			c.manifest.found(blockOf(r.ID), first)
+		if first := sumsOfRow(r.ID, r.ID); c.manifest.missing[blockOf(r.ID)] == first { // this revision supersedes the missing original row
+			c.manifest.recordRestored(blockOf(r.ID), first)
 		}
-	} else if old, found := c.row(r.ID); found && r.Version.After(old.Version) {
-		c.revise(&old, r)
+	} else if old, found := c.readRow(r.ID); found && r.Version.After(old.Version) {
+		c.replaceRow(&old, r)
 	}
 }
 
-func (c *change) columns(r *archival.Row) []any {
+func (c *writeTx) rowColumns(r *archival.Row) []any {
 	var version any
 	if r.Version != r.ID {
-		version = key(r.Version)
+		version = eventKey(r.Version)
 	}
-	one, other := partners(r.Place)
-	return []any{version, int64(r.Wall), hash(r.Place), one, other, c.encode(r), key(r.ID)}
+	one, other := partnerHashes(r.Place)
+	return []any{version, int64(r.Wall), hashName(r.Place), one, other, c.encode(r), eventKey(r.ID)}
 }
 
-// revise replaces a row.
-func (c *change) revise(old, r *archival.Row) {
-	c.exec("UPDATE messages SET version = ?, wall = ?, place = ?, one = ?, other = ?, data = ? WHERE id = ?", c.columns(r)...)
-	c.count(old, -1)
-	c.count(r, 1)
-	c.touch(r, 0, c.effect(old, r))
+// replaceRow overwrites the stored row old with r, and updates the counters, the segment and the sums.
+func (c *writeTx) replaceRow(old, r *archival.Row) {
+	c.exec("UPDATE messages SET version = ?, wall = ?, place = ?, one = ?, other = ?, data = ? WHERE id = ?", c.rowColumns(r)...)
+	c.updateCounters(old, -1)
+	c.updateCounters(r, 1)
+	c.updateSegment(r, 0, c.indexStateAfterReplace(old, r))
 	c.addSums(old.Version, sumsOfRow(old.ID, old.Version).negated())
 	c.addSums(r.Version, sumsOfRow(r.ID, r.Version))
 }
 
-func (c *change) remove(r *archival.Row) {
-	c.count(r, -1)
-	if c.exec("DELETE FROM messages WHERE id = ?", key(r.ID)) != 1 {
-		c.damaged("an index lacks a row")
+func (c *writeTx) deleteRow(r *archival.Row) {
+	c.updateCounters(r, -1)
+	if c.exec("DELETE FROM messages WHERE id = ?", eventKey(r.ID)) != 1 {
+		c.failDamaged("an index lacks a row")
 	}
-	c.touch(r, -1, stale)
+	c.updateSegment(r, -1, indexStale)
 	c.addSums(r.Version, sumsOfRow(r.ID, r.Version).negated())
 }
 
-// usage is a record of the table places. A place with rows has bytes.
-type usage archival.Usage
+// placeUsage is a record of the places table. Bytes is nonzero whenever the place has rows.
+type placeUsage archival.Usage
 
 // Code implements wire.Coded.
-func (u *usage) Code(x *wire.Coder) {
+func (u *placeUsage) Code(x *wire.Coder) {
 	wire.String(x, &u.Place, 1<<10)
 	wire.Int(x, &u.Messages)
 	wire.Int(x, &u.Bytes)
 }
 
-// add adds a row n times, and returns by how much that changes the number of messages.
-func (u *usage) add(r *archival.Row, n int64) int64 {
+// add counts r in u (n = 1) or subtracts it (n = -1), and returns the change in the message count.
+func (u *placeUsage) add(r *archival.Row, n int64) int64 {
 	u.Bytes += n * int64(r.Cost())
 	if r.Deleted() {
 		return 0
@@ -121,12 +121,12 @@ func (u *usage) add(r *archival.Row, n int64) int64 {
 	return n
 }
 
-// usage returns the counters of a place, so that the caller can change them.
-func (c *change) usage(place string) *usage {
+// usageForUpdate returns the counters of a place. Changes to them are written when the transaction commits.
+func (c *writeTx) usageForUpdate(place string) *placeUsage {
 	u := c.places[place]
 	if u == nil {
-		u = &usage{Place: place}
-		if found := c.one("SELECT data FROM places WHERE name = ?", place); found != nil {
+		u = &placeUsage{Place: place}
+		if found := c.queryRow("SELECT data FROM places WHERE name = ?", place); found != nil {
 			c.decode(found.blob(0), u)
 		}
 		c.places[place] = u
@@ -134,33 +134,36 @@ func (c *change) usage(place string) *usage {
 	return u
 }
 
-// count adds a row to the counters n times.
-func (c *change) count(r *archival.Row, n int64) { c.meta.messages += c.usage(r.Place).add(r, n) }
+// updateCounters adds r to the message and byte counters (n = 1) or subtracts it (n = -1).
+func (c *writeTx) updateCounters(r *archival.Row, n int64) {
+	c.meta.messages += c.usageForUpdate(r.Place).add(r, n)
+}
 
-// touch records in its segment that a row was added (1), changed (0) or removed (-1).
-func (c *change) touch(r *archival.Row, rows int64, to state) {
+// updateSegment records in the segment of r that the row was added (delta 1), changed (0) or removed (-1).
+func (c *writeTx) updateSegment(r *archival.Row, delta int64, newState indexState) {
 	s := c.recent
 	if s == nil || !r.ID.After(s.after) || r.ID.After(s.through) {
-		s = c.segment(r.ID)
+		s = c.segmentForUpdate(r.ID)
 	}
 	c.recent = s
-	s.note(r, rows, to)
+	s.recordRowChange(r, delta, newState)
 	if b := c.builder; b != nil && r.ID.After(b.start) && !r.ID.After(b.through) {
-		b.note(r, rows, to)
+		b.recordRowChange(r, delta, newState)
 	}
 }
 
-// segment returns the segment that an event belongs to, so that the caller can change it.
-func (c *change) segment(at id.Event) *segment {
+// segmentForUpdate returns the segment that contains the given event. Changes to it are written when the transaction
+// commits.
+func (c *writeTx) segmentForUpdate(at id.Event) *segment {
 	s := c.segmentAt(at)
 	if c.segments[s.through] == nil {
 		c.segments[s.through] = s
-		c.meta.unindexed -= c.backlog(s)
+		c.meta.unindexed -= c.unindexedRows(s)
 	}
 	return c.segments[s.through]
 }
 
-func (c *change) flush() {
+func (c *writeTx) flush() {
 	for _, name := range slices.Sorted(maps.Keys(c.places)) {
 		if u := c.places[name]; u.Bytes == 0 {
 			c.exec("DELETE FROM places WHERE name = ?", name)
@@ -169,12 +172,12 @@ func (c *change) flush() {
 		}
 	}
 	for _, s := range c.segments {
-		if s.rows > 0 || s.index != 0 || s.through == end() {
-			c.meta.unindexed += c.backlog(s)
+		if s.rows > 0 || s.index != 0 || s.through == maxEvent() {
+			c.meta.unindexed += c.unindexedRows(s)
 			writeSegment(c.conn, s)
 		} else {
-			c.exec("DELETE FROM segments WHERE through = ?", key(s.through))
-			c.builder = nil // its range may have changed
+			c.exec("DELETE FROM segments WHERE through = ?", eventKey(s.through))
+			c.builder = nil // the builder's range may have changed
 		}
 	}
 	c.flushSums()

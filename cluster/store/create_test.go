@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// With a lower term, raft would give new entries and snapshots a lower term than the first snapshot
-// has, and would take that one for the newest for ever.
-func TestRestoredStoreHasTheTermOfItsOrigin(t *testing.T) {
+// The store must start at the term of its initial snapshot. Otherwise later snapshots would get lower terms, and raft
+// would forever treat the initial snapshot as the newest.
+func TestCreateSetsCurrentTermFromOrigin(t *testing.T) {
 	dir, origin := t.TempDir(), Origin{Index: 500, Term: 7, Server: "me", Addr: "n1:7201"}
 	err := Create(dir, "c/me", origin, func(w io.Writer) error {
 		_, err := io.WriteString(w, "the state")

@@ -18,60 +18,61 @@ import (
 )
 
 const (
-	copySuffix   = ".copy" // of the file that is to replace raft.db
-	copiedAtOnce = 1 << 20 // bytes of entries in one write to the copy; raft waits for one such write at most
-	entryFrame   = 128     // about the bytes that an entry takes beside its data
+	copySuffix     = ".copy" // suffix of the new file that will replace raft.db
+	copyBatchBytes = 1 << 20 // bytes of entries per write to the copy; raft is blocked for at most one such write
+	entryOverhead  = 128     // approximate bytes per entry in addition to its data
 )
 
-// errCut means that a copy has entries that the log no longer has.
-var errCut = errors.New("entries were deleted while the log was copied")
+// errLogTruncated means that entries were deleted or overwritten during a rewrite, so the copy is outdated.
+var errLogTruncated = errors.New("entries were deleted while the log was copied")
 
-// file is raft.db as a log and a stable store. bbolt keeps what was deleted in free pages and in the slack
-// of used ones, so rewrite replaces the file by a copy while raft uses it.
-type file struct {
-	path string
-	disk disk
+// boltFile implements raft's log store and stable store on raft.db. bbolt leaves deleted data in free pages and in
+// the unused part of live pages. To remove that data, rewrite replaces the file with a copy while raft keeps using
+// it.
+type boltFile struct {
+	path  string
+	hooks rewriteHooks
 
-	writing sync.Mutex      // held for each write, with its I/O; guards the next three
-	keys    map[string]bool // of the stable store, which cannot list them
-	cuts    int             // how often entries were deleted or overwritten
-	broken  error           // why nothing may be written any more
+	writeMu     sync.Mutex      // held for each write, including its I/O; guards the next three fields
+	keys        map[string]bool // keys in the stable store, which has no way to list them
+	truncations int             // number of times that entries were deleted or overwritten
+	fatalErr    error           // if set, all writes fail with this error
 
-	reading sync.RWMutex          // held for reading during each read
-	bolt    *raftboltdb.BoltStore // changes under both locks
+	readMu sync.RWMutex          // read-locked during each read
+	bolt   *raftboltdb.BoltStore // replaced only while both locks are held
 }
 
-// disk is how a file is replaced. Tests change it.
-type disk struct {
-	replacesOpen bool                    // a file can be replaced while it is open
-	before       func(step string) error // is called before each step, which fails with its error
+// rewriteHooks controls how rewrite replaces the file. Tests override it to inject faults.
+type rewriteHooks struct {
+	canReplaceOpenFile bool                    // the OS can replace a file while it is open
+	beforeStep         func(step string) error // called before each step; an error makes the step fail
 }
 
-// openFile opens raft.db, whose stable store has these keys, and deletes an unfinished copy.
-func openFile(path string, keys map[string]bool) (*file, error) {
-	if target, err := filepath.EvalSymlinks(path); err == nil { // else a copy would replace only the link
+// openFile opens raft.db and deletes any unfinished copy. keys lists the keys that exist in its stable store.
+func openFile(path string, keys map[string]bool) (*boltFile, error) {
+	if target, err := filepath.EvalSymlinks(path); err == nil { // otherwise a rewrite would replace the link instead of its target
 		path = target
 	}
 	bolt, err := openBolt(path)
 	if err != nil {
 		return nil, err
 	}
-	// The last process may have died between a rename and its sync. A power cut must not bring the old file
-	// back after this process has written to the new one.
-	if err := errors.Join(removeIfThere(path+copySuffix), syncFolder(path)); err != nil {
+	// The previous process may have crashed between the rename and the directory sync. A power failure must not bring
+	// back the old file after this process has written to the new one.
+	if err := errors.Join(removeIfExists(path+copySuffix), syncParentDir(path)); err != nil {
 		return nil, errors.Join(err, bolt.Close())
 	}
-	return &file{path: path, keys: keys, bolt: bolt, disk: disk{runtime.GOOS != "windows", func(string) error { return nil }}}, nil
+	return &boltFile{path: path, keys: keys, bolt: bolt, hooks: rewriteHooks{runtime.GOOS != "windows", func(string) error { return nil }}}, nil
 }
 
-// openBolt opens and locks a file. A process that waits for the lock gets it when the owner has replaced
-// that file, so openBolt checks that the path still names what it has locked.
+// openBolt opens and locks a bbolt file. It then verifies that path still refers to the locked file, because a
+// waiting process acquires the lock of the old file once the owner has replaced it.
 func openBolt(path string) (*raftboltdb.BoltStore, error) {
 	var locked *os.File
 	bolt, err := raftboltdb.New(raftboltdb.Options{
 		Path: path,
 		BoltOptions: &bbolt.Options{
-			Timeout:        time.Second, // without it, a second process on the folder would wait for ever
+			Timeout:        time.Second, // without a timeout, a second process using the directory would wait forever
 			NoFreelistSync: true,
 			FreelistType:   bbolt.FreelistMapType,
 			OpenFile: func(name string, flag int, mode os.FileMode) (f *os.File, err error) {
@@ -95,98 +96,99 @@ func openBolt(path string) (*raftboltdb.BoltStore, error) {
 	return bolt, nil
 }
 
-func removeIfThere(path string) error {
+func removeIfExists(path string) error {
 	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil
 }
 
-// syncFolder makes the name of a file durable. Windows cannot sync a folder.
-func syncFolder(path string) error {
+// syncParentDir fsyncs the directory that contains path. It does nothing on Windows, which cannot sync directories.
+func syncParentDir(path string) error {
 	if runtime.GOOS == "windows" {
 		return nil
 	}
-	folder, err := os.Open(filepath.Dir(path))
+	dir, err := os.Open(filepath.Dir(path))
 	if err != nil {
 		return err
 	}
-	return errors.Join(folder.Sync(), folder.Close())
+	return errors.Join(dir.Sync(), dir.Close())
 }
 
-// rewrite replaces the file by a copy of its entries and keys. Writes continue until the copy lacks only
-// one batch of entries, and wait for that batch, a rename and a sync. Until the rename the old file has
-// everything, and from then on the new one has. Only one rewrite may run at a time.
-func (f *file) rewrite(ctx context.Context) (err error) {
+// rewrite replaces the file with a fresh copy of its entries and keys. Writes are blocked only during the last batch
+// of entries, the rename and the directory sync. The old file is complete until the rename, and the new file is
+// complete from then on. Only one rewrite may run at a time.
+func (f *boltFile) rewrite(ctx context.Context) (err error) {
 	path := f.path + copySuffix
-	defer func() { err = errors.Join(err, removeIfThere(path)) }()
-	if err := errors.Join(f.disk.before("create"), removeIfThere(path)); err != nil {
+	defer func() { err = errors.Join(err, removeIfExists(path)) }()
+	if err := errors.Join(f.hooks.beforeStep("create"), removeIfExists(path)); err != nil {
 		return err
 	}
-	other, err := openBolt(path) // its lock begins before that of the old file ends
+	other, err := openBolt(path) // the copy is locked before the old file is unlocked
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, other.Close()) }() // the old file after the swap; freeing it may take long
-	f.writing.Lock()
-	cuts := f.cuts
-	f.writing.Unlock()
+	defer func() { err = errors.Join(err, other.Close()) }() // after the swap this closes the old file, which may be slow to free
+	f.writeMu.Lock()
+	truncations := f.truncations
+	f.writeMu.Unlock()
 	for swapped := false; !swapped && err == nil; {
 		if err = ctx.Err(); err == nil {
-			other, swapped, err = f.copyMore(other, cuts)
+			other, swapped, err = f.copyNextBatch(other, truncations)
 		}
 	}
 	return err
 }
 
-// copyMore does one write to a copy that began after a number of cuts. If that completes the copy, it
-// swaps the files. It returns the file that is not in use.
-func (f *file) copyMore(to *raftboltdb.BoltStore, cuts int) (other *raftboltdb.BoltStore, swapped bool, err error) {
-	f.writing.Lock()
-	write, completes, err := f.lacksLocked(to, cuts)
+// copyNextBatch performs one write to the copy, and swaps the files if the copy is then complete. truncations is the
+// value of f.truncations when copying began. It returns whichever file is not in use.
+func (f *boltFile) copyNextBatch(to *raftboltdb.BoltStore, truncations int) (other *raftboltdb.BoltStore, swapped bool, err error) {
+	f.writeMu.Lock()
+	write, completes, err := f.nextCopyWriteLocked(to, truncations)
 	if err != nil || !completes {
-		f.writing.Unlock()
+		f.writeMu.Unlock()
 		if err == nil {
-			err = f.step("copy", write)
+			err = f.runStep("copy", write)
 		}
 		return to, false, err
 	}
-	defer f.writing.Unlock()
-	if err := f.step("complete", write); err != nil {
+	defer f.writeMu.Unlock()
+	if err := f.runStep("complete", write); err != nil {
 		return to, false, err
 	}
-	if !f.disk.replacesOpen {
-		return to, true, f.swapClosedLocked(to)
+	if !f.hooks.canReplaceOpenFile {
+		return to, true, f.closeAndSwapLocked(to)
 	}
-	if err := f.step("rename", func() error { return os.Rename(f.path+copySuffix, f.path) }); err != nil {
+	if err := f.runStep("rename", func() error { return os.Rename(f.path+copySuffix, f.path) }); err != nil {
 		return to, false, err
 	}
-	f.reading.Lock()
+	f.readMu.Lock()
 	other, f.bolt = f.bolt, to
-	f.reading.Unlock()
-	// If this fails, a power cut could bring the old file back, without what was acknowledged since.
-	f.broken = f.step("sync", func() error { return syncFolder(f.path) })
-	return other, true, f.broken
+	f.readMu.Unlock()
+	// If this sync fails, a power failure could bring back the old file and lose writes acknowledged since the
+	// rename.
+	f.fatalErr = f.runStep("sync", func() error { return syncParentDir(f.path) })
+	return other, true, f.fatalErr
 }
 
-func (f *file) step(name string, do func() error) error {
-	if err := f.disk.before(name); err != nil {
+func (f *boltFile) runStep(name string, do func() error) error {
+	if err := f.hooks.beforeStep(name); err != nil {
 		return err
 	}
 	return do()
 }
 
-// lacksLocked returns the next write that a copy needs, and whether that is the last one.
-func (f *file) lacksLocked(to *raftboltdb.BoltStore, cuts int) (write func() error, completes bool, err error) {
+// nextCopyWriteLocked returns the next write that the copy needs, and reports whether that write completes the copy.
+func (f *boltFile) nextCopyWriteLocked(to *raftboltdb.BoltStore, truncations int) (write func() error, completes bool, err error) {
 	switch {
-	case f.broken != nil:
-		return nil, false, f.broken
-	case f.cuts != cuts:
-		return nil, false, errCut
+	case f.fatalErr != nil:
+		return nil, false, f.fatalErr
+	case f.truncations != truncations:
+		return nil, false, errLogTruncated
 	}
 	for key := range f.keys {
 		value, err := f.bolt.Get([]byte(key))
-		if errors.Is(err, raftboltdb.ErrKeyNotFound) { // its write has failed
+		if errors.Is(err, raftboltdb.ErrKeyNotFound) { // the write of this key failed
 			continue
 		} else if err != nil {
 			return nil, false, err
@@ -195,121 +197,121 @@ func (f *file) lacksLocked(to *raftboltdb.BoltStore, cuts int) (write func() err
 			return func() error { return to.Set([]byte(key), value) }, false, nil
 		}
 	}
-	first, last, err := ends(f.bolt)
+	first, last, err := logBounds(f.bolt)
 	copied, e := to.LastIndex()
 	var entries []*raft.Log
 	next := max(first, copied+1)
-	for size := 0; err == nil && next <= last && size < copiedAtOnce; next++ {
+	for size := 0; err == nil && next <= last && size < copyBatchBytes; next++ {
 		l := new(raft.Log)
 		err = f.bolt.GetLog(next, l)
-		entries, size = append(entries, l), size+len(l.Data)+entryFrame
+		entries, size = append(entries, l), size+len(l.Data)+entryOverhead
 	}
 	return func() error { return to.StoreLogs(entries) }, next > last, errors.Join(err, e)
 }
 
-// swapClosedLocked swaps the files where open ones cannot be renamed. Only the lock of the node's folder
-// keeps a second process out meanwhile. If the rename fails, the old file is opened again.
-func (f *file) swapClosedLocked(to *raftboltdb.BoltStore) error {
-	f.reading.Lock()
-	defer f.reading.Unlock()
+// closeAndSwapLocked swaps the files on systems that cannot rename open files. While both are closed, only the data
+// directory's lock excludes other processes. If the rename fails, the old file is reopened.
+func (f *boltFile) closeAndSwapLocked(to *raftboltdb.BoltStore) error {
+	f.readMu.Lock()
+	defer f.readMu.Unlock()
 	err := errors.Join(to.Close(), f.bolt.Close())
 	if err == nil {
-		err = f.step("rename", func() error { return os.Rename(f.path+copySuffix, f.path) })
+		err = f.runStep("rename", func() error { return os.Rename(f.path+copySuffix, f.path) })
 	}
 	var bolt *raftboltdb.BoltStore
-	bolt, f.broken = openBolt(f.path)
-	if f.broken == nil {
+	bolt, f.fatalErr = openBolt(f.path)
+	if f.fatalErr == nil {
 		f.bolt = bolt
 	}
-	return errors.Join(err, f.broken)
+	return errors.Join(err, f.fatalErr)
 }
 
-// write runs a change of the file.
-func (f *file) write(change func() error) error {
-	f.writing.Lock()
-	defer f.writing.Unlock()
-	if f.broken != nil {
-		return f.broken
+// withWriteLock calls change with f.writeMu held. It returns f.fatalErr instead if that is set.
+func (f *boltFile) withWriteLock(change func() error) error {
+	f.writeMu.Lock()
+	defer f.writeMu.Unlock()
+	if f.fatalErr != nil {
+		return f.fatalErr
 	}
 	return change()
 }
 
 // StoreLog implements raft.LogStore.
-func (f *file) StoreLog(l *raft.Log) error { return f.StoreLogs([]*raft.Log{l}) }
+func (f *boltFile) StoreLog(l *raft.Log) error { return f.StoreLogs([]*raft.Log{l}) }
 
 // StoreLogs implements raft.LogStore.
-func (f *file) StoreLogs(entries []*raft.Log) error {
-	return f.write(func() error {
+func (f *boltFile) StoreLogs(entries []*raft.Log) error {
+	return f.withWriteLock(func() error {
 		if last, _ := f.bolt.LastIndex(); len(entries) > 0 && entries[0].Index <= last {
-			f.cuts++
+			f.truncations++
 		}
 		return f.bolt.StoreLogs(entries)
 	})
 }
 
 // DeleteRange implements raft.LogStore.
-func (f *file) DeleteRange(from, to uint64) error {
-	return f.write(func() error {
-		f.cuts++
+func (f *boltFile) DeleteRange(from, to uint64) error {
+	return f.withWriteLock(func() error {
+		f.truncations++
 		return f.bolt.DeleteRange(from, to)
 	})
 }
 
 // Set implements raft.StableStore.
-func (f *file) Set(key, value []byte) error {
-	return f.write(func() error {
+func (f *boltFile) Set(key, value []byte) error {
+	return f.withWriteLock(func() error {
 		f.keys[string(key)] = true
 		return f.bolt.Set(key, value)
 	})
 }
 
 // SetUint64 implements raft.StableStore.
-func (f *file) SetUint64(key []byte, value uint64) error {
-	return f.write(func() error {
+func (f *boltFile) SetUint64(key []byte, value uint64) error {
+	return f.withWriteLock(func() error {
 		f.keys[string(key)] = true
 		return f.bolt.SetUint64(key, value)
 	})
 }
 
 // Close implements io.Closer.
-func (f *file) Close() error {
-	f.writing.Lock()
-	defer f.writing.Unlock()
-	f.broken = bolterrors.ErrDatabaseNotOpen
+func (f *boltFile) Close() error {
+	f.writeMu.Lock()
+	defer f.writeMu.Unlock()
+	f.fatalErr = bolterrors.ErrDatabaseNotOpen
 	return f.bolt.Close()
 }
 
 // FirstIndex implements raft.LogStore.
-func (f *file) FirstIndex() (uint64, error) {
-	f.reading.RLock()
-	defer f.reading.RUnlock()
+func (f *boltFile) FirstIndex() (uint64, error) {
+	f.readMu.RLock()
+	defer f.readMu.RUnlock()
 	return f.bolt.FirstIndex()
 }
 
 // LastIndex implements raft.LogStore.
-func (f *file) LastIndex() (uint64, error) {
-	f.reading.RLock()
-	defer f.reading.RUnlock()
+func (f *boltFile) LastIndex() (uint64, error) {
+	f.readMu.RLock()
+	defer f.readMu.RUnlock()
 	return f.bolt.LastIndex()
 }
 
 // GetLog implements raft.LogStore.
-func (f *file) GetLog(index uint64, l *raft.Log) error {
-	f.reading.RLock()
-	defer f.reading.RUnlock()
+func (f *boltFile) GetLog(index uint64, l *raft.Log) error {
+	f.readMu.RLock()
+	defer f.readMu.RUnlock()
 	return f.bolt.GetLog(index, l)
 }
 
 // Get implements raft.StableStore.
-func (f *file) Get(key []byte) ([]byte, error) {
-	f.reading.RLock()
-	defer f.reading.RUnlock()
+func (f *boltFile) Get(key []byte) ([]byte, error) {
+	f.readMu.RLock()
+	defer f.readMu.RUnlock()
 	return f.bolt.Get(key)
 }
 
 // GetUint64 implements raft.StableStore.
-func (f *file) GetUint64(key []byte) (uint64, error) {
-	f.reading.RLock()
-	defer f.reading.RUnlock()
+func (f *boltFile) GetUint64(key []byte) (uint64, error) {
+	f.readMu.RLock()
+	defer f.readMu.RUnlock()
 	return f.bolt.GetUint64(key)
 }

@@ -17,38 +17,39 @@ import (
 	"moniker/test/long"
 )
 
-// rewritable is a store whose entries 1 to 10 are in a snapshot and deleted, and what it has acknowledged.
-type rewritable struct {
+// rewriteFixture is a store whose entries 1 to 10 have been compacted into a snapshot. It tracks the last index and
+// term that the store has acknowledged.
+type rewriteFixture struct {
 	Store
 	t          *testing.T
 	dir        string
 	last, term uint64
 }
 
-func check(t *testing.T, errs ...error) {
+func mustSucceed(t *testing.T, errs ...error) {
 	t.Helper()
 	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func newRewritable(t *testing.T) *rewritable {
+func newRewriteFixture(t *testing.T) *rewriteFixture {
 	t.Parallel()
-	r := &rewritable{t: t, dir: t.TempDir(), term: 1}
+	r := &rewriteFixture{t: t, dir: t.TempDir(), term: 1}
 	s, err := openStore(t, r.dir, "c/me", true)
-	check(t, err)
-	check(t, s.Stable.Set([]byte(voteCandidateKey), []byte("n2")), s.Close()) // a key that the next process never writes
+	mustSucceed(t, err)
+	mustSucceed(t, s.Stable.Set([]byte(voteCandidateKey), []byte("n2")), s.Close()) // this key is not written again after the store is reopened
 	r.Store, err = openStore(t, r.dir, "c/me", false)
-	check(t, err)
-	check(t, r.add(10, strings.Repeat("forgotten", 500)), r.add(12, strings.Repeat("kept", 25_000)), r.Stable.SetUint64([]byte(termKey), r.term))
+	mustSucceed(t, err)
+	mustSucceed(t, r.appendEntries(10, strings.Repeat("forgotten", 500)), r.appendEntries(12, strings.Repeat("kept", 25_000)), r.Stable.SetUint64([]byte(termKey), r.term))
 	_, encoder := raft.NewInmemTransport("")
 	sink, err := r.Snapshots.Create(raft.SnapshotVersionMax, 10, 1, raft.Configuration{}, 1, encoder)
-	check(t, err)
-	check(t, sink.Close(), r.Log.DeleteRange(1, 10))
+	mustSucceed(t, err)
+	mustSucceed(t, sink.Close(), r.Log.DeleteRange(1, 10))
 	return r
 }
 
-func (r *rewritable) add(n int, text string) error {
+func (r *rewriteFixture) appendEntries(n int, text string) error {
 	var entries []*raft.Log
 	for i := range uint64(n) {
 		index := r.last + 1 + i
@@ -61,20 +62,21 @@ func (r *rewritable) add(n int, text string) error {
 	return err
 }
 
-func (r *rewritable) hasDeletedText() bool {
+func (r *rewriteFixture) hasDeletedText() bool {
 	b, err := os.ReadFile(filepath.Join(r.dir, "raft.db"))
-	check(r.t, err)
+	mustSucceed(r.t, err)
 	return bytes.Contains(b, []byte("forgotten"))
 }
 
-// wantWhole checks that a process which starts with the files as they are now has all that was acknowledged.
-func (r *rewritable) wantWhole(when string) {
+// wantNoDataLoss simulates a crash by opening a copy of the current files, and checks that all acknowledged writes
+// are present.
+func (r *rewriteFixture) wantNoDataLoss(when string) {
 	t, dir := r.t, r.t.TempDir()
 	t.Helper()
-	check(t, os.CopyFS(dir, os.DirFS(r.dir)))
+	mustSucceed(t, os.CopyFS(dir, os.DirFS(r.dir)))
 	s, err := openStore(t, dir, "c/me", false)
-	check(t, err)
-	first, last, err := ends(s.Log)
+	mustSucceed(t, err)
+	first, last, err := logBounds(s.Log)
 	term, _ := s.Stable.GetUint64([]byte(termKey))
 	vote, _ := s.Stable.Get([]byte(voteCandidateKey))
 	if first != 11 || last != r.last || term != r.term || string(vote) != "n2" || err != nil {
@@ -82,7 +84,7 @@ func (r *rewritable) wantWhole(when string) {
 	}
 	for index := first; index <= last; index++ {
 		var have, want raft.Log
-		check(t, s.Log.GetLog(index, &have), r.Log.GetLog(index, &want))
+		mustSucceed(t, s.Log.GetLog(index, &have), r.Log.GetLog(index, &want))
 		if !bytes.Equal(have.Data, want.Data) {
 			t.Errorf("%s: entry %d differs", when, index)
 		}
@@ -90,7 +92,7 @@ func (r *rewritable) wantWhole(when string) {
 	r.wantNoCopy(dir)
 }
 
-func (r *rewritable) wantNoCopy(dir string) {
+func (r *rewriteFixture) wantNoCopy(dir string) {
 	r.t.Helper()
 	if _, err := os.Stat(filepath.Join(dir, "raft.db"+copySuffix)); !errors.Is(err, os.ErrNotExist) {
 		r.t.Errorf("a copy is left: %v", err)
@@ -100,46 +102,46 @@ func (r *rewritable) wantNoCopy(dir string) {
 func TestRewriteRemovesDeletedBytes(t *testing.T) {
 	for _, replacesOpen := range []bool{true, false} {
 		t.Run(fmt.Sprint("open files can be replaced: ", replacesOpen), func(t *testing.T) {
-			r := newRewritable(t)
-			r.file.disk.replacesOpen = replacesOpen
+			r := newRewriteFixture(t)
+			r.file.hooks.canReplaceOpenFile = replacesOpen
 			if !r.hasDeletedText() {
 				t.Fatal("bbolt has removed the text itself")
 			}
-			check(t, r.Rewrite(t.Context()), r.add(1, "after"))
+			mustSucceed(t, r.Rewrite(t.Context()), r.appendEntries(1, "after"))
 			if r.hasDeletedText() {
 				t.Error("the deleted text is still there")
 			}
-			r.wantWhole("afterwards")
+			r.wantNoDataLoss("afterwards")
 		})
 	}
 }
 
-func TestCrashAtEachStepOfARewriteLosesNothing(t *testing.T) {
+func TestCrashAtAnyRewriteStepLosesNoData(t *testing.T) {
 	long.SkipIfShort(t, "it damages many files")
-	r := newRewritable(t)
+	r := newRewriteFixture(t)
 	var steps []string
-	r.file.disk.before = func(step string) error {
+	r.file.hooks.beforeStep = func(step string) error {
 		steps = append(steps, step)
-		if step == "copy" { // raft does not wait for this step
-			check(t, r.add(1, "meanwhile"))
+		if step == "copy" { // writes are not blocked during this step
+			mustSucceed(t, r.appendEntries(1, "meanwhile"))
 			if r.term < 4 {
 				r.term++
-				check(t, r.Stable.SetUint64([]byte(termKey), r.term))
+				mustSucceed(t, r.Stable.SetUint64([]byte(termKey), r.term))
 			}
 		}
-		r.wantWhole("before " + step)
+		r.wantNoDataLoss("before " + step)
 		return nil
 	}
-	check(t, r.Rewrite(t.Context()))
-	r.wantWhole("afterwards")
+	mustSucceed(t, r.Rewrite(t.Context()))
+	r.wantNoDataLoss("afterwards")
 	if want := []string{"create", "copy", "complete", "rename", "sync"}; !slices.Equal(slices.Compact(steps), want) {
 		t.Errorf("the steps are %v, want %v", steps, want)
 	}
 }
 
-// failAt makes a step of the next rewrite fail as on a full disk.
-func (r *rewritable) failAt(failing string) {
-	r.file.disk.before = func(step string) error {
+// failRewriteAtStep runs a rewrite in which the named step fails with ENOSPC.
+func (r *rewriteFixture) failRewriteAtStep(failing string) {
+	r.file.hooks.beforeStep = func(step string) error {
 		if step != failing {
 			return nil
 		}
@@ -151,55 +153,56 @@ func (r *rewritable) failAt(failing string) {
 	}
 }
 
-func TestFailedRewriteLeavesTheOldFileInUse(t *testing.T) {
-	r := newRewritable(t)
+func TestFailedRewriteLeavesOldFileInUse(t *testing.T) {
+	r := newRewriteFixture(t)
 	for i, step := range []string{"create", "copy", "complete", "rename", "rename"} {
-		r.file.disk.replacesOpen = i < 4
-		r.failAt(step)
+		r.file.hooks.canReplaceOpenFile = i < 4
+		r.failRewriteAtStep(step)
 		r.wantNoCopy(r.dir)
-		check(t, r.add(1, "after"))
-		r.wantWhole("after a failed " + step)
+		mustSucceed(t, r.appendEntries(1, "after"))
+		r.wantNoDataLoss("after a failed " + step)
 	}
-	check(t, r.Rewrite(t.Context()))
+	mustSucceed(t, r.Rewrite(t.Context()))
 	if r.hasDeletedText() {
 		t.Error("the next rewrite has left the deleted text")
 	}
 }
 
-// A power cut could undo the rename, and with it all later writes.
-func TestNothingIsAcknowledgedAfterARenameThatIsNotSynced(t *testing.T) {
-	r := newRewritable(t)
-	r.failAt("sync")
-	if r.add(1, "after") == nil || r.Stable.SetUint64([]byte(termKey), 2) == nil {
+// If the directory sync fails, the store must reject writes, because a power failure could undo the rename and lose
+// them.
+func TestWritesFailAfterUnsyncedRename(t *testing.T) {
+	r := newRewriteFixture(t)
+	r.failRewriteAtStep("sync")
+	if r.appendEntries(1, "after") == nil || r.Stable.SetUint64([]byte(termKey), 2) == nil {
 		t.Error("a write is acknowledged")
 	}
-	r.wantWhole("afterwards")
+	r.wantNoDataLoss("afterwards")
 }
 
-func TestEntriesThatAreReplacedDuringARewriteDoNotComeBack(t *testing.T) {
-	r := newRewritable(t)
+func TestEntriesOverwrittenDuringRewriteDoNotReappear(t *testing.T) {
+	r := newRewriteFixture(t)
 	var once sync.Once
-	r.file.disk.before = func(step string) error {
+	r.file.hooks.beforeStep = func(step string) error {
 		if copied, _ := os.ReadFile(r.path + copySuffix); step == "copy" && bytes.Contains(copied, []byte("kept")) {
 			once.Do(func() {
-				check(t, r.Log.DeleteRange(12, r.last))
+				mustSucceed(t, r.Log.DeleteRange(12, r.last))
 				r.last = 11
-				check(t, r.add(30, "of a new leader"))
+				mustSucceed(t, r.appendEntries(30, "of a new leader"))
 			})
 		}
 		return nil
 	}
-	check(t, r.add(12, strings.Repeat("kept", 25_000)), r.Rewrite(t.Context()))
+	mustSucceed(t, r.appendEntries(12, strings.Repeat("kept", 25_000)), r.Rewrite(t.Context()))
 	var l raft.Log
-	check(t, r.Log.GetLog(12, &l))
+	mustSucceed(t, r.Log.GetLog(12, &l))
 	if string(l.Data) != "12 of a new leader" {
 		t.Errorf("entry 12 is %.20q", l.Data)
 	}
-	r.wantWhole("afterwards")
+	r.wantNoDataLoss("afterwards")
 }
 
 func TestRaftWritesAndReadsDuringRewrites(t *testing.T) {
-	r := newRewritable(t)
+	r := newRewriteFixture(t)
 	done := make(chan error, 2)
 	go func() { done <- errors.Join(r.Rewrite(t.Context()), r.Rewrite(t.Context())) }()
 	go func() {
@@ -210,24 +213,24 @@ func TestRaftWritesAndReadsDuringRewrites(t *testing.T) {
 		done <- err
 	}()
 	for range 30 {
-		check(t, r.add(1, "meanwhile"))
+		mustSucceed(t, r.appendEntries(1, "meanwhile"))
 	}
-	check(t, <-done, <-done)
-	r.wantWhole("afterwards")
+	mustSucceed(t, <-done, <-done)
+	r.wantNoDataLoss("afterwards")
 }
 
-func TestSecondProcessGetsNoLockDuringARewrite(t *testing.T) {
+func TestSecondProcessCannotLockFileDuringRewrite(t *testing.T) {
 	long.SkipIfShort(t, "it waits a second for a lock")
-	r := newRewritable(t)
+	r := newRewriteFixture(t)
 	second := make(chan error)
-	go func() { // it opens the old file, and waits for its lock
+	go func() { // simulates a second process that opens the old file and waits for its lock
 		bolt, err := openBolt(r.path)
 		if err == nil {
 			_ = bolt.Close()
 		}
 		second <- err
 	}()
-	check(t, r.Rewrite(t.Context()))
+	mustSucceed(t, r.Rewrite(t.Context()))
 	if <-second == nil {
 		t.Error("it has the lock of a file that is replaced")
 	}

@@ -11,26 +11,26 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// anyState is a state machine that accepts every snapshot.
-type anyState struct{}
+// noopFSM is a state machine that accepts every snapshot.
+type noopFSM struct{}
 
-func (anyState) Apply(*raft.Log) any                 { return nil }
-func (anyState) Snapshot() (raft.FSMSnapshot, error) { return nil, io.EOF }
-func (anyState) Restore(r io.ReadCloser) error       { return r.Close() }
+func (noopFSM) Apply(*raft.Log) any                 { return nil }
+func (noopFSM) Snapshot() (raft.FSMSnapshot, error) { return nil, io.EOF }
+func (noopFSM) Restore(r io.ReadCloser) error       { return r.Close() }
 
-// A node may lead before it has appended an entry after the leader's snapshot. It must not
-// send its old entries to others then, because they may never have been committed.
-func TestInstalledSnapshotReplacesAnOlderLog(t *testing.T) {
+// A node may become leader right after installing a snapshot, before it appends any entry. It must not replicate its
+// old entries, because they may never have been committed.
+func TestInstalledSnapshotReplacesOlderLog(t *testing.T) {
 	for _, c := range []struct {
 		what        string
-		last        uint64 // of the log when a snapshot that ends at entry 100 arrives
+		last        uint64 // last log index when a snapshot at index 100 arrives
 		first, left uint64
 	}{
 		{"the log is older", 40, 0, 0},
 		{"the snapshot arrives late", 110, 1, 110},
 	} {
 		t.Run(c.what, func(t *testing.T) {
-			f := newFolder(t).log(1, c.last, 1)
+			f := newTestStore(t).addEntries(1, c.last, 1)
 			log, err := f.RaftLog(8, hclog.NewNullLogger())
 			f.must(err)
 			_, me := raft.NewInmemTransport("me")
@@ -38,7 +38,7 @@ func TestInstalledSnapshotReplacesAnOlderLog(t *testing.T) {
 			other.Connect("me", me)
 			config := raft.DefaultConfig()
 			config.LocalID, config.Logger = "me", hclog.NewNullLogger()
-			r, err := raft.NewRaft(config, anyState{}, log, f.Stable, f.Snapshots, me)
+			r, err := raft.NewRaft(config, noopFSM{}, log, f.Stable, f.Snapshots, me)
 			f.must(err)
 			state := strings.Repeat("state ", 100)
 			var resp raft.InstallSnapshotResponse
@@ -56,17 +56,17 @@ func TestInstalledSnapshotReplacesAnOlderLog(t *testing.T) {
 	}
 }
 
-// unreadable is a snapshot store on a disk that returns other bytes than it was given.
-type unreadable struct{ raft.SnapshotStore }
+// corruptSnapshotStore is a snapshot store in which every Open fails with a checksum error.
+type corruptSnapshotStore struct{ raft.SnapshotStore }
 
-func (unreadable) Open(string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+func (corruptSnapshotStore) Open(string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	return nil, nil, errors.New("CRC mismatch")
 }
 
-// Raft shortens the log only after Close has succeeded.
-func TestSnapshotThatCannotBeReadBackEndsTheNode(t *testing.T) {
+// Close must fail for an unreadable snapshot, because raft compacts the log as soon as Close succeeds.
+func TestUnreadableNewSnapshotHaltsNode(t *testing.T) {
 	log := raft.NewInmemStore()
-	s := Store{Log: log, Stable: log, Snapshots: unreadable{raft.NewInmemSnapshotStore()}}
+	s := Store{Log: log, Stable: log, Snapshots: corruptSnapshotStore{raft.NewInmemSnapshotStore()}}
 	var halted error
 	s.Guard(func(err error) { halted = err }, func(time.Duration) {})
 	sink, err := s.Snapshots.Create(1, 100, 1, raft.Configuration{}, 1, nil)
@@ -79,8 +79,8 @@ func TestSnapshotThatCannotBeReadBackEndsTheNode(t *testing.T) {
 	}
 }
 
-func TestSnapshotOlderThanTheNewestIsRefused(t *testing.T) {
-	f := newFolder(t)
+func TestOutdatedSnapshotIsRejected(t *testing.T) {
+	f := newTestStore(t)
 	f.Guard(func(err error) { t.Error(err) }, func(time.Duration) {})
 	create := func(index uint64) raft.SnapshotSink {
 		sink, err := f.Snapshots.Create(1, index, 1, raft.Configuration{}, 1, nil)
@@ -91,21 +91,22 @@ func TestSnapshotOlderThanTheNewestIsRefused(t *testing.T) {
 	f.must(create(32).Close())
 	err := older.Close()
 	kept, _ := f.Snapshots.List()
-	if recorded, _ := f.Stable.GetUint64([]byte(snapshotKey)); !errors.Is(err, errOutdated) || len(kept) != 1 || recorded != 32 {
+	if recorded, _ := f.Stable.GetUint64([]byte(snapshotKey)); !errors.Is(err, errSnapshotOutdated) || len(kept) != 1 || recorded != 32 {
 		t.Errorf("Close returns %v, and the store has %d snapshots and relies on one up to %d", err, len(kept), recorded)
 	}
 }
 
-// Raft restores the state after Close, and the archive then replays what the log has of its gap.
-func TestReplacedLogIsGoneWhenTheSnapshotIsClosed(t *testing.T) {
+// The superseded log must be gone when Close returns. Raft restores the state next, and the archive then backfills
+// its gap from whatever is in the log.
+func TestClosingSnapshotSinkDiscardsSupersededLog(t *testing.T) {
 	for _, last := range []uint64{99, 100, 103} {
-		f := newFolder(t)
+		f := newTestStore(t)
 		log, err := f.RaftLog(16, hclog.NewNullLogger())
 		f.must(err)
 		for index := uint64(95); index <= last; index++ {
 			f.must(log.StoreLog(&raft.Log{Index: index, Term: 1}))
 		}
-		f.snapshot(100, 2).wantLog(0, 0)
+		f.addSnapshot(100, 2).wantLog(0, 0)
 		for index := uint64(95); index <= last; index++ {
 			var entry raft.Log
 			if log.GetLog(index, &entry) == nil && entry.Term == 1 {
@@ -115,33 +116,33 @@ func TestReplacedLogIsGoneWhenTheSnapshotIsClosed(t *testing.T) {
 	}
 }
 
-var errDied = errors.New("the process has died")
+var errCrashed = errors.New("the process has died")
 
-// dyingLog is the log of a process that dies after some deletions.
-type dyingLog struct {
+// crashingLog simulates a crash by failing DeleteRange after a set number of calls.
+type crashingLog struct {
 	raft.LogStore
 	left int
 }
 
-func (l *dyingLog) DeleteRange(from, to uint64) error {
+func (l *crashingLog) DeleteRange(from, to uint64) error {
 	if l.left == 0 {
-		return errDied
+		return errCrashed
 	}
 	l.left--
 	return l.LogStore.DeleteRange(from, to)
 }
 
-func TestStartFinishesDiscardingALog(t *testing.T) {
-	const end = deletedAtOnce + 100
+func TestOpenFinishesDiscardingLogAfterCrash(t *testing.T) {
+	const end = deleteBatchSize + 100
 	var entries []*raft.Log
-	for index := uint64(1); index <= end+deletedAtOnce; index++ {
+	for index := uint64(1); index <= end+deleteBatchSize; index++ {
 		entries = append(entries, &raft.Log{Index: index, Term: 1, Type: raft.LogNoop})
 	}
 	for deletions := range 3 {
-		f := newFolder(t)
+		f := newTestStore(t)
 		f.must(f.Log.StoreLogs(entries))
-		f.interrupted(end, 2)
-		if err := discardReplaced(&dyingLog{f.Log, deletions}, end, 2); !errors.Is(err, errDied) {
+		f.addSnapshotKeepingLog(end, 2)
+		if err := discardSupersededLog(&crashingLog{f.Log, deletions}, end, 2); !errors.Is(err, errCrashed) {
 			t.Fatalf("after %d deletions: %v", deletions, err)
 		}
 		f.must(f.Close())

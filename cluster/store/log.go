@@ -6,36 +6,35 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// deletedAtOnce is how many entries are deleted in one transaction when the log is shortened.
-// Appends wait for the transaction, and a long one looks like a disk that hangs.
-const deletedAtOnce = 1024
+// deleteBatchSize is the number of entries deleted per transaction during log compaction. Appends wait for the
+// transaction, and a long transaction would look like a hung disk.
+const deleteBatchSize = 1024
 
-// raftLog is the log as raft uses it. It adds what raft v1.7.3 leaves to its stores: the
-// log reaches back to the oldest snapshot, and answers for entries next to the newest.
+// raftLog wraps the log store with two behaviors that raft v1.7.3 lacks. It retains entries back to the oldest
+// snapshot, and it synthesizes the entries at the boundary of the newest snapshot.
 type raftLog struct {
 	raft.LogStore
 	snapshots raft.SnapshotStore
 	retained  int // how many snapshots are kept
 }
 
-// DeleteRange implements raft.LogStore. When raft shortens the log after a snapshot,
-// DeleteRange keeps the entries since the oldest snapshot, so that the node can start from
-// any snapshot that it has. Entries at the end of the log conflict with the leader's and
-// are always deleted.
+// DeleteRange implements raft.LogStore. When raft compacts the log after a snapshot, DeleteRange keeps the entries
+// since the oldest snapshot, so that the node can start from any of its snapshots. A range that reaches the end of
+// the log is always deleted, because those entries conflict with the leader's.
 func (l *raftLog) DeleteRange(from, to uint64) error {
 	last, err := l.LastIndex()
 	if err != nil || last == 0 {
 		return err
 	}
 	if to < last {
-		kept, err := l.snapshots.List()
+		snapshots, err := l.snapshots.List()
 		if err != nil {
 			return err
 		}
-		if len(kept) < l.retained {
+		if len(snapshots) < l.retained {
 			return nil
 		}
-		for _, s := range kept {
+		for _, s := range snapshots {
 			to = min(to, s.Index)
 		}
 		if to < from {
@@ -46,17 +45,17 @@ func (l *raftLog) DeleteRange(from, to uint64) error {
 	return l.LogStore.DeleteRange(from, to)
 }
 
-// GetLog implements raft.LogStore. It answers for two entries that the log lacks, without data.
-// A follower only compares their terms with the leader's.
+// GetLog implements raft.LogStore. In two cases it synthesizes an entry without data that is not in the log. A
+// follower uses such an entry only to compare its term with the leader's.
 //
-// If the log begins right after the newest snapshot, the snapshot's last entry has its term.
-// Without it, a leader whose next entry conflicts would send a snapshot again and again. It is
-// never sent to another node, because the entry before it is not in the log either.
+// If the log begins right after the newest snapshot, GetLog returns the snapshot's last entry with the snapshot's
+// term. Otherwise a leader whose next entry conflicts would resend the snapshot forever. This entry is never sent to
+// another node, because its predecessor is not in the log either.
 //
-// If the log is empty, the entry after that snapshot has term zero, which conflicts with every
-// leader's. Raft remembers where a discarded log ended, and appends below there only after a
-// conflict. It is never sent either: a leader's log is not empty, and package raftguard stops the
-// appends of a deposed one.
+// If the log is empty, GetLog returns the entry after the newest snapshot with term zero, which conflicts with any
+// leader's entry. Raft remembers the last index of a discarded log, and appends below that index only after a
+// conflict. This entry is never sent either, because a leader's log is not empty and package raftguard stops the
+// appends of a deposed leader.
 func (l *raftLog) GetLog(index uint64, entry *raft.Log) error {
 	err := l.LogStore.GetLog(index, entry) // never wrapped, because raft compares it with ==
 	if !errors.Is(err, raft.ErrLogNotFound) {
@@ -66,11 +65,11 @@ func (l *raftLog) GetLog(index uint64, entry *raft.Log) error {
 	if e != nil || (first != 0 && first != index+1) {
 		return err
 	}
-	kept, e := l.snapshots.List()
-	if e != nil || len(kept) == 0 {
+	snapshots, e := l.snapshots.List()
+	if e != nil || len(snapshots) == 0 {
 		return err
 	}
-	switch newest := kept[0]; {
+	switch newest := snapshots[0]; {
 	case first != 0 && index == newest.Index:
 		*entry = raft.Log{Index: index, Term: newest.Term}
 	case first == 0 && index == newest.Index+1:
@@ -81,12 +80,11 @@ func (l *raftLog) GetLog(index uint64, entry *raft.Log) error {
 	return nil
 }
 
-// discardReplaced deletes the whole log if it ends before the last entry of a snapshot, or has
-// another term there (Raft paper, figure 13, step 7). The snapshot is then the leader's, and has
-// all that was committed of this log. Raft v1.7.3 keeps such a log, so that entries which were
-// never committed could reach other nodes, or the archive.
-func discardReplaced(log raft.LogStore, index, term uint64) error {
-	first, last, err := ends(log)
+// discardSupersededLog deletes the whole log if it ends before a snapshot's last entry or has a different term at
+// that index (Raft paper, figure 13, step 7). Such a snapshot came from the leader and contains every committed entry
+// of the log. Raft v1.7.3 would keep the log, which could let uncommitted entries reach other nodes or the archive.
+func discardSupersededLog(log raft.LogStore, index, term uint64) error {
+	first, last, err := logBounds(log)
 	if err != nil || first == 0 || first > index {
 		return err
 	}
@@ -96,8 +94,8 @@ func discardReplaced(log raft.LogStore, index, term uint64) error {
 			return err
 		}
 	}
-	// The end goes first. If the process dies meanwhile, the next start can still tell that the
-	// rest is replaced.
+	// Delete the tail first. After a crash, the next start can then still detect that the remaining entries are
+	// superseded.
 	if last > index {
 		if err := log.DeleteRange(index+1, last); err != nil {
 			return err
@@ -106,19 +104,18 @@ func discardReplaced(log raft.LogStore, index, term uint64) error {
 	return deleteOldest(log, first, min(last, index))
 }
 
-// deleteOldest deletes entries that a snapshot has replaced, the oldest first. If the process
-// dies meanwhile, the log still has no hole.
+// deleteOldest deletes a prefix of the log in batches, oldest first, so that a crash leaves no hole in the log.
 func deleteOldest(log raft.LogStore, from, to uint64) error {
-	for ; from+deletedAtOnce <= to; from += deletedAtOnce {
-		if err := log.DeleteRange(from, from+deletedAtOnce-1); err != nil {
+	for ; from+deleteBatchSize <= to; from += deleteBatchSize {
+		if err := log.DeleteRange(from, from+deleteBatchSize-1); err != nil {
 			return err
 		}
 	}
 	return log.DeleteRange(from, to)
 }
 
-// ends returns the first and the last index of a log, or zeros if it is empty.
-func ends(log raft.LogStore) (first, last uint64, err error) {
+// logBounds returns the first and the last index of a log, or zeros if it is empty.
+func logBounds(log raft.LogStore) (first, last uint64, err error) {
 	first, err = log.FirstIndex()
 	last, e := log.LastIndex()
 	return first, last, errors.Join(err, e)

@@ -54,10 +54,9 @@ func smallStore(t testing.TB) []byte {
 	return data
 }
 
-// sealMetas corrects the checksums of both meta pages, so that their contents are
-// believed.
-func sealMetas(b []byte) {
-	for _, at := range []int{pageHead, smallPage + pageHead} {
+// fixMetaChecksums recomputes the checksums of both meta pages, so that their modified contents are accepted.
+func fixMetaChecksums(b []byte) {
+	for _, at := range []int{pageHeaderSize, smallPage + pageHeaderSize} {
 		if len(b) < at+metaSize {
 			return
 		}
@@ -68,9 +67,9 @@ func sealMetas(b []byte) {
 	}
 }
 
-// walkBounded runs checkPages and fails the test if that allocates much more memory than
-// the file has bytes.
-func walkBounded(t *testing.T, b []byte) error {
+// checkPagesWithAllocLimit runs checkPages and fails the test if it allocates far more memory than the size of the
+// file.
+func checkPagesWithAllocLimit(t *testing.T, b []byte) error {
 	t.Helper()
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -82,35 +81,35 @@ func walkBounded(t *testing.T, b []byte) error {
 	return err
 }
 
-func TestWrongPageCountsAllocateNoMemory(t *testing.T) {
+func TestCorruptPageCountsCauseNoLargeAllocations(t *testing.T) {
 	good := smallStore(t)
-	if err := walkBounded(t, good); err != nil {
+	if err := checkPagesWithAllocLimit(t, good); err != nil {
 		t.Fatal(err)
 	}
-	for name, lie := range map[string]func(b []byte){
-		"pages":              func(b []byte) { binary.NativeEndian.PutUint64(b[pageHead+40:], 1<<40) },
-		"pages and overflow": func(b []byte) { binary.NativeEndian.PutUint64(b[pageHead+40:], 1<<40); overflow(b) },
-		"all there can be":   func(b []byte) { binary.NativeEndian.PutUint64(b[pageHead+40:], 1<<64-1); overflow(b) },
+	for name, corrupt := range map[string]func(b []byte){
+		"pages":              func(b []byte) { binary.NativeEndian.PutUint64(b[pageHeaderSize+40:], 1<<40) },
+		"pages and overflow": func(b []byte) { binary.NativeEndian.PutUint64(b[pageHeaderSize+40:], 1<<40); setMaxOverflow(b) },
+		"all there can be":   func(b []byte) { binary.NativeEndian.PutUint64(b[pageHeaderSize+40:], 1<<64-1); setMaxOverflow(b) },
 	} {
 		b := bytes.Clone(good)
-		binary.NativeEndian.PutUint64(b[pageHead+48:], 1<<62) // the newer of the two counts
-		lie(b)
-		copy(b[smallPage+pageHead:], b[pageHead:pageHead+metaSize])
-		sealMetas(b)
-		if err := walkBounded(t, b); err == nil && name != "pages" {
+		binary.NativeEndian.PutUint64(b[pageHeaderSize+48:], 1<<62) // a high txid, because the newer meta page wins
+		corrupt(b)
+		copy(b[smallPage+pageHeaderSize:], b[pageHeaderSize:pageHeaderSize+metaSize])
+		fixMetaChecksums(b)
+		if err := checkPagesWithAllocLimit(t, b); err == nil && name != "pages" {
 			t.Errorf("%s: it was believed", name)
 		}
 	}
 }
 
-// overflow gives every page the largest possible number of overflow pages.
-func overflow(b []byte) {
-	for at := 2 * smallPage; at+pageHead <= len(b); at += smallPage {
+// setMaxOverflow gives every page the largest possible number of overflow pages.
+func setMaxOverflow(b []byte) {
+	for at := 2 * smallPage; at+pageHeaderSize <= len(b); at += smallPage {
 		binary.NativeEndian.PutUint32(b[at+12:], 1<<32-1)
 	}
 }
 
-// checkPages returns for any input, with or without an error.
+// FuzzCheckPages checks that checkPages terminates without panicking on any input.
 func FuzzCheckPages(f *testing.F) {
 	good := smallStore(f)
 	f.Add(good, true)
@@ -122,17 +121,18 @@ func FuzzCheckPages(f *testing.F) {
 		}
 		b = bytes.Clone(b)
 		if seal {
-			sealMetas(b)
+			fixMetaChecksums(b)
 		}
-		_ = walkBounded(t, b)
+		_ = checkPagesWithAllocLimit(t, b)
 	})
 }
 
-// A few bytes of a valid file are changed. On most of these files bbolt would panic.
+// FuzzFlippedPages runs checkPages on a valid file with a few bytes changed. bbolt would panic on most of these
+// files.
 func FuzzFlippedPages(f *testing.F) {
 	good := smallStore(f)
 	f.Add(uint32(2*smallPage+10), uint64(0xFFFF), uint32(3*smallPage), uint64(1))
-	f.Add(uint32(pageHead+40), uint64(1<<40), uint32(5*smallPage+12), uint64(1<<31))
+	f.Add(uint32(pageHeaderSize+40), uint64(1<<40), uint32(5*smallPage+12), uint64(1<<31))
 	f.Fuzz(func(t *testing.T, at uint32, x uint64, at2 uint32, y uint64) {
 		b := bytes.Clone(good)
 		for _, c := range []struct {
@@ -141,7 +141,7 @@ func FuzzFlippedPages(f *testing.F) {
 		}{{at, x}, {at2, y}} {
 			binary.NativeEndian.PutUint64(b[int(c.at)%(len(b)-8):], c.x)
 		}
-		sealMetas(b)
-		_ = walkBounded(t, b)
+		fixMetaChecksums(b)
+		_ = checkPagesWithAllocLimit(t, b)
 	})
 }

@@ -12,49 +12,49 @@ import (
 	"moniker/fsm"
 )
 
-// snapshotKey is where raft.db has the last index of the newest snapshot that was ever
-// finished. Raft deletes log entries up to there, so if the snapshot is gone, their effect
-// is lost on this node.
+// snapshotKey is the key in raft.db for the last index of the newest snapshot that was ever completed. Raft deletes
+// log entries up to that index, so this node has lost data if the snapshot is gone.
 const snapshotKey = "moniker.snapshot"
 
-// recordedSink is a snapshot that is being written. Close reads it back and records its last
-// index in raft.db, before it or raft deletes entries.
-type recordedSink struct {
+// verifyingSink wraps a snapshot that is being written. Its Close method reads the snapshot back and records the last
+// index in raft.db before any log entries are deleted.
+type verifyingSink struct {
 	raft.SnapshotSink
 	index, term uint64
 	store       *guardedSnapshots
 	done        bool // raft calls Close twice
 }
 
-// errOutdated keeps raft from taking the end of an older snapshot for the end of its log.
-var errOutdated = errors.New("the store has a newer snapshot")
+// errSnapshotOutdated rejects a snapshot that is older than the newest stored one. Raft would otherwise treat the
+// older snapshot's index as the end of its log.
+var errSnapshotOutdated = errors.New("the store has a newer snapshot")
 
 // Close implements io.Closer and finishes the snapshot.
-func (s *recordedSink) Close() error {
+func (s *verifyingSink) Close() error {
 	if s.done {
 		return nil
 	}
 	if kept, _ := s.store.List(); len(kept) > 0 && kept[0].Index > s.index {
-		return errors.Join(errOutdated, s.Cancel())
+		return errors.Join(errSnapshotOutdated, s.Cancel())
 	}
 	if err := s.SnapshotSink.Close(); err != nil {
 		return err
 	}
-	if err := s.readBack(); err != nil {
+	if err := s.verifyReadable(); err != nil {
 		return err
 	}
 	s.done = true
-	err := s.store.w.write("record a snapshot", func() error { return s.store.stable.SetUint64([]byte(snapshotKey), s.index) })
+	err := s.store.w.runOrHalt("record a snapshot", func() error { return s.store.stable.SetUint64([]byte(snapshotKey), s.index) })
 	if err != nil {
 		return err
 	}
-	return discardReplaced(s.store.log, s.index, s.term)
+	return discardSupersededLog(s.store.log, s.index, s.term)
 }
 
-// readBack ends the node if the store has a snapshot that it cannot open. The next one would make
-// raft delete the last good snapshot. The next start deletes the damaged one instead.
-func (s *recordedSink) readBack() error {
-	_, source, err := s.store.Open(s.ID()) // which reads all of it and checks its checksum
+// verifyReadable halts the node if the snapshot just written cannot be opened. If the node kept running, the next
+// snapshot would make raft delete the last good one. The restart deletes the damaged snapshot instead.
+func (s *verifyingSink) verifyReadable() error {
+	_, source, err := s.store.Open(s.ID()) // Open reads the whole snapshot and verifies its checksum
 	if err == nil {
 		return source.Close()
 	}
@@ -62,47 +62,47 @@ func (s *recordedSink) readBack() error {
 	return err
 }
 
-// contents is what a store holds.
-type contents struct {
-	newest      *raft.SnapshotMeta // the newest readable snapshot; nil if there is none
-	readable    []string           // ids of the readable snapshots
-	listed      int                // number of snapshots, damaged ones included
-	first, last uint64             // indexes of the log; zero if it is empty
-	unbroken    uint64             // the log has every entry from here to last
-	recorded    uint64             // the value at snapshotKey
+// inventory describes the snapshots and log entries found in a store.
+type inventory struct {
+	newest         *raft.SnapshotMeta // the newest readable snapshot; nil if there is none
+	readable       []string           // ids of the readable snapshots
+	listed         int                // number of snapshots, damaged ones included
+	first, last    uint64             // indexes of the log; zero if it is empty
+	contiguousFrom uint64             // the log has every entry from here to last
+	recorded       uint64             // the value at snapshotKey
 }
 
-// prepare makes the store fit for raft to start on, or returns an error that says why it is
-// not. Raft starts with the newest snapshot that it can read. It panics if the log does not
-// have every entry after that snapshot, and starts as a new node if the store is empty.
+// prepareForRaft makes sure that raft can start on the store, or returns an error that explains why it cannot. Raft
+// starts from the newest readable snapshot. It panics if any log entry after that snapshot is missing, and starts as
+// a new node if the store is empty.
 //
-// prepare deletes entries that a snapshot of the leader has replaced: those below a hole, and
-// a whole log if the process died while it installed that snapshot. It also deletes damaged
-// snapshots, because raft would count them among those that it keeps.
-func (s Store) prepare(keepOnly func(snapshots []string) error, log hclog.Logger) error {
-	c, err := s.read()
+// prepareForRaft deletes entries that a snapshot from the leader has superseded. These are the entries below a hole,
+// or the whole log if the process crashed while installing the snapshot. It also deletes damaged snapshots, because
+// they would count towards raft's limit of retained snapshots.
+func (s Store) prepareForRaft(keepOnly func(snapshots []string) error, log hclog.Logger) error {
+	c, err := s.readInventory()
 	if err != nil {
 		return err
 	}
-	if what := c.missing(); what != "" {
-		return damaged(filepath.Dir(s.path), what)
+	if what := c.describeLoss(); what != "" {
+		return newDamagedError(filepath.Dir(s.path), what)
 	}
-	if c.unbroken > max(c.first, 1) {
-		log.Info("deleting entries that a snapshot has replaced", "from", c.first, "to", c.unbroken-1)
-		if err := s.Log.DeleteRange(c.first, c.unbroken-1); err != nil {
-			return explain(s.path, err)
+	if c.contiguousFrom > max(c.first, 1) {
+		log.Info("deleting entries that a snapshot has replaced", "from", c.first, "to", c.contiguousFrom-1)
+		if err := s.Log.DeleteRange(c.first, c.contiguousFrom-1); err != nil {
+			return explainError(s.path, err)
 		}
 	}
 	if c.newest != nil {
-		if err := discardReplaced(s.Log, c.newest.Index, c.newest.Term); err != nil {
-			return explain(s.path, err)
+		if err := discardSupersededLog(s.Log, c.newest.Index, c.newest.Term); err != nil {
+			return explainError(s.path, err)
 		}
 	}
 	return keepOnly(c.readable)
 }
 
-// missing describes what the store once had and has lost. It returns "" if nothing is lost.
-func (c contents) missing() string {
+// describeLoss describes the data that the store has lost, or returns "" if nothing is lost.
+func (c inventory) describeLoss() string {
 	var base uint64
 	if c.newest != nil {
 		base = c.newest.Index
@@ -111,8 +111,8 @@ func (c contents) missing() string {
 		return fmt.Sprintf("entries %d to %d are in neither the log nor a snapshot that can be read", from, to)
 	}
 	switch reach := max(base, c.last); {
-	case c.last > base && c.unbroken > base+1:
-		return lost(base+1, c.unbroken-1)
+	case c.last > base && c.contiguousFrom > base+1:
+		return lost(base+1, c.contiguousFrom-1)
 	case reach < c.recorded:
 		return lost(reach+1, c.recorded)
 	case reach == 0 && c.listed > 0:
@@ -121,16 +121,16 @@ func (c contents) missing() string {
 	return ""
 }
 
-// read reads all snapshots and the whole log, so that damage is found before raft starts.
-// Raft reads them too, and panics.
-func (s Store) read() (c contents, err error) {
+// readInventory reads all snapshots and the whole log in order to find damage before raft starts, because raft would
+// panic on it.
+func (s Store) readInventory() (c inventory, err error) {
 	snapshots, err := s.Snapshots.List()
 	if err != nil {
 		return c, fmt.Errorf("list the snapshots: %w", err)
 	}
 	c.listed = len(snapshots)
-	for _, m := range snapshots { // the newest first
-		_, source, err := s.Snapshots.Open(m.ID) // which reads all of it and checks its checksum
+	for _, m := range snapshots { // newest first
+		_, source, err := s.Snapshots.Open(m.ID) // Open reads the whole snapshot and verifies its checksum
 		if err != nil {
 			continue
 		}
@@ -142,12 +142,12 @@ func (s Store) read() (c contents, err error) {
 			c.newest = m
 		}
 	}
-	if c.first, c.last, err = ends(s.Log); err != nil {
-		return c, damaged(s.path, err)
+	if c.first, c.last, err = logBounds(s.Log); err != nil {
+		return c, newDamagedError(s.path, err)
 	}
-	for c.unbroken = c.last + 1; c.unbroken > max(c.first, 1); c.unbroken-- {
+	for c.contiguousFrom = c.last + 1; c.contiguousFrom > max(c.first, 1); c.contiguousFrom-- {
 		var l raft.Log
-		index := c.unbroken - 1
+		index := c.contiguousFrom - 1
 		err := s.Log.GetLog(index, &l)
 		if errors.Is(err, raft.ErrLogNotFound) {
 			break
@@ -156,18 +156,18 @@ func (s Store) read() (c contents, err error) {
 			err = checkEntry(l)
 		}
 		if err != nil {
-			return c, damaged(s.path, fmt.Errorf("entry %d: %w", index, err))
+			return c, newDamagedError(s.path, fmt.Errorf("entry %d: %w", index, err))
 		}
 	}
 	c.recorded, err = s.Stable.GetUint64([]byte(snapshotKey))
-	if err != nil && err.Error() != raftboltdb.ErrKeyNotFound.Error() { // raft's in-memory store has no sentinel for it
-		return c, damaged(s.path, err)
+	if err != nil && err.Error() != raftboltdb.ErrKeyNotFound.Error() { // raft's in-memory store has no sentinel error for a missing key
+		return c, newDamagedError(s.path, err)
 	}
 	return c, nil
 }
 
-// checkEntry returns an error if the state machine cannot decode an entry. An entry of a
-// newer version is no damage.
+// checkEntry returns an error if the state machine cannot decode an entry. An unknown command from a newer release
+// does not count as damage.
 func checkEntry(l raft.Log) error {
 	if l.Type != raft.LogCommand {
 		return nil

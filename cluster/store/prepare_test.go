@@ -16,123 +16,125 @@ import (
 	"moniker/test/long"
 )
 
-// folder is a node's folder that tests fill with snapshots and entries.
-type folder struct {
+// testStore is a store in a temporary data directory, which tests populate with snapshots and entries.
+type testStore struct {
 	t   *testing.T
 	dir string
 	Store
 }
 
-func newFolder(t *testing.T, snapshots ...uint64) *folder {
-	f := &folder{t: t, dir: t.TempDir()}
+func newTestStore(t *testing.T, snapshots ...uint64) *testStore {
+	f := &testStore{t: t, dir: t.TempDir()}
 	f.must(f.open(true))
 	f.Guard(func(err error) { t.Error(err) }, func(time.Duration) {})
 	for _, index := range snapshots {
-		f.snapshot(index, 1)
+		f.addSnapshot(index, 1)
 	}
 	return f
 }
 
-func (f *folder) open(fresh bool) (err error) {
-	f.Store, err = openStore(f.t, f.dir, "c/me", fresh)
+func (s *testStore) open(fresh bool) (err error) {
+	s.Store, err = openStore(s.t, s.dir, "c/me", fresh)
 	return err
 }
 
-func (f *folder) must(err error) {
-	f.t.Helper()
+func (s *testStore) must(err error) {
+	s.t.Helper()
 	if err != nil {
-		f.t.Fatal(err)
+		s.t.Fatal(err)
 	}
 }
 
-// snapshot takes a snapshot whose last entry has this index and term.
-func (f *folder) snapshot(index, term uint64) *folder {
-	f.t.Helper()
+// addSnapshot takes a snapshot whose last entry has this index and term.
+func (s *testStore) addSnapshot(index, term uint64) *testStore {
+	s.t.Helper()
 	_, trans := raft.NewInmemTransport("me")
-	sink, err := f.Snapshots.Create(1, index, term, raft.Configuration{}, 1, trans)
-	f.must(err)
+	sink, err := s.Snapshots.Create(1, index, term, raft.Configuration{}, 1, trans)
+	s.must(err)
 	_, err = sink.Write([]byte(strings.Repeat("state ", 100)))
-	f.must(err)
-	f.must(sink.Close())
-	return f
+	s.must(err)
+	s.must(sink.Close())
+	return s
 }
 
-// log appends entries of a term. The store accepts them even if they leave a hole.
-func (f *folder) log(from, to, term uint64) *folder {
-	f.t.Helper()
+// addEntries appends entries of a term. The store accepts them even if they leave a hole.
+func (s *testStore) addEntries(from, to, term uint64) *testStore {
+	s.t.Helper()
 	for index := from; index <= to; index++ {
-		f.must(f.Log.StoreLog(&raft.Log{Index: index, Term: term, Data: fsm.EncodeEntry(nil, fsm.Stamp{Term: term}, 0, nil)}))
+		s.must(s.Log.StoreLog(&raft.Log{Index: index, Term: term, Data: fsm.EncodeEntry(nil, fsm.Stamp{Term: term}, 0, nil)}))
 	}
-	return f
+	return s
 }
 
-// paths returns the folders of the snapshots, the newest last.
-func (f *folder) paths() []string {
-	f.t.Helper()
-	all, err := filepath.Glob(filepath.Join(f.dir, snapshotsDir, "*"))
-	f.must(err)
-	slices.SortFunc(all, func(a, b string) int { // TERM-INDEX-TIME
+// snapshotDirs returns the directories of the snapshots, oldest first.
+func (s *testStore) snapshotDirs() []string {
+	s.t.Helper()
+	all, err := filepath.Glob(filepath.Join(s.dir, snapshotsDir, "*"))
+	s.must(err)
+	slices.SortFunc(all, func(a, b string) int { // the names have the form TERM-INDEX-TIME
 		return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
 	})
 	return all
 }
 
-// cut truncates a file of a snapshot to half its size.
-func (f *folder) cut(snapshot, file string) {
-	f.t.Helper()
+// truncateSnapshotFile truncates a file of a snapshot to half its size.
+func (s *testStore) truncateSnapshotFile(snapshot, file string) {
+	s.t.Helper()
 	path := filepath.Join(snapshot, file)
 	info, err := os.Stat(path)
-	f.must(err)
-	f.must(os.Truncate(path, info.Size()/2))
+	s.must(err)
+	s.must(os.Truncate(path, info.Size()/2))
 }
 
-func newest(file string) func(*folder) {
-	return func(f *folder) { f.cut(f.paths()[len(f.paths())-1], file) }
+func truncateNewestSnapshot(file string) func(*testStore) {
+	return func(f *testStore) { f.truncateSnapshotFile(f.snapshotDirs()[len(f.snapshotDirs())-1], file) }
 }
 
-func oldest(file string) func(*folder) {
-	return func(f *folder) { f.cut(f.paths()[0], file) }
+func truncateOldestSnapshot(file string) func(*testStore) {
+	return func(f *testStore) { f.truncateSnapshotFile(f.snapshotDirs()[0], file) }
 }
 
-// On these folders raft would panic with "log not found", or start as a new node that has
-// forgotten its votes.
+// Open must reject a store on which raft would panic with "log not found", or start as a new node that has forgotten
+// its votes.
 func TestStoreWithMissingDataIsRefused(t *testing.T) {
 	long.SkipIfShort(t, "it damages many files")
-	gone := func(f *folder) { f.must(os.RemoveAll(filepath.Join(f.dir, snapshotsDir))) }
-	nothing := func(*folder) {}
-	type made func(t *testing.T) *folder
+	gone := func(f *testStore) { f.must(os.RemoveAll(filepath.Join(f.dir, snapshotsDir))) }
+	nothing := func(*testStore) {}
+	type made func(t *testing.T) *testStore
 	for _, c := range []struct {
 		what   string
 		folder made
-		harm   func(*folder)
+		harm   func(*testStore)
 		say    string // part of the error; empty if the node may start
 	}{
-		{"a new node", func(t *testing.T) *folder { return newFolder(t) }, nothing, ""},
-		{"a log alone", func(t *testing.T) *folder { return newFolder(t).log(1, 10, 1) }, nothing, ""},
-		{"snapshot and log", func(t *testing.T) *folder { return newFolder(t, 100).log(101, 110, 1) }, nothing, ""},
-		{"a snapshot alone", func(t *testing.T) *folder { return newFolder(t, 100) }, nothing, ""},
-		{"the newest is damaged, and the log reaches back", func(t *testing.T) *folder { return newFolder(t, 50, 100).log(20, 110, 1) }, newest("state.bin"), ""},
-		{"the newest is not listed, and the log reaches back", func(t *testing.T) *folder { return newFolder(t, 50, 100).log(51, 100, 1) }, newest("meta.json"), ""},
-		{"the older is damaged", func(t *testing.T) *folder { return newFolder(t, 50, 100).log(101, 110, 1) }, oldest("state.bin"), ""},
-		{"the first is damaged, and the log has everything", func(t *testing.T) *folder { return newFolder(t, 100).log(1, 110, 1) }, newest("state.bin"), ""},
-		{"the only one is damaged", func(t *testing.T) *folder { return newFolder(t, 100).log(101, 110, 1) }, newest("state.bin"), "entries 1 to 100 are in neither"},
-		{"the only one is not listed", func(t *testing.T) *folder { return newFolder(t, 100).log(101, 110, 1) }, newest("meta.json"), "entries 1 to 100 are in neither"},
-		{"the newest is damaged, and the log begins behind it", func(t *testing.T) *folder { return newFolder(t, 50, 100).log(101, 110, 1) }, newest("state.bin"), "entries 51 to 100 are in neither"},
-		{"the newest is damaged, and the log has a hole below it", func(t *testing.T) *folder { return newFolder(t, 50, 100).log(20, 60, 1).log(101, 110, 1) }, newest("state.bin"), "entries 51 to 100 are in neither"},
-		{"all are gone", func(t *testing.T) *folder { return newFolder(t, 50, 100).log(90, 110, 1) }, gone, "entries 1 to 89 are in neither"},
-		{"all there was is gone", func(t *testing.T) *folder { return newFolder(t, 100) }, gone, "entries 1 to 100 are in neither"},
-		{"the newest is gone, and the log with it", func(t *testing.T) *folder { return newFolder(t, 50, 100) }, newest("meta.json"), "entries 51 to 100 are in neither"},
+		{"a new node", func(t *testing.T) *testStore { return newTestStore(t) }, nothing, ""},
+		{"a log alone", func(t *testing.T) *testStore { return newTestStore(t).addEntries(1, 10, 1) }, nothing, ""},
+		{"snapshot and log", func(t *testing.T) *testStore { return newTestStore(t, 100).addEntries(101, 110, 1) }, nothing, ""},
+		{"a snapshot alone", func(t *testing.T) *testStore { return newTestStore(t, 100) }, nothing, ""},
+		{"the newest is damaged, and the log reaches back", func(t *testing.T) *testStore { return newTestStore(t, 50, 100).addEntries(20, 110, 1) }, truncateNewestSnapshot("state.bin"), ""},
+		{"the newest is not listed, and the log reaches back", func(t *testing.T) *testStore { return newTestStore(t, 50, 100).addEntries(51, 100, 1) }, truncateNewestSnapshot("meta.json"), ""},
+		{"the older is damaged", func(t *testing.T) *testStore { return newTestStore(t, 50, 100).addEntries(101, 110, 1) }, truncateOldestSnapshot("state.bin"), ""},
+		{"the first is damaged, and the log has everything", func(t *testing.T) *testStore { return newTestStore(t, 100).addEntries(1, 110, 1) }, truncateNewestSnapshot("state.bin"), ""},
+		{"the only one is damaged", func(t *testing.T) *testStore { return newTestStore(t, 100).addEntries(101, 110, 1) }, truncateNewestSnapshot("state.bin"), "entries 1 to 100 are in neither"},
+		{"the only one is not listed", func(t *testing.T) *testStore { return newTestStore(t, 100).addEntries(101, 110, 1) }, truncateNewestSnapshot("meta.json"), "entries 1 to 100 are in neither"},
+		{"the newest is damaged, and the log begins behind it", func(t *testing.T) *testStore { return newTestStore(t, 50, 100).addEntries(101, 110, 1) }, truncateNewestSnapshot("state.bin"), "entries 51 to 100 are in neither"},
+		{"the newest is damaged, and the log has a hole below it", func(t *testing.T) *testStore {
+			return newTestStore(t, 50, 100).addEntries(20, 60, 1).addEntries(101, 110, 1)
+		}, truncateNewestSnapshot("state.bin"), "entries 51 to 100 are in neither"},
+		{"all are gone", func(t *testing.T) *testStore { return newTestStore(t, 50, 100).addEntries(90, 110, 1) }, gone, "entries 1 to 89 are in neither"},
+		{"all there was is gone", func(t *testing.T) *testStore { return newTestStore(t, 100) }, gone, "entries 1 to 100 are in neither"},
+		{"the newest is gone, and the log with it", func(t *testing.T) *testStore { return newTestStore(t, 50, 100) }, truncateNewestSnapshot("meta.json"), "entries 51 to 100 are in neither"},
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			f := c.folder(t)
 			f.must(f.Close())
 			c.harm(f)
-			before := len(f.paths())
+			before := len(f.snapshotDirs())
 			err := f.open(false)
 			if c.say == "" {
 				f.must(err)
-				if kept, err := f.Snapshots.List(); err != nil || len(f.paths()) != len(kept) {
-					t.Errorf("%d folders hold %d snapshots, %v", len(f.paths()), len(kept), err)
+				if kept, err := f.Snapshots.List(); err != nil || len(f.snapshotDirs()) != len(kept) {
+					t.Errorf("%d folders hold %d snapshots, %v", len(f.snapshotDirs()), len(kept), err)
 				}
 				return
 			}
@@ -140,37 +142,44 @@ func TestStoreWithMissingDataIsRefused(t *testing.T) {
 			if !errors.As(err, &e) || !strings.Contains(e.What, " is damaged: ") || !strings.Contains(e.What, c.say) || e.Do != JoinAnew {
 				t.Errorf("%v, want %q", err, c.say)
 			}
-			if after := len(f.paths()); after != before {
+			if after := len(f.snapshotDirs()); after != before {
 				t.Errorf("a folder that was refused has %d snapshots now, had %d", after, before)
 			}
 		})
 	}
 }
 
-// The log may still have entries that a snapshot of the leader has replaced, because the
-// process died before it deleted them, or an earlier release left them there. Entries
-// after the snapshot stay.
-func TestReplacedEntriesAreDeletedAtStart(t *testing.T) {
+// The log may still have entries that a snapshot from the leader has superseded, because of a crash or because an
+// earlier release kept them. Open deletes those entries and keeps the valid entries after the snapshot.
+func TestOpenDeletesSupersededEntries(t *testing.T) {
 	for _, c := range []struct {
 		what        string
-		folder      func(t *testing.T) *folder
+		folder      func(t *testing.T) *testStore
 		first, last uint64
 	}{
-		{"the log ends before the snapshot", func(t *testing.T) *folder { return newFolder(t).log(1, 40, 1).interrupted(100, 2) }, 0, 0},
-		{"the log ends where the snapshot does, in another term", func(t *testing.T) *folder { return newFolder(t).log(1, 100, 1).interrupted(100, 2) }, 0, 0},
-		{"the log ends behind the snapshot, in another term", func(t *testing.T) *folder { return newFolder(t).log(1, 103, 1).interrupted(100, 2) }, 0, 0},
-		{"there is a hole", func(t *testing.T) *folder { return newFolder(t).log(1, 40, 1).interrupted(100, 2).log(101, 110, 2) }, 101, 110},
-		{"there is a hole, and a snapshot since", func(t *testing.T) *folder {
-			return newFolder(t).log(1, 40, 1).interrupted(100, 2).log(101, 110, 2).snapshot(105, 2)
+		{"the log ends before the snapshot", func(t *testing.T) *testStore {
+			return newTestStore(t).addEntries(1, 40, 1).addSnapshotKeepingLog(100, 2)
+		}, 0, 0},
+		{"the log ends where the snapshot does, in another term", func(t *testing.T) *testStore {
+			return newTestStore(t).addEntries(1, 100, 1).addSnapshotKeepingLog(100, 2)
+		}, 0, 0},
+		{"the log ends behind the snapshot, in another term", func(t *testing.T) *testStore {
+			return newTestStore(t).addEntries(1, 103, 1).addSnapshotKeepingLog(100, 2)
+		}, 0, 0},
+		{"there is a hole", func(t *testing.T) *testStore {
+			return newTestStore(t).addEntries(1, 40, 1).addSnapshotKeepingLog(100, 2).addEntries(101, 110, 2)
 		}, 101, 110},
-		{"the snapshot is the node's own", func(t *testing.T) *folder { return newFolder(t).log(1, 110, 1).snapshot(100, 1) }, 1, 110},
+		{"there is a hole, and a snapshot since", func(t *testing.T) *testStore {
+			return newTestStore(t).addEntries(1, 40, 1).addSnapshotKeepingLog(100, 2).addEntries(101, 110, 2).addSnapshot(105, 2)
+		}, 101, 110},
+		{"the snapshot is the node's own", func(t *testing.T) *testStore { return newTestStore(t).addEntries(1, 110, 1).addSnapshot(100, 1) }, 1, 110},
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			f := c.folder(t)
 			f.must(f.Close())
 			for range 2 {
 				f.must(f.open(false))
-				if first, last, err := ends(f.Log); err != nil || first != c.first || last != c.last {
+				if first, last, err := logBounds(f.Log); err != nil || first != c.first || last != c.last {
 					t.Errorf("the log goes from %d to %d, %v; want %d to %d", first, last, err, c.first, c.last)
 				}
 				f.must(f.Close())
@@ -179,11 +188,12 @@ func TestReplacedEntriesAreDeletedAtStart(t *testing.T) {
 	}
 }
 
-// interrupted stores a snapshot as a process does that dies before it has discarded its log.
-func (f *folder) interrupted(index, term uint64) *folder {
-	f.t.Helper()
-	bare := *f
-	bare.Snapshots = f.guarded.SnapshotStore
-	bare.snapshot(index, term)
-	return f
+// addSnapshotKeepingLog stores a snapshot without discarding the superseded log, as if the process had crashed in
+// between.
+func (s *testStore) addSnapshotKeepingLog(index, term uint64) *testStore {
+	s.t.Helper()
+	bare := *s
+	bare.Snapshots = s.guarded.SnapshotStore
+	bare.addSnapshot(index, term)
+	return s
 }

@@ -14,25 +14,25 @@ import (
 )
 
 const (
-	snapshotsDir     = "snapshots" // raft chooses this name and the next
+	snapshotsDir     = "snapshots" // raft dictates this name and the suffix below
 	unfinishedSuffix = ".tmp"
 	snapshotsKept    = 2
 )
 
-// snapshotDir keeps snapshots in files that only their owner can read, and deletes
-// unfinished ones. Raft's own store does neither.
+// snapshotDir stores snapshots in files that only their owner can read, and deletes unfinished snapshots. Raft's own
+// store does neither.
 type snapshotDir struct {
 	*raft.FileSnapshotStore
 	path string
 	log  hclog.Logger
 }
 
-// openSnapshots opens the snapshots in a node's folder and deletes unfinished ones. No
-// other process may have the folder open.
+// openSnapshots opens the snapshot store in a node's data directory and deletes unfinished snapshots. No other
+// process may be using the directory.
 func openSnapshots(dir string, log hclog.Logger) (*snapshotDir, error) {
 	path := filepath.Join(dir, snapshotsDir)
 	if err := os.MkdirAll(path, 0o700); err != nil {
-		return nil, explain(path, err)
+		return nil, explainError(path, err)
 	}
 	unfinished, err := filepath.Glob(filepath.Join(path, "*"+unfinishedSuffix))
 	if err != nil {
@@ -40,22 +40,22 @@ func openSnapshots(dir string, log hclog.Logger) (*snapshotDir, error) {
 	}
 	for _, p := range unfinished {
 		if err := os.RemoveAll(p); err != nil {
-			return nil, explain(p, err)
+			return nil, explainError(p, err)
 		}
 		log.Info("deleted a snapshot that was not finished", "name", filepath.Base(p))
 	}
 	if err := makeTreePrivate(path); err != nil {
 		return nil, err
 	}
-	files, err := raft.NewFileSnapshotStoreWithLogger(dir, snapshotsKept, raftlog.Plain(log))
+	files, err := raft.NewFileSnapshotStoreWithLogger(dir, snapshotsKept, raftlog.NewStateless(log))
 	if err != nil {
-		return nil, explain(path, err)
+		return nil, explainError(path, err)
 	}
 	return &snapshotDir{files, path, log}, nil
 }
 
-// MakePrivate removes the permissions of the group and of others. A file of another user, who
-// let this process use it, stays as it is.
+// MakePrivate removes a file's group and other permissions. It leaves the file unchanged, without an error, if
+// another user owns it.
 func MakePrivate(path string, info fs.FileInfo) error {
 	mode := info.Mode().Perm()
 	if mode&0o077 == 0 {
@@ -67,33 +67,33 @@ func MakePrivate(path string, info fs.FileInfo) error {
 	return nil
 }
 
-// makeTreePrivate makes a folder and its contents private. It returns an error if this process cannot
-// read one of the files.
+// makeTreePrivate makes a directory and its contents accessible only to their owner. It returns an error if this
+// process cannot read one of the files.
 func makeTreePrivate(path string) error {
 	return filepath.WalkDir(path, func(p string, d fs.DirEntry, err error) error {
 		if err != nil {
-			return explain(p, err)
+			return explainError(p, err)
 		}
 		info, err := d.Info()
 		if err != nil {
-			return explain(p, err)
+			return explainError(p, err)
 		}
 		if err := MakePrivate(p, info); err != nil {
-			return explain(p, err)
+			return explainError(p, err)
 		}
 		if d.IsDir() {
 			return nil
 		}
 		f, err := os.Open(p)
 		if err != nil {
-			return explain(p, err)
+			return explainError(p, err)
 		}
 		return f.Close()
 	})
 }
 
-// keepOnly deletes all snapshots except those with these ids. The others are damaged, and
-// an older snapshot and the log hold the same data.
+// keepOnly deletes all snapshots that are not listed in ids. The caller has established that they are damaged, and
+// that an older snapshot and the log hold the same data.
 func (s *snapshotDir) keepOnly(ids []string) error {
 	all, err := filepath.Glob(filepath.Join(s.path, "*-*-*"))
 	if err != nil {
@@ -105,7 +105,7 @@ func (s *snapshotDir) keepOnly(ids []string) error {
 		}
 		s.log.Warn("deleting a snapshot that is damaged: an older one and the log hold the same", "name", filepath.Base(path))
 		if err := os.RemoveAll(path); err != nil {
-			return explain(path, err)
+			return explainError(path, err)
 		}
 	}
 	return nil
@@ -127,19 +127,18 @@ func (s *snapshotDir) Create(v raft.SnapshotVersion, index, term uint64, c raft.
 // fileSink is a snapshot that is being written.
 type fileSink struct {
 	raft.SnapshotSink
-	path string // its folder until it is finished
+	path string // the snapshot's temporary directory
 }
 
 // Close implements io.Closer and finishes the snapshot.
-func (s *fileSink) Close() error { return s.cleanUp(s.SnapshotSink.Close()) }
+func (s *fileSink) Close() error { return s.removeOnError(s.SnapshotSink.Close()) }
 
 // Cancel implements raft.SnapshotSink.
-func (s *fileSink) Cancel() error { return s.cleanUp(s.SnapshotSink.Cancel()) }
+func (s *fileSink) Cancel() error { return s.removeOnError(s.SnapshotSink.Cancel()) }
 
-// cleanUp deletes the files if err says that the snapshot could not be finished. On a full
-// disk raft leaves the file there, and open, so cleanUp truncates it first to free its
-// space at once.
-func (s *fileSink) cleanUp(err error) error {
+// removeOnError deletes the unfinished snapshot's files if err is not nil. On a full disk raft leaves the state file
+// open, so removeOnError truncates it first to free the space immediately.
+func (s *fileSink) removeOnError(err error) error {
 	if err == nil {
 		return nil
 	}

@@ -12,22 +12,22 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// begun creates a snapshot and does not finish it.
-func (f *folder) begun() raft.SnapshotSink {
-	f.t.Helper()
+// beginSnapshot creates a snapshot and does not finish it.
+func (s *testStore) beginSnapshot() raft.SnapshotSink {
+	s.t.Helper()
 	_, trans := raft.NewInmemTransport("me")
-	sink, err := f.Snapshots.Create(1, 200, 1, raft.Configuration{}, 1, trans)
-	f.must(err)
+	sink, err := s.Snapshots.Create(1, 200, 1, raft.Configuration{}, 1, trans)
+	s.must(err)
 	_, err = sink.Write(make([]byte, 1<<20))
-	f.must(err)
+	s.must(err)
 	return sink
 }
 
-// modes returns the files and folders that group or others may use.
-func (f *folder) modes() (open []string) {
-	f.t.Helper()
-	f.must(filepath.WalkDir(f.dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || path == f.dir {
+// nonPrivatePaths returns the files and directories that have group or other permissions.
+func (s *testStore) nonPrivatePaths() (open []string) {
+	s.t.Helper()
+	s.must(filepath.WalkDir(s.dir, func(path string, d fs.DirEntry, err error) error {
+		if err != nil || path == s.dir {
 			return err
 		}
 		info, err := d.Info()
@@ -39,54 +39,54 @@ func (f *folder) modes() (open []string) {
 	return open
 }
 
-func TestStoresArePrivate(t *testing.T) {
-	f := newFolder(t, 50, 100)
-	f.begun()
-	if open := f.modes(); len(open) > 0 {
+func TestStoreFilesAreAccessibleOnlyToOwner(t *testing.T) {
+	f := newTestStore(t, 50, 100)
+	f.beginSnapshot()
+	if open := f.nonPrivatePaths(); len(open) > 0 {
 		t.Errorf("others may use %q", open)
 	}
 	f.must(f.Close())
-	for _, path := range f.paths() { // earlier releases left them like this
+	for _, path := range f.snapshotDirs() { // earlier releases used these permissions
 		f.must(os.Chmod(path, 0o755))
 	}
-	f.must(os.Chmod(filepath.Join(f.paths()[0], "state.bin"), 0o644))
+	f.must(os.Chmod(filepath.Join(f.snapshotDirs()[0], "state.bin"), 0o644))
 	f.must(f.open(false))
-	if open := f.modes(); len(open) > 0 {
+	if open := f.nonPrivatePaths(); len(open) > 0 {
 		t.Errorf("after a start others may use %q", open)
 	}
 }
 
 func TestUnfinishedSnapshotIsDeleted(t *testing.T) {
-	f := newFolder(t, 100)
-	f.begun()
+	f := newTestStore(t, 100)
+	f.beginSnapshot()
 	f.must(f.Close())
-	if len(f.paths()) != 2 {
-		t.Fatalf("there are %q", f.paths())
+	if len(f.snapshotDirs()) != 2 {
+		t.Fatalf("there are %q", f.snapshotDirs())
 	}
 	f.must(f.open(false))
-	if len(f.paths()) != 1 {
-		t.Errorf("after a start there are %q", f.paths())
+	if len(f.snapshotDirs()) != 1 {
+		t.Errorf("after a start there are %q", f.snapshotDirs())
 	}
 }
 
-// fullSink is a snapshot on a full disk. Like raft's own it returns the error and leaves
-// the file there.
-type fullSink struct{ raft.SnapshotSink }
+// diskFullSink simulates a snapshot sink on a full disk. Like raft's own sink, it returns the error and leaves the
+// file behind.
+type diskFullSink struct{ raft.SnapshotSink }
 
-func (fullSink) Close() error  { return syscall.ENOSPC }
-func (fullSink) Cancel() error { return syscall.ENOSPC }
+func (diskFullSink) Close() error  { return syscall.ENOSPC }
+func (diskFullSink) Cancel() error { return syscall.ENOSPC }
 
 func TestFailedSnapshotFreesItsDiskSpace(t *testing.T) {
 	for what, end := range map[string]func(raft.SnapshotSink) error{
 		"close": raft.SnapshotSink.Close, "cancel": raft.SnapshotSink.Cancel,
 	} {
-		f := newFolder(t, 100)
-		f.begun()
-		torn := f.paths()[1]
+		f := newTestStore(t, 100)
+		f.beginSnapshot()
+		torn := f.snapshotDirs()[1]
 		if !strings.HasSuffix(torn, unfinishedSuffix) {
 			t.Fatalf("%s is not the unfinished one", torn)
 		}
-		if err := end(&fileSink{fullSink{}, torn}); !errors.Is(err, syscall.ENOSPC) {
+		if err := end(&fileSink{diskFullSink{}, torn}); !errors.Is(err, syscall.ENOSPC) {
 			t.Errorf("%s: %v", what, err)
 		}
 		if _, err := os.Stat(torn); !errors.Is(err, fs.ErrNotExist) {
@@ -95,8 +95,8 @@ func TestFailedSnapshotFreesItsDiskSpace(t *testing.T) {
 	}
 }
 
-func TestErrorsSayWhatToDo(t *testing.T) {
-	f := newFolder(t)
+func TestErrorsIncludeOperatorAdvice(t *testing.T) {
+	f := newTestStore(t)
 	path := filepath.Join(f.dir, "raft.db")
 	for _, c := range []struct {
 		err      error
@@ -107,11 +107,11 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 		{&fs.PathError{Op: "read", Path: path, Err: syscall.EIO}, "input/output error", ""},
 	} {
 		var e *Error
-		if !errors.As(explain(path, c.err), &e) || !strings.Contains(e.What, c.what) || !strings.Contains(e.Do, c.do) || !errors.Is(e, c.err) {
+		if !errors.As(explainError(path, c.err), &e) || !strings.Contains(e.What, c.what) || !strings.Contains(e.Do, c.do) || !errors.Is(e, c.err) {
 			t.Errorf("%+v, want %q and %q", e, c.what, c.do)
 		}
 	}
-	if e := explain(filepath.Join(f.dir, "snapshots", "1-2-3", "meta.json"), fs.ErrPermission); !strings.HasSuffix(e.(*Error).Do, " "+f.dir) {
+	if e := explainError(filepath.Join(f.dir, "snapshots", "1-2-3", "meta.json"), fs.ErrPermission); !strings.HasSuffix(e.(*Error).Do, " "+f.dir) {
 		t.Errorf("it says %q", e.(*Error).Do)
 	}
 }

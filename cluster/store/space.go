@@ -7,29 +7,32 @@ import (
 
 const (
 	maxMargin  = 256 << 20 // see Space.margin
-	maxWarning = 2e9       // bytes between the warning and the reserve: about four million short messages
+	maxWarning = 2e9       // max bytes above the reserve at which a disk counts as low; about four million short messages
 )
 
-// Space is the disk of a node, in bytes. The zero value is a disk of which nothing is known, and is never low or full.
+// Space describes a node's disk, in bytes. The zero value represents an unknown disk, which is never low or full.
 //
-// Its methods are the rule for who may use the last of the space. As a disk fills, it becomes low, backups stop, it
-// becomes full, and the archive stops. The rest is for purging and for raft, because a node stops if raft cannot write.
+// Its methods define the thresholds for using the last free space. As a disk fills, it first becomes low, then
+// backups stop, then it becomes full, and finally the archive stops growing. The remaining space is for purging and
+// for raft, because a node halts if raft cannot write.
 type Space struct {
 	Size, Free int64
-	Copies     int64 // see Copies
+	Copies     int64 // space needed to rewrite raft.db and take snapshots; see the function Copies
 }
 
-// margin returns the part of the reserve that does not depend on raft's files. A quarter of it is for new entries of
-// the log and for purging. The rest is for the archive's queue of 32 MiB, which takes up to five times that on the disk.
+// margin returns the part of the reserve that does not depend on the size of raft's files. A quarter of it is for new
+// log entries and for purging. The rest is for flushing the archive's 32 MiB queue, which takes up to five times as
+// much on disk.
 func (s Space) margin() int64 { return min(s.Size/4, maxMargin) }
 
-// Reserve returns the space that new messages leave free.
+// Reserve returns the number of bytes that new messages must leave free.
 func (s Space) Reserve() int64 { return s.Copies + s.margin() }
 
-// IsLow reports whether an operator should make room. A full disk is also low.
+// IsLow reports whether an operator should free some disk space. A full disk is also low.
 func (s Space) IsLow() bool { return s.Free < s.Reserve()+min(s.Size/5, maxWarning) }
 
-// LeftByBackups returns the space that backups leave free. It exceeds the reserve, so that a backup stops no messages.
+// LeftByBackups returns the number of bytes that backups must leave free. It exceeds the reserve, so that a backup
+// never causes messages to be rejected.
 func (s Space) LeftByBackups() int64 { return s.Reserve() + s.margin()/4 }
 
 // IsFull reports whether only the reserve is left.
@@ -43,7 +46,7 @@ func (s Space) ForArchive() int64 {
 	return max(0, s.Free-s.Copies-s.margin()/4)
 }
 
-// Copies returns the bytes that the store in a data directory needs for Rewrite and for two more snapshots.
+// Copies returns the free space, in bytes, that the store in dir needs for Rewrite and for two more snapshots.
 func Copies(dir string) int64 {
 	var largest int64
 	snapshots, _ := os.ReadDir(filepath.Join(dir, snapshotsDir))

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-func TestDiskOfAnySizeFillsInTheSameSteps(t *testing.T) {
+func TestSpaceThresholdsHaveSameOrderForAnyDiskSize(t *testing.T) {
 	type stage struct{ low, noBackups, full, noArchive bool }
 	want := []stage{{}, {low: true}, {low: true, noBackups: true}, {true, true, true, false}, {true, true, true, true}}
 	for _, size := range []int64{64 << 20, 1e9, 5e9, 250e9, 16e12} {
@@ -24,14 +24,14 @@ func TestDiskOfAnySizeFillsInTheSameSteps(t *testing.T) {
 	}
 }
 
-func TestUnknownDiskStopsNothing(t *testing.T) {
+func TestUnknownDiskSizeImposesNoLimits(t *testing.T) {
 	var s Space
 	if s.IsLow() || s.IsFull() || s.LeftByBackups() != 0 || s.ForArchive() != -1 {
 		t.Error("the zero value is short of space")
 	}
 }
 
-func TestCopiesAreTheLogAndTwoSnapshots(t *testing.T) {
+func TestCopiesReturnsSizeOfLogPlusTwoSnapshots(t *testing.T) {
 	dir := t.TempDir()
 	s, err := Open(dir, "c/n", true, hclog.NewNullLogger())
 	if err != nil {

@@ -1,10 +1,9 @@
-// Package store keeps what one node has on disk for raft: the log, the term and the vote
-// in raft.db, and snapshots in a folder beside it.
+// Package store manages a node's on-disk raft state. The log, the term and the vote are in raft.db, and the snapshots
+// are in a directory next to it.
 //
-// It promises that raft finds a log without holes that continues where a readable snapshot
-// ends. Where that is not so, or the file has lost votes and entries that the node
-// acknowledged, Open returns an Error that says what is wrong and what the operator can
-// do. A disk that hangs or fails ends the node, because raft itself does not notice.
+// The package guarantees that raft starts with a contiguous log that continues from a readable snapshot. If that is
+// impossible, or if acknowledged votes or entries are lost, Open returns an Error that describes the problem and the
+// remedy. A hung or failing disk halts the node, because raft does not detect this by itself.
 package store
 
 import (
@@ -21,34 +20,32 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
-// ownerKey is where raft.db has which node and cluster it belongs to.
+// ownerKey is the key in raft.db that records which node and cluster the file belongs to.
 const ownerKey = "moniker.store"
 
-// Store is where raft keeps its log, its vote and its snapshots. Tests may set the
-// exported fields to stores in memory.
+// Store holds raft's log, vote and snapshots. Tests may set the exported fields to in-memory stores.
 type Store struct {
 	Log       raft.LogStore
 	Stable    raft.StableStore
 	Snapshots raft.SnapshotStore
 	Closer    io.Closer // may be nil
 
-	// Appended gets the duration of each write to the log, with its fsync. It must be set before
-	// Guard is called and must not block. It may be nil.
+	// Appended, if not nil, is called with the duration of each log write, including its fsync. It must be set before
+	// Guard is called and must not block.
 	Appended func(time.Duration)
 
-	path     string            // of raft.db; empty for a store in memory
-	file     *file             // likewise nil
-	reap     func() error      // deletes the snapshots that are not kept; likewise nil
+	path     string            // path of raft.db; empty for an in-memory store
+	file     *boltFile         // nil for an in-memory store
+	reap     func() error      // deletes surplus snapshots; nil for an in-memory store
 	retained int               // how many snapshots are kept
-	prepared bool              // raft can start on it
+	prepared bool              // prepareForRaft has succeeded
 	watchdog *watchdog         // set by Guard
-	guarded  *guardedSnapshots // likewise
+	guarded  *guardedSnapshots // set by Guard
 }
 
-// Open opens the store in a node's folder and makes sure that raft can start on it. A new
-// store is marked with its owner. If fresh is false, Open refuses a store without an owner:
-// a node that lost its log and its vote must not come back as if it had them. Errors
-// about the folder are of type *Error.
+// Open opens the store in a node's data directory and makes sure that raft can start on it. It records the owner in a
+// new store. If fresh is false, Open rejects a store without an owner, because a node that lost its log and vote must
+// not rejoin as if it still had them. Errors about the directory have type *Error.
 func Open(dir, owner string, fresh bool, log hclog.Logger) (s Store, err error) {
 	path := filepath.Join(dir, "raft.db")
 	empty, keys := false, map[string]bool{}
@@ -56,26 +53,26 @@ func Open(dir, owner string, fresh bool, log hclog.Logger) (s Store, err error) 
 	case errors.Is(err, os.ErrNotExist) || (err == nil && info.Size() == 0):
 		empty = true
 		if !fresh {
-			return Store{}, lostData(path)
+			return Store{}, newDataLossError(path)
 		}
 	case err != nil:
-		return Store{}, explain(path, err)
+		return Store{}, explainError(path, err)
 	default:
-		if err := inspect(path, keys); err != nil {
+		if err := validateBoltFile(path, keys); err != nil {
 			return Store{}, err
 		}
 	}
 	defer func() {
-		if r := recover(); r != nil { // bbolt panics on damage that inspect does not find
-			err = damaged(path, r)
+		if r := recover(); r != nil { // bbolt panics on damage that validateBoltFile does not find
+			err = newDamagedError(path, r)
 		}
 	}()
 	bolt, err := openFile(path, keys)
 	if err != nil {
-		if empty { // the next start would take an unfinished file for a damaged one
+		if empty { // the next start would mistake a half-initialized file for a damaged one
 			_ = os.Remove(path)
 		}
-		return Store{}, explain(path, err)
+		return Store{}, explainError(path, err)
 	}
 	if err := checkOwner(bolt, path, owner, fresh); err != nil {
 		return Store{}, errors.Join(err, bolt.Close())
@@ -85,7 +82,7 @@ func Open(dir, owner string, fresh bool, log hclog.Logger) (s Store, err error) 
 		return Store{}, errors.Join(err, bolt.Close())
 	}
 	s = Store{Log: bolt, Stable: bolt, Snapshots: snapshots, Closer: bolt, path: path, file: bolt, reap: snapshots.ReapSnapshots, retained: snapshotsKept}
-	if err := s.prepare(snapshots.keepOnly, log); err != nil {
+	if err := s.prepareForRaft(snapshots.keepOnly, log); err != nil {
 		return Store{}, errors.Join(err, bolt.Close())
 	}
 	s.prepared = true
@@ -94,29 +91,29 @@ func Open(dir, owner string, fresh bool, log hclog.Logger) (s Store, err error) 
 
 // checkOwner writes the owner into a new store, and returns an error if an existing store
 // has another owner or none.
-func checkOwner(bolt *file, path, owner string, fresh bool) error {
+func checkOwner(bolt *boltFile, path, owner string, fresh bool) error {
 	have, err := bolt.Get([]byte(ownerKey))
 	switch {
 	case err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound):
-		return explain(path, err)
+		return explainError(path, err)
 	case len(have) > 0 && string(have) != owner:
 		return &Error{What: fmt.Sprintf("%s belongs to another node or cluster (%s)", path, have)}
 	case len(have) > 0:
 		return nil
 	case !fresh:
-		return lostData(path)
+		return newDataLossError(path)
 	}
 	if err := bolt.Set([]byte(ownerKey), []byte(owner)); err != nil {
-		return explain(path, err)
+		return explainError(path, err)
 	}
 	return nil
 }
 
-// RaftLog returns the log to start raft with. It keeps the newest entries, cached of them,
-// in memory as well. Call Guard first, so that the leader's snapshots discard the log that they replace.
+// RaftLog returns the log store to pass to raft. cached is the number of recent entries to cache in memory. Call
+// Guard first, so that installing a snapshot from the leader discards the log that it supersedes.
 func (s Store) RaftLog(cached int, log hclog.Logger) (raft.LogStore, error) {
-	if !s.prepared { // Open did not make it
-		if err := s.prepare(func([]string) error { return nil }, log); err != nil {
+	if !s.prepared { // the store was not created by Open
+		if err := s.prepareForRaft(func([]string) error { return nil }, log); err != nil {
 			return nil, err
 		}
 	}
@@ -125,7 +122,7 @@ func (s Store) RaftLog(cached int, log hclog.Logger) (raft.LogStore, error) {
 		return nil, err
 	}
 	if s.guarded != nil {
-		s.guarded.log = cache // a discarded entry must leave the cache too
+		s.guarded.log = cache // discarded entries must be removed from the cache too
 	}
 	return &raftLog{cache, s.Snapshots, s.retained}, nil
 }
@@ -142,15 +139,15 @@ func (s Store) Size() int64 {
 	return info.Size()
 }
 
-// Rewrite replaces raft.db by a copy that has no byte of deleted entries, and deletes snapshots that raft has
-// failed to delete. Raft may use the store meanwhile. After an error, such as that of a full disk, the old file
-// stays in use, or else all writes fail. Only one call may run at a time. It does nothing for a store in memory.
+// Rewrite replaces raft.db with a copy that contains no trace of deleted entries, and deletes snapshots that raft
+// failed to delete. Raft may use the store concurrently. After an error such as a full disk, either the old file
+// stays in use or all later writes fail. Only one call may run at a time. It does nothing for an in-memory store.
 func (s Store) Rewrite(ctx context.Context) error {
 	if s.file == nil {
 		return nil
 	}
 	err := s.file.rewrite(ctx)
-	if errors.Is(err, errCut) { // that is rare, and copying a log is much faster than filling it
+	if errors.Is(err, errLogTruncated) { // one retry suffices, because truncation is rare and the log is copied much faster than it grows
 		err = s.file.rewrite(ctx)
 	}
 	if err = errors.Join(err, s.reap()); err != nil {
@@ -159,7 +156,7 @@ func (s Store) Rewrite(ctx context.Context) error {
 	return nil
 }
 
-// Close closes what Open opened.
+// Close closes the store.
 func (s Store) Close() error {
 	if s.Closer == nil {
 		return nil

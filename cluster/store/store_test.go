@@ -19,9 +19,9 @@ import (
 	"moniker/test/long"
 )
 
-func openStore(t *testing.T, dir, marker string, fresh bool) (Store, error) {
+func openStore(t *testing.T, dir, owner string, fresh bool) (Store, error) {
 	t.Helper()
-	s, err := Open(dir, marker, fresh, hclog.NewNullLogger())
+	s, err := Open(dir, owner, fresh, hclog.NewNullLogger())
 	if err == nil {
 		t.Cleanup(func() { _ = s.Close() })
 	}
@@ -37,8 +37,8 @@ func filledStore(t *testing.T) (dir, path string) {
 		t.Fatal(err)
 	}
 	for i := range uint64(200) {
-		said := fsm.Post{Room: "#lobby", Text: fmt.Sprintf("line %d.%s", i+1, strings.Repeat("x", 400))}
-		p := fsm.Proposal{From: 1, Number: i + 1, Command: said}
+		post := fsm.Post{Room: "#lobby", Text: fmt.Sprintf("line %d.%s", i+1, strings.Repeat("x", 400))}
+		p := fsm.Proposal{From: 1, Number: i + 1, Command: post}
 		l := &raft.Log{Index: i + 1, Term: 1, Data: fsm.EncodeEntry(nil, fsm.Stamp{Term: 1}, 1, p.Encode(nil))}
 		if err := s.Log.StoreLog(l); err != nil {
 			t.Fatal(err)
@@ -50,12 +50,12 @@ func filledStore(t *testing.T) (dir, path string) {
 	return dir, filepath.Join(dir, "raft.db")
 }
 
-// wantRefused checks that Open returns an error that names the file and contains say.
-func wantRefused(t *testing.T, dir, marker string, fresh bool, say string) {
+// wantRefused checks that Open returns an error that names the file and contains wantText.
+func wantRefused(t *testing.T, dir, owner string, fresh bool, wantText string) {
 	t.Helper()
-	_, err := openStore(t, dir, marker, fresh)
-	if err == nil || !strings.Contains(err.Error(), say) || !strings.Contains(err.Error(), filepath.Join(dir, "raft.db")) {
-		t.Errorf("%v, want the file and %q", err, say)
+	_, err := openStore(t, dir, owner, fresh)
+	if err == nil || !strings.Contains(err.Error(), wantText) || !strings.Contains(err.Error(), filepath.Join(dir, "raft.db")) {
+		t.Errorf("%v, want the file and %q", err, wantText)
 	}
 }
 
@@ -81,8 +81,8 @@ func TestStoreThatLostItsDataIsRefused(t *testing.T) {
 	}
 }
 
-// If the first and the last entry are whole and one between them is not, raft would panic
-// when it starts, or the state machine would stop later.
+// Open must detect a corrupt entry in the middle of the log. Otherwise raft would panic at startup, or the state
+// machine would halt later.
 func TestDamagedEntryIsReportedAtStart(t *testing.T) {
 	for what, at := range map[string]func([]byte) int{
 		"what was said": func(b []byte) int { return bytes.Index(b, []byte("line 100.")) },
@@ -104,7 +104,7 @@ func TestDamagedEntryIsReportedAtStart(t *testing.T) {
 	}
 }
 
-func TestStoreInUseIsRefusedAtOnce(t *testing.T) {
+func TestOpenFailsQuicklyWhenStoreIsLocked(t *testing.T) {
 	long.SkipIfShort(t, "it waits a second for a lock")
 	dir := t.TempDir()
 	if _, err := openStore(t, dir, "c/me", true); err != nil {
@@ -152,18 +152,18 @@ func fill(b []byte, with byte) {
 	}
 }
 
-// bbolt has no checksums, so some damage is found only by the checksum in each entry. No
-// damage may end the process without an error.
+// bbolt has no page checksums, so only the checksum in each entry detects some kinds of damage. Open must either
+// succeed or return an error, but never panic.
 func TestFlippedBitsNeverPanic(t *testing.T) {
 	long.SkipIfShort(t, "it damages many files")
 	dir, path := filledStore(t)
-	whole, err := os.ReadFile(path)
+	intact, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for seed := range uint64(100) {
 		r := rand.New(rand.NewPCG(seed, 1))
-		b := slices.Clone(whole)
+		b := slices.Clone(intact)
 		for range 1 + r.IntN(8) {
 			at := r.IntN(len(b))
 			if r.IntN(2) == 0 { // damage in the header of a page has the worst effects
@@ -171,8 +171,7 @@ func TestFlippedBitsNeverPanic(t *testing.T) {
 			}
 			b[at] ^= byte(1 << r.IntN(8))
 		}
-		// A new file each time, because bbolt does not release the lock of a file that it
-		// panicked on.
+		// Use a new file each time, because bbolt does not release the lock of a file that it panicked on.
 		if err := errors.Join(os.Remove(path), os.WriteFile(path, b, 0o600)); err != nil {
 			t.Fatal(err)
 		}

@@ -2,27 +2,26 @@ package store
 
 import "github.com/hashicorp/raft"
 
-// Where raft keeps its newest vote.
+// These are the stable store keys of raft's latest vote.
 const (
 	voteTermKey      = "LastVoteTerm"
 	voteCandidateKey = "LastVoteCand"
 )
 
-// wholeVotes makes sure that a crash leaves no vote that the node did not give. A vote must be stored
-// as a whole (Raft paper, figure 2). Raft v1.7.3 writes its term and then its candidate. A crash in
-// between leaves a vote of the new term for the previous candidate, which raft then confirms without
-// comparing logs.
+// crashSafeVoteStore ensures that a crash cannot leave a vote that the node never cast. A vote must be stored
+// atomically (Raft paper, figure 2), but raft v1.7.3 writes first the term and then the candidate. A crash in between
+// records a vote for the previous candidate in the new term, which raft later grants without comparing logs.
 //
-// wholeVotes writes the candidate first. A crash then leaves the new candidate with the term of the
-// previous vote. That does no harm, because raft has stored a later current term before it votes, and
-// ignores requests of earlier terms. Only raft's main loop writes votes.
-type wholeVotes struct {
+// crashSafeVoteStore writes the candidate first. A crash then leaves the new candidate with the term of the previous
+// vote. This is harmless, because raft stores a later current term before it votes, and ignores requests from earlier
+// terms. Only raft's main loop writes votes.
+type crashSafeVoteStore struct {
 	raft.StableStore
-	term uint64 // of the vote that is being written
+	term uint64 // the vote's term, buffered until the candidate is written
 }
 
 // SetUint64 implements raft.StableStore.
-func (v *wholeVotes) SetUint64(key []byte, value uint64) error {
+func (v *crashSafeVoteStore) SetUint64(key []byte, value uint64) error {
 	if string(key) != voteTermKey {
 		return v.StableStore.SetUint64(key, value)
 	}
@@ -31,7 +30,7 @@ func (v *wholeVotes) SetUint64(key []byte, value uint64) error {
 }
 
 // Set implements raft.StableStore.
-func (v *wholeVotes) Set(key, value []byte) error {
+func (v *crashSafeVoteStore) Set(key, value []byte) error {
 	if err := v.StableStore.Set(key, value); err != nil || string(key) != voteCandidateKey {
 		return err
 	}

@@ -9,13 +9,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// dyingStore stores only so many writes.
-type dyingStore struct {
+// crashingStore simulates a crash by silently dropping all writes after a set number.
+type crashingStore struct {
 	*raft.InmemStore
 	writes int
 }
 
-func (s *dyingStore) Set(key, value []byte) error {
+func (s *crashingStore) Set(key, value []byte) error {
 	s.writes--
 	if s.writes < 0 {
 		return nil
@@ -23,7 +23,7 @@ func (s *dyingStore) Set(key, value []byte) error {
 	return s.InmemStore.Set(key, value)
 }
 
-func (s *dyingStore) SetUint64(key []byte, value uint64) error {
+func (s *crashingStore) SetUint64(key []byte, value uint64) error {
 	s.writes--
 	if s.writes < 0 {
 		return nil
@@ -31,11 +31,11 @@ func (s *dyingStore) SetUint64(key []byte, value uint64) error {
 	return s.InmemStore.SetUint64(key, value)
 }
 
-// A node votes for a in term 1, and dies at each write of its vote for b in term 2. After its next
-// start a asks in term 2 with a log that is too old.
-func TestCrashDuringAVoteLeavesNoVoteForAnother(t *testing.T) {
+// A node votes for candidate "a" in term 1. It then crashes while storing its vote for "b" in term 2, at each
+// possible write. After a restart it must reject "a", which requests a vote in term 2 with an outdated log.
+func TestCrashDuringVoteLeavesNoVoteForWrongCandidate(t *testing.T) {
 	for writes := range 4 {
-		disk := &dyingStore{raft.NewInmemStore(), 100}
+		disk := &crashingStore{raft.NewInmemStore(), 100}
 		vote := func(candidate string, term, lastIndex uint64, started func()) bool {
 			s := Store{Log: disk, Stable: disk, Snapshots: raft.NewInmemSnapshotStore()}
 			s.Guard(func(err error) { t.Error(err) }, func(time.Duration) {})
@@ -44,7 +44,7 @@ func TestCrashDuringAVoteLeavesNoVoteForAnother(t *testing.T) {
 			other.Connect("me", me)
 			config := raft.DefaultConfig()
 			config.LocalID, config.Logger = "me", hclog.NewNullLogger()
-			r, err := raft.NewRaft(config, anyState{}, s.Log, s.Stable, s.Snapshots, me)
+			r, err := raft.NewRaft(config, noopFSM{}, s.Log, s.Stable, s.Snapshots, me)
 			if err != nil {
 				t.Fatal(err)
 			}

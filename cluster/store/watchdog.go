@@ -10,19 +10,18 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// deadline is how long an operation on the disk may take before the node ends.
-const deadline = 5 * time.Second
+// diskTimeout is how long a disk operation may take before the node halts.
+const diskTimeout = 5 * time.Second
 
-// watchdog ends the node if an operation on its store takes over 5 s, or if a write fails,
-// so that the other nodes elect a leader that can write. Raft itself notices neither a
-// disk that hangs (hashicorp/raft#503, #666) nor that a node which cannot write keeps
-// winning elections (#614).
+// watchdog halts the node if a store operation takes over 5 s or a write fails, so that the other nodes elect a
+// leader that can write. Raft does not detect a hung disk (hashicorp/raft#503, #666), and it lets a node that cannot
+// write keep winning elections (#614).
 type watchdog struct {
-	mu      sync.Mutex
-	running map[*byte]operation
-	halt    func(error)
-	wrote   func(time.Duration)
-	watches atomic.Bool // Watch runs, so that halt ends the node
+	mu       sync.Mutex
+	running  map[*byte]operation
+	halt     func(error)
+	onWrite  func(time.Duration)
+	watching atomic.Bool // set once Watch is running, from which point halt terminates the node
 }
 
 type operation struct {
@@ -30,37 +29,39 @@ type operation struct {
 	started time.Time
 }
 
-// Guard puts a watchdog around the store. It calls halt with the reason why the node
-// must end, and wrote with the time that each write of an entry or a vote took.
-func (s *Store) Guard(halt func(error), wrote func(time.Duration)) {
-	w := &watchdog{running: map[*byte]operation{}, halt: halt, wrote: wrote}
+// Guard wraps the store in a watchdog. The watchdog calls halt with the reason when the node must stop. It calls
+// onWrite with the duration of each write of log entries or of a vote.
+func (s *Store) Guard(halt func(error), onWrite func(time.Duration)) {
+	w := &watchdog{running: map[*byte]operation{}, halt: halt, onWrite: onWrite}
 	s.watchdog = w
 	s.Log = &guardedLog{s.Log, w, s.Appended}
 	s.guarded = &guardedSnapshots{s.Snapshots, s.Log, s.Stable, w}
 	s.Snapshots = s.guarded
-	s.Stable = &wholeVotes{StableStore: &guardedStable{s.Stable, w}}
+	s.Stable = &crashSafeVoteStore{StableStore: &guardedStable{s.Stable, w}}
 }
 
-// Watch looks for operations that take too long until ctx ends.
+// Watch halts the node if a store operation takes too long. It runs until ctx is done.
 func (s *Store) Watch(ctx context.Context) {
-	s.watchdog.watches.Store(true)
-	look := time.NewTicker(deadline / 5)
-	defer look.Stop()
+	s.watchdog.watching.Store(true)
+	ticker := time.NewTicker(diskTimeout / 5)
+	defer ticker.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case now := <-look.C:
-			if what, late := s.watchdog.late(now); late {
-				s.watchdog.halt(fmt.Errorf("the store has taken over %s to %s: the disk hangs", deadline, what))
+		case now := <-ticker.C:
+			if what, late := s.watchdog.findOverdueOperation(now); late {
+				s.watchdog.halt(fmt.Errorf("the store has taken over %s to %s: the disk hangs", diskTimeout, what))
 			}
 		}
 	}
 }
 
-// Write runs a write under the watchdog. what is a verb phrase for its error, such as
-// "write its vote".
-func (s *Store) Write(what string, write func() error) error { return s.watchdog.write(what, write) }
+// Write calls write under the watchdog, and halts the node if it fails or hangs. what is a verb phrase for the error
+// message, such as "write its vote".
+func (s *Store) Write(what string, write func() error) error {
+	return s.watchdog.runOrHalt(what, write)
+}
 
 func (w *watchdog) run(what string, f func() error) error {
 	key := new(byte)
@@ -74,8 +75,8 @@ func (w *watchdog) run(what string, f func() error) error {
 	return err
 }
 
-// write is run for an operation whose error ends the node.
-func (w *watchdog) write(what string, f func() error) error {
+// runOrHalt calls f under the watchdog, and halts the node if f fails.
+func (w *watchdog) runOrHalt(what string, f func() error) error {
 	err := w.run(what, f)
 	if err != nil {
 		w.halt(fmt.Errorf("the store failed to %s: %w", what, err))
@@ -83,30 +84,31 @@ func (w *watchdog) write(what string, f func() error) error {
 	return err
 }
 
-// timed is write for what other nodes wait for.
-func (w *watchdog) timed(what string, f func() error) error {
+// runTimedWrite calls f under the watchdog, halts the node if f fails, and reports the duration to onWrite. It is
+// used for writes that other nodes wait for.
+func (w *watchdog) runTimedWrite(what string, f func() error) error {
 	began := time.Now()
-	err := w.write(what, f)
-	w.wrote(time.Since(began))
+	err := w.runOrHalt(what, f)
+	w.onWrite(time.Since(began))
 	return err
 }
 
-// writeVote is timed for the term and the vote. Raft panics if it cannot write them, and
-// the panic would hide the reason. So writeVote does not return the error while the node
-// runs: halt ends the process within seconds.
+// writeVote writes the term or the vote under the watchdog. Raft panics if such a write fails, and the panic would
+// hide the cause. On a running node, writeVote therefore blocks instead of returning the error, and halt terminates
+// the process within seconds.
 func (w *watchdog) writeVote(what string, f func() error) error {
-	err := w.timed(what, f)
-	if err != nil && w.watches.Load() {
+	err := w.runTimedWrite(what, f)
+	if err != nil && w.watching.Load() {
 		select {}
 	}
 	return err
 }
 
-func (w *watchdog) late(now time.Time) (what string, late bool) {
+func (w *watchdog) findOverdueOperation(now time.Time) (what string, late bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, op := range w.running {
-		if now.Sub(op.started) > deadline {
+		if now.Sub(op.started) > diskTimeout {
 			return op.what, true
 		}
 	}
@@ -119,10 +121,10 @@ type guardedLog struct {
 	appended func(time.Duration) // may be nil
 }
 
-// append runs a write of entries, and reports how long it took.
+// append runs a log write under the watchdog, and passes its duration to s.appended.
 func (s *guardedLog) append(write func() error) error {
 	began := time.Now()
-	err := s.w.timed("append to the log", write)
+	err := s.w.runTimedWrite("append to the log", write)
 	if s.appended != nil && err == nil {
 		s.appended(time.Since(began))
 	}
@@ -141,7 +143,7 @@ func (s *guardedLog) StoreLogs(ls []*raft.Log) error {
 
 // DeleteRange implements raft.LogStore.
 func (s *guardedLog) DeleteRange(from, to uint64) error {
-	return s.w.write("shorten the log", func() error { return s.LogStore.DeleteRange(from, to) })
+	return s.w.runOrHalt("shorten the log", func() error { return s.LogStore.DeleteRange(from, to) })
 }
 
 // GetLog implements raft.LogStore.
@@ -171,15 +173,15 @@ type guardedSnapshots struct {
 	w      *watchdog
 }
 
-// Create implements raft.SnapshotStore. Writing a snapshot may take longer than 5 s. If it
-// cannot even be created, the disk is full or gone.
+// Create implements raft.SnapshotStore. The watchdog covers only the creation, because writing a snapshot may take
+// longer than 5 s. A failed creation halts the node, because the disk must be full or gone.
 func (s *guardedSnapshots) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, ci uint64, t raft.Transport) (sink raft.SnapshotSink, err error) {
-	err = s.w.write("begin a snapshot", func() error {
+	err = s.w.runOrHalt("begin a snapshot", func() error {
 		sink, err = s.SnapshotStore.Create(v, index, term, c, ci, t)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &recordedSink{SnapshotSink: sink, index: index, term: term, store: s}, nil
+	return &verifyingSink{SnapshotSink: sink, index: index, term: term, store: s}, nil
 }

@@ -19,22 +19,21 @@ type faultyStore struct {
 	hang chan struct{}
 }
 
-func (f *faultyStore) do() error {
+func (f *faultyStore) injectFault() error {
 	if f.hang != nil {
 		<-f.hang
 	}
 	return f.err
 }
 
-func (f *faultyStore) StoreLogs([]*raft.Log) error      { return f.do() }
-func (f *faultyStore) StoreLog(*raft.Log) error         { return f.do() }
-func (f *faultyStore) DeleteRange(uint64, uint64) error { return f.do() }
-func (f *faultyStore) GetLog(uint64, *raft.Log) error   { return f.do() }
-func (f *faultyStore) Set([]byte, []byte) error         { return f.do() }
-func (f *faultyStore) SetUint64([]byte, uint64) error   { return f.do() }
+func (f *faultyStore) StoreLogs([]*raft.Log) error      { return f.injectFault() }
+func (f *faultyStore) StoreLog(*raft.Log) error         { return f.injectFault() }
+func (f *faultyStore) DeleteRange(uint64, uint64) error { return f.injectFault() }
+func (f *faultyStore) GetLog(uint64, *raft.Log) error   { return f.injectFault() }
+func (f *faultyStore) Set([]byte, []byte) error         { return f.injectFault() }
+func (f *faultyStore) SetUint64([]byte, uint64) error   { return f.injectFault() }
 
-// guardedStore returns a store with a running watchdog. halted receives the reasons of its
-// calls of halt.
+// guardedStore returns a store with a running watchdog, and a channel that receives the error of each call to halt.
 func guardedStore(t *testing.T, f *faultyStore) (s Store, halted chan error) {
 	t.Helper()
 	halted = make(chan error, 100)
@@ -46,7 +45,7 @@ func guardedStore(t *testing.T, f *faultyStore) (s Store, halted chan error) {
 		s.Watch(ctx)
 		close(done)
 	}()
-	for !s.watchdog.watches.Load() {
+	for !s.watchdog.watching.Load() {
 		runtime.Gosched()
 	}
 	t.Cleanup(func() {
@@ -56,7 +55,7 @@ func guardedStore(t *testing.T, f *faultyStore) (s Store, halted chan error) {
 	return s, halted
 }
 
-func operations(s Store) map[string]func() error {
+func writeOperations(s Store) map[string]func() error {
 	return map[string]func() error{
 		"append to the log": func() error { return s.Log.StoreLogs([]*raft.Log{{Index: 1}}) },
 		"append one":        func() error { return s.Log.StoreLog(&raft.Log{Index: 1}) },
@@ -66,10 +65,10 @@ func operations(s Store) map[string]func() error {
 	}
 }
 
-func TestFailedWriteEndsTheNode(t *testing.T) {
+func TestFailedWriteHaltsNode(t *testing.T) {
 	broken := errors.New("input/output error")
 	s, halted := guardedStore(t, &faultyStore{InmemStore: raft.NewInmemStore(), err: broken})
-	for what, op := range operations(s) {
+	for what, op := range writeOperations(s) {
 		returned := make(chan error, 1)
 		go func() { returned <- op() }() // writeVote never returns, because raft would panic
 		if err := <-halted; !errors.Is(err, broken) {
@@ -88,8 +87,9 @@ func TestFailedWriteEndsTheNode(t *testing.T) {
 	}
 }
 
-// Before the node runs, New returns the error and nothing waits for halt.
-func TestFailedWriteBeforeRunIsReturned(t *testing.T) {
+// During startup, a failed write of the term must return its error instead of blocking, because halt cannot stop a
+// node that is not running yet.
+func TestFailedWriteBeforeWatchReturnsError(t *testing.T) {
 	broken := errors.New("input/output error")
 	s := Store{Log: raft.NewInmemStore(), Stable: &faultyStore{err: broken}, Snapshots: raft.NewInmemSnapshotStore()}
 	s.Guard(func(error) {}, func(time.Duration) {})
@@ -98,19 +98,19 @@ func TestFailedWriteBeforeRunIsReturned(t *testing.T) {
 	}
 }
 
-func TestHangingDiskEndsTheNode(t *testing.T) {
-	for what := range operations(Store{}) {
+func TestHungDiskHaltsNode(t *testing.T) {
+	for what := range writeOperations(Store{}) {
 		t.Run(what, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := &faultyStore{InmemStore: raft.NewInmemStore(), hang: make(chan struct{})}
 				s, halted := guardedStore(t, f)
-				go func() { _ = operations(s)[what]() }()
-				time.Sleep(deadline)
+				go func() { _ = writeOperations(s)[what]() }()
+				time.Sleep(diskTimeout)
 				synctest.Wait()
 				if len(halted) != 0 {
 					t.Error("it was given up too early")
 				}
-				time.Sleep(deadline/5 + time.Millisecond)
+				time.Sleep(diskTimeout/5 + time.Millisecond)
 				select {
 				case err := <-halted:
 					if !strings.Contains(err.Error(), "the disk hangs") {
@@ -125,7 +125,7 @@ func TestHangingDiskEndsTheNode(t *testing.T) {
 	}
 }
 
-func TestSlowDiskDoesNotEndTheNode(t *testing.T) {
+func TestSlowDiskDoesNotHaltNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, halted := guardedStore(t, &faultyStore{InmemStore: raft.NewInmemStore()})
 		for range 100 {

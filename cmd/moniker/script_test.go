@@ -23,20 +23,20 @@ import (
 )
 
 const (
-	scriptDir = "testdata/script"
-	pollEvery = 20 * time.Millisecond
-	maxWait   = time.Minute // for what takes a second on an idle machine
+	scriptDir    = "testdata/script"
+	pollInterval = 20 * time.Millisecond
+	maxWait      = time.Minute // generous timeout for steps that take a second on an idle machine
 
-	// backgroundVariable makes moniker end with its standard input, so that it cannot outlive a test
-	// binary that is killed.
-	backgroundVariable = "SCRIPT_BACKGROUND"
+	// backgroundEnvVar makes moniker exit when its standard input is closed, so that it cannot outlive a killed test
+	// binary.
+	backgroundEnvVar = "SCRIPT_BACKGROUND"
 )
 
 // TestMain puts the test binary into PATH under the name moniker.
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"moniker": func() {
-		if os.Getenv(backgroundVariable) != "" {
-			os.Unsetenv(backgroundVariable) // the nodes of a demo end with the demo
+		if os.Getenv(backgroundEnvVar) != "" {
+			os.Unsetenv(backgroundEnvVar) // A demo's nodes must not inherit the variable. They already exit with the demo.
 			go func() {
 				io.Copy(io.Discard, os.Stdin)
 				os.Exit(cli.Failed)
@@ -47,19 +47,19 @@ func TestMain(m *testing.M) {
 	}})
 }
 
-// TestScripts runs each file in testdata/script in an empty folder. A line that begins with moniker
-// or exec must end with exit status 0. Besides the commands of package testscript, a script has:
+// TestScripts runs each file in testdata/script in an empty directory. A command that begins with moniker or exec
+// must exit with status 0. Scripts can use these commands in addition to those of package testscript:
 //
-//	exits STATUS PROGRAM ARG...        run a program, which must end with exactly this status
-//	retry PROGRAM ARG...               run it again while there is no leader; it must then succeed
-//	eventually PATTERN PROGRAM ARG...  run it until it succeeds and its output matches
-//	stdout-is LINE...                  the last program has written exactly these lines, or nothing
-//	stderr-is LINE...                  the same for its standard error
-//	capture VARIABLE PATTERN           set a variable to the first group of a match in its output
-//	start NAME PROGRAM ARG...          run a program in the background, with its input open
-//	await NAME PATTERN                 wait until its output matches
-//	ends NAME STATUS                   wait until it ends with exactly this status
-//	interrupt NAME...                  press Ctrl-C; each must end with status 0
+//	exits STATUS PROGRAM ARG...        run a program and require this exit status
+//	retry PROGRAM ARG...               rerun a program while there is no leader, then require success
+//	eventually PATTERN PROGRAM ARG...  rerun a program until it succeeds and its output matches
+//	stdout-is LINE...                  require exactly these lines (or none) on the last program's stdout
+//	stderr-is LINE...                  require exactly these lines (or none) on the last program's stderr
+//	capture VARIABLE PATTERN           set a variable to the first submatch in the last program's stdout
+//	start NAME PROGRAM ARG...          run a program in the background, with its stdin open
+//	await NAME PATTERN                 wait until a background program's output matches
+//	ends NAME STATUS                   wait for a background program to exit with this status
+//	interrupt NAME...                  send SIGINT to background programs and require exit status 0
 //
 // $SSH1 to $SSH5 and $PEER1 to $PEER5 are free addresses on 127.0.0.1, and $PORT is the port of $SSH1.
 // $KEY is the fingerprint of a key that no user has. $LEVEL is the newest feature level.
@@ -70,15 +70,15 @@ func TestScripts(t *testing.T) {
 			switch name {
 			case "long":
 				return long.Enabled(), nil
-			case "ci": // there a missing tool is a failure
+			case "ci": // in CI, a missing tool is a failure
 				return os.Getenv("MONIKER_CI") == "1", nil
 			}
 			return false, fmt.Errorf("unknown condition %q", name)
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"exits": command(2, exits), "retry": command(1, retry), "eventually": command(2, eventually),
-			"stdout-is": command(0, outputIs("stdout")), "stderr-is": command(0, outputIs("stderr")), "capture": command(2, capture),
-			"start": command(2, start), "await": command(2, await), "ends": command(2, ends), "interrupt": command(1, interrupt),
+			"exits": newScriptCommand(2, cmdExpectExitStatus), "retry": newScriptCommand(1, cmdRetry), "eventually": newScriptCommand(2, cmdEventually),
+			"stdout-is": newScriptCommand(0, cmdExpectOutput("stdout")), "stderr-is": newScriptCommand(0, cmdExpectOutput("stderr")), "capture": newScriptCommand(2, cmdCapture),
+			"start": newScriptCommand(2, cmdStart), "await": newScriptCommand(2, cmdAwaitOutput), "ends": newScriptCommand(2, cmdAwaitExit), "interrupt": newScriptCommand(1, cmdInterrupt),
 		},
 	})
 }
@@ -86,16 +86,16 @@ func TestScripts(t *testing.T) {
 // script is one running script.
 type script struct {
 	*testscript.TestScript
-	*background
+	*backgroundPrograms
 }
 
-// background has the programs that a script has started, and their environment.
-type background struct {
+// backgroundPrograms holds the programs that a script has started in the background, and their environment.
+type backgroundPrograms struct {
 	env      []string
 	programs map[string]*program
 }
 
-// program runs in the background. It writes to the files NAME.out and NAME.err.
+// program is a background process. Its output goes to the files NAME.out and NAME.err.
 type program struct {
 	cmd       *exec.Cmd
 	interrupt func() // sends SIGINT, and SIGKILL after maxWait
@@ -103,31 +103,31 @@ type program struct {
 }
 
 func setup(env *testscript.Env) error {
-	port, release, err := ports.Take()
+	port, release, err := ports.Reserve()
 	if err != nil {
 		return err
 	}
 	env.Defer(release)
-	for i := range ports.Row {
+	for i := range ports.BlockSize {
 		env.Setenv(fmt.Sprint("SSH", i+1), fmt.Sprint("127.0.0.1:", port+i))
-		env.Setenv(fmt.Sprint("PEER", i+1), fmt.Sprint("127.0.0.1:", port+ports.Offset+i))
+		env.Setenv(fmt.Sprint("PEER", i+1), fmt.Sprint("127.0.0.1:", port+ports.PeerOffset+i))
 	}
 	env.Setenv("PORT", strconv.Itoa(port))
 	env.Setenv("KEY", "SHA256:JKd708Me5GBGmV0yS0ZxBJe1hU0kBDbLCkq8Xh0a1Yc")
 	env.Setenv("LEVEL", fmt.Sprint(fsm.Newest))
 	env.Setenv("MONIKER_INIT_WAIT", "0") // no other cluster knows these ports
 	env.Setenv("GORACE", "halt_on_error=1 atexit_sleep_ms=0")
-	env.Values[scriptDir] = &background{env: append(slices.Clone(env.Vars), backgroundVariable+"=1"), programs: map[string]*program{}}
+	env.Values[scriptDir] = &backgroundPrograms{env: append(slices.Clone(env.Vars), backgroundEnvVar+"=1"), programs: map[string]*program{}}
 	return nil
 }
 
-// command returns a command of scripts that takes at least minArgs arguments.
-func command(minArgs int, run func(script, []string)) func(*testscript.TestScript, bool, []string) {
+// newScriptCommand wraps run as a testscript command that requires at least minArgs arguments.
+func newScriptCommand(minArgs int, run func(script, []string)) func(*testscript.TestScript, bool, []string) {
 	return func(ts *testscript.TestScript, negated bool, args []string) {
 		if negated || len(args) < minArgs {
 			ts.Fatalf("this command takes at least %d arguments, and cannot be negated", minArgs)
 		}
-		run(script{ts, ts.Value(scriptDir).(*background)}, args)
+		run(script{ts, ts.Value(scriptDir).(*backgroundPrograms)}, args)
 	}
 }
 
@@ -147,15 +147,15 @@ func (s script) wantStatus(got int, want string) {
 	}
 }
 
-// pattern compiles a regular expression in which ^ and $ match at each line, as for stdout and grep.
-func (s script) pattern(text string) *regexp.Regexp {
+// compilePattern compiles a regular expression in multi-line mode, as testscript's stdout and grep commands do.
+func (s script) compilePattern(text string) *regexp.Regexp {
 	re, err := regexp.Compile("(?m)" + text)
 	s.Check(err)
 	return re
 }
 
 func (s script) poll(done func() bool) {
-	deadline, tick := time.Now().Add(maxWait), time.NewTicker(pollEvery)
+	deadline, tick := time.Now().Add(maxWait), time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for !done() {
 		if now := <-tick.C; now.After(deadline) {
@@ -164,14 +164,14 @@ func (s script) poll(done func() bool) {
 	}
 }
 
-func (s script) program(name string) *program {
+func (s script) lookupProgram(name string) *program {
 	if s.programs[name] == nil {
 		s.Fatalf("%s does not run", name)
 	}
 	return s.programs[name]
 }
 
-func (p *program) ended() bool {
+func (p *program) hasExited() bool {
 	select {
 	case <-p.done:
 		return true
@@ -180,9 +180,9 @@ func (p *program) ended() bool {
 	}
 }
 
-func exits(s script, args []string) { s.wantStatus(s.run(args[1:]), args[0]) }
+func cmdExpectExitStatus(s script, args []string) { s.wantStatus(s.run(args[1:]), args[0]) }
 
-func retry(s script, args []string) {
+func cmdRetry(s script, args []string) {
 	var status int
 	s.poll(func() bool {
 		status = s.run(args)
@@ -191,12 +191,12 @@ func retry(s script, args []string) {
 	s.wantStatus(status, "0")
 }
 
-func eventually(s script, args []string) {
-	want := s.pattern(args[0])
+func cmdEventually(s script, args []string) {
+	want := s.compilePattern(args[0])
 	s.poll(func() bool { return s.run(args[1:]) == cli.Done && want.MatchString(s.ReadFile("stdout")) })
 }
 
-func outputIs(stream string) func(script, []string) {
+func cmdExpectOutput(stream string) func(script, []string) {
 	return func(s script, lines []string) {
 		got := s.ReadFile(stream)
 		if want := strings.Join(append(lines, ""), "\n"); got != want {
@@ -205,15 +205,15 @@ func outputIs(stream string) func(script, []string) {
 	}
 }
 
-func capture(s script, args []string) {
-	match := s.pattern(args[1]).FindStringSubmatch(s.ReadFile("stdout"))
+func cmdCapture(s script, args []string) {
+	match := s.compilePattern(args[1]).FindStringSubmatch(s.ReadFile("stdout"))
 	if len(match) < 2 {
 		s.Fatalf("no match with a group in stdout")
 	}
 	s.Setenv(args[0], match[1])
 }
 
-func start(s script, args []string) {
+func cmdStart(s script, args []string) {
 	name := args[0]
 	if s.programs[name] != nil {
 		s.Fatalf("%s runs already", name)
@@ -240,7 +240,7 @@ func start(s script, args []string) {
 	}()
 	s.programs[name] = p
 	s.Defer(func() {
-		if s.programs[name] == p { // the script has failed, or has left it running
+		if s.programs[name] == p { // the script failed or left the program running
 			p.interrupt()
 			<-p.done
 			s.Logf("[%s.out]\n%s[%s.err]\n%s", name, s.ReadFile(name+".out"), name, s.ReadFile(name+".err"))
@@ -248,27 +248,27 @@ func start(s script, args []string) {
 	})
 }
 
-func await(s script, args []string) {
-	p, want := s.program(args[0]), s.pattern(args[1])
+func cmdAwaitOutput(s script, args []string) {
+	p, want := s.lookupProgram(args[0]), s.compilePattern(args[1])
 	matches := func() bool { return want.MatchString(s.ReadFile(args[0] + ".out")) }
-	s.poll(func() bool { return p.ended() || matches() })
+	s.poll(func() bool { return p.hasExited() || matches() })
 	if !matches() {
 		s.Fatalf("%s has ended: %s", args[0], p.cmd.ProcessState)
 	}
 }
 
-func ends(s script, args []string) {
-	p := s.program(args[0])
-	s.poll(p.ended)
+func cmdAwaitExit(s script, args []string) {
+	p := s.lookupProgram(args[0])
+	s.poll(p.hasExited)
 	s.wantStatus(p.cmd.ProcessState.ExitCode(), args[1])
 	delete(s.programs, args[0])
 }
 
-func interrupt(s script, names []string) {
+func cmdInterrupt(s script, names []string) {
 	for _, name := range names {
-		s.program(name).interrupt()
+		s.lookupProgram(name).interrupt()
 	}
 	for _, name := range names {
-		ends(s, []string{name, "0"})
+		cmdAwaitExit(s, []string{name, "0"})
 	}
 }

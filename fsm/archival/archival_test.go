@@ -10,7 +10,7 @@ import (
 	"moniker/fsm/room"
 )
 
-func bits(rs Ranges) (set uint64) {
+func rangesToBitset(rs Ranges) (set uint64) {
 	for _, r := range rs {
 		for i := r.After + 1; i <= r.Through; i++ {
 			set |= 1 << i
@@ -19,36 +19,36 @@ func bits(rs Ranges) (set uint64) {
 	return set
 }
 
-func TestRangesAreSets(t *testing.T) {
+func TestRangesOperationsMatchBitset(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		draw := func() (rs Ranges, set uint64) {
 			for range rapid.IntRange(0, 6).Draw(t, "ranges") {
 				r := Range{id.Index(rapid.IntRange(0, 40).Draw(t, "after")), id.Index(rapid.IntRange(0, 40).Draw(t, "through"))}
-				rs, set = rs.With(r), set|bits(Ranges{r})
+				rs, set = rs.With(r), set|rangesToBitset(Ranges{r})
 			}
 			return rs, set
 		}
 		a, inA := draw()
 		b, inB := draw()
-		if bits(a) != inA || bits(a.Without(b...)) != inA&^inB || bits(a.Within(b)) != inA&inB {
+		if rangesToBitset(a) != inA || rangesToBitset(a.Without(b...)) != inA&^inB || rangesToBitset(a.Within(b)) != inA&inB {
 			t.Fatalf("%v and %v: without %v, within %v", a, b, a.Without(b...), a.Within(b))
 		}
 	})
 }
 
-func TestCoarseRangesIncludeTheFineOnes(t *testing.T) {
+func TestCoarseReturnsBoundedSuperset(t *testing.T) {
 	var fine Ranges
 	for i := range id.Index(200) {
 		fine = fine.With(Range{i * i * 2, i*i*2 + 1})
 	}
-	if coarse := fine.Coarse(); len(fine) != 200 || len(coarse) != fewRanges || len(fine.Without(coarse...)) > 0 {
+	if coarse := fine.Coarse(); len(fine) != 200 || len(coarse) != maxCoarseRanges || len(fine.Without(coarse...)) > 0 {
 		t.Errorf("%d ranges became %v", len(fine), coarse)
 	}
 }
 
-// An archive drops an erasure that another includes.
-func TestErasureDoesAllThatOneDoesWhichItIncludes(t *testing.T) {
-	people := []id.Identity{"a", "b", "c"}
+// An archive drops an erasure that a wider erasure includes, so the wider erasure must remove at least the same data.
+func TestWiderErasureCoversNarrowerOne(t *testing.T) {
+	users := []id.Identity{"a", "b", "c"}
 	places := []string{"#x", "#y", room.Conversation("a", "b")}
 	rapid.Check(t, func(t *rapid.T) {
 		event := func(from id.Index) id.Event {
@@ -66,7 +66,7 @@ func TestErasureDoesAllThatOneDoesWhichItIncludes(t *testing.T) {
 		}
 		big, small := erasure(), erasure()
 		for range 20 {
-			r := Row{Place: rapid.SampledFrom(places).Draw(t, "place"), Message: history.Message{ID: event(1), From: rapid.SampledFrom(people).Draw(t, "from"), Answers: "a"}}
+			r := Row{Place: rapid.SampledFrom(places).Draw(t, "place"), Message: history.Message{ID: event(1), From: rapid.SampledFrom(users).Draw(t, "from"), Answers: "a"}}
 			r.Version = event(r.ID.Index)
 			byBig, bySmall := r, r
 			if big.Includes(small) && big.Apply(&byBig) && (!small.Apply(&bySmall) || bySmall.Answers == "" && byBig.Answers != "") {

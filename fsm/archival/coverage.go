@@ -9,14 +9,15 @@ import (
 )
 
 const (
-	fewRanges = 64
-	maxRanges = 1 << 14 // in a message or a file
+	maxCoarseRanges = 64
+	maxRanges       = 1 << 14 // limit on the ranges encoded in one message or file
 )
 
-// Range is the entries of the log after After, up to and including Through.
+// Range is the interval (After, Through] of Raft log indexes.
 type Range struct{ After, Through id.Index }
 
-// Ranges is a set of entries. Its ranges are in order, and do not touch. Its methods do not change it.
+// Ranges is a set of log entries, stored as sorted ranges that neither overlap nor touch. The set operations do not
+// modify their receiver.
 type Ranges []Range
 
 // With returns the set with a range added.
@@ -49,9 +50,10 @@ func (rs Ranges) Contains(index id.Index) bool {
 	return slices.ContainsFunc(rs, func(r Range) bool { return r.After < index && index <= r.Through })
 }
 
-// Coarse returns a set of few ranges that includes this one. It joins the nearest ones.
+// Coarse returns a superset of rs that has at most maxCoarseRanges ranges. It merges the ranges that are closest
+// together.
 func (rs Ranges) Coarse() Ranges {
-	for rs = slices.Clone(rs); len(rs) > fewRanges; {
+	for rs = slices.Clone(rs); len(rs) > maxCoarseRanges; {
 		at := 0
 		for i := range len(rs) - 1 {
 			if rs[i+1].After-rs[i].Through < rs[at+1].After-rs[at].Through {
@@ -64,7 +66,7 @@ func (rs Ranges) Coarse() Ranges {
 	return rs
 }
 
-// Without returns the set without the entries of some ranges.
+// Without returns the set with the given ranges removed.
 func (rs Ranges) Without(cuts ...Range) Ranges {
 	for _, cut := range cuts {
 		var left Ranges
@@ -92,34 +94,37 @@ func (rs *Ranges) Code(x *wire.Coder) {
 	})
 }
 
-// Coverage says of which entries an archive has the rows and erasures. Zero is that of an empty archive.
+// Coverage records the log entries for which an archive has the rows and erasures. The zero value describes an empty
+// archive.
 type Coverage struct {
-	Through id.Index // it has all entries up to this one, except those below
-	Gaps    Ranges   // may lack erasures, so older rows must not be shown
-	Lost    Ranges   // may lack rows, and an operator has accepted that; release 0.3.0 also accepts it by itself
-	Holes   Ranges   // lack rows that were damaged, but no erasure, so they hide nothing
+	Through id.Index // all entries up to this index are archived, except for Gaps, Lost and Holes
+	Gaps    Ranges   // entries whose erasures may be missing, so older rows must not be shown
+	Lost    Ranges   // entries whose possible loss of rows was accepted by an operator, or automatically by release 0.3.0
+	Holes   Ranges   // entries that lost rows to corruption; no erasure is missing, so older rows stay visible
 }
 
-// Has returns the entries of which the archive has all rows and erasures.
+// Has returns the log entries for which the archive has all rows and erasures.
 func (c Coverage) Has() Ranges {
 	return Ranges{}.With(Range{0, c.Through}).Without(c.Missing()...)
 }
 
-// Lacks returns the gaps and the holes. They stay until they are filled, or an operator accepts the loss.
+// Lacks returns the union of Gaps and Holes. These ranges remain until they are backfilled or an operator accepts the
+// loss.
 func (c Coverage) Lacks() Ranges { return c.Gaps.Union(c.Holes) }
 
 // Missing returns the gaps, the holes and the lost ranges. A backup can fill all three.
 func (c Coverage) Missing() Ranges { return c.Lacks().Union(c.Lost) }
 
-// Accepted returns the lost entries that have lost nothing more since.
+// Accepted returns the entries whose loss has been accepted, excluding those that have since become part of a gap or
+// a hole.
 func (c Coverage) Accepted() Ranges { return c.Lost.Without(c.Lacks()...) }
 
-// Filled returns the coverage of an archive that has received all rows and erasures of some entries.
+// Filled returns the coverage after the archive has received all rows and erasures of the given entries.
 func (c Coverage) Filled(entries ...Range) Coverage {
 	return Coverage{Through: c.Through, Gaps: c.Gaps.Without(entries...), Lost: c.Lost.Without(entries...), Holes: c.Holes.Without(entries...)}
 }
 
-// Code implements wire.Coded. It is the form of release 0.3.0, in which holes count as lost.
+// Code implements wire.Coded. It uses the format of release 0.3.0, in which Holes are merged into Lost.
 func (c *Coverage) Code(x *wire.Coder) {
 	wire.Uint(x, &c.Through)
 	c.Gaps.Code(x)
@@ -130,15 +135,16 @@ func (c *Coverage) Code(x *wire.Coder) {
 	}
 }
 
-// CodeHoles tells holes from lost ranges. It follows Code, in a place that release 0.3.0 does not read.
+// CodeHoles encodes or decodes Lost and Holes separately. It must be called after Code, at a position in the data
+// that release 0.3.0 does not read.
 func (c *Coverage) CodeHoles(x *wire.Coder) {
 	c.Lost.Code(x)
 	c.Holes.Code(x)
 }
 
-// Size is how much an archive holds.
+// Size holds the size statistics of an archive.
 type Size struct {
-	Messages  int64 // without deleted ones
+	Messages  int64 // excludes deleted messages
 	FileBytes int64 // on disk
 	Unindexed int64 // rows that a search has to scan
 }

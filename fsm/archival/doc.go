@@ -1,16 +1,17 @@
-// Package archival has what the state machine hands to a node's archive, and the words in which readers
-// ask it. The archive itself is outside the state and its hash: see cluster/archive.
+// Package archival defines the data that the state machine passes to a node's message archive, and the types used to
+// query the archive. The archive itself is not part of the replicated state or its hash. See cluster/archive.
 //
 // An archive is a set of rows and erasures. Its content does not depend on the order in which they
 // arrive, or on how often:
 //
-//   - Of two rows of one message, the one with the larger version wins.
-//   - An erasure removes the rows that it covers, also those that arrive after it (Erasure.Apply).
-//   - An erasure is dropped only for one that includes it.
+//   - If a message has two rows, the row with the higher version wins.
+//   - An erasure removes the rows that it covers, including rows that arrive later (Erasure.Apply).
+//   - An erasure is dropped only if another erasure includes it.
 //
-// So an archive that has missed some entries needs only the rows and erasures whose versions lie in
-// them. Coverage records which entries those are.
+// An archive that has missed some log entries therefore needs only the rows and erasures whose versions fall within
+// those entries. Coverage records which entries are missing.
 //
-// A place is known by its name. Names of rooms are used again, but never at the same time. So the
-// messages of a room are those of its name after the event that made it, which is a Span.
+// A place is identified by its name. Room names can be reused, but no two rooms have the same name at the same time.
+// A room's messages are therefore the messages stored under its name after the event that created the room. A Span
+// describes such a set of messages.
 package archival

@@ -8,7 +8,8 @@ import (
 	"moniker/fsm/id"
 )
 
-// Why an archive gives no answer. A reader then uses the messages that the state has.
+// These errors mean that an archive cannot answer a query. The caller then falls back to the messages in the
+// in-memory state.
 var (
 	ErrNone       = errors.New("there is no archive below feature level 3")
 	ErrIncomplete = errors.New("the archive of this node has a gap")
@@ -18,71 +19,74 @@ var (
 // ErrPurging means that an archive is still removing erased rows from its file.
 var ErrPurging = errors.New("erased messages are still being removed from the archive")
 
-// ErrSetAside means that an archive has scrubbed its file, but still keeps the damaged one that it has replaced.
+// ErrSetAside means that an archive has scrubbed its current file, but still retains a damaged file that the current
+// file replaced.
 var ErrSetAside = errors.New("this damaged file is kept because it may have messages that the archive lacks; see moniker admin status")
 
-// Span is the messages of a place after an event. For a room, that is the event that made it.
+// Span selects the messages of a place that follow an event. For a room, After is the event that created the room.
 type Span struct {
 	Place string
 	After id.Event
 }
 
-// Query selects rows. It knows no rights: the caller takes the spans from the state.
+// Query selects rows from an archive. It does not check permissions, so the caller must obtain the permitted spans
+// from the state.
 type Query struct {
-	// Where: the spans, all conversations of Partner, or everywhere.
+	// These fields select the places to query: the listed spans, all direct conversations of Partner, or all places.
 	Spans      []Span
 	Partner    id.Identity
 	Everywhere bool
 
-	After, Before id.Event // both are left out; a zero Before is no bound
-	Since, Until  id.Wall  // from Since on, before Until; zero is no bound
+	After, Before id.Event // exclusive bounds; a zero Before means no upper bound
+	Since, Until  id.Wall  // time range [Since, Until); zero means unbounded
 
-	IDs []id.Event // if there are any, only these messages; oldest first
+	IDs []id.Event // if not empty, restricts the query to these messages; sorted oldest first
 
-	// Match decides about each row in those bounds, deleted ones included. Nil takes all. It must not
-	// keep the row, or block.
+	// Match filters the rows within the query's bounds, including rows of deleted messages. A nil Match accepts all
+	// rows. Match must not retain the row or block.
 	Match func(*Row) bool
 
-	// Terms, Authors and Names let an archive use its index. They promise that Match refuses a row whose
-	// folded Sentence lacks one of Terms. If Authors or Names is set, they promise that it refuses a row unless
-	// it is from one of Authors, or its folded Nick is one of Names. A term has no blanks.
+	// Terms, Authors and Names are hints that let an archive use its index. Match must reject a row whose folded
+	// Sentence lacks any of Terms. If Authors or Names is set, Match must also reject a row unless its author is in
+	// Authors or its folded Nick is in Names. A term contains no spaces.
 	Terms   []string
 	Authors []id.Identity
 	Names   []string
 
-	For id.Identity // the user who asks, if any. An archive shares its time for searches among users.
+	For id.Identity // the requesting user, if any; an archive divides its search time among users
 
-	Forward bool // the oldest first; else the newest first
+	Forward bool // return the oldest rows first instead of the newest
 	Limit   int  // rows in a page; at least 1
-	Bytes   int  // a page ends with the row that brings its texts to this size; zero is no bound
+	Bytes   int  // a page ends once its message texts reach this size; zero means no limit
 
-	counts bool // it is a page of Count
+	isCount bool // the query was issued by Count
 }
 
 // Searches reports whether the query may read many rows for a short answer, because it counts or looks for words or authors.
-func (q *Query) Searches() bool { return q.counts || len(q.Terms)+len(q.Authors)+len(q.Names) > 0 }
+func (q *Query) Searches() bool { return q.isCount || len(q.Terms)+len(q.Authors)+len(q.Names) > 0 }
 
-// Bounds reports whether a row is in the places, events and times of the query.
+// Bounds reports whether a row lies within the places, event range, time range and IDs that the query selects.
 func (q *Query) Bounds(r *Row) bool {
 	if !r.ID.After(q.After) || (!q.Before.IsZero() && !q.Before.After(r.ID)) ||
 		(q.Since != 0 && r.Wall < q.Since) || (q.Until != 0 && r.Wall >= q.Until) {
 		return false
 	}
-	after, in := q.start(r.Place)
+	after, in := q.lowerBound(r.Place)
 	return in && r.ID.After(after) && q.Lists(r.ID)
 }
 
-// Lists reports whether IDs has a message, or is empty.
+// Lists reports whether q.IDs contains the message or is empty.
 func (q *Query) Lists(message id.Event) bool {
 	_, found := slices.BinarySearchFunc(q.IDs, message, id.Event.Compare)
 	return found || len(q.IDs) == 0
 }
 
-// Selects reports whether a row belongs to the answer.
+// Selects reports whether a row is within the query's bounds and passes Match.
 func (q *Query) Selects(r *Row) bool { return q.Bounds(r) && (q.Match == nil || q.Match(r)) }
 
-// start returns after which event a place is asked for, and whether it is.
-func (q *Query) start(place string) (after id.Event, in bool) {
+// lowerBound reports whether the query includes the place, and returns the event after which the place's messages are
+// selected.
+func (q *Query) lowerBound(place string) (after id.Event, included bool) {
 	if q.Everywhere || (q.Partner != "" && IsPartner(q.Partner, place)) {
 		return after, true
 	}
@@ -92,28 +96,29 @@ func (q *Query) start(place string) (after id.Event, in bool) {
 	return after, false
 }
 
-// Misses returns the floor that an erasure leaves in the query's range. It reports false if there is
-// none. The erasure of a user's messages leaves no floor, as a deleted message leaves none. Nor does that of
-// the entries which a recovery has left behind, because they are no part of this cluster's history.
+// Misses returns the low watermark that an erasure creates within the query's range, or false if it creates none.
+// Erasing a user's messages creates no watermark, just as deleting a message creates none. Erasing the entries
+// discarded by a recovery creates no watermark either, because those entries are not part of this cluster's history.
 func (q *Query) Misses(e Erasure) (Floor, bool) {
 	if e.OfRecovery() {
 		return Floor{}, false
 	}
-	after, in := q.start(e.Place)
+	after, included := q.lowerBound(e.Place)
 	if e.Place == "" {
-		in = q.Everywhere || q.Partner != "" || slices.ContainsFunc(q.Spans, func(s Span) bool { return e.Through.After(s.After) })
+		included = q.Everywhere || q.Partner != "" || slices.ContainsFunc(q.Spans, func(s Span) bool { return e.Through.After(s.After) })
 	}
-	return Floor{Place: e.Place, Through: e.Through}, in && e.Who == "" && e.Through.After(after) && e.Through.After(q.After)
+	return Floor{Place: e.Place, Through: e.Through}, included && e.Who == "" && e.Through.After(after) && e.Through.After(q.After)
 }
 
-// Floors returns the floors of a page: the highest that the erasures leave in each place. Users can make any number
-// of places. So a query with Everywhere gets only the floor of all places, and the end of a guest's conversation
-// counts only if a span names it.
+// Floors returns the low watermarks to report with a page. For each place, it picks the highest watermark that the
+// erasures create. The result is limited because users can create any number of places. A query with Everywhere gets
+// only the cluster-wide watermark, and the erasure that ends a guest's conversation counts only if a span names that
+// conversation.
 func (q *Query) Floors(erasures []Erasure) (floors []Floor) {
 	highest := map[string]id.Event{}
 	for _, e := range erasures {
 		named := func(s Span) bool { return s.Place == e.Place }
-		if (q.Everywhere && e.Place != "") || (e.endsGuest() && !slices.ContainsFunc(q.Spans, named)) {
+		if (q.Everywhere && e.Place != "") || (e.endsGuestConversation() && !slices.ContainsFunc(q.Spans, named)) {
 			continue
 		}
 		if f, misses := q.Misses(e); misses && f.Through.After(highest[f.Place]) {
@@ -126,7 +131,7 @@ func (q *Query) Floors(erasures []Erasure) (floors []Floor) {
 	return floors
 }
 
-// Losses returns a floor for each range of lost entries that the query's events reach into.
+// Losses returns a Floor for each range of lost entries that overlaps the query's event range.
 func (q *Query) Losses(lost Ranges) (floors []Floor) {
 	for _, r := range lost {
 		f, misses := q.Misses(Erasure{Through: End(r.Through)})
@@ -135,9 +140,9 @@ func (q *Query) Losses(lost Ranges) (floors []Floor) {
 			floors = append(floors, f)
 		}
 	}
-	if len(floors) > fewRanges { // the newest ones are joined
-		floors[fewRanges-1].Through = floors[len(floors)-1].Through
-		floors = floors[:fewRanges]
+	if len(floors) > maxCoarseRanges { // merge the newest ranges into one
+		floors[maxCoarseRanges-1].Through = floors[len(floors)-1].Through
+		floors = floors[:maxCoarseRanges]
 	}
 	return floors
 }
@@ -152,20 +157,21 @@ func (q Query) Continued(p Page) Query {
 	return q
 }
 
-// From returns the query for the messages of some authors, in place of its Match.
+// From returns a copy of the query that selects the messages of the given authors. It replaces Match.
 func (q Query) From(authors ...id.Identity) Query {
 	q.Authors, q.Match = authors, func(r *Row) bool { return slices.Contains(authors, r.From) }
 	return q
 }
 
-// Count returns how many messages of the query are not deleted. It asks page until that fails, which is how the
-// caller bounds the time. It then counts in kept, the messages of the state, too. With an error there are at least n.
-func (q Query) Count(page func(Query) (Page, error), kept func() []Log) (n int, err error) {
+// Count returns the number of undeleted messages that the query selects. It calls fetchPage until the last page or an
+// error, so the caller can limit the time by returning an error. After an error, Count also counts the matches in the
+// logs from inMemory and returns the larger count. If err is not nil, n is a lower bound.
+func (q Query) Count(fetchPage func(Query) (Page, error), inMemory func() []Log) (n int, err error) {
 	q.Limit, q.Bytes = 1000, 1<<20
-	q.counts = true
+	q.isCount = true
 	for next := q; err == nil; {
 		var p Page
-		p, err = page(next)
+		p, err = fetchPage(next)
 		for i := range p.Rows {
 			if !p.Rows[i].Deleted() {
 				n++
@@ -177,7 +183,7 @@ func (q Query) Count(page func(Query) (Page, error), kept func() []Log) (n int, 
 		}
 	}
 	inState := 0
-	for _, l := range kept() {
+	for _, l := range inMemory() {
 		for _, m := range l.Messages {
 			if !m.Deleted() && q.Selects(&Row{Place: l.Place, Message: m}) {
 				inState++
@@ -190,29 +196,29 @@ func (q Query) Count(page func(Query) (Page, error), kept func() []Log) (n int, 
 	return max(n, inState), err
 }
 
-// Page is a part of the answer to a query. The work for one page is bounded, so it may have fewer rows
-// than Limit, or none, although more follow.
+// Page is one page of a query's result. The work per page is bounded, so a page may have fewer than Limit rows, or
+// none, even if more rows follow.
 type Page struct {
 	Rows  []Row
-	Next  id.Event // the last message that was looked at; zero if no more can follow
-	Reach id.Wall  // the time of that message, if Next is set
+	Next  id.Event // the last message scanned; zero on the final page
+	Reach id.Wall  // the time of message Next, if Next is set
 
-	Floors []Floor // of the whole query, in any order; see Query.Floors
+	Floors []Floor // low watermarks for the whole query, in any order; see Query.Floors
 }
 
-// Floor says that messages of a place up to an event may have expired or be lost.
+// Floor is a low watermark. The messages of a place up to the event Through may have expired or been lost.
 type Floor struct {
 	Place   string // empty for all places
 	Through id.Event
-	After   id.Event // where lost messages begin; zero if all up to Through have expired
+	After   id.Event // start of the lost range; zero if all messages up to Through have expired
 }
 
-// Lost reports whether the floor is of an accepted loss, so that older messages may still be kept.
+// Lost reports whether f marks an accepted data loss rather than expiry. Messages older than a loss may still exist.
 func (f Floor) Lost() bool { return !f.After.IsZero() }
 
-// Usage counts the rows that an archive has under the name of a place.
+// Usage counts the rows that an archive stores under one place name.
 type Usage struct {
 	Place    string
-	Messages int64 // without deleted ones
-	Bytes    int64 // the sum of Cost of its rows, so it is the same on every node
+	Messages int64 // excludes deleted messages
+	Bytes    int64 // total Cost of the rows, which is the same on every node
 }

@@ -15,7 +15,7 @@ const (
 	maxIdentity = 128
 )
 
-// Row is a whole message as of an event. A deleted message leaves a row without text.
+// Row is the complete state of a message as of the event Version. A deleted message leaves a row without text.
 type Row struct {
 	Place   string
 	Version id.Event // the event that last changed the message
@@ -29,15 +29,15 @@ func (r *Row) Code(x *wire.Coder) {
 	r.Message.Code(x)
 }
 
-// Erasure removes the messages after After, up to and including Through.
+// Erasure removes messages whose IDs are in the interval (After, Through]. Place and Who select the messages:
 //
-//	Place  Who  it removes
-//	-      -    all messages: the cluster's retention, or with After, what is newer than a recovered state
-//	set    -    those of a place: its retention, a deleted room, a conversation of a guest
-//	set    set  those of one author in a place
-//	-      set  a person: their messages, their conversations, and their traces in other messages
+//	Place  Who  Removes
+//	-      -    all messages (cluster retention or, with After, messages newer than a recovered state)
+//	set    -    the messages of a place (its retention, a deleted room, a guest's conversation)
+//	set    set  the messages of one author in a place
+//	-      set  a user's messages, direct conversations, and traces in other messages
 type Erasure struct {
-	Version        id.Event // the event that has erased them; never before Through
+	Version        id.Event // the event that caused the erasure; never before Through
 	Place          string
 	Who            id.Identity
 	After, Through id.Event
@@ -52,20 +52,22 @@ func (e *Erasure) Code(x *wire.Coder) {
 	e.Through.Code(x)
 }
 
-// Valid reports whether After and Through are in order. An archive ignores any other erasure, which covers no row.
+// Valid reports whether e.After is at or before e.Through. An invalid erasure covers no row, and an archive ignores
+// it.
 func (e Erasure) Valid() bool { return !e.After.After(e.Through) }
 
-// endsGuest reports whether the erasure is the end of a guest's conversation. One that comes from retention ends
-// before its version.
-func (e Erasure) endsGuest() bool {
-	one, other, private := room.Partners(e.Place)
-	return private && (one.Guest() || other.Guest()) && e.Through == e.Version
+// endsGuestConversation reports whether the erasure marks the end of a direct conversation with a guest. Such an
+// erasure has Through equal to Version, whereas a retention erasure has Through before Version.
+func (e Erasure) endsGuestConversation() bool {
+	one, other, isDirect := room.Partners(e.Place)
+	return isDirect && (one.Guest() || other.Guest()) && e.Through == e.Version
 }
 
-// OfPerson reports whether the erasure is of a person in all places.
+// OfPerson reports whether the erasure removes a user's data from all places.
 func (e Erasure) OfPerson() bool { return e.Place == "" && e.Who != "" }
 
-// OfRecovery reports whether the erasure is of the entries that were newer than a recovered state.
+// OfRecovery reports whether the erasure removes the entries that were newer than the state from which the cluster
+// was recovered.
 func (e Erasure) OfRecovery() bool { return e.Place == "" && e.Who == "" && !e.After.IsZero() }
 
 // Covers reports whether the erasure removes a row.
@@ -76,8 +78,9 @@ func (e Erasure) Covers(r *Row) bool {
 	return e.Who == "" || e.Who == r.From || (e.OfPerson() && IsPartner(e.Who, r.Place))
 }
 
-// Apply reports whether a row stays. A row that is older than the erasure of a person loses that person's
-// reactions, and the record that it answers them. Its version stays, because every archive does the same.
+// Apply applies the erasure to r and reports whether the row survives. When a user is erased, an older row loses that
+// user's reactions and any record that it replies to that user. The row's version does not change, because every
+// archive makes the same edit.
 func (e Erasure) Apply(r *Row) (stays bool) {
 	if e.Covers(r) {
 		return false
@@ -88,7 +91,7 @@ func (e Erasure) Apply(r *Row) (stays bool) {
 	return true
 }
 
-// Includes reports whether e makes another erasure needless.
+// Includes reports whether e removes everything that o removes, which makes o redundant.
 func (e Erasure) Includes(o Erasure) bool {
 	if o.Version.After(e.Version) || e.After.After(o.After) || o.Through.After(e.Through) {
 		return false
@@ -96,13 +99,13 @@ func (e Erasure) Includes(o Erasure) bool {
 	return (e.Place == "" || e.Place == o.Place) && (e.Who == "" || e.Who == o.Who)
 }
 
-// IsPartner reports whether a place is a conversation of an identity.
+// IsPartner reports whether place is a direct conversation in which the identity takes part.
 func IsPartner(who id.Identity, place string) bool {
-	one, other, private := room.Partners(place)
-	return private && (one == who || other == who)
+	one, other, isDirect := room.Partners(place)
+	return isDirect && (one == who || other == who)
 }
 
-// Batch is rows and erasures, in any order.
+// Batch is an unordered collection of rows and erasures.
 type Batch struct {
 	Rows     []Row
 	Erasures []Erasure
@@ -111,10 +114,10 @@ type Batch struct {
 // Len returns the number of rows and erasures.
 func (b Batch) Len() int { return len(b.Rows) + len(b.Erasures) }
 
-// Cost returns about how many bytes the batch takes, in memory or coded.
+// Cost returns the approximate size of the batch in bytes, in memory or encoded.
 func (b Batch) Cost() int {
-	const beside = 256 // a place, names and identities
-	n := b.Len() * beside
+	const overhead = 256 // bytes per item for the place, nicknames and identities
+	n := b.Len() * overhead
 	for i := range b.Rows {
 		n += b.Rows[i].Cost()
 	}
@@ -132,8 +135,8 @@ func (b *Batch) Code(x *wire.Coder) {
 	wire.List(x, &b.Erasures, math.MaxInt32, func(x *wire.Coder, e *Erasure) { e.Code(x) })
 }
 
-// Log is the messages that the state has of a place, oldest first. It shares memory with the state,
-// which never changes such a slice, so it can be read without the state's lock.
+// Log holds the in-memory messages of a place, oldest first. The slice is shared with the state, which never modifies
+// it, so it can be read without the state's lock.
 type Log struct {
 	Place    string
 	Messages []history.Message
@@ -143,8 +146,8 @@ type Log struct {
 type Changes struct {
 	Batch
 
-	// Begins is set for the entry that raises the cluster to feature level 3. The archive begins with Seed,
-	// the messages that the state had then. The version of each is its id.
+	// Begins is set for the log entry that raises the cluster to feature level 3. The archive starts with Seed, which
+	// holds the messages that were in memory at that entry. The version of each seed message is its ID.
 	Begins bool
 	Seed   []Log
 }
@@ -154,11 +157,11 @@ func (b Batch) Revises() bool {
 	return len(b.Erasures) > 0 || slices.ContainsFunc(b.Rows, func(r Row) bool { return r.Version != r.ID })
 }
 
-// End returns a position after all events of an entry, and before those of the next.
+// End returns a position that sorts after all events of a log entry and before the events of the next entry.
 func End(index id.Index) id.Event { return id.Event{Index: index, Sub: math.MaxUint32} }
 
-// MadeUpVersion returns a version after all events of an entry, for a row whose true version is not known. Further
-// rows count its Sub up.
+// MadeUpVersion returns a synthetic version for a row whose real version is unknown. The version sorts after all
+// events of the given log entry. Callers increment Sub for each additional row.
 func MadeUpVersion(entry id.Index) id.Event { return id.Event{Index: entry, Sub: math.MaxUint32 / 2} }
 
 // IsMadeUp reports whether a version comes from MadeUpVersion.

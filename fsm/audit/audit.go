@@ -1,8 +1,7 @@
-// Package audit is the record of operators' acts: who gave which command, when and from
-// where, and what came of it. An act is recorded when it begins, so that it is kept if its
-// node dies before it ends. The record is bounded in number and in bytes. Nothing is decided
-// by it. It also records that a user has erased themselves, under a bound of its own, so that
-// users cannot push the acts of operators out.
+// Package audit holds the audit log of admin actions. An entry records who ran which command, when, from where, and
+// with what result. The entry is written when the action begins, so that it survives if the node dies before the
+// action ends. The log is bounded in entries and in bytes, and no decision depends on it. The log also records users
+// who erase their own data. These entries have a separate limit, so that users cannot evict the entries of operators.
 package audit
 
 import (
@@ -15,7 +14,7 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Bounds of an act, in bytes.
+// Size limits for the fields of an audit entry, in bytes.
 const (
 	MaxCommand = 1000
 	MaxError   = 300
@@ -23,35 +22,36 @@ const (
 	MaxName    = 128
 )
 
-// Bounds of all acts.
+// Limits for the whole audit log.
 const (
-	MaxActs    = 10_000
-	MaxBytes   = 4 << 20
-	MaxByUsers = 1_000 // beside MaxActs
-	overhead   = 256   // bytes of an act beside its texts
+	MaxActs       = 10_000
+	MaxBytes      = 4 << 20
+	MaxByUsers    = 1_000 // entries caused by users, in addition to MaxActs
+	entryOverhead = 256   // bytes per entry, excluding its strings
 )
 
-// BySecret is the Name of an act that the shared secret has allowed. It has no Who, and the node's Address.
+// BySecret is the Name in an audit entry whose action was authorized by the shared secret. In such an entry, Who is
+// empty and Address is the node's address.
 const BySecret = "the secret"
 
-// Act is a command that an operator gave.
+// Act is an audit entry. It records a command that an operator ran.
 type Act struct {
 	ID      id.Event
-	Wall    id.Wall     // when it began
-	Who     id.Identity // empty: a local user, through a node's socket
-	UID     uint32      // of the local user
-	Name    string      // of Who or the local user at that time
-	Address string      // of the client of Who
-	Node    string      // the name of the node that ran it
+	Wall    id.Wall     // when the command started
+	Who     id.Identity // empty for a local user on a node's socket
+	UID     uint32      // the local user's UID
+	Name    string      // the nickname of Who, or the local user's name, at that time
+	Address string      // the client address of Who
+	Node    string      // the name of the node that ran the command
 	Command string
-	Ended   bool // false while it runs, and for ever if its node died meanwhile
+	Ended   bool // false while the command runs; stays false if the node dies first
 	Result
 }
 
-// Result is what came of an act that has ended.
+// Result is the outcome of a finished admin action.
 type Result struct {
 	Exit  byte   // the exit status of the command
-	Error string // empty if there was none
+	Error string // empty if there was no error
 }
 
 // Event implements boundedlog.Entry.
@@ -59,7 +59,7 @@ func (a Act) Event() id.Event { return a.ID }
 
 // Cost implements boundedlog.Entry.
 func (a Act) Cost() int {
-	return overhead + len(a.Who) + len(a.Name) + len(a.Address) + len(a.Node) + len(a.Command) + len(a.Error)
+	return entryOverhead + len(a.Who) + len(a.Name) + len(a.Address) + len(a.Node) + len(a.Command) + len(a.Error)
 }
 
 func (a *Act) code(x *wire.Coder) {
@@ -81,19 +81,18 @@ func (r *Result) Code(x *wire.Coder) {
 	wire.String(x, &r.Error, MaxError)
 }
 
-// Table holds all acts. It has pointers, because adding a result copies the
-// list.
-type Table struct{ log actLog }
+// Table holds the audit log. It stores pointers to the entries, because recording a result copies the whole list.
+type Table struct{ log entryLog }
 
-type actLog boundedlog.Methods[*Act]
+type entryLog boundedlog.Methods[*Act]
 
 // The keys of the log.
 const (
-	key     = "" // operators
-	userKey = "user"
+	operatorKey = "" // entries of operators
+	userKey     = "user"
 )
 
-func limits() boundedlog.Limits {
+func logLimits() boundedlog.Limits {
 	return boundedlog.Limits{PerKey: MaxActs, BytesPerKey: MaxBytes, All: MaxActs + MaxByUsers}
 }
 
@@ -107,41 +106,42 @@ func New() *Table {
 	})}
 }
 
-// Begin adds an act and drops the oldest ones over the limits.
-func (t *Table) Begin(tn *turn.Turn, a Act) { t.log.Append(tn, key, &a, limits()) }
+// Begin records the start of an admin action and evicts the oldest entries that exceed the limits.
+func (t *Table) Begin(tn *turn.Turn, a Act) { t.log.Append(tn, operatorKey, &a, logLimits()) }
 
-// AddByUser adds the finished act of a user, and drops the oldest such acts over MaxByUsers.
+// AddByUser records a completed action of an ordinary user and evicts the oldest user entries beyond MaxByUsers.
 func (t *Table) AddByUser(tn *turn.Turn, a Act) {
-	ofUsers := limits()
-	ofUsers.PerKey = MaxByUsers
-	t.log.Append(tn, userKey, &a, ofUsers)
+	userLimits := logLimits()
+	userLimits.PerKey = MaxByUsers
+	t.log.Append(tn, userKey, &a, userLimits)
 }
 
-// End adds the result of an act. It reports false if the act has one or is not remembered.
+// End records the result of an admin action. It returns false if the audit entry already has a result or is not in
+// the log.
 func (t *Table) End(tn *turn.Turn, act id.Event, r Result) bool {
-	found := t.log.From(key, act)
+	found := t.log.From(operatorKey, act)
 	if len(found) == 0 || found[0].ID != act || found[0].Ended {
 		return false
 	}
 	a := *found[0]
 	a.Ended, a.Result = true, r
-	_, ok := t.log.Replace(tn, key, &a, limits())
+	_, ok := t.log.Replace(tn, operatorKey, &a, logLimits())
 	return ok
 }
 
-// Acts returns all acts, oldest first.
+// Acts returns all audit entries, oldest first.
 func (t *Table) Acts() []Act {
 	var all []Act
-	for _, a := range slices.Concat(t.log.From(key, id.Event{}), t.log.From(userKey, id.Event{})) {
+	for _, a := range slices.Concat(t.log.From(operatorKey, id.Event{}), t.log.From(userKey, id.Event{})) {
 		all = append(all, *a)
 	}
 	slices.SortFunc(all, func(a, b Act) int { return a.ID.Compare(b.ID) })
 	return all
 }
 
-// Parts returns the section of the table.
+// Parts returns the table's snapshot section.
 func (t *Table) Parts() []table.Part { return t.log.Parts() }
 
-// Check returns an error for the first invariant that is broken, or nil. No act may be newer
-// than newest.
+// Check returns an error for the first violated invariant, or nil. No audit entry may have a log index greater than
+// newest.
 func (t *Table) Check(newest id.Index) error { return t.log.Check(newest) }

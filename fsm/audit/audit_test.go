@@ -9,36 +9,36 @@ import (
 	"moniker/fsm/turn"
 )
 
-func event(n int) id.Event { return id.Event{Index: id.Index(n), Sub: 1} }
+func eventAt(n int) id.Event { return id.Event{Index: id.Index(n), Sub: 1} }
 
-func TestBoundedActs(t *testing.T) {
+func TestAuditLogIsBoundedByCountAndBytes(t *testing.T) {
 	for _, c := range []struct {
 		name           string
 		command, error int
 		kept           int
 	}{
 		{"short", 0, 0, MaxActs},
-		{"long", MaxCommand, MaxError, MaxBytes / (overhead + MaxCommand + MaxError)},
+		{"long", MaxCommand, MaxError, MaxBytes / (entryOverhead + MaxCommand + MaxError)},
 	} {
 		tab := New()
-		most := c.kept + 10
-		for n := 1; n <= most; n++ {
-			tab.Begin(&turn.Turn{}, Act{ID: event(n), Command: strings.Repeat("x", c.command)})
-			if c.error > 0 && !tab.End(&turn.Turn{}, event(n), Result{Exit: 1, Error: strings.Repeat("y", c.error)}) {
+		total := c.kept + 10
+		for n := 1; n <= total; n++ {
+			tab.Begin(&turn.Turn{}, Act{ID: eventAt(n), Command: strings.Repeat("x", c.command)})
+			if c.error > 0 && !tab.End(&turn.Turn{}, eventAt(n), Result{Exit: 1, Error: strings.Repeat("y", c.error)}) {
 				t.Fatalf("%s: act %d has no result", c.name, n)
 			}
 		}
-		if all := tab.Acts(); len(all) != c.kept || all[len(all)-1].ID != event(most) {
+		if all := tab.Acts(); len(all) != c.kept || all[len(all)-1].ID != eventAt(total) {
 			t.Errorf("%s: %d acts are kept, want the newest %d", c.name, len(all), c.kept)
 		}
-		if tab.End(&turn.Turn{}, event(1), Result{}) {
+		if tab.End(&turn.Turn{}, eventAt(1), Result{}) {
 			t.Errorf("%s: an act that was dropped has a result", c.name)
 		}
 		other := New()
 		tabletest.Copy(t, tab.Parts(), other.Parts())
 		for _, tab := range []*Table{tab, other} {
-			tab.Begin(&turn.Turn{}, Act{ID: event(most + 1)})
-			if err := tab.Check(id.Index(most + 1)); err != nil {
+			tab.Begin(&turn.Turn{}, Act{ID: eventAt(total + 1)})
+			if err := tab.Check(id.Index(total + 1)); err != nil {
 				t.Errorf("%s: %v", c.name, err)
 			}
 		}
@@ -48,14 +48,14 @@ func TestBoundedActs(t *testing.T) {
 	}
 }
 
-func TestUsersDoNotDisplaceActsOfOperators(t *testing.T) {
+func TestUserEntriesDoNotEvictOperatorEntries(t *testing.T) {
 	tab := New()
 	const last = MaxActs + 2*MaxByUsers
 	for n := 1; n <= last; n++ {
 		if n < MaxActs || n == last {
-			tab.Begin(&turn.Turn{}, Act{ID: event(n)})
+			tab.Begin(&turn.Turn{}, Act{ID: eventAt(n)})
 		} else {
-			tab.AddByUser(&turn.Turn{}, Act{ID: event(n)})
+			tab.AddByUser(&turn.Turn{}, Act{ID: eventAt(n)})
 		}
 	}
 	all := tab.Acts()
@@ -63,8 +63,8 @@ func TestUsersDoNotDisplaceActsOfOperators(t *testing.T) {
 		t.Fatalf("%d acts are kept", len(all))
 	}
 	for i, want := range map[int]int{0: 1, MaxActs - 1: last - MaxByUsers, len(all) - 1: last} {
-		if all[i].ID != event(want) {
-			t.Errorf("act %d is %v, want %v", i, all[i].ID, event(want))
+		if all[i].ID != eventAt(want) {
+			t.Errorf("act %d is %v, want %v", i, all[i].ID, eventAt(want))
 		}
 	}
 }

@@ -1,5 +1,5 @@
-// Package ban holds bans and mutes, of rooms and of the cluster, and the allowlist. It
-// does not know who is online, nor who is an operator and exempt from them.
+// Package ban holds the allowlist and the bans and mutes of rooms and of the cluster. It does not know which users
+// are online, or which are operators and therefore exempt.
 package ban
 
 import (
@@ -15,27 +15,27 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Bounds on what a row may hold, in bytes.
+// Size limits for the fields of a row, in bytes.
 const (
 	MaxReason  = 480
 	MaxSubject = 96
 	maxName    = 128
 )
 
-// Kind says what a row forbids.
+// Kind distinguishes a ban from a mute.
 type Kind byte
 
 // Kinds of rows.
 const (
-	Out  Kind = iota + 1 // joining a room, or logging in
-	Mute                 // sending messages
+	Out  Kind = iota + 1 // a ban: forbids joining a room or logging in
+	Mute                 // forbids sending messages
 )
 
 // Key says who is banned or muted, and where.
 type Key struct {
-	Place   string // a room; empty: the cluster
+	Place   string // a room, or empty for the whole cluster
 	Kind    Kind
-	Subject string // an identity; or, of Out in the cluster, a network: "192.0.2.0/24"
+	Subject string // an identity or, for a cluster-wide ban, a network such as "192.0.2.0/24"
 }
 
 // Compare orders keys by place, kind and subject.
@@ -48,12 +48,12 @@ func (k Key) shard() uint32 { return table.ShardString(k.Subject) }
 // Ban is a ban or mute.
 type Ban struct {
 	ID     Key
-	Nick   string // the name of the subject at that time; empty for a network
+	Nick   string // the subject's nickname when banned; empty for a network
 	By     id.Identity
 	ByNick string
 	Reason string
 	Wall   id.Wall // for display
-	Until  id.Time // when Tick ends it; zero: never
+	Until  id.Time // when the ban expires; zero means never
 }
 
 // Key implements table.Row.
@@ -76,23 +76,22 @@ func (b *Ban) Code(x *wire.Coder) {
 	wire.Int(x, &b.Until)
 }
 
-// Network reports whether subject is a network: an address and a prefix length, as the
-// proposer has normalised them.
+// Network reports whether subject is a network in CIDR notation, in the normalised form that the proposer produces.
 func Network(subject string) bool {
 	addr, bits, ok := strings.Cut(subject, "/")
-	sound := func(s, of string) bool { return s != "" && strings.Trim(s, of) == "" }
+	consistsOf := func(s, chars string) bool { return s != "" && strings.Trim(s, chars) == "" }
 	return ok && len(subject) <= len("ffff:ffff:ffff:ffff:ffff:ffff:255.255.255.255/128") &&
-		sound(addr, "0123456789abcdef.:") && strings.ContainsAny(addr, ".:") && sound(bits, "0123456789") && len(bits) <= 3
+		consistsOf(addr, "0123456789abcdef.:") && strings.ContainsAny(addr, ".:") && consistsOf(bits, "0123456789") && len(bits) <= 3
 }
 
-// Table holds the rows.
+// Table holds the bans, the mutes and the allowlist.
 type Table struct {
 	rows    banMap
 	allowed allowanceMap
-	// worked out from the rows
+	// Indexes derived from the rows.
 	byPlace  map[string][]Key // place -> keys, in order
-	guests   map[string][]Key // guest -> keys, in order
-	ends     expiryQueue      // rows that expire, and when
+	byGuest  map[string][]Key // guest -> keys, in order
+	expiries expiryQueue      // rows that expire, and when
 	networks *Networks
 }
 
@@ -110,8 +109,8 @@ func New() *Table {
 	return &Table{
 		rows:    table.NewMap[Key, Ban](Key.shard, Key.Compare, Ban.cost),
 		allowed: table.NewTextMap[id.Identity, Allowance](nil),
-		byPlace: map[string][]Key{}, guests: map[string][]Key{}, networks: &Networks{},
-		ends: new(table.NewQueue(cmp.Compare[id.Time], Key.Compare)),
+		byPlace: map[string][]Key{}, byGuest: map[string][]Key{}, networks: &Networks{},
+		expiries: new(table.NewQueue(cmp.Compare[id.Time], Key.Compare)),
 	}
 }
 
@@ -128,7 +127,7 @@ func (t *Table) In(place string) []Ban {
 	return all
 }
 
-// Bytes returns about how much memory bans and mutes take. The allowlist is not counted.
+// Bytes returns the approximate memory use of bans and mutes. The allowlist is not counted.
 func (t *Table) Bytes() int { return t.rows.Bytes() }
 
 // Size returns the number of rows of a place.
@@ -143,15 +142,15 @@ func (t *Table) Networks() *Networks { return t.networks }
 
 // Put adds a row, or replaces it.
 func (t *Table) Put(tn *turn.Turn, b Ban) id.Event {
-	if was, ok := t.rows.Get(b.ID); ok {
-		t.drop(was)
+	if old, ok := t.rows.Get(b.ID); ok {
+		t.removeFromIndexes(old)
 	}
 	b.Wall = tn.Wall
 	t.rows.Put(b)
-	t.add(b)
-	t.listNetworks(b.ID)
+	t.addToIndexes(b)
+	t.rebuildNetworks(b.ID)
 	b.Code(tn.Journal.Put(table.Bans))
-	e := b.event(turn.Banned, turn.Muted)
+	e := b.newEvent(turn.Banned, turn.Muted)
 	if b.Until > 0 {
 		e.For = b.Until.Sub(tn.Now)
 	}
@@ -161,24 +160,24 @@ func (t *Table) Put(tn *turn.Turn, b Ban) id.Event {
 	return tn.Emit(e)
 }
 
-// End removes a row, which must exist, and reports it.
-func (t *Table) End(tn *turn.Turn, b Ban, why turn.Why, by id.Identity, byNick string) id.Event {
-	t.drop(b)
+// End lifts a ban or mute, which must exist, and emits an event.
+func (t *Table) End(tn *turn.Turn, b Ban, reason turn.Why, by id.Identity, byNick string) id.Event {
+	t.removeFromIndexes(b)
 	t.rows.Delete(b.ID)
-	t.listNetworks(b.ID)
+	t.rebuildNetworks(b.ID)
 	tn.Journal.Delete(table.Bans, b.ID.Place+" "+b.ID.Subject)
-	e := b.event(turn.Unbanned, turn.Unmuted)
-	e.Why = why
+	e := b.newEvent(turn.Unbanned, turn.Unmuted)
+	e.Why = reason
 	e.By = by
 	e.ByNick = byNick
 	return tn.Emit(e)
 }
 
-// event returns the event for a row: of kind out for a ban, of kind mute for a mute.
-func (b Ban) event(out, mute turn.Kind) turn.Event {
-	e := turn.Event{Kind: out, Place: b.ID.Place, Key: b.ID.Subject, Nick: b.Nick}
+// newEvent returns an event that describes b. Its kind is banKind for a ban and muteKind for a mute.
+func (b Ban) newEvent(banKind, muteKind turn.Kind) turn.Event {
+	e := turn.Event{Kind: banKind, Place: b.ID.Place, Key: b.ID.Subject, Nick: b.Nick}
 	if b.ID.Kind == Mute {
-		e.Kind = mute
+		e.Kind = muteKind
 	}
 	if !Network(b.ID.Subject) {
 		e.Identity = id.Identity(b.ID.Subject)
@@ -186,17 +185,17 @@ func (b Ban) event(out, mute turn.Kind) turn.Event {
 	return e
 }
 
-// Drop removes all rows of a deleted room, without events.
-func (t *Table) Drop(tn *turn.Turn, place string) { t.remove(tn, t.In(place)) }
+// Drop removes all bans and mutes of a deleted room without emitting events.
+func (t *Table) Drop(tn *turn.Turn, place string) { t.deleteRows(tn, t.In(place)) }
 
-// Forget removes all rows of a guest who has left, without events.
+// Forget removes all bans and mutes of a guest who has left, without emitting events.
 func (t *Table) Forget(tn *turn.Turn, guest string) {
 	var all []Ban
-	for _, k := range t.guests[guest] {
+	for _, k := range t.byGuest[guest] {
 		b, _ := t.rows.Get(k)
 		all = append(all, b)
 	}
-	t.remove(tn, all)
+	t.deleteRows(tn, all)
 }
 
 // Names reports whether an identity is banned or muted anywhere. It visits all rows.
@@ -204,7 +203,8 @@ func (t *Table) Names(who id.Identity) bool {
 	return t.rows.Any(func(b Ban) bool { return b.ID.Subject == string(who) })
 }
 
-// Unsign removes the names and reasons of some identities from the rows of rooms. The rows stay.
+// Unsign clears the issuer and the reason from the room bans and mutes that the given identities issued. The bans and
+// mutes stay in force.
 func (t *Table) Unsign(tn *turn.Turn, all []id.Identity) {
 	for _, b := range t.rows.Where(func(b Ban) bool { return b.ID.Place != "" && slices.Contains(all, b.By) }) {
 		b.By = ""
@@ -215,9 +215,9 @@ func (t *Table) Unsign(tn *turn.Turn, all []id.Identity) {
 	}
 }
 
-func (t *Table) remove(tn *turn.Turn, all []Ban) {
+func (t *Table) deleteRows(tn *turn.Turn, all []Ban) {
 	for _, b := range all {
-		t.drop(b)
+		t.removeFromIndexes(b)
 		t.rows.Delete(b.ID)
 		tn.Journal.Delete(table.Bans, b.ID.Place+" "+b.ID.Subject)
 	}
@@ -225,16 +225,16 @@ func (t *Table) remove(tn *turn.Turn, all []Ban) {
 
 // Due returns when the next row expires, or false if none does.
 func (t *Table) Due() (id.Time, bool) {
-	_, until, some := t.ends.First()
-	return until, some
+	_, until, ok := t.expiries.First()
+	return until, ok
 }
 
-// Tick ends up to budget expired rows in the order of (time, key), and returns the rest of
-// the budget.
+// Tick removes expired bans and mutes in (time, key) order. Each removal costs one unit of budget. Tick returns the
+// remaining budget.
 func (t *Table) Tick(tn *turn.Turn, budget int) int {
 	for ; budget > 0; budget-- {
-		k, until, some := t.ends.First()
-		if !some || until > tn.Now {
+		k, until, ok := t.expiries.First()
+		if !ok || until > tn.Now {
 			break
 		}
 		b, _ := t.rows.Get(k)
@@ -243,39 +243,39 @@ func (t *Table) Tick(tn *turn.Turn, budget int) int {
 	return budget
 }
 
-func (t *Table) add(b Ban) {
-	list(t.byPlace, b.ID.Place, b.ID)
+func (t *Table) addToIndexes(b Ban) {
+	insertSortedKey(t.byPlace, b.ID.Place, b.ID)
 	if id.Identity(b.ID.Subject).Guest() {
-		list(t.guests, b.ID.Subject, b.ID)
+		insertSortedKey(t.byGuest, b.ID.Subject, b.ID)
 	}
 	if b.Until > 0 {
-		t.ends.Set(b.ID, b.Until)
+		t.expiries.Set(b.ID, b.Until)
 	}
 }
 
-func (t *Table) drop(b Ban) {
-	unlist(t.byPlace, b.ID.Place, b.ID)
-	unlist(t.guests, b.ID.Subject, b.ID)
-	t.ends.Delete(b.ID)
+func (t *Table) removeFromIndexes(b Ban) {
+	deleteSortedKey(t.byPlace, b.ID.Place, b.ID)
+	deleteSortedKey(t.byGuest, b.ID.Subject, b.ID)
+	t.expiries.Delete(b.ID)
 }
 
-// list adds k to a sorted list of the map.
-func list(m map[string][]Key, of string, k Key) {
-	at, _ := slices.BinarySearchFunc(m[of], k, Key.Compare)
-	m[of] = slices.Insert(m[of], at, k)
+// insertSortedKey inserts k into the sorted slice m[group].
+func insertSortedKey(m map[string][]Key, group string, k Key) {
+	at, _ := slices.BinarySearchFunc(m[group], k, Key.Compare)
+	m[group] = slices.Insert(m[group], at, k)
 }
 
-func unlist(m map[string][]Key, of string, k Key) {
-	if at, found := slices.BinarySearchFunc(m[of], k, Key.Compare); found {
-		m[of] = slices.Delete(m[of], at, at+1)
+func deleteSortedKey(m map[string][]Key, group string, k Key) {
+	if at, found := slices.BinarySearchFunc(m[group], k, Key.Compare); found {
+		m[group] = slices.Delete(m[group], at, at+1)
 	}
-	if len(m[of]) == 0 {
-		delete(m, of)
+	if len(m[group]) == 0 {
+		delete(m, group)
 	}
 }
 
-// listNetworks rebuilds the list of networks if k is one.
-func (t *Table) listNetworks(k Key) {
+// rebuildNetworks rebuilds the list of banned networks if k is the key of a network ban.
+func (t *Table) rebuildNetworks(k Key) {
 	if k.Place != "" || !Network(k.Subject) {
 		return
 	}
@@ -288,16 +288,16 @@ func (t *Table) listNetworks(k Key) {
 	t.networks = n
 }
 
-// Parts returns the sections of the table.
+// Parts returns the table's snapshot sections.
 func (t *Table) Parts() []table.Part {
-	bans := table.RowsPart(table.Bans, t.rows, t.add)
+	bans := table.RowsPart(table.Bans, t.rows, t.addToIndexes)
 	return []table.Part{
 		{
 			Section: table.Bans, Clone: bans.Clone,
 			Code: func(x *wire.Coder) {
 				bans.Code(x)
 				if x.Reading() {
-					t.listNetworks(Key{Subject: "::/0"})
+					t.rebuildNetworks(Key{Subject: "::/0"})
 				}
 			},
 		},
@@ -320,8 +320,8 @@ func (t *Table) Check() error {
 			n++
 		}
 	}
-	if n != t.ends.Len() {
-		return fmt.Errorf("ban: %d rows end by themselves, %d are listed", n, t.ends.Len())
+	if n != t.expiries.Len() {
+		return fmt.Errorf("ban: %d rows end by themselves, %d are listed", n, t.expiries.Len())
 	}
-	return t.checkAllowed()
+	return t.checkAllowlist()
 }

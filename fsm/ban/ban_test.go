@@ -14,14 +14,13 @@ import (
 	"moniker/fsm/turn"
 )
 
-func reloaded(t *rapid.T, tab *Table) *Table {
-	back := New()
-	tabletest.Copy(t, tab.Parts(), back.Parts())
-	return back
+func restoredCopy(t *rapid.T, tab *Table) *Table {
+	restored := New()
+	tabletest.Copy(t, tab.Parts(), restored.Parts())
+	return restored
 }
 
-// The table agrees with a map while rows are added, replaced, lifted and expire, through
-// restores.
+// The table must match a plain map while bans are added, replaced, lifted and expired, and across snapshot restores.
 func TestBansAgreeWithModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		tab, want, now := New(), map[Key]id.Time{}, id.Time(1)
@@ -41,7 +40,7 @@ func TestBansAgreeWithModel(t *testing.T) {
 					maps.DeleteFunc(want, func(other Key, _ id.Time) bool { return other.Subject == k.Subject })
 				}
 			case 0:
-				tab = reloaded(rt, tab)
+				tab = restoredCopy(rt, tab)
 			case 1:
 				if b, ok := tab.Get(k); ok {
 					tab.End(tn, b, turn.ByOperator, "", "")
@@ -57,14 +56,14 @@ func TestBansAgreeWithModel(t *testing.T) {
 				}
 			default:
 				until := id.Time(0)
-				if span := rapid.IntRange(0, 10).Draw(rt, "for"); span > 0 {
-					until = now.Add(id.Duration(span))
+				if duration := rapid.IntRange(0, 10).Draw(rt, "for"); duration > 0 {
+					until = now.Add(id.Duration(duration))
 				}
 				tab.Put(tn, Ban{ID: k, Until: until})
 				want[k] = until
 			}
-			holds(rt, tab, want)
-			sameIndex(rt, tab)
+			checkMatchesModel(rt, tab, want)
+			checkIndexesMatchRebuilt(rt, tab)
 		}
 		tab.Drop(&turn.Turn{}, "#r")
 		if tab.Size("#r") > 0 || tab.Check() != nil {
@@ -73,11 +72,11 @@ func TestBansAgreeWithModel(t *testing.T) {
 	})
 }
 
-// sameIndex compares the indexes with those rebuilt from a snapshot.
-func sameIndex(t *rapid.T, kept *Table) {
-	anew := reloaded(t, kept)
+// checkIndexesMatchRebuilt compares the indexes with those rebuilt from a snapshot.
+func checkIndexesMatchRebuilt(t *rapid.T, original *Table) {
+	rebuilt := restoredCopy(t, original)
 	for name, pair := range map[string][2]any{
-		"of": {kept.byPlace, anew.byPlace}, "guests": {kept.guests, anew.guests}, "ends": {maps.Collect(kept.ends.All()), maps.Collect(anew.ends.All())}, "networks": {kept.networks, anew.networks},
+		"of": {original.byPlace, rebuilt.byPlace}, "guests": {original.byGuest, rebuilt.byGuest}, "ends": {maps.Collect(original.expiries.All()), maps.Collect(rebuilt.expiries.All())}, "networks": {original.networks, rebuilt.networks},
 	} {
 		if !reflect.DeepEqual(pair[0], pair[1]) && fmt.Sprint(pair[0]) != fmt.Sprint(pair[1]) {
 			t.Fatalf("index %s is %v, rebuilt it is %v", name, pair[0], pair[1])
@@ -85,7 +84,7 @@ func sameIndex(t *rapid.T, kept *Table) {
 	}
 }
 
-func holds(t *rapid.T, tab *Table, want map[Key]id.Time) {
+func checkMatchesModel(t *rapid.T, tab *Table, want map[Key]id.Time) {
 	if err := tab.Check(); err != nil {
 		t.Fatal(err)
 	}
@@ -110,7 +109,7 @@ func holds(t *rapid.T, tab *Table, want map[Key]id.Time) {
 	}
 }
 
-func TestNetwork(t *testing.T) {
+func TestNetworkRecognizesCIDRNotation(t *testing.T) {
 	for s, want := range map[string]bool{
 		"192.0.2.0/24": true, "2001:db8::/32": true, "::ffff:1.2.3.4/128": true, "SHA256:abc/def": false, "192.0.2.0": false,
 		"/24": false, "1.2.3.4/": false, "1.2.3.4/1234": false, "1.2.3.4/a": false, "abc/1": false, "": false, "1.2.3.4/2/3": false,
@@ -121,7 +120,7 @@ func TestNetwork(t *testing.T) {
 	}
 }
 
-func TestInvalidRowsAreFound(t *testing.T) {
+func TestCheckRejectsInvalidRows(t *testing.T) {
 	for name, b := range map[string]Ban{
 		"no kind":             {ID: Key{Subject: "p"}},
 		"nobody":              {ID: Key{Kind: Out}},

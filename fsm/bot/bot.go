@@ -1,5 +1,5 @@
-// Package bot holds which identities are bots, and the slash commands that they offer. It does
-// not know who is online, or in which rooms.
+// Package bot records which identities are bots and which slash commands they offer. It does not track who is online
+// or in which rooms.
 package bot
 
 import (
@@ -13,7 +13,7 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Bounds of what a bot offers. Texts are measured in bytes.
+// Limits on a bot's commands. Text lengths are in bytes.
 const (
 	MaxCommands = 16
 	MaxName     = 24
@@ -25,7 +25,7 @@ const (
 
 // Command is a slash command that a bot offers.
 type Command struct {
-	Name  string // without the slash: see Whole
+	Name  string // without the slash; Whole defines the valid names
 	Usage string // the arguments; may be empty
 	Help  string
 }
@@ -37,18 +37,18 @@ func (c *Command) Code(x *wire.Coder) {
 	wire.String(x, &c.Help, MaxHelp)
 }
 
-// Whole reports whether the commands have different names of lower-case letters, digits and
-// hyphens that begin with a letter, and are not too many.
+// Whole reports whether a list of commands is valid. The list may have at most MaxCommands entries. Each name must be
+// unique, begin with a letter, and consist of lower-case letters, digits and hyphens.
 func Whole(all []Command) bool {
 	for i, c := range all {
-		if !sound(c.Name) || slices.ContainsFunc(all[:i], func(o Command) bool { return o.Name == c.Name }) {
+		if !isValidCommandName(c.Name) || slices.ContainsFunc(all[:i], func(o Command) bool { return o.Name == c.Name }) {
 			return false
 		}
 	}
 	return len(all) <= MaxCommands
 }
 
-func sound(name string) bool {
+func isValidCommandName(name string) bool {
 	for i := range len(name) {
 		switch c := name[i]; {
 		case c >= 'a' && c <= 'z':
@@ -63,18 +63,18 @@ func sound(name string) bool {
 // Bot is an identity that is marked as a bot.
 type Bot struct {
 	ID       id.Identity
-	Since    id.Index  // the entry that marked it
-	Marked   bool      // by an operator, so that the bot cannot remove the mark
+	Since    id.Index  // the log entry that marked the identity as a bot
+	Marked   bool      // an operator set the bot mark, so the bot cannot remove it
 	Commands []Command // in the order in which the bot lists them; replaced, never modified
-	// Offered has for each command the entry since which the bot offers its name without a break.
-	// It is empty if the commands were set below feature level 3.
+	// Offered holds, for each command, the log index since which the bot has continuously offered a command of that
+	// name. It is empty if the commands were set below feature level 3.
 	Offered []id.Index
 }
 
 // Key returns the identity.
 func (b Bot) Key() id.Identity { return b.ID }
 
-// Offers returns the command with a name.
+// Offers returns the bot's command with the given name, if there is one.
 func (b Bot) Offers(name string) (Command, bool) {
 	i := slices.IndexFunc(b.Commands, func(c Command) bool { return c.Name == name })
 	if i < 0 {
@@ -83,8 +83,8 @@ func (b Bot) Offers(name string) (Command, bool) {
 	return b.Commands[i], true
 }
 
-// OfferedSince returns the entry since which the bot offers a name. If that is not known, it
-// returns the entry that marked the bot. It reports false if the bot does not offer the name.
+// OfferedSince returns the log index since which the bot has offered the named command, or b.Since if that index is
+// unknown. It returns false if the bot does not offer the command.
 func (b Bot) OfferedSince(name string) (id.Index, bool) {
 	i := slices.IndexFunc(b.Commands, func(c Command) bool { return c.Name == name })
 	if i < 0 || len(b.Offered) == 0 {
@@ -127,12 +127,12 @@ func (t *Table) Get(who id.Identity) (Bot, bool) { return t.rows.Get(who) }
 // Bots returns all bots, in byte order.
 func (t *Table) Bots() []Bot { return t.rows.Sorted() }
 
-// Offering returns the bots that offer commands and that in accepts, those that were marked first in
-// front.
-func (t *Table) Offering(in func(id.Identity) bool) (all []Bot) {
+// Offering returns the bots that offer commands and for which include returns true. They are ordered by when they
+// were marked as bots, oldest first.
+func (t *Table) Offering(include func(id.Identity) bool) (all []Bot) {
 	for i := range table.Shards {
 		for b := range t.rows.Shard(i) {
-			if len(b.Commands) > 0 && in(b.ID) {
+			if len(b.Commands) > 0 && include(b.ID) {
 				all = append(all, b)
 			}
 		}
@@ -144,15 +144,15 @@ func (t *Table) Offering(in func(id.Identity) bool) (all []Bot) {
 // Len returns the number of bots.
 func (t *Table) Len() int { return t.rows.Len() }
 
-// Bytes returns about how much memory the table takes.
+// Bytes returns the approximate memory use of the table.
 func (t *Table) Bytes() int { return t.rows.Bytes() }
 
-// Put marks an identity as a bot, or replaces what is known of it. The mark keeps its age.
+// Put marks an identity as a bot or replaces its record. An existing bot retains its Since index.
 func (t *Table) Put(tn *turn.Turn, b Bot) {
 	b.Since = tn.Index
 	if t.rows.Has(b.ID) {
-		was, _ := t.rows.Get(b.ID)
-		b.Since = was.Since
+		old, _ := t.rows.Get(b.ID)
+		b.Since = old.Since
 	}
 	t.rows.Put(b)
 	b.Code(tn.Journal.Put(table.Bots))
@@ -161,15 +161,15 @@ func (t *Table) Put(tn *turn.Turn, b Bot) {
 	}
 }
 
-// Withdraw removes the commands of an identity, if it has any. It stays a bot.
+// Withdraw removes all commands that an identity offers. The identity remains a bot.
 func (t *Table) Withdraw(tn *turn.Turn, who id.Identity) {
-	if b, is := t.rows.Get(who); is && len(b.Commands) > 0 {
+	if b, ok := t.rows.Get(who); ok && len(b.Commands) > 0 {
 		b.Commands, b.Offered = nil, nil
 		t.Put(tn, b)
 	}
 }
 
-// Drop removes the mark of an identity, if it has one.
+// Drop removes the bot mark from an identity, if it has one.
 func (t *Table) Drop(tn *turn.Turn, who id.Identity) {
 	if t.rows.Has(who) {
 		t.rows.Delete(who)
@@ -177,13 +177,12 @@ func (t *Table) Drop(tn *turn.Turn, who id.Identity) {
 	}
 }
 
-// Parts returns the sections of the table.
+// Parts returns the table's snapshot sections.
 func (t *Table) Parts() []table.Part {
 	return []table.Part{table.RowsPart(table.Bots, t.rows, nil), table.ColumnPart(table.Offers, t.rows, (*Bot).codeOffered, nil)}
 }
 
-// Check returns an error for the first invariant that is broken, or nil. No mark may be newer
-// than the newest entry.
+// Check returns an error for the first violated invariant, or nil. No bot's Since may exceed the applied index.
 func (t *Table) Check(applied id.Index) error {
 	for _, b := range t.rows.Sorted() {
 		if b.Since > applied || b.ID.Guest() || !Whole(b.Commands) || (len(b.Offered) > 0 && len(b.Offered) != len(b.Commands)) {

@@ -1,6 +1,6 @@
-// Package boundedlog keeps the newest entries of many keys. The number and the bytes of
-// each key are bounded, and so are those in all. The oldest entries are dropped first, on
-// every replica in the same way. It does not know what the entries mean.
+// Package boundedlog retains the newest entries for each of many keys. The entry count and the size in bytes are
+// limited both per key and in total. The oldest entries are evicted first, identically on every replica. The package
+// does not interpret the entries.
 package boundedlog
 
 import (
@@ -16,7 +16,7 @@ const (
 	maxRows = 1 << 22
 )
 
-// Memory that is not in the Cost of an entry, in bytes: of each entry, and of each key.
+// Memory overhead per entry and per key, in bytes. An entry's Cost does not include it.
 const (
 	EntryCost = 300
 	KeyCost   = 512
@@ -24,69 +24,68 @@ const (
 
 // Entry is an entry of a log. It never changes.
 type Entry interface {
-	Event() id.Event // the event that it belongs to; entries are in this order
+	Event() id.Event // the event that created the entry; entries are sorted by it
 	Cost() int       // in bytes
 }
 
-// Limits bound a log. The newest entry of a key is kept whatever PerKey and BytesPerKey
-// are.
+// Limits bounds the size of a log. PerKey and BytesPerKey never evict the newest entry of a key.
 type Limits struct {
 	PerKey      int
 	BytesPerKey int // zero: no limit
 	All         int
-	AllBytes    int // of all entries and keys, with EntryCost and KeyCost; zero: no limit
-	// Drops is how many entries one change drops at most, so that a lower limit does not hold
-	// up the log: later changes and Trim drop the rest. Zero means no limit, and that Replace
-	// leaves All alone.
+	AllBytes    int // total size, including EntryCost and KeyCost; zero means no limit
+	// Drops is the maximum number of entries that one change evicts, so that lowering a limit does not stall the Raft
+	// log. Later changes and Trim evict the rest. If Drops is zero, evictions are unlimited and Replace does not
+	// enforce the total limits.
 	Drops int
 }
 
-// Log holds the entries of all keys. It is not safe for concurrent use. A copy is the same log, and
-// the zero value is not usable.
+// Log holds the entries of all keys. It is not safe for concurrent use. Copies of a Log share the same data, and the
+// zero value is not usable.
 type Log[T Entry] struct{ Methods[T] }
 
-// New returns an empty log that records its changes under section. code writes and reads
-// an entry.
+// New returns an empty log that journals its changes under the given section. The code function encodes or decodes an
+// entry.
 func New[T Entry](section table.Section, code func(*wire.Coder, *T)) Log[T] {
 	return Log[T]{newStore(section, code)}
 }
 
-// Methods are the methods of a Log. They stand behind an interface so that their code is not compiled
-// again in every package that imports the state. Package table explains that.
+// Methods is the method set of a Log. It is an interface so that the generic code is not compiled again in every
+// package that imports the state. See package table for details.
 type Methods[T Entry] interface {
 	// Append adds an entry and drops the oldest ones over the limits. It returns the other
 	// keys that have no entries left.
 	Append(tn *turn.Turn, key string, entry T, lim Limits) (emptied []string)
 
-	// Replace replaces the entry of key that has the same event. It reports false if there is
-	// none. Readers and clones keep the old entry. The oldest entries over the limits are
-	// dropped, and emptied has the keys that have none left.
+	// Replace replaces the key's entry that has the same event as the given entry, or returns false if there is none.
+	// Existing readers and clones still see the old entry. Replace then evicts the oldest entries that exceed the
+	// limits, and returns the keys that became empty.
 	Replace(tn *turn.Turn, key string, entry T, lim Limits) (emptied []string, ok bool)
 
-	// Revise passes the entries of key to revise, the newest first, until it has changed most of them.
-	// It returns how many it has. A changed entry may not cost more than before.
-	Revise(tn *turn.Turn, key string, most int, revise func(*T) bool) (changed int)
+	// Revise calls revise on the key's entries, newest first, and stops after limit entries have changed. It returns
+	// the number of changed entries. A change must not increase an entry's cost.
+	Revise(tn *turn.Turn, key string, limit int, revise func(*T) bool) (changed int)
 
-	// Remove removes the entries of key for which gone holds, and the key if none is left. gone must not
-	// modify an entry.
-	Remove(tn *turn.Turn, key string, gone func(*T) bool)
+	// Remove removes the key's entries for which shouldRemove returns true, and removes the key if it becomes empty.
+	// shouldRemove must not modify an entry.
+	Remove(tn *turn.Turn, key string, shouldRemove func(*T) bool)
 
-	// KeysWith returns the keys that have an entry for which f holds, in order. f must not modify an entry.
+	// KeysWith returns the sorted keys that have an entry for which f returns true. f must not modify an entry.
 	KeysWith(f func(*T) bool) (keys []string)
 
-	// Over reports whether the log is over its limits for all keys.
+	// Over reports whether the log exceeds its total limits, All or AllBytes.
 	Over(lim Limits) bool
 
-	// Trim drops up to drops of the oldest entries while the log is over its limits for all
-	// keys. It returns the keys that have no entries left, and how many more may be dropped.
-	Trim(tn *turn.Turn, lim Limits, drops int) (emptied []string, left int)
+	// Trim evicts the oldest entries, at most maxDrops of them, while the log exceeds its total limits. It returns
+	// the keys that became empty and the unused part of maxDrops.
+	Trim(tn *turn.Turn, lim Limits, maxDrops int) (emptied []string, left int)
 
-	// DropThrough drops up to drops of the oldest entries of key, as far as an event. The empty key stands for
-	// all keys. The results are those of Trim.
-	DropThrough(tn *turn.Turn, key string, through id.Event, drops int) (emptied []string, left int)
+	// DropThrough evicts the key's oldest entries up to and including the given event, at most maxDrops of them. An
+	// empty key means all keys. It returns the keys that became empty and the unused part of maxDrops.
+	DropThrough(tn *turn.Turn, key string, through id.Event, maxDrops int) (emptied []string, left int)
 
 	// First returns the event of the oldest entry of key, or of all keys if key is empty.
-	First(key string) (at id.Event, some bool)
+	First(key string) (at id.Event, ok bool)
 
 	// Drop removes a key.
 	Drop(tn *turn.Turn, key string)
@@ -102,27 +101,27 @@ type Methods[T Entry] interface {
 	// slice.
 	After(key string, e id.Event) []T
 
-	// From returns the entries of key from e on, oldest first. Callers must not modify the
-	// slice.
+	// From returns the key's entries at or after e, oldest first. Callers must not modify the slice.
 	From(key string, e id.Event) []T
 
-	// Full reports whether the limits of a key may have dropped entries, because it has no room for another
-	// one of maxCost bytes.
+	// Full reports whether the key has no room for another entry of maxCost bytes. If so, the per-key limits may
+	// already have evicted entries.
 	Full(key string, lim Limits, maxCost int) bool
 
-	// Oldest returns the oldest entry of all keys, and whether their limits may have dropped older ones.
+	// Oldest returns the oldest entry across all keys, and reports whether the total limits may have evicted older
+	// entries.
 	Oldest(lim Limits, maxCost int) (entry T, full bool)
 
-	// Len returns the number of entries in all.
+	// Len returns the total number of entries.
 	Len() int
 
-	// Bytes returns about how much memory all entries and keys take.
+	// Bytes returns the approximate memory use of all entries and keys.
 	Bytes() int
 
-	// Parts returns the section of the log.
+	// Parts returns the log's snapshot section.
 	Parts() []table.Part
 
-	// Check returns an error for the first invariant that is broken, or nil. No entry may be
-	// newer than newest.
+	// Check returns an error for the first violated invariant, or nil. No entry may have a Raft index greater than
+	// newest.
 	Check(newest id.Index) error
 }

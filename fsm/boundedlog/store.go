@@ -11,7 +11,7 @@ import (
 	"moniker/fsm/wire"
 )
 
-// store is the one implementation of Methods.
+// store is the only implementation of Methods.
 type store[T Entry] struct {
 	section table.Section
 	code    func(*wire.Coder, *T)
@@ -21,13 +21,13 @@ type store[T Entry] struct {
 	oldest  table.Queue[string, id.Event] // all keys by their oldest entry
 }
 
-// keyLog holds the entries of one key. The slice is only appended to, cut at the front or
-// copied, because images share it.
+// keyLog holds the entries of one key. Snapshot images share the slice, so it may only be appended to, resliced at
+// the front, or copied.
 type keyLog[T Entry] struct {
-	key     string
-	bytes   int
-	cut     int // bytes of entries that were cut off and are still in memory
-	entries []T
+	key          string
+	bytes        int
+	evictedBytes int // size of the evicted entries that the backing array still holds
+	entries      []T
 }
 
 // Key implements table.Row.
@@ -49,35 +49,35 @@ func (s *store[T]) Append(tn *turn.Turn, key string, entry T, lim Limits) (empti
 	s.bytes += entry.Cost()
 	s.total++
 	s.code(tn.Journal.Put(s.section), &entry)
-	drops := s.shrink(tn, l, lim)
+	drops := s.enforceKeyLimits(tn, l, lim)
 	emptied, _ = s.Trim(tn, lim, drops)
 	return emptied
 }
 
 func (s *store[T]) Replace(tn *turn.Turn, key string, entry T, lim Limits) (emptied []string, ok bool) {
 	l, _ := s.logs.Get(key)
-	i := place(l.entries, entry.Event())
+	i := searchByEvent(l.entries, entry.Event())
 	if i == len(l.entries) || l.entries[i].Event() != entry.Event() {
 		return nil, false
 	}
 	grown := entry.Cost() - l.entries[i].Cost()
 	l.bytes += grown
 	s.bytes += grown
-	l.entries, l.cut = slices.Clone(l.entries), 0
+	l.entries, l.evictedBytes = slices.Clone(l.entries), 0
 	l.entries[i] = entry
 	s.code(tn.Journal.Put(s.section), &entry)
 	perKey := lim
 	perKey.PerKey = len(l.entries)
-	if drops := s.shrink(tn, l, perKey); lim.Drops > 0 {
+	if drops := s.enforceKeyLimits(tn, l, perKey); lim.Drops > 0 {
 		emptied, _ = s.Trim(tn, lim, drops)
 	}
 	return emptied, true
 }
 
-func (s *store[T]) Revise(tn *turn.Turn, key string, most int, revise func(*T) bool) (changed int) {
+func (s *store[T]) Revise(tn *turn.Turn, key string, limit int, revise func(*T) bool) (changed int) {
 	l, _ := s.logs.Get(key)
 	entries := slices.Clone(l.entries)
-	for i := len(entries) - 1; i >= 0 && changed < most; i-- {
+	for i := len(entries) - 1; i >= 0 && changed < limit; i-- {
 		before := entries[i].Cost()
 		if !revise(&entries[i]) {
 			continue
@@ -89,17 +89,17 @@ func (s *store[T]) Revise(tn *turn.Turn, key string, most int, revise func(*T) b
 		s.code(tn.Journal.Put(s.section), &entries[i])
 	}
 	if changed > 0 {
-		l.entries, l.cut = entries, 0
+		l.entries, l.evictedBytes = entries, 0
 		s.put(l)
 	}
 	return changed
 }
 
-func (s *store[T]) Remove(tn *turn.Turn, key string, gone func(*T) bool) {
+func (s *store[T]) Remove(tn *turn.Turn, key string, shouldRemove func(*T) bool) {
 	l, _ := s.logs.Get(key)
 	kept := keyLog[T]{key: key, entries: make([]T, 0, len(l.entries))}
 	for i := range l.entries {
-		if e := &l.entries[i]; !gone(e) {
+		if e := &l.entries[i]; !shouldRemove(e) {
 			kept.entries, kept.bytes = append(kept.entries, *e), kept.bytes+(*e).Cost()
 		}
 	}
@@ -129,12 +129,12 @@ func (s *store[T]) KeysWith(f func(*T) bool) (keys []string) {
 	return keys
 }
 
-// shrink stores the log of a key without the oldest entries over its limits. It returns how
-// many more entries may be dropped.
-func (s *store[T]) shrink(tn *turn.Turn, l keyLog[T], lim Limits) (drops int) {
+// enforceKeyLimits evicts the oldest entries of l that exceed the per-key limits, and stores the result. It returns
+// how many more entries may be evicted.
+func (s *store[T]) enforceKeyLimits(tn *turn.Turn, l keyLog[T], lim Limits) (drops int) {
 	drops = cmp.Or(lim.Drops, s.total)
 	for ; drops > 0 && len(l.entries) > 1 && (len(l.entries) > lim.PerKey || (lim.BytesPerKey > 0 && l.bytes > lim.BytesPerKey)); drops-- {
-		l = s.forget(tn, l)
+		l = s.withoutOldestEntry(tn, l)
 	}
 	s.put(l)
 	return drops
@@ -146,7 +146,7 @@ func (s *store[T]) Over(lim Limits) bool {
 
 func (s *store[T]) Trim(tn *turn.Turn, lim Limits, drops int) (emptied []string, left int) {
 	for ; drops > 0 && s.Over(lim); drops-- {
-		if key, _, _ := s.oldest.First(); s.dropFirst(tn, key) {
+		if key, _, _ := s.oldest.First(); s.evictOldestEntry(tn, key) {
 			emptied = append(emptied, key)
 		}
 	}
@@ -155,30 +155,30 @@ func (s *store[T]) Trim(tn *turn.Turn, lim Limits, drops int) (emptied []string,
 
 func (s *store[T]) DropThrough(tn *turn.Turn, key string, through id.Event, drops int) (emptied []string, left int) {
 	for ; drops > 0; drops-- {
-		if first, some := s.First(key); !some || first.After(through) {
+		if first, ok := s.First(key); !ok || first.After(through) {
 			break
 		}
 		oldest, _, _ := s.oldest.First()
-		if from := cmp.Or(key, oldest); s.dropFirst(tn, from) {
+		if from := cmp.Or(key, oldest); s.evictOldestEntry(tn, from) {
 			emptied = append(emptied, from)
 		}
 	}
 	return emptied, drops
 }
 
-func (s *store[T]) First(key string) (at id.Event, some bool) {
+func (s *store[T]) First(key string) (at id.Event, ok bool) {
 	if key == "" {
-		_, at, some = s.oldest.First()
+		_, at, ok = s.oldest.First()
 	} else if l, has := s.logs.Get(key); has {
-		at, some = l.entries[0].Event(), true
+		at, ok = l.entries[0].Event(), true
 	}
-	return at, some
+	return at, ok
 }
 
-// dropFirst drops the oldest entry of key, and reports whether that was its last one.
-func (s *store[T]) dropFirst(tn *turn.Turn, key string) (emptied bool) {
+// evictOldestEntry evicts the key's oldest entry and reports whether the key became empty.
+func (s *store[T]) evictOldestEntry(tn *turn.Turn, key string) (emptied bool) {
 	l, _ := s.logs.Get(key)
-	l = s.forget(tn, l)
+	l = s.withoutOldestEntry(tn, l)
 	if len(l.entries) > 0 {
 		s.put(l)
 		return false
@@ -188,22 +188,22 @@ func (s *store[T]) dropFirst(tn *turn.Turn, key string) (emptied bool) {
 	return true
 }
 
-// put stores the log of a key, which has entries. Entries that were cut off are freed when
-// they take more than a quarter of what is left.
+// put stores a key's log, which must not be empty. If the evicted entries exceed a quarter of the size of the live
+// entries, put copies the slice to free them.
 func (s *store[T]) put(l keyLog[T]) {
-	if l.cut > l.bytes/4 {
+	if l.evictedBytes > l.bytes/4 {
 		n := len(l.entries)
-		l.entries, l.cut = append(make([]T, 0, n+n/4+1), l.entries...), 0 // with room until the next time
+		l.entries, l.evictedBytes = append(make([]T, 0, n+n/4+1), l.entries...), 0 // leave spare capacity to last until the next copy
 	}
 	s.logs.Put(l)
 	s.oldest.Set(l.key, l.entries[0].Event())
 }
 
-func (s *store[T]) forget(tn *turn.Turn, l keyLog[T]) keyLog[T] {
+func (s *store[T]) withoutOldestEntry(tn *turn.Turn, l keyLog[T]) keyLog[T] {
 	tn.Journal.Delete(s.section, l.key)
 	cost := l.entries[0].Cost()
 	l.bytes -= cost
-	l.cut += cost
+	l.evictedBytes += cost
 	l.entries = l.entries[1:]
 	s.bytes -= cost
 	s.total--
@@ -234,7 +234,7 @@ func (s *store[T]) Last(key string, n int) []T {
 
 func (s *store[T]) After(key string, e id.Event) []T {
 	l, _ := s.logs.Get(key)
-	i := place(l.entries, e)
+	i := searchByEvent(l.entries, e)
 	if i < len(l.entries) && l.entries[i].Event() == e {
 		i++
 	}
@@ -243,7 +243,7 @@ func (s *store[T]) After(key string, e id.Event) []T {
 
 func (s *store[T]) From(key string, e id.Event) []T {
 	l, _ := s.logs.Get(key)
-	return l.entries[place(l.entries, e):]
+	return l.entries[searchByEvent(l.entries, e):]
 }
 
 func (s *store[T]) Full(key string, lim Limits, maxCost int) bool {
@@ -252,16 +252,16 @@ func (s *store[T]) Full(key string, lim Limits, maxCost int) bool {
 }
 
 func (s *store[T]) Oldest(lim Limits, maxCost int) (entry T, full bool) {
-	key, _, some := s.oldest.First()
-	if !some {
+	key, _, ok := s.oldest.First()
+	if !ok {
 		return entry, false
 	}
 	l, _ := s.logs.Get(key)
 	return l.entries[0], s.total >= lim.All || (lim.AllBytes > 0 && s.Bytes()+maxCost+EntryCost+KeyCost > lim.AllBytes)
 }
 
-// place returns the index of the entry with event e, or where it would be.
-func place[T Entry](entries []T, e id.Event) int {
+// searchByEvent returns the index of the entry with event e, or the index at which it would be inserted.
+func searchByEvent[T Entry](entries []T, e id.Event) int {
 	i, _ := slices.BinarySearchFunc(entries, e, func(t T, e id.Event) int { return t.Event().Compare(e) })
 	return i
 }
@@ -273,14 +273,14 @@ func (s *store[T]) Bytes() int { return s.bytes + EntryCost*s.total + KeyCost*s.
 func (s *store[T]) Parts() []table.Part {
 	return []table.Part{{
 		Section: s.section,
-		Code:    func(x *wire.Coder) { s.logs.Code(x, maxRows, s.codeLog, nil) },
-		Clone:   func() func(*wire.Coder) { return s.logs.Image(s.codeLog) },
+		Code:    func(x *wire.Coder) { s.logs.Code(x, maxRows, s.codeKeyLog, nil) },
+		Clone:   func() func(*wire.Coder) { return s.logs.Image(s.codeKeyLog) },
 		Watch:   s.logs.Watch,
 	}}
 }
 
-// codeLog codes a key with its entries.
-func (s *store[T]) codeLog(x *wire.Coder, l *keyLog[T]) {
+// codeKeyLog encodes or decodes a key and its entries.
+func (s *store[T]) codeKeyLog(x *wire.Coder, l *keyLog[T]) {
 	wire.String(x, &l.key, MaxKey)
 	wire.List(x, &l.entries, maxRows, s.code)
 	if x.Reading() {
@@ -289,7 +289,7 @@ func (s *store[T]) codeLog(x *wire.Coder, l *keyLog[T]) {
 		}
 		s.total += len(l.entries)
 		s.bytes += l.bytes
-		if len(l.entries) > 0 { // else Check finds it
+		if len(l.entries) > 0 { // Check reports a key without entries
 			s.oldest.Set(l.key, l.entries[0].Event())
 		}
 	}

@@ -1,6 +1,5 @@
-// Package draft keeps what users had typed and not sent when their connection was lost, until
-// their next login. The drafts of each user and the whole table are bounded in bytes, and the
-// oldest drafts are dropped first.
+// Package draft stores the text that users had typed but not sent when their connection was lost, until their next
+// login. Memory is limited both per user and for the whole table, and the oldest drafts are evicted first.
 package draft
 
 import (
@@ -19,38 +18,39 @@ const Life = 7 * id.Day
 
 // Bounds of a draft.
 const (
-	MaxBytes = 16 << 10 // of all lines: as many as a prompt holds
+	MaxBytes = 16 << 10 // total of all lines; equal to the capacity of a prompt
 	MaxLines = 32
 
 	maxIdentity = 96
 	maxPlace    = 200
 )
 
-// Bounds of what Add keeps for one user. They hold two terminals that have all the drafts that a
-// terminal can have, and many more ordinary ones.
+// Per-user limits that Add enforces. They are enough for two terminals that each have as many drafts as a terminal
+// can hold, or for many more typical terminals.
 const (
-	MaxEach      = 72
-	maxBytesEach = 256 << 10 // with the overhead
+	MaxEach         = 72
+	maxBytesPerUser = 256 << 10 // includes draftOverhead
 )
 
-// MaxAll is about how much memory all drafts take at most.
+// MaxAll is the approximate memory limit for all drafts, in bytes.
 const MaxAll = 4 << 20
 
-// overhead is the memory that a draft takes beside its lines.
-const overhead = 1 << 10
+// draftOverhead is the memory use of a draft in bytes, excluding its lines.
+const draftOverhead = 1 << 10
 
-// Text is what was typed in a place and not sent.
+// Text is the unsent input that a user typed in a place.
 type Text struct {
 	Place string   // a room, or a conversation
-	Lines []string // the one in the prompt, and then those that waited
+	Lines []string // the line in the prompt, followed by the queued lines
 }
 
-// Whole reports whether t has a place and lines, and is within the bounds of a draft.
+// Whole reports whether t is valid. A valid Text has a place and at least one line, and stays within MaxLines and
+// MaxBytes.
 func (t Text) Whole() bool {
-	return t.Place != "" && len(t.Lines) > 0 && len(t.Lines) <= MaxLines && t.bytes() <= MaxBytes
+	return t.Place != "" && len(t.Lines) > 0 && len(t.Lines) <= MaxLines && t.byteLen() <= MaxBytes
 }
 
-func (t Text) bytes() (n int) {
+func (t Text) byteLen() (n int) {
 	for _, l := range t.Lines {
 		n += len(l)
 	}
@@ -63,10 +63,10 @@ func (t *Text) Code(x *wire.Coder) {
 	wire.List(x, &t.Lines, MaxLines, func(x *wire.Coder, l *string) { wire.String(x, l, MaxBytes) })
 }
 
-// Draft is the draft of a user. It never changes.
+// Draft is a user's saved unsent input. It is immutable.
 type Draft struct {
 	Who   id.Identity
-	Kept  id.Index // the entry that it was kept by, or one just before; no other draft of Who has it
+	Kept  id.Index // log index at which the draft was saved, decremented if needed to be unique per user
 	Until id.Time
 	Text
 }
@@ -74,7 +74,7 @@ type Draft struct {
 // Key returns the identity.
 func (d Draft) Key() id.Identity { return d.Who }
 
-func (d Draft) cost() int { return overhead + d.bytes() }
+func (d Draft) cost() int { return draftOverhead + d.byteLen() }
 
 // Code implements wire.Coded.
 func (d *Draft) Code(x *wire.Coder) {
@@ -84,49 +84,49 @@ func (d *Draft) Code(x *wire.Coder) {
 	d.Text.Code(x)
 }
 
-// row holds the drafts of a user: the newest one, and those before it.
-type row struct {
+// userDrafts holds all drafts of one user. The embedded Draft is the newest.
+type userDrafts struct {
 	Draft
 	earlier []Draft // oldest first; replaced, never modified
 }
 
 // all returns a new list of the drafts, oldest first.
-func (r row) all() []Draft { return append(slices.Clone(r.earlier), r.Draft) }
+func (u userDrafts) all() []Draft { return append(slices.Clone(u.earlier), u.Draft) }
 
-func (r row) first() Draft {
-	if len(r.earlier) > 0 {
-		return r.earlier[0]
+func (u userDrafts) oldest() Draft {
+	if len(u.earlier) > 0 {
+		return u.earlier[0]
 	}
-	return r.Draft
+	return u.Draft
 }
 
-func (r row) cost() int {
-	n := r.Draft.cost()
-	for _, d := range r.earlier {
+func (u userDrafts) cost() int {
+	n := u.Draft.cost()
+	for _, d := range u.earlier {
 		n += d.cost()
 	}
 	return n
 }
 
-func (r *row) codeEarlier(x *wire.Coder) {
-	wire.List(x, &r.earlier, MaxEach-1, func(x *wire.Coder, d *Draft) { d.Code(x) })
+func (u *userDrafts) codeEarlier(x *wire.Coder) {
+	wire.List(x, &u.earlier, MaxEach-1, func(x *wire.Coder, d *Draft) { d.Code(x) })
 }
 
 // Table holds all drafts.
 type Table struct {
 	drafts draftMap
-	oldest ageQueue // worked out from the rows
+	oldest ageQueue // derived from the rows
 }
 
 type (
-	draftMap table.Map[id.Identity, row]
+	draftMap table.Map[id.Identity, userDrafts]
 	ageQueue table.Ordered[id.Identity, id.Index]
 )
 
 // New returns an empty table.
 func New() *Table {
 	return &Table{
-		drafts: table.NewTextMap[id.Identity, row](row.cost),
+		drafts: table.NewTextMap[id.Identity, userDrafts](userDrafts.cost),
 		oldest: new(table.NewQueue(cmp.Compare[id.Index], cmp.Compare[id.Identity])),
 	}
 }
@@ -145,68 +145,69 @@ func (t *Table) All(who id.Identity) []Draft {
 	return nil
 }
 
-// Keep keeps a draft instead of the identity's other ones, and drops the oldest ones over MaxAll.
-func (t *Table) Keep(tn *turn.Turn, who id.Identity, text Text) { t.keep(tn, who, text, nil) }
+// Keep stores a draft, replacing all other drafts of the identity. It evicts the oldest drafts while the table
+// exceeds MaxAll.
+func (t *Table) Keep(tn *turn.Turn, who id.Identity, text Text) { t.storeDraft(tn, who, text, nil) }
 
-// Add keeps a draft beside the identity's other ones. It replaces one with the same text, and drops
-// the oldest ones over the bounds of the identity and over MaxAll.
+// Add stores a draft in addition to the identity's other drafts, replacing any draft with the same place and lines.
+// It evicts the oldest drafts that exceed the per-user limits or MaxAll.
 func (t *Table) Add(tn *turn.Turn, who id.Identity, text Text) {
 	others := slices.DeleteFunc(t.All(who), func(d Draft) bool {
 		return d.Place == text.Place && slices.Equal(d.Lines, text.Lines)
 	})
-	most := int(min(MaxEach, tn.Index)) // each needs an index of its own
-	for len(others) > 0 && (len(others) >= most || (row{Draft{Text: text}, others}).cost() > maxBytesEach) {
+	maxDrafts := int(min(MaxEach, tn.Index)) // each draft needs a distinct log index
+	for len(others) > 0 && (len(others) >= maxDrafts || (userDrafts{Draft{Text: text}, others}).cost() > maxBytesPerUser) {
 		others = others[1:]
 	}
-	t.keep(tn, who, text, others)
+	t.storeDraft(tn, who, text, others)
 }
 
-func (t *Table) keep(tn *turn.Turn, who id.Identity, text Text, others []Draft) {
+func (t *Table) storeDraft(tn *turn.Turn, who id.Identity, text Text, others []Draft) {
 	d := Draft{Who: who, Kept: tn.Index, Until: tn.Now.Add(Life), Text: text}
-	for find(others, d.Kept) >= 0 { // the drafts of a terminal can share an entry
+	for findDraft(others, d.Kept) >= 0 { // one log entry can save several drafts of a terminal
 		d.Kept--
 	}
-	t.put(tn, who, append(others, d))
+	t.replaceDrafts(tn, who, append(others, d))
 	for t.drafts.Bytes() > MaxAll {
-		t.dropOldest(tn)
+		t.evictOldestDraft(tn)
 	}
 }
 
-func find(all []Draft, kept id.Index) int {
-	return slices.IndexFunc(all, func(d Draft) bool { return d.Kept == kept })
+func findDraft(all []Draft, savedAt id.Index) int {
+	return slices.IndexFunc(all, func(d Draft) bool { return d.Kept == savedAt })
 }
 
-// put replaces the drafts of an identity.
-func (t *Table) put(tn *turn.Turn, who id.Identity, all []Draft) {
+// replaceDrafts replaces the drafts of an identity.
+func (t *Table) replaceDrafts(tn *turn.Turn, who id.Identity, all []Draft) {
 	if len(all) == 0 {
 		t.Drop(tn, who)
 		return
 	}
-	r := row{Draft: all[len(all)-1]}
+	r := userDrafts{Draft: all[len(all)-1]}
 	r.Code(tn.Journal.Put(table.Drafts))
 	if len(all) > 1 {
 		r.earlier = slices.Clone(all[:len(all)-1])
 		r.codeEarlier(tn.Journal.Put(table.EarlierDrafts))
 	}
 	t.drafts.Put(r)
-	t.index(r)
+	t.updateAgeIndex(r)
 }
 
-func (t *Table) index(r row) { t.oldest.Set(r.Who, r.first().Kept) }
+func (t *Table) updateAgeIndex(r userDrafts) { t.oldest.Set(r.Who, r.oldest().Kept) }
 
 // Take removes one draft of an identity, and reports whether it was there.
-func (t *Table) Take(tn *turn.Turn, who id.Identity, kept id.Index) bool {
+func (t *Table) Take(tn *turn.Turn, who id.Identity, savedAt id.Index) bool {
 	all := t.All(who)
-	i := find(all, kept)
+	i := findDraft(all, savedAt)
 	if i >= 0 {
-		t.put(tn, who, slices.Delete(all, i, i+1))
+		t.replaceDrafts(tn, who, slices.Delete(all, i, i+1))
 	}
 	return i >= 0
 }
 
-func (t *Table) dropOldest(tn *turn.Turn) {
-	who, kept, _ := t.oldest.First()
-	t.Take(tn, who, kept)
+func (t *Table) evictOldestDraft(tn *turn.Turn) {
+	who, savedAt, _ := t.oldest.First()
+	t.Take(tn, who, savedAt)
 }
 
 // Drop removes all drafts of an identity.
@@ -219,49 +220,50 @@ func (t *Table) Drop(tn *turn.Turn, who id.Identity) {
 	tn.Journal.Delete(table.Drafts, string(who))
 }
 
-// DropIn removes the drafts of all users in the places for which gone holds.
-func (t *Table) DropIn(tn *turn.Turn, gone func(place string) bool) {
-	there := func(d Draft) bool { return gone(d.Place) }
-	for _, r := range t.drafts.Where(func(r row) bool { return there(r.Draft) || slices.ContainsFunc(r.earlier, there) }) {
-		t.put(tn, r.Who, slices.DeleteFunc(r.all(), there))
+// DropIn removes all users' drafts in the places for which match returns true.
+func (t *Table) DropIn(tn *turn.Turn, match func(place string) bool) {
+	inMatchingPlace := func(d Draft) bool { return match(d.Place) }
+	for _, r := range t.drafts.Where(func(r userDrafts) bool {
+		return inMatchingPlace(r.Draft) || slices.ContainsFunc(r.earlier, inMatchingPlace)
+	}) {
+		t.replaceDrafts(tn, r.Who, slices.DeleteFunc(r.all(), inMatchingPlace))
 	}
 }
 
 // Due returns when the next draft expires, or false if there is none.
 func (t *Table) Due() (id.Time, bool) {
-	who, _, some := t.oldest.First()
+	who, _, ok := t.oldest.First()
 	r, _ := t.drafts.Get(who)
-	return r.first().Until, some
+	return r.oldest().Until, ok
 }
 
-// Tick removes up to budget expired drafts, and returns the rest of the budget.
+// Tick removes expired drafts. Each removal costs one unit of budget. Tick returns the remaining budget.
 func (t *Table) Tick(tn *turn.Turn, budget int) int {
 	for ; budget > 0; budget-- {
-		until, some := t.Due()
-		if !some || until > tn.Now {
+		until, ok := t.Due()
+		if !ok || until > tn.Now {
 			break
 		}
-		t.dropOldest(tn)
+		t.evictOldestDraft(tn)
 	}
 	return budget
 }
 
-// Parts returns the sections of the table.
+// Parts returns the table's snapshot sections.
 func (t *Table) Parts() []table.Part {
 	return []table.Part{
-		table.RowsPart(table.Drafts, t.drafts, t.index),
-		table.ColumnPart(table.EarlierDrafts, t.drafts, (*row).codeEarlier, t.index),
+		table.RowsPart(table.Drafts, t.drafts, t.updateAgeIndex),
+		table.ColumnPart(table.EarlierDrafts, t.drafts, (*userDrafts).codeEarlier, t.updateAgeIndex),
 	}
 }
 
-// Check returns an error for the first invariant that is broken, or nil. No draft may be newer
-// than the newest entry.
+// Check returns an error for the first violated invariant, or nil. No draft may be newer than the applied index.
 func (t *Table) Check(applied id.Index) error {
 	for _, r := range t.drafts.Sorted() {
 		all := r.all()
 		for i, d := range all {
-			if d.Kept > applied || !d.Whole() || d.Who != r.Who || find(all, d.Kept) != i {
-				return fmt.Errorf("draft: %s has %d lines of %d bytes, kept by entry %d after entry %d", d.Who, len(d.Lines), d.bytes(), d.Kept, applied)
+			if d.Kept > applied || !d.Whole() || d.Who != r.Who || findDraft(all, d.Kept) != i {
+				return fmt.Errorf("draft: %s has %d lines of %d bytes, kept by entry %d after entry %d", d.Who, len(d.Lines), d.byteLen(), d.Kept, applied)
 			}
 		}
 	}

@@ -10,35 +10,35 @@ import (
 	"moniker/fsm/turn"
 )
 
-func TestBoundedDrafts(t *testing.T) {
+func TestOldestDraftsAreEvictedAtMemoryLimit(t *testing.T) {
 	for _, size := range []int{1, MaxBytes} {
 		tab := New()
-		most := MaxAll / (overhead + size)
+		capacity := MaxAll / (draftOverhead + size)
 		who := func(n int) id.Identity { return id.Identity(fmt.Sprint(n)) }
 		keep := func(tab *Table, n int) {
 			tab.Keep(&turn.Turn{Index: id.Index(n)}, who(n), Text{"#lobby", []string{strings.Repeat("x", size)}})
 		}
-		for n := range most + 9 {
+		for n := range capacity + 9 {
 			keep(tab, n+1)
 		}
 		other := New()
 		tabletest.Copy(t, tab.Parts(), other.Parts())
 		for _, tab := range []*Table{tab, other} {
-			keep(tab, most+10)
-			if err := tab.Check(id.Index(most + 10)); err != nil {
+			keep(tab, capacity+10)
+			if err := tab.Check(id.Index(capacity + 10)); err != nil {
 				t.Error(err)
 			}
 			_, dropped := tab.Of(who(10))
 			_, kept := tab.Of(who(11))
-			if dropped || !kept || tab.drafts.Len() != most {
-				t.Errorf("%d drafts of %d bytes are kept, want the newest %d", tab.drafts.Len(), size, most)
+			if dropped || !kept || tab.drafts.Len() != capacity {
+				t.Errorf("%d drafts of %d bytes are kept, want the newest %d", tab.drafts.Len(), size, capacity)
 			}
 		}
 	}
 }
 
-func TestDraftsOfOneUserAreBounded(t *testing.T) {
-	for size, want := range map[int]int{1: MaxEach, MaxBytes: maxBytesEach / (overhead + MaxBytes)} {
+func TestDraftsPerUserAreBounded(t *testing.T) {
+	for size, want := range map[int]int{1: MaxEach, MaxBytes: maxBytesPerUser / (draftOverhead + MaxBytes)} {
 		tab, tn := New(), &turn.Turn{Index: 1000}
 		for n := range 100 {
 			tab.Add(tn, "alice", Text{fmt.Sprint("#", n), []string{strings.Repeat("x", size)}})

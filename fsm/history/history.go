@@ -1,5 +1,5 @@
-// Package history keeps the newest messages of every room and conversation. It does not
-// know who may read them.
+// Package history holds the newest messages of every room and direct conversation in memory. It does not check who
+// may read them.
 package history
 
 import (
@@ -15,34 +15,35 @@ import (
 
 // MaxText bounds a message's text, in bytes.
 const (
-	MaxText  = 16_000
-	maxName  = 128
-	overhead = 96 // bytes that a message costs beside its text
+	MaxText         = 16_000
+	maxName         = 128
+	messageOverhead = 96 // bytes per message, excluding its text
 )
 
-// Message is a message. It never changes; an edited one replaces it.
+// Message is a chat message. It is immutable, so an edit replaces the whole value.
 type Message struct {
 	ID     id.Event
 	Wall   id.Wall
 	From   id.Identity
-	Nick   string // the author's name at that time
+	Nick   string // the author's nickname when the message was sent
 	To     id.Identity
 	ToNick string
 	Emote  bool
 	Text   string // empty if it was deleted
 	Edited bool   // the text was changed
 
-	Verbatim bool // the text is drawn without markup; from level 3 on
-	Here     bool // its @here has alerted the room; likewise
+	Verbatim bool // the text is rendered without markup; requires feature level 3
+	Here     bool // the message alerted the room with @here; requires feature level 3
 
-	// A reply has the id of an earlier message of its place, and no copy of the text. From level 3 on.
+	// ReplyTo is the ID of the earlier message, in the same place, to which this message replies. The earlier text is
+	// not copied. Replies require feature level 3.
 	ReplyTo id.Event
-	Answers id.Identity // the author of that message
+	Answers id.Identity // the author of the message ReplyTo
 
 	Reactions []Reaction // replaced, never modified
 }
 
-// Sentence returns the text, after the author's name if the message is an emote.
+// Sentence returns the message text. For an emote, the text is prefixed with the author's nickname.
 func (m Message) Sentence() string {
 	if m.Emote && !m.Deleted() {
 		return m.Nick + " " + m.Text
@@ -58,7 +59,7 @@ func (m Message) Event() id.Event { return m.ID }
 
 // Cost implements boundedlog.Entry.
 func (m Message) Cost() int {
-	n := overhead + len(m.Text)
+	n := messageOverhead + len(m.Text)
 	for _, r := range m.Reactions {
 		n += r.cost()
 	}
@@ -94,7 +95,7 @@ func (m *Message) Code(x *wire.Coder) {
 type Limits struct {
 	PlaceMessages, PlaceBytes, AllMessages int
 	AllBytes                               int // zero: no limit
-	Drops                                  int // as in boundedlog.Limits
+	Drops                                  int // maximum evictions per change; see boundedlog.Limits
 }
 
 // Table holds the messages of every place.
@@ -108,58 +109,58 @@ func New() *Table {
 // Append adds a message to a place and drops the oldest ones over the limits. It returns
 // the places that have no messages left.
 func (t *Table) Append(tn *turn.Turn, place string, m Message, lim Limits) (emptied []string) {
-	return t.Log.Append(tn, place, m, lim.log())
+	return t.Log.Append(tn, place, m, lim.logLimits())
 }
 
-func (l Limits) log() boundedlog.Limits {
+func (l Limits) logLimits() boundedlog.Limits {
 	return boundedlog.Limits{PerKey: l.PlaceMessages, BytesPerKey: l.PlaceBytes, All: l.AllMessages, AllBytes: l.AllBytes, Drops: l.Drops}
 }
 
-// Find returns a message of a place. If it is not kept, the result is zero, which counts as deleted.
-func (t *Table) Find(place string, at id.Event) (m Message, kept bool) {
+// Find returns the message with the given ID in a place. If the message is not in memory, Find returns false and the
+// zero Message, which counts as deleted.
+func (t *Table) Find(place string, at id.Event) (m Message, ok bool) {
 	if from := t.From(place, at); len(from) > 0 && from[0].ID == at {
 		return from[0], true
 	}
 	return Message{}, false
 }
 
-// Over reports whether there are more messages in all than the limits allow.
-func (t *Table) Over(lim Limits) bool { return t.Log.Over(lim.log()) }
+// Over reports whether the messages of all places together exceed the limits.
+func (t *Table) Over(lim Limits) bool { return t.Log.Over(lim.logLimits()) }
 
-// Cut reports whether the limits may have dropped messages of a place that came after an event. It is
-// false for a place without messages: see Begins.
+// Cut reports whether the limits may have evicted any of the place's messages that are newer than the given event. It
+// returns false for a place without messages. Use Begins for that case.
 func (t *Table) Cut(place string, after id.Event, lim Limits) bool {
-	kept := t.Last(place, math.MaxInt)
-	if len(kept) == 0 || !kept[0].ID.After(after) {
+	inMemory := t.Last(place, math.MaxInt)
+	if len(inMemory) == 0 || !inMemory[0].ID.After(after) {
 		return false
 	}
 	oldest, full := t.Begins(lim)
-	return t.Full(place, lim.log(), lim.maxCost()) || (full && oldest.ID.After(after))
+	return t.Full(place, lim.logLimits(), lim.maxCost()) || (full && oldest.ID.After(after))
 }
 
-// Begins returns the oldest message of all places, and whether the limits for all places may have dropped
-// older ones.
+// Begins returns the oldest message across all places, and reports whether the total limits may have evicted older
+// messages.
 func (t *Table) Begins(lim Limits) (oldest Message, full bool) {
-	return t.Oldest(lim.log(), lim.maxCost())
+	return t.Oldest(lim.logLimits(), lim.maxCost())
 }
 
-// maxCost is how much of a limit in bytes can be free just after it has dropped a message.
-func (l Limits) maxCost() int { return overhead + min(MaxText, l.PlaceBytes/4) }
+// maxCost returns how far below a byte limit the usage can be just after that limit has evicted a message.
+func (l Limits) maxCost() int { return messageOverhead + min(MaxText, l.PlaceBytes/4) }
 
-// Trim drops up to drops of the oldest messages while there are too many in all. It returns
-// the places that have no messages left, and how many more may be dropped.
-func (t *Table) Trim(tn *turn.Turn, lim Limits, drops int) (emptied []string, left int) {
-	return t.Log.Trim(tn, lim.log(), drops)
+// Trim evicts the oldest messages, at most maxDrops of them, while the total limits are exceeded. It returns the
+// places that became empty and the unused part of maxDrops.
+func (t *Table) Trim(tn *turn.Turn, lim Limits, maxDrops int) (emptied []string, left int) {
+	return t.Log.Trim(tn, lim.logLimits(), maxDrops)
 }
 
-// Replace replaces the message with the same ID and reports whether there was one. If there
-// are too many bytes then, the oldest messages are dropped. It returns the places that have
-// no messages left.
+// Replace replaces the message with the same ID and reports whether it existed. If a byte limit is exceeded as a
+// result, the oldest messages are evicted. Replace also returns the places that became empty.
 func (t *Table) Replace(tn *turn.Turn, place string, m Message, lim Limits) (emptied []string, ok bool) {
-	return t.Log.Replace(tn, place, m, lim.log())
+	return t.Log.Replace(tn, place, m, lim.logLimits())
 }
 
-// Said returns how many messages of an identity in a place are not deleted.
+// Said returns the number of undeleted in-memory messages that an identity has posted in a place.
 func (t *Table) Said(place string, who id.Identity) (n int) {
 	for _, m := range t.Last(place, math.MaxInt) {
 		if m.From == who && !m.Deleted() {
@@ -169,10 +170,9 @@ func (t *Table) Said(place string, who id.Identity) (n int) {
 	return n
 }
 
-// Clear deletes up to most messages of an identity in a place, the newest first, and returns how
-// many it has deleted.
-func (t *Table) Clear(tn *turn.Turn, place string, who id.Identity, most int) int {
-	return t.Revise(tn, place, most, func(m *Message) bool {
+// Clear deletes at most limit of an identity's messages in a place, newest first, and returns the number deleted.
+func (t *Table) Clear(tn *turn.Turn, place string, who id.Identity, limit int) int {
+	return t.Revise(tn, place, limit, func(m *Message) bool {
 		if m.From != who || m.Deleted() {
 			return false
 		}
@@ -183,23 +183,23 @@ func (t *Table) Clear(tn *turn.Turn, place string, who id.Identity, most int) in
 	})
 }
 
-// Forget removes the messages from and to some identities, and their traces in the others (see
-// Message.Without). It returns the places that have no messages left.
+// Forget removes the messages sent by or to the given identities, and removes their traces from other messages (see
+// Message.Without). It returns the places that became empty.
 func (t *Table) Forget(tn *turn.Turn, all []id.Identity) (emptied []string) {
-	is := func(who id.Identity) bool { return slices.Contains(all, who) }
-	theirs := func(m *Message) bool { return is(m.From) || is(m.To) }
-	traced := func(m *Message) bool {
-		return is(m.Answers) || slices.ContainsFunc(m.Reactions, func(r Reaction) bool { return slices.ContainsFunc(r.Who, is) })
+	isErased := func(who id.Identity) bool { return slices.Contains(all, who) }
+	isFromOrToErased := func(m *Message) bool { return isErased(m.From) || isErased(m.To) }
+	hasTraceOfErased := func(m *Message) bool {
+		return isErased(m.Answers) || slices.ContainsFunc(m.Reactions, func(r Reaction) bool { return slices.ContainsFunc(r.Who, isErased) })
 	}
-	for _, place := range t.KeysWith(theirs) {
-		t.Remove(tn, place, theirs)
+	for _, place := range t.KeysWith(isFromOrToErased) {
+		t.Remove(tn, place, isFromOrToErased)
 		if len(t.Last(place, 1)) == 0 {
 			emptied = append(emptied, place)
 		}
 	}
-	for _, place := range t.KeysWith(traced) {
+	for _, place := range t.KeysWith(hasTraceOfErased) {
 		t.Revise(tn, place, math.MaxInt, func(m *Message) bool {
-			if !traced(m) {
+			if !hasTraceOfErased(m) {
 				return false
 			}
 			for _, who := range all {

@@ -13,11 +13,12 @@ import (
 	"moniker/fsm/turn"
 )
 
-func message(n int, text string) Message {
+func newMessage(n int, text string) Message {
 	return Message{ID: id.Event{Index: id.Index(n/3 + 1), Sub: uint32(n%3 + 1)}, From: "SHA256:a", Nick: "a", Text: text}
 }
 
-// The table agrees with simple lists, through restores, and clones stay as they were.
+// The table must match a model made of plain slices, also across snapshot restores. Clones must not change when the
+// table does.
 func TestOldestMessagesAreDroppedFirst(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		tab := New()
@@ -37,15 +38,15 @@ func TestOldestMessagesAreDroppedFirst(t *testing.T) {
 			case 1:
 				c := tabletest.Clone(tab.Parts())
 				clones = append(clones, kept{c, c()})
-				back := New()
-				tabletest.Read(rt, c(), back.Parts())
+				restored := New()
+				tabletest.Read(rt, c(), restored.Parts())
 				if rapid.Bool().Draw(rt, "go on restored") {
-					tab = back
+					tab = restored
 				}
 			default:
-				m := message(n, strings.Repeat("x", rapid.IntRange(1, 400).Draw(rt, "bytes")))
+				m := newMessage(n, strings.Repeat("x", rapid.IntRange(1, 400).Draw(rt, "bytes")))
 				emptied := append([]string(nil), tab.Append(&turn.Turn{}, place, m, lim)...)
-				if gone := add(want, place, m, lim); fmt.Sprint(gone) != fmt.Sprint(emptied) {
+				if gone := modelAppend(want, place, m, lim); fmt.Sprint(gone) != fmt.Sprint(emptied) {
 					rt.Fatalf("emptied %v, want %v", emptied, gone)
 				}
 			}
@@ -71,8 +72,8 @@ func TestOldestMessagesAreDroppedFirst(t *testing.T) {
 	})
 }
 
-// add is a simple version of Append.
-func add(all map[string][]Message, place string, m Message, lim Limits) (gone []string) {
+// modelAppend adds a message to the model, applies the limits, and returns the places that became empty.
+func modelAppend(all map[string][]Message, place string, m Message, lim Limits) (gone []string) {
 	list := append(append([]Message(nil), all[place]...), m)
 	size := func() (n int) {
 		for _, m := range list {
@@ -107,10 +108,10 @@ func TestAfterAndLast(t *testing.T) {
 	tab := New()
 	lim := Limits{PlaceMessages: 100, PlaceBytes: 1 << 20, AllMessages: 1000}
 	for n := range 10 {
-		tab.Append(&turn.Turn{}, "#r", message(2*n, fmt.Sprint(n)), lim)
+		tab.Append(&turn.Turn{}, "#r", newMessage(2*n, fmt.Sprint(n)), lim)
 	}
 	for n := range 22 { // messages have even numbers
-		at := message(n, "").ID
+		at := newMessage(n, "").ID
 		got := tab.After("#r", at)
 		if want := max(0, 10-n/2-1); len(got) != want {
 			t.Fatalf("after %v come %d, want %d", at, len(got), want)
@@ -128,13 +129,13 @@ func TestAfterAndLast(t *testing.T) {
 }
 
 // A slice that a reader holds does not change when messages are added.
-func TestMessagesGivenToReadersStay(t *testing.T) {
+func TestAppendDoesNotModifyReturnedSlices(t *testing.T) {
 	tab := New()
 	lim := Limits{PlaceMessages: 10, PlaceBytes: 1 << 20, AllMessages: 1000}
 	var given [][]Message
 	var was []string
 	for n := range 200 {
-		tab.Append(&turn.Turn{}, "#r", message(n, fmt.Sprint(n)), lim)
+		tab.Append(&turn.Turn{}, "#r", newMessage(n, fmt.Sprint(n)), lim)
 		g := tab.Last("#r", 10)
 		given, was = append(given, g), append(was, fmt.Sprint(g))
 	}

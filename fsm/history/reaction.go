@@ -9,19 +9,18 @@ import (
 // Limits on the reactions to one message.
 const (
 	MaxReactions = 8  // different reactions
-	MaxReactors  = 50 // people with the same reaction
+	MaxReactors  = 50 // users with the same reaction
 	MaxReaction  = 32 // bytes of a reaction
 )
 
-// Reaction is a short text, and the people who reacted with it, in order.
+// Reaction is a short text and the users who reacted with it, in the order in which they reacted.
 type Reaction struct {
 	Text string
 	Who  []id.Identity
 }
 
-// React returns the reactions to m after who has added or removed one. It does not modify
-// those of m. changed is false if there is nothing to do, and fits is false if a limit is
-// reached.
+// React returns m's reactions with the user's reaction added (if on is true) or removed. It does not modify m.
+// changed is false if the reactions stay the same, and fits is false if a limit prevents the change.
 func (m Message) React(who id.Identity, text string, on bool) (all []Reaction, changed, fits bool) {
 	at := slices.IndexFunc(m.Reactions, func(r Reaction) bool { return r.Text == text })
 	has := at >= 0 && slices.Contains(m.Reactions[at].Who, who)
@@ -49,8 +48,8 @@ func (m Message) React(who id.Identity, text string, on bool) (all []Reaction, c
 	return all, true, true
 }
 
-// Without returns the message without the reactions of an identity, and without the record that it answers
-// them. It does not modify m.
+// Without returns a copy of the message without the identity's reactions. It also clears Answers if the message
+// replies to that identity.
 func (m Message) Without(who id.Identity) (_ Message, changed bool) {
 	for _, r := range m.Reactions {
 		if slices.Contains(r.Who, who) {
@@ -64,9 +63,9 @@ func (m Message) Without(who id.Identity) (_ Message, changed bool) {
 }
 
 func (r Reaction) cost() int {
-	n := overhead/4 + len(r.Text)
+	n := messageOverhead/4 + len(r.Text)
 	for _, who := range r.Who {
-		n += overhead/4 + len(who)
+		n += messageOverhead/4 + len(who)
 	}
 	return n
 }

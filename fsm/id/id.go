@@ -1,5 +1,5 @@
-// Package id has the identifiers, times and positions that all tables share. Each has its
-// own type, so that a token cannot be passed for an index, nor cluster time for wall time.
+// Package id defines the identifiers, times and log positions that all tables share. Each has its own type, so that a
+// token cannot be mistaken for an index, or cluster time for wall time.
 package id
 
 import (
@@ -14,15 +14,14 @@ import (
 // Index is a position in the replicated log. Zero means "before the log".
 type Index uint64
 
-// Time is cluster time: microseconds since the cluster was founded, as stamped by its
-// leaders. It never goes back, and it stands still while there is no leader. It cannot be
-// converted to wall time.
+// Time is cluster time, in microseconds since the cluster was bootstrapped, as stamped by its leaders. It never
+// decreases, and it pauses while there is no leader. It cannot be converted to wall time.
 type Time int64
 
-// Duration is a span of cluster time in microseconds.
+// Duration is a length of cluster time, in microseconds.
 type Duration int64
 
-// Spans of cluster time.
+// Common durations.
 const (
 	Microsecond Duration = 1
 	Millisecond          = 1000 * Microsecond
@@ -32,48 +31,47 @@ const (
 	Day                  = 24 * Hour
 )
 
-// Add returns t moved by d.
+// Add returns the time t+d.
 func (t Time) Add(d Duration) Time { return t + Time(d) }
 
-// Sub returns the span from u to t.
+// Sub returns the duration t-u.
 func (t Time) Sub(u Time) Duration { return Duration(t - u) }
 
 // Milliseconds returns d in whole milliseconds, rounded down.
 func (d Duration) Milliseconds() int64 { return int64(d / Millisecond) }
 
-// Wall is a wall-clock reading of a leader, in microseconds since 1970 UTC. It is for
-// display and for the ages of retention. No decision of the state depends on it.
+// Wall is a leader's wall-clock time, in microseconds since the Unix epoch. It is used for display and for retention
+// periods. No decision of the state machine depends on it.
 type Wall int64
 
-// Token is a fencing token: every grant of a name has a larger one than any before. A cluster
-// that was restored from a backup grants larger tokens than the lost one did. (Fencing:
-// Kleppmann, "How to do distributed locking", 2016; Chubby's sequencers.)
+// Token is a fencing token. Every granted nickname claim gets a larger token than all earlier grants. A cluster
+// restored from a backup grants larger tokens than the lost cluster did. For background, see Kleppmann, "How to do
+// distributed locking" (2016), and Chubby's sequencers.
 type Token uint64
 
 // String returns the token in decimal.
 func (t Token) String() string { return strconv.FormatUint(uint64(t), 10) }
 
-// Identity is a person, whatever key they use. It is made from their first key
+// Identity identifies a user, regardless of which key they log in with. It is the fingerprint of their first key
 // ("SHA256:...").
 type Identity string
 
-// guest is the prefix of guests' identities. No fingerprint begins with it.
-const guest = "guest:"
+// guestPrefix is the prefix of guests' identities. No fingerprint begins with it.
+const guestPrefix = "guest:"
 
-// Guest returns the identity of a connection without a key. unique must never be used
-// again.
-func Guest(unique string) Identity { return Identity(guest + unique) }
+// Guest returns the identity for a connection without a key. The argument must never be reused.
+func Guest(unique string) Identity { return Identity(guestPrefix + unique) }
 
-// Guest reports whether the identity belongs to a guest. Nothing is kept for guests.
-func (i Identity) Guest() bool { return strings.HasPrefix(string(i), guest) }
+// Guest reports whether the identity belongs to a guest. Nothing is retained for a guest who has left.
+func (i Identity) Guest() bool { return strings.HasPrefix(string(i), guestPrefix) }
 
 // Fingerprint names an SSH public key: "SHA256:...".
 type Fingerprint string
 
-// First returns the key that the identity is made from.
+// First returns the fingerprint of the identity's first key, from which the identity is derived.
 func (i Identity) First() Fingerprint { return Fingerprint(i) }
 
-// Own returns the identity that is made from the key.
+// Own returns the identity whose first key is f.
 func (f Fingerprint) Own() Identity { return Identity(f) }
 
 // Short abbreviates a fingerprint or an identity for display. Of a fingerprint it keeps "SHA256:" and eight characters.
@@ -85,11 +83,10 @@ func Short[S ~string](key S) string {
 // Node is a node's id: the fingerprint of its ed25519 key.
 type Node string
 
-// Incarnation is one running node process: a random number that is never used twice. Zero
-// means none.
+// Incarnation identifies one run of a node process. It is a random number that is never reused. Zero means none.
 type Incarnation uint64
 
-// Session is one user's connection, numbered by the incarnation that carries it.
+// Session identifies one connection of a user. The incarnation that serves the connection assigns the number.
 type Session struct {
 	Incarnation Incarnation
 	Number      uint64
@@ -106,8 +103,8 @@ func (s Session) Compare(o Session) int {
 	return cmp.Or(cmp.Compare(s.Incarnation, o.Incarnation), cmp.Compare(s.Number, o.Number))
 }
 
-// Short returns a short name for display: "4f1c" is the first byte of the incarnation and
-// the number of the session. It is unique among the live sessions of a node.
+// Short returns a short form for display, such as "4f1c". It consists of the incarnation's first byte and the session
+// number, in hex. It is unique among the live sessions of a node.
 func (s Session) Short() string {
 	const digits = "0123456789abcdef"
 	inc := byte(s.Incarnation >> 56)
@@ -127,7 +124,7 @@ func (e *Event) Code(x *wire.Coder) {
 	wire.Uint(x, &e.Sub)
 }
 
-// Compare orders events as they happened.
+// Compare orders events chronologically.
 func (e Event) Compare(o Event) int {
 	return cmp.Or(cmp.Compare(e.Index, o.Index), cmp.Compare(e.Sub, o.Sub))
 }

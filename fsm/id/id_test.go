@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestOrders(t *testing.T) {
+func TestEventAndSessionOrdering(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := func(l string) uint64 { return rapid.Uint64Range(0, 3).Draw(t, l) }
 		a, b := Event{Index(n("i")), uint32(n("s"))}, Event{Index(n("j")), uint32(n("r"))}
@@ -22,7 +22,7 @@ func TestOrders(t *testing.T) {
 	})
 }
 
-func TestShort(t *testing.T) {
+func TestSessionShortFormat(t *testing.T) {
 	for s, want := range map[Session]string{
 		{0x4f00000000000000, 0x1c}: "4f1c", {0xff, 0}: "000", {^Incarnation(0), 255}: "ffff",
 	} {
@@ -32,7 +32,7 @@ func TestShort(t *testing.T) {
 	}
 }
 
-func TestSpans(t *testing.T) {
+func TestDurationsAreInMicroseconds(t *testing.T) {
 	if Day != 86_400_000_000 || Time(5).Add(Second).Sub(5) != Second || (1999*Microsecond).Milliseconds() != 1 {
 		t.Fatal("microseconds they are")
 	}

@@ -1,7 +1,6 @@
-// Package keyring says which identity a key belongs to, where the key alone does not tell:
-// it holds the keys that were added to an identity, and those that were removed. A key
-// without a row belongs to its own identity. It also holds the codes that let a key be
-// added, in a derived form only.
+// Package keyring maps SSH keys to identities. It stores the keys that were added to or removed from an identity. A
+// key without a row belongs to the identity derived from its own fingerprint. The package also stores the one-time
+// codes that authorize adding a key, but only in a derived form.
 package keyring
 
 import (
@@ -15,25 +14,25 @@ import (
 	"moniker/fsm/wire"
 )
 
-// CodeLife is how long a code is valid.
+// CodeLife is how long a one-time code for adding a key is valid.
 const CodeLife = 10 * id.Minute
 
 const maxName = 128
 
-// Key is a key of an identity that has, or had, several.
+// Key is an SSH key of an identity that has, or once had, more than one key.
 type Key struct {
 	Print   id.Fingerprint
 	Who     id.Identity
 	Since   id.Time // when it was added or removed; zero for a first key
 	Wall    id.Wall // Since, for display
-	Used    id.Wall // the last login with it, for display
-	Removed bool    // refused until its identity adds it again
+	Used    id.Wall // time of the key's last login, for display
+	Removed bool    // the key is rejected until its identity adds it again
 }
 
 // Key returns the fingerprint.
 func (k Key) Key() id.Fingerprint { return k.Print }
 
-// First reports whether the identity is made from this key.
+// First reports whether k is the first key of its identity, from which the identity is derived.
 func (k Key) First() bool { return k.Print == k.Who.First() }
 
 func (k Key) cost() int { return 350 }
@@ -48,10 +47,10 @@ func (k *Key) Code(x *wire.Coder) {
 	x.Bool(&k.Removed)
 }
 
-// Proof is derived from a code. The code cannot be derived from it.
+// Proof is a one-way derivation of a one-time code.
 type Proof [32]byte
 
-// Code lets an identity add one key.
+// Code is the record of a one-time code that lets an identity add one key.
 type Code struct {
 	Who   id.Identity
 	Proof Proof
@@ -74,10 +73,10 @@ func (c *Code) Code(x *wire.Coder) {
 type Table struct {
 	keys  keyMap
 	codes codeMap
-	// worked out from the rows
-	of   map[id.Identity][]id.Fingerprint // in byte order, with removed keys
-	by   map[Proof]id.Identity
-	ends expiryQueue // identities with a code, and when it expires
+	// Indexes derived from the rows.
+	keysByIdentity  map[id.Identity][]id.Fingerprint // in byte order, including removed keys
+	identityByProof map[Proof]id.Identity
+	codeExpiries    expiryQueue // identities with a code, and when it expires
 }
 
 type (
@@ -89,41 +88,41 @@ type (
 // New returns an empty table.
 func New() *Table {
 	return &Table{
-		keys:  table.NewTextMap[id.Fingerprint, Key](Key.cost),
-		codes: table.NewTextMap[id.Identity, Code](Code.cost),
-		of:    map[id.Identity][]id.Fingerprint{},
-		by:    map[Proof]id.Identity{},
-		ends:  new(table.NewQueue(cmp.Compare[id.Time], cmp.Compare[id.Identity])),
+		keys:            table.NewTextMap[id.Fingerprint, Key](Key.cost),
+		codes:           table.NewTextMap[id.Identity, Code](Code.cost),
+		keysByIdentity:  map[id.Identity][]id.Fingerprint{},
+		identityByProof: map[Proof]id.Identity{},
+		codeExpiries:    new(table.NewQueue(cmp.Compare[id.Time], cmp.Compare[id.Identity])),
 	}
 }
 
-// Who returns the identity that a key belongs to. It reports false if the key was removed
-// from it.
-func (t *Table) Who(print id.Fingerprint) (id.Identity, bool) {
-	k, ok := t.keys.Get(print)
+// Who returns the identity that a key belongs to. The second result is false if the key was removed from that
+// identity.
+func (t *Table) Who(fingerprint id.Fingerprint) (id.Identity, bool) {
+	k, ok := t.keys.Get(fingerprint)
 	if !ok {
-		return print.Own(), true
+		return fingerprint.Own(), true
 	}
 	return k.Who, !k.Removed
 }
 
-// Key returns the row of a key that has one.
-func (t *Table) Key(print id.Fingerprint) (Key, bool) { return t.keys.Get(print) }
+// Key returns the row for a fingerprint, if there is one.
+func (t *Table) Key(fingerprint id.Fingerprint) (Key, bool) { return t.keys.Get(fingerprint) }
 
-// Of returns the keys that authenticate an identity: its first, if it was not removed,
-// then the others in the order in which they were added.
+// Of returns the keys that authenticate an identity, in the order in which they were added. The identity's first key
+// comes first, unless it was removed.
 func (t *Table) Of(who id.Identity) []Key {
-	if len(t.of[who]) == 0 {
+	if len(t.keysByIdentity[who]) == 0 {
 		return []Key{{Print: who.First(), Who: who}}
 	}
 	return t.keysWhere(who, func(k Key) bool { return !k.Removed })
 }
 
-// keysWhere returns the keys of an identity for which that holds, oldest first.
-func (t *Table) keysWhere(who id.Identity, that func(Key) bool) []Key {
+// keysWhere returns the identity's keys for which match returns true, oldest first.
+func (t *Table) keysWhere(who id.Identity, match func(Key) bool) []Key {
 	var all []Key
-	for _, print := range t.of[who] {
-		if k, _ := t.keys.Get(print); that(k) {
+	for _, fingerprint := range t.keysByIdentity[who] {
+		if k, _ := t.keys.Get(fingerprint); match(k) {
 			all = append(all, k)
 		}
 	}
@@ -131,25 +130,24 @@ func (t *Table) keysWhere(who id.Identity, that func(Key) bool) []Key {
 	return all
 }
 
-// Moved returns the keys that were added to another identity than their own, in byte
-// order, with removed ones.
+// Moved returns all keys that are not the first key of their identity, including removed keys, in byte order.
 func (t *Table) Moved() []Key {
 	all := t.keys.Sorted()
 	return slices.DeleteFunc(all, Key.First)
 }
 
-// Bytes returns about how much memory the table takes.
+// Bytes returns the approximate memory use of the table.
 func (t *Table) Bytes() int { return t.keys.Bytes() + t.codes.Bytes() }
 
 // Len returns the number of keys that have a row.
 func (t *Table) Len() int { return t.keys.Len() }
 
-// Codes returns the number of codes, with expired ones.
+// Codes returns the number of one-time codes, including expired ones.
 func (t *Table) Codes() int { return t.codes.Len() }
 
-// Code returns the code that a proof was derived from, and whether it is valid.
+// Code looks up a one-time code by its proof, and reports whether the code exists and has not expired.
 func (t *Table) Code(p Proof, now id.Time) (Code, bool) {
-	who, ok := t.by[p]
+	who, ok := t.identityByProof[p]
 	if !ok {
 		return Code{}, false
 	}
@@ -159,39 +157,39 @@ func (t *Table) Code(p Proof, now id.Time) (Code, bool) {
 
 // Due returns when the next code expires, or false if there is none.
 func (t *Table) Due() (id.Time, bool) {
-	_, until, some := t.ends.First()
-	return until, some
+	_, until, ok := t.codeExpiries.First()
+	return until, ok
 }
 
-// Tick removes up to budget expired codes, and returns the rest of the budget.
+// Tick removes expired codes. Each removal costs one unit of budget. Tick returns the remaining budget.
 func (t *Table) Tick(tn *turn.Turn, budget int) int {
 	for ; budget > 0; budget-- {
-		who, until, some := t.ends.First()
-		if !some || until > tn.Now {
+		who, until, ok := t.codeExpiries.First()
+		if !ok || until > tn.Now {
 			break
 		}
 		c, _ := t.codes.Get(who)
-		t.dropCode(tn, c)
+		t.deleteCode(tn, c)
 	}
 	return budget
 }
 
-// Open adds a code for CodeLife. It replaces the identity's old one, and removes the expired
-// ones if expire is set.
+// Open stores a one-time code that is valid for CodeLife, replacing the identity's previous code. If expire is set,
+// Open also removes all expired codes.
 func (t *Table) Open(tn *turn.Turn, who id.Identity, p Proof, expire bool) {
 	var old []id.Identity
 	if t.codes.Has(who) {
 		old = append(old, who)
-		t.ends.Delete(who)
+		t.codeExpiries.Delete(who)
 	}
-	for next, until, some := t.ends.First(); expire && some && until <= tn.Now; next, until, some = t.ends.First() {
+	for next, until, ok := t.codeExpiries.First(); expire && ok && until <= tn.Now; next, until, ok = t.codeExpiries.First() {
 		old = append(old, next)
-		t.ends.Delete(next)
+		t.codeExpiries.Delete(next)
 	}
 	slices.Sort(old)
 	for _, other := range old {
 		c, _ := t.codes.Get(other)
-		t.dropCode(tn, c)
+		t.deleteCode(tn, c)
 	}
 	c := Code{Who: who, Proof: p, Until: tn.Now.Add(CodeLife)}
 	t.codes.Put(c)
@@ -199,53 +197,53 @@ func (t *Table) Open(tn *turn.Turn, who id.Identity, p Proof, expire bool) {
 	c.Code(tn.Journal.Put(table.Codes))
 }
 
-// HasCode reports whether an identity has a code that is valid.
+// HasCode reports whether an identity has an unexpired one-time code.
 func (t *Table) HasCode(who id.Identity, now id.Time) bool {
 	c, ok := t.codes.Get(who)
 	return ok && now < c.Until
 }
 
-// Close removes the code of an identity, if it has one.
+// Close removes the identity's one-time code, if it has one.
 func (t *Table) Close(tn *turn.Turn, who id.Identity) {
 	if c, ok := t.codes.Get(who); ok {
-		t.dropCode(tn, c)
+		t.deleteCode(tn, c)
 	}
 }
 
 func (t *Table) indexCode(c Code) {
-	t.by[c.Proof] = c.Who
-	t.ends.Set(c.Who, c.Until)
+	t.identityByProof[c.Proof] = c.Who
+	t.codeExpiries.Set(c.Who, c.Until)
 }
 
-func (t *Table) dropCode(tn *turn.Turn, c Code) {
+func (t *Table) deleteCode(tn *turn.Turn, c Code) {
 	t.codes.Delete(c.Who)
-	delete(t.by, c.Proof)
-	t.ends.Delete(c.Who)
+	delete(t.identityByProof, c.Proof)
+	t.codeExpiries.Delete(c.Who)
 	tn.Journal.Delete(table.Codes, string(c.Who))
 }
 
-// Change says who changes the keys of an identity.
+// Change describes who is adding or removing a key.
 type Change struct {
-	Session id.Session // one of the identity's own
+	Session id.Session // the identity's own session that made the change, if any
 	Why     turn.Why   // ByOperator, or zero
 	By      id.Identity
-	NoLogin bool // the key is added without having authenticated, so its last login stays as it is
+	NoLogin bool // the added key has not authenticated, so its last login time is not updated
 }
 
-// Redeem adds a key to the identity of a code, and removes the code.
-func (t *Table) Redeem(tn *turn.Turn, c Code, print id.Fingerprint) id.Event {
-	t.dropCode(tn, c)
-	return t.Add(tn, c.Who, print, Change{})
+// Redeem consumes a one-time code and adds the key to the code's identity.
+func (t *Table) Redeem(tn *turn.Turn, c Code, fingerprint id.Fingerprint) id.Event {
+	t.deleteCode(tn, c)
+	return t.Add(tn, c.Who, fingerprint, Change{})
 }
 
 // Add adds a key to an identity. The key must have no row, or have been removed from this
 // identity.
-func (t *Table) Add(tn *turn.Turn, who id.Identity, print id.Fingerprint, by Change) id.Event {
-	if len(t.of[who]) == 0 {
-		t.put(tn, Key{Print: who.First(), Who: who})
+func (t *Table) Add(tn *turn.Turn, who id.Identity, fingerprint id.Fingerprint, by Change) id.Event {
+	if len(t.keysByIdentity[who]) == 0 {
+		t.putKey(tn, Key{Print: who.First(), Who: who})
 	}
-	k, _ := t.keys.Get(print)
-	k.Print = print
+	k, _ := t.keys.Get(fingerprint)
+	k.Print = fingerprint
 	k.Who = who
 	k.Removed = false
 	if !k.First() {
@@ -254,36 +252,36 @@ func (t *Table) Add(tn *turn.Turn, who id.Identity, print id.Fingerprint, by Cha
 	if !by.NoLogin {
 		k.Used = tn.Wall
 	}
-	t.put(tn, k)
-	return tn.Emit(turn.Event{Kind: turn.KeyAdded, Identity: who, Key: string(print), Session: by.Session, Why: by.Why, By: by.By})
+	t.putKey(tn, k)
+	return tn.Emit(turn.Event{Kind: turn.KeyAdded, Identity: who, Key: string(fingerprint), Session: by.Session, Why: by.Why, By: by.By})
 }
 
-// Remove removes a key from an identity that has others. At most keep removed keys are
-// remembered, and the first key always is. A forgotten key is a new identity at its next
-// login.
-func (t *Table) Remove(tn *turn.Turn, k Key, keep int, by Change) id.Event {
+// Remove removes a key from an identity, which must have another key. The table retains at most maxRemoved removed
+// keys per identity, and always retains the first key. A removed key that is no longer retained becomes a new
+// identity at its next login.
+func (t *Table) Remove(tn *turn.Turn, k Key, maxRemoved int, by Change) id.Event {
 	k.Removed = true
 	if !k.First() {
 		k.Since, k.Wall = tn.Now, tn.Wall
 	}
-	t.put(tn, k)
-	gone := t.keysWhere(k.Who, func(k Key) bool { return k.Removed && !k.First() })
-	for _, old := range gone[:max(0, len(gone)-keep)] {
-		t.drop(tn, old)
+	t.putKey(tn, k)
+	removed := t.keysWhere(k.Who, func(k Key) bool { return k.Removed && !k.First() })
+	for _, old := range removed[:max(0, len(removed)-maxRemoved)] {
+		t.deleteKey(tn, old)
 	}
 	return tn.Emit(turn.Event{Kind: turn.KeyRemoved, Identity: k.Who, Key: string(k.Print), Session: by.Session, Why: by.Why, By: by.By})
 }
 
 // Use records a login with a key.
-func (t *Table) Use(tn *turn.Turn, print id.Fingerprint) {
-	if k, ok := t.keys.Get(print); ok && k.Used != tn.Wall {
+func (t *Table) Use(tn *turn.Turn, fingerprint id.Fingerprint) {
+	if k, ok := t.keys.Get(fingerprint); ok && k.Used != tn.Wall {
 		k.Used = tn.Wall
-		t.put(tn, k)
+		t.putKey(tn, k)
 	}
 }
 
-// Forget removes the keys of a forgotten identity. If its first key was removed,
-// everything stays, so that this key cannot become the identity again.
+// Forget removes the keys of an identity that is being evicted. It does nothing if the identity's first key was
+// removed, so that the removed key cannot log in as that identity again.
 func (t *Table) Forget(tn *turn.Turn, who id.Identity) {
 	if first, ok := t.keys.Get(who.First()); ok && first.Removed {
 		return
@@ -291,68 +289,68 @@ func (t *Table) Forget(tn *turn.Turn, who id.Identity) {
 	t.Erase(tn, who)
 }
 
-// Prints returns the keys that an identity has or had, in byte order.
+// Prints returns the fingerprints of an identity's current and removed keys, in byte order.
 func (t *Table) Prints(who id.Identity) []id.Fingerprint {
-	if len(t.of[who]) == 0 {
+	if len(t.keysByIdentity[who]) == 0 {
 		return []id.Fingerprint{who.First()}
 	}
-	return slices.Clone(t.of[who])
+	return slices.Clone(t.keysByIdentity[who])
 }
 
-// Erase removes the code and all keys of an identity. Each key is an identity of its own then.
+// Erase removes the one-time code and all keys of an identity. Afterwards, each key is a separate identity.
 func (t *Table) Erase(tn *turn.Turn, who id.Identity) {
 	t.Close(tn, who)
-	for _, print := range slices.Clone(t.of[who]) {
-		k, _ := t.keys.Get(print)
-		t.drop(tn, k)
+	for _, fingerprint := range slices.Clone(t.keysByIdentity[who]) {
+		k, _ := t.keys.Get(fingerprint)
+		t.deleteKey(tn, k)
 	}
 }
 
-func (t *Table) put(tn *turn.Turn, k Key) {
+func (t *Table) putKey(tn *turn.Turn, k Key) {
 	t.keys.Put(k)
-	t.index(k)
+	t.indexKey(k)
 	k.Code(tn.Journal.Put(table.Keys))
 }
 
-func (t *Table) index(k Key) {
-	if at, found := slices.BinarySearch(t.of[k.Who], k.Print); !found {
-		t.of[k.Who] = slices.Insert(t.of[k.Who], at, k.Print)
+func (t *Table) indexKey(k Key) {
+	if at, found := slices.BinarySearch(t.keysByIdentity[k.Who], k.Print); !found {
+		t.keysByIdentity[k.Who] = slices.Insert(t.keysByIdentity[k.Who], at, k.Print)
 	}
 }
 
-func (t *Table) drop(tn *turn.Turn, k Key) {
+func (t *Table) deleteKey(tn *turn.Turn, k Key) {
 	t.keys.Delete(k.Print)
-	if at, found := slices.BinarySearch(t.of[k.Who], k.Print); found {
-		t.of[k.Who] = slices.Delete(t.of[k.Who], at, at+1)
+	if at, found := slices.BinarySearch(t.keysByIdentity[k.Who], k.Print); found {
+		t.keysByIdentity[k.Who] = slices.Delete(t.keysByIdentity[k.Who], at, at+1)
 	}
-	if len(t.of[k.Who]) == 0 {
-		delete(t.of, k.Who)
+	if len(t.keysByIdentity[k.Who]) == 0 {
+		delete(t.keysByIdentity, k.Who)
 	}
 	tn.Journal.Delete(table.Keys, string(k.Print))
 }
 
-// Parts returns the sections of the table.
+// Parts returns the table's snapshot sections.
 func (t *Table) Parts() []table.Part {
 	return []table.Part{
-		table.RowsPart(table.Keys, t.keys, t.index),
+		table.RowsPart(table.Keys, t.keys, t.indexKey),
 		table.RowsPart(table.Codes, t.codes, t.indexCode),
 	}
 }
 
 // Check returns an error for the first invariant that is broken, or nil.
 func (t *Table) Check() error {
-	in := map[id.Identity]int{}
+	activeKeys := map[id.Identity]int{}
 	for _, k := range t.keys.Sorted() {
 		if !k.Removed {
-			in[k.Who]++
+			activeKeys[k.Who]++
 		}
 		if first, ok := t.keys.Get(k.Who.First()); !ok || first.Who != k.Who {
 			return fmt.Errorf("keyring: %s is %s's, whose first key is %+v", k.Print, k.Who, first)
 		}
 	}
 	for _, k := range t.keys.Sorted() {
-		if in[k.Who] == 0 {
-			return fmt.Errorf("keyring: %s has no key left of %d", k.Who, len(t.of[k.Who]))
+		if activeKeys[k.Who] == 0 {
+			return fmt.Errorf("keyring: %s has no key left of %d", k.Who, len(t.keysByIdentity[k.Who]))
 		}
 	}
 	for _, c := range t.codes.Sorted() {
@@ -360,8 +358,8 @@ func (t *Table) Check() error {
 			return fmt.Errorf("keyring: %s has a code, and its key is %s's", c.Who, first.Who)
 		}
 	}
-	if len(t.by) != t.codes.Len() || t.ends.Len() != t.codes.Len() {
-		return fmt.Errorf("keyring: %d codes have %d proofs, and %d expire", t.codes.Len(), len(t.by), t.ends.Len())
+	if len(t.identityByProof) != t.codes.Len() || t.codeExpiries.Len() != t.codes.Len() {
+		return fmt.Errorf("keyring: %d codes have %d proofs, and %d expire", t.codes.Len(), len(t.identityByProof), t.codeExpiries.Len())
 	}
 	return nil
 }

@@ -14,8 +14,8 @@ import (
 
 const alice = id.Identity("SHA256:alice")
 
-// with returns a table in which alice has added a key at each second.
-func with(keys ...id.Fingerprint) (*Table, *turn.Turn) {
+// newTableWithKeys returns a table in which alice has added the given keys, one per second.
+func newTableWithKeys(keys ...id.Fingerprint) (*Table, *turn.Turn) {
 	tab, tn := New(), &turn.Turn{}
 	for i, k := range keys {
 		tn.Begin(id.Index(i+1), id.Time(i+1)*id.Time(id.Second), id.Wall(i+1))
@@ -26,7 +26,7 @@ func with(keys ...id.Fingerprint) (*Table, *turn.Turn) {
 	return tab, tn
 }
 
-func TestKeyWithoutRowBelongsToItself(t *testing.T) {
+func TestUnknownKeyMapsToItsOwnIdentity(t *testing.T) {
 	tab := New()
 	if who, ok := tab.Who("SHA256:k"); !ok || who != "SHA256:k" {
 		t.Errorf("it is %s's: %v", who, ok)
@@ -37,7 +37,7 @@ func TestKeyWithoutRowBelongsToItself(t *testing.T) {
 }
 
 func TestKeysAreInOrderOfAddition(t *testing.T) {
-	tab, tn := with("SHA256:z", "SHA256:b")
+	tab, tn := newTableWithKeys("SHA256:z", "SHA256:b")
 	var got []id.Fingerprint
 	for _, k := range tab.Of(alice) {
 		got = append(got, k.Print)
@@ -61,8 +61,8 @@ func TestKeysAreInOrderOfAddition(t *testing.T) {
 	}
 }
 
-func TestInvariantsAreChecked(t *testing.T) {
-	for name, spoil := range map[string]func(*Table){
+func TestCheckDetectsViolatedInvariants(t *testing.T) {
+	for name, corrupt := range map[string]func(*Table){
 		"no key left": func(tab *Table) {
 			for _, k := range tab.Of(alice) {
 				k.Removed = true
@@ -76,14 +76,14 @@ func TestInvariantsAreChecked(t *testing.T) {
 		"two codes of one proof": func(tab *Table) {
 			tab.codes.Put(Code{Who: alice, Proof: Proof{7}})
 			tab.codes.Put(Code{Who: "SHA256:bob", Proof: Proof{7}})
-			tab.by[Proof{7}] = alice
+			tab.identityByProof[Proof{7}] = alice
 		},
 	} {
-		tab, _ := with("SHA256:k")
+		tab, _ := newTableWithKeys("SHA256:k")
 		if err := tab.Check(); err != nil {
 			t.Fatal(err)
 		}
-		spoil(tab)
+		corrupt(tab)
 		if tab.Check() == nil {
 			t.Errorf("%s: nobody says so", name)
 		}
@@ -91,44 +91,45 @@ func TestInvariantsAreChecked(t *testing.T) {
 }
 
 func TestKeysSurviveSnapshot(t *testing.T) {
-	tab, tn := with("SHA256:k", "SHA256:l")
+	tab, tn := newTableWithKeys("SHA256:k", "SHA256:l")
 	k, _ := tab.Key("SHA256:k")
 	tab.Remove(tn, k, 5, Change{})
 	tab.Open(tn, alice, Proof{9}, true)
-	back := New()
-	tabletest.Copy(t, tab.Parts(), back.Parts())
-	if err := back.Check(); err != nil {
+	restored := New()
+	tabletest.Copy(t, tab.Parts(), restored.Parts())
+	if err := restored.Check(); err != nil {
 		t.Fatal(err)
 	}
-	if c, ok := back.Code(Proof{9}, tn.Now); !ok || c.Who != alice || len(back.Of(alice)) != 2 || back.Len() != 3 {
-		t.Errorf("came back as %+v", back)
+	if c, ok := restored.Code(Proof{9}, tn.Now); !ok || c.Who != alice || len(restored.Of(alice)) != 2 || restored.Len() != 3 {
+		t.Errorf("came back as %+v", restored)
 	}
 }
 
-// The indexes are those that a restored table has, whatever was done to keys and codes.
-func TestIndexesAreAsRestored(t *testing.T) {
+// After any sequence of operations on keys and codes, the indexes must equal the indexes of a table restored from a
+// snapshot.
+func TestIndexesMatchRestoredTable(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		tab := New()
-		people := []id.Identity{alice, "SHA256:bob", "SHA256:carol"}
+		users := []id.Identity{alice, "SHA256:bob", "SHA256:carol"}
 		for step := range 60 {
 			tn := &turn.Turn{}
 			tn.Begin(id.Index(step+1), id.Time(step)*id.Time(id.Minute), id.Wall(step))
-			who := rapid.SampledFrom(people).Draw(rt, "who")
+			who := rapid.SampledFrom(users).Draw(rt, "who")
 			proof := Proof{byte(rapid.IntRange(1, 3).Draw(rt, "proof"))}
-			print := id.Fingerprint(fmt.Sprint("SHA256:k", rapid.IntRange(0, 4).Draw(rt, "key")))
+			fingerprint := id.Fingerprint(fmt.Sprint("SHA256:k", rapid.IntRange(0, 4).Draw(rt, "key")))
 			code, open := tab.Code(proof, tn.Now)
-			is, admitted := tab.Who(print)
+			owner, admitted := tab.Who(fingerprint)
 			switch rapid.IntRange(0, 4).Draw(rt, "op") {
 			case 0, 1:
 				if !open {
 					tab.Open(tn, who, proof, true)
 				}
 			case 2:
-				if _, known := tab.Key(print); open && (!known || !admitted && is == code.Who) {
-					tab.Redeem(tn, code, print)
+				if _, known := tab.Key(fingerprint); open && (!known || !admitted && owner == code.Who) {
+					tab.Redeem(tn, code, fingerprint)
 				}
 			case 3:
-				if k, known := tab.Key(print); known && admitted && len(tab.Of(is)) > 1 {
+				if k, known := tab.Key(fingerprint); known && admitted && len(tab.Of(owner)) > 1 {
 					tab.Remove(tn, k, 1, Change{})
 				}
 			case 4:
@@ -137,10 +138,10 @@ func TestIndexesAreAsRestored(t *testing.T) {
 			if err := tab.Check(); err != nil {
 				rt.Fatal(err)
 			}
-			anew := New()
-			tabletest.Copy(rt, tab.Parts(), anew.Parts())
-			if !reflect.DeepEqual(tab.of, anew.of) || !reflect.DeepEqual(tab.by, anew.by) {
-				rt.Fatalf("the indexes are %v and %v, rebuilt %v and %v", tab.of, tab.by, anew.of, anew.by)
+			restored := New()
+			tabletest.Copy(rt, tab.Parts(), restored.Parts())
+			if !reflect.DeepEqual(tab.keysByIdentity, restored.keysByIdentity) || !reflect.DeepEqual(tab.identityByProof, restored.identityByProof) {
+				rt.Fatalf("the indexes are %v and %v, rebuilt %v and %v", tab.keysByIdentity, tab.identityByProof, restored.keysByIdentity, restored.identityByProof)
 			}
 		}
 	})

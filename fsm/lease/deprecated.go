@@ -4,7 +4,8 @@ import (
 	"moniker/fsm/id"
 )
 
-// Weakest returns the first session of WeakestFirst, or false if there is none.
+// Weakest returns the identity's least recently active live session, as ordered by WeakestFirst, or false if there is
+// none.
 //
 // Deprecated: Use WeakestFirst.
 func (t *Table) Weakest(who id.Identity) (Session, bool) {
@@ -14,7 +15,7 @@ func (t *Table) Weakest(who id.Identity) (Session, bool) {
 	return Session{}, false
 }
 
-// Held returns how a name is written, if it has a live session. It is faster than Name.
+// Held reports whether a nickname has a live session and, if so, returns its display form. It is faster than Name.
 //
 // Deprecated: Use Name.
 func (t *Table) Held(key string) (display string, ok bool) {

@@ -1,18 +1,23 @@
-// Package lease decides who owns which name. It holds node leases (incarnations), the
-// sessions under them, and the names of identities.
+// Package lease decides who owns each nickname. It holds the node leases (incarnations), the sessions that depend on
+// those leases, and the nicknames. A session claims a nickname at login or by renaming. The claim is renewed with the
+// node's lease until it is released or expires.
 //
-// A name is free (it has no row), held (it has a session under a live incarnation), in
-// grace (it has none, and only its owner may take it) or reserved (the same for much
-// longer, because it is registered). Whether a name is held or in grace is not stored but
-// follows from its sessions. So ending an incarnation with 100,000 sessions is one write,
-// and Tick can clean up later.
+// A nickname is in one of four states:
+//
+//   - Free: it has no row, and any user may claim it.
+//   - Held: it has a session on a live incarnation.
+//   - Grace: it has no live session, and only its owner may claim it until the grace period expires.
+//   - Reserved: it is registered, and only its owner may claim it, for much longer than a grace period.
+//
+// Held and Grace are not stored but derived from the nickname's sessions. Ending an incarnation with
+// 100,000 sessions is therefore a single write, and Tick can clean up later.
 //
 // Check verifies these invariants:
 //
-//   - A name has one owner, and names that look alike have the same one.
-//   - Every session is on a name of its identity, under a known incarnation.
-//   - No token is granted twice, and later grants have larger ones.
-//   - A guest has a name only while it has a session on it.
+//   - A nickname has one owner, and lookalike nicknames have the same owner.
+//   - Every session belongs to a known incarnation and holds a nickname that its identity owns.
+//   - No fencing token is granted twice, and later grants have larger tokens.
+//   - A guest owns a nickname only while one of the guest's sessions holds it.
 //
-// Nothing here ends because time passes, except in Tick.
+// Leases, grace periods and reservations expire only in Tick.
 package lease

@@ -8,21 +8,23 @@ import (
 	"moniker/fsm/table"
 )
 
-// index holds what follows from the rows. It is not in snapshots; rebuild restores it.
+// index holds lookup structures derived from the rows. It is not stored in snapshots, so rebuildIndex recreates it
+// after a restore.
 type index struct {
-	bySkeleton map[string][]string          // skeleton -> keys of names, in byte order
-	namesOf    map[id.Identity][]string     // keys of names, in byte order
-	sessionsOf map[id.Identity][]id.Session // in order
-	sessionsOn map[id.Incarnation]map[uint64]struct{}
-	guests     map[id.Session]struct{} // sessions of guests
-	ended      []ending                // ended incarnations to clean up, in the order of their end
-	graces     graceQueue              // names without sessions, and when their state ends
+	bySkeleton            map[string][]string          // skeleton -> nickname keys, in byte order
+	namesByOwner          map[id.Identity][]string     // nickname keys, in byte order
+	sessionsByIdentity    map[id.Identity][]id.Session // sorted by session ID
+	sessionsByIncarnation map[id.Incarnation]map[uint64]struct{}
+	guests                map[id.Session]struct{} // sessions of guests
+	ended                 []endedIncarnation      // ended incarnations awaiting cleanup, sorted by end time
+	expiries              expiryQueue             // nicknames without sessions, by expiry of their grace period or reservation
 }
 
-type graceQueue table.Ordered[string, id.Time]
+type expiryQueue table.Ordered[string, id.Time]
 
-// ending is an ended incarnation with the sessions that may be left, in order.
-type ending struct {
+// endedIncarnation is an incarnation that awaits cleanup. Its queue holds the sorted numbers of the sessions that may
+// still need to be removed.
+type endedIncarnation struct {
 	at    id.Time
 	inc   id.Incarnation
 	queue []uint64
@@ -30,38 +32,38 @@ type ending struct {
 
 func newIndex() index {
 	return index{
-		bySkeleton: map[string][]string{},
-		namesOf:    map[id.Identity][]string{},
-		sessionsOf: map[id.Identity][]id.Session{},
-		sessionsOn: map[id.Incarnation]map[uint64]struct{}{},
-		guests:     map[id.Session]struct{}{},
-		graces:     new(table.NewQueue(cmp.Compare[id.Time], cmp.Compare[string])),
+		bySkeleton:            map[string][]string{},
+		namesByOwner:          map[id.Identity][]string{},
+		sessionsByIdentity:    map[id.Identity][]id.Session{},
+		sessionsByIncarnation: map[id.Incarnation]map[uint64]struct{}{},
+		guests:                map[id.Session]struct{}{},
+		expiries:              new(table.NewQueue(cmp.Compare[id.Time], cmp.Compare[string])),
 	}
 }
 
-// rebuild makes the index from the rows.
-func (t *Table) rebuild() {
+// rebuildIndex recreates the index from the rows.
+func (t *Table) rebuildIndex() {
 	t.ix = newIndex()
 	for _, s := range t.sessions.Sorted() {
 		t.ix.addSession(s)
 	}
 	for _, r := range t.names.Sorted() {
 		t.ix.addName(r.Name)
-		t.ix.noteGrace(r.Name)
+		t.ix.updateExpiry(r.Name)
 	}
 	for _, i := range t.incarnations.Sorted() {
 		if i.Ended {
-			t.ix.addEnding(i)
+			t.ix.addEndedIncarnation(i)
 		}
 	}
 }
 
 func (x *index) addSession(s Session) {
-	x.sessionsOf[s.Identity] = insert(x.sessionsOf[s.Identity], s.ID, id.Session.Compare)
-	c := x.sessionsOn[s.ID.Incarnation]
+	x.sessionsByIdentity[s.Identity] = insertSorted(x.sessionsByIdentity[s.Identity], s.ID, id.Session.Compare)
+	c := x.sessionsByIncarnation[s.ID.Incarnation]
 	if c == nil {
 		c = map[uint64]struct{}{}
-		x.sessionsOn[s.ID.Incarnation] = c
+		x.sessionsByIncarnation[s.ID.Incarnation] = c
 	}
 	c[s.ID.Number] = struct{}{}
 	if s.Identity.Guest() {
@@ -70,20 +72,20 @@ func (x *index) addSession(s Session) {
 }
 
 func (x *index) removeSession(s Session) {
-	if rest := remove(x.sessionsOf[s.Identity], s.ID, id.Session.Compare); len(rest) > 0 {
-		x.sessionsOf[s.Identity] = rest
+	if rest := removeSorted(x.sessionsByIdentity[s.Identity], s.ID, id.Session.Compare); len(rest) > 0 {
+		x.sessionsByIdentity[s.Identity] = rest
 	} else {
-		delete(x.sessionsOf, s.Identity)
+		delete(x.sessionsByIdentity, s.Identity)
 	}
 	delete(x.guests, s.ID)
-	delete(x.sessionsOn[s.ID.Incarnation], s.ID.Number)
-	if len(x.sessionsOn[s.ID.Incarnation]) == 0 {
-		delete(x.sessionsOn, s.ID.Incarnation)
+	delete(x.sessionsByIncarnation[s.ID.Incarnation], s.ID.Number)
+	if len(x.sessionsByIncarnation[s.ID.Incarnation]) == 0 {
+		delete(x.sessionsByIncarnation, s.ID.Incarnation)
 	}
 }
 
-// guestsAt returns the sessions of guests that inc carries, in order.
-func (x *index) guestsAt(inc id.Incarnation) (all []id.Session) {
+// guestSessions returns the sorted guest sessions of an incarnation.
+func (x *index) guestSessions(inc id.Incarnation) (all []id.Session) {
 	for s := range x.guests {
 		if s.Incarnation == inc {
 			all = append(all, s)
@@ -94,20 +96,20 @@ func (x *index) guestsAt(inc id.Incarnation) (all []id.Session) {
 }
 
 func (x *index) addName(n Name) {
-	x.namesOf[n.Owner] = insert(x.namesOf[n.Owner], n.Nick.Key, cmp.Compare[string])
+	x.namesByOwner[n.Owner] = insertSorted(x.namesByOwner[n.Owner], n.Nick.Key, cmp.Compare[string])
 	for _, sk := range n.Skeletons {
-		x.bySkeleton[sk] = insert(x.bySkeleton[sk], n.Nick.Key, cmp.Compare[string])
+		x.bySkeleton[sk] = insertSorted(x.bySkeleton[sk], n.Nick.Key, cmp.Compare[string])
 	}
 }
 
 func (x *index) removeName(n Name) {
-	if rest := remove(x.namesOf[n.Owner], n.Nick.Key, cmp.Compare[string]); len(rest) > 0 {
-		x.namesOf[n.Owner] = rest
+	if rest := removeSorted(x.namesByOwner[n.Owner], n.Nick.Key, cmp.Compare[string]); len(rest) > 0 {
+		x.namesByOwner[n.Owner] = rest
 	} else {
-		delete(x.namesOf, n.Owner)
+		delete(x.namesByOwner, n.Owner)
 	}
 	for _, sk := range n.Skeletons {
-		if rest := remove(x.bySkeleton[sk], n.Nick.Key, cmp.Compare[string]); len(rest) > 0 {
+		if rest := removeSorted(x.bySkeleton[sk], n.Nick.Key, cmp.Compare[string]); len(rest) > 0 {
 			x.bySkeleton[sk] = rest
 		} else {
 			delete(x.bySkeleton, sk)
@@ -115,20 +117,20 @@ func (x *index) removeName(n Name) {
 	}
 }
 
-func (x *index) addEnding(i Incarnation) {
-	e := ending{at: i.EndedAt, inc: i.ID}
-	for n := range x.sessionsOn[i.ID] {
+func (x *index) addEndedIncarnation(i Incarnation) {
+	e := endedIncarnation{at: i.EndedAt, inc: i.ID}
+	for n := range x.sessionsByIncarnation[i.ID] {
 		e.queue = append(e.queue, n)
 	}
 	slices.Sort(e.queue)
-	x.ended = insert(x.ended, e, func(a, b ending) int {
+	x.ended = insertSorted(x.ended, e, func(a, b endedIncarnation) int {
 		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.inc, b.inc))
 	})
 }
 
-// insert returns a sorted list with v, once. It does not modify the list, because readers
-// may hold it.
-func insert[T any](list []T, v T, compare func(a, b T) int) []T {
+// insertSorted returns the sorted list with v added, unless v is already present. It does not modify the original
+// list, because readers may still hold it.
+func insertSorted[T any](list []T, v T, compare func(a, b T) int) []T {
 	at, found := slices.BinarySearchFunc(list, v, compare)
 	if found {
 		return list
@@ -137,8 +139,8 @@ func insert[T any](list []T, v T, compare func(a, b T) int) []T {
 	return append(append(append(out, list[:at]...), v), list[at:]...)
 }
 
-// remove returns a sorted list without v. It does not modify the list.
-func remove[T any](list []T, v T, compare func(a, b T) int) []T {
+// removeSorted returns a sorted list without v. It does not modify the list.
+func removeSorted[T any](list []T, v T, compare func(a, b T) int) []T {
 	at, found := slices.BinarySearchFunc(list, v, compare)
 	if !found {
 		return list
@@ -147,11 +149,12 @@ func remove[T any](list []T, v T, compare func(a, b T) int) []T {
 	return append(append(out, list[:at]...), list[at+1:]...)
 }
 
-// noteGrace keeps the queue of names whose grace or reservation will end.
-func (x *index) noteGrace(n Name) {
+// updateExpiry schedules the expiry of a nickname's grace period or reservation. It cancels the expiry if the
+// nickname has sessions or is a reserved team nickname.
+func (x *index) updateExpiry(n Name) {
 	if len(n.Sessions) > 0 || (n.Team && n.ReservedUntil > 0) {
-		x.graces.Delete(n.Nick.Key)
+		x.expiries.Delete(n.Nick.Key)
 	} else {
-		x.graces.Set(n.Nick.Key, n.ends())
+		x.expiries.Set(n.Nick.Key, n.expiresAt())
 	}
 }

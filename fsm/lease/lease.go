@@ -9,40 +9,40 @@ import (
 	"moniker/fsm/turn"
 )
 
-// Table holds node leases, sessions and names. It is not safe for concurrent use.
+// Table holds node leases, sessions and nicknames. It is not safe for concurrent use.
 type Table struct {
 	incarnations incarnationMap
 	sessions     sessionMap
 	names        nameMap
-	last         id.Token // the newest token granted
+	lastToken    id.Token // the most recently granted fencing token
 	ix           index
 }
 
 type (
 	incarnationMap table.Map[id.Incarnation, Incarnation]
 	sessionMap     table.Map[id.Session, Session]
-	nameMap        table.Map[string, row]
+	nameMap        table.Map[string, nameRow]
 )
 
-// New returns an empty table that grants tokens above last.
+// New returns an empty table that grants fencing tokens greater than last.
 func New(last id.Token) *Table {
 	t := &Table{
 		incarnations: table.NewMap[id.Incarnation, Incarnation](
 			func(k id.Incarnation) uint32 { return uint32(k) }, cmp.Compare[id.Incarnation], nil),
 		sessions: table.NewMap[id.Session, Session](
 			func(k id.Session) uint32 { return uint32(k.Number) }, id.Session.Compare, Session.cost),
-		names: table.NewTextMap[string, row](row.cost),
-		last:  last,
+		names:     table.NewTextMap[string, nameRow](nameRow.cost),
+		lastToken: last,
 	}
 	t.ix = newIndex()
 	return t
 }
 
-// Bytes returns about how much memory names and sessions take.
+// Bytes returns the approximate memory use of nicknames and sessions.
 func (t *Table) Bytes() int { return t.names.Bytes() + t.sessions.Bytes() }
 
-// Last returns the newest token granted.
-func (t *Table) Last() id.Token { return t.last }
+// Last returns the most recently granted fencing token.
+func (t *Table) Last() id.Token { return t.lastToken }
 
 // Live reports whether inc is registered and has not ended.
 func (t *Table) Live(inc id.Incarnation) bool {
@@ -56,14 +56,13 @@ func (t *Table) Incarnation(inc id.Incarnation) (Incarnation, bool) { return t.i
 // Incarnations returns all incarnations that are live or not yet cleaned up.
 func (t *Table) Incarnations() []Incarnation { return t.incarnations.Sorted() }
 
-// AnyIncarnation reports whether f holds for an incarnation that is live or not yet cleaned
-// up.
+// AnyIncarnation reports whether f returns true for any incarnation that is live or not yet cleaned up.
 func (t *Table) AnyIncarnation(f func(Incarnation) bool) bool { return t.incarnations.Any(f) }
 
 // Session returns a session that is live or not yet cleaned up.
 func (t *Table) Session(s id.Session) (Session, bool) { return t.sessions.Get(s) }
 
-// Sessions returns the sessions under live incarnations, in order.
+// Sessions returns the sessions of all live incarnations, sorted by ID.
 func (t *Table) Sessions() []Session {
 	all := t.sessions.Sorted()
 	live := all[:0]
@@ -75,26 +74,26 @@ func (t *Table) Sessions() []Session {
 	return live
 }
 
-// SessionsOn returns the sessions under an incarnation, in order.
+// SessionsOn returns the sorted IDs of an incarnation's sessions.
 func (t *Table) SessionsOn(inc id.Incarnation) []id.Session {
 	all := make([]id.Session, 0, t.Carried(inc))
-	for n := range t.ix.sessionsOn[inc] {
+	for n := range t.ix.sessionsByIncarnation[inc] {
 		all = append(all, id.Session{Incarnation: inc, Number: n})
 	}
 	slices.SortFunc(all, id.Session.Compare)
 	return all
 }
 
-// Carried returns the number of sessions under an incarnation.
-func (t *Table) Carried(inc id.Incarnation) int { return len(t.ix.sessionsOn[inc]) }
+// Carried returns the number of sessions that an incarnation has.
+func (t *Table) Carried(inc id.Incarnation) int { return len(t.ix.sessionsByIncarnation[inc]) }
 
-// Guests returns the number of guests' sessions.
+// Guests returns the number of guest sessions.
 func (t *Table) Guests() int { return len(t.ix.guests) }
 
 // Of returns the live sessions of an identity, in order.
 func (t *Table) Of(who id.Identity) []id.Session {
 	var live []id.Session
-	for _, s := range t.ix.sessionsOf[who] {
+	for _, s := range t.ix.sessionsByIdentity[who] {
 		if t.Live(s.Incarnation) {
 			live = append(live, s)
 		}
@@ -103,34 +102,34 @@ func (t *Table) Of(who id.Identity) []id.Session {
 }
 
 // AllOf returns the sessions of an identity in order, including those of ended incarnations that Tick has not removed yet.
-func (t *Table) AllOf(who id.Identity) []id.Session { return t.ix.sessionsOf[who] }
+func (t *Table) AllOf(who id.Identity) []id.Session { return t.ix.sessionsByIdentity[who] }
 
-// Owned returns the keys of an identity's names in any state, in byte order.
-func (t *Table) Owned(who id.Identity) []string { return t.ix.namesOf[who] }
+// Owned returns the keys of all nicknames that an identity owns, in any state, in byte order.
+func (t *Table) Owned(who id.Identity) []string { return t.ix.namesByOwner[who] }
 
-// Counts returns the numbers of names and sessions.
+// Counts returns the number of nicknames and the number of sessions.
 func (t *Table) Counts() (names, sessions int) { return t.names.Len(), t.sessions.Len() }
 
-// State is the state of a name.
+// State is the ownership state of a nickname.
 type State byte
 
-// States of a name.
+// States of a nickname.
 const (
-	Free     State = iota // anybody may take it; it has no row
-	Held                  // it has a live session
-	Grace                 // it has none, and only its owner may take it
-	Reserved              // like Grace, for much longer, because it is registered
+	Free     State = iota // the nickname has no row; any user may claim it
+	Held                  // the nickname has a live session
+	Grace                 // no live session; only the owner may claim it until the grace period expires
+	Reserved              // registered and not in use; only the owner may claim it until the reservation expires
 )
 
-// Status is a name with its state.
+// Status is a nickname's record together with its current state.
 type Status struct {
 	Name
 	State State
-	Until id.Time      // the earliest end of the state: the deadline of the lease, grace or reservation
+	Until id.Time      // earliest time at which the lease, grace period or reservation expires
 	Live  []id.Session // the live sessions
 }
 
-// Name returns a name by its key. Its State is Free if it has no row.
+// Name returns the status of the nickname with the given key. The State is Free if the nickname has no row.
 func (t *Table) Name(key string) Status {
 	r, ok := t.names.Get(key)
 	if !ok {
@@ -139,18 +138,17 @@ func (t *Table) Name(key string) Status {
 	return t.status(r.Name)
 }
 
-// Row returns what is stored of a name, or zero. It is faster than Name.
+// Row returns the stored record of a nickname, or the zero value if there is none. It is faster than Name.
 func (t *Table) Row(key string) Name {
 	r, _ := t.names.Get(key)
 	return r.Name
 }
 
-// Groups is the number of groups that names and sessions are in. To list all in order takes
-// long, so readers look at one group at a time under the lock on the state, and sort what they
-// found without it.
+// Groups is the number of shards into which nicknames and sessions are divided. Listing all of them in order is slow,
+// so readers copy one shard at a time under the state's lock and sort the result after unlocking.
 const Groups = table.Shards
 
-// NamesIn returns the names of one group in no particular order.
+// NamesIn returns the nicknames in one shard (see Groups), in no particular order.
 func (t *Table) NamesIn(group int) (all []Status) {
 	for r := range t.names.Shard(group) {
 		all = append(all, t.status(r.Name))
@@ -158,8 +156,7 @@ func (t *Table) NamesIn(group int) (all []Status) {
 	return all
 }
 
-// SessionsIn returns the sessions of one group that are under live incarnations, in no
-// particular order.
+// SessionsIn returns the live sessions in one shard (see Groups), in no particular order.
 func (t *Table) SessionsIn(group int) (all []Session) {
 	for s := range t.sessions.Shard(group) {
 		if t.Live(s.ID.Incarnation) {
@@ -169,7 +166,7 @@ func (t *Table) SessionsIn(group int) (all []Session) {
 	return all
 }
 
-// Names returns all names in byte order of their keys.
+// Names returns all nicknames, sorted by key.
 func (t *Table) Names() []Status {
 	rows := t.names.Sorted()
 	all := make([]Status, len(rows))
@@ -201,20 +198,20 @@ func (t *Table) status(n Name) Status {
 	return s
 }
 
-// Rival returns the name of another identity that keeps who from having n, because it has
-// the same key or a skeleton in common. If there are several, it is the first in byte
-// order.
+// Rival returns the conflicting nickname, if any, that prevents an identity from claiming n. A nickname conflicts if
+// another identity owns it and it shares its key or a skeleton with n. If several conflict, Rival returns the first
+// in byte order.
 func (t *Table) Rival(n Nick, who id.Identity) (Status, bool) {
 	var found string
-	look := func(key string) {
+	consider := func(key string) {
 		if r, ok := t.names.Get(key); ok && r.Owner != who && (found == "" || key < found) {
 			found = key
 		}
 	}
-	look(n.Key)
+	consider(n.Key)
 	for _, sk := range n.Skeletons {
 		for _, key := range t.ix.bySkeleton[sk] {
-			look(key)
+			consider(key)
 		}
 	}
 	if found == "" {
@@ -246,14 +243,14 @@ func (t *Table) putName(tn *turn.Turn, n Name) {
 	if !t.names.Has(n.Nick.Key) {
 		t.ix.addName(n)
 	}
-	t.names.Put(row{n})
-	t.ix.noteGrace(n)
+	t.names.Put(nameRow{n})
+	t.ix.updateExpiry(n)
 	n.Code(tn.Journal.Put(table.Names))
 }
 
 func (t *Table) deleteName(tn *turn.Turn, n Name) {
 	t.ix.removeName(n)
 	t.names.Delete(n.Nick.Key)
-	t.ix.graces.Delete(n.Nick.Key)
+	t.ix.expiries.Delete(n.Nick.Key)
 	tn.Journal.Delete(table.Names, n.Nick.Key)
 }

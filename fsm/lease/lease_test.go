@@ -15,36 +15,37 @@ import (
 	"moniker/test/long"
 )
 
-func nick(n int) Nick {
+func testNick(n int) Nick {
 	return Nick{Display: fmt.Sprint("N", n), Key: fmt.Sprint("n", n), Skeletons: [2]string{fmt.Sprint("s", n/2), fmt.Sprint("t", n)}}
 }
 
-// respelled returns nick(n) written another way: the key is the same, the skeletons are
-// not.
-func respelled(n int) Nick {
-	to := nick(n)
+// respelledNick returns another spelling of testNick(n), with the same key but a different skeleton.
+func respelledNick(n int) Nick {
+	to := testNick(n)
 	to.Display, to.Skeletons = fmt.Sprint("n", n), [2]string{fmt.Sprint("u", n/2), fmt.Sprint("t", n)}
 	return to
 }
 
-func sess(inc id.Incarnation, n uint64) id.Session { return id.Session{Incarnation: inc, Number: n} }
+func sessionID(inc id.Incarnation, n uint64) id.Session {
+	return id.Session{Incarnation: inc, Number: n}
+}
 
-// copyOf returns a table restored from a snapshot of another.
-func copyOf(t rapid.TB, from *Table) *Table {
+// restoredCopy returns a copy of a table, made by writing and restoring a snapshot.
+func restoredCopy(t rapid.TB, from *Table) *Table {
 	t.Helper()
 	to := New(0)
 	tabletest.Copy(t, from.Parts(), to.Parts())
 	return to
 }
 
-// sameIndex compares the index with a rebuilt one. The queues of ended incarnations may
-// also have outdated entries.
-func sameIndex(t rapid.TB, kept *Table) {
+// checkIndexMatchesRebuilt compares the table's index with one rebuilt from a snapshot. It ignores stale entries in
+// the session queues of ended incarnations.
+func checkIndexMatchesRebuilt(t rapid.TB, original *Table) {
 	t.Helper()
-	anew := copyOf(t, kept)
-	k, a := kept.ix, anew.ix
+	rebuilt := restoredCopy(t, original)
+	k, a := original.ix, rebuilt.ix
 	for what, pair := range map[string][2]any{
-		"looks": {k.bySkeleton, a.bySkeleton}, "owned": {k.namesOf, a.namesOf}, "at": {k.sessionsOf, a.sessionsOf}, "carried": {k.sessionsOn, a.sessionsOn}, "guests": {k.guests, a.guests},
+		"looks": {k.bySkeleton, a.bySkeleton}, "owned": {k.namesByOwner, a.namesByOwner}, "at": {k.sessionsByIdentity, a.sessionsByIdentity}, "carried": {k.sessionsByIncarnation, a.sessionsByIncarnation}, "guests": {k.guests, a.guests},
 	} {
 		if !reflect.DeepEqual(pair[0], pair[1]) {
 			t.Fatalf("index %s is %v, should be %v", what, pair[0], pair[1])
@@ -54,22 +55,22 @@ func sameIndex(t rapid.TB, kept *Table) {
 		t.Fatalf("ended are %v, should be %v", k.ended, a.ended)
 	}
 	for i, e := range k.ended {
-		e.queue = slices.DeleteFunc(slices.Clone(e.queue), func(n uint64) bool { return !kept.sessions.Has(sess(e.inc, n)) })
+		e.queue = slices.DeleteFunc(slices.Clone(e.queue), func(n uint64) bool { return !original.sessions.Has(sessionID(e.inc, n)) })
 		if e.inc != a.ended[i].inc || e.at != a.ended[i].at || !slices.Equal(e.queue, a.ended[i].queue) {
 			t.Fatalf("ended %d is %v, should be %v", i, e, a.ended[i])
 		}
 	}
-	if have, want := maps.Collect(k.graces.All()), maps.Collect(a.graces.All()); !maps.Equal(have, want) {
+	if have, want := maps.Collect(k.expiries.All()), maps.Collect(a.expiries.All()); !maps.Equal(have, want) {
 		t.Fatalf("graces are %v, should be %v", have, want)
 	}
 }
 
-// Two tables do the same, and one is restored from a snapshot now and then. Budgets are
-// small, so that Tick can stop anywhere.
+// Two tables run the same operations, and one of them is occasionally restored from a snapshot. Budgets are small, so
+// that Tick can stop at any point.
 func TestRestoredTableBehavesTheSame(t *testing.T) {
 	long.FewerRandomCases()
 	rapid.Check(t, func(rt *rapid.T) {
-		kept, other := New(0), New(0)
+		original, other := New(0), New(0)
 		var now id.Time
 		next := id.Incarnation(1)
 		number := uint64(1)
@@ -77,34 +78,34 @@ func TestRestoredTableBehavesTheSame(t *testing.T) {
 			pick := func(n int, what string) int { return rapid.IntRange(0, n-1).Draw(rt, what) }
 			now += id.Time(pick(4, "passes"))
 			op, a, b := pick(11, "op"), pick(6, "a"), pick(8, "b")
-			var told [2]string
-			for i, tab := range []*Table{kept, other} {
+			var outputs [2]string
+			for i, tab := range []*Table{original, other} {
 				tn := &turn.Turn{}
 				tn.Begin(id.Index(step+1), now, 0)
-				play(tab, tn, op, a, b, next, number)
-				told[i] = fmt.Sprint(tn.Events, tn.Journal.Bytes())
+				applyOperation(tab, tn, op, a, b, next, number)
+				outputs[i] = fmt.Sprint(tn.Events, tn.Journal.Bytes())
 			}
 			next, number = next+1, number+1
-			if told[0] != told[1] {
-				rt.Fatalf("step %d (%d %d %d): one tells\n%s\nthe other\n%s", step, op, a, b, told[0], told[1])
+			if outputs[0] != outputs[1] {
+				rt.Fatalf("step %d (%d %d %d): one tells\n%s\nthe other\n%s", step, op, a, b, outputs[0], outputs[1])
 			}
-			if err := kept.Check(); err != nil {
+			if err := original.Check(); err != nil {
 				rt.Fatal(err)
 			}
-			sameIndex(rt, kept)
-			due1, ok1 := kept.Due()
+			checkIndexMatchesRebuilt(rt, original)
+			due1, ok1 := original.Due()
 			if due2, ok2 := other.Due(); due1 != due2 || ok1 != ok2 {
 				rt.Fatalf("step %d: due %d %v, %d %v", step, due1, ok1, due2, ok2)
 			}
 			if pick(3, "restore") == 0 {
-				other = copyOf(rt, other)
+				other = restoredCopy(rt, other)
 			}
 		}
 	})
 }
 
-// play does one valid operation, if there is one.
-func play(t *Table, tn *turn.Turn, op, a, b int, next id.Incarnation, number uint64) {
+// applyOperation applies the operation that op, a and b select, if it is valid in the current state.
+func applyOperation(t *Table, tn *turn.Turn, op, a, b int, next id.Incarnation, number uint64) {
 	var live []id.Incarnation
 	for _, i := range t.Incarnations() {
 		if !i.Ended {
@@ -117,13 +118,13 @@ func play(t *Table, tn *turn.Turn, op, a, b int, next id.Incarnation, number uin
 		t.Begin(tn, next, id.Node(fmt.Sprint("node", next)), id.Duration(3+a))
 	case op <= 2 || len(sessions) == 0:
 		who := []id.Identity{"p0", "p1", "p2", id.Guest("g")}[a%4]
-		if _, taken := t.Rival(nick(b), who); !taken {
-			t.Attach(tn, Attachment{Session: sess(live[a%len(live)], number), Identity: who, Nick: nick(b)})
+		if _, conflict := t.Rival(testNick(b), who); !conflict {
+			t.Attach(tn, Attachment{Session: sessionID(live[a%len(live)], number), Identity: who, Nick: testNick(b)})
 		}
 	case op == 3:
 		s := sessions[a%len(sessions)]
-		if _, taken := t.Rival(nick(b), s.Identity); !taken {
-			t.Move(tn, s, nick(b), Keep{Reserved: id.Duration(b)}, true)
+		if _, conflict := t.Rival(testNick(b), s.Identity); !conflict {
+			t.Move(tn, s, testNick(b), Keep{Reserved: id.Duration(b)}, true)
 		}
 	case op == 4:
 		t.Release(tn, sessions[a%len(sessions)], Keep{Reserved: id.Duration(b)}, turn.Quit)
@@ -133,27 +134,27 @@ func play(t *Table, tn *turn.Turn, op, a, b int, next id.Incarnation, number uin
 		s := sessions[a%len(sessions)]
 		var n int
 		fmt.Sscanf(s.Nick, "n%d", &n)
-		to := []Nick{nick(n), respelled(n)}[b%2]
-		if _, taken := t.Rival(to, s.Identity); !taken {
+		to := []Nick{testNick(n), respelledNick(n)}[b%2]
+		if _, conflict := t.Rival(to, s.Identity); !conflict {
 			t.Move(tn, s, to, Keep{}, true)
 		}
 	case op == 10:
 		was := t.Name(sessions[a%len(sessions)].Nick)
-		if _, taken := t.Rival(respelled(b), was.Owner); !taken {
-			t.Rename(tn, was, respelled(b), Keep{Reserved: id.Duration(b)}, "op")
+		if _, conflict := t.Rival(respelledNick(b), was.Owner); !conflict {
+			t.Rename(tn, was, respelledNick(b), Keep{Reserved: id.Duration(b)}, "op")
 		}
 	case op == 7:
-		key := nick(b).Key
+		key := testNick(b).Key
 		switch n := t.Name(key); {
 		case n.Owner.Guest():
 		case n.State != Free:
 			t.Register(tn, key, a%3 > 0, "")
 		case a%2 == 0:
-			if _, taken := t.Rival(nick(b), "p0"); !taken {
-				t.Reserve(tn, nick(b), "p0", Keep{Reserved: id.Duration(b)}, "op")
+			if _, conflict := t.Rival(testNick(b), "p0"); !conflict {
+				t.Reserve(tn, testNick(b), "p0", Keep{Reserved: id.Duration(b)}, "op")
 			}
 		default:
-			t.Expel(tn, nick(b+1).Key, turn.ByOperator, "op")
+			t.Expel(tn, testNick(b+1).Key, turn.ByOperator, "op")
 		}
 	case op == 6:
 		t.End(tn, live[a%len(live)], id.Duration(b), turn.NodeExited)
@@ -162,17 +163,17 @@ func play(t *Table, tn *turn.Turn, op, a, b int, next id.Incarnation, number uin
 	}
 }
 
-// Readers call Due at the same time under a read lock, so it must not write.
-func TestDueOnlyReads(t *testing.T) {
+// Readers call Due concurrently under a read lock, so Due must not write.
+func TestDueIsSafeForConcurrentReaders(t *testing.T) {
 	tab := New(0)
 	tn := &turn.Turn{}
 	tn.Begin(1, 0, 0)
 	tab.Begin(tn, 1, "node", 10)
 	for n := range uint64(20) {
-		tab.Attach(tn, Attachment{Session: sess(1, n), Identity: "p", Nick: nick(int(n))})
-		s, _ := tab.Session(sess(1, n))
+		tab.Attach(tn, Attachment{Session: sessionID(1, n), Identity: "p", Nick: testNick(int(n))})
+		s, _ := tab.Session(sessionID(1, n))
 		tab.Detach(tn, s, Keep{Grace: id.Duration(n)}, turn.LinkEnded)
-		tab.Attach(tn, Attachment{Session: sess(1, n), Identity: "p", Nick: nick(int(n))})
+		tab.Attach(tn, Attachment{Session: sessionID(1, n), Identity: "p", Nick: testNick(int(n))})
 	}
 	done := make(chan id.Time)
 	for range 4 {
@@ -185,26 +186,26 @@ func TestDueOnlyReads(t *testing.T) {
 	}
 }
 
-func TestListsAreNotModified(t *testing.T) {
+func TestSortedInsertAndRemoveDoNotModifyInput(t *testing.T) {
 	list := []int{1, 3, 5}
-	room := append(make([]int, 0, 10), list...)
-	if got := insert(room, 4, func(a, b int) int { return a - b }); !slices.Equal(got, []int{1, 3, 4, 5}) || !slices.Equal(room, list) {
-		t.Fatalf("%v, and the list is %v", got, room)
+	withCapacity := append(make([]int, 0, 10), list...)
+	if got := insertSorted(withCapacity, 4, func(a, b int) int { return a - b }); !slices.Equal(got, []int{1, 3, 4, 5}) || !slices.Equal(withCapacity, list) {
+		t.Fatalf("%v, and the list is %v", got, withCapacity)
 	}
-	if got := remove(room, 3, func(a, b int) int { return a - b }); !slices.Equal(got, []int{1, 5}) || !slices.Equal(room, list) {
-		t.Fatalf("%v, and the list is %v", got, room)
+	if got := removeSorted(withCapacity, 3, func(a, b int) int { return a - b }); !slices.Equal(got, []int{1, 5}) || !slices.Equal(withCapacity, list) {
+		t.Fatalf("%v, and the list is %v", got, withCapacity)
 	}
 }
 
-func TestHeldAgreesWithName(t *testing.T) {
+func TestHeldMatchesNicknameStatus(t *testing.T) {
 	tab := New(0)
 	tn := &turn.Turn{}
 	for step := range 2000 {
 		tn.Begin(id.Index(step+1), id.Time(step), 0)
-		play(tab, tn, (step*7)%11, (step*5)%6, (step*11)%8, id.Incarnation(step+1), uint64(step+1))
+		applyOperation(tab, tn, (step*7)%11, (step*5)%6, (step*11)%8, id.Incarnation(step+1), uint64(step+1))
 		for i := range 9 {
-			n := tab.Name(nick(i).Key)
-			if display, held := tab.Held(nick(i).Key); held != (n.State == Held) || held && display != n.Display {
+			n := tab.Name(testNick(i).Key)
+			if display, held := tab.Held(testNick(i).Key); held != (n.State == Held) || held && display != n.Display {
 				t.Fatalf("step %d: %q, %v of %+v", step, display, held, n)
 			}
 		}

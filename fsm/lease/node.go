@@ -6,46 +6,46 @@ import (
 	"moniker/fsm/turn"
 )
 
-// Begin adds a live incarnation of node with a lease of ttl. inc must be new.
+// Begin adds a live incarnation for a node, with a lease that expires after ttl. inc must be new.
 func (t *Table) Begin(tn *turn.Turn, inc id.Incarnation, node id.Node, ttl id.Duration) {
 	t.putIncarnation(tn, Incarnation{ID: inc, Node: node, Began: tn.Now, Renewed: tn.Now, Deadline: tn.Now.Add(ttl)})
 	tn.Emit(turn.Event{Kind: turn.NodeUp, Node: node, Session: id.Session{Incarnation: inc}})
 }
 
-// Renew extends a live incarnation's lease to ttl from now. It reports false, and changes
-// nothing, if counter is not newer than the last one, because the renewal is a delayed
-// copy then.
+// Renew renews a live incarnation's lease, and with it the nicknames of its sessions, until ttl from now. If counter
+// is not greater than that of the last renewal, the request is a delayed duplicate, so Renew changes nothing and
+// returns false.
 func (t *Table) Renew(tn *turn.Turn, inc id.Incarnation, counter uint64, ttl id.Duration) bool {
 	i, _ := t.incarnations.Get(inc)
 	if counter <= i.Counter {
 		return false
 	}
 	i.Counter = counter
-	t.renew(tn, i, ttl)
+	t.renewLease(tn, i, ttl)
 	return true
 }
 
-// Heard renews an incarnation because a command of its stream was executed. Such a command
-// cannot be a delayed copy.
+// Heard renews an incarnation's lease because a command from its stream was executed. No counter is needed, because
+// an executed command cannot be a delayed duplicate.
 func (t *Table) Heard(tn *turn.Turn, inc id.Incarnation, ttl id.Duration) {
 	i, _ := t.incarnations.Get(inc)
 	if i.Renewed == tn.Now && !i.Extended && i.Deadline >= tn.Now.Add(ttl) {
-		return // another command of this entry has renewed it
+		return // another command in this log entry already renewed the lease
 	}
-	t.renew(tn, i, ttl)
+	t.renewLease(tn, i, ttl)
 }
 
-// renew never moves a deadline back, even if the ttl is shorter now. A node that was cut
-// off may not know the new ttl, and relies on the old deadline.
-func (t *Table) renew(tn *turn.Turn, i Incarnation, ttl id.Duration) {
+// renewLease renews the lease until ttl from now. It never moves the deadline earlier, even if the TTL setting was
+// lowered, because a partitioned node may not know the new TTL and relies on the old deadline.
+func (t *Table) renewLease(tn *turn.Turn, i Incarnation, ttl id.Duration) {
 	i.Renewed, i.Extended = tn.Now, false
 	i.Deadline = max(i.Deadline, tn.Now.Add(ttl))
 	t.putIncarnation(tn, i)
 }
 
-// Extend extends the lease of every live incarnation to ttl from now, because renewals may
-// have been lost with the last leader. A lease is extended once per renewal, so frequent
-// elections cannot keep the names of a dead node.
+// Extend extends the lease of every live incarnation to ttl from now, because renewals may have been lost with the
+// previous leader. A lease is extended at most once per renewal, so that frequent elections cannot prevent a dead
+// node's nicknames from expiring.
 func (t *Table) Extend(tn *turn.Turn, ttl id.Duration) {
 	for _, i := range t.incarnations.Sorted() {
 		if i.Ended || i.Extended {
@@ -57,33 +57,33 @@ func (t *Table) Extend(tn *turn.Turn, ttl id.Duration) {
 	}
 }
 
-// End ends an incarnation for good. Its sessions hold nothing and its commands are refused
-// from now on. Its names are in grace from this moment, whenever Tick cleans up. Guests
-// have no grace: their sessions end and their names are free at once.
-func (t *Table) End(tn *turn.Turn, inc id.Incarnation, grace id.Duration, why turn.Why) {
+// End permanently ends an incarnation. Its sessions no longer hold their nicknames, and its commands are refused. The
+// grace periods of those nicknames start immediately, regardless of when Tick cleans up. Guests get no grace period,
+// so their sessions end and their nicknames are released at once.
+func (t *Table) End(tn *turn.Turn, inc id.Incarnation, grace id.Duration, reason turn.Why) {
 	i, ok := t.incarnations.Get(inc)
 	if !ok || i.Ended {
 		return
 	}
-	for _, sid := range t.ix.guestsAt(inc) {
+	for _, sid := range t.ix.guestSessions(inc) {
 		s, _ := t.sessions.Get(sid)
-		t.Release(tn, s, Keep{}, why)
+		t.Release(tn, s, Keep{}, reason)
 	}
 	i.Ended = true
 	i.EndedAt = tn.Now
 	i.Grace = grace
-	i.Why = why
-	tn.Emit(turn.Event{Kind: turn.NodeDown, Node: i.Node, Why: why, Session: id.Session{Incarnation: inc}})
+	i.Why = reason
+	tn.Emit(turn.Event{Kind: turn.NodeDown, Node: i.Node, Why: reason, Session: id.Session{Incarnation: inc}})
 	if t.Carried(inc) == 0 {
-		t.forget(tn, inc)
+		t.deleteIncarnation(tn, inc)
 		return
 	}
 	t.putIncarnation(tn, i)
-	t.ix.addEnding(i)
+	t.ix.addEndedIncarnation(i)
 }
 
-// forget removes an ended incarnation without sessions.
-func (t *Table) forget(tn *turn.Turn, inc id.Incarnation) {
+// deleteIncarnation removes an ended incarnation without sessions.
+func (t *Table) deleteIncarnation(tn *turn.Turn, inc id.Incarnation) {
 	i, _ := t.incarnations.Get(inc)
 	t.incarnations.Delete(inc)
 	tn.Journal.Delete(table.Incarnations, string(i.Node))

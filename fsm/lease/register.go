@@ -6,9 +6,8 @@ import (
 	"moniker/fsm/turn"
 )
 
-// Register registers a name, or ends the registration if on is false. A reserved name is
-// free then. by is the operator who did it, or empty for the owner. Register reports false
-// if the name is free.
+// Register registers a nickname, or unregisters it if on is false. Unregistering a reserved nickname releases it. The
+// by argument is the acting operator, or empty if the owner acted. Register returns false if the nickname is free.
 func (t *Table) Register(tn *turn.Turn, key string, on bool, by id.Identity) (id.Event, bool) {
 	r, ok := t.names.Get(key)
 	n := r.Name
@@ -30,9 +29,10 @@ func (t *Table) Register(tn *turn.Turn, key string, on bool, by id.Identity) (id
 	return tn.Emit(e), true
 }
 
-// Reserve gives a free name to an identity, which need not be online, under a new token.
+// Reserve registers and reserves a free nickname for an identity, with a new fencing token. The identity need not be
+// online.
 func (t *Table) Reserve(tn *turn.Turn, n Nick, owner id.Identity, keep Keep, by id.Identity) id.Event {
-	row := t.grant(tn, Name{Nick: n, Owner: owner, Registered: true})
+	row := t.grantToken(tn, Name{Nick: n, Owner: owner, Registered: true})
 	row.GraceUntil, row.ReservedUntil = tn.Now, tn.Now.Add(keep.Reserved)
 	t.putName(tn, row)
 	return tn.Emit(turn.Event{
@@ -40,7 +40,8 @@ func (t *Table) Reserve(tn *turn.Turn, n Nick, owner id.Identity, keep Keep, by 
 	})
 }
 
-// SetTeam marks a registered name as one of the team, or removes the mark. A reservation begins anew.
+// SetTeam sets or clears the Team flag of a registered nickname. If the nickname is reserved, its reservation period
+// restarts.
 func (t *Table) SetTeam(tn *turn.Turn, key string, on bool, keep Keep) {
 	r, _ := t.names.Get(key)
 	r.Team = on
@@ -51,9 +52,9 @@ func (t *Table) SetTeam(tn *turn.Turn, key string, on bool, keep Keep) {
 	r.codeTeam(tn.Journal.Put(table.TeamNames))
 }
 
-// Team returns the names of the team in byte order of their keys. It visits all names.
+// Team returns the nicknames that have the Team flag, sorted by key. It scans all nicknames.
 func (t *Table) Team() (all []Name) {
-	for _, r := range t.names.Where(func(r row) bool { return r.Team }) {
+	for _, r := range t.names.Where(func(r nameRow) bool { return r.Team }) {
 		all = append(all, r.Name)
 	}
 	return all

@@ -6,32 +6,32 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Bounds on what a row may hold, in bytes. Longer values are refused when decoded.
+// Size limits for the fields of a row, in bytes. Decoding rejects longer values.
 const (
-	MaxNick     = 128 // a name's display form or key
-	MaxSkeleton = 512 // a skeleton may be longer than the name
+	MaxNick     = 128 // a nickname's display form or key
+	MaxSkeleton = 512 // a skeleton may be longer than the nickname
 	MaxIdentity = 96
 	MaxNode     = 96
-	maxSessions = 1 << 16 // of one name; the settings allow far fewer
+	maxSessions = 1 << 16 // sessions per nickname; the settings allow far fewer
 )
 
 // Incarnation is a node lease. The node process renews it, and its sessions depend on it.
 type Incarnation struct {
 	ID       id.Incarnation
 	Node     id.Node
-	Counter  uint64  // of the newest renewal; older ones are ignored
+	Counter  uint64  // counter of the latest renewal; older renewals are ignored
 	Began    id.Time // when it was registered
 	Renewed  id.Time
 	Deadline id.Time // Renewed + ttl, or the extension by a new leader
-	Extended bool    // a new leader has extended it since Renewed
+	Extended bool    // a new leader has extended the lease since Renewed
 
-	Ended   bool // its sessions wait to be cleaned up
+	Ended   bool // the incarnation has ended and its sessions await cleanup
 	EndedAt id.Time
-	Grace   id.Duration // the setting when it ended
+	Grace   id.Duration // the grace period in effect when the incarnation ended
 	Why     turn.Why    // why it ended
 }
 
-// Key returns the incarnation's number.
+// Key returns the incarnation's ID.
 func (i Incarnation) Key() id.Incarnation { return i.ID }
 
 // Code implements wire.Coded.
@@ -49,20 +49,20 @@ func (i *Incarnation) Code(x *wire.Coder) {
 	wire.Byte(x, &i.Why)
 }
 
-// Session is a user's connection that is on a name.
+// Session is a user's connection. Each session holds one nickname.
 type Session struct {
 	ID       id.Session
 	Identity id.Identity
-	Nick     string // the key of the name it is on
+	Nick     string // key of the nickname that the session holds
 	Since    id.Time
 	Wall     id.Wall        // Since, for display
-	Heard    id.Time        // when the last command came from it
+	Heard    id.Time        // time of the session's last command
 	By       id.Fingerprint // the key that authenticated; empty: the identity's first key
 	For      Purpose
-	Began    id.Index // the entry that attached it; zero below feature level 3
+	Began    id.Index // the log entry that attached the session; zero below feature level 3
 }
 
-// Purpose says what a session is for. Numbers are append-only.
+// Purpose is the interface that a session uses. Existing values must not be renumbered.
 type Purpose byte
 
 // Purposes of sessions.
@@ -74,7 +74,7 @@ const (
 	ForPipe
 )
 
-// Program reports whether the session is known to be a command, a bot or a pipe.
+// Program reports whether the session is known to be an exec command, a bot or a pipe.
 func (p Purpose) Program() bool { return p == ForCommand || p == ForBot || p == ForPipe }
 
 // String returns "terminal", "command", "bot" or "pipe", and "" if the purpose is not known.
@@ -88,7 +88,7 @@ func (s *Session) codeBegan(x *wire.Coder) { wire.Uint(x, &s.Began) }
 
 func (s Session) cost() int { return 380 + len(s.Nick) + len(s.By) }
 
-// Print returns the key that authenticated the session.
+// Print returns the fingerprint of the key that authenticated the session.
 func (s Session) Print() id.Fingerprint {
 	if s.By == "" {
 		return s.Identity.First()
@@ -96,7 +96,7 @@ func (s Session) Print() id.Fingerprint {
 	return s.By
 }
 
-// Key returns the session's number.
+// Key returns the session's ID.
 func (s Session) Key() id.Session { return s.ID }
 
 // Code implements wire.Coded.
@@ -110,9 +110,8 @@ func (s *Session) Code(x *wire.Coder) {
 	wire.String(x, &s.By, MaxIdentity)
 }
 
-// Nick is a name as the proposer has normalised it. Key is the same for all spellings of
-// the name, and Skeletons are the same for names that look like it. This package only
-// compares their bytes.
+// Nick is a nickname as normalised by the proposer. All spellings of a nickname have the same Key, and lookalike
+// nicknames share a skeleton. This package only compares these strings byte by byte.
 type Nick struct {
 	Display   string
 	Key       string
@@ -127,12 +126,12 @@ func (n *Nick) Code(x *wire.Coder) {
 	wire.String(x, &n.Skeletons[1], MaxSkeleton)
 }
 
-// Whole reports whether no part is empty.
+// Whole reports whether the nickname is valid, meaning that none of its fields is empty.
 func (n Nick) Whole() bool {
 	return n.Display != "" && n.Key != "" && n.Skeletons[0] != "" && n.Skeletons[1] != ""
 }
 
-// Name is a name with its owner and token.
+// Name is the ownership record of a nickname, including its owner and fencing token.
 type Name struct {
 	Nick
 	Owner      id.Identity
@@ -140,21 +139,21 @@ type Name struct {
 	Since      id.Time // when Token was granted
 	Wall       id.Wall // Since, for display
 	Sessions   []id.Session
-	GraceUntil id.Time // while Sessions is empty: the end of the grace
+	GraceUntil id.Time // when the grace period expires; applies while Sessions is empty
 
-	Registered    bool    // it is reserved after the grace, instead of free
-	ReservedUntil id.Time // while it is reserved: the end of the reservation
-	Team          bool    // it is registered, and its reservation does not end; from feature level 4 on
+	Registered    bool    // after the grace period, the nickname becomes reserved instead of free
+	ReservedUntil id.Time // when the reservation expires; zero if not reserved
+	Team          bool    // registered with a reservation that never expires; requires feature level 4
 }
 
-func (n *row) codeTeam(x *wire.Coder) { x.Bool(&n.Team) }
+func (n *nameRow) codeTeam(x *wire.Coder) { x.Bool(&n.Team) }
 
-func (n row) cost() int {
+func (n nameRow) cost() int {
 	return 720 + len(n.Display) + len(n.Nick.Key) + len(n.Skeletons[0]) + len(n.Skeletons[1])
 }
 
-// ends returns when the state of a name without sessions changes.
-func (n Name) ends() id.Time {
+// expiresAt returns when the reservation or grace period of a nickname without sessions expires.
+func (n Name) expiresAt() id.Time {
 	if n.ReservedUntil > 0 {
 		return n.ReservedUntil
 	}
@@ -174,9 +173,9 @@ func (n *Name) Code(x *wire.Coder) {
 	wire.Int(x, &n.ReservedUntil)
 }
 
-// row is a Name in a table. It has the method Key, which Name cannot have because of the
-// field of that name.
-type row struct{ Name }
+// nameRow wraps Name to add the Key method that a table row needs. Name cannot have this method, because it already
+// has a Key field.
+type nameRow struct{ Name }
 
-// Key returns the name's key.
-func (r row) Key() string { return r.Name.Nick.Key }
+// Key returns the nickname's key.
+func (r nameRow) Key() string { return r.Name.Nick.Key }

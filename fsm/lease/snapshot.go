@@ -10,7 +10,7 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Parts returns the sections of the table.
+// Parts returns the table's snapshot sections.
 func (t *Table) Parts() []table.Part {
 	incarnations := table.RowsPart(table.Incarnations, t.incarnations, nil)
 	names := table.RowsPart(table.Names, t.names, nil)
@@ -18,11 +18,11 @@ func (t *Table) Parts() []table.Part {
 		{
 			Section: table.Incarnations,
 			Code: func(x *wire.Coder) {
-				wire.Uint(x, &t.last)
+				wire.Uint(x, &t.lastToken)
 				incarnations.Code(x)
 			},
 			Clone: func() func(*wire.Coder) {
-				last, rows := t.last, incarnations.Clone()
+				last, rows := t.lastToken, incarnations.Clone()
 				return func(x *wire.Coder) {
 					wire.Uint(x, &last)
 					rows(x)
@@ -33,16 +33,16 @@ func (t *Table) Parts() []table.Part {
 		table.RowsPart(table.Sessions, t.sessions, nil),
 		{
 			Section: table.Names, Clone: names.Clone, Watch: names.Watch,
-			Code: func(x *wire.Coder) { // the last section of the three
+			Code: func(x *wire.Coder) { // read after Incarnations and Sessions, so the index can be rebuilt here
 				names.Code(x)
 				if x.Reading() && x.Err() == nil {
-					t.rebuild()
+					t.rebuildIndex()
 				}
 			},
 		},
 		table.ColumnPart(table.Purposes, t.sessions, (*Session).codePurpose, nil),
 		table.ColumnPart(table.SessionsBegan, t.sessions, (*Session).codeBegan, nil),
-		table.ColumnPart(table.TeamNames, t.names, (*row).codeTeam, func(r row) { t.ix.noteGrace(r.Name) }),
+		table.ColumnPart(table.TeamNames, t.names, (*nameRow).codeTeam, func(r nameRow) { t.ix.updateExpiry(r.Name) }),
 	}
 }
 
@@ -71,11 +71,11 @@ func (t *Table) Check() error {
 
 func (t *Table) checkNames() error {
 	tokens := map[id.Token]string{}
-	looks := map[string]id.Identity{}
-	seats := 0
+	ownerBySkeleton := map[string]id.Identity{}
+	sessionCount := 0
 	for _, n := range t.names.Sorted() {
-		if other, taken := tokens[n.Token]; taken || n.Token > t.last || n.Token == 0 {
-			return fmt.Errorf("lease: %q has token %d (also %q; newest is %d)", n.Key(), n.Token, other, t.last)
+		if other, taken := tokens[n.Token]; taken || n.Token > t.lastToken || n.Token == 0 {
+			return fmt.Errorf("lease: %q has token %d (also %q; newest is %d)", n.Key(), n.Token, other, t.lastToken)
 		}
 		tokens[n.Token] = n.Key()
 		if !n.Whole() || n.Owner == "" {
@@ -85,10 +85,10 @@ func (t *Table) checkNames() error {
 			return fmt.Errorf("lease: %q is kept for %s, a guest: registered %v, with %d sessions", n.Key(), n.Owner, n.Registered, len(n.Sessions))
 		}
 		for _, sk := range n.Skeletons {
-			if owner, ok := looks[sk]; ok && owner != n.Owner {
+			if owner, ok := ownerBySkeleton[sk]; ok && owner != n.Owner {
 				return fmt.Errorf("lease: %q looks like a name of %s and is %s's", n.Key(), owner, n.Owner)
 			}
-			looks[sk] = n.Owner
+			ownerBySkeleton[sk] = n.Owner
 		}
 		if n.ReservedUntil > 0 && (!n.Registered || len(n.Sessions) > 0) {
 			return fmt.Errorf("lease: %q is reserved until %d: registered %v, with %d sessions", n.Key(), n.ReservedUntil, n.Registered, len(n.Sessions))
@@ -99,10 +99,10 @@ func (t *Table) checkNames() error {
 		if !slices.IsSortedFunc(n.Sessions, id.Session.Compare) {
 			return fmt.Errorf("lease: %q has its sessions out of order: %v", n.Key(), n.Sessions)
 		}
-		seats += len(n.Sessions)
+		sessionCount += len(n.Sessions)
 	}
-	if seats != t.sessions.Len() {
-		return fmt.Errorf("lease: names count %d sessions, there are %d", seats, t.sessions.Len())
+	if sessionCount != t.sessions.Len() {
+		return fmt.Errorf("lease: names count %d sessions, there are %d", sessionCount, t.sessions.Len())
 	}
 	return nil
 }

@@ -1,5 +1,5 @@
-// Package member holds the nodes of the cluster, the join tokens, the shared secret and the operators. It
-// does not know raft: the leader brings raft's configuration in line with it.
+// Package member holds the cluster's nodes, join tokens, shared secret and operators. It does not depend on Raft. The
+// leader reconciles the Raft configuration with this table.
 package member
 
 import (
@@ -11,7 +11,7 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Bounds on what a row may hold, in bytes.
+// Size limits for the fields of a row, in bytes.
 const (
 	MaxName = 64
 	MaxAddr = 260
@@ -25,18 +25,18 @@ type Role byte
 const (
 	Voter    Role = iota + 1 // votes once it has caught up
 	NonVoter                 // serves users but does not vote
-	Removed                  // removed for good; the row stays until the node is forgotten, so that it cannot join again
+	Removed                  // permanently removed; the row blocks the node from rejoining until Forget deletes it
 )
 
 // Member is a node of the cluster.
 type Member struct {
 	ID          id.Node
-	Name        string // its display name: n1
-	Peer        string // where other nodes reach it
-	SSH         string // where users reach it
+	Name        string // display name, such as "n1"
+	Peer        string // address for connections from other nodes
+	SSH         string // address for connections from users
 	Role        Role
-	Version     uint64         // the newest feature level it knows
-	Incarnation id.Incarnation // the newest one, live or not
+	Version     uint64         // the highest feature level that the node supports
+	Incarnation id.Incarnation // the node's latest incarnation, live or not
 	Wall        id.Wall        // when it joined, for display
 }
 
@@ -55,15 +55,15 @@ func (m *Member) Code(x *wire.Coder) {
 	wire.Int(x, &m.Wall)
 }
 
-// Token is a one-time join token. Its secret is not kept.
+// Token is a one-time join token. Its secret is not stored.
 type Token struct {
 	ID      string
 	Key256  [32]byte // derived from the secret
-	Role    Role     // of the node that uses it
+	Role    Role     // role given to the joining node
 	Expires id.Time
 	By      id.Identity
 	Wall    id.Wall
-	Used    id.Node // the node that used it; it may use it again
+	Used    id.Node // the node that used the token; the same node may use it again
 }
 
 // Key returns the token's id.
@@ -80,10 +80,10 @@ func (t *Token) Code(x *wire.Coder) {
 	wire.String(x, &t.Used, maxID)
 }
 
-// Operator is an identity that may use admin.
+// Operator is an identity that may run admin commands.
 type Operator struct {
 	ID   id.Identity
-	Note string // who it is, for display
+	Note string // describes the operator, for display
 	By   id.Identity
 	Wall id.Wall
 }
@@ -130,10 +130,10 @@ func New() *Table {
 // Member returns a node, even if it was removed.
 func (t *Table) Member(n id.Node) (Member, bool) { return t.members.Get(n) }
 
-// Members returns all nodes, with removed ones, in byte order.
+// Members returns all nodes, including removed ones, sorted by ID.
 func (t *Table) Members() []Member { return t.members.Sorted() }
 
-// Len returns the number of nodes, with removed ones.
+// Len returns the number of nodes, including removed ones.
 func (t *Table) Len() int { return t.members.Len() }
 
 // Voters returns the number of nodes with the role Voter.
@@ -146,9 +146,9 @@ func (t *Table) Voters() (n int) {
 	return n
 }
 
-// Named returns the node with this name that was not removed.
+// Named returns the node with the given name, ignoring removed nodes.
 func (t *Table) Named(name string) (found Member, ok bool) {
-	ok = t.members.Any(func(m Member) bool { // there is one at most
+	ok = t.members.Any(func(m Member) bool { // at most one node matches
 		found = m
 		return m.Name == name && m.Role != Removed
 	})
@@ -158,15 +158,15 @@ func (t *Table) Named(name string) (found Member, ok bool) {
 	return found, true
 }
 
-// PutMember stores a node and emits an event of this kind.
+// PutMember stores a node and emits an event of the given kind.
 func (t *Table) PutMember(tn *turn.Turn, m Member, kind turn.Kind) id.Event {
 	t.members.Put(m)
 	m.Code(tn.Journal.Put(table.Members))
 	return tn.Emit(turn.Event{Kind: kind, Node: m.ID, Nick: m.Name, Text: m.SSH})
 }
 
-// NoteIncarnation stores a node whose incarnation, version or addresses changed. NodeUp
-// reports it.
+// NoteIncarnation stores a node whose incarnation, version or addresses changed. It emits no event, because the
+// NodeUp event already reports the change.
 func (t *Table) NoteIncarnation(tn *turn.Turn, m Member) {
 	t.members.Put(m)
 	m.Code(tn.Journal.Put(table.Members))
@@ -191,7 +191,7 @@ func (t *Table) Token(tid string) (Token, bool) { return t.tokens.Get(tid) }
 // Tokens returns all join tokens in byte order of their ids.
 func (t *Table) Tokens() []Token { return t.tokens.Sorted() }
 
-// PutToken stores a token and emits an event of this kind.
+// PutToken stores a join token and emits an event of the given kind.
 func (t *Table) PutToken(tn *turn.Turn, k Token, kind turn.Kind) id.Event {
 	t.tokens.Put(k)
 	k.Code(tn.Journal.Put(table.Tokens))
@@ -214,7 +214,7 @@ func (t *Table) Operator(who id.Identity) (Operator, bool) { return t.operators.
 // OperatorsLen returns the number of operators.
 func (t *Table) OperatorsLen() int { return t.operators.Len() }
 
-// Operators returns all, in byte order of identities.
+// Operators returns all operators, sorted by identity.
 func (t *Table) Operators() []Operator { return t.operators.Sorted() }
 
 // PutOperator stores an operator.
@@ -231,7 +231,7 @@ func (t *Table) DropOperator(tn *turn.Turn, who id.Identity) id.Event {
 	return tn.Emit(turn.Event{Kind: turn.OperatorRemoved, Identity: who})
 }
 
-// Parts returns the sections of the table.
+// Parts returns the table's snapshot sections.
 func (t *Table) Parts() []table.Part {
 	return []table.Part{
 		table.RowsPart(table.Members, t.members, nil),

@@ -9,7 +9,7 @@ import (
 	"moniker/fsm/turn"
 )
 
-func TestNameIsFreeAfterNodeRemoval(t *testing.T) {
+func TestNodeNameIsReusableAfterRemoval(t *testing.T) {
 	tab := New()
 	tab.PutMember(&turn.Turn{}, Member{ID: "b", Name: "n1", Role: Voter}, turn.MemberAdded)
 	if m, ok := tab.Named("n1"); !ok || m.ID != "b" {
@@ -41,18 +41,18 @@ func TestRowsSurviveSnapshot(t *testing.T) {
 		}, turn.TokenMade)
 		tab.PutOperator(&turn.Turn{}, Operator{ID: id.Identity(fmt.Sprint("o", n)), Note: "note", By: "x", Wall: 3})
 	}
-	clone, back := tabletest.Clone(tab.Parts()), New()
+	clone, restored := tabletest.Clone(tab.Parts()), New()
 	want := fmt.Sprint(tab.Members(), tab.Tokens(), tab.Operators())
 	tab.DropOperator(&turn.Turn{}, "o0")
 	k, _ := tab.Token("t0")
 	if e := tab.DropToken(&turn.Turn{}, k, false); !e.IsZero() {
 		t.Fatalf("that it is over is told as %v", e)
 	}
-	tabletest.Read(t, clone(), back.Parts())
-	if got := fmt.Sprint(back.Members(), back.Tokens(), back.Operators()); got != want {
+	tabletest.Read(t, clone(), restored.Parts())
+	if got := fmt.Sprint(restored.Members(), restored.Tokens(), restored.Operators()); got != want {
 		t.Fatalf("%v\nwas\n%v", got, want)
 	}
-	if len(tab.Tokens()) != 4 || len(tab.Operators()) != 4 || len(back.Tokens()) != 5 {
+	if len(tab.Tokens()) != 4 || len(tab.Operators()) != 4 || len(restored.Tokens()) != 5 {
 		t.Fatal("the clone and the table are not apart")
 	}
 }

@@ -7,11 +7,11 @@ import (
 	"moniker/fsm/wire"
 )
 
-// KeepRemoved is how long a removed node is remembered. No join token lasts longer, so a
-// forgotten node cannot use its token again.
+// KeepRemoved is how long the row of a removed node is retained. No join token is valid for longer, so the node
+// cannot reuse its token after its row is deleted.
 const KeepRemoved = 30 * id.Day
 
-// removal is the time at which a node was removed. Feature level 1 has none.
+// removal records when a node was removed. It is not recorded at feature level 1.
 type removal struct {
 	node id.Node
 	at   id.Time
@@ -26,7 +26,7 @@ func (r *removal) Code(x *wire.Coder) {
 	wire.Int(x, &r.at)
 }
 
-// NoteRemoval starts the time for which a removed node is remembered.
+// NoteRemoval records the time of a node's removal, which starts its KeepRemoved period.
 func (t *Table) NoteRemoval(tn *turn.Turn, n id.Node) {
 	r := removal{n, tn.Now}
 	t.removals.Put(r)
@@ -49,7 +49,8 @@ func (t *Table) Forget(tn *turn.Turn, n id.Node) {
 	}
 }
 
-// ForgetEarly deletes a removed node before KeepRemoved has passed, and the token that it could use again.
+// ForgetEarly deletes a removed node before KeepRemoved has passed. It also deletes the node's join token, so that
+// the node cannot reuse it.
 func (t *Table) ForgetEarly(tn *turn.Turn, n id.Node) {
 	for _, k := range t.tokens.Sorted() {
 		if k.Used == n {

@@ -12,20 +12,20 @@ import (
 // Bounds of a Secret.
 const (
 	MaxFingerprint = 64
-	MaxBarred      = 256 // the oldest name makes room
+	MaxBarred      = 256 // beyond this limit, the oldest banned node name is evicted
 )
 
-// SecretKey is the Key of the events about the secret, which are those of join tokens.
+// SecretKey is the Key of events about the shared secret. These events use the same kinds as join token events.
 const SecretKey = "secret"
 
-// Secret is the record of the secret that all its nodes share, and with which new ones join.
-// Feature level 3 has it. The fingerprint proves nothing, so a copy of the state admits no node.
+// Secret is the record of the secret that all nodes share and that new nodes use to join. It requires feature level
+// 3. Only a fingerprint is stored, so a copy of the state is not enough to join.
 type Secret struct {
-	Fingerprint string // empty if it was revoked
+	Fingerprint string // empty if the secret was revoked
 	By          id.Identity
 	Wall        id.Wall
-	Inherited   bool     // it is that of the epoch before, and gives way to the first one that a node registers
-	Barred      []string // names of nodes that operators have removed, oldest first; the secret does not admit them
+	Inherited   bool     // carried over from the previous epoch; the first secret that a node registers replaces it
+	Barred      []string // names of nodes removed by operators, oldest first; they cannot join with the secret
 }
 
 // Key returns SecretKey, because there is one row at most.
@@ -43,7 +43,7 @@ func (s *Secret) Code(x *wire.Coder) {
 // Secret returns the secret. ok is false if this cluster has never had one. The caller must not change Barred.
 func (t *Table) Secret() (s Secret, ok bool) { return t.secret.Get(SecretKey) }
 
-// SetSecret stores another fingerprint, and emits an event.
+// SetSecret replaces the secret's fingerprint and emits an event. An empty fingerprint revokes the secret.
 func (t *Table) SetSecret(tn *turn.Turn, fingerprint string, by id.Identity) id.Event {
 	s, _ := t.Secret()
 	s.Fingerprint = fingerprint
@@ -58,8 +58,8 @@ func (t *Table) SetSecret(tn *turn.Turn, fingerprint string, by id.Identity) id.
 	return tn.Emit(turn.Event{Kind: kind, Key: SecretKey, Identity: by})
 }
 
-// SetBarred adds a name to Secret.Barred or takes it out, and reports whether that was a change. It does
-// nothing in a cluster that has never had a secret.
+// SetBarred adds a node name to Secret.Barred or removes it, and reports whether the list changed. It does nothing in
+// a cluster that has never had a secret.
 func (t *Table) SetBarred(tn *turn.Turn, name string, barred bool) bool {
 	s, ok := t.Secret()
 	if !ok || slices.Contains(s.Barred, name) == barred {
@@ -78,8 +78,8 @@ func (t *Table) putSecret(tn *turn.Turn, s Secret) {
 	s.Code(tn.Journal.Put(table.Secrets))
 }
 
-// inheritSecret prepares the secret for a new epoch. What operators have forbidden stays forbidden, because
-// a theft is a reason for a new epoch.
+// inheritSecret carries the secret over into a new epoch. A revoked secret stays revoked and banned nodes stay
+// banned, because the new epoch may be a response to stolen credentials.
 func (t *Table) inheritSecret(tn *turn.Turn) {
 	if s, _ := t.Secret(); s.Fingerprint != "" {
 		s.Inherited = true

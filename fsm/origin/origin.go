@@ -1,6 +1,6 @@
-// Package origin keeps from which addresses people log in, for the operators who have to keep
-// somebody out. It keeps the address of each session, and the last one of a person who has left. The
-// table is bounded in bytes, and forgets those first who logged in longest ago.
+// Package origin records the addresses from which users log in, so that operators can ban them. It stores the address
+// of each session, and the last address of a user who has left. The table is limited in bytes, and evicts the users
+// with the oldest logins first.
 package origin
 
 import (
@@ -17,12 +17,12 @@ import (
 // MaxAddress is the longest address, in bytes.
 const MaxAddress = 45
 
-// MaxAll is about how much memory the table takes at most. It is enough for 25,000 people.
+// MaxAll is the approximate memory limit of the table, in bytes. It is enough for 25,000 users.
 const MaxAll = 5 << 20
 
 const (
 	maxIdentity = 96
-	maxLogins   = 1 << 10 // the most sessions that the settings allow, and some
+	maxLogins   = 1 << 10 // somewhat more than the most sessions per user that the settings allow
 )
 
 // Login is a session and the address that it came from.
@@ -34,7 +34,7 @@ type Login struct {
 // Person is an identity with its logins, oldest first. The list is replaced, never modified.
 type Person struct {
 	Who    id.Identity
-	Noted  id.Index // the entry of the last login
+	Noted  id.Index // log index of the last login
 	Logins []Login
 }
 
@@ -43,8 +43,8 @@ func (p Person) Key() id.Identity { return p.Who }
 
 func (p Person) cost() int { return 150 + 50*len(p.Logins) }
 
-// Address returns from where a session came, or else the identity was last seen. It is empty if
-// that is not known.
+// Address returns the address of the given session, or the user's most recent address if the session is not recorded.
+// It returns "" if no address is known.
 func (p Person) Address(session id.Session) string {
 	for _, l := range p.Logins {
 		if l.Session == session {
@@ -57,7 +57,7 @@ func (p Person) Address(session id.Session) string {
 	return p.Logins[len(p.Logins)-1].Address
 }
 
-// Addresses returns the different addresses of an identity, in byte order.
+// Addresses returns the user's distinct addresses, in byte order.
 func (p Person) Addresses() []string {
 	var all []string
 	for _, l := range p.Logins {
@@ -77,83 +77,83 @@ func (p *Person) Code(x *wire.Coder) {
 	})
 }
 
-// Table holds the people whose address is known.
+// Table holds the login addresses of users.
 type Table struct {
-	people personMap
-	oldest ageQueue // worked out from the rows
+	users  userMap
+	oldest ageQueue // derived from the rows
 }
 
 type (
-	personMap table.Map[id.Identity, Person]
-	ageQueue  table.Ordered[id.Identity, id.Index]
+	userMap  table.Map[id.Identity, Person]
+	ageQueue table.Ordered[id.Identity, id.Index]
 )
 
 // New returns an empty table.
 func New() *Table {
 	return &Table{
-		people: table.NewTextMap[id.Identity, Person](Person.cost),
+		users:  table.NewTextMap[id.Identity, Person](Person.cost),
 		oldest: new(table.NewQueue(cmp.Compare[id.Index], cmp.Compare[id.Identity])),
 	}
 }
 
-// Of returns what is known of an identity.
+// Of returns the recorded logins of an identity.
 func (t *Table) Of(who id.Identity) Person {
-	p, _ := t.people.Get(who)
+	p, _ := t.users.Get(who)
 	return p
 }
 
-// In returns the people of one of lease.Groups, in no particular order.
+// In returns the users in one shard (see lease.Groups), in no particular order.
 func (t *Table) In(group int) (all []Person) {
-	for p := range t.people.Shard(group) {
+	for p := range t.users.Shard(group) {
 		all = append(all, p)
 	}
 	return all
 }
 
-// Note records a login. Of the earlier ones it keeps those whose session is open.
-func (t *Table) Note(tn *turn.Turn, who id.Identity, l Login, open func(id.Session) bool) {
+// Note records a login. It retains the identity's earlier logins only if their sessions are still open.
+func (t *Table) Note(tn *turn.Turn, who id.Identity, l Login, isOpen func(id.Session) bool) {
 	p := Person{Who: who, Noted: tn.Index}
 	for _, old := range t.Of(who).Logins {
-		if old.Session != l.Session && open(old.Session) && len(p.Logins) < maxLogins-1 {
+		if old.Session != l.Session && isOpen(old.Session) && len(p.Logins) < maxLogins-1 {
 			p.Logins = append(p.Logins, old)
 		}
 	}
 	p.Logins = append(p.Logins, l)
-	t.people.Put(p)
-	t.index(p)
+	t.users.Put(p)
+	t.updateAgeIndex(p)
 	p.Code(tn.Journal.Put(table.Origins))
-	for t.people.Bytes() > MaxAll {
+	for t.users.Bytes() > MaxAll {
 		old, _, _ := t.oldest.First()
 		t.Forget(tn, old)
 	}
 }
 
-func (t *Table) index(p Person) { t.oldest.Set(p.Who, p.Noted) }
+func (t *Table) updateAgeIndex(p Person) { t.oldest.Set(p.Who, p.Noted) }
 
 // Forget removes an identity.
 func (t *Table) Forget(tn *turn.Turn, who id.Identity) {
-	if t.people.Has(who) {
-		t.people.Delete(who)
+	if t.users.Has(who) {
+		t.users.Delete(who)
 		t.oldest.Delete(who)
 		tn.Journal.Delete(table.Origins, string(who))
 	}
 }
 
-// Parts returns the section of the table.
+// Parts returns the table's snapshot section.
 func (t *Table) Parts() []table.Part {
-	return []table.Part{table.RowsPart(table.Origins, t.people, t.index)}
+	return []table.Part{table.RowsPart(table.Origins, t.users, t.updateAgeIndex)}
 }
 
-// Check returns an error for the first invariant that is broken, or nil. known reports whether an
-// identity is remembered.
+// Check returns an error for the first violated invariant, or nil. The known function must report whether an identity
+// is a known user.
 func (t *Table) Check(known func(id.Identity) bool) error {
-	for _, p := range t.people.Sorted() {
+	for _, p := range t.users.Sorted() {
 		if len(p.Logins) == 0 || !known(p.Who) {
 			return fmt.Errorf("origin: %s has %d logins, and is remembered: %v", p.Who, len(p.Logins), known(p.Who))
 		}
 	}
-	if t.people.Bytes() > MaxAll || t.oldest.Len() != t.people.Len() {
-		return fmt.Errorf("origin: %d people take %d bytes, and %d are in order", t.people.Len(), t.people.Bytes(), t.oldest.Len())
+	if t.users.Bytes() > MaxAll || t.oldest.Len() != t.users.Len() {
+		return fmt.Errorf("origin: %d people take %d bytes, and %d are in order", t.users.Len(), t.users.Bytes(), t.oldest.Len())
 	}
 	return nil
 }

@@ -1,5 +1,5 @@
-// Package ownerlog is the log of changes of ownership: who had a name, from when, why and
-// under which token. It is bounded for each name and in all. Nothing is decided by it.
+// Package ownerlog records the ownership history of nicknames: who owned a nickname, since when, why, and with which
+// fencing token. The log is bounded per nickname and in total. No decision depends on it.
 package ownerlog
 
 import (
@@ -12,7 +12,7 @@ import (
 
 const maxName = 128
 
-// Entry is one change. Fields that do not belong to its kind are zero.
+// Entry is one change in the ownership of a nickname. Fields that do not apply to its Kind are zero.
 type Entry struct {
 	ID       id.Event
 	Kind     turn.Kind
@@ -24,13 +24,13 @@ type Entry struct {
 	Session  id.Session
 	Node     string // the name of the session's node
 	By       id.Identity
-	Nick     string // the name, as its owner wrote it
+	Nick     string // the nickname as its owner spelled it
 }
 
 // Event implements boundedlog.Entry.
 func (en Entry) Event() id.Event { return en.ID }
 
-// Cost implements boundedlog.Entry; entries are bounded by their number.
+// Cost implements boundedlog.Entry. It is constant because the log is limited by entry count.
 func (en Entry) Cost() int { return 1 }
 
 func (en *Entry) code(x *wire.Coder) {
@@ -47,7 +47,7 @@ func (en *Entry) code(x *wire.Coder) {
 	wire.String(x, &en.Nick, maxName)
 }
 
-// Table holds the log of every name.
+// Table holds the ownership log of every nickname.
 type Table struct{ boundedlog.Log[Entry] }
 
 // New returns an empty table.
@@ -55,18 +55,18 @@ func New() *Table {
 	return &Table{boundedlog.New(table.OwnerLog, func(x *wire.Coder, en *Entry) { en.code(x) })}
 }
 
-// Add adds a change of a name and drops the oldest ones over the limits.
+// Add appends an entry to a nickname's log and evicts the oldest entries that exceed the limits.
 func (t *Table) Add(tn *turn.Turn, key string, en Entry, lim boundedlog.Limits) {
 	t.Append(tn, key, en, lim)
 }
 
-// Of returns the log of a name, oldest first. Callers must not modify the slice.
+// Of returns the ownership log of a nickname, oldest first. Callers must not modify the slice.
 func (t *Table) Of(key string) []Entry { return t.After(key, id.Event{}) }
 
-// Forget removes the changes of all names that an identity has had.
+// Forget removes the identity's entries from the logs of all nicknames.
 func (t *Table) Forget(tn *turn.Turn, who id.Identity) {
-	theirs := func(en *Entry) bool { return en.Identity == who }
-	for _, key := range t.KeysWith(theirs) {
-		t.Remove(tn, key, theirs)
+	isOwner := func(en *Entry) bool { return en.Identity == who }
+	for _, key := range t.KeysWith(isOwner) {
+		t.Remove(tn, key, isOwner)
 	}
 }

@@ -1,6 +1,6 @@
-// Package people holds the known identities: their last name, the ids of their last
-// messages, so that a repeat is not sent twice, and notices for their next login. It does
-// not know who is online.
+// Package people holds a record for each known user. The record has the user's most recent nickname, the notices for
+// their next login, and the idempotency keys of their latest messages, so that a retry is not posted twice. The
+// package does not track who is online.
 package people
 
 import (
@@ -15,25 +15,25 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Lines is the number of message ids that are remembered per identity. FewLines is enough
-// for most repeats.
+// Lines is the maximum number of idempotency keys stored per identity. FewLines is a lower limit that is enough for
+// most retries.
 const (
 	Lines    = 64
 	FewLines = 4
 )
 
-// MaxLine is the longest message id, in bytes.
+// MaxLine is the maximum length of an idempotency key, in bytes.
 const MaxLine = 32
 
 const maxName = 128
 
-// Line is a message that was sent under an id of its sender.
+// Line maps a sender's idempotency key to the event of the posted message.
 type Line struct {
 	ID string
 	At id.Event
 }
 
-// News is the number of notices that are kept for an offline identity.
+// News is the maximum number of notices stored for an offline user.
 const News = 8
 
 const (
@@ -41,22 +41,22 @@ const (
 	maxReason = 480
 )
 
-// PutOut is the notice that an offline identity was removed from a room.
+// PutOut is a notice that a user was removed from a room while offline.
 type PutOut struct {
 	Place  string
-	Barred bool // they were banned
+	Barred bool // the user was banned
 	By     id.Identity
 	ByNick string
 	Reason string
 	Wall   id.Wall
 
-	Deleted bool // an operator has deleted the room; from feature level 3 on
+	Deleted bool // an operator deleted the room; requires feature level 3
 }
 
-// Person is a known identity.
+// Person is the record of a known user.
 type Person struct {
 	ID    id.Identity
-	Nick  string // its last name, as it writes it
+	Nick  string // the most recent nickname, in display form
 	Seen  id.Time
 	Wall  id.Wall  // Seen, for display
 	Lines []Line   // newest last; replaced, never modified
@@ -97,41 +97,41 @@ func (p *Person) Code(x *wire.Coder) {
 	})
 }
 
-// Table holds all known people.
+// Table holds all known users.
 type Table struct {
-	rows personMap
-	// worked out from the rows: the people without a name, and when each was last seen
-	gone    goneQueue
-	hasName func(id.Identity) bool
+	rows userMap
+	// evictable orders the users who own no nickname by when they were last seen. It is derived from the rows.
+	evictable evictionQueue
+	hasName   func(id.Identity) bool
 }
 
 type (
-	personMap table.Map[id.Identity, Person]
-	goneQueue table.Ordered[id.Identity, id.Time]
+	userMap       table.Map[id.Identity, Person]
+	evictionQueue table.Ordered[id.Identity, id.Time]
 )
 
-// New returns an empty table. hasName reports whether an identity has a name.
+// New returns an empty table. hasName must report whether an identity owns a nickname.
 func New(hasName func(id.Identity) bool) *Table {
 	return &Table{
-		rows:    table.NewTextMap[id.Identity, Person](Person.cost),
-		gone:    new(table.NewQueue(cmp.Compare[id.Time], cmp.Compare[id.Identity])),
-		hasName: hasName,
+		rows:      table.NewTextMap[id.Identity, Person](Person.cost),
+		evictable: new(table.NewQueue(cmp.Compare[id.Time], cmp.Compare[id.Identity])),
+		hasName:   hasName,
 	}
 }
 
-// Get returns a person.
+// Get returns a user's record.
 func (t *Table) Get(who id.Identity) (Person, bool) { return t.rows.Get(who) }
 
-// Bytes returns about how much memory the table takes.
+// Bytes returns the approximate memory use of the table.
 func (t *Table) Bytes() int { return t.rows.Bytes() }
 
-// Len returns the number of known people.
+// Len returns the number of known users.
 func (t *Table) Len() int { return t.rows.Len() }
 
-// In returns the people of one of lease.Groups, in no particular order.
+// In returns the users in one shard (see lease.Groups), in no particular order.
 func (t *Table) In(group int) iter.Seq[Person] { return t.rows.Shard(group) }
 
-// See records that an identity is online, with its name.
+// See records that an identity is online under the given nickname.
 func (t *Table) See(tn *turn.Turn, who id.Identity, nick string) {
 	p, _ := t.rows.Get(who)
 	p.ID = who
@@ -141,8 +141,8 @@ func (t *Table) See(tn *turn.Turn, who id.Identity, nick string) {
 	t.put(tn, p)
 }
 
-// Use records that a command of an identity runs. Its user is not online because of that, so what
-// is known of their last visit stays.
+// Use records that an identity is running an exec command. This does not count as being online, so a known user's
+// nickname and displayed last-seen time do not change.
 func (t *Table) Use(tn *turn.Turn, who id.Identity, nick string) {
 	p, known := t.rows.Get(who)
 	if !known {
@@ -172,17 +172,17 @@ func (t *Table) AddNotice(tn *turn.Turn, who id.Identity, n PutOut) {
 	if !ok {
 		return
 	}
-	p.News = newest(p.News, n, News)
+	p.News = appendBounded(p.News, n, News)
 	t.put(tn, p)
 }
 
-// Unsign removes the names and reasons of some identities from the notices of all others.
+// Unsign clears the issuer and the reason from all notices that the given identities caused.
 func (t *Table) Unsign(tn *turn.Turn, all []id.Identity) {
-	signed := func(n PutOut) bool { return slices.Contains(all, n.By) }
-	for _, p := range t.rows.Where(func(p Person) bool { return slices.ContainsFunc(p.News, signed) }) {
+	issuedByAny := func(n PutOut) bool { return slices.Contains(all, n.By) }
+	for _, p := range t.rows.Where(func(p Person) bool { return slices.ContainsFunc(p.News, issuedByAny) }) {
 		p.News = slices.Clone(p.News)
 		for i := range p.News {
-			if n := &p.News[i]; signed(*n) {
+			if n := &p.News[i]; issuedByAny(*n) {
 				n.By = ""
 				n.ByNick = ""
 				n.Reason = ""
@@ -192,51 +192,52 @@ func (t *Table) Unsign(tn *turn.Turn, all []id.Identity) {
 	}
 }
 
-// newest returns a list with v, and without its oldest items if there are more than most.
-func newest[T any](list []T, v T, most int) []T {
-	keep := list[max(0, len(list)+1-most):]
+// appendBounded returns a copy of list with v appended. It drops the oldest items so that at most limit remain.
+func appendBounded[T any](list []T, v T, limit int) []T {
+	keep := list[max(0, len(list)+1-limit):]
 	return append(append(make([]T, 0, len(keep)+1), keep...), v)
 }
 
-// Said returns the event of a message by its id, if it is remembered.
-func (t *Table) Said(who id.Identity, line string) (id.Event, bool) {
+// Said returns the event of the message that an identity posted with the given idempotency key, if the key is still
+// stored.
+func (t *Table) Said(who id.Identity, key string) (id.Event, bool) {
 	p, _ := t.rows.Get(who)
 	for _, l := range p.Lines {
-		if l.ID == line {
+		if l.ID == key {
 			return l.At, true
 		}
 	}
 	return id.Event{}, false
 }
 
-// Say remembers a message id, and forgets the oldest if there are more than most.
-func (t *Table) Say(tn *turn.Turn, who id.Identity, l Line, most int) {
+// Say records the idempotency key of a posted message. It evicts the identity's oldest keys so that at most limit
+// remain.
+func (t *Table) Say(tn *turn.Turn, who id.Identity, l Line, limit int) {
 	p, _ := t.rows.Get(who)
 	p.ID = who
-	p.Lines = newest(p.Lines, l, most)
+	p.Lines = appendBounded(p.Lines, l, limit)
 	t.put(tn, p)
 }
 
-// LongestGone returns the person without a name who was seen longest ago, or false if all
-// have names.
+// LongestGone returns the least recently seen user who owns no nickname, or false if every user owns one.
 func (t *Table) LongestGone() (id.Identity, bool) {
-	who, _, ok := t.gone.First()
+	who, _, ok := t.evictable.First()
 	return who, ok
 }
 
-// NamesChanged must be called after an identity got a name or lost one.
+// NamesChanged must be called after an identity gains or loses a nickname.
 func (t *Table) NamesChanged(who id.Identity) {
 	if p, ok := t.rows.Get(who); ok {
-		t.index(p)
+		t.updateEvictionQueue(p)
 	}
 }
 
-// index keeps the queue of people without a name.
-func (t *Table) index(p Person) {
+// updateEvictionQueue adds p to the eviction queue if the user owns no nickname, and removes p otherwise.
+func (t *Table) updateEvictionQueue(p Person) {
 	if t.hasName(p.ID) {
-		t.gone.Delete(p.ID)
+		t.evictable.Delete(p.ID)
 	} else {
-		t.gone.Set(p.ID, p.Seen)
+		t.evictable.Set(p.ID, p.Seen)
 	}
 }
 
@@ -251,22 +252,22 @@ func (t *Table) Guests() []id.Identity {
 	return all
 }
 
-// Forget removes a person.
+// Forget removes a user's record.
 func (t *Table) Forget(tn *turn.Turn, who id.Identity) {
 	t.rows.Delete(who)
-	t.gone.Delete(who)
+	t.evictable.Delete(who)
 	tn.Journal.Delete(table.People, string(who))
 }
 
 func (t *Table) put(tn *turn.Turn, p Person) {
 	t.rows.Put(p)
-	t.index(p)
+	t.updateEvictionQueue(p)
 	p.Code(tn.Journal.Put(table.People))
 }
 
-// Parts returns the section of the table. Names must be read before it.
+// Parts returns the table's snapshot section. The nicknames must be restored before this section.
 func (t *Table) Parts() []table.Part {
-	return []table.Part{table.RowsPart(table.People, t.rows, t.index)}
+	return []table.Part{table.RowsPart(table.People, t.rows, t.updateEvictionQueue)}
 }
 
 // Check returns an error for the first invariant that is broken, or nil.
@@ -275,8 +276,8 @@ func (t *Table) Check() error {
 		if len(p.Lines) > Lines || len(p.News) > News {
 			return fmt.Errorf("people: of %s %d lines are remembered, and %d things that befell them", p.ID, len(p.Lines), len(p.News))
 		}
-		if t.gone.Has(p.ID) == t.hasName(p.ID) {
-			return fmt.Errorf("people: %s has a name: %v, and is listed as gone: %v", p.ID, t.hasName(p.ID), t.gone.Has(p.ID))
+		if t.evictable.Has(p.ID) == t.hasName(p.ID) {
+			return fmt.Errorf("people: %s has a name: %v, and is listed as gone: %v", p.ID, t.hasName(p.ID), t.evictable.Has(p.ID))
 		}
 	}
 	return nil

@@ -14,24 +14,24 @@ import (
 	"moniker/fsm/turn"
 )
 
-func at(now id.Time) *turn.Turn {
+func newTurnAt(now id.Time) *turn.Turn {
 	tn := &turn.Turn{}
 	tn.Begin(1, now, id.Wall(now))
 	return tn
 }
 
-func TestLastMessageIdsAreRemembered(t *testing.T) {
-	tab := New(nameless)
+func TestRecentIdempotencyKeysAreRetained(t *testing.T) {
+	tab := New(neverHasNick)
 	line := func(n int) Line { return Line{fmt.Sprint(n), id.Event{Index: id.Index(n + 1)}} }
 	for n := range 3 * Lines {
-		tab.Say(at(0), "p", line(n), Lines)
+		tab.Say(newTurnAt(0), "p", line(n), Lines)
 		for m := range n + 1 {
-			got, said := tab.Said("p", fmt.Sprint(m))
-			if want := m > n-Lines; said != want || said && got != line(m).At {
-				t.Fatalf("after %d, line %d is %v, %v", n, m, got, said)
+			got, found := tab.Said("p", fmt.Sprint(m))
+			if want := m > n-Lines; found != want || found && got != line(m).At {
+				t.Fatalf("after %d, line %d is %v, %v", n, m, got, found)
 			}
 		}
-		if _, said := tab.Said("q", fmt.Sprint(n)); said {
+		if _, found := tab.Said("q", fmt.Sprint(n)); found {
 			t.Fatal("another said it")
 		}
 	}
@@ -41,30 +41,31 @@ func TestLastMessageIdsAreRemembered(t *testing.T) {
 }
 
 // A clone does not change when more messages are sent.
-func TestMessageIdsAreReplacedNotModified(t *testing.T) {
-	tab := New(nameless)
+func TestNewIdempotencyKeyDoesNotModifyClone(t *testing.T) {
+	tab := New(neverHasNick)
 	for n := range 3 * Lines {
-		tab.Say(at(0), "p", Line{ID: fmt.Sprint(n)}, Lines)
+		tab.Say(newTurnAt(0), "p", Line{ID: fmt.Sprint(n)}, Lines)
 		clone := tabletest.Clone(tab.Parts())
 		before := clone()
-		tab.Say(at(0), "p", Line{ID: "later"}, Lines)
+		tab.Say(newTurnAt(0), "p", Line{ID: "later"}, Lines)
 		if !bytes.Equal(before, clone()) {
 			t.Fatalf("after %d the clone changed", n)
 		}
 	}
 }
 
-func nameless(id.Identity) bool { return false }
+func neverHasNick(id.Identity) bool { return false }
 
-// The queue of people who can be forgotten agrees with sorting all people, through restores.
-func TestLongestGoneAreFoundFirst(t *testing.T) {
+// The head of the eviction queue must match the result of sorting all users without a nickname, also across snapshot
+// restores.
+func TestEvictionQueueYieldsLeastRecentlySeenUser(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		named := map[id.Identity]bool{}
 		hasName := func(who id.Identity) bool { return named[who] }
 		tab := New(hasName)
 		for range 60 {
 			who := id.Identity(fmt.Sprint("p", rapid.IntRange(0, 8).Draw(rt, "who")))
-			now := at(id.Time(rapid.IntRange(0, 5).Draw(rt, "now")))
+			now := newTurnAt(id.Time(rapid.IntRange(0, 5).Draw(rt, "now")))
 			switch rapid.IntRange(0, 4).Draw(rt, "op") {
 			case 0:
 				tab.Forget(now, who)
@@ -74,9 +75,9 @@ func TestLongestGoneAreFoundFirst(t *testing.T) {
 				named[who] = !named[who]
 				tab.NamesChanged(who)
 			case 3:
-				back := New(hasName)
-				tabletest.Copy(rt, tab.Parts(), back.Parts())
-				tab = back
+				restored := New(hasName)
+				tabletest.Copy(rt, tab.Parts(), restored.Parts())
+				tab = restored
 			default:
 				tab.See(now, who, "nick")
 			}

@@ -1,5 +1,5 @@
-// Package presence holds who is marked as away, and which sessions are idle. Rows exist
-// only while somebody is away or idle, so that active users write nothing to the log.
+// Package presence records which users are marked as away and which sessions are idle. Rows exist only while a user
+// is away or idle, so that active users write nothing to the log.
 package presence
 
 import (
@@ -11,19 +11,19 @@ import (
 	"moniker/fsm/wire"
 )
 
-// MaxText is the longest reason, in characters.
+// MaxText is the maximum length of an away message, in characters.
 const MaxText = 120
 
-// MaxBytes is the longest reason, in bytes.
+// MaxBytes is the maximum length of an away message, in bytes.
 const MaxBytes = 4 * MaxText
 
 const maxIdentity = 96
 
-// Since says from when somebody is away or idle.
+// Since records when a user became away or a session became idle.
 type Since struct {
 	At    id.Time
 	Wall  id.Wall  // At, for display
-	Index id.Index // of the log entry that set it
+	Index id.Index // the log entry that recorded the change
 }
 
 func (s *Since) code(x *wire.Coder) {
@@ -32,17 +32,17 @@ func (s *Since) code(x *wire.Coder) {
 	wire.Uint(x, &s.Index)
 }
 
-// since returns the time ago before now.
-func since(tn *turn.Turn, ago id.Duration) Since {
+// backdatedSince returns a Since for the current time minus the given duration.
+func backdatedSince(tn *turn.Turn, ago id.Duration) Since {
 	ago = min(max(ago, 0), id.Duration(tn.Now))
 	return Since{tn.Now.Add(-ago), tn.Wall - id.Wall(ago), tn.Index}
 }
 
-// Mark says that an identity is marked as away.
+// Mark records that an identity is away.
 type Mark struct {
 	ID id.Identity
 	Since
-	Text string // the reason; may be empty
+	Text string // the away message; may be empty
 }
 
 // Key returns the identity.
@@ -57,7 +57,7 @@ func (m *Mark) Code(x *wire.Coder) {
 	wire.String(x, &m.Text, MaxBytes)
 }
 
-// Idle says that nothing is typed at a session.
+// Idle records that a session has had no recent input.
 type Idle struct {
 	Session id.Session
 	Since
@@ -96,7 +96,7 @@ func New() *Table {
 // Mark returns the away mark of an identity.
 func (t *Table) Mark(who id.Identity) (Mark, bool) { return t.marks.Get(who) }
 
-// Idle returns since when a session is idle, or false if it is not.
+// Idle returns a session's idle record, or false if the session is not idle.
 func (t *Table) Idle(s id.Session) (Idle, bool) { return t.idles.Get(s) }
 
 // Marks returns all away marks, in byte order.
@@ -105,7 +105,7 @@ func (t *Table) Marks() []Mark { return t.marks.Sorted() }
 // Idles returns all idle sessions, in order.
 func (t *Table) Idles() []Idle { return t.idles.Sorted() }
 
-// Bytes returns about how much memory the table takes.
+// Bytes returns the approximate memory use of the table.
 func (t *Table) Bytes() int { return t.marks.Bytes() + t.idles.Bytes() }
 
 // Counts returns the numbers of away marks and idle sessions.
@@ -113,7 +113,7 @@ func (t *Table) Counts() (marks, idles int) { return t.marks.Len(), t.idles.Len(
 
 // SetAway marks an identity as away from now on.
 func (t *Table) SetAway(tn *turn.Turn, who id.Identity, text string) {
-	m := Mark{who, since(tn, 0), text}
+	m := Mark{who, backdatedSince(tn, 0), text}
 	t.marks.Put(m)
 	m.Code(tn.Journal.Put(table.Aways))
 }
@@ -128,18 +128,19 @@ func (t *Table) ClearAway(tn *turn.Turn, who id.Identity) bool {
 	return true
 }
 
-// SetIdle marks a session as idle since ago, and reports whether it was not.
+// SetIdle records that a session has been idle for the given duration. It returns false and changes nothing if the
+// session is already marked as idle.
 func (t *Table) SetIdle(tn *turn.Turn, s id.Session, ago id.Duration) bool {
 	if t.idles.Has(s) {
 		return false
 	}
-	i := Idle{s, since(tn, ago)}
+	i := Idle{s, backdatedSince(tn, ago)}
 	t.idles.Put(i)
 	i.Code(tn.Journal.Put(table.Idles))
 	return true
 }
 
-// ClearIdle ends a session's idle mark and reports whether there was one.
+// ClearIdle removes a session's idle mark and reports whether there was one.
 func (t *Table) ClearIdle(tn *turn.Turn, s id.Session) bool {
 	if !t.idles.Has(s) {
 		return false
@@ -149,13 +150,13 @@ func (t *Table) ClearIdle(tn *turn.Turn, s id.Session) bool {
 	return true
 }
 
-// Parts returns the sections of the table.
+// Parts returns the table's snapshot sections.
 func (t *Table) Parts() []table.Part {
 	return []table.Part{table.RowsPart(table.Aways, t.marks, nil), table.RowsPart(table.Idles, t.idles, nil)}
 }
 
-// Check returns an error for the first invariant that is broken, or nil. No mark may be
-// newer than now, or than the newest entry.
+// Check returns an error for the first violated invariant, or nil. No mark may be newer than the given cluster time
+// or the applied index.
 func (t *Table) Check(at id.Time, applied id.Index) error {
 	for _, m := range t.marks.Sorted() {
 		if m.At > at || m.At < 0 || m.Index > applied || len(m.Text) > MaxBytes {

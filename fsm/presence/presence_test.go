@@ -8,7 +8,7 @@ import (
 	"moniker/fsm/turn"
 )
 
-func at(index id.Index, now id.Time) *turn.Turn {
+func newTurnAt(index id.Index, now id.Time) *turn.Turn {
 	tn := &turn.Turn{}
 	tn.Begin(index, now, id.Wall(now)+1000)
 	return tn
@@ -16,29 +16,29 @@ func at(index id.Index, now id.Time) *turn.Turn {
 
 func TestAwayMarkIsSetAndCleared(t *testing.T) {
 	tab := New()
-	tab.SetAway(at(3, 50), "a", "lunch")
-	tab.SetAway(at(4, 70), "a", "a meeting")
+	tab.SetAway(newTurnAt(3, 50), "a", "lunch")
+	tab.SetAway(newTurnAt(4, 70), "a", "a meeting")
 	if m, ok := tab.Mark("a"); !ok || m != (Mark{"a", Since{70, 1070, 4}, "a meeting"}) {
 		t.Fatalf("%+v, %v", m, ok)
 	}
-	if !tab.ClearAway(at(5, 80), "a") || tab.ClearAway(at(5, 80), "a") || tab.ClearAway(at(5, 80), "b") {
+	if !tab.ClearAway(newTurnAt(5, 80), "a") || tab.ClearAway(newTurnAt(5, 80), "a") || tab.ClearAway(newTurnAt(5, 80), "b") {
 		t.Fatal("she comes back once, and who was not away does not")
 	}
 }
 
-func TestIdleCountsFromLastInput(t *testing.T) {
+func TestIdleTimeStartsAtLastInput(t *testing.T) {
 	tab, s := New(), id.Session{Incarnation: 7, Number: 1}
 	for _, c := range []struct {
 		ago  id.Duration
 		want id.Time
 	}{{10, 40}, {0, 50}, {-5, 50}, {1 << 60, 0}} {
-		if !tab.SetIdle(at(3, 50), s, c.ago) || tab.SetIdle(at(4, 60), s, 0) {
+		if !tab.SetIdle(newTurnAt(3, 50), s, c.ago) || tab.SetIdle(newTurnAt(4, 60), s, 0) {
 			t.Fatal("it rests once")
 		}
 		if i, ok := tab.Idle(s); !ok || i.At != c.want || i.Wall != id.Wall(c.want)+1000 || i.Index != 3 {
 			t.Fatalf("for %d: %+v, %v", c.ago, i, ok)
 		}
-		if !tab.ClearIdle(at(4, 60), s) || tab.ClearIdle(at(4, 60), s) {
+		if !tab.ClearIdle(newTurnAt(4, 60), s) || tab.ClearIdle(newTurnAt(4, 60), s) {
 			t.Fatal("it stirs once")
 		}
 	}
@@ -46,14 +46,14 @@ func TestIdleCountsFromLastInput(t *testing.T) {
 
 func TestPresenceSurvivesSnapshot(t *testing.T) {
 	tab := New()
-	tab.SetAway(at(3, 50), "a", "lunch")
-	tab.SetAway(at(4, 60), "b", "")
-	tab.SetIdle(at(5, 70), id.Session{Incarnation: 7, Number: 1}, 20)
+	tab.SetAway(newTurnAt(3, 50), "a", "lunch")
+	tab.SetAway(newTurnAt(4, 60), "b", "")
+	tab.SetIdle(newTurnAt(5, 70), id.Session{Incarnation: 7, Number: 1}, 20)
 	clone := tabletest.Clone(tab.Parts())
-	tab.ClearAway(at(6, 80), "a")
-	back := New()
-	tabletest.Read(t, clone(), back.Parts())
-	if marks, idles := back.Counts(); marks != 2 || idles != 1 {
+	tab.ClearAway(newTurnAt(6, 80), "a")
+	restored := New()
+	tabletest.Read(t, clone(), restored.Parts())
+	if marks, idles := restored.Counts(); marks != 2 || idles != 1 {
 		t.Fatalf("%d and %d", marks, idles)
 	}
 	for _, c := range []struct {
@@ -61,7 +61,7 @@ func TestPresenceSurvivesSnapshot(t *testing.T) {
 		index id.Index
 		sound bool
 	}{{70, 5, true}, {59, 5, false}, {70, 3, false}} {
-		if err := back.Check(c.now, c.index); (err == nil) != c.sound {
+		if err := restored.Check(c.now, c.index); (err == nil) != c.sound {
 			t.Errorf("at %d after %d: %v", c.now, c.index, err)
 		}
 	}

@@ -8,13 +8,13 @@ import (
 // Name is the name of a preference.
 type Name string
 
-// The values.
+// Preference names.
 const (
 	Bell     Name = "bell"
-	Keywords Name = "keywords" // further words that mention the user, separated by blanks
-	Desktop  Name = "desktop"  // notifications by the terminal
-	Preview  Name = "preview"  // they may have private text
-	Title    Name = "title"    // the window's title counts messages
+	Keywords Name = "keywords" // space-separated words that also count as mentions of the user
+	Desktop  Name = "desktop"  // desktop notifications sent through the terminal
+	Preview  Name = "preview"  // whether notifications may include private text
+	Title    Name = "title"    // whether the window title shows a message count
 	Joins    Name = "joins"
 	Clock    Name = "clock"
 	Zone     Name = "zone"
@@ -23,40 +23,40 @@ const (
 	Theme    Name = "theme"
 	Markdown Name = "markdown"
 	Emoji    Name = "emoji"
-	Private  Name = "private" // who may write in private
+	Private  Name = "private" // who may send the user direct messages
 	Pronouns Name = "pronouns"
 	Bio      Name = "bio"
 )
 
-// Words that several values share.
+// Values for preferences that have a fixed set of choices.
 const (
 	On       = "on"
 	Off      = "off"
-	Mentions = "mentions" // of bell
-	Seconds  = "seconds"  // of clock
+	Mentions = "mentions" // a value for Bell
+	Seconds  = "seconds"  // a value for Clock
 
-	OSC9   = "osc9" // of desktop
+	OSC9   = "osc9" // the OSC values are for Desktop
 	OSC99  = "osc99"
 	OSC777 = "osc777"
 
-	Everyone   = "everyone" // of private
+	Everyone   = "everyone" // Everyone, Registered and Known are values for Private
 	Registered = "registered"
 	Known      = "known"
 )
 
-// MaxValue bounds a value, in bytes.
+// MaxValue is the maximum length of a preference value, in bytes.
 const MaxValue = 1 << 10
 
-// Definition says what values a preference can have: one of Words, or else a text of at
-// most Most characters. A Token may only have the characters of a time zone or theme, and
-// the proposer checks that it exists.
+// Definition describes the values that a preference accepts. If Words is set, the value must be one of them.
+// Otherwise the value is text whose length in characters is limited by Most. If Token is set, the text may only
+// contain characters that occur in time zone and theme names, and the proposer checks that the zone or theme exists.
 type Definition struct {
 	Name    Name
 	Default string
 	Words   []string
 	Token   bool
 	Most    int64
-	Level   uint64 // the feature level from which on there is this preference; zero: the first one
+	Level   uint64 // the feature level that introduced the preference; zero means the first level
 }
 
 var definitions = []Definition{
@@ -78,7 +78,7 @@ var definitions = []Definition{
 	{Name: Bio, Most: 200},
 }
 
-// Definitions returns all preferences in the order of display.
+// Definitions returns the definitions of all preferences, in display order.
 func Definitions() (all []Definition) {
 	for _, d := range definitions {
 		all = append(all, d.clone())
@@ -115,14 +115,14 @@ func (d Definition) Allows(value string) bool {
 	case len(d.Words) > 0:
 		return slices.Contains(d.Words, value)
 	case d.Token:
-		return d.Fits(value) && token(value)
+		return d.Fits(value) && hasOnlyTokenChars(value)
 	}
 	return d.Fits(value)
 }
 
-// token reports whether s only has characters of time zones and themes: Europe/Berlin,
-// Etc/GMT+3.
-func token(s string) bool {
+// hasOnlyTokenChars reports whether s contains only characters that are allowed in time zone and theme names, such as
+// Europe/Berlin or Etc/GMT+3.
+func hasOnlyTokenChars(s string) bool {
 	for i := 0; i < len(s); i++ {
 		switch c := s[i]; {
 		case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', c >= '0' && c <= '9', c == '/', c == '_', c == '-', c == '+':

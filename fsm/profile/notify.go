@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	maxRoom  = 64
-	maxQuiet = 1 << 16 // rooms of one identity; the settings allow far fewer
+	maxRoomName   = 64
+	maxQuietRooms = 1 << 16 // per identity; the settings allow far fewer
 )
 
-// Notify is the level of a room for one user: which messages ask for their attention. Numbers are
-// append-only.
+// Notify is a user's notification level for a room. It selects which messages alert the user. Existing values must
+// not be renumbered.
 type Notify byte
 
-// Levels of a room.
+// Notification levels.
 const (
 	NotifyAll Notify = iota
 	NotifyMentions
@@ -29,38 +29,38 @@ const (
 // String returns the word that users type for the level.
 func (n Notify) String() string { return [...]string{"all", "mentions", "nothing"}[n] }
 
-// Quiet is a room whose level is not NotifyAll.
+// Quiet records a room whose notification level is not NotifyAll.
 type Quiet struct {
 	Room  string
 	Level Notify
 }
 
-func (r *Row) codeQuiet(x *wire.Coder) {
-	wire.List(x, &r.Quiet, maxQuiet, func(x *wire.Coder, q *Quiet) {
-		wire.String(x, &q.Room, maxRoom)
+func (r *Row) codeQuietRooms(x *wire.Coder) {
+	wire.List(x, &r.Quiet, maxQuietRooms, func(x *wire.Coder, q *Quiet) {
+		wire.String(x, &q.Room, maxRoomName)
 		wire.Byte(x, &q.Level)
 	})
 }
 
-// Notify returns the level of a room. That of any other place is NotifyAll.
+// Notify returns the user's notification level for a room. It returns NotifyAll for any other kind of place.
 func (r Row) Notify(place string) Notify {
-	if i, found := r.findQuiet(place); found {
+	if i, found := r.findQuietRoom(place); found {
 		return r.Quiet[i].Level
 	}
 	return NotifyAll
 }
 
-func (r Row) findQuiet(room string) (int, bool) {
+func (r Row) findQuietRoom(room string) (int, bool) {
 	return slices.BinarySearchFunc(r.Quiet, room, func(q Quiet, room string) int { return cmp.Compare(q.Room, room) })
 }
 
-// SetNotify sets the level of a room for an identity, and reports whether anything changed.
+// SetNotify sets an identity's notification level for a room, and reports whether the level changed.
 func (t *Table) SetNotify(tn *turn.Turn, who id.Identity, room string, level Notify) bool {
 	r := t.Of(who)
 	if r.Notify(room) == level {
 		return false
 	}
-	i, found := r.findQuiet(room)
+	i, found := r.findQuietRoom(room)
 	r.Quiet = slices.Clone(r.Quiet)
 	if found {
 		r.Quiet = slices.Delete(r.Quiet, i, i+1)
@@ -69,6 +69,6 @@ func (t *Table) SetNotify(tn *turn.Turn, who id.Identity, room string, level Not
 		r.Quiet = slices.Insert(r.Quiet, i, Quiet{room, level})
 	}
 	t.put(tn, r)
-	r.codeQuiet(tn.Journal.Put(table.QuietRooms))
+	r.codeQuietRooms(tn.Journal.Put(table.QuietRooms))
 	return true
 }

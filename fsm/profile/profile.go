@@ -1,5 +1,5 @@
-// Package profile holds people's preferences, ignore lists and levels of rooms. Only identities that
-// differ from the defaults have a row. It does not know what a preference is used for.
+// Package profile holds users' preferences, ignore lists and per-room notification levels. Only profiles that differ
+// from the defaults have a row. The package does not interpret the preferences.
 package profile
 
 import (
@@ -16,10 +16,10 @@ import (
 
 const (
 	maxIdentity = 96
-	maxIgnores  = 1 << 16 // of one identity; the settings allow far fewer
+	maxIgnores  = 1 << 16 // per identity; the settings allow far fewer
 )
 
-// Value is a preference that was set.
+// Value is a preference that a user has set explicitly.
 type Value struct {
 	Name Name
 	Text string
@@ -28,9 +28,9 @@ type Value struct {
 // Row is the profile of an identity. Its lists are replaced, never modified.
 type Row struct {
 	ID      id.Identity
-	Values  []Value       // in byte order of names; none is empty
+	Values  []Value       // sorted by name; no value is empty
 	Ignores []id.Identity // in byte order
-	Quiet   []Quiet       // in byte order of rooms; from feature level 3 on
+	Quiet   []Quiet       // sorted by room; requires feature level 3
 }
 
 // Key returns the identity.
@@ -50,7 +50,7 @@ func (r Row) cost() int {
 	return n
 }
 
-func (r Row) empty() bool { return len(r.Values)+len(r.Ignores)+len(r.Quiet) == 0 }
+func (r Row) isEmpty() bool { return len(r.Values)+len(r.Ignores)+len(r.Quiet) == 0 }
 
 // Code implements wire.Coded.
 func (r *Row) Code(x *wire.Coder) {
@@ -62,9 +62,9 @@ func (r *Row) Code(x *wire.Coder) {
 	wire.List(x, &r.Ignores, maxIgnores, func(x *wire.Coder, who *id.Identity) { wire.String(x, who, maxIdentity) })
 }
 
-// Own returns a preference that was set.
+// Own returns the value that the user set for a preference, or false if the user has not set it.
 func (r Row) Own(name Name) (string, bool) {
-	i, found := r.find(name)
+	i, found := r.findValue(name)
 	if !found {
 		return "", false
 	}
@@ -80,21 +80,21 @@ func (r Row) Get(name Name) string {
 	return d.Default
 }
 
-// Ignoring reports whether the row's identity ignores who.
+// Ignoring reports whether the given identity is on this profile's ignore list.
 func (r Row) Ignoring(who id.Identity) bool {
 	_, found := slices.BinarySearch(r.Ignores, who)
 	return found
 }
 
-func (r Row) find(name Name) (int, bool) {
+func (r Row) findValue(name Name) (int, bool) {
 	return slices.BinarySearchFunc(r.Values, name, func(v Value, n Name) int { return cmp.Compare(v.Name, n) })
 }
 
 // Table holds all profiles.
 type Table struct {
 	rows profileMap
-	// worked out from the rows: who ignores a guest
-	against map[id.Identity]map[id.Identity]struct{}
+	// guestIgnoredBy maps each ignored guest to the users who ignore that guest. It is derived from the rows.
+	guestIgnoredBy map[id.Identity]map[id.Identity]struct{}
 }
 
 type profileMap table.Map[id.Identity, Row]
@@ -102,8 +102,8 @@ type profileMap table.Map[id.Identity, Row]
 // New returns an empty table.
 func New() *Table {
 	return &Table{
-		rows:    table.NewTextMap[id.Identity, Row](Row.cost),
-		against: map[id.Identity]map[id.Identity]struct{}{},
+		rows:           table.NewTextMap[id.Identity, Row](Row.cost),
+		guestIgnoredBy: map[id.Identity]map[id.Identity]struct{}{},
 	}
 }
 
@@ -119,7 +119,7 @@ func (t *Table) Of(who id.Identity) Row {
 // Rows returns all profiles that differ from the defaults, in byte order.
 func (t *Table) Rows() []Row { return t.rows.Sorted() }
 
-// Bytes returns about how much memory the table takes.
+// Bytes returns the approximate memory use of the table.
 func (t *Table) Bytes() int { return t.rows.Bytes() }
 
 // Len returns the number of profiles that differ from the defaults.
@@ -129,7 +129,7 @@ func (t *Table) Len() int { return t.rows.Len() }
 // reports whether anything changed.
 func (t *Table) Set(tn *turn.Turn, who id.Identity, v Value) bool {
 	r := t.Of(who)
-	i, found := r.find(v.Name)
+	i, found := r.findValue(v.Name)
 	switch {
 	case found && r.Values[i].Text == v.Text, !found && v.Text == "":
 		return false
@@ -158,7 +158,7 @@ func (t *Table) Ignore(tn *turn.Turn, who, other id.Identity, on bool) bool {
 	default:
 		r.Ignores = slices.Delete(slices.Clone(r.Ignores), i, i+1)
 	}
-	t.indexIgnore(who, other, on)
+	t.updateGuestIgnoreIndex(who, other, on)
 	t.put(tn, r)
 	return true
 }
@@ -166,12 +166,12 @@ func (t *Table) Ignore(tn *turn.Turn, who, other id.Identity, on bool) bool {
 // ForgetGuest removes a guest from all ignore lists, because its identity is never used
 // again.
 func (t *Table) ForgetGuest(tn *turn.Turn, guest id.Identity) {
-	for _, who := range slices.Sorted(maps.Keys(t.against[guest])) {
+	for _, who := range slices.Sorted(maps.Keys(t.guestIgnoredBy[guest])) {
 		t.Ignore(tn, who, guest, false)
 	}
 }
 
-// Unignore removes some identities from all ignore lists. It visits all profiles.
+// Unignore removes the given identities from all ignore lists. It scans all profiles.
 func (t *Table) Unignore(tn *turn.Turn, all []id.Identity) {
 	for _, r := range t.rows.Where(func(r Row) bool { return slices.ContainsFunc(all, r.Ignoring) }) {
 		for _, who := range all {
@@ -180,29 +180,29 @@ func (t *Table) Unignore(tn *turn.Turn, all []id.Identity) {
 	}
 }
 
-// indexIgnore keeps the index of who ignores a guest.
-func (t *Table) indexIgnore(who, other id.Identity, on bool) {
+// updateGuestIgnoreIndex updates guestIgnoredBy after a change to an ignore list.
+func (t *Table) updateGuestIgnoreIndex(who, other id.Identity, on bool) {
 	switch {
 	case !other.Guest():
 	case !on:
-		delete(t.against[other], who)
-		if len(t.against[other]) == 0 {
-			delete(t.against, other)
+		delete(t.guestIgnoredBy[other], who)
+		if len(t.guestIgnoredBy[other]) == 0 {
+			delete(t.guestIgnoredBy, other)
 		}
 	default:
-		if t.against[other] == nil {
-			t.against[other] = map[id.Identity]struct{}{}
+		if t.guestIgnoredBy[other] == nil {
+			t.guestIgnoredBy[other] = map[id.Identity]struct{}{}
 		}
-		t.against[other][who] = struct{}{}
+		t.guestIgnoredBy[other][who] = struct{}{}
 	}
 }
 
-// Forget removes the profile of an identity. Others keep ignoring it, because its key may
-// come back.
+// Forget removes the profile of an identity. The identity stays on other users' ignore lists, because its key may log
+// in again.
 func (t *Table) Forget(tn *turn.Turn, who id.Identity) {
 	if r, has := t.rows.Get(who); has {
 		for _, other := range r.Ignores {
-			t.indexIgnore(who, other, false)
+			t.updateGuestIgnoreIndex(who, other, false)
 		}
 		t.rows.Delete(who)
 		tn.Journal.Delete(table.Profiles, string(who))
@@ -211,7 +211,7 @@ func (t *Table) Forget(tn *turn.Turn, who id.Identity) {
 
 // put stores a row, or removes it if it is empty.
 func (t *Table) put(tn *turn.Turn, r Row) {
-	if r.empty() {
+	if r.isEmpty() {
 		t.Forget(tn, r.ID)
 		return
 	}
@@ -219,19 +219,19 @@ func (t *Table) put(tn *turn.Turn, r Row) {
 	r.Code(tn.Journal.Put(table.Profiles))
 }
 
-// Parts returns the sections of the table.
+// Parts returns the table's snapshot sections.
 func (t *Table) Parts() []table.Part {
 	return []table.Part{table.RowsPart(table.Profiles, t.rows, func(r Row) {
 		for _, other := range r.Ignores {
-			t.indexIgnore(r.ID, other, true)
+			t.updateGuestIgnoreIndex(r.ID, other, true)
 		}
-	}), table.ColumnPart(table.QuietRooms, t.rows, (*Row).codeQuiet, nil)}
+	}), table.ColumnPart(table.QuietRooms, t.rows, (*Row).codeQuietRooms, nil)}
 }
 
 // Check returns an error for the first invariant that is broken, or nil.
 func (t *Table) Check() error {
 	for _, r := range t.rows.Sorted() {
-		if r.empty() {
+		if r.isEmpty() {
 			return fmt.Errorf("profile: the row of %s says nothing", r.ID)
 		}
 		for i, v := range r.Values {

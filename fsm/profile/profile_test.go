@@ -13,7 +13,7 @@ import (
 	"moniker/fsm/turn"
 )
 
-func TestAllowedPreferences(t *testing.T) {
+func TestPreferenceValueValidation(t *testing.T) {
 	for name, c := range map[Name]struct{ yes, no []string }{
 		Bell:     {[]string{"on", "off", "mentions"}, []string{"ON", "loud", "on "}},
 		Joins:    {[]string{"on", "off"}, []string{"mentions"}},
@@ -52,13 +52,13 @@ func TestAllowedPreferences(t *testing.T) {
 	}
 }
 
-// The table agrees with a map, and so does a restored copy.
-func TestProfilesAreAMapOfMaps(t *testing.T) {
-	people := []id.Identity{"a", "b", "c", id.Guest("g")}
+// After random operations, both the table and a restored copy must match a model made of plain maps.
+func TestProfilesAgreeWithModel(t *testing.T) {
+	users := []id.Identity{"a", "b", "c", id.Guest("g")}
 	rapid.Check(t, func(rt *rapid.T) {
 		tab, tn := New(), &turn.Turn{}
 		values, ignores := map[string]string{}, map[string]bool{}
-		who := rapid.SampledFrom(people)
+		who := rapid.SampledFrom(users)
 		for range 40 {
 			p := who.Draw(rt, "who")
 			switch rapid.IntRange(0, 6).Draw(rt, "op") {
@@ -67,13 +67,13 @@ func TestProfilesAreAMapOfMaps(t *testing.T) {
 				for _, d := range Definitions() {
 					delete(values, fmt.Sprint(p, d.Name))
 				}
-				for _, o := range people {
+				for _, o := range users {
 					delete(ignores, fmt.Sprint(p, o))
 				}
 			case 6:
 				if p.Guest() {
 					tab.ForgetGuest(tn, p)
-					for _, o := range people {
+					for _, o := range users {
 						delete(ignores, fmt.Sprint(o, p))
 					}
 				}
@@ -98,13 +98,13 @@ func TestProfilesAreAMapOfMaps(t *testing.T) {
 				rt.Fatal(err)
 			}
 		}
-		back := New()
-		tabletest.Copy(rt, tab.Parts(), back.Parts())
-		if !reflect.DeepEqual(back.against, tab.against) {
-			rt.Fatalf("those who ignore guests are %v, rebuilt %v", tab.against, back.against)
+		restored := New()
+		tabletest.Copy(rt, tab.Parts(), restored.Parts())
+		if !reflect.DeepEqual(restored.guestIgnoredBy, tab.guestIgnoredBy) {
+			rt.Fatalf("those who ignore guests are %v, rebuilt %v", tab.guestIgnoredBy, restored.guestIgnoredBy)
 		}
-		for _, p := range people {
-			r := back.Of(p)
+		for _, p := range users {
+			r := restored.Of(p)
 			for _, name := range []Name{Bell, Joins, Clock} {
 				def, _ := Define(name)
 				want := values[fmt.Sprint(p, name)]
@@ -118,7 +118,7 @@ func TestProfilesAreAMapOfMaps(t *testing.T) {
 					rt.Fatalf("%s of %s is %q, want %q", name, p, got, want)
 				}
 			}
-			for _, o := range people {
+			for _, o := range users {
 				if got, want := r.Ignoring(o), ignores[fmt.Sprint(p, o)]; got != want {
 					rt.Fatalf("%s ignores %s: %v", p, o, got)
 				}
@@ -127,7 +127,7 @@ func TestProfilesAreAMapOfMaps(t *testing.T) {
 	})
 }
 
-// Rows that readers hold do not change, nor do clones.
+// Updates must not change clones, or rows that readers already hold.
 func TestRowsAreReplacedNotModified(t *testing.T) {
 	tab, tn := New(), &turn.Turn{}
 	for i := range 3 {

@@ -1,5 +1,5 @@
-// Package refused holds the names that operators refuse: to everybody, or to one user who was
-// renamed. It compares the bytes of names, and does not know who has which.
+// Package refused holds the nicknames that operators have blocked, either for all users or for one user who was
+// renamed. It compares nicknames byte by byte and does not know who owns them.
 package refused
 
 import (
@@ -13,10 +13,10 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Max is how many names can be refused.
+// Max is the maximum number of blocked nicknames.
 const Max = 1_000
 
-// Bounds of a row, in bytes. MaxCost is about how much memory it takes at most.
+// Size limits for a row, in bytes. MaxCost is the approximate maximum memory use of a row.
 const (
 	maxName     = 128
 	maxSkeleton = 512
@@ -24,23 +24,23 @@ const (
 	MaxCost     = 1200 + 3*maxName + 2*maxSkeleton + 2*maxIdentity
 )
 
-// ID says which name is refused, and to whom.
+// ID identifies a blocked nickname and the user for whom it is blocked.
 type ID struct {
 	Key string
-	Who id.Identity // empty: to everybody
+	Who id.Identity // empty if the nickname is blocked for all users
 }
 
-// Compare orders by name, then identity.
+// Compare orders IDs by nickname key, then by identity.
 func (i ID) Compare(o ID) int { return cmp.Or(cmp.Compare(i.Key, o.Key), cmp.Compare(i.Who, o.Who)) }
 
 func (i ID) shard() uint32 { return table.ShardString(i.Key) }
 
-// Name is a refused name. Names that look like it are refused as well.
+// Name is a blocked nickname. Lookalike nicknames are blocked too.
 type Name struct {
 	ID        ID
 	Display   string
 	Skeletons [2]string
-	By        id.Identity // empty if it came through a node's socket
+	By        id.Identity // the operator; empty if the command came through a node's socket
 	Wall      id.Wall
 }
 
@@ -58,38 +58,38 @@ func (n *Name) Code(x *wire.Coder) {
 	wire.Int(x, &n.Wall)
 }
 
-// Table holds the refused names.
+// Table holds the blocked nicknames.
 type Table struct {
 	rows nameMap
-	// worked out from the rows
-	alike map[string][]ID      // skeleton -> names, in order
-	named map[string][]ID      // key -> names, in order
-	of    map[id.Identity][]ID // identity -> names that only it is refused, in order
+	// Indexes derived from the rows.
+	bySkeleton map[string][]ID      // skeleton -> sorted IDs
+	byKey      map[string][]ID      // nickname key -> sorted IDs
+	byIdentity map[id.Identity][]ID // identity -> sorted IDs of the nicknames blocked only for that identity
 }
 
 type nameMap table.Map[ID, Name]
 
 // New returns an empty table.
 func New() *Table {
-	return &Table{rows: table.NewMap[ID, Name](ID.shard, ID.Compare, nil), alike: map[string][]ID{}, named: map[string][]ID{}, of: map[id.Identity][]ID{}}
+	return &Table{rows: table.NewMap[ID, Name](ID.shard, ID.Compare, nil), bySkeleton: map[string][]ID{}, byKey: map[string][]ID{}, byIdentity: map[id.Identity][]ID{}}
 }
 
-// Names returns the refused names in order.
+// Names returns all blocked nicknames, sorted by ID.
 func (t *Table) Names() []Name { return t.rows.Sorted() }
 
 // Len returns the number of rows.
 func (t *Table) Len() int { return t.rows.Len() }
 
-// Has reports whether there is a row.
+// Has reports whether a row with the given ID exists.
 func (t *Table) Has(i ID) bool { return t.rows.Has(i) }
 
-// Named reports whether a name is refused to anybody.
-func (t *Table) Named(key string) bool { return len(t.named[key]) > 0 }
+// Named reports whether a nickname is blocked for at least one user.
+func (t *Table) Named(key string) bool { return len(t.byKey[key]) > 0 }
 
-// Refuses reports whether an identity is refused a name with these skeletons.
+// Refuses reports whether a nickname with the given skeletons is blocked for an identity.
 func (t *Table) Refuses(skeletons [2]string, who id.Identity) bool {
 	for _, s := range skeletons {
-		for _, i := range t.alike[s] {
+		for _, i := range t.bySkeleton[s] {
 			if i.Who == "" || i.Who == who {
 				return true
 			}
@@ -100,20 +100,20 @@ func (t *Table) Refuses(skeletons [2]string, who id.Identity) bool {
 
 // Put adds a row, or replaces it.
 func (t *Table) Put(tn *turn.Turn, n Name) id.Event {
-	if was, ok := t.rows.Get(n.ID); ok {
-		t.unlist(was)
+	if old, ok := t.rows.Get(n.ID); ok {
+		t.removeFromIndexes(old)
 	}
 	n.Wall = tn.Wall
 	t.rows.Put(n)
-	t.list(n)
+	t.addToIndexes(n)
 	n.Code(tn.Journal.Put(table.RefusedNames))
 	return tn.Emit(turn.Event{Kind: turn.NameRefused, Key: n.ID.Key, Nick: n.Display, Identity: n.ID.Who, By: n.By})
 }
 
-// Drop removes the rows of a name, for everybody and for single users. It returns the event that
-// reports it, or false if there are none.
+// Drop unblocks a nickname by removing both its global and its per-user rows. It returns the last emitted event, or
+// false if the nickname had no rows.
 func (t *Table) Drop(tn *turn.Turn, key string, by id.Identity) (at id.Event, ok bool) {
-	for _, i := range slices.Clone(t.named[key]) {
+	for _, i := range slices.Clone(t.byKey[key]) {
 		n, _ := t.rows.Get(i)
 		t.remove(tn, n)
 		at, ok = tn.Emit(turn.Event{Kind: turn.NamePermitted, Key: key, Nick: n.Display, Identity: i.Who, By: by}), true
@@ -121,52 +121,52 @@ func (t *Table) Drop(tn *turn.Turn, key string, by id.Identity) (at id.Event, ok
 	return at, ok
 }
 
-// Lift removes a row, if there is one, without an event.
+// Lift removes a row, if it exists, without emitting an event.
 func (t *Table) Lift(tn *turn.Turn, i ID) {
 	if n, ok := t.rows.Get(i); ok {
 		t.remove(tn, n)
 	}
 }
 
-// Forget removes the rows of an identity, without events.
+// Forget removes the per-user rows of an identity without emitting events.
 func (t *Table) Forget(tn *turn.Turn, who id.Identity) {
-	for _, i := range slices.Clone(t.of[who]) {
+	for _, i := range slices.Clone(t.byIdentity[who]) {
 		n, _ := t.rows.Get(i)
 		t.remove(tn, n)
 	}
 }
 
 func (t *Table) remove(tn *turn.Turn, n Name) {
-	t.unlist(n)
+	t.removeFromIndexes(n)
 	t.rows.Delete(n.ID)
 	tn.Journal.Delete(table.RefusedNames, n.ID.Key+" "+string(n.ID.Who))
 }
 
-func (t *Table) list(n Name) {
+func (t *Table) addToIndexes(n Name) {
 	for _, s := range n.Skeletons {
-		add(t.alike, s, n.ID)
+		insertSortedID(t.bySkeleton, s, n.ID)
 	}
-	add(t.named, n.ID.Key, n.ID)
+	insertSortedID(t.byKey, n.ID.Key, n.ID)
 	if n.ID.Who != "" {
-		add(t.of, n.ID.Who, n.ID)
+		insertSortedID(t.byIdentity, n.ID.Who, n.ID)
 	}
 }
 
-func (t *Table) unlist(n Name) {
+func (t *Table) removeFromIndexes(n Name) {
 	for _, s := range n.Skeletons {
-		drop(t.alike, s, n.ID)
+		deleteSortedID(t.bySkeleton, s, n.ID)
 	}
-	drop(t.named, n.ID.Key, n.ID)
-	drop(t.of, n.ID.Who, n.ID)
+	deleteSortedID(t.byKey, n.ID.Key, n.ID)
+	deleteSortedID(t.byIdentity, n.ID.Who, n.ID)
 }
 
-func add[K comparable](m map[K][]ID, k K, i ID) {
+func insertSortedID[K comparable](m map[K][]ID, k K, i ID) {
 	if at, found := slices.BinarySearchFunc(m[k], i, ID.Compare); !found {
 		m[k] = slices.Insert(m[k], at, i)
 	}
 }
 
-func drop[K comparable](m map[K][]ID, k K, i ID) {
+func deleteSortedID[K comparable](m map[K][]ID, k K, i ID) {
 	if at, found := slices.BinarySearchFunc(m[k], i, ID.Compare); found {
 		m[k] = slices.Delete(m[k], at, at+1)
 	}
@@ -175,27 +175,27 @@ func drop[K comparable](m map[K][]ID, k K, i ID) {
 	}
 }
 
-// Parts returns the section of the table.
+// Parts returns the table's snapshot section.
 func (t *Table) Parts() []table.Part {
-	return []table.Part{table.RowsPart(table.RefusedNames, t.rows, t.list)}
+	return []table.Part{table.RowsPart(table.RefusedNames, t.rows, t.addToIndexes)}
 }
 
 // Check returns an error for the first invariant that is broken, or nil.
 func (t *Table) Check() error {
-	own := 0
+	perUser := 0
 	for _, n := range t.rows.Sorted() {
 		if n.ID.Key == "" || n.Display == "" || !t.Refuses(n.Skeletons, n.ID.Who) {
 			return fmt.Errorf("refused: %+v is not refused", n)
 		}
 		if n.ID.Who != "" {
-			own++
+			perUser++
 		}
 	}
-	for _, all := range t.of {
-		own -= len(all)
+	for _, all := range t.byIdentity {
+		perUser -= len(all)
 	}
-	if own != 0 || t.rows.Len() > Max {
-		return fmt.Errorf("refused: %d rows, and %d of single users are not listed", t.rows.Len(), own)
+	if perUser != 0 || t.rows.Len() > Max {
+		return fmt.Errorf("refused: %d rows, and %d of single users are not listed", t.rows.Len(), perUser)
 	}
 	return nil
 }

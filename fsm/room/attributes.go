@@ -17,7 +17,7 @@ const MaxTopic = 1200
 type Topic struct {
 	Text string
 	By   id.Identity
-	Nick string  // the name of By at that time
+	Nick string  // the nickname of By when the topic was set
 	Wall id.Wall // for display
 }
 
@@ -28,7 +28,7 @@ func (c *Topic) code(x *wire.Coder) {
 	wire.Int(x, &c.Wall)
 }
 
-// Actor is the identity that does something, with its current name.
+// Actor is the identity that performs an action, with its current nickname.
 type Actor struct {
 	Who  id.Identity
 	Nick string
@@ -42,30 +42,31 @@ func (t *Table) SetTopic(tn *turn.Turn, name, text string, by Actor) id.Event {
 	return tn.Emit(turn.Event{Kind: turn.TopicSet, Place: name, Identity: by.Who, Nick: by.Nick, Text: text})
 }
 
-// Unsign removes what rooms have of some identities that are in none: that they made a room or are awaited
-// in it, their topics, the invitations that they have sent, and the read positions of their conversations.
+// Unsign removes the remaining traces of the given identities, which must not be members of any room. It clears them
+// from Room.By and Room.Awaits. It also removes the topics that they set, the invitations that they sent, and the
+// read positions in their direct conversations.
 func (t *Table) Unsign(tn *turn.Turn, all []id.Identity) {
-	is := func(who id.Identity) bool { return slices.Contains(all, who) }
-	for _, r := range t.rooms.Where(func(r Room) bool { return is(r.By) || is(r.Topic.By) || is(r.Awaits) }) {
-		if is(r.By) {
+	isErased := func(who id.Identity) bool { return slices.Contains(all, who) }
+	for _, r := range t.rooms.Where(func(r Room) bool { return isErased(r.By) || isErased(r.Topic.By) || isErased(r.Awaits) }) {
+		if isErased(r.By) {
 			r.By = ""
 		}
-		if is(r.Topic.By) {
+		if isErased(r.Topic.By) {
 			r.Topic = Topic{}
 		}
 		t.putRoom(tn, r)
-		if is(r.Awaits) {
-			t.await(tn, r.Name, "")
+		if isErased(r.Awaits) {
+			t.setAwaitedOperator(tn, r.Name, "")
 		}
 	}
-	for _, i := range t.invited.Where(func(i Invitation) bool { return is(i.By) }) {
+	for _, i := range t.invitations.Where(func(i Invitation) bool { return isErased(i.By) }) {
 		t.uninvite(tn, i.Participant)
 	}
 	for _, r := range t.reads.Where(func(r Read) bool {
 		one, other, _ := Partners(r.Place)
-		return is(one) || is(other)
+		return isErased(one) || isErased(other)
 	}) {
-		t.forget(tn, r.Participant)
+		t.deleteReadPosition(tn, r.Participant)
 	}
 }
 
@@ -81,16 +82,16 @@ func (t *Table) SetPrivate(tn *turn.Turn, name string, on bool, by Actor) id.Eve
 	return tn.Emit(turn.Event{Kind: kind, Place: name, Identity: by.Who, Nick: by.Nick})
 }
 
-// SetSlow sets the shortest interval between two messages of one person. Zero ends slow
-// mode. The room must exist.
-func (t *Table) SetSlow(tn *turn.Turn, name string, span id.Duration, by Actor) id.Event {
+// SetSlow sets the minimum interval between two messages from the same user. Zero turns slow mode off. The room must
+// exist.
+func (t *Table) SetSlow(tn *turn.Turn, name string, interval id.Duration, by Actor) id.Event {
 	r, _ := t.rooms.Get(name)
-	r.Slow = span
+	r.Slow = interval
 	t.putRoom(tn, r)
-	return tn.Emit(turn.Event{Kind: turn.RoomSlowed, Place: name, Identity: by.Who, Nick: by.Nick, For: span})
+	return tn.Emit(turn.Event{Kind: turn.RoomSlowed, Place: name, Identity: by.Who, Nick: by.Nick, For: interval})
 }
 
-// SetReadOnly lets only the operators of a room write in it, or ends that. The room must exist.
+// SetReadOnly sets whether only room operators may post in a room. The room must exist.
 func (t *Table) SetReadOnly(tn *turn.Turn, name string, on bool, by Actor) id.Event {
 	r, _ := t.rooms.Get(name)
 	r.ReadOnly = on
@@ -103,24 +104,24 @@ func (t *Table) SetReadOnly(tn *turn.Turn, name string, on bool, by Actor) id.Ev
 	return tn.Emit(turn.Event{Kind: kind, Place: name, Identity: by.Who, Nick: by.Nick})
 }
 
-// SetKeeps sets how long a room keeps its messages. The room must exist.
-func (t *Table) SetKeeps(tn *turn.Turn, name string, keeps id.Duration, by Actor) id.Event {
+// SetKeeps sets a room's retention period. The room must exist.
+func (t *Table) SetKeeps(tn *turn.Turn, name string, retention id.Duration, by Actor) id.Event {
 	r, _ := t.rooms.Get(name)
-	r.Keeps = keeps
+	r.Keeps = retention
 	t.rooms.Put(r)
-	r.codeKeeps(tn.Journal.Put(table.RoomAges))
-	return tn.Emit(turn.Event{Kind: turn.RoomRetained, Place: name, Identity: by.Who, Nick: by.Nick, For: keeps})
+	r.codeRetention(tn.Journal.Put(table.RoomAges))
+	return tn.Emit(turn.Event{Kind: turn.RoomRetained, Place: name, Identity: by.Who, Nick: by.Nick, For: retention})
 }
 
-// SetAlerted records that a message with @here alerts a room now. The room must exist.
+// SetAlerted records the current time as the time of the room's last @here alert. The room must exist.
 func (t *Table) SetAlerted(tn *turn.Turn, name string) {
 	r, _ := t.rooms.Get(name)
 	r.Alerted = max(tn.Now, 1)
 	t.rooms.Put(r)
-	r.codeAlerted(tn.Journal.Put(table.AlertedRooms))
+	r.codeAlertTime(tn.Journal.Put(table.AlertedRooms))
 }
 
-// SetLastHere records that this entry alerts a room with @here. The room must exist.
+// SetLastHere records the current log index as the index of the room's last @here alert. The room must exist.
 func (t *Table) SetLastHere(tn *turn.Turn, name string) {
 	r, _ := t.rooms.Get(name)
 	r.LastHere = tn.Index
@@ -128,10 +129,10 @@ func (t *Table) SetLastHere(tn *turn.Turn, name string) {
 	r.codeLastHere(tn.Journal.Put(table.RoomsLastHere))
 }
 
-// KeepHeres sets Member.LastHere in each room of an identity that was alerted since a connection began. It is called when
-// the connection ends, so that an @here need not visit the members of its room.
+// KeepHeres updates Member.LastHere in each of the identity's rooms that had an @here alert since a connection began.
+// It is called when the connection ends, so that an @here does not have to update every member of its room.
 func (t *Table) KeepHeres(tn *turn.Turn, who id.Identity, began id.Index) {
-	for _, name := range t.roomsOf[who] {
+	for _, name := range t.roomsByUser[who] {
 		r, _ := t.rooms.Get(name)
 		if r.LastHere < began {
 			continue
@@ -144,8 +145,8 @@ func (t *Table) KeepHeres(tn *turn.Turn, who id.Identity, began id.Index) {
 	}
 }
 
-// Operators returns the operators of a room, in byte order. They are members of it. The lobby
-// has none, and neither has a room for which PartTo found no heir.
+// Operators returns the operators of a room, in byte order. All of them are members of the room. The lobby has no
+// operators, and neither does a room for which PartTo found no successor.
 func (t *Table) Operators(name string) []id.Identity { return t.operators[name] }
 
 // Runs reports whether an identity is an operator of a room.
@@ -154,46 +155,46 @@ func (t *Table) Runs(s Participant) bool {
 	return m.Operator
 }
 
-// SetOperator makes a member an operator of the room, or ends that.
+// SetOperator grants or revokes a member's room operator status.
 func (t *Table) SetOperator(tn *turn.Turn, s Participant, on bool, nick string, by Actor) id.Event {
 	m, _ := t.members.Get(s)
 	m.Operator = on
 	t.putMember(tn, m)
 	kind := turn.RoomGiven
-	t.operators[s.Place] = without(t.operators[s.Place], s.Who)
+	t.operators[s.Place] = cloneAndRemove(t.operators[s.Place], s.Who)
 	if on {
-		t.operators[s.Place] = with(t.operators[s.Place], s.Who)
-		t.await(tn, s.Place, "")
+		t.operators[s.Place] = cloneAndInsertSorted(t.operators[s.Place], s.Who)
+		t.setAwaitedOperator(tn, s.Place, "")
 	} else {
 		kind = turn.RoomTaken
 	}
 	return tn.Emit(turn.Event{Kind: kind, Place: s.Place, Identity: s.Who, Nick: nick, By: by.Who, ByNick: by.Nick})
 }
 
-// await sets Room.Awaits.
-func (t *Table) await(tn *turn.Turn, name string, who id.Identity) {
+// setAwaitedOperator sets Room.Awaits.
+func (t *Table) setAwaitedOperator(tn *turn.Turn, name string, who id.Identity) {
 	if r, _ := t.rooms.Get(name); r.Awaits != who {
 		r.Awaits = who
 		t.rooms.Put(r)
-		r.codeAwaits(tn.Journal.Put(table.WaitingRooms))
+		r.codeAwaitedOperator(tn.Journal.Put(table.WaitingRooms))
 	}
 }
 
-// inherit passes a room on if it has no operator who is fit. The others stop being operators, and
-// the longest member who is fit becomes one, if there is such a member.
-func (t *Table) inherit(tn *turn.Turn, name string, fit func(id.Identity) bool) {
-	if slices.ContainsFunc(t.operators[name], fit) {
+// appointSuccessor does nothing if the room has an eligible operator. Otherwise it demotes the remaining operators
+// and promotes the longest-standing eligible member, if there is one.
+func (t *Table) appointSuccessor(tn *turn.Turn, name string, eligible func(id.Identity) bool) {
+	if slices.ContainsFunc(t.operators[name], eligible) {
 		return
 	}
 	for _, who := range t.operators[name] {
 		t.SetOperator(tn, Participant{name, who}, false, "", Actor{})
 	}
-	if heir, some := t.Longest(name, fit); some {
-		t.SetOperator(tn, Participant{name, heir}, true, "", Actor{})
+	if successor, ok := t.Longest(name, eligible); ok {
+		t.SetOperator(tn, Participant{name, successor}, true, "", Actor{})
 	}
 }
 
-// HasMember reports whether a member of a room matches. The room must have a member.
+// HasMember reports whether any member of a room satisfies the predicate. The room must not be empty.
 func (t *Table) HasMember(name string, matches func(id.Identity) bool) bool {
 	for who := range t.byRoom[name].All() {
 		if matches(who) {
@@ -203,20 +204,20 @@ func (t *Table) HasMember(name string, matches func(id.Identity) bool) bool {
 	return false
 }
 
-// Longest returns the member of a room who has been there longest, of those who are fit. The room must have a member.
-func (t *Table) Longest(name string, fit func(id.Identity) bool) (heir id.Identity, some bool) {
-	if first, _, _ := t.byRoom[name].First(); fit(first) {
+// Longest returns the eligible member who has been in a room the longest. The room must not be empty.
+func (t *Table) Longest(name string, eligible func(id.Identity) bool) (successor id.Identity, ok bool) {
+	if first, _, _ := t.byRoom[name].First(); eligible(first) {
 		return first, true
 	}
 	var earliest id.Event
 	for who, since := range t.byRoom[name].All() {
-		if (!some || cmp.Or(since.Compare(earliest), cmp.Compare(who, heir)) < 0) && fit(who) {
-			heir = who
+		if (!ok || cmp.Or(since.Compare(earliest), cmp.Compare(who, successor)) < 0) && eligible(who) {
+			successor = who
 			earliest = since
-			some = true
+			ok = true
 		}
 	}
-	return heir, some
+	return successor, ok
 }
 
 // Spoke returns when a member last sent a message in slow mode.
@@ -225,7 +226,7 @@ func (t *Table) Spoke(s Participant) id.Time {
 	return m.Spoke
 }
 
-// Speak records that a member sends a message in slow mode.
+// Speak records the time of a member's message, for enforcing slow mode.
 func (t *Table) Speak(tn *turn.Turn, s Participant) {
 	m, _ := t.members.Get(s)
 	m.Spoke = tn.Now

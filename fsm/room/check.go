@@ -21,7 +21,7 @@ func (t *Table) Check() error {
 			return fmt.Errorf("room: %s has read %s and does not belong there", r.Who, r.Place)
 		}
 	}
-	for _, i := range t.invited.Sorted() {
+	for _, i := range t.invitations.Sorted() {
 		if !t.rooms.Has(i.Place) || t.In(i.Place, i.Who) {
 			return fmt.Errorf("room: %s is invited to %s, which is not there or has them", i.Who, i.Place)
 		}
@@ -43,5 +43,5 @@ func (t *Table) Check() error {
 			return fmt.Errorf("room: %s has a topic of %d bytes and a span of %d", r.Name, len(r.Topic.Text), r.Slow)
 		}
 	}
-	return t.checkClosed()
+	return t.checkRegisteredOnlyRooms()
 }

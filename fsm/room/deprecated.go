@@ -5,9 +5,9 @@ import (
 	"moniker/fsm/turn"
 )
 
-// Part removes an identity and its read position from a room. If no operator is left, the
-// longest member becomes one. If no member is left, the room is deleted with its
-// invitations, except the lobby, and gone is true.
+// Part removes an identity and its read position from a room. If no operator remains, the longest-standing member
+// becomes operator. If no member remains and the room is not the lobby, Part deletes the room and its invitations and
+// returns true.
 //
 // Deprecated: Use PartTo.
 func (t *Table) Part(tn *turn.Turn, d Departure) (at id.Event, gone bool) {

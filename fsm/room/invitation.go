@@ -7,15 +7,15 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Invitation lets an identity join a room once. It ends with the room.
+// Invitation lets an identity join a room once. It is deleted together with the room.
 type Invitation struct {
 	Participant
 	By   id.Identity
-	Nick string  // the name of By at that time
+	Nick string  // the nickname of By when the invitation was sent
 	Wall id.Wall // for display
 }
 
-// Key returns the seat.
+// Key returns the room and the invited identity.
 func (i Invitation) Key() Participant { return i.Participant }
 
 func (i Invitation) cost() int { return 350 + len(i.Place) + len(i.Who) + len(i.Nick) }
@@ -31,51 +31,51 @@ func (i *Invitation) Code(x *wire.Coder) {
 // Invite invites an identity that is not a member, or renews its invitation.
 func (t *Table) Invite(tn *turn.Turn, s Participant, nick string, by Actor) id.Event {
 	i := Invitation{Participant: s, By: by.Who, Nick: by.Nick, Wall: tn.Wall}
-	if !t.invited.Has(s) {
-		t.addInvitation(i)
+	if !t.invitations.Has(s) {
+		t.indexInvitation(i)
 	}
-	t.invited.Put(i)
+	t.invitations.Put(i)
 	i.Code(tn.Journal.Put(table.Invitations))
 	return tn.Emit(turn.Event{Kind: turn.Invited, Place: s.Place, Identity: by.Who, Nick: by.Nick, To: s.Who, ToNick: nick})
 }
 
-// Withdraw removes an invitation, which must exist, and reports it.
-func (t *Table) Withdraw(tn *turn.Turn, s Participant, nick string, by Actor, why string) id.Event {
+// Withdraw removes an invitation, which must exist, and emits an event.
+func (t *Table) Withdraw(tn *turn.Turn, s Participant, nick string, by Actor, reason string) id.Event {
 	t.uninvite(tn, s)
 	return tn.Emit(turn.Event{
-		Kind: turn.Uninvited, Place: s.Place, Identity: by.Who, Nick: by.Nick, To: s.Who, ToNick: nick, Text: why,
+		Kind: turn.Uninvited, Place: s.Place, Identity: by.Who, Nick: by.Nick, To: s.Who, ToNick: nick, Text: reason,
 	})
 }
 
 // Invitation returns an identity's invitation to a room.
-func (t *Table) Invitation(s Participant) (Invitation, bool) { return t.invited.Get(s) }
+func (t *Table) Invitation(s Participant) (Invitation, bool) { return t.invitations.Get(s) }
 
 // Invited returns the identities invited to a room, in byte order.
-func (t *Table) Invited(name string) []id.Identity { return t.invitedTo[name] }
+func (t *Table) Invited(name string) []id.Identity { return t.inviteesByRoom[name] }
 
 // InvitedTo returns the rooms that an identity is invited to, in byte order.
-func (t *Table) InvitedTo(who id.Identity) []string { return t.invitationsOf[who] }
+func (t *Table) InvitedTo(who id.Identity) []string { return t.invitationsByUser[who] }
 
-// Uninvite removes an invitation, if there is one, without an event.
+// Uninvite removes an invitation, if it exists, without emitting an event.
 func (t *Table) Uninvite(tn *turn.Turn, s Participant) { t.uninvite(tn, s) }
 
 func (t *Table) uninvite(tn *turn.Turn, s Participant) {
-	if !t.invited.Has(s) {
+	if !t.invitations.Has(s) {
 		return
 	}
-	t.invited.Delete(s)
+	t.invitations.Delete(s)
 	tn.Journal.Delete(table.Invitations, s.Place)
-	t.invitedTo[s.Place] = without(t.invitedTo[s.Place], s.Who)
-	if len(t.invitedTo[s.Place]) == 0 {
-		delete(t.invitedTo, s.Place)
+	t.inviteesByRoom[s.Place] = cloneAndRemove(t.inviteesByRoom[s.Place], s.Who)
+	if len(t.inviteesByRoom[s.Place]) == 0 {
+		delete(t.inviteesByRoom, s.Place)
 	}
-	t.invitationsOf[s.Who] = without(t.invitationsOf[s.Who], s.Place)
-	if len(t.invitationsOf[s.Who]) == 0 {
-		delete(t.invitationsOf, s.Who)
+	t.invitationsByUser[s.Who] = cloneAndRemove(t.invitationsByUser[s.Who], s.Place)
+	if len(t.invitationsByUser[s.Who]) == 0 {
+		delete(t.invitationsByUser, s.Who)
 	}
 }
 
-func (t *Table) addInvitation(i Invitation) {
-	t.invitedTo[i.Place] = with(t.invitedTo[i.Place], i.Who)
-	t.invitationsOf[i.Who] = with(t.invitationsOf[i.Who], i.Place)
+func (t *Table) indexInvitation(i Invitation) {
+	t.inviteesByRoom[i.Place] = cloneAndInsertSorted(t.inviteesByRoom[i.Place], i.Who)
+	t.invitationsByUser[i.Who] = cloneAndInsertSorted(t.invitationsByUser[i.Who], i.Place)
 }

@@ -9,41 +9,42 @@ import (
 	"moniker/fsm/wire"
 )
 
-// closed is a room that only registered users may enter and write in. It ends with the room.
-type closed struct{ name string }
+// registeredOnlyRoom marks a room that only registered users may join and post in. The row is deleted together with
+// the room.
+type registeredOnlyRoom struct{ name string }
 
 // Key returns the room's name.
-func (c closed) Key() string { return c.name }
+func (r registeredOnlyRoom) Key() string { return r.name }
 
 // Code implements wire.Coded.
-func (c *closed) Code(x *wire.Coder) { wire.String(x, &c.name, MaxName) }
+func (r *registeredOnlyRoom) Code(x *wire.Coder) { wire.String(x, &r.name, MaxName) }
 
 // Registered reports whether a room is only for registered users.
-func (t *Table) Registered(name string) bool { return t.closed.Has(name) }
+func (t *Table) Registered(name string) bool { return t.registeredOnly.Has(name) }
 
-// SetRegistered limits a room to registered users, or ends that. The room must exist.
+// SetRegistered sets whether a room is restricted to registered users. The room must exist.
 func (t *Table) SetRegistered(tn *turn.Turn, name string, on bool, by Actor) id.Event {
 	kind := turn.RoomForAll
 	if on {
 		kind = turn.RoomForRegistered
-		c := closed{name}
-		t.closed.Put(c)
+		c := registeredOnlyRoom{name}
+		t.registeredOnly.Put(c)
 		c.Code(tn.Journal.Put(table.RegisteredRooms))
 	} else {
-		t.dropClosed(tn, name)
+		t.clearRegisteredOnly(tn, name)
 	}
 	return tn.Emit(turn.Event{Kind: kind, Place: name, Identity: by.Who, Nick: by.Nick})
 }
 
-func (t *Table) dropClosed(tn *turn.Turn, name string) {
-	if t.closed.Has(name) {
-		t.closed.Delete(name)
+func (t *Table) clearRegisteredOnly(tn *turn.Turn, name string) {
+	if t.registeredOnly.Has(name) {
+		t.registeredOnly.Delete(name)
 		tn.Journal.Delete(table.RegisteredRooms, name)
 	}
 }
 
-func (t *Table) checkClosed() error {
-	for _, c := range t.closed.Sorted() {
+func (t *Table) checkRegisteredOnlyRooms() error {
+	for _, c := range t.registeredOnly.Sorted() {
 		if !t.rooms.Has(c.name) {
 			return fmt.Errorf("room: %s is for registered users and does not exist", c.name)
 		}

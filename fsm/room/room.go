@@ -1,6 +1,5 @@
-// Package room holds the rooms, their members, operators and invitations, and how far each
-// identity has read each place. It does not know the messages, who is online, or who may
-// do what.
+// Package room holds the rooms with their members, operators and invitations, and each identity's read position in
+// each place. It does not deal with messages, presence or permissions.
 package room
 
 import (
@@ -14,13 +13,13 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Lobby is the room that everybody starts in. It always exists.
+// Lobby is the room that every user starts in. It always exists.
 const Lobby = "#lobby"
 
-// lobbySkeleton is the skeleton of the lobby, which no command has created.
+// lobbySkeleton is the skeleton of the lobby's name. It is hard-coded because no command creates the lobby.
 const lobbySkeleton = "lobby"
 
-// MaxName is the longest name of a room in bytes, with the #.
+// MaxName is the maximum length of a room name in bytes, including the #.
 const (
 	MaxName     = 64
 	maxSkeleton = 512
@@ -44,11 +43,11 @@ func Valid(name string) bool {
 	return true
 }
 
-// Sound reports whether an identity can be part of a conversation's name.
+// Sound reports whether an identity is valid for use in the name of a direct conversation.
 func Sound(who id.Identity) bool { return who != "" && !strings.Contains(string(who), "|") }
 
-// Conversation returns the place where two identities talk in private. It is the same for
-// both.
+// Conversation returns the place name of the direct conversation between two identities. The order of the arguments
+// does not matter.
 func Conversation(a, b id.Identity) string {
 	if b < a {
 		a, b = b, a
@@ -66,41 +65,41 @@ func Partners(place string) (a, b id.Identity, ok bool) {
 	return id.Identity(x), id.Identity(y), ok
 }
 
-// MayRead is the rule for reading: a user reads their own conversations, and the rooms that they are in.
+// MayRead reports whether a user may read a place. Users may read their own direct conversations and the rooms that
+// they are in.
 func MayRead(who id.Identity, place string, inRoom bool) bool {
-	if one, other, private := Partners(place); private {
+	if one, other, isDirect := Partners(place); isDirect {
 		return one == who || other == who
 	}
 	return inRoom
 }
 
-// Room is a room.
+// Room is the stored state of a chat room.
 type Room struct {
 	Name    string
 	By      id.Identity // the identity that created it
 	Wall    id.Wall     // for display
 	Topic   Topic
-	Private bool        // visible only to members and invited people
-	Slow    id.Duration // the shortest interval between two messages of one person; zero: none
-	// Skeletons are the same for rooms that look alike. No two rooms share one.
+	Private bool        // visible only to members and invited users
+	Slow    id.Duration // minimum interval between two messages from the same user; zero means no limit
+	// Skeletons are used to detect lookalike room names. No two rooms share a skeleton.
 	Skeletons [2]string
-	// Made is the event that created the room. It tells the room from earlier ones of the same
-	// name. It is zero for the lobby, and for rooms that were created below feature level 3.
+	// Made is the event that created the room. It distinguishes the room from earlier rooms with the same name. It is
+	// zero for the lobby and for rooms created below feature level 3.
 	Made id.Event
-	// ReadOnly is set for a room of announcements, in which only operators write.
+	// ReadOnly is set for an announcement room, in which only operators may post.
 	ReadOnly bool
-	// Awaits is the operator who left the room without an heir. It is empty while the room has an operator.
+	// Awaits is the operator who left the room without a successor. It is empty while the room has an operator.
 	Awaits id.Identity
 	// Alerted is when a message with @here last alerted the room, or zero.
 	Alerted id.Time
-	// LastHere is the entry of that message, from feature level 4 on.
+	// LastHere is the log index of the room's last @here alert. It requires feature level 4.
 	LastHere id.Index
-	// Keeps is the age at which the room's messages expire, or KeepsNothing. With zero, only the
-	// cluster's retention applies.
+	// Keeps is the room's retention period, or KeepsNothing. If it is zero, only the cluster's retention applies.
 	Keeps id.Duration
 }
 
-// KeepsNothing is Room.Keeps of a room whose messages are only delivered.
+// KeepsNothing is the value of Room.Keeps for a room whose messages are delivered but not stored.
 const KeepsNothing id.Duration = -1
 
 // Key returns the room's name.
@@ -121,19 +120,19 @@ func (r *Room) Code(x *wire.Coder) {
 	CodeSkeletons(x, &r.Skeletons)
 }
 
-func (r *Room) codeMade(x *wire.Coder) { r.Made.Code(x) }
+func (r *Room) codeCreationEvent(x *wire.Coder) { r.Made.Code(x) }
 
 func (r *Room) codeReadOnly(x *wire.Coder) { x.Bool(&r.ReadOnly) }
 
-func (r *Room) codeAwaits(x *wire.Coder) { wire.String(x, &r.Awaits, maxPlace) }
+func (r *Room) codeAwaitedOperator(x *wire.Coder) { wire.String(x, &r.Awaits, maxPlace) }
 
-func (r *Room) codeAlerted(x *wire.Coder) { wire.Int(x, &r.Alerted) }
+func (r *Room) codeAlertTime(x *wire.Coder) { wire.Int(x, &r.Alerted) }
 
 func (r *Room) codeLastHere(x *wire.Coder) { wire.Uint(x, &r.LastHere) }
 
-func (r *Room) codeKeeps(x *wire.Coder) { wire.Int(x, &r.Keeps) }
+func (r *Room) codeRetention(x *wire.Coder) { wire.Int(x, &r.Keeps) }
 
-// CodeSkeletons codes the skeletons of a room.
+// CodeSkeletons encodes or decodes the skeletons of a room name.
 func CodeSkeletons(x *wire.Coder, skeletons *[2]string) {
 	wire.String(x, &skeletons[0], maxSkeleton)
 	wire.String(x, &skeletons[1], maxSkeleton)
@@ -157,17 +156,17 @@ func (s *Participant) code(x *wire.Coder) {
 
 func (s Participant) shard() uint32 { return table.ShardString(s.Who) }
 
-// Member is an identity in a room.
+// Member is an identity's membership in a room.
 type Member struct {
 	Participant
-	Wall     id.Wall  // when it joined, for display
-	Since    id.Event // the event of its joining
+	Wall     id.Wall  // when the member joined, for display
+	Since    id.Event // the member's join event
 	Operator bool     // never set in the lobby
-	Spoke    id.Time  // in slow mode: the time of its last message, or of its joining
-	LastHere id.Index // the room's last @here during a connection that has ended; from feature level 4 on
+	Spoke    id.Time  // for slow mode: when the member last posted or joined
+	LastHere id.Index // the room's last @here during one of the member's past connections; requires feature level 4
 }
 
-// Key returns the seat.
+// Key returns the room and the member's identity.
 func (m Member) Key() Participant { return m.Participant }
 
 func (m Member) cost() int { return 300 + len(m.Place) + len(m.Who) }
@@ -183,15 +182,15 @@ func (m *Member) Code(x *wire.Coder) {
 
 func (m *Member) codeLastHere(x *wire.Coder) { wire.Uint(x, &m.LastHere) }
 
-// Read says how far an identity has read a place: all events up to At.
+// Read is an identity's read position in a place. All events up to At have been read.
 type Read struct {
 	Participant
 	At id.Event
-	// Wrote is set if the identity has written in the conversation, from feature level 3 on.
+	// Wrote is set if the identity has posted in the conversation. It requires feature level 3.
 	Wrote bool
 }
 
-// Key returns the seat.
+// Key returns the place and the reader's identity.
 func (r Read) Key() Participant { return r.Participant }
 
 func (r Read) cost() int { return 200 + len(r.Place) + len(r.Who) }
@@ -206,55 +205,55 @@ func (r *Read) codeWrote(x *wire.Coder) { x.Bool(&r.Wrote) }
 
 // Table holds rooms, members, read positions and invitations.
 type Table struct {
-	rooms   roomMap
-	members memberMap
-	reads   readMap
-	invited invitationMap
-	closed  closedMap
-	// worked out from the rows
-	byRoom        map[string]crowd         // room -> members
-	roomsOf       map[id.Identity][]string // identity -> rooms that it is in, in byte order
-	readsOf       map[id.Identity][]string // identity -> places with a read position, in byte order
-	operators     map[string][]id.Identity // room -> its operators, in byte order
-	invitedTo     map[string][]id.Identity // room -> invited identities, in byte order
-	invitationsOf map[id.Identity][]string // identity -> rooms that it is invited to, in byte order
-	bySkeleton    map[string]string        // skeleton -> room
+	rooms          roomMap
+	members        memberMap
+	reads          readMap
+	invitations    invitationMap
+	registeredOnly registeredOnlyMap
+	// Indexes derived from the rows.
+	byRoom            map[string]memberQueue   // room -> members
+	roomsByUser       map[id.Identity][]string // identity -> rooms that it is in, in byte order
+	readsByUser       map[id.Identity][]string // identity -> places with a read position, in byte order
+	operators         map[string][]id.Identity // room -> its operators, in byte order
+	inviteesByRoom    map[string][]id.Identity // room -> invited identities, in byte order
+	invitationsByUser map[id.Identity][]string // identity -> rooms that it is invited to, in byte order
+	bySkeleton        map[string]string        // skeleton -> room
 }
 
 type (
-	roomMap       table.Map[string, Room]
-	memberMap     table.Map[Participant, Member]
-	readMap       table.Map[Participant, Read]
-	invitationMap table.Map[Participant, Invitation]
-	closedMap     table.Map[string, closed]
+	roomMap           table.Map[string, Room]
+	memberMap         table.Map[Participant, Member]
+	readMap           table.Map[Participant, Read]
+	invitationMap     table.Map[Participant, Invitation]
+	registeredOnlyMap table.Map[string, registeredOnlyRoom]
 )
 
-// crowd holds the members of a room, and since when they are there.
-type crowd table.Ordered[id.Identity, id.Event]
+// memberQueue holds the members of a room, ordered by their join events.
+type memberQueue table.Ordered[id.Identity, id.Event]
 
 // New returns a table with an empty lobby.
 func New() *Table {
 	t := &Table{
-		rooms:         table.NewTextMap[string, Room](Room.cost),
-		members:       table.NewMap[Participant, Member](Participant.shard, Participant.Compare, Member.cost),
-		reads:         table.NewMap[Participant, Read](Participant.shard, Participant.Compare, Read.cost),
-		invited:       table.NewMap[Participant, Invitation](Participant.shard, Participant.Compare, Invitation.cost),
-		closed:        table.NewTextMap[string, closed](nil),
-		byRoom:        map[string]crowd{},
-		roomsOf:       map[id.Identity][]string{},
-		readsOf:       map[id.Identity][]string{},
-		operators:     map[string][]id.Identity{},
-		invitedTo:     map[string][]id.Identity{},
-		invitationsOf: map[id.Identity][]string{},
-		bySkeleton:    map[string]string{},
+		rooms:             table.NewTextMap[string, Room](Room.cost),
+		members:           table.NewMap[Participant, Member](Participant.shard, Participant.Compare, Member.cost),
+		reads:             table.NewMap[Participant, Read](Participant.shard, Participant.Compare, Read.cost),
+		invitations:       table.NewMap[Participant, Invitation](Participant.shard, Participant.Compare, Invitation.cost),
+		registeredOnly:    table.NewTextMap[string, registeredOnlyRoom](nil),
+		byRoom:            map[string]memberQueue{},
+		roomsByUser:       map[id.Identity][]string{},
+		readsByUser:       map[id.Identity][]string{},
+		operators:         map[string][]id.Identity{},
+		inviteesByRoom:    map[string][]id.Identity{},
+		invitationsByUser: map[id.Identity][]string{},
+		bySkeleton:        map[string]string{},
 	}
 	t.addRoom(Room{Name: Lobby, Skeletons: [2]string{lobbySkeleton, lobbySkeleton}})
 	return t
 }
 
-// Bytes returns about how much memory the table takes.
+// Bytes returns the approximate memory use of the table.
 func (t *Table) Bytes() int {
-	return t.rooms.Bytes() + t.members.Bytes() + t.reads.Bytes() + t.invited.Bytes()
+	return t.rooms.Bytes() + t.members.Bytes() + t.reads.Bytes() + t.invitations.Bytes()
 }
 
 // Alike returns the room that shares one of the skeletons, if there is one.
@@ -313,11 +312,11 @@ func (t *Table) Crowd(name string) []id.Identity {
 }
 
 // Of returns the rooms an identity is in, in byte order.
-func (t *Table) Of(who id.Identity) []string { return t.roomsOf[who] }
+func (t *Table) Of(who id.Identity) []string { return t.roomsByUser[who] }
 
-// Join adds an identity to a room and uses up its invitation. If the room does not exist,
-// it is created with these skeletons, and the identity is its operator. The identity must
-// not be a member, and a new room must not look like another one.
+// Join adds an identity to a room and consumes its invitation. If the room does not exist, Join creates it with the
+// given skeletons and makes the identity its operator. The identity must not already be a member, and a new room's
+// name must not be a lookalike of another room's name.
 func (t *Table) Join(tn *turn.Turn, m Member, skeletons [2]string, nick string) id.Event {
 	r, exists := t.rooms.Get(m.Place)
 	if !exists {
@@ -331,9 +330,9 @@ func (t *Table) Join(tn *turn.Turn, m Member, skeletons [2]string, nick string) 
 	m.Since = at
 	m.Operator = !exists
 	if r.Slow > 0 {
-		m.Spoke = tn.Now // so that joining again does not get around slow mode
+		m.Spoke = tn.Now // rejoining must not bypass slow mode
 	}
-	t.addMember(m)
+	t.indexMember(m)
 	t.putMember(tn, m)
 	return at
 }
@@ -343,42 +342,43 @@ func (t *Table) SetMade(tn *turn.Turn, name string, at id.Event) {
 	r, _ := t.rooms.Get(name)
 	r.Made = at
 	t.rooms.Put(r)
-	r.codeMade(tn.Journal.Put(table.RoomsMade))
+	r.codeCreationEvent(tn.Journal.Put(table.RoomsMade))
 }
 
 // Departure says who leaves a room, and why.
 type Departure struct {
 	Participant
 	Nick   string
-	Why    turn.Why    // zero: their own wish
-	By     id.Identity // who removed them, if it was not their wish
+	Why    turn.Why    // zero if the member left voluntarily
+	By     id.Identity // the user who removed the member, if any
 	ByNick string
 	Reason string
 }
 
-// PartTo is Part for a room that only some members are fit to run. When its last such operator
-// leaves, the room passes to the longest such member. Without one, it has no operator and
-// awaits the one who left, unless that is a guest, whose identity passes to the next guest of that name.
-func (t *Table) PartTo(tn *turn.Turn, d Departure, fit func(id.Identity) bool) (at id.Event, gone bool) {
+// PartTo removes an identity and its read position from a room, and deletes the room if it becomes empty and is not
+// the lobby. When the last eligible operator leaves, the longest-standing eligible member becomes operator. If no
+// member is eligible, the room has no operator and Room.Awaits records the operator who left. A guest is not
+// recorded, because a guest cannot return with the same identity.
+func (t *Table) PartTo(tn *turn.Turn, d Departure, eligible func(id.Identity) bool) (at id.Event, deleted bool) {
 	s := d.Participant
-	ran := t.Runs(s)
+	wasOperator := t.Runs(s)
 	t.members.Delete(s)
 	tn.Journal.Delete(table.Memberships, s.Place)
 	t.byRoom[s.Place].Delete(s.Who)
-	t.roomsOf[s.Who] = without(t.roomsOf[s.Who], s.Place)
-	if len(t.roomsOf[s.Who]) == 0 {
-		delete(t.roomsOf, s.Who)
+	t.roomsByUser[s.Who] = cloneAndRemove(t.roomsByUser[s.Who], s.Place)
+	if len(t.roomsByUser[s.Who]) == 0 {
+		delete(t.roomsByUser, s.Who)
 	}
-	t.operators[s.Place] = without(t.operators[s.Place], s.Who)
-	t.forget(tn, s)
+	t.operators[s.Place] = cloneAndRemove(t.operators[s.Place], s.Who)
+	t.deleteReadPosition(tn, s)
 	at = tn.Emit(turn.Event{
 		Kind: turn.RoomParted, Why: d.Why, Place: s.Place, Identity: s.Who, Nick: d.Nick, By: d.By, ByNick: d.ByNick, Text: d.Reason,
 	})
 	if t.Size(s.Place) > 0 {
-		if ran {
-			t.inherit(tn, s.Place, fit)
+		if wasOperator {
+			t.appointSuccessor(tn, s.Place, eligible)
 			if len(t.operators[s.Place]) == 0 && !s.Who.Guest() {
-				t.await(tn, s.Place, s.Who)
+				t.setAwaitedOperator(tn, s.Place, s.Who)
 			}
 		}
 		return at, false
@@ -388,7 +388,7 @@ func (t *Table) PartTo(tn *turn.Turn, d Departure, fit func(id.Identity) bool) (
 	if s.Place == Lobby {
 		return at, false
 	}
-	for _, who := range t.invitedTo[s.Place] {
+	for _, who := range t.inviteesByRoom[s.Place] {
 		t.uninvite(tn, Participant{s.Place, who})
 	}
 	t.removeRoom(tn, s.Place)
@@ -410,17 +410,18 @@ func (t *Table) ReadTo(tn *turn.Turn, r Read) {
 	}
 	r.Wrote = old.Wrote
 	t.reads.Put(r)
-	t.addRead(r.Participant)
+	t.indexReadPosition(r.Participant)
 	r.Code(tn.Journal.Put(table.Reads))
 }
 
-// Wrote reports whether SetWrote has marked a read position.
+// Wrote reports whether the identity has posted in the place, as recorded by SetWrote.
 func (t *Table) Wrote(s Participant) bool {
 	r, _ := t.reads.Get(s)
 	return r.Wrote
 }
 
-// SetWrote records that an identity has written in a place. The mark lasts as long as its read position.
+// SetWrote records that an identity has posted in a place. The flag is stored in the identity's read position and is
+// deleted with it.
 func (t *Table) SetWrote(tn *turn.Turn, s Participant) {
 	if r, reads := t.reads.Get(s); reads && !r.Wrote {
 		r.Wrote = true
@@ -431,28 +432,28 @@ func (t *Table) SetWrote(tn *turn.Turn, s Participant) {
 
 // Reads returns the places in which an identity has a read position, in byte order.
 func (t *Table) Reads(who id.Identity) []string {
-	return slices.Clone(t.readsOf[who])
+	return slices.Clone(t.readsByUser[who])
 }
 
 // Forget removes an identity's read position in a place.
-func (t *Table) Forget(tn *turn.Turn, s Participant) { t.forget(tn, s) }
+func (t *Table) Forget(tn *turn.Turn, s Participant) { t.deleteReadPosition(tn, s) }
 
-func (t *Table) forget(tn *turn.Turn, s Participant) {
+func (t *Table) deleteReadPosition(tn *turn.Turn, s Participant) {
 	if !t.reads.Has(s) {
 		return
 	}
 	t.reads.Delete(s)
 	tn.Journal.Delete(table.Reads, s.Place)
-	all := t.readsOf[s.Who]
+	all := t.readsByUser[s.Who]
 	at, _ := slices.BinarySearch(all, s.Place)
 	switch {
 	case len(all) == 1:
-		delete(t.readsOf, s.Who)
-	case at == 0: // so that it is cheap to forget thousands in their order
+		delete(t.readsByUser, s.Who)
+	case at == 0: // avoid copying, so that deleting thousands of positions in order is cheap
 		all[0] = ""
-		t.readsOf[s.Who] = all[1:]
+		t.readsByUser[s.Who] = all[1:]
 	default:
-		t.readsOf[s.Who] = slices.Delete(all, at, at+1)
+		t.readsByUser[s.Who] = slices.Delete(all, at, at+1)
 	}
 }
 
@@ -470,23 +471,23 @@ func (t *Table) removeRoom(tn *turn.Turn, name string) {
 	}
 	t.rooms.Delete(name)
 	tn.Journal.Delete(table.Rooms, name)
-	t.dropClosed(tn, name)
+	t.clearRegisteredOnly(tn, name)
 }
 
-func (t *Table) addMember(m Member) {
+func (t *Table) indexMember(m Member) {
 	if t.byRoom[m.Place] == nil {
 		t.byRoom[m.Place] = new(table.NewQueue(id.Event.Compare, cmp.Compare[id.Identity]))
 	}
 	t.byRoom[m.Place].Set(m.Who, m.Since)
-	t.roomsOf[m.Who] = with(t.roomsOf[m.Who], m.Place)
+	t.roomsByUser[m.Who] = cloneAndInsertSorted(t.roomsByUser[m.Who], m.Place)
 	if m.Operator {
-		t.operators[m.Place] = with(t.operators[m.Place], m.Who)
+		t.operators[m.Place] = cloneAndInsertSorted(t.operators[m.Place], m.Who)
 	}
 }
 
-func (t *Table) addRead(s Participant) {
-	if at, has := slices.BinarySearch(t.readsOf[s.Who], s.Place); !has {
-		t.readsOf[s.Who] = slices.Insert(t.readsOf[s.Who], at, s.Place)
+func (t *Table) indexReadPosition(s Participant) {
+	if at, has := slices.BinarySearch(t.readsByUser[s.Who], s.Place); !has {
+		t.readsByUser[s.Who] = slices.Insert(t.readsByUser[s.Who], at, s.Place)
 	}
 }
 
@@ -500,13 +501,13 @@ func (t *Table) putMember(tn *turn.Turn, m Member) {
 	m.Code(tn.Journal.Put(table.Memberships))
 }
 
-func with[T cmp.Ordered](list []T, v T) []T {
+func cloneAndInsertSorted[T cmp.Ordered](list []T, v T) []T {
 	out := append(slices.Clone(list), v)
 	slices.Sort(out)
 	return out
 }
 
-func without[T comparable](list []T, v T) []T {
+func cloneAndRemove[T comparable](list []T, v T) []T {
 	out := make([]T, 0, len(list))
 	for _, s := range list {
 		if s != v {

@@ -16,7 +16,7 @@ import (
 	"moniker/test/long"
 )
 
-func TestNamesOfRooms(t *testing.T) {
+func TestRoomNameValidation(t *testing.T) {
 	for name, want := range map[string]bool{
 		"#lobby": true, "#a-b_c.9": true, "#é": true, "#": false, "": false, "lobby": false, "##a": false, "#A": false,
 		"#a b": false, "#a\n": false, "#a|b": false, "@a|b": false,
@@ -28,7 +28,7 @@ func TestNamesOfRooms(t *testing.T) {
 	}
 }
 
-func TestConversationIsTheSameForBoth(t *testing.T) {
+func TestConversationNameIsSymmetric(t *testing.T) {
 	long.FewerRandomCases()
 	rapid.Check(t, func(t *rapid.T) {
 		who := rapid.StringMatching(`[A-Za-z0-9+/:]{1,20}`)
@@ -49,21 +49,21 @@ func TestConversationIsTheSameForBoth(t *testing.T) {
 	}
 }
 
-func looks(name string) [2]string { return [2]string{name, "~" + name} }
+func fakeSkeletons(name string) [2]string { return [2]string{name, "~" + name} }
 
-func reloaded(t rapid.TB, tab *Table) *Table {
-	back := New()
-	tabletest.Copy(t, tab.Parts(), back.Parts())
-	return back
+func restoredCopy(t rapid.TB, tab *Table) *Table {
+	restored := New()
+	tabletest.Copy(t, tab.Parts(), restored.Parts())
+	return restored
 }
 
-// sameIndex compares the indexes with those rebuilt from a snapshot.
-func sameIndex(t rapid.TB, kept *Table) {
+// checkIndexesMatchRebuilt compares the indexes with those rebuilt from a snapshot.
+func checkIndexesMatchRebuilt(t rapid.TB, original *Table) {
 	t.Helper()
-	anew := reloaded(t, kept)
+	rebuilt := restoredCopy(t, original)
 	for name, pair := range map[string][2]any{
-		"in": {crowds(kept), crowds(anew)}, "of": {kept.roomsOf, anew.roomsOf}, "has": {kept.readsOf, anew.readsOf}, "runs": {filled(kept.operators), filled(anew.operators)},
-		"to": {kept.invitedTo, anew.invitedTo}, "hand": {kept.invitationsOf, anew.invitationsOf}, "look": {kept.bySkeleton, anew.bySkeleton},
+		"in": {membersByRoom(original), membersByRoom(rebuilt)}, "of": {original.roomsByUser, rebuilt.roomsByUser}, "has": {original.readsByUser, rebuilt.readsByUser}, "runs": {withoutEmptyLists(original.operators), withoutEmptyLists(rebuilt.operators)},
+		"to": {original.inviteesByRoom, rebuilt.inviteesByRoom}, "hand": {original.invitationsByUser, rebuilt.invitationsByUser}, "look": {original.bySkeleton, rebuilt.bySkeleton},
 	} {
 		if !reflect.DeepEqual(pair[0], pair[1]) {
 			t.Fatalf("index %s is %v, rebuilt it is %v", name, pair[0], pair[1])
@@ -71,8 +71,8 @@ func sameIndex(t rapid.TB, kept *Table) {
 	}
 }
 
-// crowds returns the members of each room, and since when they are there.
-func crowds(tab *Table) map[string]map[id.Identity]id.Event {
+// membersByRoom returns the members of each room with their join events.
+func membersByRoom(tab *Table) map[string]map[id.Identity]id.Event {
 	all := map[string]map[id.Identity]id.Event{}
 	for name, in := range tab.byRoom {
 		all[name] = maps.Collect(in.All())
@@ -80,14 +80,14 @@ func crowds(tab *Table) map[string]map[id.Identity]id.Event {
 	return all
 }
 
-// filled returns m without its empty lists.
-func filled(m map[string][]id.Identity) map[string][]id.Identity {
+// withoutEmptyLists returns m without its empty lists.
+func withoutEmptyLists(m map[string][]id.Identity) map[string][]id.Identity {
 	m = maps.Clone(m)
 	maps.DeleteFunc(m, func(_ string, list []id.Identity) bool { return len(list) == 0 })
 	return m
 }
 
-// The table agrees with a map, through restores.
+// The table must match a plain map under random operations, also across snapshot restores.
 func TestRoomsAgreeWithModel(t *testing.T) {
 	long.FewerRandomCases()
 	rapid.Check(t, func(rt *rapid.T) {
@@ -103,7 +103,7 @@ func TestRoomsAgreeWithModel(t *testing.T) {
 			_, exists := tab.Room(s.Place)
 			switch op := rapid.IntRange(0, 7).Draw(rt, "op"); {
 			case op == 0:
-				tab = reloaded(rt, tab)
+				tab = restoredCopy(rt, tab)
 			case op == 6:
 				if exists && !in {
 					tab.Invite(tn, s, "x", Actor{})
@@ -113,7 +113,7 @@ func TestRoomsAgreeWithModel(t *testing.T) {
 					tab.SetOperator(tn, s, !tab.Runs(s), "x", Actor{})
 				}
 			case !in && op < 4:
-				tab.Join(tn, Member{Participant: s}, looks(s.Place), "x")
+				tab.Join(tn, Member{Participant: s}, fakeSkeletons(s.Place), "x")
 				want[s] = id.Event{}
 			case in && op == 4:
 				_, gone := tab.Part(tn, Departure{Participant: s, Nick: "x"})
@@ -131,7 +131,7 @@ func TestRoomsAgreeWithModel(t *testing.T) {
 			if err := tab.Check(); err != nil {
 				rt.Fatal(err)
 			}
-			sameIndex(rt, tab)
+			checkIndexesMatchRebuilt(rt, tab)
 			for _, who := range []id.Identity{"p0", "p1", "p2", "p3"} {
 				var rooms, reads []string
 				for _, s := range slices.SortedFunc(maps.Keys(want), Participant.Compare) {
@@ -154,31 +154,31 @@ func TestRoomsAgreeWithModel(t *testing.T) {
 	})
 }
 
-func TestInconsistentRowsAreFound(t *testing.T) {
-	for name, spoil := range map[string]func(*Table){
+func TestCheckRejectsInconsistentRows(t *testing.T) {
+	for name, corrupt := range map[string]func(*Table){
 		"in a room that is not": func(t *Table) { t.members.Put(Member{Participant: Participant{"#x", "p"}}) },
-		"a room of nobody":      func(t *Table) { t.addRoom(Room{Name: "#x", Skeletons: looks("#x")}) },
+		"a room of nobody":      func(t *Table) { t.addRoom(Room{Name: "#x", Skeletons: fakeSkeletons("#x")}) },
 		"no lobby":              func(t *Table) { t.rooms.Delete(Lobby) },
 		"two that look alike": func(t *Table) {
-			t.Join(&turn.Turn{}, Member{Participant: Participant{"#x", "p"}}, looks("#x"), "p")
-			t.Join(&turn.Turn{}, Member{Participant: Participant{"#y", "p"}}, looks("#x"), "p")
+			t.Join(&turn.Turn{}, Member{Participant: Participant{"#x", "p"}}, fakeSkeletons("#x"), "p")
+			t.Join(&turn.Turn{}, Member{Participant: Participant{"#y", "p"}}, fakeSkeletons("#x"), "p")
 		},
 		"looks like nothing":     func(t *Table) { t.Join(&turn.Turn{}, Member{Participant: Participant{"#x", "p"}}, [2]string{}, "p") },
-		"a private lobby":        func(t *Table) { t.rooms.Put(Room{Name: Lobby, Private: true, Skeletons: looks(lobbySkeleton)}) },
-		"invited to no room":     func(t *Table) { t.invited.Put(Invitation{Participant: Participant{"#x", "p"}}) },
+		"a private lobby":        func(t *Table) { t.rooms.Put(Room{Name: Lobby, Private: true, Skeletons: fakeSkeletons(lobbySkeleton)}) },
+		"invited to no room":     func(t *Table) { t.invitations.Put(Invitation{Participant: Participant{"#x", "p"}}) },
 		"read and not in":        func(t *Table) { t.reads.Put(Read{Participant: Participant{Lobby, "p"}, At: id.Event{Index: 1}}) },
 		"read what is of others": func(t *Table) { t.reads.Put(Read{Participant: Participant{"@a|b", "p"}, At: id.Event{Index: 1}}) },
 	} {
 		tab := New()
-		spoil(tab)
+		corrupt(tab)
 		if tab.Check() == nil {
 			t.Errorf("%s: all is well", name)
 		}
 	}
 }
 
-// A room whose last operator leaves goes to the member who has been in it for longest.
-func TestLongestMemberInherits(t *testing.T) {
+// When the last operator leaves a room, the member who joined earliest becomes operator.
+func TestLongestStandingMemberSucceedsLastOperator(t *testing.T) {
 	long.FewerRandomCases()
 	rapid.Check(t, func(rt *rapid.T) {
 		tab := New()
@@ -187,9 +187,9 @@ func TestLongestMemberInherits(t *testing.T) {
 			tn := &turn.Turn{Index: id.Index(n + 1)}
 			switch {
 			case rapid.IntRange(0, 9).Draw(rt, "restore") == 0:
-				tab = reloaded(rt, tab)
+				tab = restoredCopy(rt, tab)
 			case !tab.In("#r", s.Who):
-				tab.Join(tn, Member{Participant: s}, looks("#r"), "x")
+				tab.Join(tn, Member{Participant: s}, fakeSkeletons("#r"), "x")
 			default:
 				operators := slices.DeleteFunc(slices.Clone(tab.Operators("#r")), func(who id.Identity) bool { return who == s.Who })
 				tab.Part(tn, Departure{Participant: s})
@@ -197,9 +197,9 @@ func TestLongestMemberInherits(t *testing.T) {
 				if len(left) == 0 || len(operators) > 0 {
 					continue
 				}
-				heir := slices.MinFunc(left, func(a, b Member) int { return a.Since.Compare(b.Since) })
-				if got := tab.Operators("#r"); len(got) != 1 || got[0] != heir.Who {
-					rt.Fatalf("%v run the room, want %s of %v", got, heir.Who, left)
+				successor := slices.MinFunc(left, func(a, b Member) int { return a.Since.Compare(b.Since) })
+				if got := tab.Operators("#r"); len(got) != 1 || got[0] != successor.Who {
+					rt.Fatalf("%v run the room, want %s of %v", got, successor.Who, left)
 				}
 			}
 		}

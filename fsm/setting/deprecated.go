@@ -8,7 +8,7 @@ import (
 	"moniker/fsm/id"
 )
 
-// Parse reads a value as people write it. A duration needs its unit ("10s").
+// Parse parses a setting value entered by a user. A duration must include its unit, as in "10s".
 //
 // Deprecated: Use package moniker/sshfront/amount, which reads all values that users type.
 func Parse(u Unit, s string) (int64, error) {
@@ -22,7 +22,7 @@ func Parse(u Unit, s string) (int64, error) {
 	var total int64
 	rest := s
 	for rest != "" {
-		n, unit, tail := cut(rest)
+		n, unit, tail := cutDurationTerm(rest)
 		size := unitSize(unit)
 		count, err := strconv.ParseInt(n, 10, 64)
 		switch {
@@ -43,18 +43,18 @@ func Parse(u Unit, s string) (int64, error) {
 	return total, nil
 }
 
-// LongError is Parse's of a duration that is over a hundred years: what was typed.
+// LongError is the error that Parse returns for a duration of more than 100 years. Its value is the input string.
 //
 // Deprecated: Only Parse returns it.
 type LongError string
 
-// Error tells it to people.
+// Error returns a message suitable for users.
 func (e LongError) Error() string {
 	return fmt.Sprintf("%.20q is longer than anything lasts here", string(e))
 }
 
-// cut splits "10s5m" into "10", "s" and "5m".
-func cut(s string) (number, unit, rest string) {
+// cutDurationTerm splits "10s5m" into "10", "s" and "5m".
+func cutDurationTerm(s string) (number, unit, rest string) {
 	i := 0
 	for i < len(s) && s[i] >= '0' && s[i] <= '9' {
 		i++
@@ -67,7 +67,7 @@ func cut(s string) (number, unit, rest string) {
 }
 
 func unitSize(unit string) id.Duration {
-	for _, st := range steps() {
+	for _, st := range durationUnits() {
 		if st.unit == unit {
 			return st.size
 		}

@@ -6,7 +6,7 @@ import (
 	"moniker/fsm/id"
 )
 
-// Format writes a value as Parse reads it: "1000", "10s", "1h30m", "500ms".
+// Format formats a value in the syntax that Parse accepts, such as "1000", "10s", "1h30m" or "500ms".
 func Format(u Unit, v int64) string {
 	if u != Span {
 		return strconv.FormatInt(v, 10)
@@ -15,7 +15,7 @@ func Format(u Unit, v int64) string {
 		return "0s"
 	}
 	out := ""
-	for _, step := range steps() {
+	for _, step := range durationUnits() {
 		if n := v / int64(step.size); n > 0 {
 			out += strconv.FormatInt(n, 10) + step.unit
 			v -= n * int64(step.size)
@@ -24,13 +24,13 @@ func Format(u Unit, v int64) string {
 	return out
 }
 
-type step struct {
+type durationUnit struct {
 	unit string
 	size id.Duration
 }
 
-func steps() []step {
-	return []step{{"d", id.Day}, {"h", id.Hour}, {"m", id.Minute}, {"s", id.Second}, {"ms", id.Millisecond}, {"us", id.Microsecond}}
+func durationUnits() []durationUnit {
+	return []durationUnit{{"d", id.Day}, {"h", id.Hour}, {"m", id.Minute}, {"s", id.Second}, {"ms", id.Millisecond}, {"us", id.Microsecond}}
 }
 
 const century = 36500 * id.Day

@@ -16,7 +16,7 @@ const MaxMotd = 8000
 type Motd struct {
 	Text string // empty if there is none
 	By   id.Identity
-	Nick string  // the name of By at that time
+	Nick string  // the nickname of By when the message was set
 	Wall id.Wall // for display
 }
 

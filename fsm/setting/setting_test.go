@@ -14,8 +14,8 @@ import (
 	"moniker/fsm/wire"
 )
 
-// newest returns the defaults of the newest feature level.
-func newest() *Table {
+// newTableAtLatestLevel returns the defaults of the newest feature level.
+func newTableAtLatestLevel() *Table {
 	tab := New()
 	for _, d := range Definitions() {
 		tab.Raise(max(tab.level, d.Level))
@@ -23,7 +23,7 @@ func newest() *Table {
 	return tab
 }
 
-func TestDefinitions(t *testing.T) {
+func TestDefinitionsAreSortedWithValidDefaults(t *testing.T) {
 	all := Definitions()
 	if !slices.IsSortedFunc(all, func(a, b Definition) int {
 		if a.Name < b.Name {
@@ -33,7 +33,7 @@ func TestDefinitions(t *testing.T) {
 	}) {
 		t.Error("they are not in the order of names, or one is there twice")
 	}
-	tab := newest()
+	tab := newTableAtLatestLevel()
 	for _, d := range all {
 		if d.Default < d.Min || d.Default > d.Max || d.Min < 0 || d.Help == "" || d.Unit != Count && d.Unit != Span {
 			t.Errorf("%+v", d)
@@ -91,10 +91,10 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// Whatever is tried, the settings stay within their bounds.
+// After any sequence of attempted changes, the settings stay within their bounds.
 func TestSettingsStayWithinBounds(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		tab := newest()
+		tab := newTableAtLatestLevel()
 		for range 30 {
 			d := rapid.SampledFrom(Definitions()).Draw(rt, "setting")
 			v := rapid.OneOf(rapid.Int64Range(d.Min, d.Max), rapid.SampledFrom([]int64{d.Min - 1, d.Max + 1, d.Min, d.Max, math.MaxInt64, math.MinInt64})).Draw(rt, "value")
@@ -110,20 +110,20 @@ func TestSettingsStayWithinBounds(t *testing.T) {
 				rt.Fatal("a session can outlive its node's lease unheard")
 			}
 		}
-		back := newest()
-		tabletest.Copy(rt, tab.Parts(), back.Parts())
+		restored := newTableAtLatestLevel()
+		tabletest.Copy(rt, tab.Parts(), restored.Parts())
 		for _, def := range Definitions() {
-			if back.Get(def.Name) != tab.Get(def.Name) {
-				rt.Fatalf("%s came back as %d from %d", def.Name, back.Get(def.Name), tab.Get(def.Name))
+			if restored.Get(def.Name) != tab.Get(def.Name) {
+				rt.Fatalf("%s came back as %d from %d", def.Name, restored.Get(def.Name), tab.Get(def.Name))
 			}
 		}
-		if !slices.Equal(back.Rows(), tab.Rows()) {
-			rt.Fatalf("%v came back from %v", back.Rows(), tab.Rows())
+		if !slices.Equal(restored.Rows(), tab.Rows()) {
+			rt.Fatalf("%v came back from %v", restored.Rows(), tab.Rows())
 		}
 	})
 }
 
-func TestUnknownSettingIsRefused(t *testing.T) {
+func TestSnapshotWithUnknownSettingIsRejected(t *testing.T) {
 	var e wire.Encoder
 	e.Uint(1)
 	(&Row{Name: "no.such"}).Code(e.Coder())

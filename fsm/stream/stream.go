@@ -1,7 +1,6 @@
-// Package stream executes commands exactly once. Each incarnation numbers its commands
-// from 1. The next one is executed, a repeat gets the answer of the first time, and a
-// command after a gap is refused. (Raft thesis, Ongaro 2014, section 6.3; here the client
-// is a node.)
+// Package stream ensures that commands are executed exactly once. Each incarnation numbers its commands from 1. The
+// next command in sequence is executed, a retry gets the original result, and a command that follows a gap is
+// refused. See section 6.3 of the Raft thesis (Ongaro, 2014). Here, the client is a node.
 package stream
 
 import (
@@ -14,22 +13,22 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Window is the number of answers that a stream remembers. A node has at most this many
-// unapplied commands, so every repeat can be answered.
+// Window is the number of results that a stream retains. A node has at most this many unapplied commands, so every
+// retry can be answered.
 const Window = 1024
 
-// Answer is the remembered result of a command.
+// Answer is the stored result of an executed command.
 type Answer struct {
 	Code  uint16
 	Event id.Event
 	Token id.Token
 }
 
-// Stream is the stream of one incarnation.
+// Stream tracks the executed commands of one incarnation.
 type Stream struct {
 	ID   id.Incarnation
-	Last uint64   // the newest executed number
-	Ring []Answer // the answers up to Last, oldest first; append-only, because images share it
+	Last uint64   // sequence number of the last executed command
+	Ring []Answer // results up to Last, oldest first; append-only, because snapshot images share it
 }
 
 // Key returns the incarnation.
@@ -53,10 +52,10 @@ type Verdict byte
 
 // Verdicts.
 const (
-	Next   Verdict = iota + 1 // it is the next one: execute it, then call Note
-	Repeat                    // it was executed before
-	Gap                       // an earlier one is missing: refuse it
-	Ended                     // the stream has ended: refuse it
+	Next   Verdict = iota + 1 // the command is next in sequence: execute it, then call Note
+	Repeat                    // the command has already been executed
+	Gap                       // an earlier command is missing: refuse this one
+	Ended                     // the stream has ended: refuse the command
 )
 
 // Table holds the streams of live incarnations.
@@ -85,8 +84,8 @@ func (t *Table) Close(tn *turn.Turn, inc id.Incarnation) {
 	tn.Journal.Delete(table.Streams, "")
 }
 
-// Judge returns the verdict on command n of an incarnation, and the answer if it is a
-// repeat.
+// Judge decides how to handle an incarnation's command with sequence number n. For a retry, it also returns the
+// original result.
 func (t *Table) Judge(inc id.Incarnation, n uint64) (Verdict, Answer) {
 	s, ok := t.rows.Get(inc)
 	switch {
@@ -97,11 +96,11 @@ func (t *Table) Judge(inc id.Incarnation, n uint64) (Verdict, Answer) {
 	case n > s.Last:
 		return Gap, Answer{}
 	}
-	a, _ := s.at(n)
+	a, _ := s.lookupAnswer(n)
 	return Repeat, a
 }
 
-// Note records the answer of the next command of an incarnation.
+// Note records the result of an incarnation's next command and advances its sequence number.
 func (t *Table) Note(tn *turn.Turn, inc id.Incarnation, a Answer) {
 	s, _ := t.rows.Get(inc)
 	s.Last++
@@ -110,27 +109,25 @@ func (t *Table) Note(tn *turn.Turn, inc id.Incarnation, a Answer) {
 		s.Ring = s.Ring[len(s.Ring)-Window:]
 	}
 	t.rows.Put(s)
-	x := tn.Journal.Put(table.Streams) // only the new answer, not the whole ring
+	x := tn.Journal.Put(table.Streams) // journal only the new result, not the whole ring
 	wire.Fixed64(x, &s.ID)
 	wire.Uint(x, &s.Last)
 	a.code(x)
 }
 
-// Last returns the newest executed number of an incarnation, or false if its stream has
-// ended.
+// Last returns the sequence number of an incarnation's last executed command, or false if its stream has ended.
 func (t *Table) Last(inc id.Incarnation) (uint64, bool) {
 	s, ok := t.rows.Get(inc)
 	return s.Last, ok
 }
 
-// Answer returns the answer of command n of an incarnation, or false if it is not
-// remembered.
+// Answer returns the result of an incarnation's command n, or false if that result is not stored.
 func (t *Table) Answer(inc id.Incarnation, n uint64) (Answer, bool) {
 	s, _ := t.rows.Get(inc)
-	return s.at(n)
+	return s.lookupAnswer(n)
 }
 
-func (s Stream) at(n uint64) (Answer, bool) {
+func (s Stream) lookupAnswer(n uint64) (Answer, bool) {
 	first := s.Last - uint64(len(s.Ring)) + 1
 	if n < first || n > s.Last {
 		return Answer{}, false
@@ -138,14 +135,13 @@ func (s Stream) at(n uint64) (Answer, bool) {
 	return s.Ring[n-first], true
 }
 
-// Parts returns the section of the table.
+// Parts returns the table's snapshot section.
 func (t *Table) Parts() []table.Part { return []table.Part{table.RowsPart(table.Streams, t.rows, nil)} }
 
-// Check returns an error for the first invariant that is broken, or nil. live reports
-// which incarnations are live.
-func (t *Table) Check(live func(id.Incarnation) bool) error {
+// Check returns an error for the first violated invariant, or nil. isLive must report whether an incarnation is live.
+func (t *Table) Check(isLive func(id.Incarnation) bool) error {
 	for _, s := range t.rows.Sorted() {
-		if !live(s.ID) {
+		if !isLive(s.ID) {
 			return fmt.Errorf("stream: incarnation %x has ended and its stream has not", s.ID)
 		}
 		if want := min(s.Last, Window); uint64(len(s.Ring)) != want {

@@ -11,11 +11,11 @@ import (
 
 const inc = id.Incarnation(0xA1)
 
-func answer(n uint64) Answer {
+func fakeAnswer(n uint64) Answer {
 	return Answer{Code: uint16(n % 7), Event: id.Event{Index: id.Index(n), Sub: 1}, Token: id.Token(n)}
 }
 
-func TestWindowEdges(t *testing.T) {
+func TestDeduplicationAtWindowBoundaries(t *testing.T) {
 	tab := New()
 	var tn turn.Turn
 	if v, _ := tab.Judge(inc, 1); v != Ended {
@@ -29,13 +29,13 @@ func TestWindowEdges(t *testing.T) {
 		if v, _ := tab.Judge(inc, n+1); v != Gap {
 			t.Fatalf("%d after %d: %d", n+1, n-1, v)
 		}
-		tab.Note(&tn, inc, answer(n))
+		tab.Note(&tn, inc, fakeAnswer(n))
 		first := n - min(n, Window) + 1
 		for _, at := range []uint64{first, (first + n) / 2, n} {
-			if v, a := tab.Judge(inc, at); v != Repeat || a != answer(at) {
+			if v, a := tab.Judge(inc, at); v != Repeat || a != fakeAnswer(at) {
 				t.Fatalf("%d after %d: %d %+v", at, n, v, a)
 			}
-			if a, ok := tab.Answer(inc, at); !ok || a != answer(at) {
+			if a, ok := tab.Answer(inc, at); !ok || a != fakeAnswer(at) {
 				t.Fatalf("the answer of %d after %d: %+v, %v", at, n, a, ok)
 			}
 		}
@@ -60,27 +60,27 @@ func TestWindowEdges(t *testing.T) {
 	}
 }
 
-// A clone shares the rings, and later answers must not appear in it.
-func TestRingsAreOnlyAppendedTo(t *testing.T) {
+// A clone shares each Stream.Ring with the table, but results recorded later must not appear in the clone.
+func TestNewAnswersDoNotModifyClone(t *testing.T) {
 	tab := New()
 	var tn turn.Turn
 	tab.Open(&tn, inc)
 	for n := uint64(1); n < 4*Window; n++ {
-		tab.Note(&tn, inc, answer(n))
+		tab.Note(&tn, inc, fakeAnswer(n))
 		if n%97 != 0 {
 			continue
 		}
 		clone := tabletest.Clone(tab.Parts())
 		before := clone()
 		for m := n + 1; m < n+Window; m += 100 {
-			tab.Note(&tn, inc, answer(m))
+			tab.Note(&tn, inc, fakeAnswer(m))
 		}
 		if !bytes.Equal(before, clone()) {
 			t.Fatalf("after %d the clone changed", n)
 		}
-		back := New()
-		tabletest.Read(t, before, back.Parts())
-		tab = back // continue with the restored table
+		restored := New()
+		tabletest.Read(t, before, restored.Parts())
+		tab = restored // continue with the restored table
 		if last, _ := tab.Last(inc); last < n {
 			t.Fatalf("restored at %d", last)
 		}
@@ -88,7 +88,7 @@ func TestRingsAreOnlyAppendedTo(t *testing.T) {
 	}
 }
 
-func TestStreamOfEndedIncarnationIsFound(t *testing.T) {
+func TestCheckRejectsStreamOfEndedIncarnation(t *testing.T) {
 	tab := New()
 	tab.Open(&turn.Turn{}, inc)
 	if tab.Check(func(id.Incarnation) bool { return false }) == nil {

@@ -7,29 +7,29 @@ import (
 	"moniker/fsm/wire"
 )
 
-type word struct{ text, meaning string }
+type dictionaryRow struct{ text, meaning string }
 
-func (w word) Key() string                { return w.text }
-func (w *word) Code(x *wire.Coder)        { wire.String(x, &w.text, 10) }
-func (w *word) codeMeaning(x *wire.Coder) { wire.String(x, &w.meaning, 10) }
+func (r dictionaryRow) Key() string                { return r.text }
+func (r *dictionaryRow) Code(x *wire.Coder)        { wire.String(x, &r.text, 10) }
+func (r *dictionaryRow) codeMeaning(x *wire.Coder) { wire.String(x, &r.meaning, 10) }
 
-func TestDeprecatedTableReadsWhatAMapWrites(t *testing.T) {
-	cost := func(w word) int { return len(w.meaning) }
+func TestDeprecatedTableDecodesMapEncoding(t *testing.T) {
+	cost := func(w dictionaryRow) int { return len(w.meaning) }
 	from := NewTextMap[string](cost)
-	from.Put(word{"b", "second"})
-	from.Put(word{"a", "first"})
+	from.Put(dictionaryRow{"b", "second"})
+	from.Put(dictionaryRow{"a", "first"})
 	var e wire.Encoder
 	RowsPart(Names, from, nil).Code(e.Coder())
-	ColumnPart(Purposes, from, (*word).codeMeaning, nil).Code(e.Coder())
+	ColumnPart(Purposes, from, (*dictionaryRow).codeMeaning, nil).Code(e.Coder())
 
-	to := ByText[string, word]().Counted(cost)
+	to := ByText[string, dictionaryRow]().Counted(cost)
 	d := wire.NewDecoder(e.Bytes())
 	Rows(Names, &to, nil).Code(d.Coder())
-	Column(Purposes, &to, (*word).codeMeaning, nil).Code(d.Coder())
+	Column(Purposes, &to, (*dictionaryRow).codeMeaning, nil).Code(d.Coder())
 	if err := d.Done(); err != nil {
 		t.Fatal(err)
 	}
-	want := []word{{"a", "first"}, {"b", "second"}}
+	want := []dictionaryRow{{"a", "first"}, {"b", "second"}}
 	if got := to.Sorted(); !slices.Equal(got, want) || to.Bytes() != 11 {
 		t.Errorf("the table has %v of %d bytes, want %v of 11", got, to.Bytes(), want)
 	}

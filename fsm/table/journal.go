@@ -2,8 +2,7 @@ package table
 
 import "moniker/fsm/wire"
 
-// Section is the number of a table in snapshots and in the journal. Numbers are
-// append-only.
+// Section identifies a table in snapshots and in the journal. Existing values must not be renumbered.
 type Section byte
 
 // Sections of the state.
@@ -32,14 +31,14 @@ const (
 	Bans
 	Allowances
 	Notices
-	Acts // from here on, of level 2
+	Acts // first section of feature level 2
 	Drafts
 	Bots
 	RefusedNames
 	Origins
 	RegisteredRooms
 	Removals
-	Purposes // from here on, of level 3
+	Purposes // first section of feature level 3
 	RoomsMade
 	EarlierDrafts
 	Offers
@@ -54,12 +53,12 @@ const (
 	RoomAges
 	Erased
 	Forgotten
-	TeamNames // from here on, of level 4
+	TeamNames // first section of feature level 4
 	RoomsLastHere
 	MembersLastHere
 )
 
-// Level returns the feature level from which on snapshots have the section.
+// Level returns the lowest feature level whose snapshots include the section.
 func (s Section) Level() uint64 {
 	switch {
 	case s <= Notices:
@@ -72,11 +71,11 @@ func (s Section) Level() uint64 {
 	return 4
 }
 
-// Journal collects the changes of one log entry for the rolling hash, so that replicas
-// that reach the same answer by different changes are found.
+// Journal collects the changes made by one log entry for the rolling hash. This detects replicas that return the same
+// result but change their state differently.
 type Journal struct{ enc wire.Encoder }
 
-// Put records that a row was put into s. The caller codes the row with the returned Coder.
+// Put records that a row was stored in section s. The caller encodes the row with the returned Coder.
 func (j *Journal) Put(s Section) *wire.Coder {
 	j.enc.Byte(byte(s))
 	j.enc.Byte(1)

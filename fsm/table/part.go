@@ -12,11 +12,11 @@ type Part struct {
 	// Clone returns a function that writes the section as it is now. The function may be
 	// called while the table changes.
 	Clone func() func(*wire.Coder)
-	Watch func(*int) // as Map.Watch; nil if the section has no rows
+	Watch func(*int) // see Map.Watch; nil if the section has no rows
 }
 
-// RowsPart returns the section that holds the rows of t in the order of their keys. add is
-// called for each row after it was read; it may be nil.
+// RowsPart returns the snapshot section that holds the rows of t in key order. If add is not nil, it is called for
+// each decoded row.
 func RowsPart[K comparable, R Row[K], P interface {
 	*R
 	wire.Coded
@@ -30,16 +30,16 @@ func RowsPart[K comparable, R Row[K], P interface {
 	}
 }
 
-// ColumnPart returns the section that holds a field which a newer feature level has added to the rows
-// of t, so that the section of the rows keeps its bytes. It has the field of each row, in the
-// order of their keys. add is called for each row after its field was read; it may be nil.
+// ColumnPart returns a snapshot section that holds one field of each row of t, in key order. It is used for fields
+// added by a later feature level, so that the encoding of the original section does not change. If add is not nil, it
+// is called for each row after its field is decoded.
 func ColumnPart[K comparable, R Row[K]](s Section, t Map[K, R], field func(*R, *wire.Coder), add func(R)) Part {
 	row := func(x *wire.Coder, r *R) { field(r, x) }
 	return Part{
 		Section: s,
 		Code: func(x *wire.Coder) {
 			if !x.Reading() {
-				t.write(x, row)
+				t.encodeRows(x, row)
 				return
 			}
 			if x.Count(0, maxRows) != t.Len() {
@@ -61,9 +61,9 @@ func ColumnPart[K comparable, R Row[K]](s Section, t Map[K, R], field func(*R, *
 	}
 }
 
-func (t *shards[K, R]) Code(x *wire.Coder, limit int, row func(*wire.Coder, *R), add func(R)) {
+func (m *shardedMap[K, R]) Code(x *wire.Coder, limit int, row func(*wire.Coder, *R), add func(R)) {
 	if !x.Reading() {
-		t.write(x, row)
+		m.encodeRows(x, row)
 		return
 	}
 	var last K
@@ -76,41 +76,41 @@ func (t *shards[K, R]) Code(x *wire.Coder, limit int, row func(*wire.Coder, *R),
 			return
 		}
 		k := (*r).Key()
-		if i > 0 && t.compare(last, k) >= 0 {
+		if i > 0 && m.compare(last, k) >= 0 {
 			x.Fail(wire.ErrCanonical)
 			return
 		}
 		last = k
-		t.Put(*r)
+		m.Put(*r)
 		if add != nil {
 			add(*r)
 		}
 	}
-	if t.Len() != n { // a row that every table has is missing
+	if m.Len() != n { // the snapshot lacks a built-in row, such as the lobby
 		x.Fail(wire.ErrCanonical)
 	}
 }
 
-func (t *shards[K, R]) Image(row func(*wire.Coder, *R)) func(*wire.Coder) {
-	clone := t.clone()
-	return func(x *wire.Coder) { clone.write(x, row) }
+func (m *shardedMap[K, R]) Image(row func(*wire.Coder, *R)) func(*wire.Coder) {
+	clone := m.clone()
+	return func(x *wire.Coder) { clone.encodeRows(x, row) }
 }
 
-func (t *shards[K, R]) write(x *wire.Coder, row func(*wire.Coder, *R)) {
-	t.visit(t.n)
-	x.Count(t.n, 0)
+func (m *shardedMap[K, R]) encodeRows(x *wire.Coder, row func(*wire.Coder, *R)) {
+	m.countVisits(m.n)
+	x.Count(m.n, 0)
 	r := new(R)
-	if x.Measuring() { // sorting the keys takes longer than the rest
-		for i := range t.parts {
-			for _, *r = range t.parts[i].rows {
+	if x.Measuring() { // skip sorting, which is the slowest step and does not affect the size
+		for i := range m.parts {
+			for _, *r = range m.parts[i].rows {
 				row(x, r)
 				x.Pass()
 			}
 		}
 		return
 	}
-	for _, k := range t.sortedKeys() {
-		*r, _ = t.Get(k)
+	for _, k := range m.sortedKeys() {
+		*r, _ = m.Get(k)
 		row(x, r)
 		x.Pass()
 		if x.Err() != nil {

@@ -2,18 +2,17 @@ package table
 
 import "iter"
 
-// Queue keeps keys in the order of a value that each of them has, such as a time. Keys with
-// the same value are in their own order. Its first key is found at once, and a change costs
-// little however many keys there are.
+// Queue is a priority queue of keys, ordered by an associated value such as a time. Ties are broken by key. First
+// takes constant time, and Set and Delete take logarithmic time.
 type Queue[K comparable, V any] struct {
 	compareValues func(a, b V) int
 	compareKeys   func(a, b K) int
-	heap          []queued[K, V]
-	at            map[K]int // key -> its index in heap
+	heap          []queueItem[K, V]
+	heapIndex     map[K]int // key -> its index in heap
 }
 
-// Ordered has the methods of a *Queue. The tables of the state hold their queues by this interface,
-// for the reason in the package comment.
+// Ordered is the method set of *Queue. The state's tables hold their queues through this interface to reduce compile
+// time, as the package comment explains.
 type Ordered[K comparable, V any] interface {
 	First() (k K, v V, ok bool)
 	Len() int
@@ -23,14 +22,14 @@ type Ordered[K comparable, V any] interface {
 	Delete(k K)
 }
 
-type queued[K comparable, V any] struct {
+type queueItem[K comparable, V any] struct {
 	key   K
 	value V
 }
 
 // NewQueue returns an empty queue.
 func NewQueue[K comparable, V any](values func(a, b V) int, keys func(a, b K) int) Queue[K, V] {
-	return Queue[K, V]{compareValues: values, compareKeys: keys, at: map[K]int{}}
+	return Queue[K, V]{compareValues: values, compareKeys: keys, heapIndex: map[K]int{}}
 }
 
 // First returns the first key with its value, or false if the queue is empty.
@@ -46,7 +45,7 @@ func (q *Queue[K, V]) Len() int { return len(q.heap) }
 
 // Has reports whether the queue has a key.
 func (q *Queue[K, V]) Has(k K) bool {
-	_, has := q.at[k]
+	_, has := q.heapIndex[k]
 	return has
 }
 
@@ -63,56 +62,56 @@ func (q *Queue[K, V]) All() iter.Seq2[K, V] {
 
 // Set adds a key, or changes its value.
 func (q *Queue[K, V]) Set(k K, v V) {
-	i, has := q.at[k]
+	i, has := q.heapIndex[k]
 	if !has {
 		i = len(q.heap)
-		q.heap = append(q.heap, queued[K, V]{key: k})
+		q.heap = append(q.heap, queueItem[K, V]{key: k})
 	}
 	q.heap[i].value = v
-	q.settle(i)
+	q.fixHeap(i)
 }
 
 // Delete removes a key, if the queue has it.
 func (q *Queue[K, V]) Delete(k K) {
-	i, has := q.at[k]
+	i, has := q.heapIndex[k]
 	if !has {
 		return
 	}
 	last := len(q.heap) - 1
 	e := q.heap[last]
-	q.heap[last] = queued[K, V]{}
+	q.heap[last] = queueItem[K, V]{}
 	q.heap = q.heap[:last]
-	delete(q.at, k)
+	delete(q.heapIndex, k)
 	if i < last {
 		q.heap[i] = e
-		q.settle(i)
+		q.fixHeap(i)
 	}
 }
 
-// settle moves the entry at i up or down to its place in the heap.
-func (q *Queue[K, V]) settle(i int) {
+// fixHeap moves the entry at i up or down to its place in the heap.
+func (q *Queue[K, V]) fixHeap(i int) {
 	e := q.heap[i]
-	for i > 0 && q.before(e, q.heap[(i-1)/2]) {
-		q.put(i, q.heap[(i-1)/2])
+	for i > 0 && q.less(e, q.heap[(i-1)/2]) {
+		q.storeItem(i, q.heap[(i-1)/2])
 		i = (i - 1) / 2
 	}
 	for {
 		child := 2*i + 1
-		if child+1 < len(q.heap) && q.before(q.heap[child+1], q.heap[child]) {
+		if child+1 < len(q.heap) && q.less(q.heap[child+1], q.heap[child]) {
 			child++
 		}
-		if child >= len(q.heap) || !q.before(q.heap[child], e) {
+		if child >= len(q.heap) || !q.less(q.heap[child], e) {
 			break
 		}
-		q.put(i, q.heap[child])
+		q.storeItem(i, q.heap[child])
 		i = child
 	}
-	q.put(i, e)
+	q.storeItem(i, e)
 }
 
-func (q *Queue[K, V]) put(i int, e queued[K, V]) { q.heap[i], q.at[e.key] = e, i }
+func (q *Queue[K, V]) storeItem(i int, e queueItem[K, V]) { q.heap[i], q.heapIndex[e.key] = e, i }
 
-func (q *Queue[K, V]) before(a, b queued[K, V]) bool {
+func (q *Queue[K, V]) less(a, b queueItem[K, V]) bool {
 	if c := q.compareValues(a.value, b.value); c != 0 {
 		return c < 0
 	}

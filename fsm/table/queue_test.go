@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestQueueAgreesWithSorting(t *testing.T) {
+func TestQueueMatchesSortedModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		q, want := NewQueue(cmp.Compare[int], cmp.Compare[string]), map[string]int{}
 		for range 200 {

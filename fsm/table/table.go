@@ -1,6 +1,6 @@
-// Package table is the map that the tables of the state machine are built on. Rows never
-// change once they are put. They are kept in shards, which a clone shares until the next
-// write to them, so that an image of any size costs the apply loop a few microseconds.
+// Package table provides the map on which the state machine's tables are built. Stored rows are immutable. They are
+// divided into copy-on-write shards, so taking a snapshot image of any size costs the apply loop only a few
+// microseconds.
 //
 // # Give each map and queue a type of its own
 //
@@ -22,7 +22,7 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Shards is the number of groups that the rows of a table are in.
+// Shards is the number of shards into which a table's rows are divided.
 const Shards = 128
 
 // Row is immutable and knows its key.
@@ -42,124 +42,126 @@ type Map[K comparable, R Row[K]] interface {
 	Put(r R)
 	// Delete removes the row under k, if there is one.
 	Delete(k K)
-	// Watch adds the number of rows that are visited one after the other from now on to n. Tests
-	// use it to find commands that walk through a whole table.
+	// Watch makes the map add to *n the number of rows that later scans visit. Tests use it to find commands that
+	// scan a whole table.
 	Watch(n *int)
 	// Sorted returns all rows in the order of their keys.
 	Sorted() []R
-	// Shard visits the rows of one group, in no particular order.
+	// Shard iterates over the rows of shard i, in no particular order.
 	Shard(i int) iter.Seq[R]
-	// Any reports whether f holds for some row. It calls f in no particular order.
+	// Any reports whether f returns true for any row. It calls f in no particular order.
 	Any(f func(R) bool) bool
-	// Where returns the rows for which f holds, in the order of their keys. It visits all rows, and sorts only those.
+	// Where returns the rows for which f returns true, in key order. It scans all rows but sorts only the matches.
 	Where(f func(R) bool) []R
-	// Code codes the number of rows, which is at most limit, and the rows in the order of their
-	// keys. row codes one of them. add is called for each row after it was read; it may be nil.
-	// Reading fails if a row is out of order or stands twice, so that a table has one form.
+	// Code encodes or decodes the row count, which may not exceed limit, followed by the rows in key order. The row
+	// function encodes or decodes a single row. If add is not nil, it is called for each decoded row. Decoding fails
+	// on a duplicate or out-of-order row, so that a table has exactly one encoding.
 	Code(x *wire.Coder, limit int, row func(*wire.Coder, *R), add func(R))
 	// Image returns a function that writes the rows as they are now, in the form that Code reads. The
 	// function may be called while the map changes.
 	Image(row func(*wire.Coder, *R)) func(*wire.Coder)
 
 	sortedKeys() []K
-	write(x *wire.Coder, row func(*wire.Coder, *R))
+	encodeRows(x *wire.Coder, row func(*wire.Coder, *R))
 }
 
-// shards is the one implementation of Map.
-type shards[K comparable, R Row[K]] struct {
+// shardedMap is the only implementation of Map.
+type shardedMap[K comparable, R Row[K]] struct {
 	shard   func(K) uint32
 	compare func(a, b K) int
-	parts   [Shards]part[K, R]
+	parts   [Shards]mapShard[K, R]
 	n       int
-	// order lists all keys while they were put in order and none was deleted. Restored tables
-	// are like this, and need not be sorted to be checked.
+	// order lists all keys, as long as they have been inserted in sorted order and none has been deleted. This is
+	// true of a freshly restored table, which can therefore be checked without sorting.
 	order   []K
 	ordered bool
 	visited *int // see Watch; usually nil
 
-	cost  func(R) int // nil: Bytes is not kept
+	cost  func(R) int // if nil, memory use is not tracked
 	bytes int
 }
 
-type part[K comparable, R Row[K]] struct {
+type mapShard[K comparable, R Row[K]] struct {
 	rows   map[K]R
 	shared bool // shared with a clone: copy before the next write
 }
 
-// NewMap returns an empty map. shard spreads the keys, and compare orders them. cost returns about how
-// much memory a row takes, with what its package keeps beside it. cost may be nil.
+// NewMap returns an empty map. The shard function hashes a key to select its shard, and compare orders the keys. The
+// optional cost function estimates a row's memory use, including any index entries that the caller maintains for the
+// row.
 func NewMap[K comparable, R Row[K]](shard func(K) uint32, compare func(a, b K) int, cost func(R) int) Map[K, R] {
-	return &shards[K, R]{shard: shard, compare: compare, cost: cost, ordered: true}
+	return &shardedMap[K, R]{shard: shard, compare: compare, cost: cost, ordered: true}
 }
 
-// NewTextMap returns an empty map whose keys are texts, in the order of their bytes. NewMap describes cost.
+// NewTextMap returns an empty map with string keys in byte order. The optional cost function estimates a row's memory
+// use.
 func NewTextMap[K ~string, R Row[K]](cost func(R) int) Map[K, R] {
 	return NewMap(ShardString[K], compareText[K], cost)
 }
 
-// compareText is faster than cmp.Compare, which reads both texts twice.
+// compareText compares two strings. It is faster than cmp.Compare, which reads both strings twice.
 func compareText[K ~string](a, b K) int { return strings.Compare(string(a), string(b)) }
 
-func (t *shards[K, R]) Bytes() int { return t.bytes }
+func (m *shardedMap[K, R]) Bytes() int { return m.bytes }
 
-// count adds the difference that a row makes to Bytes.
-func (t *shards[K, R]) count(p *part[K, R], k K, r R, stays bool) {
-	if t.cost == nil {
+// updateBytes adjusts the map's byte count before the row under k is stored, replaced or deleted.
+func (m *shardedMap[K, R]) updateBytes(p *mapShard[K, R], k K, r R, stays bool) {
+	if m.cost == nil {
 		return
 	}
 	if old, had := p.rows[k]; had {
-		t.bytes -= t.cost(old)
+		m.bytes -= m.cost(old)
 	}
 	if stays {
-		t.bytes += t.cost(r)
+		m.bytes += m.cost(r)
 	}
 }
 
-func (t *shards[K, R]) Get(k K) (R, bool) {
-	r, ok := t.parts[t.shard(k)%Shards].rows[k]
+func (m *shardedMap[K, R]) Get(k K) (R, bool) {
+	r, ok := m.parts[m.shard(k)%Shards].rows[k]
 	return r, ok
 }
 
-func (t *shards[K, R]) Has(k K) bool {
-	_, ok := t.Get(k)
+func (m *shardedMap[K, R]) Has(k K) bool {
+	_, ok := m.Get(k)
 	return ok
 }
 
-func (t *shards[K, R]) Len() int { return t.n }
+func (m *shardedMap[K, R]) Len() int { return m.n }
 
-func (t *shards[K, R]) Put(r R) {
+func (m *shardedMap[K, R]) Put(r R) {
 	k := r.Key()
-	p := t.own(k)
+	p := m.writableShard(k)
 	before := len(p.rows)
-	t.count(p, k, r, true)
+	m.updateBytes(p, k, r, true)
 	p.rows[k] = r
 	if len(p.rows) == before {
 		return
 	}
-	t.n++
-	if t.ordered && (len(t.order) == 0 || t.compare(t.order[len(t.order)-1], k) < 0) {
-		t.order = append(t.order, k)
+	m.n++
+	if m.ordered && (len(m.order) == 0 || m.compare(m.order[len(m.order)-1], k) < 0) {
+		m.order = append(m.order, k)
 	} else {
-		t.disorder()
+		m.markUnordered()
 	}
 }
 
-func (t *shards[K, R]) disorder() { t.order, t.ordered = nil, false }
+func (m *shardedMap[K, R]) markUnordered() { m.order, m.ordered = nil, false }
 
-func (t *shards[K, R]) Delete(k K) {
-	if !t.Has(k) {
+func (m *shardedMap[K, R]) Delete(k K) {
+	if !m.Has(k) {
 		return
 	}
-	p := t.own(k)
-	t.count(p, k, *new(R), false)
+	p := m.writableShard(k)
+	m.updateBytes(p, k, *new(R), false)
 	delete(p.rows, k)
-	t.n--
-	t.disorder()
+	m.n--
+	m.markUnordered()
 }
 
-// own returns the shard of k for writing. It copies a shard that a clone shares.
-func (t *shards[K, R]) own(k K) *part[K, R] {
-	p := &t.parts[t.shard(k)%Shards]
+// writableShard returns the shard for key k, first copying it if it is shared with a clone.
+func (m *shardedMap[K, R]) writableShard(k K) *mapShard[K, R] {
+	p := &m.parts[m.shard(k)%Shards]
 	switch {
 	case p.rows == nil:
 		p.rows = make(map[K]R)
@@ -170,61 +172,61 @@ func (t *shards[K, R]) own(k K) *part[K, R] {
 	return p
 }
 
-func (t *shards[K, R]) Watch(n *int) { t.visited = n }
+func (m *shardedMap[K, R]) Watch(n *int) { m.visited = n }
 
-func (t *shards[K, R]) visit(rows int) {
-	if t.visited != nil {
-		*t.visited += rows
+func (m *shardedMap[K, R]) countVisits(rows int) {
+	if m.visited != nil {
+		*m.visited += rows
 	}
 }
 
 // clone returns a map with the same rows. Later writes to one do not affect the other.
-func (t *shards[K, R]) clone() *shards[K, R] {
-	for i := range t.parts {
-		t.parts[i].shared = true
+func (m *shardedMap[K, R]) clone() *shardedMap[K, R] {
+	for i := range m.parts {
+		m.parts[i].shared = true
 	}
-	c := *t
+	c := *m
 	c.visited = nil
-	c.order = slices.Clip(c.order) // appending to the clone must not write behind the original's keys
+	c.order = slices.Clip(c.order) // appending to the clone must not write into the original's backing array
 	return &c
 }
 
-func (t *shards[K, R]) Sorted() []R {
-	t.visit(t.n)
-	return t.rowsOf(t.sortedKeys())
+func (m *shardedMap[K, R]) Sorted() []R {
+	m.countVisits(m.n)
+	return m.lookupRows(m.sortedKeys())
 }
 
-func (t *shards[K, R]) rowsOf(keys []K) []R {
+func (m *shardedMap[K, R]) lookupRows(keys []K) []R {
 	rows := make([]R, len(keys))
 	for i, k := range keys {
-		rows[i], _ = t.Get(k)
+		rows[i], _ = m.Get(k)
 	}
 	return rows
 }
 
-func (t *shards[K, R]) sortedKeys() []K {
-	if t.ordered {
-		return t.order
+func (m *shardedMap[K, R]) sortedKeys() []K {
+	if m.ordered {
+		return m.order
 	}
-	keys := make([]K, 0, t.n) // sorting keys is cheaper than sorting rows
-	for i := range t.parts {
-		for k := range t.parts[i].rows {
+	keys := make([]K, 0, m.n) // sorting keys is cheaper than sorting rows
+	for i := range m.parts {
+		for k := range m.parts[i].rows {
 			keys = append(keys, k)
 		}
 	}
-	slices.SortFunc(keys, t.compare)
+	slices.SortFunc(keys, m.compare)
 	return keys
 }
 
-func (t *shards[K, R]) Shard(i int) iter.Seq[R] {
-	t.visit(len(t.parts[i].rows))
-	return maps.Values(t.parts[i].rows)
+func (m *shardedMap[K, R]) Shard(i int) iter.Seq[R] {
+	m.countVisits(len(m.parts[i].rows))
+	return maps.Values(m.parts[i].rows)
 }
 
-func (t *shards[K, R]) Any(f func(R) bool) bool {
-	for i := range t.parts {
-		for _, r := range t.parts[i].rows {
-			t.visit(1)
+func (m *shardedMap[K, R]) Any(f func(R) bool) bool {
+	for i := range m.parts {
+		for _, r := range m.parts[i].rows {
+			m.countVisits(1)
 			if f(r) {
 				return true
 			}
@@ -233,9 +235,9 @@ func (t *shards[K, R]) Any(f func(R) bool) bool {
 	return false
 }
 
-func (t *shards[K, R]) Where(f func(R) bool) []R {
+func (m *shardedMap[K, R]) Where(f func(R) bool) []R {
 	var keys []K
-	t.Any(func(r R) bool {
+	m.Any(func(r R) bool {
 		if f(r) {
 			keys = append(keys, r.Key())
 		}
@@ -244,8 +246,8 @@ func (t *shards[K, R]) Where(f func(R) bool) []R {
 	if keys == nil {
 		return nil
 	}
-	slices.SortFunc(keys, t.compare)
-	return t.rowsOf(keys)
+	slices.SortFunc(keys, m.compare)
+	return m.lookupRows(keys)
 }
 
 // ShardString hashes a string (FNV-1a).

@@ -27,7 +27,7 @@ func newTable() Table[int, row] {
 	return New[int, row](func(k int) uint32 { return uint32(k) }, cmp.Compare[int])
 }
 
-func holds(t rapid.TB, tab *Table[int, row], want map[int]int) {
+func checkContents(t rapid.TB, tab *Table[int, row], want map[int]int) {
 	t.Helper()
 	if tab.Len() != len(want) {
 		t.Fatalf("Len is %d, want %d", tab.Len(), len(want))
@@ -43,7 +43,7 @@ func holds(t rapid.TB, tab *Table[int, row], want map[int]int) {
 	}
 }
 
-// Tables and maps are cloned and written. Each has its own writes only.
+// Tables are cloned and modified at random, alongside model maps. Each table must reflect only its own writes.
 func TestClonesAreIndependent(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		first := newTable()
@@ -66,13 +66,13 @@ func TestClonesAreIndependent(t *testing.T) {
 				want[i][k] = v
 			}
 			for j := range tabs {
-				holds(rt, tabs[j], want[j])
+				checkContents(rt, tabs[j], want[j])
 			}
 		}
 	})
 }
 
-// For the race detector.
+// Clones are read while the original is modified, so that the race detector finds any shared writes.
 func TestCloneIsReadWhileTableIsWritten(t *testing.T) {
 	tab := newTable()
 	want := map[int]int{}
@@ -111,7 +111,7 @@ func TestCloneIsReadWhileTableIsWritten(t *testing.T) {
 	for range 3 {
 		<-done
 	}
-	holds(t, &tab, want)
+	checkContents(t, &tab, want)
 }
 
 func TestAnyStopsAtFirstMatch(t *testing.T) {
@@ -128,9 +128,9 @@ func TestAnyStopsAtFirstMatch(t *testing.T) {
 	}
 }
 
-func TestJournalIsUnambiguous(t *testing.T) {
+func TestJournalEncodesDistinctChangesDifferently(t *testing.T) {
 	var seen [][]byte
-	for _, note := range []func(*Journal){
+	for _, record := range []func(*Journal){
 		func(*Journal) {},
 		func(j *Journal) { (&row{1, 2}).Code(j.Put(Names)) },
 		func(j *Journal) { (&row{2, 1}).Code(j.Put(Names)) },
@@ -143,7 +143,7 @@ func TestJournalIsUnambiguous(t *testing.T) {
 		var j Journal
 		(&row{9, 9}).Code(j.Put(Meta))
 		j.Reset()
-		note(&j)
+		record(&j)
 		for _, other := range seen {
 			if slices.Equal(other, j.Bytes()) {
 				t.Fatalf("%x stands for two things", other)
@@ -159,8 +159,9 @@ func TestShardString(t *testing.T) {
 	}
 }
 
-// Keys that are put in order stay in it, and clones do not overwrite each other's.
-func TestClonesThatGrowInOrderAreIndependent(t *testing.T) {
+// Inserting keys in sorted order preserves the cached key order. A table and its clone must not overwrite each
+// other's cached keys.
+func TestClonesStayIndependentAfterOrderedInserts(t *testing.T) {
 	first := newTable()
 	want := map[int]int{}
 	for k := range 5 {
@@ -175,9 +176,9 @@ func TestClonesThatGrowInOrderAreIndependent(t *testing.T) {
 	if !first.Methods.(tableMethods[int, row]).ordered || !second.Methods.(tableMethods[int, row]).ordered {
 		t.Fatal("what came in order is sorted anew")
 	}
-	holds(t, &first, want)
-	holds(t, &second, other)
-	var readers sync.WaitGroup // clones are made under a read lock, beside other readers
+	checkContents(t, &first, want)
+	checkContents(t, &second, other)
+	var readers sync.WaitGroup // clones are made under a read lock, concurrently with other readers
 	for range 4 {
 		readers.Go(func() { first.Sorted() })
 	}
@@ -187,6 +188,6 @@ func TestClonesThatGrowInOrderAreIndependent(t *testing.T) {
 	second.Delete(0)
 	want[7] = 3
 	delete(other, 0)
-	holds(t, &first, want)
-	holds(t, &second, other)
+	checkContents(t, &first, want)
+	checkContents(t, &second, other)
 }

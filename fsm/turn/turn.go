@@ -1,5 +1,5 @@
-// Package turn holds the context of one log entry while it is applied: its time, its
-// events, and the journal of its changes. Tables write to it and do not know each other.
+// Package turn holds the context of a log entry while it is being applied: its time, its events, and the journal of
+// its changes. Tables write to this context and do not depend on each other.
 package turn
 
 import (
@@ -11,14 +11,14 @@ import (
 // Turn is the context of one log entry.
 type Turn struct {
 	Index   id.Index
-	Now     id.Time // cluster time, with this entry's stamp
+	Now     id.Time // cluster time after applying this entry's timestamp
 	Wall    id.Wall // for display; no decision may depend on it
 	Journal table.Journal
 	Events  []Event
 }
 
-// Begin starts the next entry. It makes new room for events, because callers keep those of
-// the last entry.
+// Begin resets the context for the next log entry. It allocates a new Events slice, because callers retain the events
+// of the previous entry.
 func (t *Turn) Begin(index id.Index, now id.Time, wall id.Wall) {
 	t.Index = index
 	t.Now = now
@@ -39,91 +39,91 @@ func (t *Turn) Emit(e Event) id.Event {
 	return e.ID
 }
 
-// Kind is the kind of an event. Numbers are append-only, because they are hashed.
+// Kind is the kind of an event. Existing values must not be renumbered, because they are hashed.
 type Kind byte
 
-// Kinds of events.
+// Kinds of events. Capitalised words in the comments refer to fields of Event.
 const (
 	LeaderStarted     Kind = iota + 1 // Node is the new leader
 	NodeUp                            // a new incarnation of Node is live
 	NodeDown                          // the incarnation of Node has ended (Why)
-	Granted                           // Identity got the name Key under Token
-	Attached                          // Session joined the name Key, which Identity had
-	Detached                          // Session left the name Key, which may have others (Why)
-	Graced                            // Key's last live session is gone; only its owner may take it (Why)
-	Freed                             // Key is free (Why)
-	Renamed                           // Session moved from Old to Nick
+	Granted                           // Identity's claim on nickname Key was granted with Token
+	Attached                          // Session claimed nickname Key, which Identity already owned
+	Detached                          // Session released nickname Key, which other sessions may still hold (Why)
+	Graced                            // nickname Key lost its last live session and entered its grace period (Why)
+	Freed                             // nickname Key was released or has expired, and is free (Why)
+	Renamed                           // Session changed its nickname from Old to Nick
 	Said                              // Identity sent Text to Place
 	RoomJoined                        // Identity joined Place
 	RoomParted                        // Identity left Place
-	SettingSet                        // the setting Key is Text
-	MemberAdded                       // Node is a member
+	SettingSet                        // setting Key was changed to Text
+	MemberAdded                       // Node became a cluster member
 	MemberChanged                     // Node's role or addresses changed
-	MemberRemoved                     // Node was removed for good
-	OperatorAdded                     // Identity is an operator of the cluster
-	OperatorRemoved                   // Identity is no operator any more
+	MemberRemoved                     // Node was permanently removed
+	OperatorAdded                     // Identity became a cluster operator
+	OperatorRemoved                   // Identity is no longer a cluster operator
 	TokenMade                         // the join token Key was created
 	TokenSpent                        // Node joined with the join token Key
 	TokenRevoked                      // the join token Key was revoked
-	Reserved                          // Key is reserved for Identity (Why)
-	Registered                        // Key is registered
-	NotRegistered                     // Key is not registered any more
-	ProfileChanged                    // Identity set the preference Key to Text; empty: the default. Or Key is a room, and Text its level
-	IgnoresChanged                    // Identity ignores To, or stopped it
-	PresenceChanged                   // Identity may be away or back
-	KeyAdded                          // the key Key was added to Identity
-	KeyRemoved                        // the key Key was removed from Identity
-	Amended                           // message Of in Place is now Text; empty: deleted (By, Old: who did it, if not the author)
-	Reacted                           // Identity added the reaction Text to message Of by To in Place
-	Unreacted                         // Identity removed that reaction
+	Reserved                          // nickname Key was reserved for Identity (Why)
+	Registered                        // nickname Key was registered
+	NotRegistered                     // nickname Key was unregistered
+	ProfileChanged                    // Identity set preference Key to Text (empty for the default), or set the notification level of room Key to Text
+	IgnoresChanged                    // Identity started or stopped ignoring user To
+	PresenceChanged                   // Identity's away status may have changed
+	KeyAdded                          // the SSH key in Key was added to Identity
+	KeyRemoved                        // the SSH key in Key was removed from Identity
+	Amended                           // a message (Of) in Place was edited to Text, or deleted if Text is empty; By and Old name the actor if not the author
+	Reacted                           // Identity added reaction Text to a message (Of) in Place; To is the message's author
+	Unreacted                         // Identity removed reaction Text from a message (Of) in Place
 	TopicSet                          // Identity set the topic of Place to Text
 	RoomHidden                        // Identity made Place private
 	RoomOpened                        // Identity made Place public
-	RoomSlowed                        // Identity set slow mode in Place to For; zero: off
-	RoomGiven                         // Identity is an operator of Place
-	RoomTaken                         // Identity is no operator of Place any more
-	Invited                           // Identity invited To to Place
+	RoomSlowed                        // Identity set the slow mode interval (For) of Place; zero means off
+	RoomGiven                         // Identity became an operator of Place
+	RoomTaken                         // Identity is no longer an operator of Place
+	Invited                           // Identity invited a user (To) to Place
 	Banned                            // Key is banned from Place, or from the cluster (For, Text)
-	Unbanned                          // the ban or mute of Key has ended
+	Unbanned                          // the ban of Key has ended
 	Muted                             // Key is muted in Place, or in the cluster (For, Text)
-	Unmuted                           // the ban or mute of Key has ended
-	Allowed                           // Identity is on the allowlist; from feature level 4 on, its key Key
-	NotAllowed                        // Identity is off the allowlist; likewise
+	Unmuted                           // the mute of Key has ended
+	Allowed                           // Identity was added to the allowlist; at feature level 4 and above, only its SSH key in Key
+	NotAllowed                        // Identity was removed from the allowlist; at feature level 4 and above, only its SSH key in Key
 	MotdSet                           // Identity set the message of the day to Text; empty: none
-	Uninvited                         // Identity withdrew the invitation of To to Place
-	LevelRaised                       // the feature level is Text (Identity: who raised it)
-	ActBegun                          // an operator's command begins (Identity: who gave it, if not a local user)
+	Uninvited                         // Identity withdrew the invitation of a user (To) to Place
+	LevelRaised                       // Identity raised the feature level to Text
+	ActBegun                          // an admin action started; Identity is the operator, or empty for a local user
 	BotCalled                         // Identity sent the slash command Key with the arguments Text to the bot To, in Place
-	NameRefused                       // operators refuse the name Key, to Identity alone if that is set
-	NamePermitted                     // they do not any more
-	Cleared                           // By deleted Text messages of Identity in Place
+	NameRefused                       // an operator blocked nickname Key, only for Identity if that field is set
+	NamePermitted                     // an operator unblocked nickname Key
+	Cleared                           // an operator (By) deleted Identity's messages in Place; Text is the count
 	RoomForRegistered                 // Identity limited Place to registered users
-	RoomForAll                        // Identity ended that
-	RoomReadOnly                      // Identity let only the operators of Place write there
-	RoomWritable                      // Identity ended that
-	RoomRetained                      // Identity set how long Place keeps messages to For, as in room.Room.Keeps
-	Expired                           // the messages of Place, or of all places, have expired up to and including Of
-	Forgotten                         // all that Identity said is erased, with their conversations and reactions (Why is ByOperator, or zero)
-	RoomDeleted                       // By erased all messages of Place, and ended the room unless it is the lobby
-	ClosedDeleted                     // By erased the messages of the closed rooms with the name Place
+	RoomForAll                        // Identity reopened Place to unregistered users
+	RoomReadOnly                      // Identity restricted posting in Place to its operators
+	RoomWritable                      // Identity allowed all members to post in Place again
+	RoomRetained                      // Identity set the retention period (For) of Place; see room.Room.Keeps
+	Expired                           // the messages of Place, or of all places, expired up to and including the event in Of
+	Forgotten                         // Identity's messages, conversations and reactions were erased (Why is ByOperator or zero)
+	RoomDeleted                       // an operator (By) erased all messages of Place, and deleted the room unless it is the lobby
+	ClosedDeleted                     // an operator (By) erased the messages of the closed rooms named Place
 
-	kinds // one more than the last kind
+	endOfKinds // one more than the last kind
 )
 
 // Kinds returns all kinds of events, so that tests can check that each one is handled.
 func Kinds() (all []Kind) {
-	for k := LeaderStarted; k < kinds; k++ {
+	for k := LeaderStarted; k < endOfKinds; k++ {
 		all = append(all, k)
 	}
 	return all
 }
 
-// Why is the reason for an event. Numbers are append-only.
+// Why is the reason for an event. Existing values must not be renumbered.
 type Why byte
 
-// Reasons for a change of ownership.
+// Reasons for events, most of them for changes of nickname ownership.
 const (
-	WasFree      Why = iota + 1 // the name was free
+	WasFree      Why = iota + 1 // the nickname was free
 	ItsOwner                    // the owner came back, or opened another session
 	LinkEnded                   // the connection ended or timed out
 	Quit                        // /quit
@@ -132,33 +132,33 @@ const (
 	NodeReplaced                // the node restarted
 	NodeExited                  // the node was stopped
 	NodeRemoved                 // the node was removed from the cluster
-	GraceOver                   // the owner did not come back in time
+	GraceOver                   // the grace period expired before the owner returned
 	ByOperator                  // an operator did it
-	GaveWay                     // the identity had too many sessions
-	WasReserved                 // the owner came back to a reserved name
+	GaveWay                     // the session was evicted because the identity had too many
+	WasReserved                 // the owner claimed a reserved nickname
 	Unused                      // the reservation expired
-	Unregistered                // the registration was ended
+	Unregistered                // the nickname was unregistered
 	KeyMoved                    // the key was added to another identity
 	KeyGone                     // the session's key was removed
-	Kicked                      // an operator of the room removed them
-	Barred                      // they were banned
-	Over                        // its time was over
-	Moved                       // an operator moved them to another name
-	ForCommand                  // the session was only for a command, so the others are not told of it
+	Kicked                      // a room operator removed the user
+	Barred                      // the user was banned
+	Over                        // the ban or mute expired
+	Moved                       // an operator renamed the user
+	ForCommand                  // the session only ran an exec command, so other users are not notified
 	Erased                      // the user was erased
 	RoomGone                    // the room was deleted
 )
 
-// Event is something that happened. Fields that do not belong to its kind are zero. Events
-// never change after Emit.
+// Event describes a change made by a log entry. Fields that do not apply to its Kind are zero. An event is immutable
+// after Emit.
 type Event struct {
 	ID       id.Event
 	Kind     Kind
 	Why      Why
 	Emote    bool // sent with /me
 	Verbatim bool // the text is drawn without markup
-	Here     bool // the @here of the message has alerted the room
-	Command  bool // for Detached: the session is known to be a command; not part of the hash
+	Here     bool // the message alerted the room with @here
+	Command  bool // for Detached: the session is known to be an exec command; not hashed
 	At       id.Time
 	Wall     id.Wall
 	Token    id.Token
@@ -166,21 +166,21 @@ type Event struct {
 	Began    id.Index // for Detached: the entry that attached the session; not part of the hash
 	Node     id.Node
 	Identity id.Identity
-	Key      string   // the name's key, or another subject of the event
-	Nick     string   // the name, as its owner writes it
-	Old      string   // the old name, for Renamed
-	Of       id.Event // the message, for Amended, Reacted and Unreacted; for Said, the one that it answers
+	Key      string   // the nickname's key, or another subject of the event
+	Nick     string   // the nickname in display form
+	Old      string   // for Renamed: the previous nickname
+	Of       id.Event // for Amended, Reacted and Unreacted: the affected message; for Said: the message replied to
 	Place    string   // a room ("#lobby") or a conversation
 	To       id.Identity
-	Answers  id.Identity // for Said, the author of Of
-	By       id.Identity // the operator who did it; empty if it came through a node's socket
+	Answers  id.Identity // for Said: the author of the message replied to
+	By       id.Identity // the acting operator; empty if the command came through a node's socket
 	ByNick   string
 	ToNick   string
 	Text     string
-	For      id.Duration // the duration; zero: unlimited. For Said, room.KeepsNothing if the message is not kept
+	For      id.Duration // a duration, where zero means unlimited; for Said: room.KeepsNothing if the message is not stored
 }
 
-// OfOwnership reports whether the event changes who has the name Key, or who is on it.
+// OfOwnership reports whether the event changes the ownership of nickname Key or the sessions that hold it.
 func (e Event) OfOwnership() bool {
 	switch e.Kind {
 	case Granted, Attached, Detached, Graced, Freed, Reserved, Registered, NotRegistered:

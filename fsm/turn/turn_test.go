@@ -28,7 +28,7 @@ func TestEventsAreNumberedWithinTheirEntry(t *testing.T) {
 }
 
 // Events that callers hold are not overwritten by the next entry.
-func TestEventsAreNotReused(t *testing.T) {
+func TestBeginDoesNotReuseEventSlice(t *testing.T) {
 	var tn Turn
 	tn.Begin(1, 0, 0)
 	tn.Emit(Event{Key: "first"})
@@ -40,8 +40,8 @@ func TestEventsAreNotReused(t *testing.T) {
 	}
 }
 
-// The hash covers every field except position and time, which follow from the order and
-// the stamp, and the copies from the row of a session.
+// The hash must cover every Event field, with two exceptions. The ID and the times follow from the event order and
+// the entry's timestamp. Command and Began are copies of fields in the session's row.
 func TestEventHashCoversEveryField(t *testing.T) {
 	encode := func(e Event) []byte {
 		var enc wire.Encoder
@@ -66,9 +66,9 @@ func TestEventHashCoversEveryField(t *testing.T) {
 			f.Field(1).SetUint(1)
 		}
 		name := typ.Field(i).Name
-		left := name == "ID" || name == "At" || name == "Wall" || name == "Command" || name == "Began"
-		if bytes.Equal(encode(e), zero) != left {
-			t.Errorf("%s: in the hash is %v", name, !left)
+		excluded := name == "ID" || name == "At" || name == "Wall" || name == "Command" || name == "Began"
+		if bytes.Equal(encode(e), zero) != excluded {
+			t.Errorf("%s: in the hash is %v", name, !excluded)
 		}
 	}
 }

@@ -2,10 +2,10 @@ package wire
 
 import "encoding/binary"
 
-// Coded is a value that lists its fields once, for writing and for reading.
+// Coded is implemented by types that use a single Code method for both encoding and decoding.
 type Coded interface{ Code(*Coder) }
 
-// Coder writes a value, or reads it, by the same list of its fields:
+// Coder either encodes or decodes a value, so that one list of fields serves both directions:
 //
 //	func (r *Read) Code(x *wire.Coder) {
 //		wire.String(x, &r.Place, maxPlace)
@@ -13,33 +13,31 @@ type Coded interface{ Code(*Coder) }
 //		r.At.Code(x)
 //	}
 //
-// While it writes, it only reads the fields. While it reads, it sets them, and the first
-// fault sticks: fields that come after it become zero. Bounds are checked when a value is
-// read, before anything is allocated for it.
+// When encoding, a Coder does not modify the fields. When decoding, it sets them. The first error is sticky, and all
+// later fields decode as zero. Limits are checked during decoding, before any memory is allocated for a value.
 type Coder struct {
 	b       []byte
 	err     error
 	reading bool
-	stream  *stream // nil if b has all bytes
+	stream  *streamState // nil unless the data is streamed
 }
 
-// Coder returns a Coder that appends to what e has.
+// Coder returns a Coder that appends to e's buffer.
 func (e *Encoder) Coder() *Coder { return (*Coder)(e) }
 
-// Coder returns a Coder that reads what d has left.
+// Coder returns a Coder that decodes d's remaining input.
 func (d *Decoder) Coder() *Coder { return (*Coder)(d) }
 
-// Reading reports whether fields are read. It is for values that must be checked, or
-// created, before they can be.
+// Reading reports whether x is decoding. Code methods use it to allocate or validate values during decoding.
 func (x *Coder) Reading() bool { return x.reading }
 
-// Fail makes err the fault if there is none yet.
+// Fail records err unless an earlier error has been recorded.
 func (x *Coder) Fail(err error) { (*Decoder)(x).Fail(err) }
 
-// Err returns the first fault, or nil.
+// Err returns the first error, or nil.
 func (x *Coder) Err() error { return x.err }
 
-// Byte codes one byte.
+// Byte encodes or decodes one byte.
 func Byte[T ~uint8](x *Coder, v *T) {
 	if x.reading {
 		*v = T((*Decoder)(x).Byte())
@@ -48,7 +46,7 @@ func Byte[T ~uint8](x *Coder, v *T) {
 	x.b = append(x.b, byte(*v))
 }
 
-// Bool codes a truth value.
+// Bool encodes or decodes a boolean.
 func (x *Coder) Bool(v *bool) {
 	if x.reading {
 		*v = (*Decoder)(x).Bool()
@@ -57,8 +55,8 @@ func (x *Coder) Bool(v *bool) {
 	(*Encoder)(x).Bool(*v)
 }
 
-// Flags codes up to eight truth values in a byte. While all but the first are false, that is the byte
-// of Bool, so a value can get more flags and keep its bytes.
+// Flags encodes or decodes up to eight booleans as one byte. If all but the first are false, the encoding equals that
+// of Bool, so flags can be added to a type without changing the encoding of existing values.
 func (x *Coder) Flags(flags ...*bool) {
 	var b byte
 	for i, f := range flags {
@@ -78,16 +76,16 @@ func (x *Coder) Flags(flags ...*bool) {
 	}
 }
 
-// Uint codes an unsigned number. One that does not fit the field is a fault.
+// Uint encodes or decodes an unsigned integer. Decoding fails if the value overflows T.
 func Uint[T ~uint16 | ~uint32 | ~uint64](x *Coder, v *T) {
 	if x.reading {
-		*v = T((*Decoder)(x).upTo(uint64(^T(0))))
+		*v = T((*Decoder)(x).readBoundedUint(uint64(^T(0))))
 		return
 	}
 	x.b = binary.AppendUvarint(x.b, uint64(*v))
 }
 
-// Int codes a signed number.
+// Int encodes or decodes a signed integer.
 func Int[T ~int64](x *Coder, v *T) {
 	if x.reading {
 		*v = T((*Decoder)(x).Int())
@@ -96,7 +94,7 @@ func Int[T ~int64](x *Coder, v *T) {
 	x.b = binary.AppendVarint(x.b, int64(*v))
 }
 
-// Fixed64 codes a number in eight bytes, for those that are random.
+// Fixed64 encodes or decodes an integer as eight bytes. It is intended for random values.
 func Fixed64[T ~uint64](x *Coder, v *T) {
 	if x.reading {
 		*v = T((*Decoder)(x).Fixed64())
@@ -105,12 +103,12 @@ func Fixed64[T ~uint64](x *Coder, v *T) {
 	x.b = binary.BigEndian.AppendUint64(x.b, uint64(*v))
 }
 
-// String codes a text of at most limit bytes.
+// String encodes or decodes a string of at most limit bytes.
 func String[T ~string](x *Coder, v *T, limit int) {
 	if x.reading {
 		b := (*Decoder)(x).Blob(limit)
 		if x.stream != nil {
-			*v = T(x.stream.text(b))
+			*v = T(x.stream.internString(b))
 			return
 		}
 		*v = T(b)
@@ -118,14 +116,14 @@ func String[T ~string](x *Coder, v *T, limit int) {
 	}
 	x.b = binary.AppendUvarint(x.b, uint64(len(*v)))
 	if x.Measuring() { // reading the text would cost a cache miss
-		x.stream.leftOut += len(*v)
+		x.stream.skippedBytes += len(*v)
 		return
 	}
 	x.b = append(x.b, *v...)
 }
 
-// Added codes an unsigned number at the end of a value that did not have it at first. Zero
-// is written as nothing, so that the earlier values keep their bytes.
+// Added encodes or decodes an optional unsigned integer that a later version added at the end of a value. Zero is
+// omitted, so that the encoding of older values does not change.
 func Added[T ~uint16 | ~uint32 | ~uint64](x *Coder, v *T) {
 	switch {
 	case !x.reading && *v == 0, x.reading && len(x.b) == 0:
@@ -137,7 +135,8 @@ func Added[T ~uint16 | ~uint32 | ~uint64](x *Coder, v *T) {
 	}
 }
 
-// AddedBoth is Added for a text of at most limit bytes and a number behind it. Each may be missing.
+// AddedBoth encodes or decodes two optional trailing fields: a string of at most limit bytes, followed by an integer.
+// Trailing zero values are omitted.
 func AddedBoth[S ~string, N ~uint16 | ~uint32 | ~uint64](x *Coder, s *S, limit int, n *N) {
 	switch {
 	case !x.reading && *s == "" && *n == 0, x.reading && len(x.b) == 0:
@@ -150,8 +149,8 @@ func AddedBoth[S ~string, N ~uint16 | ~uint32 | ~uint64](x *Coder, s *S, limit i
 	}
 }
 
-// AddedPair is Added for a number and a value that was added after it, which code codes. Each may be
-// missing.
+// AddedPair encodes or decodes two optional trailing fields: the integer n, followed by v, which the code function
+// handles. Trailing zero values are omitted.
 func AddedPair[N ~uint16 | ~uint32 | ~uint64, V comparable](x *Coder, n *N, v *V, code func(*Coder)) {
 	var none V
 	switch {
@@ -168,7 +167,7 @@ func AddedPair[N ~uint16 | ~uint32 | ~uint64, V comparable](x *Coder, n *N, v *V
 	}
 }
 
-// Raw codes the bytes of an array, without their length.
+// Raw encodes or decodes exactly len(v) bytes, without a length prefix.
 func (x *Coder) Raw(v []byte) {
 	if x.reading {
 		copy(v, (*Decoder)(x).Raw(len(v)))
@@ -177,9 +176,8 @@ func (x *Coder) Raw(v []byte) {
 	x.b = append(x.b, v...)
 }
 
-// Count codes the length of a list of at most limit items: it writes n, or returns the
-// length it reads. No list is longer than the bytes that are left, so that a count that
-// lies allocates nothing.
+// Count encodes the list length n, or decodes and returns a list length of at most limit. Decoding rejects a length
+// greater than the number of remaining bytes, so that a forged length causes no allocation.
 func (x *Coder) Count(n, limit int) int {
 	if x.reading {
 		return (*Decoder)(x).Count(limit, 1)
@@ -188,7 +186,8 @@ func (x *Coder) Count(n, limit int) int {
 	return n
 }
 
-// List codes a list of at most limit items, each by item. An empty list is read as nil.
+// List encodes or decodes a list of at most limit elements, calling item for each element. An empty list decodes as
+// nil.
 func List[T any](x *Coder, v *[]T, limit int, item func(*Coder, *T)) {
 	n := x.Count(len(*v), limit)
 	if !x.reading {
@@ -208,8 +207,8 @@ func List[T any](x *Coder, v *[]T, limit int, item func(*Coder, *T)) {
 	}
 }
 
-// Blob codes what body codes, behind its length, which is at most limit. While it reads,
-// body has these bytes and no others, and must use up all of them.
+// Blob encodes or decodes a length-prefixed block of at most limit bytes, and calls body to handle its contents. When
+// decoding, body sees only the block's bytes and must consume all of them.
 func (x *Coder) Blob(limit int, body func()) {
 	if x.reading {
 		inner := (*Decoder)(x).Blob(limit)
@@ -227,7 +226,7 @@ func (x *Coder) Blob(limit int, body func()) {
 	}
 	x.b = append(x.b, 0) // most lengths fit one byte; the body is moved for those that do not
 	start, stream := len(x.b), x.stream
-	x.stream = nil // so that no part of the body is passed on before its length
+	x.stream = nil // no part of the body may be flushed before its length is known
 	body()
 	x.stream = stream
 	size := uint64(len(x.b) - start)

@@ -10,12 +10,12 @@ import (
 	"pgregory.net/rapid"
 )
 
-type inner struct {
+type innerValue struct {
 	Text  string
 	Parts []uint32
 }
 
-type outer struct {
+type outerValue struct {
 	Small byte
 	Yes   bool
 	Short uint16
@@ -23,16 +23,16 @@ type outer struct {
 	Fixed uint64
 	Below int64
 	Key   [3]byte
-	Items []inner
+	Items []innerValue
 }
 
-func (o *outer) Code(x *Coder) {
+func (o *outerValue) Code(x *Coder) {
 	Byte(x, &o.Small)
 	x.Bool(&o.Yes)
 	x.Blob(1<<20, func() {
 		Uint(x, &o.Short)
 		Uint(x, &o.Long)
-		List(x, &o.Items, 20, func(x *Coder, i *inner) {
+		List(x, &o.Items, 20, func(x *Coder, i *innerValue) {
 			String(x, &i.Text, 100)
 			List(x, &i.Parts, 40, func(x *Coder, p *uint32) { Uint(x, p) })
 		})
@@ -42,34 +42,34 @@ func (o *outer) Code(x *Coder) {
 	x.Raw(o.Key[:])
 }
 
-func TestCoderReadsWhatItWrites(t *testing.T) {
-	part := rapid.Custom(func(t *rapid.T) inner {
-		return inner{rapid.StringN(-1, -1, 100).Draw(t, "text"), rapid.SliceOfN(rapid.Uint32(), 1, 40).Draw(t, "parts")}
+func TestCoderRoundTrip(t *testing.T) {
+	part := rapid.Custom(func(t *rapid.T) innerValue {
+		return innerValue{rapid.StringN(-1, -1, 100).Draw(t, "text"), rapid.SliceOfN(rapid.Uint32(), 1, 40).Draw(t, "parts")}
 	})
 	rapid.Check(t, func(t *rapid.T) {
-		o := outer{
+		o := outerValue{
 			rapid.Byte().Draw(t, "small"), rapid.Bool().Draw(t, "yes"), rapid.Uint16().Draw(t, "short"), rapid.Uint64().Draw(t, "long"),
 			rapid.Uint64().Draw(t, "fixed"), rapid.Int64().Draw(t, "below"), [3]byte{1, 2, 3}, rapid.SliceOfN(part, 1, 20).Draw(t, "items"),
 		}
 		e := NewEncoder([]byte("front"))
 		o.Code(e.Coder())
 		d := NewDecoder(e.Bytes()[5:])
-		back := outer{Items: []inner{{Text: "old"}}}
-		back.Code(d.Coder())
-		if d.Done() != nil || !reflect.DeepEqual(back, o) {
-			t.Fatalf("%+v came back as %+v: %v", o, back, d.Err())
+		decoded := outerValue{Items: []innerValue{{Text: "old"}}}
+		decoded.Code(d.Coder())
+		if d.Done() != nil || !reflect.DeepEqual(decoded, o) {
+			t.Fatalf("%+v came back as %+v: %v", o, decoded, d.Err())
 		}
-		// It is refused wherever it is cut.
+		// Input that is truncated at any point must be rejected.
 		d = NewDecoder(e.Bytes()[5 : 5+rapid.IntRange(0, e.Len()-6).Draw(t, "cut")])
-		back.Code(d.Coder())
+		decoded.Code(d.Coder())
 		if d.Done() == nil {
 			t.Fatal("half of it was taken")
 		}
 	})
 }
 
-// The length takes as many bytes as it needs.
-func TestBlobIsWrittenBehindItsLength(t *testing.T) {
+// The length prefix of a blob grows to as many bytes as the length needs.
+func TestBlobIsLengthPrefixed(t *testing.T) {
 	for _, n := range []int{0, 1, 127, 128, 16383, 16384, 1 << 21} {
 		text := strings.Repeat("x", n)
 		var e, want Encoder
@@ -81,7 +81,7 @@ func TestBlobIsWrittenBehindItsLength(t *testing.T) {
 	}
 }
 
-func TestCoderFaults(t *testing.T) {
+func TestCoderRejectsMalformedInput(t *testing.T) {
 	short, text := uint16(7), "old"
 	var list []byte
 	for name, c := range map[string]struct {

@@ -5,43 +5,43 @@ import (
 	"math"
 )
 
-// A Coder can also write or read a stream: it then holds only a small part of all bytes, so
-// a state of any size can be coded. This package does no I/O: the caller gives a function
-// that takes the next bytes, or returns them.
+// A Coder can also encode to or decode from a stream. It then buffers only a small part of the data, so it can handle
+// a state of any size. This package does no I/O itself. The caller supplies a function that consumes or produces the
+// next chunk.
 
 const (
-	pieceSize = 64 << 10 // bytes that are collected before they are passed on
-	endless   = math.MaxInt / 2
+	chunkSize       = 64 << 10 // bytes to buffer before flushing
+	unboundedLength = math.MaxInt / 2
 
-	leastShared, mostShared = 32, 64 // length of the texts that are shared, in bytes
+	minInternedLen, maxInternedLen = 32, 64 // length range of interned strings, in bytes
 )
 
-// stream is what a Coder of a stream has beside its buffer.
-type stream struct {
-	put       func([]byte) error // takes what was written
-	measuring bool
-	leftOut   int // bytes that were measured and not given to put
+// streamState holds the extra state of a streaming Coder.
+type streamState struct {
+	put          func([]byte) error // consumes encoded bytes
+	measuring    bool
+	skippedBytes int // bytes that were counted while measuring but not passed to put
 
-	next  func() ([]byte, error) // returns the bytes that follow
-	ahead []byte                 // of these, the ones that are not in the Coder's buffer yet
-	buf   []byte                 // the Coder's buffer, from its start
-	left  int                    // how many bytes of the value are not in the Coder's buffer yet
-	texts map[string]string      // those that are shared, by themselves
+	next      func() ([]byte, error) // returns the next chunk of input
+	ahead     []byte                 // the part of the last chunk not yet copied into the Coder's buffer
+	buf       []byte                 // the whole backing slice of the Coder's buffer
+	remaining int                    // bytes of the current value that are not yet in the Coder's buffer
+	interned  map[string]string      // maps each interned string to itself
 }
 
-// WriteStream returns a Coder that writes. It gives the bytes to put, in pieces that put may
-// not keep. Flush must follow the last value.
+// WriteStream returns an encoding Coder that passes its output to put in chunks. put must not retain a chunk. The
+// caller must call Flush after the last value.
 func WriteStream(put func([]byte) error) *Coder {
-	return &Coder{stream: &stream{put: put}}
+	return &Coder{stream: &streamState{put: put}}
 }
 
-// ReadStream returns a Coder that reads. next returns the following bytes, which may change
-// at its next call. At the end it returns none.
+// ReadStream returns a decoding Coder that calls next for each chunk of input. A chunk only needs to stay valid until
+// the following call. An empty chunk marks the end of the stream.
 func ReadStream(next func() ([]byte, error)) *Coder {
-	return &Coder{reading: true, stream: &stream{next: next, left: endless, texts: map[string]string{}}}
+	return &Coder{reading: true, stream: &streamState{next: next, remaining: unboundedLength, interned: map[string]string{}}}
 }
 
-// Flush gives all written bytes to the stream. It returns the first error.
+// Flush writes all buffered bytes to the stream. It returns the Coder's first error.
 func (x *Coder) Flush() error {
 	if len(x.b) > 0 && x.err == nil {
 		x.err = x.stream.put(x.b)
@@ -50,36 +50,36 @@ func (x *Coder) Flush() error {
 	return x.err
 }
 
-// Done returns the first fault; bytes left over are one.
+// Done returns the first decoding error, or ErrTrailing if unread bytes remain.
 func (x *Coder) Done() error { return (*Decoder)(x).Done() }
 
-// Pass gives the written bytes to the stream when there are many. Whoever writes a list
-// calls it after each item.
+// Pass flushes the buffer to the stream if it holds at least a full chunk. Code that encodes a list should call it
+// after each item.
 func (x *Coder) Pass() {
-	if x.stream != nil && len(x.b) >= pieceSize {
-		_ = x.Flush() // the error stays
+	if x.stream != nil && len(x.b) >= chunkSize {
+		_ = x.Flush() // the error is recorded in x.err
 	}
 }
 
-// Measuring reports whether only the length of what is written counts, so that rows may
-// come in any order.
+// Measuring reports whether the Coder is only computing the encoded size. In that case, rows may be written in any
+// order.
 func (x *Coder) Measuring() bool { return x.stream != nil && x.stream.measuring }
 
-// Section codes what body codes, behind its length, like Blob. The body may be larger than
-// memory, so body is called twice to write it: first to measure it.
+// Section encodes or decodes a length-prefixed block, and calls body to handle its contents. The block may be too
+// large to buffer, so encoding calls body twice: once to measure the block and once to write it.
 func (x *Coder) Section(body func(*Coder)) {
 	if x.reading {
 		x.readSection(body)
 		return
 	}
 	size := 0
-	measure := Coder{stream: &stream{measuring: true, put: func(b []byte) error {
+	measure := Coder{stream: &streamState{measuring: true, put: func(b []byte) error {
 		size += len(b)
 		return nil
 	}}}
 	body(&measure)
 	_ = measure.Flush() // put does not fail
-	x.b = binary.AppendUvarint(x.b, uint64(size+measure.stream.leftOut))
+	x.b = binary.AppendUvarint(x.b, uint64(size+measure.stream.skippedBytes))
 	body(x)
 }
 
@@ -93,36 +93,36 @@ func (x *Coder) readSection(body func(*Coder)) {
 		return
 	}
 	held := min(int(size), len(x.b))
-	rest, left := x.b[held:], s.left-(int(size)-held)
-	x.b, s.left = x.b[:held], int(size)-held
+	rest, left := x.b[held:], s.remaining-(int(size)-held)
+	x.b, s.remaining = x.b[:held], int(size)-held
 	body(x)
-	if d.Done() == nil && s.left > 0 {
+	if d.Done() == nil && s.remaining > 0 {
 		d.Fail(ErrShort) // the stream ended first
 	}
 	if x.err == nil {
-		x.b, s.left = rest, left
+		x.b, s.remaining = rest, left
 	}
 }
 
-// text returns b as a string. Texts of the length of an identity are often repeated, and have
-// their bytes in memory once: a state takes a seventh less memory then.
-func (s *stream) text(b []byte) string {
-	if len(b) < leastShared || len(b) > mostShared {
+// internString returns b as a string. Strings about as long as an identity repeat often, so they are interned. This
+// reduces the memory use of a state by a seventh.
+func (s *streamState) internString(b []byte) string {
+	if len(b) < minInternedLen || len(b) > maxInternedLen {
 		return string(b)
 	}
-	t, ok := s.texts[string(b)]
+	t, ok := s.interned[string(b)]
 	if !ok {
 		t = string(b)
-		s.texts[t] = t
+		s.interned[t] = t
 	}
 	return t
 }
 
-// more gets bytes from the stream until d holds n of them. It reports false if the value or
-// the stream ends before.
-func (d *Decoder) more(n int) bool {
+// fillBuffer reads from the stream until at least n bytes are buffered. It returns false if the current value or the
+// stream ends first.
+func (d *Decoder) fillBuffer(n int) bool {
 	s := d.stream
-	if s == nil || d.err != nil || n-len(d.b) > s.left {
+	if s == nil || d.err != nil || n-len(d.b) > s.remaining {
 		return false
 	}
 	s.buf = append(s.buf[:0], d.b...)
@@ -137,10 +137,10 @@ func (d *Decoder) more(n int) bool {
 				break
 			}
 		}
-		k := min(len(s.ahead), s.left)
+		k := min(len(s.ahead), s.remaining)
 		s.buf = append(s.buf, s.ahead[:k]...)
 		s.ahead = s.ahead[k:]
-		s.left = s.left - k
+		s.remaining = s.remaining - k
 	}
 	d.b = s.buf
 	return len(d.b) >= n

@@ -11,27 +11,26 @@ import (
 	"pgregory.net/rapid"
 )
 
-// inPieces returns data in pieces of n bytes, and then err.
-func inPieces(data []byte, n int, err error) func() ([]byte, error) {
+// chunkedSource returns a function that yields data in chunks of n bytes and then returns err.
+func chunkedSource(data []byte, n int, err error) func() ([]byte, error) {
 	buf := make([]byte, n)
 	return func() ([]byte, error) {
 		if len(data) == 0 {
 			return nil, err
 		}
-		piece := buf[:copy(buf, data)] // overwrites the last piece
-		data = data[len(piece):]
-		return piece, nil
+		chunk := buf[:copy(buf, data)] // overwrites the previous chunk
+		data = data[len(chunk):]
+		return chunk, nil
 	}
 }
 
-// A stream has the same bytes as a buffer, and the values come back whatever the size of the
-// pieces.
-func TestStreamIsReadAndWrittenLikeABuffer(t *testing.T) {
+// Streaming must produce the same bytes as encoding to a buffer, and the values must round-trip at any chunk size.
+func TestStreamEncodingMatchesBufferEncoding(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		values := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) outer {
-			return outer{Long: rapid.Uint64().Draw(t, "long"), Items: []inner{{strings.Repeat("x", rapid.IntRange(0, 100).Draw(t, "text")), []uint32{1}}}}
+		values := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) outerValue {
+			return outerValue{Long: rapid.Uint64().Draw(t, "long"), Items: []innerValue{{strings.Repeat("x", rapid.IntRange(0, 100).Draw(t, "text")), []uint32{1}}}}
 		}), 1, 20).Draw(t, "values")
-		times := rapid.SampledFrom([]int{1, 1, 300}).Draw(t, "times") // of which one needs several pieces
+		times := rapid.SampledFrom([]int{1, 1, 300}).Draw(t, "times") // 300 repetitions can span several chunks
 		body := func(x *Coder) {
 			for range times {
 				for i := range values {
@@ -54,14 +53,14 @@ func TestStreamIsReadAndWrittenLikeABuffer(t *testing.T) {
 			t.Fatalf("%d bytes are streamed as %d", e.Len(), len(streamed))
 		}
 
-		size := rapid.SampledFrom([]int{1, 7, 1000, pieceSize, len(streamed)}).Draw(t, "piece")
-		x = ReadStream(inPieces(streamed, size, nil))
+		size := rapid.SampledFrom([]int{1, 7, 1000, chunkSize, len(streamed)}).Draw(t, "piece")
+		x = ReadStream(chunkedSource(streamed, size, nil))
 		x.Section(func(x *Coder) {
 			for i := range times * len(values) {
-				var back outer
-				back.Code(x)
-				if x.Err() != nil || !reflect.DeepEqual(back, values[i%len(values)]) {
-					t.Fatalf("value %d is %+v: %v", i, back, x.Err())
+				var decoded outerValue
+				decoded.Code(x)
+				if x.Err() != nil || !reflect.DeepEqual(decoded, values[i%len(values)]) {
+					t.Fatalf("value %d is %+v: %v", i, decoded, x.Err())
 				}
 			}
 		})
@@ -72,7 +71,7 @@ func TestStreamIsReadAndWrittenLikeABuffer(t *testing.T) {
 	})
 }
 
-func TestStreamFaults(t *testing.T) {
+func TestStreamDecodingErrors(t *testing.T) {
 	broken := errors.New("broken")
 	text := func(x *Coder) { String(x, new(string), 100) }
 	for name, c := range map[string]struct {
@@ -95,7 +94,7 @@ func TestStreamFaults(t *testing.T) {
 		"a body that reads on":            {"\x05\x02\x03abc", nil, func(x *Coder) { x.Blob(9, func() { text(x) }) }, ErrShort},
 	} {
 		for _, size := range []int{1, 100} {
-			x := ReadStream(inPieces([]byte(c.data), size, c.end))
+			x := ReadStream(chunkedSource([]byte(c.data), size, c.end))
 			x.Section(c.body)
 			if !errors.Is(x.Done(), c.want) || c.want == nil && x.Err() != nil {
 				t.Errorf("%s, in pieces of %d: %v, want %v", name, size, x.Err(), c.want)
@@ -104,10 +103,10 @@ func TestStreamFaults(t *testing.T) {
 	}
 }
 
-func TestStreamEndsAtFirstErrorOfPut(t *testing.T) {
+func TestStreamStopsAfterFirstWriteError(t *testing.T) {
 	full, calls := errors.New("full"), 0
 	x := WriteStream(func([]byte) error { calls++; return full })
-	long := strings.Repeat("x", pieceSize)
+	long := strings.Repeat("x", chunkSize)
 	x.Section(func(x *Coder) {
 		for range 3 {
 			String(x, &long, 0)
@@ -119,13 +118,13 @@ func TestStreamEndsAtFirstErrorOfPut(t *testing.T) {
 	}
 }
 
-// An identity is in many rows of a state.
-func TestStreamSharesRepeatedTexts(t *testing.T) {
+// The same identity appears in many rows of a state, so its decoded copies must share memory.
+func TestStreamInternsRepeatedStrings(t *testing.T) {
 	who := "SHA256:" + strings.Repeat("x", 43)
 	var e Encoder
 	e.String(who)
 	e.String(who)
-	x := ReadStream(inPieces(e.Bytes(), 10, nil))
+	x := ReadStream(chunkedSource(e.Bytes(), 10, nil))
 	var a, b string
 	String(x, &a, 100)
 	String(x, &b, 100)

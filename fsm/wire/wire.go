@@ -1,7 +1,6 @@
-// Package wire is the binary form of commands, entries and snapshots. It is canonical: a
-// value has exactly one encoding, because hashes depend on it. Numbers are shortest
-// uvarints, and strings and lists begin with their length. Every length is checked against
-// its bound and the bytes that are left before memory is allocated.
+// Package wire implements the binary encoding of commands, log entries and snapshots. Every value has exactly one
+// encoding, because hashes depend on it. Integers are minimal-length uvarints, and strings and lists are
+// length-prefixed. Every length is checked against its limit and the remaining input before memory is allocated.
 package wire
 
 import (
@@ -9,12 +8,12 @@ import (
 	"math"
 )
 
-// Error is an error in encoded bytes.
+// Error is a decoding error caused by malformed input.
 type Error string
 
 func (e Error) Error() string { return "wire: " + string(e) }
 
-// Faults a decoder reports.
+// Errors returned by a Decoder.
 const (
 	ErrShort     Error = "the bytes end inside a value"
 	ErrLong      Error = "a length or a number is over its bound"
@@ -22,7 +21,7 @@ const (
 	ErrTrailing  Error = "bytes follow the last value"
 )
 
-// Encoder appends values to a buffer. Its zero value is ready. It cannot fail.
+// Encoder appends values to a buffer. The zero value is ready to use. Encoding cannot fail.
 type Encoder Coder
 
 // NewEncoder returns an encoder that appends to b.
@@ -40,7 +39,7 @@ func (e *Encoder) Reset() { e.b = e.b[:0] }
 // Byte appends one byte.
 func (e *Encoder) Byte(v byte) { e.b = append(e.b, v) }
 
-// Bool appends a truth value.
+// Bool appends a boolean.
 func (e *Encoder) Bool(v bool) {
 	if v {
 		e.b = append(e.b, 1)
@@ -55,61 +54,62 @@ func (e *Encoder) Uint(v uint64) { e.b = binary.AppendUvarint(e.b, v) }
 // Int appends a signed number.
 func (e *Encoder) Int(v int64) { e.b = binary.AppendVarint(e.b, v) }
 
-// Fixed64 appends a number in eight bytes, for those that are random.
+// Fixed64 appends an integer as eight bytes. It is intended for random values.
 func (e *Encoder) Fixed64(v uint64) { e.b = binary.BigEndian.AppendUint64(e.b, v) }
 
-// String appends a length and the bytes of v.
+// String appends v with a length prefix.
 func (e *Encoder) String(v string) {
 	e.Uint(uint64(len(v)))
 	e.b = append(e.b, v...)
 }
 
-// Blob appends a length and v.
+// Blob appends v with a length prefix.
 func (e *Encoder) Blob(v []byte) {
 	e.Uint(uint64(len(v)))
 	e.b = append(e.b, v...)
 }
 
-// Raw appends v as it is.
+// Raw appends v without a length prefix.
 func (e *Encoder) Raw(v []byte) { e.b = append(e.b, v...) }
 
-// Decoder reads values in the order they were encoded. The first fault sticks:
-// every later read gives a zero value, and Err reports it.
+// Decoder reads values in the order in which they were encoded. After the first error, every read returns a zero
+// value and Err returns that error.
 type Decoder Coder
 
-// NewDecoder reads from b, which must not change meanwhile.
+// NewDecoder returns a Decoder that reads from b. The caller must not modify b while decoding.
 func NewDecoder(b []byte) *Decoder { return &Decoder{b: b, reading: true} }
 
-// Err returns the first fault, or nil.
+// Err returns the first error, or nil.
 func (d *Decoder) Err() error { return d.err }
 
 // Left returns how many bytes have not been read.
 func (d *Decoder) Left() int {
 	if d.stream != nil {
-		return len(d.b) + d.stream.left
+		return len(d.b) + d.stream.remaining
 	}
 	return len(d.b)
 }
 
-// Done returns the first fault; bytes left over are one.
+// Done returns the first decoding error, or ErrTrailing if unread bytes remain.
 func (d *Decoder) Done() error {
-	if d.err == nil && (len(d.b) > 0 || d.more(1)) {
+	if d.err == nil && (len(d.b) > 0 || d.fillBuffer(1)) {
 		d.err = ErrTrailing
 	}
 	return d.err
 }
 
-// Fail sets the error if there is none yet, for values that are well-formed but wrong.
+// Fail records err unless an earlier error has been recorded. Callers use it to reject values that are well-formed
+// but invalid.
 func (d *Decoder) Fail(err error) {
 	if d.err == nil {
 		d.err, d.b = err, nil
 	}
 }
 
-// Raw reads n bytes. They alias the input, and those of a stream are valid until the next
-// call.
+// Raw reads n bytes. The result aliases the input. When reading from a stream, the result is valid only until the
+// next call.
 func (d *Decoder) Raw(n int) []byte {
-	if n < 0 || (n > len(d.b) && !d.more(n)) {
+	if n < 0 || (n > len(d.b) && !d.fillBuffer(n)) {
 		d.Fail(ErrShort)
 		return nil
 	}
@@ -127,7 +127,7 @@ func (d *Decoder) Byte() byte {
 	return v[0]
 }
 
-// Bool reads a truth value.
+// Bool reads a boolean.
 func (d *Decoder) Bool() bool {
 	v := d.Byte()
 	if v > 1 {
@@ -139,7 +139,7 @@ func (d *Decoder) Bool() bool {
 // Uint reads an unsigned number.
 func (d *Decoder) Uint() uint64 {
 	v, n := binary.Uvarint(d.b)
-	for n == 0 && d.more(len(d.b)+1) {
+	for n == 0 && d.fillBuffer(len(d.b)+1) {
 		v, n = binary.Uvarint(d.b)
 	}
 	if n <= 0 {
@@ -165,12 +165,12 @@ func (d *Decoder) Int() int64 {
 }
 
 // Uint32 reads an unsigned number of at most 32 bits.
-func (d *Decoder) Uint32() uint32 { return uint32(d.upTo(math.MaxUint32)) }
+func (d *Decoder) Uint32() uint32 { return uint32(d.readBoundedUint(math.MaxUint32)) }
 
 // Uint16 reads an unsigned number of at most 16 bits.
-func (d *Decoder) Uint16() uint16 { return uint16(d.upTo(math.MaxUint16)) }
+func (d *Decoder) Uint16() uint16 { return uint16(d.readBoundedUint(math.MaxUint16)) }
 
-func (d *Decoder) upTo(limit uint64) uint64 {
+func (d *Decoder) readBoundedUint(limit uint64) uint64 {
 	v := d.Uint()
 	if v > limit {
 		d.Fail(ErrLong)
@@ -179,7 +179,7 @@ func (d *Decoder) upTo(limit uint64) uint64 {
 	return v
 }
 
-// Fixed64 reads a number of eight bytes.
+// Fixed64 reads an eight-byte integer.
 func (d *Decoder) Fixed64() uint64 {
 	v := d.Raw(8)
 	if v == nil {
@@ -188,7 +188,8 @@ func (d *Decoder) Fixed64() uint64 {
 	return binary.BigEndian.Uint64(v)
 }
 
-// Blob reads a length of at most limit and that many bytes, as Raw does.
+// Blob reads a length-prefixed byte slice of at most limit bytes. Like the result of Raw, the slice aliases the
+// input.
 func (d *Decoder) Blob(limit int) []byte {
 	n := d.Uint()
 	if n > uint64(limit) {
@@ -198,7 +199,7 @@ func (d *Decoder) Blob(limit int) []byte {
 	return d.Raw(int(n))
 }
 
-// String reads a length of at most limit and that many bytes.
+// String reads a length-prefixed string of at most limit bytes.
 func (d *Decoder) String(limit int) string { return string(d.Blob(limit)) }
 
 // Count reads the length of a list of at most limit items, each at least itemBytes long.

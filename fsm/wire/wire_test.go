@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestValuesComeBack(t *testing.T) {
+func TestValuesRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		u, i := rapid.Uint64().Draw(t, "u"), rapid.Int64().Draw(t, "i")
 		s, b := rapid.String().Draw(t, "s"), rapid.Bool().Draw(t, "b")
@@ -39,7 +39,7 @@ func TestValuesComeBack(t *testing.T) {
 	})
 }
 
-// A number that can be read is written as the same bytes.
+// Any integer that decodes successfully must re-encode to the same bytes.
 func TestNumbersAreCanonical(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		data := rapid.SliceOfN(rapid.OneOf(rapid.Byte(), rapid.SampledFrom([]byte{0, 0x7f, 0x80, 0xff})), 0, 12).Draw(t, "data")
@@ -62,7 +62,7 @@ func TestNumbersAreCanonical(t *testing.T) {
 	})
 }
 
-func TestFaults(t *testing.T) {
+func TestDecoderRejectsMalformedInput(t *testing.T) {
 	for name, c := range map[string]struct {
 		data []byte
 		read func(*Decoder)
@@ -92,7 +92,7 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-func TestFirstErrorSticks(t *testing.T) {
+func TestDecoderErrorIsSticky(t *testing.T) {
 	d := NewDecoder([]byte{2, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1})
 	d.Bool()
 	if d.Uint() != 0 || d.Int() != 0 || d.Byte() != 0 || d.Fixed64() != 0 || d.String(9) != "" || d.Blob(9) != nil || d.Count(9, 1) != 0 {
@@ -104,7 +104,7 @@ func TestFirstErrorSticks(t *testing.T) {
 	}
 }
 
-func TestWrongCountAllocatesNothing(t *testing.T) {
+func TestOversizedCountDoesNotAllocate(t *testing.T) {
 	data := []byte{255, 255, 255, 255, 15, 0}
 	if n := testing.AllocsPerRun(100, func() {
 		d := NewDecoder(data)

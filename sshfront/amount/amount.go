@@ -1,10 +1,10 @@
-// Package amount reads spans of time, sizes, numbers and on/off as people write them: 1h 30m,
-// 10 minutes, 10分钟, 256KiB, 1,000,000, yes. Slash commands, admin, the flags and the demo all use
-// it, so that a value means the same everywhere.
+// Package amount parses durations, sizes, numbers and booleans in the forms that users write: 1h 30m, 10 minutes,
+// 10分钟, 256KiB, 1,000,000, yes. Slash commands, admin commands, flags and the demo all use it, so that a value
+// means the same everywhere.
 //
-// Blanks, line ends, colours and full-width signs make no difference. A text with two sensible
-// meanings is refused, and never guessed. Each error is a sentence for people, without a full stop,
-// that names the text and what to write instead.
+// The parsers ignore extra whitespace and colour codes, and accept full-width characters. They reject ambiguous input
+// instead of guessing. Each error is a user-facing sentence without a full stop that quotes the input and suggests
+// what to write instead.
 package amount
 
 import (
@@ -22,15 +22,15 @@ import (
 )
 
 const (
-	maxInput = 1 << 10 // bytes; a longer text is refused unread
-	maxShown = 40      // characters of a text in an error
+	maxInput = 1 << 10 // in bytes; longer input is rejected without being parsed
+	maxShown = 40      // max characters of the input that an error quotes
 )
 
 var (
-	numberAndUnit = regexp.MustCompile(`^([+-]?)([\d.,_' ]*\d) ?(\pL*)$`)
-	grouped       = regexp.MustCompile(`^[1-9]\d{0,2}(?:(?:,\d{3})+(?:\.\d+)?|(?:[ _']\d{3})+)$`) // 1,000.5 and 1 000
-	pointed       = regexp.MustCompile(`^[1-9]\d{0,2}(?:\.\d{3})+$`)                              // 1.000 and 1.000.000
-	decimal       = regexp.MustCompile(`^(?:\d+|\d*[.,]\d+)$`)                                    // 1, 1.5 and 1,5
+	numberAndUnit    = regexp.MustCompile(`^([+-]?)([\d.,_' ]*\d) ?(\pL*)$`)
+	groupedNumber    = regexp.MustCompile(`^[1-9]\d{0,2}(?:(?:,\d{3})+(?:\.\d+)?|(?:[ _']\d{3})+)$`) // matches 1,000.5 and 1 000
+	dotGroupedNumber = regexp.MustCompile(`^[1-9]\d{0,2}(?:\.\d{3})+$`)                              // matches 1.000 and 1.000.000
+	decimal          = regexp.MustCompile(`^(?:\d+|\d*[.,]\d+)$`)                                    // matches 1, 1.5 and 1,5
 )
 
 var sizeUnits = map[string]int64{
@@ -40,50 +40,50 @@ var sizeUnits = map[string]int64{
 	"ki": 1 << 10, "mi": 1 << 20, "gi": 1 << 30, "ti": 1 << 40,
 }
 
-// Switch reads on or off, in the words that people and configuration files have for them.
-func Switch(typed string) (on bool, err error) {
-	switch strings.ToLower(clean(typed)) {
+// Switch parses a boolean. It accepts on and off, and common synonyms such as yes, no, true and false.
+func Switch(input string) (on bool, err error) {
+	switch strings.ToLower(normalizeInput(input)) {
 	case "on", "yes", "y", "true", "1", "enable", "enabled", "开", "开启", "是":
 		return true, nil
 	case "off", "no", "n", "false", "0", "disable", "disabled", "关", "关闭", "否":
 		return false, nil
 	}
-	return false, wrong(typed, lang.New("is neither on nor off"))
+	return false, invalidInputError(input, lang.New("is neither on nor off"))
 }
 
-// Number reads a whole number, which may have a sign: 1000, 1,000,000, 10k, 2M.
-func Number(typed string) (int64, error) {
-	return scaled(typed, lang.New("is not a whole number"), map[string]int64{"": 1, "k": 1e3, "K": 1e3, "M": 1e6}[unitOf(typed)])
+// Number parses an optionally signed integer, such as 1000, 1,000,000, 10k or 2M.
+func Number(input string) (int64, error) {
+	return parseScaledInt(input, lang.New("is not a whole number"), map[string]int64{"": 1, "k": 1e3, "K": 1e3, "M": 1e6}[unitSuffix(input)])
 }
 
-// Size reads a number of bytes: 4096, 1MB, 256 KiB. A kB has 1,000 bytes and a KiB 1,024. K, M, G and
-// T alone are refused, because programs differ in which of the two they mean.
-func Size(typed string) (int64, error) {
-	unit := strings.ToLower(unitOf(typed))
+// Size parses a byte count, such as 4096, 1MB or 256 KiB. A kB is 1,000 bytes and a KiB is 1,024. The bare units K,
+// M, G and T are rejected, because programs disagree on whether they are decimal or binary.
+func Size(input string) (int64, error) {
+	unit := strings.ToLower(unitSuffix(input))
 	if len(unit) == 1 && sizeUnits[unit+"ib"] > 0 {
-		return 0, wrong(typed, lang.New("can count by 1,000 or by 1,024: write %[1]sB or %[1]siB", strings.ToUpper(unit)))
+		return 0, invalidInputError(input, lang.New("can count by 1,000 or by 1,024: write %[1]sB or %[1]siB", strings.ToUpper(unit)))
 	}
-	return scaled(typed, lang.New("is not a size: write a number, with a unit such as KiB or MB"), sizeUnits[unit])
+	return parseScaledInt(input, lang.New("is not a size: write a number, with a unit such as KiB or MB"), sizeUnits[unit])
 }
 
-// unitOf returns the letters that follow a number.
-func unitOf(typed string) string {
-	if m := numberAndUnit.FindStringSubmatch(clean(typed)); m != nil {
+// unitSuffix returns the letters that follow a number.
+func unitSuffix(input string) string {
+	if m := numberAndUnit.FindStringSubmatch(normalizeInput(input)); m != nil {
 		return m[3]
 	}
 	return ""
 }
 
-// scaled returns the number in typed times unit, which is 0 if the unit is not known. isNot is the
-// cause for a text that is no such number.
-func scaled(typed string, isNot *lang.Phrase, unit int64) (int64, error) {
-	m := numberAndUnit.FindStringSubmatch(clean(typed))
+// parseScaledInt parses the number in input and multiplies it by unit. The caller passes a unit of 0 if the unit
+// suffix is unknown. The error for malformed input contains invalidReason.
+func parseScaledInt(input string, invalidReason *lang.Phrase, unit int64) (int64, error) {
+	m := numberAndUnit.FindStringSubmatch(normalizeInput(input))
 	if m == nil || unit == 0 {
-		return 0, wrong(typed, isNot)
+		return 0, invalidInputError(input, invalidReason)
 	}
-	n, why := digits(m[2])
+	n, ambiguity := parseUnsignedNumber(m[2])
 	if n == nil {
-		return 0, wrong(typed, cmp.Or(why, isNot))
+		return 0, invalidInputError(input, cmp.Or(ambiguity, invalidReason))
 	}
 	if m[1] == "-" {
 		unit = -unit
@@ -91,29 +91,29 @@ func scaled(typed string, isNot *lang.Phrase, unit int64) (int64, error) {
 	n.Mul(n, big.NewRat(unit, 1))
 	switch {
 	case !n.IsInt() && m[3] == "":
-		return 0, wrong(typed, isNot)
+		return 0, invalidInputError(input, invalidReason)
 	case !n.IsInt():
-		return 0, wrong(typed, lang.New("does not come to a whole number"))
+		return 0, invalidInputError(input, lang.New("does not come to a whole number"))
 	case !n.Num().IsInt64():
-		return 0, wrong(typed, lang.New("is too large"))
+		return 0, invalidInputError(input, lang.New("is too large"))
 	}
 	return n.Num().Int64(), nil
 }
 
-// digits reads a number without a sign. A comma before three digits groups them, as on moniker's own
-// screens, and another comma is a decimal point. n is nil if s is no number, and why is the cause if
-// s has two meanings.
-func digits(s string) (n *big.Rat, why *lang.Phrase) {
+// parseUnsignedNumber parses a decimal number without a sign. A comma followed by three digits is a thousands
+// separator, as in moniker's own output. Any other comma is a decimal point. It returns a nil number if s is invalid
+// or ambiguous, and in the ambiguous case also returns an explanation.
+func parseUnsignedNumber(s string) (n *big.Rat, ambiguity *lang.Phrase) {
 	switch {
-	case grouped.MatchString(s):
+	case groupedNumber.MatchString(s):
 		s = strings.NewReplacer(",", "", " ", "", "_", "", "'", "").Replace(s)
-	case pointed.MatchString(s) && strings.Count(s, ".") == 1:
+	case dotGroupedNumber.MatchString(s) && strings.Count(s, ".") == 1:
 		fraction := strings.TrimSuffix(strings.TrimRight(s, "0"), ".")
 		if fraction == s {
 			fraction += "0"
 		}
 		return nil, lang.New("has a point that can mean two things: write %s or %s", strings.ReplaceAll(s, ".", ""), fraction)
-	case pointed.MatchString(s):
+	case dotGroupedNumber.MatchString(s):
 		s = strings.ReplaceAll(s, ".", "")
 	case decimal.MatchString(s):
 		s = strings.ReplaceAll(s, ",", ".")
@@ -124,16 +124,16 @@ func digits(s string) (n *big.Rat, why *lang.Phrase) {
 	return n, nil
 }
 
-// clean returns what a person sees of a text, with signs of the usual width and single blanks
-// between its words. It is empty for a text that is too long to be a value.
-func clean(typed string) string {
-	if len(typed) > maxInput {
+// normalizeInput strips control sequences, converts full-width characters to their normal width and collapses
+// whitespace. It returns "" if the input is longer than maxInput.
+func normalizeInput(input string) string {
+	if len(input) > maxInput {
 		return ""
 	}
-	return strings.Join(strings.FieldsFunc(width.Fold.String(plain.Text(typed)), words.IsBlank), " ")
+	return strings.Join(strings.FieldsFunc(width.Fold.String(plain.Text(input)), words.IsSpace), " ")
 }
 
-// wrong returns the error for a text. cause follows the text in the sentence.
-func wrong(typed string, cause *lang.Phrase) error {
-	return lang.New("%s %s", fmt.Sprintf("%.*q", maxShown, clean(typed[:min(len(typed), maxInput)])), cause)
+// invalidInputError returns an error that consists of the quoted input followed by the cause.
+func invalidInputError(input string, cause *lang.Phrase) error {
+	return lang.New("%s %s", fmt.Sprintf("%.*q", maxShown, normalizeInput(input[:min(len(input), maxInput)])), cause)
 }

@@ -7,14 +7,14 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// SpanFlag is the value of a flag that takes a span of time. It also takes all of Go's durations.
+// SpanFlag is a flag value that holds a duration. It accepts the syntax of both Span and time.ParseDuration.
 type SpanFlag time.Duration
 
 // Set implements pflag.Value.
-func (f *SpanFlag) Set(typed string) error {
-	d, err := time.ParseDuration(typed)
+func (f *SpanFlag) Set(input string) error {
+	d, err := time.ParseDuration(input)
 	if err != nil {
-		d, err = Span(typed)
+		d, err = Span(input)
 	}
 	*f = SpanFlag(d)
 	return err
@@ -26,18 +26,18 @@ func (f *SpanFlag) String() string { return time.Duration(*f).String() }
 // Type implements pflag.Value.
 func (*SpanFlag) Type() string { return "duration" }
 
-// NumberFlag is the value of a flag that takes a whole number. 010 is ten, and not octal.
+// NumberFlag is a flag value that holds an integer. A leading zero does not mean octal, so 010 is ten.
 type NumberFlag int
 
 // Set implements pflag.Value.
-func (f *NumberFlag) Set(typed string) error {
-	n, err := Number(typed)
-	if hex, notHex := strconv.ParseInt(typed, 0, 64); err != nil && notHex == nil { // 0x10, as Go's flags have it
+func (f *NumberFlag) Set(input string) error {
+	n, err := Number(input)
+	if hex, hexErr := strconv.ParseInt(input, 0, 64); err != nil && hexErr == nil { // accept 0x10, as package flag does
 		n, err = hex, nil
 	}
 	*f = NumberFlag(n)
 	if int64(*f) != n {
-		return wrong(typed, lang.New("is too large"))
+		return invalidInputError(input, lang.New("is too large"))
 	}
 	return err
 }

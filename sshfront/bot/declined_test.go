@@ -8,19 +8,19 @@ import (
 	"moniker/sshfront/session"
 )
 
-func TestFullDiskRefusesOnlyMessagesThatWereNotSaid(t *testing.T) {
+func TestFullDiskRefusesNewMessagesButAcknowledgesRetries(t *testing.T) {
 	w := fakecluster.New(t)
-	b := fronttest.StartServer(t, w.N1, nil).Bot("echo", "")
+	b := fronttest.StartServer(t, w.N1, nil).LogInBot("echo", "")
 	const first = `{"do":"say","id":"1","room":"#lobby","text":"first"}`
-	b.Sends(first)
-	said := b.Gets("done")
+	b.Send(first)
+	posted := b.WaitForEvent("done")
 	w.DeclinePosts.Store(new(session.ErrDiskFull))
-	b.Sends(first)
-	if again := b.Gets("done"); again.ID != said.ID {
-		t.Errorf("the repeat got %+v, want %+v", again, said)
+	b.Send(first)
+	if again := b.WaitForEvent("done"); again.ID != posted.ID {
+		t.Errorf("the repeat got %+v, want %+v", again, posted)
 	}
-	b.Sends(`{"do":"say","id":"2","room":"#lobby","text":"second"}`)
-	if r := b.Gets("refused"); r.Error != "unreachable" { // the webhook of each release answers that with 503
+	b.Send(`{"do":"say","id":"2","room":"#lobby","text":"second"}`)
+	if r := b.WaitForEvent("refused"); r.Error != "unreachable" { // every release of the webhook maps this error to HTTP 503
 		t.Errorf("%+v", r)
 	}
 }

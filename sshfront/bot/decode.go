@@ -15,16 +15,16 @@ import (
 	"moniker/sshfront/record"
 )
 
-// maxIgnored is how many ignored fields an answer names.
+// maxIgnored is the maximum number of ignored fields that a response lists.
 const maxIgnored = 8
 
-const oneObject = `A request is one JSON object on one line, such as jq -c writes.`
+const oneObjectHint = `A request is one JSON object on one line, such as jq -c writes.`
 
 // field is a field of an object that a bot sends.
 type field struct {
-	name string
-	into any    // what it is decoded into
-	is   string // what its value must be
+	name     string
+	dest     any    // pointer to decode the value into
+	expected string // describes a valid value, for error messages
 }
 
 const (
@@ -36,24 +36,24 @@ const (
 	aTime    = `a time such as "2026-03-05T10:30:00Z"`
 )
 
-// fields lists the fields of all requests. Commands are decoded into offered.
+// fields lists the fields of all request types. The argument is the destination for the "commands" field.
 func (r *request) fields(offered any) []field {
 	return []field{
-		{"do", (*word)(&r.Do), aString},
+		{"do", (*trimmedString)(&r.Do), aString},
 		{"id", &r.ID, "a string or a number"},
 		{"version", &r.Version, "a number"},
 		{"after", &r.After, anEvent},
 		{"person", &r.Person, aBool},
-		{"room", (*word)(&r.Room), aString},
-		{"to", (*word)(&r.To), aString},
-		{"to_owner", (*word)(&r.ToOwner), aString},
+		{"room", (*trimmedString)(&r.Room), aString},
+		{"to", (*trimmedString)(&r.To), aString},
+		{"to_owner", (*trimmedString)(&r.ToOwner), aString},
 		{"text", &r.Text, aString},
 		{"emote", &r.Emote, aBool},
 		{"verbatim", &r.Verbatim, aBool},
 		{"reply_to", &r.ReplyTo, aMessage},
 		{"of", &r.Of, aMessage},
-		{"nick", (*word)(&r.Nick), aString},
-		{"owner", (*word)(&r.Owner), aString},
+		{"nick", (*trimmedString)(&r.Nick), aString},
+		{"owner", (*trimmedString)(&r.Owner), aString},
 		{"reason", &r.Reason, aString},
 		{"for_ms", &r.For, aNumber},
 		{"before", &r.Before, anEvent},
@@ -68,26 +68,27 @@ func (r *request) fields(offered any) []field {
 	}
 }
 
-func (c *command) fields() []field {
-	return []field{{"name", (*word)(&c.Name), aString}, {"usage", &c.Usage, aString}, {"help", &c.Help, aString}}
+func (c *offeredCommand) fields() []field {
+	return []field{{"name", (*trimmedString)(&c.Name), aString}, {"usage", &c.Usage, aString}, {"help", &c.Help, aString}}
 }
 
-// word is a name without the blanks or the line end that a shell variable may have around it.
-type word string
+// trimmedString is a string that is decoded without surrounding spaces and line endings, which a shell variable may
+// contain.
+type trimmedString string
 
 // UnmarshalText implements encoding.TextUnmarshaler.
-func (w *word) UnmarshalText(text []byte) error {
-	*w = word(words.Trim(string(text)))
+func (s *trimmedString) UnmarshalText(text []byte) error {
+	*s = trimmedString(words.Trim(string(text)))
 	return nil
 }
 
-// timeText is a time for package when: a string, or a number such as time_us.
+// timeText is an unparsed time to pass to when.Range. In JSON it is a string, or a number such as a time_us value.
 type timeText string
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *timeText) UnmarshalJSON(data []byte) error {
 	var at record.Time
-	if json.Unmarshal(data, &at) == nil && at == 0 { // the zero time of some languages is no bound
+	if json.Unmarshal(data, &at) == nil && at == 0 { // treat the zero time that some languages send as no bound
 		return nil
 	}
 	if data[0] == '"' {
@@ -96,7 +97,8 @@ func (t *timeText) UnmarshalJSON(data []byte) error {
 	return json.Unmarshal(data, (*json.Number)(t))
 }
 
-// requestID is the id of a request: a string, a number, or none. The answer has it in the same form.
+// requestID is the optional ID of a request, either a string or a number. The response echoes it with the same JSON
+// type.
 type requestID struct {
 	text   string
 	number bool
@@ -119,33 +121,33 @@ func (id requestID) MarshalJSON() ([]byte, error) {
 	return json.Marshal(id.text)
 }
 
-// parse decodes a line. The request has its id also if there is an error in another field.
-func parse(line []byte) (in input) {
+// parseRequest decodes one request line. The request's ID is set even if another field is invalid.
+func parseRequest(line []byte) (in input) {
 	var syntax *json.SyntaxError
 	if errors.As(json.Unmarshal(line, new(json.RawMessage)), &syntax) {
 		return input{err: syntaxError(line, int(syntax.Offset))}
 	}
 	if line[0] != '{' {
-		return input{err: errors.New("The line is not an object. " + oneObject)}
+		return input{err: errors.New("The line is not an object. " + oneObjectHint)}
 	}
 	r := &in.request
-	var offered [bot.MaxCommands + 1]json.RawMessage // one more is enough to refuse them, and the decoder skips the rest
+	var offered [bot.MaxCommands + 1]json.RawMessage // one extra element detects too many commands; the decoder skips the rest
 	fields := r.fields(&offered)
-	_, _ = new(request).decode(line, fields[:1]) // do decides which other fields count
-	k := kindOf(r.Do)
+	_, _ = new(request).decode(line, fields[:1]) // the "do" field determines which other fields apply
+	k := lookupRequestKind(r.Do)
 	for i, f := range fields {
-		if !k.takes(f.name) {
-			fields[i].into = new(json.RawMessage)
+		if !k.acceptsField(f.name) {
+			fields[i].dest = new(json.RawMessage)
 		}
 	}
 	given, err := r.decode(line, fields)
 	for _, f := range given {
-		if !k.takes(f.name) || (f.name == "to_owner" && r.To == "" && r.Room != "") {
-			r.ignore(f.name)
+		if !k.acceptsField(f.name) || (f.name == "to_owner" && r.To == "" && r.Room != "") {
+			r.recordIgnoredField(f.name)
 		}
 	}
 	for i := 0; err == nil && i < len(offered) && offered[i] != nil; i++ {
-		r.Commands = append(r.Commands, command{})
+		r.Commands = append(r.Commands, offeredCommand{})
 		if offered[i][0] != '{' {
 			err = errors.New("The field commands must be a list of objects.")
 		} else {
@@ -159,31 +161,32 @@ func parse(line []byte) (in input) {
 	return in
 }
 
-// syntaxError returns the error for a line of which read bytes could be read.
-func syntaxError(line []byte, read int) error {
+// syntaxError returns a descriptive error for a line whose JSON parsing failed after offset bytes.
+func syntaxError(line []byte, offset int) error {
 	var first json.RawMessage
 	switch err := json.NewDecoder(bytes.NewReader(line)).Decode(&first); {
 	case err == nil && first[0] == '{':
-		return errors.New("The line has more after its object. " + oneObject)
+		return errors.New("The line has more after its object. " + oneObjectHint)
 	case line[0] != '{':
-		return errors.New("The line is not an object. " + oneObject)
+		return errors.New("The line is not an object. " + oneObjectHint)
 	case !errors.As(err, new(*json.SyntaxError)):
-		return errors.New("The line ends before its object does. " + oneObject)
-	case line[read-1] < ' ':
-		return fmt.Errorf(`Byte %d of the line is a control character, which JSON writes as \u%04x.`, read, line[read-1])
+		return errors.New("The line ends before its object does. " + oneObjectHint)
+	case line[offset-1] < ' ':
+		return fmt.Errorf(`Byte %d of the line is a control character, which JSON writes as \u%04x.`, offset, line[offset-1])
 	}
-	return fmt.Errorf("The line is not JSON from byte %d on: %#.20q.", read, line[read-1:])
+	return fmt.Errorf("The line is not JSON from byte %d on: %#.20q.", offset, line[offset-1:])
 }
 
-// decode decodes a valid JSON object into fields, and returns those that have a value. Their names may be
-// written as toOwner or To-Owner, too. Other fields are ignored, so that a bot can send them to older nodes.
+// decode decodes a valid JSON object into fields and returns the fields that have a non-empty value. Field names may
+// also be spelled like toOwner or To-Owner. Unknown fields are ignored so that a bot can send newer fields to older
+// nodes.
 func (r *request) decode(object []byte, fields []field) (given []field, err error) {
 	fold := func(name string) string {
 		return strings.ToLower(strings.ReplaceAll(strings.ReplaceAll(name, "_", ""), "-", ""))
 	}
 	values := make([]json.RawMessage, len(fields))
 	d := json.NewDecoder(bytes.NewReader(object))
-	d.Token() // its {
+	d.Token() // skip the opening brace
 	for d.More() {
 		key, _ := d.Token()
 		name, _ := key.(string)
@@ -195,14 +198,14 @@ func (r *request) decode(object []byte, fields []field) (given []field, err erro
 		folded := fold(name)
 		switch i := slices.IndexFunc(fields, func(f field) bool { return fold(f.name) == folded }); {
 		case i < 0 && string(value) != `null`:
-			r.ignore(name)
+			r.recordIgnoredField(name)
 		case i < 0, bytes.Equal(values[i], value):
 		case values[i] != nil:
 			err = cmp.Or(err, fmt.Errorf("The field %s is given twice with different values.", fields[i].name))
 		default:
 			values[i] = value
-			if (!empty || fields[i].is != aTime) && json.Unmarshal(value, fields[i].into) != nil {
-				err = cmp.Or(err, fmt.Errorf("The field %s must be %s.", fields[i].name, fields[i].is))
+			if (!empty || fields[i].expected != aTime) && json.Unmarshal(value, fields[i].dest) != nil {
+				err = cmp.Or(err, fmt.Errorf("The field %s must be %s.", fields[i].name, fields[i].expected))
 			} else if !empty { // some languages send all fields with each request
 				given = append(given, fields[i])
 			}
@@ -211,16 +214,17 @@ func (r *request) decode(object []byte, fields []field) (given []field, err erro
 	return given, err
 }
 
-// ignore records a field that has no effect, for the answer.
-func (r *request) ignore(name string) {
+// recordIgnoredField records that a field had no effect, so that the response can list it.
+func (r *request) recordIgnoredField(name string) {
 	name = fmt.Sprintf("%.40s", name)
 	if len(r.ignored) < maxIgnored && !slices.Contains(r.ignored, name) {
 		r.ignored = append(r.ignored, name)
 	}
 }
 
-// explain adds the ignored fields to the text of a refusal, because a misspelled one is a likely cause.
-func (r *request) explain(text string) string {
+// appendIgnoredFields appends the names of the ignored fields to the text of a refusal, because a misspelled field is
+// a likely cause.
+func (r *request) appendIgnoredFields(text string) string {
 	if len(r.ignored) == 0 {
 		return text
 	}

@@ -3,60 +3,61 @@ package bot
 import (
 	"moniker/fsm"
 	"moniker/fsm/turn"
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/online"
-	"moniker/sshfront/internal/past"
 	"moniker/sshfront/record"
 )
 
-// event is an event with what a client cannot find out by itself. The state is the newest one, and not that of
-// the event's time.
+// event is a record.Event annotated with details that a client cannot derive itself. The details reflect the current
+// state, not the state at the time of the event.
 type event struct {
 	record.Event
 	Micros   int64 `json:"time_us"`
-	Mention  bool  `json:"mention,omitempty"`  // it is meant for the reader, as /mentions has it
-	Bot      bool  `json:"bot,omitempty"`      // its user is a bot
-	Verbatim bool  `json:"verbatim,omitempty"` // its text has no markup
+	Mention  bool  `json:"mention,omitempty"`  // the message is addressed to the reader, as defined by /mentions
+	Bot      bool  `json:"bot,omitempty"`      // the event's user is a bot
+	Verbatim bool  `json:"verbatim,omitempty"` // the text has no markup
 
-	Online bool     `json:"online,omitempty"` // the user who came, left or was renamed is connected
-	Rooms  []string `json:"rooms,omitempty"`  // of the reader, which show that the user came, left or was renamed
-	Runs   []string `json:"runs,omitempty"`   // those of them that the user is an operator of
+	Online bool     `json:"online,omitempty"` // the user who arrived, left or was renamed is connected
+	Rooms  []string `json:"rooms,omitempty"`  // the reader's rooms that announce the arrival, departure or rename
+	Runs   []string `json:"runs,omitempty"`   // the subset of Rooms in which the user is an operator
 }
 
-// describer describes the events or messages of one page for their reader.
-type describer struct {
-	client  *host.Client
-	quoter  host.Quoter
-	weigher host.Weigher
+// annotator adds reader-specific details to the events or messages of one page.
+type annotator struct {
+	client     *host.Client
+	quoter     host.Quoter
+	classifier host.MentionClassifier
 }
 
-// describe returns a describer. page has messages that were just read, oldest first, and may be nil.
-func describe(c *host.Client, page []past.Said) *describer {
-	return &describer{c, host.Quoter{Client: c, Page: page}, host.Weigher{Client: c}}
+// newAnnotator returns an annotator for the client. page holds the messages that were just read, oldest first, and
+// may be nil.
+func newAnnotator(c *host.Client, page []chathistory.Said) *annotator {
+	return &annotator{c, host.Quoter{Client: c, Page: page}, host.MentionClassifier{Client: c}}
 }
 
-// event reports false for an event that is not for readers.
-func (d *describer) event(e *turn.Event) (event, bool) {
-	r, is := record.OfEvent(e, d.client.Identity())
-	if !is {
+// annotateEvent converts e to its protocol form. It returns false if e is not shown to readers.
+func (a *annotator) annotateEvent(e *turn.Event) (event, bool) {
+	r, ok := record.OfEvent(e, a.client.Identity())
+	if !ok {
 		return event{}, false
 	}
-	out := event{Event: d.quoter.Quoted(e.Place, r), Micros: int64(e.Wall)}
+	out := event{Event: a.quoter.Quoted(e.Place, r), Micros: int64(e.Wall)}
 	if r.Event == record.Message || r.Event == record.Edited {
-		out.Mention, out.Verbatim = d.weigher.IsMeant(e), e.Verbatim
+		out.Mention, out.Verbatim = a.classifier.IsEventForUser(e), e.Verbatim
 	}
-	d.client.Past().View(func(st *fsm.State) {
+	a.client.Past().View(func(st *fsm.State) {
 		_, out.Bot = st.Bots().Get(r.Owner)
 		switch r.Event {
 		case record.Joined, record.Left:
 			out.Online = online.Connected(st, r.Owner)
-			if host.Announces(st, r.Room, r.Owner) {
+			if host.ShouldAnnounce(st, r.Room, r.Owner) {
 				out.Rooms = []string{r.Room}
 			}
 		case record.Connected, record.Disconnected, record.Renamed:
 			out.Online = online.Connected(st, r.Owner)
 			for _, room := range st.Rooms().Of(r.Owner) {
-				if d.client.Reads(st, room) && host.Announces(st, room, r.Owner) {
+				if a.client.Reads(st, room) && host.ShouldAnnounce(st, room, r.Owner) {
 					out.Rooms = append(out.Rooms, room)
 				}
 			}
@@ -70,18 +71,18 @@ func (d *describer) event(e *turn.Event) (event, bool) {
 	return out, true
 }
 
-func (d *describer) message(m past.Said) event {
+func (a *annotator) annotateMessage(m chathistory.Said) event {
 	out := event{
-		Event: d.quoter.Quoted(m.Place, record.OfMessage(m.Place, m.Message)), Micros: int64(m.Wall),
-		Mention: d.weigher.ForUser(m.Place, &m.Message), Verbatim: m.Verbatim,
+		Event: a.quoter.Quoted(m.Place, record.OfMessage(m.Place, m.Message)), Micros: int64(m.Wall),
+		Mention: a.classifier.IsForUser(m.Place, &m.Message), Verbatim: m.Verbatim,
 	}
-	d.client.Past().View(func(st *fsm.State) { _, out.Bot = st.Bots().Get(m.From) })
+	a.client.Past().View(func(st *fsm.State) { _, out.Bot = st.Bots().Get(m.From) })
 	return out
 }
 
-func (d *describer) messages(all []past.Said) (out []event) {
+func (a *annotator) annotateMessages(all []chathistory.Said) (out []event) {
 	for _, m := range all {
-		out = append(out, d.message(m))
+		out = append(out, a.annotateMessage(m))
 	}
 	return out
 }

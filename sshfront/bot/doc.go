@@ -1,30 +1,31 @@
-// Package bot serves programs that chat: the SSH subsystem moniker-json. A bot and its node send
-// each other JSON objects, one a line. docs/bots.md explains the protocol to authors of bots, and
-// schema.json describes every object. Package client is the other end, in Go.
-// Package host decides who may log in, read, and send how fast. Package ops has the operations.
+// Package bot serves chat bots over the SSH subsystem moniker-json. A bot and its node exchange JSON objects, one per
+// line. docs/bots.md explains the protocol to bot authors, and schema.json describes every object. Package client
+// implements the client side in Go. Package host enforces login access, read access and rate limits. Package ops
+// implements the operations.
 //
-// # What it guarantees
+// # Guarantees
 //
-//   - A bot gets the events of the places that it may read, in their order. If it connects
-//     again and names the last event that it has seen, it first gets what came after that.
-//   - Each request is answered once on a connection. The node sends a request again by itself when
-//     the cluster did not answer, until it does, unless it is a slash command. A message that the
-//     bot sends again under the same id, on any node, is not said twice. Another message under that id is said.
-//   - A bot that does not read, or that floods, costs only itself: it has one goroutine for its
-//     input and one for the rest, which writes nothing new while the bot does not read.
+//   - A bot receives the events of the places that it may read, in order. If it reconnects and passes the ID of the
+//     last event that it saw, it first receives the events that it missed.
+//   - Each request is answered once per connection. If the cluster does not respond, the node retries the request
+//     until it does, unless the request is a slash command. A message that the bot resends with the same ID, on any
+//     node, is not posted twice. A different message with that ID is posted.
+//   - A bot that floods or stops reading affects only itself. Each bot has one goroutine for its input and one for
+//     everything else. The second goroutine writes nothing new while the bot is not reading.
 //
 // # Files
 //
-//	bot.go        the loop, from the hello to the end
-//	protocol.go   the objects of the protocol; input.go reads their lines, and decode.go their fields
-//	events.go     follows the events, and finds what was missed; describe.go adds what they mean for the reader
-//	kinds.go      the table of requests
-//	request.go    takes a request through the rate limit and the cluster to its answer
-//	job.go        the fields that requests share: a place, a user, a short text
-//	messages.go   say, edit, delete, react; once.go has the ids under which the cluster says a message once
-//	rooms.go      join, leave, topic, and moderation
-//	user.go       nick and slash commands; offer.go has those of bots
-//	lists.go      rooms, conversations, users and bans
-//	history.go    history, mentions, search
-//	positions.go  how far the user has read
+//	bot.go          the connection loop, from hello to disconnect
+//	protocol.go     the protocol objects; input.go reads request lines, and decode.go decodes their fields
+//	events.go       follows the events and reports gaps; describe.go adds reader-specific fields
+//	kinds.go        the table of request types
+//	request.go      drives a request through the rate limit and the cluster to its response
+//	job.go          resolves the fields that requests share, such as the place and the target user
+//	messages.go     say, edit, delete, react
+//	idempotency.go  the idempotency keys of messages
+//	rooms.go        join, leave, topic, and moderation
+//	user.go         nick and slash commands; offer.go registers the slash commands of bots
+//	lists.go        rooms, conversations, users and bans
+//	history.go      history, mentions, search
+//	positions.go    read positions
 package bot

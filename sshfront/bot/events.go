@@ -10,52 +10,53 @@ import (
 	"moniker/sshfront/record"
 )
 
-// events gives a bot what has happened, a page at a time. If the node does not have all events any
-// more, the bot learns what may be missing, and gets the messages that are kept.
-type events struct {
+// eventPager returns a bot's events one page at a time. If the node no longer has all events, the bot receives a
+// report of what may be missing, followed by the retained messages.
+type eventPager struct {
 	client   *host.Client
 	reader   *host.Reader
-	follower *host.Follower // of reader
+	follower *host.Follower // created from reader
 }
 
-// newEvents returns the events of a session that come after an event.
-func newEvents(user *host.Attachment, after id.Event) events {
+// newEventPager returns a pager for the session's events that starts after the given event.
+func newEventPager(user *host.Attachment, after id.Event) eventPager {
 	reader := user.NewReader()
-	return events{client: user.Client(), reader: reader, follower: reader.FollowAfter(after)}
+	return eventPager{client: user.Client(), reader: reader, follower: reader.FollowAfter(after)}
 }
 
-// next returns the objects of the next page, and reports whether more may follow at once. The error
-// is host.ErrClosed.
-func (e *events) next() (page []any, more bool, err error) {
+// next returns the objects of the next page and reports whether more may be available immediately. The only possible
+// error is host.ErrAccessDenied.
+func (e *eventPager) next() (page []any, more bool, err error) {
 	u, more, err := e.follower.Next()
 	if err != nil {
 		return nil, false, err
 	}
 	if u.Skipped || u.Missing.Any() {
-		page = append(page, e.report(u.Page))
+		page = append(page, e.buildSkippedEvent(u.Page))
 	}
-	d := describe(e.client, u.Messages)
+	d := newAnnotator(e.client, u.Messages)
 	for _, m := range u.Messages {
-		page = append(page, d.message(m))
+		page = append(page, d.annotateMessage(m))
 	}
-	for _, happened := range u.Events {
-		if r, is := d.event(happened); is {
+	for _, ev := range u.Events {
+		if r, ok := d.annotateEvent(ev); ok {
 			page = append(page, r)
 		}
 	}
 	return page, more, nil
 }
 
-// reached reports whether the bot has all events before a cursor of the feed.
-func (e *events) reached(cursor uint64) bool {
+// hasReached reports whether the bot has received all events before the given feed cursor.
+func (e *eventPager) hasReached(cursor uint64) bool {
 	return e.follower.Live() && e.reader.Position().Cursor >= cursor
 }
 
-// report returns what is missing before a page. A gap of all places is one of each of the bot's.
-func (e *events) report(kept host.Page) skipped {
-	missing := skipped{Event: record.Skipped, After: record.ID(kept.After), Places: []gap{}, Incomplete: kept.Missing.Flags().Incomplete}
-	who, named := e.client.Identity(), map[string]bool{}
-	for _, g := range kept.Missing.Gaps {
+// buildSkippedEvent returns the event that lists the gaps before a page. A gap that covers all places is expanded
+// into one gap for each of the bot's places.
+func (e *eventPager) buildSkippedEvent(page host.Page) skippedEvent {
+	missing := skippedEvent{Event: record.Skipped, After: record.ID(page.After), Places: []gap{}, Incomplete: page.Missing.Flags().Incomplete}
+	who, listed := e.client.Identity(), map[string]bool{}
+	for _, g := range page.Missing.Gaps {
 		oldest := e.client.Past().FirstAfter(g)
 		places := []string{g.Place}
 		if g.Place == "" {
@@ -63,14 +64,14 @@ func (e *events) report(kept host.Page) skipped {
 		}
 		for _, place := range places {
 			one := gap{Room: place, Until: record.ID(oldest.ID), Time: record.Time(oldest.Wall)}
-			if oldest.ID.IsZero() { // no message is kept
+			if oldest.ID.IsZero() { // no message is retained
 				one.Until, one.Time = record.ID(e.reader.Position().Event), record.Time(time.Now().UnixMicro())
 			}
 			if other, private := ops.Partner(place, who); private {
 				one.Room, one.ToOwner = "", other
 			}
-			if !named[place] {
-				missing.Places, named[place] = append(missing.Places, one), true
+			if !listed[place] {
+				missing.Places, listed[place] = append(missing.Places, one), true
 			}
 		}
 	}

@@ -28,11 +28,11 @@ import (
 	"moniker/test/rig"
 )
 
-// openSSH returns the arguments by which OpenSSH reaches a server as somebody.
-func openSSH(h *fronttest.Server, t *testing.T, somebody string) []string {
+// openSSHArgs returns the OpenSSH arguments for connecting to a server with the given user's key.
+func openSSHArgs(h *fronttest.Server, t *testing.T, user string) []string {
 	t.Helper()
-	fronttest.Tool(t, "ssh")
-	seed := sha256.Sum256([]byte(somebody)) // as fake.Key has it
+	fronttest.RequireTool(t, "ssh")
+	seed := sha256.Sum256([]byte(user)) // same derivation as fake.Key
 	block, err := ssh.MarshalPrivateKey(ed25519.NewKeyFromSeed(seed[:]), "")
 	h.Must(err)
 	file := filepath.Join(t.TempDir(), "key")
@@ -45,11 +45,11 @@ func openSSH(h *fronttest.Server, t *testing.T, somebody string) []string {
 	}
 }
 
-// starts runs an example until the test ends.
-func starts(t *testing.T, name string, args ...string) {
+// startProcess starts a program and kills it when the test ends.
+func startProcess(t *testing.T, name string, args ...string) {
 	t.Helper()
 	cmd := exec.Command(name, args...)
-	cmd.WaitDelay = 5 * time.Second // its ssh may keep the output open
+	cmd.WaitDelay = 5 * time.Second // a child ssh process may keep the output pipe open
 	p, err := rig.Start(cmd)
 	if err != nil {
 		t.Fatal(err)
@@ -62,139 +62,140 @@ func starts(t *testing.T, name string, args ...string) {
 	})
 }
 
-// example builds an example and returns its path.
-func example(t *testing.T, name string) string {
+// buildExample builds an example and returns its path.
+func buildExample(t *testing.T, name string) string {
 	t.Helper()
 	long.Only(t, "it builds a program")
-	return rig.Program(t, "./examples/"+name)
+	return rig.BuildForTest(t, "./examples/"+name)
 }
 
 func startEcho(t *testing.T, h *fronttest.Server) {
 	t.Helper()
 	const script = "examples/echo.py"
-	_, err := os.Stat(script) // so that a change to it is not answered from the test cache
+	_, err := os.Stat(script) // makes a change to the script invalidate the test cache
 	h.Must(err)
-	starts(t, fronttest.Tool(t, "python3"), append([]string{script, "echo@127.0.0.1"}, openSSH(h, t, "echo")...)...)
+	startProcess(t, fronttest.RequireTool(t, "python3"), append([]string{script, "echo@127.0.0.1"}, openSSHArgs(h, t, "echo")...)...)
 }
 
-func TestExampleComesBackAndMissesNothing(t *testing.T) {
+func TestEchoExampleReconnectsWithoutMissingMessages(t *testing.T) {
 	w := fakecluster.New(t)
 	n1, n2 := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
-	alice := n2.InLobby("alice")
+	alice := n2.LogInToLobby("alice")
 	startEcho(t, n1)
-	fakecluster.Until(t, "connected", func() bool { return len(w.State("echo").Live) > 0 })
-	alice.Types("/query echo\rone\r")
-	alice.Sees("[echo]  one")
+	fakecluster.WaitUntil(t, "connected", func() bool { return len(w.NickStatus("echo").Live) > 0 })
+	alice.Type("/query echo\rone\r")
+	alice.WaitForText("[echo]  one")
 	if err := n1.Stop(); err != nil {
 		t.Fatal(err)
 	}
 	w.Set(setting.LimitRoomMessages, 20)
-	alice.Types("two\r")
-	alice.Sees("two")
-	for i := range 20 { // so that only the archive has the one before
-		alice.Types(fmt.Sprint("more ", i, "\r"))
-		alice.Sees(fmt.Sprint("more ", i))
+	alice.Type("two\r")
+	alice.WaitForText("two")
+	for i := range 20 { // push the previous message out of memory, so that only the archive has it
+		alice.Type(fmt.Sprint("more ", i, "\r"))
+		alice.WaitForText(fmt.Sprint("more ", i))
 	}
-	alice.Types("three\r")
-	alice.Sees("three")
+	alice.Type("three\r")
+	alice.WaitForText("three")
 	w.Events.Lose()
 	w.Log.Archive.Fail(archival.ErrIncomplete)
 	ln, err := net.Listen("tcp", n1.Addr)
 	if err != nil {
 		t.Fatal(err)
 	}
-	again := fronttest.StartServerAt(t, ln, w.N1, nil)
-	fakecluster.Until(t, "connected twice", func() bool { return again.Srv.Host.Counts().Begun > 1 })
+	again := fronttest.StartServerOnListener(t, ln, w.N1, nil)
+	fakecluster.WaitUntil(t, "connected twice", func() bool { return again.Srv.Host.Counts().Begun > 1 })
 	w.Log.Archive.Fail(nil)
-	alice.Sees("[echo]  two")
-	alice.Sees("[echo]  three")
+	alice.WaitForText("[echo]  two")
+	alice.WaitForText("[echo]  three")
 }
 
-// awaitBot waits until the owner of a name has the mark of a bot.
-func awaitBot(t *testing.T, w *fakecluster.World, name string) {
+// awaitBot waits until the owner of a nickname is flagged as a bot.
+func awaitBot(t *testing.T, w *fakecluster.Cluster, name string) {
 	t.Helper()
-	fakecluster.Until(t, "marked as a bot", func() (marked bool) {
-		owner := w.State(name).Owner
+	fakecluster.WaitUntil(t, "marked as a bot", func() (marked bool) {
+		owner := w.NickStatus(name).Owner
 		w.N1.View(func(st *fsm.State) { _, marked = st.Bots().Get(owner) })
 		return marked
 	})
 }
 
-// answersOnlyPeople sends a bot notices, the message of another bot, and that of a person. Only the last may get an answer.
-func answersOnlyPeople(t *testing.T, h *fronttest.Server, name, answer string) {
+// assertRepliesOnlyToHumans sends the named bot notices, a message from another bot and a message from a human. It
+// checks that the bot replies only to the human.
+func assertRepliesOnlyToHumans(t *testing.T, h *fronttest.Server, name, answer string) {
 	t.Helper()
-	notifier := h.Bot("notifier", "") // without the mark of a bot
+	notifier := h.LogInBot("notifier", "") // not flagged as a bot
 	for _, text := range []string{"ping (notice)", `ping\n(notice)`} {
-		notifier.Sends(`{"do":"say","to":"` + name + `","text":"` + text + `"}`)
-		notifier.Gets("done")
+		notifier.Send(`{"do":"say","to":"` + name + `","text":"` + text + `"}`)
+		notifier.WaitForEvent("done")
 	}
-	other := h.Bot("other", "")
-	other.Sends(`{"do":"offer"}`)
-	other.Gets("done")
-	other.Sends(`{"do":"say","to":"` + name + `","text":"ping"}`)
-	other.Gets("done")
-	carol := h.InLobby("carol")
-	carol.Types("/query " + name + "\rping\r")
-	carol.Sees("[" + name + "]  " + answer)
-	other.Sends(`{"do":"sync"}`)
-	other.Gets("done")
+	other := h.LogInBot("other", "")
+	other.Send(`{"do":"offer"}`)
+	other.WaitForEvent("done")
+	other.Send(`{"do":"say","to":"` + name + `","text":"ping"}`)
+	other.WaitForEvent("done")
+	carol := h.LogInToLobby("carol")
+	carol.Type("/query " + name + "\rping\r")
+	carol.WaitForText("[" + name + "]  " + answer)
+	other.Send(`{"do":"sync"}`)
+	other.WaitForEvent("done")
 	if got := other.Out.String(); strings.Contains(got, `"to":"other"`) {
 		t.Errorf("%s has answered a bot:\n%s", name, got)
 	}
-	notifier.Sends(`{"do":"sync"}`)
-	notifier.Gets("done")
+	notifier.Send(`{"do":"sync"}`)
+	notifier.WaitForEvent("done")
 	if got := notifier.Out.String(); strings.Contains(got, `"to":"notifier"`) {
 		t.Errorf("%s has answered a notice:\n%s", name, got)
 	}
 }
 
-func TestExampleEchoesNoBotOrNotice(t *testing.T) {
+func TestEchoExampleIgnoresBotsAndNotices(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	startEcho(t, h)
 	awaitBot(t, w, "echo")
-	answersOnlyPeople(t, h, "echo", "ping")
+	assertRepliesOnlyToHumans(t, h, "echo", "ping")
 }
 
-func TestExampleReminds(t *testing.T) {
+func TestRemindExamplePostsReminders(t *testing.T) {
 	t.Parallel()
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	alice := h.InLobby("alice")
-	starts(t, example(t, "remind"), append(openSSH(h, t, "tea"), "tea@127.0.0.1")...)
-	fakecluster.Until(t, "offered", func() (offers bool) {
+	alice := h.LogInToLobby("alice")
+	startProcess(t, buildExample(t, "remind"), append(openSSHArgs(h, t, "tea"), "tea@127.0.0.1")...)
+	fakecluster.WaitUntil(t, "offered", func() (offers bool) {
 		w.N1.View(func(st *fsm.State) {
 			b, _ := st.Bots().Get(testkey.ID("tea"))
 			offers = len(b.Commands) > 0
 		})
 		return offers
 	})
-	alice.Types("/remind 1ms it is ready\r")
-	alice.Sees("alice: it is ready")
-	alice.Types("/join #ops\r/invite tea\r")
-	fakecluster.Until(t, "joined", func() (in bool) {
+	alice.Type("/remind 1ms it is ready\r")
+	alice.WaitForText("alice: it is ready")
+	alice.Type("/join #ops\r/invite tea\r")
+	fakecluster.WaitUntil(t, "joined", func() (in bool) {
 		w.N1.View(func(st *fsm.State) { in = st.Rooms().In("#ops", testkey.ID("tea")) })
 		return in
 	})
-	alice.Types("/remind 1ms here too\r")
-	alice.Sees("alice: here too")
+	alice.Type("/remind 1ms here too\r")
+	alice.WaitForText("alice: here too")
 }
 
-func TestExampleJoinsARoomToIRC(t *testing.T) {
+func TestIRCExampleBridgesRoomAndChannel(t *testing.T) {
 	t.Parallel()
-	server := fronttest.Tool(t, "ngircd")
+	server := fronttest.RequireTool(t, "ngircd")
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	alice := h.InLobby("alice")
+	alice := h.LogInToLobby("alice")
 
 	address := ports.FreeAddr(t)
 	_, port, _ := net.SplitHostPort(address)
 	config := filepath.Join(t.TempDir(), "ngircd.conf")
 	h.Must(os.WriteFile(config, []byte("[Global]\nName=irc.example.org\nInfo=test\nListen=127.0.0.1\nPorts="+port+
 		"\nServerUID=nobody\nServerGID=nogroup\n[Limits]\nMaxNickLength=20\n[Options]\nIdent=no\nDNS=no\nPAM=no\n"), 0o644))
-	starts(t, server, "-n", "-f", config)
+	startProcess(t, server, "-n", "-f", config)
 	var conn net.Conn
-	fakecluster.Until(t, "served", func() (ok bool) {
+	fakecluster.WaitUntil(t, "served", func() (ok bool) {
 		var err error
 		conn, err = net.Dial("tcp", address)
 		return err == nil
@@ -210,27 +211,27 @@ func TestExampleJoinsARoomToIRC(t *testing.T) {
 	}
 	fmt.Fprint(conn, "NICK ivan\r\nUSER ivan 0 * :ivan\r\nJOIN #tea\r\n")
 	shows(" 366 ")
-	starts(t, example(t, "irc"), append(append([]string{"-irc", address, "-nick", "gate", "-channel", "#tea", "--"}, openSSH(h, t, "gate")...), "gate@127.0.0.1")...)
+	startProcess(t, buildExample(t, "irc"), append(append([]string{"-irc", address, "-nick", "gate", "-channel", "#tea", "--"}, openSSHArgs(h, t, "gate")...), "gate@127.0.0.1")...)
 	shows("gate!")
-	fakecluster.Until(t, "connected", func() bool { return len(w.State("gate").Live) > 0 })
+	fakecluster.WaitUntil(t, "connected", func() bool { return len(w.NickStatus("gate").Live) > 0 })
 
-	alice.Types("hello\r")
+	alice.Type("hello\r")
 	shows(":<alice> hello\r\n")
-	bob := h.Bot("bob", "")
-	bob.Sends(`{"do":"say","id":"1","room":"#lobby","text":"one\r\nQUIT :two\u0001"}`)
+	bob := h.LogInBot("bob", "")
+	bob.Send(`{"do":"say","id":"1","room":"#lobby","text":"one\r\nQUIT :two\u0001"}`)
 	shows(":<bob> one\r\n")
 	shows(" PRIVMSG #tea :QUIT :two\r\n")
 	fmt.Fprint(conn, "PRIVMSG #tea :/quit \x02\x0304,12now\x0f\r\nPRIVMSG #tea :\x01ACTION waves\x01\r\n")
-	alice.Sees("<ivan> /quit now")
-	alice.Sees("* ivan waves")
+	alice.WaitForText("<ivan> /quit now")
+	alice.WaitForText("* ivan waves")
 
-	bob.Sends(`{"do":"say","room":"#lobby","text":"psst (notice)"}`)
+	bob.Send(`{"do":"say","room":"#lobby","text":"psst (notice)"}`)
 	shows(" NOTICE #tea :<bob> psst (notice)\r\n")
-	bob.Sends(`{"do":"offer"}`)
-	bob.Sends(`{"do":"say","room":"#lobby","text":"beep"}`)
+	bob.Send(`{"do":"offer"}`)
+	bob.Send(`{"do":"say","room":"#lobby","text":"beep"}`)
 	shows(" NOTICE #tea :<bob> beep\r\n")
 	fmt.Fprint(conn, "NOTICE #tea :from a program\r\nPRIVMSG #tea :from a person\r\n")
-	alice.Sees("<ivan> from a person")
+	alice.WaitForText("<ivan> from a person")
 	if strings.Contains(alice.Out.String(), "from a program") {
 		t.Error("a notice was relayed")
 	}

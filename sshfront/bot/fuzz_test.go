@@ -21,7 +21,7 @@ func FuzzBotRequests(f *testing.F) {
 		f.Add([]byte(`{"do":"hello","version":1}` + "\n" + requests))
 	}
 	f.Fuzz(func(t *testing.T, lines []byte) {
-		fronttest.OnNewNode(t, len(lines), func(f fronttest.Fuzzed) {
+		fronttest.WithFuzzFixture(t, len(lines), func(f fronttest.FuzzFixture) {
 			f.Must(f.Ch.RequestSubsystem(bot.Subsystem))
 			f.Feed(lines)
 		})

@@ -12,61 +12,63 @@ import (
 	"moniker/sshfront/internal/testkey"
 )
 
-func TestHeirIsTheLongestPersonWhileTheReaderRunsARoomAlone(t *testing.T) {
-	fronttest.InScene(t, func(s *fronttest.Scene) {
-		p := s.Program()
+func TestHeirOfSoleOperatorIsLongestStandingHumanMember(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		p := s.OpenJSONClient()
 		heirOf := func(room string) string {
-			s.Settle()
-			return p.Done(fronttest.Req{Do: "rooms", Room: room}).Places[0].Heir
+			s.WaitIdle()
+			return p.MustSucceed(fronttest.Req{Do: "rooms", Room: room}).Places[0].Heir
 		}
-		s.Equal("in the lobby", heirOf("#lobby"), "")
-		s.Equal("in bob's room", heirOf("#ops"), "")
-		p.Done(fronttest.Req{Do: "join", Room: "#new"})
-		s.Equal("alone", heirOf("#new"), "")
+		s.AssertEqual("in the lobby", heirOf("#lobby"), "")
+		s.AssertEqual("in bob's room", heirOf("#ops"), "")
+		p.MustSucceed(fronttest.Req{Do: "join", Room: "#new"})
+		s.AssertEqual("alone", heirOf("#new"), "")
 
-		s.As("robot", fsm.SetBot{Bot: true})
+		s.ApplyAsUser("robot", fsm.SetBot{Bot: true})
 		for _, name := range []string{"robot", "mal", "dave", "bob"} { // only bob is connected
-			s.Joins(name, "new")
+			s.JoinRoom(name, "new")
 		}
-		s.Operate(fsm.Ban{What: ban.Mute, Subject: fronttest.OwnerOf("mal")})
-		s.Equal("after a bot and a muted user", heirOf("#new"), fronttest.OwnerOf("dave"))
-		p.Done(fronttest.Req{Do: "op", Room: "#new", Nick: "dave"})
-		s.Equal("with an offline operator", heirOf("#new"), "")
+		s.ApplyAdmin(fsm.Ban{What: ban.Mute, Subject: fronttest.OwnerID("mal")})
+		s.AssertEqual("after a bot and a muted user", heirOf("#new"), fronttest.OwnerID("dave"))
+		p.MustSucceed(fronttest.Req{Do: "op", Room: "#new", Nick: "dave"})
+		s.AssertEqual("with an offline operator", heirOf("#new"), "")
 
-		s.Operate(fsm.Allow{Identity: testkey.ID("alice")}, fsm.Allow{Identity: testkey.ID("bob")}, fronttest.SettingTo(setting.Allowlist, 1))
-		s.Equal("with an operator without access", heirOf("#new"), fronttest.OwnerOf("bob"))
-		p.Done(fronttest.Req{Do: "op", Room: "#new", Nick: "robot"})
-		s.Operate(fsm.Allow{Identity: testkey.ID("robot")})
-		s.Equal("with a bot as another operator", heirOf("#new"), "")
+		s.ApplyAdmin(fsm.Allow{Identity: testkey.ID("alice")}, fsm.Allow{Identity: testkey.ID("bob")}, fronttest.SettingCommand(setting.Allowlist, 1))
+		s.AssertEqual("with an operator without access", heirOf("#new"), fronttest.OwnerID("bob"))
+		p.MustSucceed(fronttest.Req{Do: "op", Room: "#new", Nick: "robot"})
+		s.ApplyAdmin(fsm.Allow{Identity: testkey.ID("robot")})
+		s.AssertEqual("with a bot as another operator", heirOf("#new"), "")
 	})
 }
 
-func TestGuestIsNoHeir(t *testing.T) {
+func TestGuestCannotInheritRoom(t *testing.T) {
 	w := fakecluster.New(t)
-	w.OK(w.N1.Inc, fronttest.SettingTo(setting.Guests, 1))
+	w.MustApply(w.N1.Inc, fronttest.SettingCommand(setting.Guests, 1))
 	h := fronttest.StartServer(t, w.N1, nil)
-	h.InOps("alice")
-	guest := h.Guest("gus")
-	guest.Sees("#lobby")
-	guest.Types("/join #ops\r")
-	guest.Sees("#ops gus")
-	h.InOps("bob")
+	h.LogInToOps("alice")
+	guest := h.LogInGuest("gus")
+	guest.WaitForText("#lobby")
+	guest.Type("/join #ops\r")
+	guest.WaitForText("#ops gus")
+	h.LogInToOps("bob")
 	w.N1.View(func(st *fsm.State) {
-		if heir := ops.Heir(st, "#ops", testkey.ID("alice")); heir != testkey.ID("bob") {
+		if heir := ops.CoOperatorCandidate(st, "#ops", testkey.ID("alice")); heir != testkey.ID("bob") {
 			t.Errorf("the heir is %q, want bob", heir)
 		}
 	})
 }
 
-func TestWhoisCountsOnlyTheReadersSpareNames(t *testing.T) {
-	fronttest.InScene(t, func(s *fronttest.Scene) {
-		p := s.Program()
-		spare := func(nick string) *int { return p.Done(fronttest.Req{Do: "whois", Nick: nick}).Users[0].SpareNames }
-		s.Equal("of another user", spare("bob"), (*int)(nil))
-		p.Done(fronttest.Req{Do: "nick", Nick: "second"})
-		s.Equal("with a name in grace", *spare("second"), 4)
-		p.Done(fronttest.Req{Do: "command", Text: "/register"})
-		p.Done(fronttest.Req{Do: "nick", Nick: "third"})
-		s.Equal("with a registered name", *spare("third"), 3)
+func TestWhoisReportsRemainingNickQuotaOnlyForSelf(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		p := s.OpenJSONClient()
+		spare := func(nick string) *int {
+			return p.MustSucceed(fronttest.Req{Do: "whois", Nick: nick}).Users[0].SpareNames
+		}
+		s.AssertEqual("of another user", spare("bob"), (*int)(nil))
+		p.MustSucceed(fronttest.Req{Do: "nick", Nick: "second"})
+		s.AssertEqual("with a name in grace", *spare("second"), 4)
+		p.MustSucceed(fronttest.Req{Do: "command", Text: "/register"})
+		p.MustSucceed(fronttest.Req{Do: "nick", Nick: "third"})
+		s.AssertEqual("with a registered name", *spare("third"), 3)
 	})
 }

@@ -11,59 +11,59 @@ import (
 	"moniker/sshfront/internal/words"
 )
 
-// maxLine is the longest line that a bot may send, in bytes. It holds the longest message with
-// every character escaped.
+// maxLine is the maximum length of a request line in bytes. The longest message fits even if every character is
+// escaped.
 const maxLine = 128 << 10
 
-// input is a line that a bot has sent, or why it is no request.
+// input is the result of reading one line from a bot. It holds a request or a parse error.
 type input struct {
 	request
 	err   error
-	last  bool // nothing after it is read
-	blank bool // it represents maxLine bytes of empty lines, which count against the rate limit
+	last  bool // no further input is read
+	blank bool // stands for maxLine bytes of empty lines, which count against the rate limit
 }
 
-// reader reads the lines of a bot.
-type reader struct{ lines *bufio.Scanner }
+// requestReader reads a bot's requests line by line.
+type requestReader struct{ lines *bufio.Scanner }
 
-func newReader(r io.Reader) reader {
-	s := bufio.NewScanner(&decoded{from: r, piece: make([]byte, 4<<10)})
+func newRequestReader(r io.Reader) requestReader {
+	s := bufio.NewScanner(&utf8Reader{src: r, buf: make([]byte, 4<<10)})
 	s.Buffer(nil, maxLine)
-	return reader{s}
+	return requestReader{s}
 }
 
-// decoded converts UTF-16 to UTF-8 while it is read.
-type decoded struct {
-	from    io.Reader
+// utf8Reader is an io.Reader that converts UTF-16 input to UTF-8.
+type utf8Reader struct {
+	src     io.Reader
 	decoder charset.Decoder
-	piece   []byte
+	buf     []byte
 	ready   []byte
 	err     error
 }
 
 // Read implements io.Reader.
-func (d *decoded) Read(p []byte) (int, error) {
-	for len(d.ready) == 0 {
-		if d.err != nil {
-			return 0, d.err
+func (r *utf8Reader) Read(p []byte) (int, error) {
+	for len(r.ready) == 0 {
+		if r.err != nil {
+			return 0, r.err
 		}
 		var n int
-		n, d.err = d.from.Read(d.piece)
-		d.ready = d.decoder.Decode(d.piece[:n])
-		if d.err != nil {
-			d.ready = append(d.ready, d.decoder.End()...)
+		n, r.err = r.src.Read(r.buf)
+		r.ready = r.decoder.Decode(r.buf[:n])
+		if r.err != nil {
+			r.ready = append(r.ready, r.decoder.End()...)
 		}
 	}
-	n := copy(p, d.ready)
-	d.ready = d.ready[n:]
+	n := copy(p, r.ready)
+	r.ready = r.ready[n:]
 	return n, nil
 }
 
 // next returns the next request, and false at the end of input. Empty lines and byte-order marks are left out.
-func (r reader) next() (in input, ok bool) {
+func (r requestReader) next() (in input, ok bool) {
 	for blank := 0; r.lines.Scan(); {
-		if line := bytes.TrimFunc(r.lines.Bytes(), words.IsBlank); len(line) > 0 {
-			return parse(line), true
+		if line := bytes.TrimFunc(r.lines.Bytes(), words.IsSpace); len(line) > 0 {
+			return parseRequest(line), true
 		}
 		blank += len(r.lines.Bytes()) + 1
 		if blank >= maxLine {

@@ -13,18 +13,18 @@ import (
 	"moniker/sshfront/internal/testkey"
 )
 
-// answerTo sends a request, and returns the line that answers it.
-func answerTo(b *fronttest.Bot, request string) string {
+// roundTrip sends a request and returns the response line.
+func roundTrip(b *fronttest.Bot, request string) string {
 	b.T.Helper()
-	b.Types(request + "\n")
+	b.Type(request + "\n")
 	for {
-		all, _ := b.Out.Await(func(s string) bool { return strings.Count(s, "\n") > b.Read })
+		all, _ := b.Out.Await(func(s string) bool { return strings.Count(s, "\n") > b.LinesRead })
 		lines := strings.Split(all, "\n")
-		if len(lines) <= b.Read+1 {
+		if len(lines) <= b.LinesRead+1 {
 			b.T.Fatalf("%s has no answer:\n%s", request, all)
 		}
-		line := lines[b.Read]
-		b.Read++
+		line := lines[b.LinesRead]
+		b.LinesRead++
 		for _, event := range []string{"hello", "done", "refused", "bye"} {
 			if strings.HasPrefix(line, `{"event":"`+event+`"`) {
 				return line
@@ -33,9 +33,9 @@ func answerTo(b *fronttest.Bot, request string) string {
 	}
 }
 
-func TestAnswersToABotNameWhatItSent(t *testing.T) {
+func TestResponsesEchoRequestIDAndExplainBadFields(t *testing.T) {
 	w := fakecluster.New(t)
-	b := fronttest.StartServer(t, w.N1, nil).Subsystem("echo", "echo")
+	b := fronttest.StartServer(t, w.N1, nil).OpenBotSubsystem("echo", "echo")
 	for _, c := range []struct{ request, want string }{
 		{"\ufeff" + `{"do":"hello","version":1.0,"since":"1-1"}` + "\r", `"ignored":["since"],`},
 		{`{"do":"say","id":"3f2b8c1e-7a44-4c0e-9d15-0b6e2f9a7c31","room":"#lobby","text":"a"}`, `"done","request":"3f2b8c1e-7a44-4c0e-9d15-0b6e2f9a7c31",`},
@@ -54,27 +54,27 @@ func TestAnswersToABotNameWhatItSent(t *testing.T) {
 		{`{"type":"say"}`, `The field do is missing`},
 		{`{"do":"offer","commands":[{"name":"remind","help":"\u001b[1mreminds\u001b[0m you\r\n"}]}`, `"done"`},
 	} {
-		if got := answerTo(b, c.request); !strings.Contains(got, c.want) {
+		if got := roundTrip(b, c.request); !strings.Contains(got, c.want) {
 			t.Errorf("%s is answered with %s", c.request, got)
 		}
 	}
-	w.WantKept(room.Lobby, "a", "b", "c")
-	alice := fronttest.StartServer(t, w.N2, nil).InLobby("alice")
-	alice.Types("/help remind\r")
-	alice.Sees("eminds you")
+	w.AssertHistory(room.Lobby, "a", "b", "c")
+	alice := fronttest.StartServer(t, w.N2, nil).LogInToLobby("alice")
+	alice.Type("/help remind\r")
+	alice.WaitForText("eminds you")
 }
 
-func TestIDThatABotUsesAgainLosesNothing(t *testing.T) {
+func TestReusedRequestIDLosesNoMessage(t *testing.T) {
 	for _, level := range []uint64{2, fsm.Newest} {
 		w := fakecluster.NewAtLevel(t, nil, level)
-		b := fronttest.StartServer(t, w.N1, nil).Bot("ci", "")
-		answerTo(b, `{"do":"join","room":"#ops"}`)
+		b := fronttest.StartServer(t, w.N1, nil).LogInBot("ci", "")
+		roundTrip(b, `{"do":"join","room":"#ops"}`)
 		first := map[string]string{}
 		for range 2 {
 			for _, id := range []string{"nightly", strings.Repeat("long", 10)} {
 				for _, rest := range []string{`"#lobby","text":"ok"`, `"#lobby","text":"FAILED"`, `"#ops","text":"ok"`} {
 					request := fmt.Sprintf(`{"do":"say","id":%q,"room":%s}`, id, rest)
-					answer := answerTo(b, request)
+					answer := roundTrip(b, request)
 					if before, again := first[request]; again && answer != before {
 						t.Errorf("level %d: %s is answered with %s, and then with %s", level, request, before, answer)
 					}
@@ -82,52 +82,53 @@ func TestIDThatABotUsesAgainLosesNothing(t *testing.T) {
 				}
 			}
 		}
-		w.WantKept(room.Lobby, "ok", "FAILED", "ok", "FAILED")
-		w.WantKept("#ops", "ok", "ok")
+		w.AssertHistory(room.Lobby, "ok", "FAILED", "ok", "FAILED")
+		w.AssertHistory("#ops", "ok", "ok")
 	}
 }
 
-// A node of 0.2.0 proposes a message under the bot's own id, and so finds only such a repeat.
-func TestBotsMessageIsSaidOnceAcrossAnUpgrade(t *testing.T) {
+// A 0.2.0 node uses the bot's request ID as the idempotency key, so it detects a retry only if the message was stored
+// under that key.
+func TestBotMessageIsPostedOnceAcrossUpgrade(t *testing.T) {
 	w := fakecluster.NewAtLevel(t, nil, 2)
-	b := fronttest.StartServer(t, w.N1, nil).Bot("ci", "")
+	b := fronttest.StartServer(t, w.N1, nil).LogInBot("ci", "")
 	const request = `{"do":"say","id":"b7f3-1","room":"#lobby","text":"green"}`
-	before := answerTo(b, request)
+	before := roundTrip(b, request)
 	w.N1.View(func(st *fsm.State) {
 		if _, said := st.People().Said(testkey.ID("ci"), "b7f3-1"); !said {
 			t.Error("a node of 0.2.0 would say the message again")
 		}
 	})
-	w.OK(0, fsm.RaiseLevel{Level: fsm.Newest})
-	if after := answerTo(b, request); after != before {
+	w.MustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
+	if after := roundTrip(b, request); after != before {
 		t.Errorf("the answer was %s, and is %s", before, after)
 	}
-	w.WantKept(room.Lobby, "green")
+	w.AssertHistory(room.Lobby, "green")
 }
 
-// A node of 0.2.0 stores a tab as four blanks.
-func TestBotsMessageWithATabIsSaidOnceAcrossAnUpgrade(t *testing.T) {
+// A 0.2.0 node stores a tab as four spaces. A retry that contains the tab must match the stored message.
+func TestBotMessageWithTabIsPostedOnceAcrossUpgrade(t *testing.T) {
 	w := fakecluster.NewAtLevel(t, nil, 2)
-	b := fronttest.StartServer(t, w.N1, nil).Bot("ci", "")
-	answerTo(b, `{"do":"say","id":"1","room":"#lobby","text":"a    b"}`)
-	answerTo(b, `{"do":"say","id":"1","room":"#lobby","text":"a\tb"}`)
-	w.WantKept(room.Lobby, "a    b")
+	b := fronttest.StartServer(t, w.N1, nil).LogInBot("ci", "")
+	roundTrip(b, `{"do":"say","id":"1","room":"#lobby","text":"a    b"}`)
+	roundTrip(b, `{"do":"say","id":"1","room":"#lobby","text":"a\tb"}`)
+	w.AssertHistory(room.Lobby, "a    b")
 }
 
-func TestTwoRunsOfABotWithOneIDLoseNothing(t *testing.T) {
+func TestConcurrentMessagesWithSameRequestIDAreBothPosted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := fakecluster.NewAtLevel(t, nil, 2)
 		h := fronttest.StartServer(t, w.N1, nil)
-		runs := []*fronttest.Bot{h.Bot("ci", ""), h.Bot("ci", "")}
-		w.Hold()
+		runs := []*fronttest.Bot{h.LogInBot("ci", ""), h.LogInBot("ci", "")}
+		w.PauseCommits()
 		for i, b := range runs {
-			b.Sends(fmt.Sprintf(`{"do":"say","id":"1","room":"#lobby","text":"job %d"}`, i))
+			b.Send(fmt.Sprintf(`{"do":"say","id":"1","room":"#lobby","text":"job %d"}`, i))
 			synctest.Wait()
 		}
-		w.Release()
+		w.ResumeCommits()
 		for _, b := range runs {
-			b.Gets("done")
+			b.WaitForEvent("done")
 		}
-		w.WantKept(room.Lobby, "job 0", "job 1")
+		w.AssertHistory(room.Lobby, "job 0", "job 1")
 	})
 }

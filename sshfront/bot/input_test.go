@@ -15,20 +15,20 @@ import (
 	"moniker/fsm/bot"
 )
 
-func TestOfferIsDecodedOnlyUpToItsLimit(t *testing.T) {
+func TestOfferDecodingStopsAtCommandLimit(t *testing.T) {
 	for sent, want := range map[int]int{1: 1, bot.MaxCommands: bot.MaxCommands, 40_000: bot.MaxCommands + 1} {
-		in := parse([]byte(`{"do":"offer","commands":[{"name":"a"}` + strings.Repeat(",{}", sent-1) + `]}`))
+		in := parseRequest([]byte(`{"do":"offer","commands":[{"name":"a"}` + strings.Repeat(",{}", sent-1) + `]}`))
 		if got := in.request.Commands; in.err != nil || len(got) != want || got[0].Name != "a" {
 			t.Errorf("of %d commands, %d are decoded: %v", sent, len(got), in.err)
 		}
 	}
-	if in := parse([]byte(`{"do":"offer","commands":[7]}`)); in.err == nil {
+	if in := parseRequest([]byte(`{"do":"offer","commands":[7]}`)); in.err == nil {
 		t.Errorf("a number is taken for a command: %+v", in.request)
 	}
 }
 
 func TestEmptyLinesCountAgainstTheRateLimit(t *testing.T) {
-	r := newReader(strings.NewReader(strings.Repeat("\n", 3*maxLine+10) + `{"do":"say"}`))
+	r := newRequestReader(strings.NewReader(strings.Repeat("\n", 3*maxLine+10) + `{"do":"say"}`))
 	blanks := 0
 	in, _ := r.next()
 	for ; in.blank; in, _ = r.next() {
@@ -39,7 +39,7 @@ func TestEmptyLinesCountAgainstTheRateLimit(t *testing.T) {
 	}
 }
 
-func TestRequestsAreUnchangedByHowTheirFileIsSaved(t *testing.T) {
+func TestRequestParsingToleratesEncodingsAndLineEndings(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var want []request
 		saved := ""
@@ -54,7 +54,7 @@ func TestRequestsAreUnchangedByHowTheirFileIsSaved(t *testing.T) {
 			wide, _ := binary.Append(nil, order, utf16.Encode([]rune("\ufeff"+saved)))
 			saved = string(wide)
 		}
-		r := newReader(iotest.HalfReader(iotest.DataErrReader(strings.NewReader(saved))))
+		r := newRequestReader(iotest.HalfReader(iotest.DataErrReader(strings.NewReader(saved))))
 		var got []request
 		for in, ok := r.next(); ok; in, ok = r.next() {
 			got = append(got, in.request)
@@ -68,12 +68,12 @@ func TestRequestsAreUnchangedByHowTheirFileIsSaved(t *testing.T) {
 	})
 }
 
-func TestErrorsNameTheFieldOrTheCause(t *testing.T) {
+func TestParseErrorsIdentifyFieldOrCause(t *testing.T) {
 	for line, want := range map[string]string{
-		`{`:                         "The line ends before its object does. " + oneObject,
-		`"do": "say",`:              "The line is not an object. " + oneObject,
-		`[{"do":"say"}]`:            "The line is not an object. " + oneObject,
-		`{"do":"say"}{"do":"say"}`:  "The line has more after its object. " + oneObject,
+		`{`:                         "The line ends before its object does. " + oneObjectHint,
+		`"do": "say",`:              "The line is not an object. " + oneObjectHint,
+		`[{"do":"say"}]`:            "The line is not an object. " + oneObjectHint,
+		`{"do":"say"}{"do":"say"}`:  "The line has more after its object. " + oneObjectHint,
 		`{'do':'say'}`:              "The line is not JSON from byte 2 on: `'do':'say'}`.",
 		"{\"text\":\"a\tb\"}":       `Byte 11 of the line is a control character, which JSON writes as \u0009.`,
 		"{\"text\":\"caf\xe9\"}":    "The line is not UTF-8 text.",
@@ -88,16 +88,16 @@ func TestErrorsNameTheFieldOrTheCause(t *testing.T) {
 		`{"room":"#a","room":"#b"}`: "The field room is given twice with different values.",
 		`{"id":true}`:               "The field id must be a string or a number.",
 	} {
-		if in := parse([]byte(line)); in.err == nil || in.err.Error() != want {
+		if in := parseRequest([]byte(line)); in.err == nil || in.err.Error() != want {
 			t.Errorf("%s: %v", line, in.err)
 		}
 	}
-	if in := parse([]byte(`{"text":42,"id":"late"}`)); in.request.ID.text != "late" {
+	if in := parseRequest([]byte(`{"text":42,"id":"late"}`)); in.request.ID.text != "late" {
 		t.Errorf("the refusal cannot name its request: %+v", in)
 	}
 }
 
-func TestFieldsWithoutEffectAreRecorded(t *testing.T) {
+func TestIgnoredFieldsAreRecorded(t *testing.T) {
 	for line, want := range map[string][]string{
 		`{"do":"say","channel":"#ops","message":"hi"}`:                        {"channel", "message"},
 		`{"do":"say","room":"#ops","to_owner":"SHA256:a","text":"hi"}`:        {"to_owner"},
@@ -106,7 +106,7 @@ func TestFieldsWithoutEffectAreRecorded(t *testing.T) {
 		`{"Do":"say","To":"al","toOwner":"SHA256:a","TEXT":"hi","to":"al"}`:   nil,
 		`{"do":"join","room":"#ops","text":"","emote":false,"commands":null}`: nil,
 	} {
-		if in := parse([]byte(line)); in.err != nil || !slices.Equal(in.request.ignored, want) {
+		if in := parseRequest([]byte(line)); in.err != nil || !slices.Equal(in.request.ignored, want) {
 			t.Errorf("%s: %q, %v", line, in.request.ignored, in.err)
 		}
 	}

@@ -9,91 +9,97 @@ import (
 	"moniker/sshfront/plain"
 )
 
-// kind is an entry in the table of requests.
-type kind struct {
+// requestKind is an entry in the table of requests.
+type requestKind struct {
 	name   string
-	fields string // that it takes beside do and id
+	fields string // space-separated fields accepted in addition to "do" and "id"
 	cost   host.Cost
-	run    func(*job) (step, error) // the error is a refusal; it runs again if the cluster did not answer
+	run    func(*requestJob) (requestPlan, error) // an error refuses the request; called again if the cluster did not respond
 }
 
-// kinds returns all requests. A new one also needs an object in schema.json, and a row in the ways of package
-// sshfront's tests.
-func kinds() []kind {
+// requestKinds returns all request types. A new type also needs an object in schema.json and a row in the table of
+// interfaces in the tests of package sshfront.
+func requestKinds() []requestKind {
 	const (
 		inPlace = "room to to_owner "
 		onUser  = "room nick owner "
 	)
-	return []kind{
-		{doHello, "version after nick person", host.Line, (*job).helloAgain},
-		{doSay, inPlace + "text emote verbatim reply_to", host.Line, (*job).say},
-		{"edit", inPlace + "of text", host.Line, (*job).edit},
-		{"delete", inPlace + "of", host.Line, (*job).deleteMessage},
-		{"react", inPlace + "of text", host.Line, react(true)},
-		{"unreact", inPlace + "of text", host.Line, react(false)},
-		{"read", inPlace + "of", host.Read, (*job).markRead},
+	return []requestKind{
+		{doHello, "version after nick person", host.CostWrite, (*requestJob).refuseRepeatedHello},
+		{doSay, inPlace + "text emote verbatim reply_to", host.CostWrite, (*requestJob).postMessage},
+		{"edit", inPlace + "of text", host.CostWrite, (*requestJob).edit},
+		{"delete", inPlace + "of", host.CostWrite, (*requestJob).deleteMessage},
+		{"react", inPlace + "of text", host.CostWrite, reactionHandler(true)},
+		{"unreact", inPlace + "of text", host.CostWrite, reactionHandler(false)},
+		{"read", inPlace + "of", host.CostRead, (*requestJob).markRead},
 
-		{"history", inPlace + "after before since until limit first page", host.Read, (*job).readHistory},
-		{"mentions", "after before limit first page", host.Read, (*job).readMentions},
-		{"search", inPlace + "text limit page", host.Read, (*job).searchMessages},
+		{"history", inPlace + "after before since until limit first page", host.CostRead, (*requestJob).readHistory},
+		{"mentions", "after before limit first page", host.CostRead, (*requestJob).readMentions},
+		{"search", inPlace + "text limit page", host.CostRead, (*requestJob).searchMessages},
 
-		{"rooms", "room joined page", host.Read, (*job).listRooms},
-		{"conversations", "page", host.Read, (*job).listConversations},
-		{"members", "room page", host.Read, (*job).listMembers},
-		{"who", "page", host.Read, (*job).listWho},
-		{"whois", "nick owner", host.Read, (*job).whois},
-		{"bans", "room", host.Read, (*job).listBans},
+		{"rooms", "room joined page", host.CostRead, (*requestJob).listRooms},
+		{"conversations", "page", host.CostRead, (*requestJob).listConversations},
+		{"members", "room page", host.CostRead, (*requestJob).listMembers},
+		{"who", "page", host.CostRead, (*requestJob).listWho},
+		{"whois", "nick owner", host.CostRead, (*requestJob).whois},
+		{"bans", "room", host.CostRead, (*requestJob).listBans},
 
-		{"join", "room", host.Line, (*job).join},
-		{doLeave, "room", host.Line, (*job).leave},
-		{"topic", "room text", host.Line, (*job).setTopic},
-		{"invite", onUser, host.Line, (*job).invite},
-		{"kick", onUser + "reason", host.Line, (*job).kick},
-		{"ban", onUser + "reason for_ms", host.Line, addBan(ban.Out)},
-		{"unban", onUser, host.Line, removeBan(ban.Out)},
-		{"mute", onUser + "reason for_ms", host.Line, addBan(ban.Mute)},
-		{"unmute", onUser, host.Line, removeBan(ban.Mute)},
-		{"op", onUser, host.Line, setOperator(true)},
-		{"deop", onUser, host.Line, setOperator(false)},
+		{"join", "room", host.CostWrite, (*requestJob).join},
+		{doLeave, "room", host.CostWrite, (*requestJob).leave},
+		{"topic", "room text", host.CostWrite, (*requestJob).setTopic},
+		{"invite", onUser, host.CostWrite, (*requestJob).invite},
+		{"kick", onUser + "reason", host.CostWrite, (*requestJob).kick},
+		{"ban", onUser + "reason for_ms", host.CostWrite, banHandler(ban.Out)},
+		{"unban", onUser, host.CostWrite, unbanHandler(ban.Out)},
+		{"mute", onUser + "reason for_ms", host.CostWrite, banHandler(ban.Mute)},
+		{"unmute", onUser, host.CostWrite, unbanHandler(ban.Mute)},
+		{"op", onUser, host.CostWrite, setOperatorHandler(true)},
+		{"deop", onUser, host.CostWrite, setOperatorHandler(false)},
 
-		{"nick", "nick", host.Line, (*job).changeName},
-		{"away", "text", host.Line, func(j *job) (step, error) { return proposing(j.actor().SetAway(plain.SafeLine(j.Text))) }},
-		{"back", "", host.Line, func(j *job) (step, error) { return proposing(j.actor().SetBack()) }},
-		{"offer", "bot commands", host.Line, (*job).offer},
-		{doCommand, inPlace + "text", host.Line, (*job).slash},
-		{"sync", "", host.Read, func(*job) (step, error) { return step{sync: true}, nil }},
-		{"quit", "", host.Read, func(*job) (step, error) { return step{quit: true}, nil }},
+		{"nick", "nick", host.CostWrite, (*requestJob).changeName},
+		{"away", "text", host.CostWrite, func(j *requestJob) (requestPlan, error) {
+			return planProposal(j.actor().SetAway(plain.SafeLine(j.Text)))
+		}},
+		{"back", "", host.CostWrite, func(j *requestJob) (requestPlan, error) { return planProposal(j.actor().SetBack()) }},
+		{"offer", "bot commands", host.CostWrite, (*requestJob).registerCommands},
+		{doCommand, inPlace + "text", host.CostWrite, (*requestJob).runSlashCommand},
+		{"sync", "", host.CostRead, func(*requestJob) (requestPlan, error) { return requestPlan{sync: true}, nil }},
+		{"quit", "", host.CostRead, func(*requestJob) (requestPlan, error) { return requestPlan{quit: true}, nil }},
 	}
 }
 
-// kindOf returns the request with a name. For other names it returns one that is refused.
-func kindOf(name string) kind {
-	for _, k := range kinds() {
+// lookupRequestKind returns the request type with the given name. For an unknown name it returns a type whose handler
+// refuses the request.
+func lookupRequestKind(name string) requestKind {
+	for _, k := range requestKinds() {
 		if k.name == name {
 			return k
 		}
 	}
-	return kind{run: (*job).noSuchRequest}
+	return requestKind{run: (*requestJob).refuseUnknownRequest}
 }
 
-func kindNames() (names []string) {
-	for _, k := range kinds() {
+func requestNames() (names []string) {
+	for _, k := range requestKinds() {
 		names = append(names, k.name)
 	}
 	return names
 }
 
-// takes reports whether a field counts. All do in a request that does not exist, because none is the mistake.
-func (k kind) takes(field string) bool {
+// acceptsField reports whether the request type uses the field. An unknown request type accepts all fields, so that
+// its error does not blame any of them.
+func (k requestKind) acceptsField(field string) bool {
 	return k.name == "" || field == "do" || field == "id" || slices.Contains(strings.Fields(k.fields), field)
 }
 
-func (*job) helloAgain() (step, error) { return step{}, bad("Only the first request is a hello.") }
+func (*requestJob) refuseRepeatedHello() (requestPlan, error) {
+	return requestPlan{}, badRequestf("Only the first request is a hello.")
+}
 
-func (j *job) noSuchRequest() (step, error) {
-	all := strings.Join(kindNames()[1:], ", ")
+func (j *requestJob) refuseUnknownRequest() (requestPlan, error) {
+	all := strings.Join(requestNames()[1:], ", ")
 	if j.Do == "" {
-		return step{}, bad("The field do is missing. It is one of %s.", all)
+		return requestPlan{}, badRequestf("The field do is missing. It is one of %s.", all)
 	}
-	return step{}, bad("There is no request %.40s. There are %s.", j.Do, all)
+	return requestPlan{}, badRequestf("There is no request %.40s. There are %s.", j.Do, all)
 }

@@ -12,61 +12,63 @@ import (
 	"moniker/sshfront/record"
 )
 
-// pageRows is how many rooms or users an answer has, and so how many are looked at under one lock.
+// pageRows is the maximum number of rooms or users in a response. It also bounds how many are read while a lock is
+// held.
 const pageRows = 500
 
-// place is a room or a conversation.
-type place struct {
-	name string // as the state has it
+// placeInfo describes a room or a conversation in a response.
+type placeInfo struct {
+	name string // name of the place in the state machine
 
 	*record.Room             // nil for a conversation
-	To           string      `json:"to,omitempty"` // absent if that user has no name now
+	To           string      `json:"to,omitempty"` // absent if the other user currently has no nickname
 	ToOwner      id.Identity `json:"to_owner,omitempty"`
 
 	Made       record.Time `json:"made,omitzero"`
 	TopicNick  string      `json:"topic_nick,omitempty"`
 	TopicTime  record.Time `json:"topic_time,omitzero"`
 	Slow       int64       `json:"slow_ms,omitempty"`
-	Registered bool        `json:"registered,omitempty"` // it is for registered users
-	Invited    bool        `json:"invited,omitempty"`    // the reader is
+	Registered bool        `json:"registered,omitempty"` // the room is restricted to registered users
+	Invited    bool        `json:"invited,omitempty"`    // the reader is invited
 
-	// These are only of the reader's own places.
+	// The following fields are set only for the reader's own places.
 	Read       record.ID   `json:"read,omitzero"`
 	LastMicros int64       `json:"last_us,omitempty"` // the time of the last message, if it is recent
 	Unread     int         `json:"unread,omitempty"`
 	Mentions   int         `json:"mentions,omitempty"`
 	More       bool        `json:"more,omitempty"`
-	Heir       id.Identity `json:"heir,omitempty"` // see ops.Heir
+	Heir       id.Identity `json:"heir,omitempty"` // see ops.CoOperatorCandidate
 }
 
-// pageOf returns the rows of a sorted list that come after the key page, and the key for the next page.
-func pageOf[T any](all []T, page string, key func(T) string) (some []T, next string) {
-	some = slices.DeleteFunc(all, func(row T) bool { return key(row) <= page })
-	if len(some) <= pageRows {
-		return some, ""
+// paginate returns one page of a sorted list, and the key of the next page. It starts after the key given in the page
+// argument.
+func paginate[T any](all []T, page string, key func(T) string) (rows []T, next string) {
+	rows = slices.DeleteFunc(all, func(row T) bool { return key(row) <= page })
+	if len(rows) <= pageRows {
+		return rows, ""
 	}
-	return some[:pageRows], key(some[pageRows-1])
+	return rows[:pageRows], key(rows[pageRows-1])
 }
 
-// listPlaces answers with a page of sorted places, and adds how far the user has read them.
-func (j *job) listPlaces(all []place) (s step) {
-	s.found.Places, s.found.Next = pageOf(all, j.Page, func(p place) string { return p.name })
-	own := map[string]*place{}
-	for i, p := range s.found.Places {
+// listPlaces responds with one page of the sorted places, including the user's read positions and unread counts.
+func (j *requestJob) listPlaces(all []placeInfo) (s requestPlan) {
+	s.results.Places, s.results.Next = paginate(all, j.Page, func(p placeInfo) string { return p.name })
+	own := map[string]*placeInfo{}
+	for i, p := range s.results.Places {
 		if p.Room == nil || p.Joined {
-			own[p.name] = &s.found.Places[i]
+			own[p.name] = &s.results.Places[i]
 		}
 	}
-	actor, read := j.actor(), &j.memory.positions
-	counts := actor.Unread(read.of, func(name string) bool { return own[name] != nil })
+	actor, read := j.actor(), &j.state.positions
+	counts := actor.Unread(read.get, func(name string) bool { return own[name] != nil })
 	j.host.View(func(st *fsm.State) {
 		for name, p := range own {
 			p.Unread = counts[name].Unread
 			p.Mentions = counts[name].ForUser
 			p.More = counts[name].Cut
-			p.Heir = ops.Heir(st, name, actor.Who)
-			p.To = ops.With(st, name, actor.Who)
-			p.Read = record.ID(st.Rooms().ReadAt(room.Participant{Place: name, Who: actor.Who}).Max(read.of(name)))
+			p.Heir = ops.CoOperatorCandidate(st, name, actor.Who)
+			p.To = ops.PartnerNick(st, name, actor.Who)
+			p.Read = record.ID(st.Rooms().ReadAt(room.Participant{Place: name, Who: actor.Who}).Max(read.get(name)))
 			if last := st.History().Last(name, 1); len(last) > 0 {
 				p.LastMicros = int64(last[0].Wall)
 			}
@@ -75,12 +77,12 @@ func (j *job) listPlaces(all []place) (s step) {
 	return s
 }
 
-func (j *job) listRooms() (step, error) {
+func (j *requestJob) listRooms() (requestPlan, error) {
 	var listed []ops.ListedRoom
 	switch actor := j.actor(); {
 	case j.Room != "":
-		if _, err := j.inRoom(); err != nil {
-			return step{}, err
+		if _, err := j.resolveRoom(); err != nil {
+			return requestPlan{}, err
 		}
 		listed = actor.RoomsNamed([]string{j.place})
 	case j.Joined:
@@ -89,12 +91,12 @@ func (j *job) listRooms() (step, error) {
 	default:
 		listed = actor.Rooms()
 	}
-	var all []place
+	var all []placeInfo
 	for _, r := range listed {
 		if j.Joined && !r.Joined {
 			continue
 		}
-		all = append(all, place{
+		all = append(all, placeInfo{
 			name: r.Row.Name, Room: &r.Room, Made: record.Time(r.Row.Wall), TopicNick: r.Row.Topic.Nick, TopicTime: record.Time(r.Row.Topic.Wall),
 			Slow: r.Row.Slow.Milliseconds(), Registered: r.Registered, Invited: r.Invited,
 		})
@@ -102,48 +104,50 @@ func (j *job) listRooms() (step, error) {
 	return j.listPlaces(all), nil
 }
 
-func (j *job) listConversations() (step, error) {
+func (j *requestJob) listConversations() (requestPlan, error) {
 	actor := j.actor()
 	names := fsm.Query(j.host.View, func(st *fsm.State) []string { return slices.Clone(st.Rooms().Reads(actor.Who)) })
 	slices.Sort(names)
 	own := actor.Profile()
-	var all []place
+	var all []placeInfo
 	for _, name := range names {
 		if other, private := ops.Partner(name, actor.Who); private && !own.Ignoring(other) {
-			all = append(all, place{name: name, ToOwner: other})
+			all = append(all, placeInfo{name: name, ToOwner: other})
 		}
 	}
 	return j.listPlaces(all), nil
 }
 
-// listNames answers with a page of names. in is their room, or "".
-func (j *job) listNames(names []online.Name, in string) (s step) {
-	names, s.found.Next = pageOf(names, j.Page, func(n online.Name) string { return n.Key })
-	for _, u := range j.actor().In(in).Users(names) {
-		s.found.Users = append(s.found.Users, u)
+// listNames responds with one page of the given nicknames. roomName is the room being listed, or "".
+func (j *requestJob) listNames(names []online.Name, roomName string) (s requestPlan) {
+	names, s.results.Next = paginate(names, j.Page, func(n online.Name) string { return n.Key })
+	for _, u := range j.actor().In(roomName).Users(names) {
+		s.results.Users = append(s.results.Users, u)
 	}
 	return s
 }
 
-func (j *job) listMembers() (step, error) {
-	c, err := j.inRoom()
+func (j *requestJob) listMembers() (requestPlan, error) {
+	c, err := j.resolveRoom()
 	if err != nil {
-		return step{}, err
-	} else if !j.reads(c.Place) {
-		return step{}, notIn(c.Place)
+		return requestPlan{}, err
+	} else if !j.canRead(c.Place) {
+		return requestPlan{}, notInRoomError(c.Place)
 	}
 	return j.listNames(c.ConnectedTo(c.Place), c.Place), nil
 }
 
-func (j *job) listWho() (step, error) { return j.listNames(online.Names(j.host.View, nil), ""), nil }
+func (j *requestJob) listWho() (requestPlan, error) {
+	return j.listNames(online.Names(j.host.View, nil), ""), nil
+}
 
-// self is the answer of whois about a name of the reader.
-type self struct {
+// selfWhois is the whois response for one of the reader's own nicknames.
+type selfWhois struct {
 	record.Person
 	SpareNames int `json:"spare_names"`
 }
 
-func (j *job) whois() (s step, err error) {
+func (j *requestJob) whois() (s requestPlan, err error) {
 	actor := j.actor()
 	var p record.Person
 	switch {
@@ -151,47 +155,47 @@ func (j *job) whois() (s step, err error) {
 		p, err = actor.Whois(j.Nick)
 	case j.Nick == "":
 		p, err = actor.WhoisOwner(id.Identity(j.Owner))
-	default: // no refusal, because nodes of release 0.3.0 answer this request
-		j.ignore("owner")
+	default: // both fields are accepted together for compatibility with release 0.3.0
+		j.recordIgnoredField("owner")
 		p, err = actor.Whois(j.Nick)
 	}
 	if err != nil {
-		return s, noSuchName(err)
+		return s, noSuchNameError(err)
 	}
-	s.found.Users = []any{p}
+	s.results.Users = []any{p}
 	if p.Owner == actor.Who {
-		s.found.Users[0] = self{p, actor.SpareNames()}
+		s.results.Users[0] = selfWhois{p, actor.SpareNames()}
 	}
 	return s, nil
 }
 
-// bar is a ban or a mute.
-type bar struct {
-	Nick       string      `json:"nick"` // at that time
+// banInfo describes a ban or a mute in a response.
+type banInfo struct {
+	Nick       string      `json:"nick"` // nickname at the time of the ban
 	Owner      id.Identity `json:"owner"`
 	Mute       bool        `json:"mute,omitempty"`
-	Everywhere bool        `json:"everywhere,omitempty"` // it holds in all rooms
+	Everywhere bool        `json:"everywhere,omitempty"` // applies to all rooms
 	ByNick     string      `json:"by_nick,omitempty"`
 	Reason     string      `json:"reason,omitempty"`
 	Time       record.Time `json:"time"`
-	For        int64       `json:"for_ms,omitempty"` // how much longer; absent: without an end
+	For        int64       `json:"for_ms,omitempty"` // remaining duration; absent if permanent
 }
 
-func (j *job) listBans() (s step, err error) {
-	c, err := j.inRoom()
+func (j *requestJob) listBans() (s requestPlan, err error) {
+	c, err := j.resolveRoom()
 	if err != nil {
 		return s, err
 	}
 	all, now, allowed := c.Bans()
 	if !allowed {
-		return s, notIn(c.Place)
+		return s, notInRoomError(c.Place)
 	}
 	for _, b := range all {
-		one := bar{b.Nick, id.Identity(b.ID.Subject), b.ID.Kind == ban.Mute, b.ID.Place == "", b.ByNick, b.Reason, record.Time(b.Wall), 0}
+		one := banInfo{b.Nick, id.Identity(b.ID.Subject), b.ID.Kind == ban.Mute, b.ID.Place == "", b.ByNick, b.Reason, record.Time(b.Wall), 0}
 		if b.Until != 0 {
 			one.For = max(1, b.Until.Sub(now).Milliseconds())
 		}
-		s.found.Bans = append(s.found.Bans, one)
+		s.results.Bans = append(s.results.Bans, one)
 	}
 	return s, nil
 }

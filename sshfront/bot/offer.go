@@ -8,26 +8,27 @@ import (
 	"moniker/sshfront/plain"
 )
 
-// offer marks the bot as one, with the slash commands that it offers.
-func (j *job) offer() (step, error) {
+// registerCommands handles the "offer" request. It sets the user's bot flag and registers the slash commands that the
+// bot offers.
+func (j *requestJob) registerCommands() (requestPlan, error) {
 	c := fsm.SetBot{Bot: j.Bot == nil || *j.Bot}
 	for _, one := range j.Commands {
 		o := bot.Command{Name: one.Name, Usage: plain.SafeLine(one.Usage), Help: plain.SafeLine(one.Help)}
-		switch why := chat.OfferRefusal(o.Name); {
+		switch reason := chat.OfferRefusal(o.Name); {
 		case o.Name == "":
-			return step{}, refusal{badRequest, "The field name of a command is missing."}
-		case why != "":
-			return step{}, refusal{badRequest, why}
+			return requestPlan{}, refusal{codeBadRequest, "The field name of a command is missing."}
+		case reason != "":
+			return requestPlan{}, refusal{codeBadRequest, reason}
 		case len(o.Usage) > bot.MaxUsage || len(o.Help) > bot.MaxHelp:
-			return step{}, refusal{tooLong, "The usage of a command has at most 160 bytes, and its help 480."}
+			return requestPlan{}, refusal{codeTooLong, "The usage of a command has at most 160 bytes, and its help 480."}
 		}
 		if err := j.user.Actor().CheckNoCode(o.Name + " " + o.Usage + " " + o.Help); err != nil {
-			return step{}, err
+			return requestPlan{}, err
 		}
 		c.Commands = append(c.Commands, o)
 	}
 	if !bot.Whole(c.Commands) || (!c.Bot && len(c.Commands) > 0) {
-		return step{}, refusal{badRequest, "A bot offers at most 16 commands. Their names differ, and have up to 24 of a-z, 0-9 and -, a letter first."}
+		return requestPlan{}, refusal{codeBadRequest, "A bot offers at most 16 commands. Their names differ, and have up to 24 of a-z, 0-9 and -, a letter first."}
 	}
-	return step{change: ops.Change{Command: c.By}}, nil
+	return requestPlan{change: ops.Change{Command: c.By}}, nil
 }

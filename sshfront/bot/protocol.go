@@ -6,168 +6,168 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/sshfront/internal/past"
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/record"
 )
 
 // Subsystem is the name of the SSH subsystem that speaks the protocol.
 const Subsystem = "moniker-json"
 
-// Version is the version of the protocol. It changes only when a bot that was written for it could
-// not work any more. Fields and events are added without a new version.
+// Version is the protocol version. It changes only if existing bots would break. Adding fields or events does not
+// change it.
 const Version = 1
 
-// Requests that other files name. The function kinds lists all.
+// Request names that other files refer to. requestKinds has the full list.
 const (
 	doHello = "hello" // must come first
 	doSay   = "say"
 	doLeave = "leave"
 )
 
-// request is what a bot sends. Its method fields has the names in JSON.
+// request is a request from a bot. The fields method defines its JSON field names.
 type request struct {
 	Do string
-	ID requestID // chosen by the bot; the answer has it
+	ID requestID // chosen by the bot and echoed in the response
 
-	Version json.Number // of hello
-	After   record.ID   // of hello: the last event that the bot has seen
-	Person  bool        // of hello: a person makes the requests
+	Version json.Number // for hello: the protocol version
+	After   record.ID   // for hello: the last event that the bot has seen
+	Person  bool        // for hello: a human makes the requests
 
 	Room     string
-	To       string // a name, instead of a room
-	ToOwner  string // refused if To has another owner by now; alone, the user under any name
+	To       string // recipient's nickname, as an alternative to Room
+	ToOwner  string // with To, the owner that the nickname must have; alone, the recipient's identity
 	Text     string
 	Emote    bool
 	Verbatim bool
-	ReplyTo  record.ID // the message that it answers
-	Of       record.ID // the message that it is about
+	ReplyTo  record.ID // message being replied to
+	Of       record.ID // message that the request targets
 
-	Nick   string // the name to take, or the user whom it is about
-	Owner  string // that user, instead of Nick
+	Nick   string // nickname to claim, or nickname of the target user
+	Owner  string // identity of the target user, as an alternative to Nick
 	Reason string
-	For    int64 // milliseconds; zero: without an end
+	For    int64 // duration in milliseconds; zero means permanent
 
 	Before       record.ID
 	Since, Until timeText
 	Limit        int
-	First        bool   // the oldest messages of the range, and not the newest
+	First        bool   // return the oldest messages of the range instead of the newest
 	Joined       bool   // only the user's rooms
-	Page         string // the answer's next, of the page before
+	Page         string // the "next" value from the previous page's response
 
-	Bot      *bool // of offer; absent: true
-	Commands []command
+	Bot      *bool // for offer: whether the user is a bot; defaults to true
+	Commands []offeredCommand
 
-	ignored []string // the fields that have no effect
-	message *message // of say
-	line    string   // the id under which the cluster says a message once
+	ignored        []string         // the fields that have no effect
+	message        *outgoingMessage // set for say requests
+	idempotencyKey string           // prevents a retry from posting the message twice
 }
 
-// command is a slash command that a bot offers.
-type command struct{ Name, Usage, Help string }
+// offeredCommand is a slash command that a bot offers.
+type offeredCommand struct{ Name, Usage, Help string }
 
-// Events that only bots get. The others are those of package record.
+// Events that only bots receive. Package record defines the other events.
 const (
-	hello   = "hello"   // the bot is logged in
-	done    = "done"    // Request was done
-	refused = "refused" // Request was not done, because of Error
-	cutOff  = "cut off" // the node has no majority: requests wait
-	serving = "serving" // it has one again
-	bye     = "bye"     // the connection ends, because of Error
-	named   = "named"   // the session has the name Nick now
-	read    = "read"    // the user has read a place further
+	eventHello   = "hello"   // the bot is logged in
+	eventDone    = "done"    // the request succeeded
+	refused      = "refused" // the request failed; Error has the reason
+	eventCutOff  = "cut off" // the node has lost quorum, and requests wait
+	eventServing = "serving" // the node has regained quorum
+	eventBye     = "bye"     // the connection is closing; Error has the reason
+	eventNamed   = "named"   // the session's nickname changed to Nick
+	eventRead    = "read"    // one of the user's read positions advanced
 )
 
-// greeting is the answer to hello.
+// greeting is the response to a hello request.
 type greeting struct {
 	Event   string      `json:"event"`
 	Version int         `json:"version"`
-	ID      record.ID   `json:"id"` // of the login: what comes now came after it, or after the bot's event
+	ID      record.ID   `json:"id"` // login event; the stream starts after it, or after the event given in hello
 	Node    string      `json:"node"`
 	Nick    string      `json:"nick"`
 	Owner   id.Identity `json:"owner"`
-	Person  bool        `json:"person,omitempty"` // the node knows that a person is here
+	Person  bool        `json:"person,omitempty"` // acknowledges that the client is used by a human
 	Ignored []string    `json:"ignored,omitempty"`
 
-	Requests []string `json:"requests"` // that this node knows
+	Requests []string `json:"requests"` // request types that this node supports
 	MaxText  int      `json:"max_text"` // characters in a message
 	MaxLines int      `json:"max_lines"`
-	MaxTopic int      `json:"max_topic"` // characters
+	MaxTopic int      `json:"max_topic"` // characters in a topic
 	Motd     string   `json:"motd,omitempty"`
 }
 
-// answer is the answer to a request, or a notice about the connection.
-type answer struct {
+// response is the reply to a request, or a notice about the connection.
+type response struct {
 	Event   string    `json:"event"`
 	Request requestID `json:"request,omitzero"`
-	ID      record.ID `json:"id,omitzero"` // of the event that the request has caused
+	ID      record.ID `json:"id,omitzero"` // event that the request caused
 	Error   string    `json:"error,omitempty"`
-	Text    string    `json:"text,omitempty"` // for people
+	Text    string    `json:"text,omitempty"` // human-readable text
 	Wait    int64     `json:"wait_ms,omitempty"`
 	Ignored []string  `json:"ignored,omitempty"` // fields of the request that had no effect
-	Nick    string    `json:"nick,omitempty"`    // of named
+	Nick    string    `json:"nick,omitempty"`    // new nickname, in a "named" event
 
 	listing
 }
 
-// listing holds the results of a request that reads.
+// listing holds the results of a read request.
 type listing struct {
-	Messages  []event    `json:"messages,omitempty"` // oldest first
-	Places    []place    `json:"places,omitempty"`
-	Positions []position `json:"positions,omitempty"`
-	Users     []any      `json:"users,omitempty"`
-	Bans      []bar      `json:"bans,omitempty"`
+	Messages  []event        `json:"messages,omitempty"` // oldest first
+	Places    []placeInfo    `json:"places,omitempty"`
+	Positions []readPosition `json:"positions,omitempty"`
+	Users     []any          `json:"users,omitempty"`
+	Bans      []banInfo      `json:"bans,omitempty"`
 
-	Next string `json:"next,omitempty"` // the page after this one; absent on the last
-	past.Flags
+	Next string `json:"next,omitempty"` // key of the next page; absent on the last page
+	chathistory.Flags
 
-	Terms []string `json:"terms,omitempty"` // what a search without hits has taken as text
+	Terms []string `json:"terms,omitempty"` // for a search without hits, the terms that were treated as plain text
 }
 
-// skipped reports that events are missing.
-type skipped struct {
+// skippedEvent reports that events are missing.
+type skippedEvent struct {
 	Event  string    `json:"event"`
 	After  record.ID `json:"after"`  // the last event before those that are missing
-	Places []gap     `json:"places"` // of which messages may be missing, too
+	Places []gap     `json:"places"` // places in which messages may also be missing
 
-	Incomplete bool `json:"incomplete,omitempty"` // another node, or this one later, may have them
+	Incomplete bool `json:"incomplete,omitempty"` // the missing messages may be available later or on another node
 }
 
-// gap reports that the messages of a place are not kept as far back as the bot's last event.
+// gap reports that the messages of a place are not retained as far back as the bot's last event.
 type gap struct {
 	Room    string      `json:"room,omitempty"`
-	ToOwner id.Identity `json:"to_owner,omitempty"` // of a conversation
-	Until   record.ID   `json:"until"`              // the oldest message that is kept
-	Time    record.Time `json:"time"`               // of that message
+	ToOwner id.Identity `json:"to_owner,omitempty"` // the other user, if the place is a conversation
+	Until   record.ID   `json:"until"`              // oldest retained message
+	Time    record.Time `json:"time"`               // time of the oldest retained message
 }
 
-// The errors of refusals and of bye. Bots compare them.
+// Error codes of "refused" and "bye" events. Bots match on these strings.
 const (
-	badRequest   = "bad request"
-	badVersion   = "version"
-	notAllowed   = "not allowed"   // banned, not on the allowlist, or the key was removed
-	sessionEnded = "session ended" // by an operator, by a ban or a removed key, or because the bot has too many sessions
-	erased       = "erased"        // the bot was erased, and does not connect again
-	unreachable  = "unreachable"   // the node has no answer from the others, or declines a request for now
-	stopping     = "stopping"      // the node stops
-	silent       = "silent"        // the bot sent no hello, or did not answer for too long
-	confirm      = "confirm"       // the person is asked, and the same request again is done
-	noPlace      = "no place"      // the command of a person needs a room or a conversation
-	tooLong      = "too long"
-	notThere     = "not there" // the user is not in the room, or has no such ban
-	unknown      = "unknown"   // the cluster has not answered a command, which may have been done
+	codeBadRequest   = "bad request"
+	codeBadVersion   = "version"
+	codeNotAllowed   = "not allowed"   // banned, not on the allowlist, or the key was removed
+	codeSessionEnded = "session ended" // ended by an operator, a ban, a key removal or the session limit
+	codeErased       = "erased"        // the bot was erased and should not reconnect
+	codeUnreachable  = "unreachable"   // the node cannot reach its peers, or temporarily declines a request
+	codeStopping     = "stopping"      // the node is shutting down
+	codeSilent       = "silent"        // the bot sent no hello or stopped responding
+	codeConfirm      = "confirm"       // the user must confirm by repeating the request
+	codeNoPlace      = "no place"      // a human user's command needs a room or a conversation
+	codeTooLong      = "too long"
+	codeNotThere     = "not there" // the user is not in the room, or has no such ban
+	codeUnknown      = "unknown"   // the cluster did not respond, so the command may or may not have been applied
 )
 
-// errorOf returns the error for a refusal of the state machine.
-func errorOf(c fsm.Code) string { return cmp.Or(errorNames[c], refused) }
+// errorCode returns the protocol error code for a refusal by the state machine.
+func errorCode(c fsm.Code) string { return cmp.Or(errorNames[c], refused) }
 
 // errorNames maps each refusal of the state machine to its error in the protocol.
 var errorNames = map[fsm.Code]string{
-	fsm.BadName:      badRequest,
-	fsm.BadValue:     badRequest,
+	fsm.BadName:      codeBadRequest,
+	fsm.BadValue:     codeBadRequest,
 	fsm.Taken:        "name taken",
 	fsm.TooMany:      "limit",
 	fsm.Full:         "full",
-	fsm.TooLong:      tooLong,
+	fsm.TooLong:      codeTooLong,
 	fsm.NotInRoom:    "not in room",
 	fsm.NoSuchName:   "no such name",
 	fsm.NotThere:     "no such message",
@@ -176,12 +176,12 @@ var errorNames = map[fsm.Code]string{
 	fsm.Silenced:     "muted",
 	fsm.TooSoon:      "slow mode",
 	fsm.Uninvited:    "private room",
-	fsm.NotAllowed:   notAllowed,
-	fsm.KeyDenied:    notAllowed,
-	fsm.NotByKey:     notAllowed,
-	fsm.NoKey:        notAllowed,
-	fsm.NoGuests:     notAllowed,
-	fsm.IsOperator:   notAllowed,
+	fsm.NotAllowed:   codeNotAllowed,
+	fsm.KeyDenied:    codeNotAllowed,
+	fsm.NotByKey:     codeNotAllowed,
+	fsm.NoKey:        codeNotAllowed,
+	fsm.NoGuests:     codeNotAllowed,
+	fsm.IsOperator:   codeNotAllowed,
 	fsm.NotOperator:  "not operator",
 	fsm.LastOperator: "last operator",
 	fsm.NotAuthor:    "not author",
@@ -193,10 +193,10 @@ var errorNames = map[fsm.Code]string{
 	fsm.ReadOnly:     "read-only",
 	fsm.Unwelcome:    "unwelcome",
 	fsm.Unwanted:     "name refused",
-	fsm.Stale:        sessionEnded,
-	fsm.NoSession:    sessionEnded,
-	fsm.Fenced:       sessionEnded,
-	fsm.Denied:       unreachable,
+	fsm.Stale:        codeSessionEnded,
+	fsm.NoSession:    codeSessionEnded,
+	fsm.Fenced:       codeSessionEnded,
+	fsm.Denied:       codeUnreachable,
 
 	// A bot can get these refusals only through a slash command.
 	fsm.Superseded:  refused,

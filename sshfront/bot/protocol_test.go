@@ -9,7 +9,7 @@ import (
 	"moniker/fsm"
 )
 
-func TestEachRefusalHasAnErrorOfTheSchema(t *testing.T) {
+func TestEveryRefusalCodeMapsToSchemaError(t *testing.T) {
 	text, err := os.ReadFile("schema.json")
 	if err != nil {
 		t.Fatal(err)
@@ -29,7 +29,7 @@ func TestEachRefusalHasAnErrorOfTheSchema(t *testing.T) {
 	if code <= fsm.Unregistered {
 		t.Errorf("only the codes before %d were walked", code)
 	}
-	if e := errorOf(code); e != refused {
+	if e := errorCode(code); e != refused {
 		t.Errorf("an unknown code has the error %q", e)
 	}
 }

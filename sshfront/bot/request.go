@@ -14,170 +14,174 @@ import (
 	"moniker/sshfront/record"
 )
 
-// step holds the work that a request causes. If nothing is to be proposed or taken, the answer is done at once.
-type step struct {
-	change ops.Change
-	take   *lease.Nick   // the name that the session asks for
-	note   func() string // returns the text of done; may be nil
-	found  listing
+// requestPlan describes the work needed to serve a request. If there is no change to propose and no nickname to
+// claim, the request completes immediately.
+type requestPlan struct {
+	change    ops.Change
+	claimNick *lease.Nick   // nickname to claim for the session
+	doneText  func() string // returns the text of the "done" event; may be nil
+	results   listing
 
-	already fsm.Code // the refusal which, after an unknown result, means that it was done
-	once    bool     // it may not be proposed again if its result is unknown
-	leaves  bool     // the change is a result of Actor.Leave
-	missing string   // the text for fsm.NotThere, if that is about a user and not about a message
-	sync    bool     // the answer waits for the events that the node has now
-	quit    bool
-	giveUp  bool // the name, too
+	alreadyDoneCode fsm.Code // on a retry after an unknown outcome, this refusal means success
+	noRetry         bool     // do not propose again if the outcome is unknown
+	leaves          bool     // the change is a result of Actor.Leave
+	notThereText    string   // text for fsm.NotThere when the code refers to a user instead of a message
+	sync            bool     // respond only after sending all events that the node currently has
+	quit            bool
+	releaseNick     bool // also release the nickname when quitting
 }
 
-// proposing returns the step for the results of an operation.
-func proposing(change ops.Change, err error) (step, error) { return step{change: change}, err }
+// planProposal wraps the return values of an operation in a plan that proposes its change.
+func planProposal(change ops.Change, err error) (requestPlan, error) {
+	return requestPlan{change: change}, err
+}
 
-// phase is how far a request has come.
-type phase byte
+// requestPhase is the processing stage of a request.
+type requestPhase byte
 
 const (
-	unpaid  phase = iota // it waits for the rate limit
-	paid                 // it waits for a node that serves
-	asking               // it waits for the cluster
-	syncing              // it waits for the events before job.head
+	awaitingRateLimit requestPhase = iota // waiting for the rate limit
+	awaitingService                       // waiting until the node can serve requests
+	awaitingCluster                       // waiting for the cluster's response
+	awaitingSync                          // waiting until the events before syncCursor are sent
 )
 
-// advance continues with the request that is being done, as far as it can now.
-func (b *link) advance(ctx context.Context, now time.Time) error {
-	if now.Before(b.next) {
+// advanceRequest makes as much progress on the current request as is possible without waiting.
+func (b *botConn) advanceRequest(ctx context.Context, now time.Time) error {
+	if now.Before(b.resumeAt) {
 		return nil
 	}
-	b.next = time.Time{}
-	j := b.now
+	b.resumeAt = time.Time{}
+	j := b.current
 	switch {
-	case j == nil || j.phase == asking:
+	case j == nil || j.phase == awaitingCluster:
 		return nil
-	case j.phase == syncing && b.events.reached(j.head):
-		return b.finish(fsm.Answer{})
-	case j.phase == syncing:
+	case j.phase == awaitingSync && b.events.hasReached(j.syncCursor):
+		return b.reportDone(fsm.Answer{})
+	case j.phase == awaitingSync:
 		return nil
-	case j.phase == unpaid:
-		b.next = b.user.Wait(j.cost(), now)
-		if !b.next.IsZero() {
+	case j.phase == awaitingRateLimit:
+		b.resumeAt = b.user.Wait(j.cost(), now)
+		if !b.resumeAt.IsZero() {
 			return nil
 		}
-		j.phase = paid
-		if b.client.Person && j.cost() == host.Line { // a client's automatic reads must not cancel a question
-			j.asked = b.memory.question.take(now)
+		j.phase = awaitingService
+		if b.client.Person && j.cost() == host.CostWrite { // a client's automatic reads must not cancel a pending confirmation
+			j.confirmationKey = b.state.confirmation.consume(now)
 		}
 	}
 	switch {
 	case j.blank:
-		b.now = nil
+		b.current = nil
 		return nil
 	case j.err != nil:
-		return b.refuse(badRequest, j.err.Error(), 0)
+		return b.refuse(codeBadRequest, j.err.Error(), 0)
 	case !b.user.Seat().Holds().Attached || b.outage.Level > 0:
-		return nil // until the seat or the health of the node changes
+		return nil // wait until the seat or the node's health changes
 	}
-	return b.run(ctx, j)
+	return b.runRequest(ctx, j)
 }
 
-// run does a request, or asks the cluster for it.
-func (b *link) run(ctx context.Context, j *job) (err error) {
-	j.step, err = kindOf(j.Do).run(j)
+// runRequest calls the request's handler, and then either completes the request locally or submits it to the cluster.
+func (b *botConn) runRequest(ctx context.Context, j *requestJob) (err error) {
+	j.plan, err = lookupRequestKind(j.Do).run(j)
 	switch {
 	case err != nil:
-		why := j.refusalOf(err)
-		return b.refuse(why.err, why.text, 0)
-	case j.step.change.Command != nil:
+		reason := j.toRefusal(err)
+		return b.refuse(reason.code, reason.text, 0)
+	case j.plan.change.Command != nil:
 		b.propose(j)
-	case j.step.take != nil:
-		j.phase = asking
-		ask := b.user.NameRequest(*j.step.take)
+	case j.plan.claimNick != nil:
+		j.phase = awaitingCluster
+		ask := b.user.PrepareClaim(*j.plan.claimNick)
 		b.ch.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, b.host.Limits.Commit)
 			defer cancel()
 			a, err := ask(ctx)
-			b.answers <- result{a, err}
+			b.answers <- clusterResult{a, err}
 		})
-	case j.step.sync:
-		j.phase, j.head = syncing, b.events.reader.Head()
+	case j.plan.sync:
+		j.phase, j.syncCursor = awaitingSync, b.events.reader.Head()
 		b.user.Again()
 	default:
-		if j.step.quit {
+		if j.plan.quit {
 			b.in, b.parting = nil, fsm.SaidBye
 		}
-		if j.step.giveUp {
+		if j.plan.releaseNick {
 			b.parting = fsm.GaveUp
 		}
-		if err := b.finish(fsm.Answer{}); err != nil || !j.step.quit || j.Do != doCommand {
+		if err := b.reportDone(fsm.Answer{}); err != nil || !j.plan.quit || j.Do != doCommand {
 			return err
 		}
-		return ending{sessionEnded, "You have left.", 0} // or a client that has only passed the line on would come back
+		return exitError{codeSessionEnded, "You have left.", 0} // otherwise a client that merely forwarded the command would reconnect
 	}
 	return nil
 }
 
-func (b *link) propose(j *job) {
-	j.phase = asking
-	b.user.Apply(j.line, j.step.change, func(a fsm.Answer, err error) { b.answers <- result{a, err} })
+func (b *botConn) propose(j *requestJob) {
+	j.phase = awaitingCluster
+	b.user.Apply(j.idempotencyKey, j.plan.change, func(a fsm.Answer, err error) { b.answers <- clusterResult{a, err} })
 }
 
-// declinedWait is how long a bot should wait before it repeats a request that the node has declined.
-const declinedWait = 10 * time.Second
+// declinedRetryDelay is how long a bot should wait before it repeats a request that the node has declined.
+const declinedRetryDelay = 10 * time.Second
 
-// answered reports what became of the request. If that is not known, or if the node has lost the bot's
-// session meanwhile, the request is sent again: doing it twice has the same effect.
-func (b *link) answered(r result) error {
-	j, a := b.now, r.answer
-	j.phase = paid
-	unsure := r.err != nil && !errors.Is(r.err, host.ErrUnsent)
-	switch reason := host.Declined(r.err); {
+// handleClusterResult reports the outcome of the current request to the bot. If the outcome is unknown, or the node
+// has lost the bot's session in the meantime, an idempotent request is retried instead.
+func (b *botConn) handleClusterResult(r clusterResult) error {
+	j, a := b.current, r.answer
+	j.phase = awaitingService
+	outcomeUnknown := r.err != nil && !errors.Is(r.err, host.ErrUnsent)
+	switch reason := host.DeclineReason(r.err); {
 	case reason == host.ErrDiskFull, reason != nil && b.client.Person: // a bot relies on the node to wait while the cluster is busy
-		return b.refuse(unreachable, j.step.change.Explain(b.client.Lang().Error(reason)), declinedWait.Milliseconds())
-	case unsure && j.step.once:
-		return b.refuse(unknown, "It is not known whether the command was done.", 0)
-	case host.Repeats(a, r.err):
-		j.again, b.next = j.again || unsure, time.Now().Add(host.RetryPause)
+		return b.refuse(codeUnreachable, j.plan.change.Explain(b.client.Lang().Error(reason)), declinedRetryDelay.Milliseconds())
+	case outcomeUnknown && j.plan.noRetry:
+		return b.refuse(codeUnknown, "It is not known whether the command was done.", 0)
+	case host.ShouldRetry(a, r.err):
+		j.maybeApplied, b.resumeAt = j.maybeApplied || outcomeUnknown, time.Now().Add(host.RetryInterval)
 		return nil
-	case j.step.take != nil:
-		b.user.NameAnswered(*j.step.take, a)
+	case j.plan.claimNick != nil:
+		b.user.RecordClaim(*j.plan.claimNick, a)
 		if a.Code != fsm.OK {
-			return b.refuse(errorOf(a.Code), b.user.Texts().NameRefused(*j.step.take, a), 0)
+			return b.refuse(errorCode(a.Code), b.user.Texts().NameRefused(*j.plan.claimNick, a), 0)
 		}
-	case a.Code == fsm.OK && j.message != nil && j.message.lostTo(b.client.Past(), j.line, a.Event):
-		j.line = j.message.hash()
+	case a.Code == fsm.OK && j.message != nil && j.message.hasKeyConflict(b.client.Past(), j.idempotencyKey, a.Event):
+		j.idempotencyKey = j.message.hash()
 		return nil
-	case a.Code == fsm.OK && j.step.change.Repeat:
-		j.again = true
+	case a.Code == fsm.OK && j.plan.change.Repeat:
+		j.maybeApplied = true
 		b.propose(j)
 		return nil
-	case a.Code == fsm.OK && j.step.change.Then != nil:
-		return b.nextStep(a)
-	case a.Code == fsm.InUse && j.step.leaves: // the person has become the last member, and the next run asks them
+	case a.Code == fsm.OK && j.plan.change.Then != nil:
+		return b.runNextStep(a)
+	case a.Code == fsm.InUse && j.plan.leaves: // the user has become the last member, so the rerun asks for confirmation
 		return nil
 	case a.Code == fsm.OK, a.Code == fsm.NotInRoom && j.Do == doLeave:
-	case j.again && a.Code == j.step.already:
+	case j.maybeApplied && a.Code == j.plan.alreadyDoneCode:
 	default:
-		return b.refusedBy(a)
+		return b.reportClusterRefusal(a)
 	}
-	return b.finish(a)
+	return b.reportDone(a)
 }
 
-// nextStep continues a slash command of several steps, one of which was accepted. The text of done has the notes of all.
-func (b *link) nextStep(a fsm.Answer) error {
-	s := &b.now.step
+// runNextStep continues a multi-step slash command after a step was accepted. The final "done" event contains the
+// notes of all steps.
+func (b *botConn) runNextStep(a fsm.Answer) error {
+	s := &b.current.plan
 	next, err := b.user.NextStep(s.change)
 	if err != nil {
 		return b.refuse(refused, err.Error(), 0)
 	}
-	s.change, s.note = next, noteAfter(s.note(), next.Note)
+	s.change, s.doneText = next, appendNote(s.doneText(), next.Note)
 	if next.Command == nil {
-		return b.finish(a)
+		return b.reportDone(a)
 	}
-	b.propose(b.now)
+	b.propose(b.current)
 	return nil
 }
 
-// noteAfter returns a function that returns a text, and below it a note, which may be nil.
-func noteAfter(text string, note func() string) func() string {
+// appendNote returns a function that returns text followed by the result of note on a new line. note may be nil.
+func appendNote(text string, note func() string) func() string {
 	return func() string {
 		if note == nil {
 			return text
@@ -186,49 +190,49 @@ func noteAfter(text string, note func() string) func() string {
 	}
 }
 
-// refusedBy reports a refusal of the state machine.
-func (b *link) refusedBy(a fsm.Answer) error {
-	j := b.now
-	var about fsm.Refusal
+// reportClusterRefusal notifies the bot that the state machine refused the current request.
+func (b *botConn) reportClusterRefusal(a fsm.Answer) error {
+	j := b.current
+	var details fsm.Refusal
 	if a.Refusal != nil {
-		about = *a.Refusal
+		details = *a.Refusal
 	}
 	switch {
 	case a.Code == fsm.NotInRoom && j.Room != "" && j.Do != doCommand:
-		why := notIn(j.place)
-		return b.refuse(why.err, why.text, 0)
-	case a.Code == fsm.NotThere && j.step.missing != "":
-		return b.refuse(notThere, j.step.missing, 0)
+		reason := notInRoomError(j.place)
+		return b.refuse(reason.code, reason.text, 0)
+	case a.Code == fsm.NotThere && j.plan.notThereText != "":
+		return b.refuse(codeNotThere, j.plan.notThereText, 0)
 	case a.Code == fsm.NotThere && j.isArchived():
-		return b.refuse(errorOf(fsm.TooOld), "Only recent messages can be edited, answered or reacted to.", 0)
+		return b.refuse(errorCode(fsm.TooOld), "Only recent messages can be edited, answered or reacted to.", 0)
 	case a.Code == fsm.NoKey && j.Do == "ban":
-		return b.refuse(notAllowed, "That user is a guest, and a ban would not keep them out. Kick or mute them.", 0)
+		return b.refuse(codeNotAllowed, "That user is a guest, and a ban would not keep them out. Kick or mute them.", 0)
 	case a.Code == fsm.TooLong && j.Do != doSay:
-		return b.refuse(tooLong, fmt.Sprintf("The text can have at most %d characters.", about.Limit), 0)
+		return b.refuse(codeTooLong, fmt.Sprintf("The text can have at most %d characters.", details.Limit), 0)
 	}
-	return b.refuse(errorOf(a.Code), j.step.change.Explain(b.user.Texts().Refused(a)), about.Wait.Milliseconds())
+	return b.refuse(errorCode(a.Code), j.plan.change.Explain(b.user.Texts().Refused(a)), details.Wait.Milliseconds())
 }
 
-// finish reports that the request was done.
-func (b *link) finish(a fsm.Answer) error {
-	j := b.now
-	b.now = nil
-	reply := answer{Event: done, Request: j.ID, ID: record.ID(a.Event), Ignored: j.ignored, listing: j.step.found}
-	if j.step.note != nil {
-		reply.Text = j.step.note()
+// reportDone ends the current request with a "done" event.
+func (b *botConn) reportDone(a fsm.Answer) error {
+	j := b.current
+	b.current = nil
+	reply := response{Event: eventDone, Request: j.ID, ID: record.ID(a.Event), Ignored: j.ignored, listing: j.plan.results}
+	if j.plan.doneText != nil {
+		reply.Text = j.plan.doneText()
 	}
-	return b.write(append(b.renamed(), reply)...)
+	return b.write(append(b.pollNickChange(), reply)...)
 }
 
-// refuse reports that the request was not done.
-func (b *link) refuse(err, text string, wait int64) error {
-	j := b.now
-	b.now = nil
-	if err == badRequest {
-		text = j.explain(text)
+// refuse ends the current request with a "refused" event.
+func (b *botConn) refuse(code, text string, wait int64) error {
+	j := b.current
+	b.current = nil
+	if code == codeBadRequest {
+		text = j.appendIgnoredFields(text)
 	}
-	if e := b.write(answer{Event: refused, Request: j.ID, Error: err, Text: text, Wait: wait, Ignored: j.ignored}); e != nil || !j.last {
+	if e := b.write(response{Event: refused, Request: j.ID, Error: code, Text: text, Wait: wait, Ignored: j.ignored}); e != nil || !j.last {
 		return e
 	}
-	return ending{badRequest, text, 2}
+	return exitError{codeBadRequest, text, 2}
 }

@@ -13,92 +13,94 @@ import (
 
 const notAMember = "That user is not in the room."
 
-func (j *job) join() (step, error) {
-	c, err := j.inRoom()
+func (j *requestJob) join() (requestPlan, error) {
+	c, err := j.resolveRoom()
 	if err != nil {
-		return step{}, err
+		return requestPlan{}, err
 	}
-	return proposing(c.Join(c.Place))
+	return planProposal(c.Join(c.Place))
 }
 
-func (j *job) leave() (step, error) {
-	c, err := j.inRoom()
+func (j *requestJob) leave() (requestPlan, error) {
+	c, err := j.resolveRoom()
 	if err != nil {
-		return step{}, err
+		return requestPlan{}, err
 	}
 	change, err := c.Leave(c.Place)
-	return step{change: change, leaves: true}, err
+	return requestPlan{change: change, leaves: true}, err
 }
 
-func (j *job) setTopic() (step, error) {
-	c, err := j.inRoom()
+func (j *requestJob) setTopic() (requestPlan, error) {
+	c, err := j.resolveRoom()
 	if err != nil {
-		return step{}, err
+		return requestPlan{}, err
 	}
-	return proposing(c.SetTopic(plain.SafeLine(j.Text)))
+	return planProposal(c.SetTopic(plain.SafeLine(j.Text)))
 }
 
-func (j *job) invite() (step, error) {
-	c, who, err := j.onUser(ops.Actor.Invitee)
+func (j *requestJob) invite() (requestPlan, error) {
+	c, who, err := j.resolveTargetUser(ops.Actor.Invitee)
 	if err != nil {
-		return step{}, err
+		return requestPlan{}, err
 	}
 	change, err := c.Invite(who)
-	return step{change: change, already: fsm.Exists, note: func() string { return c.NoAccessNote(who) }}, err
+	return requestPlan{change: change, alreadyDoneCode: fsm.Exists, doneText: func() string { return c.NoAccessNote(who) }}, err
 }
 
-func (j *job) reason() string { return words.OneLine(plain.SafeLine(j.Reason)) }
+func (j *requestJob) sanitizedReason() string {
+	return words.CollapseWhitespace(plain.SafeLine(j.Reason))
+}
 
-func (j *job) kick() (step, error) {
-	c, who, err := j.onUser(ops.Actor.Member)
+func (j *requestJob) kick() (requestPlan, error) {
+	c, who, err := j.resolveTargetUser(ops.Actor.Member)
 	if err != nil {
-		return step{}, err
+		return requestPlan{}, err
 	}
-	change, err := c.Kick(who, j.reason())
-	return step{change: change, already: fsm.NotThere, missing: notAMember}, err
+	change, err := c.Kick(who, j.sanitizedReason())
+	return requestPlan{change: change, alreadyDoneCode: fsm.NotThere, notThereText: notAMember}, err
 }
 
-func addBan(what ban.Kind) func(*job) (step, error) {
-	return func(j *job) (step, error) {
-		c, who, err := j.onUser(ops.Actor.Member)
+func banHandler(banKind ban.Kind) func(*requestJob) (requestPlan, error) {
+	return func(j *requestJob) (requestPlan, error) {
+		c, who, err := j.resolveTargetUser(ops.Actor.Member)
 		if err != nil {
-			return step{}, err
+			return requestPlan{}, err
 		}
-		change, err := c.Ban(what, who, id.Duration(j.For)*id.Millisecond, j.reason())
+		change, err := c.Ban(banKind, who, id.Duration(j.For)*id.Millisecond, j.sanitizedReason())
 		if longest := fsm.MaxBan.Milliseconds(); err == nil && (j.For < 0 || j.For > longest) {
-			err = bad("The field for_ms must be from 1 to %d, or absent for no end.", longest)
+			err = badRequestf("The field for_ms must be from 1 to %d, or absent for no end.", longest)
 		}
-		replaced := strings.TrimSpace(c.ReplacedNote(what, who))
-		return step{change: change, note: func() string { return replaced }}, err
+		replaced := strings.TrimSpace(c.ReplacedNote(banKind, who))
+		return requestPlan{change: change, doneText: func() string { return replaced }}, err
 	}
 }
 
-func removeBan(what ban.Kind) func(*job) (step, error) {
-	return func(j *job) (step, error) {
-		c, who, err := j.onUser(func(c ops.Actor, name string) (ops.User, error) {
-			if banned, is := c.Banned(what, name); is { // the name may be free, or another user's
+func unbanHandler(banKind ban.Kind) func(*requestJob) (requestPlan, error) {
+	return func(j *requestJob) (requestPlan, error) {
+		c, who, err := j.resolveTargetUser(func(c ops.Actor, name string) (ops.User, error) {
+			if banned, ok := c.Banned(banKind, name); ok { // the banned user's nickname may since have been released or claimed by another user
 				return banned, nil
 			}
 			return c.Member(name)
 		})
 		if err != nil {
-			return step{}, err
+			return requestPlan{}, err
 		}
-		change, err := c.Unban(what, who)
-		return step{change: change, already: fsm.NotThere, missing: "That user has no such ban or mute."}, err
+		change, err := c.Unban(banKind, who)
+		return requestPlan{change: change, alreadyDoneCode: fsm.NotThere, notThereText: "That user has no such ban or mute."}, err
 	}
 }
 
-func setOperator(on bool) func(*job) (step, error) {
-	return func(j *job) (step, error) {
-		c, who, err := j.onUser(ops.Actor.Member)
+func setOperatorHandler(on bool) func(*requestJob) (requestPlan, error) {
+	return func(j *requestJob) (requestPlan, error) {
+		c, who, err := j.resolveTargetUser(ops.Actor.Member)
 		if err != nil {
-			return step{}, err
+			return requestPlan{}, err
 		}
 		change, err := c.SetOperator(who, on)
-		s := step{change: change, missing: notAMember}
+		s := requestPlan{change: change, notThereText: notAMember}
 		if !on && who.ID == c.Who {
-			s.already = fsm.NotOperator
+			s.alreadyDoneCode = fsm.NotOperator
 		}
 		return s, err
 	}

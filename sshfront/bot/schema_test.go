@@ -18,13 +18,13 @@ func TestStrictSchemaRejectsUndeclaredProperties(t *testing.T) {
 		`{"event":"serving","colour":1}`:                       fronttest.ToBot,
 		`{"event":"done","places":[{"room":"#a","colour":1}]}`: fronttest.ToBot,
 	} {
-		if fronttest.SchemaError(direction, line) == nil {
+		if fronttest.ValidateSchema(direction, line) == nil {
 			t.Errorf("%s fits", line)
 		}
 	}
 }
 
-func TestSchemaHasTheRequestsOfTheNode(t *testing.T) {
+func TestSchemaListsAllSupportedRequests(t *testing.T) {
 	var declared []string
 	for _, one := range fronttest.ReadSchema()["$defs"].(fronttest.SchemaNode)[fronttest.FromBot].(fronttest.SchemaNode)["oneOf"].([]any) {
 		do := one.(fronttest.SchemaNode)["properties"].(fronttest.SchemaNode)["do"].(fronttest.SchemaNode)
@@ -37,50 +37,50 @@ func TestSchemaHasTheRequestsOfTheNode(t *testing.T) {
 		}
 	}
 	slices.Sort(declared)
-	fronttest.InScene(t, func(s *fronttest.Scene) {
-		if known := slices.Sorted(slices.Values(s.Program().Hello.Requests)); !slices.Equal(known, declared) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		if known := slices.Sorted(slices.Values(s.OpenJSONClient().Hello.Requests)); !slices.Equal(known, declared) {
 			t.Errorf("the node knows %q, and the schema has %q", known, declared)
 		}
 	})
 }
 
-// fieldWalk compares the properties of the schema with the fields of Go types.
-type fieldWalk struct {
+// schemaComparer compares the properties of the schema with the fields of Go types.
+type schemaComparer struct {
 	*testing.T
 	defs     fronttest.SchemaNode
 	declared map[reflect.Type]map[string]bool
 }
 
-func (w fieldWalk) compare(node fronttest.SchemaNode, typ reflect.Type) {
+func (c schemaComparer) compare(node fronttest.SchemaNode, typ reflect.Type) {
 	if typ.Kind() == reflect.Pointer {
 		typ = typ.Elem()
 	}
-	if ref, is := node["$ref"].(string); is {
-		w.compare(w.defs[strings.TrimPrefix(ref, "#/$defs/")].(fronttest.SchemaNode), typ)
+	if ref, ok := node["$ref"].(string); ok {
+		c.compare(c.defs[strings.TrimPrefix(ref, "#/$defs/")].(fronttest.SchemaNode), typ)
 	}
 	alternatives, _ := node["oneOf"].([]any)
 	for _, one := range alternatives {
-		w.compare(one.(fronttest.SchemaNode), typ)
+		c.compare(one.(fronttest.SchemaNode), typ)
 	}
 	kinds := map[string][]reflect.Kind{
 		"string": {reflect.String}, "boolean": {reflect.Bool}, "integer": {reflect.Int, reflect.Int64}, "array": {reflect.Slice}, "object": {reflect.Struct},
 	}
-	if name, is := node["type"].(string); is && !slices.Contains(kinds[name], typ.Kind()) && typ != reflect.TypeFor[time.Time]() {
-		w.Fatalf("%v stands for %v", typ, node)
+	if name, ok := node["type"].(string); ok && !slices.Contains(kinds[name], typ.Kind()) && typ != reflect.TypeFor[time.Time]() {
+		c.Fatalf("%v stands for %v", typ, node)
 	}
-	if items, is := node["items"].(fronttest.SchemaNode); is {
-		w.compare(items, typ.Elem())
+	if items, ok := node["items"].(fronttest.SchemaNode); ok {
+		c.compare(items, typ.Elem())
 	}
 	properties, _ := node["properties"].(fronttest.SchemaNode)
 	for name, property := range properties {
-		if w.declared[typ] == nil {
-			w.declared[typ] = map[string]bool{}
+		if c.declared[typ] == nil {
+			c.declared[typ] = map[string]bool{}
 		}
-		w.declared[typ][name] = true
+		c.declared[typ][name] = true
 		if field, has := jsonFields(typ)[name]; has {
-			w.compare(property.(fronttest.SchemaNode), field)
+			c.compare(property.(fronttest.SchemaNode), field)
 		} else if name != "version" { // the client writes its hello itself
-			w.Errorf("%v has no field %s", typ, name)
+			c.Errorf("%v has no field %s", typ, name)
 		}
 	}
 }
@@ -94,8 +94,8 @@ func jsonFields(typ reflect.Type) map[string]reflect.Type {
 	return all
 }
 
-func TestClientHasTheFieldsOfTheSchema(t *testing.T) {
-	w := fieldWalk{t, fronttest.ReadSchema()["$defs"].(fronttest.SchemaNode), map[reflect.Type]map[string]bool{}}
+func TestClientStructFieldsMatchSchema(t *testing.T) {
+	w := schemaComparer{t, fronttest.ReadSchema()["$defs"].(fronttest.SchemaNode), map[reflect.Type]map[string]bool{}}
 	w.compare(w.defs[fronttest.FromBot].(fronttest.SchemaNode), reflect.TypeFor[client.Request]())
 	w.compare(w.defs[fronttest.ToBot].(fronttest.SchemaNode), reflect.TypeFor[client.Event]())
 	for typ, declared := range w.declared {

@@ -1,5 +1,6 @@
-// Package charset reads piped text as what it is: UTF-8, or UTF-16 with or without a byte-order
-// mark. Text in other encodings is marked, so that it is refused and loses no letters in silence.
+// Package charset detects the encoding of piped text and converts the text to UTF-8. It supports UTF-8, and UTF-16
+// with or without a byte-order mark. Text in other encodings comes out as invalid UTF-8, so that the caller rejects
+// it instead of silently losing characters.
 package charset
 
 import (
@@ -12,10 +13,10 @@ import (
 )
 
 const (
-	invalidByte   = 0xff // replaces what cannot be decoded, because it never occurs in UTF-8
+	invalidByte   = 0xff // stands in for undecodable input; this byte never occurs in valid UTF-8
 	byteOrderMark = 0xfeff
 
-	enough = 256 // bytes that suffice to detect the encoding, even if no line ends in them
+	sniffLen = 256 // number of bytes after which the encoding is detected even without a line break
 )
 
 // Decoder converts text to UTF-8. Windows writes text files in UTF-16, usually with a byte-order
@@ -24,23 +25,23 @@ const (
 type Decoder struct {
 	detected  bool
 	order     binary.ByteOrder // byte order of UTF-16; nil for other encodings
-	rest      []byte           // an incomplete unit, or too few bytes to detect the encoding
+	pending   []byte           // buffered input: half a code unit, or too few bytes to detect the encoding
 	surrogate rune             // first half of a surrogate pair, or 0
 }
 
-// Decode converts the next piece of the text. The encoding is detected from the first line.
+// Decode converts the next chunk of input to UTF-8. The encoding is detected from the first line.
 func (c *Decoder) Decode(p []byte) []byte {
 	if c.detected && c.order == nil {
 		return p
 	}
-	all := append(c.rest, p...)
-	c.rest = nil
+	all := append(c.pending, p...)
+	c.pending = nil
 	if !c.detected {
-		if !detectable(all) {
-			c.rest = all
+		if !canDetectEncoding(all) {
+			c.pending = all
 			return nil
 		}
-		c.detected, c.order = true, detectUTF16(all[:min(len(all), enough)]) // so that the size of the pieces does not matter
+		c.detected, c.order = true, detectUTF16(all[:min(len(all), sniffLen)]) // capped so that the result does not depend on the chunk size
 		if c.order == nil {
 			return all
 		}
@@ -49,11 +50,11 @@ func (c *Decoder) Decode(p []byte) []byte {
 	for ; len(all) > 1; all = all[2:] {
 		out = c.decodeUnit(out, rune(c.order.Uint16(all)))
 	}
-	c.rest = all
+	c.pending = all
 	return out
 }
 
-// decodeUnit appends the character that is complete with the UTF-16 unit u.
+// decodeUnit decodes the UTF-16 code unit u. If u completes a character, it appends the character to dst.
 func (c *Decoder) decodeUnit(dst []byte, u rune) []byte {
 	high := c.surrogate
 	c.surrogate = 0
@@ -74,16 +75,16 @@ func (c *Decoder) decodeUnit(dst []byte, u rune) []byte {
 	return dst
 }
 
-// End returns the remaining text.
+// End flushes the decoder at the end of the input and returns any text that was still buffered.
 func (c *Decoder) End() []byte {
-	if !c.detected && len(c.rest) > 1 {
-		all := c.rest
-		c.rest = nil
+	if !c.detected && len(c.pending) > 1 {
+		all := c.pending
+		c.pending = nil
 		c.detected = true
 		c.order = detectUTF16(all)
 		return append(bytes.Clone(c.Decode(all)), c.End()...)
 	}
-	left := c.rest
+	left := c.pending
 	if (c.order != nil && len(left) > 0) || c.surrogate != 0 {
 		left = []byte{invalidByte}
 	}
@@ -91,20 +92,20 @@ func (c *Decoder) End() []byte {
 	return left
 }
 
-// marked reports whether p begins with the byte-order mark of UTF-16.
-func marked(p []byte) bool {
+// hasUTF16BOM reports whether p begins with the byte-order mark of UTF-16.
+func hasUTF16BOM(p []byte) bool {
 	return binary.LittleEndian.Uint16(p) == byteOrderMark || binary.BigEndian.Uint16(p) == byteOrderMark
 }
 
-// detectable reports whether p is enough of a text to detect its encoding. A line is enough. If it has
-// bytes that occur in no text, it must be one in UTF-16.
-func detectable(p []byte) bool {
+// canDetectEncoding reports whether p holds enough input to detect the encoding. One complete line is enough. If p
+// contains binary bytes, only a UTF-16 newline counts as the end of a line.
+func canDetectEncoding(p []byte) bool {
 	switch {
 	case len(p) < 2:
 		return false
-	case len(p) >= enough || marked(p):
+	case len(p) >= sniffLen || hasUTF16BOM(p):
 		return true
-	case !foreign(p):
+	case !hasBinaryBytes(p):
 		return bytes.ContainsAny(p, "\r\n")
 	}
 	for ; len(p) > 1; p = p[2:] {
@@ -115,16 +116,16 @@ func detectable(p []byte) bool {
 	return false
 }
 
-// foreign reports whether p has control bytes that occur in no text of one byte a character.
-func foreign(p []byte) bool {
+// hasBinaryBytes reports whether p contains control bytes that do not occur in ordinary 8-bit text.
+func hasBinaryBytes(p []byte) bool {
 	return bytes.ContainsFunc(p, func(r rune) bool { return r < ' ' && !strings.ContainsRune("\a\b\t\n\f\r\x1b", r) })
 }
 
-// detectUTF16 returns the byte order of UTF-16 text, judged by its start, or nil for any other
-// encoding. Without a byte-order mark, p counts as UTF-16 if it has foreign bytes, is readable text
-// in that encoding, and is either mostly in an alphabet or not readable in any other encoding.
+// detectUTF16 returns the byte order if p is the start of UTF-16 text, and nil otherwise. Without a byte-order mark,
+// p must contain binary bytes and decode to readable text as UTF-16. It must also be either mostly alphabetic or
+// unreadable as 8-bit text.
 func detectUTF16(p []byte) (order binary.ByteOrder) {
-	most, letters := 0, 0 // of the better byte order
+	bestScore, letters := 0, 0 // score and letter count of the best byte order so far
 	for _, o := range [...]binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
 		if o.Uint16(p) == byteOrderMark {
 			return o
@@ -142,27 +143,27 @@ func detectUTF16(p []byte) (order binary.ByteOrder) {
 			}
 		}
 		if last := units[len(units)-1]; last >= 0xd800 && last < 0xdc00 {
-			units = units[:len(units)-1] // its second half is in the next piece
+			units = units[:len(units)-1] // the second half of the surrogate pair is in the next chunk
 		}
-		if ascii+alphabetic > most && isText(string(utf16.Decode(units))) {
+		if ascii+alphabetic > bestScore && isText(string(utf16.Decode(units))) {
 			order = o
-			most = ascii + alphabetic
+			bestScore = ascii + alphabetic
 			letters = alphabetic
 		}
 	}
 	switch {
-	case !foreign(p):
+	case !hasBinaryBytes(p):
 		return nil
 	case 3*letters >= len(p):
 		return order
-	case bytes.IndexByte(p, 0) < 0 || isText(withoutZeros(p)):
+	case bytes.IndexByte(p, 0) < 0 || isText(stripZeroBytes(p)):
 		return nil
 	}
 	return order
 }
 
-// withoutZeros returns p without zero bytes and without an incomplete character at the end.
-func withoutZeros(p []byte) string {
+// stripZeroBytes returns p without zero bytes and without an incomplete character at the end.
+func stripZeroBytes(p []byte) string {
 	p = bytes.ReplaceAll(p, []byte{0}, nil)
 	for range utf8.UTFMax - 1 {
 		if r, size := utf8.DecodeLastRune(p); r != utf8.RuneError || size != 1 {

@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 )
 
-// decoded returns a text that comes in pieces of size bytes.
-func decoded(text []byte, size int) string {
+// decodeInChunks feeds text to a Decoder in chunks of the given size and returns the output.
+func decodeInChunks(text []byte, size int) string {
 	var d Decoder
 	var out []byte
 	for p := range slices.Chunk(text, size) {
@@ -19,8 +19,8 @@ func decoded(text []byte, size int) string {
 	return string(append(out, d.End()...))
 }
 
-// texts returns lines in many scripts, as people type them.
-func texts() []string {
+// sampleLines returns typical chat lines in many writing systems.
+func sampleLines() []string {
 	return []string{
 		"hello", "a", "1", "café naïve", "あいう", "はい", "テストです", "你好，世界。", "明天下午三点开会", "안녕하세요 세계",
 		"привет мир", "γεια σου", "שלום עולם", "مرحبا بالعالم", "می\u200cخواهم بروم", "नमस्ते दुनिया", "வணக்கம்", "สวัสดีชาวโลก", "გამარჯობა",
@@ -28,8 +28,8 @@ func texts() []string {
 	}
 }
 
-func TestUTF16IsReadWithoutAMark(t *testing.T) {
-	for _, line := range texts() {
+func TestUTF16IsDetectedWithoutBOM(t *testing.T) {
+	for _, line := range sampleLines() {
 		for _, text := range []string{line + "\n", line + "\r\nok\r\n", "ok: " + line} {
 			for _, order := range []binary.AppendByteOrder{binary.LittleEndian, binary.BigEndian} {
 				var saved []byte
@@ -37,25 +37,25 @@ func TestUTF16IsReadWithoutAMark(t *testing.T) {
 					saved = order.AppendUint16(saved, u)
 				}
 				for _, size := range []int{1, 2, 3, 16, 1024} {
-					got := decoded(saved, size)
+					got := decodeInChunks(saved, size)
 					readable := utf8.ValidString(got) && !strings.Contains(got, "\x00")
 					if got != text && (readable || size > 3) {
 						t.Errorf("%q in %v, %d bytes at a time, is read as %q", text, order, size, got)
 					}
 				}
 			}
-			if got := decoded([]byte(text), 1); got != text {
+			if got := decodeInChunks([]byte(text), 1); got != text {
 				t.Errorf("%q is read as %q", text, got)
 			}
 		}
 	}
 }
 
-// Text with zero bytes that is no UTF-16 keeps them, so that its reader refuses it.
-func TestZeroBytesStay(t *testing.T) {
+// The decoder must preserve zero bytes in input that is not UTF-16, so that the caller rejects the input.
+func TestZeroBytesArePreservedInNonUTF16Input(t *testing.T) {
 	for _, text := range []string{"a\x00b\n", "./a b\x00./c\x00", "fine\nnot\x00\n", "hell\n\x00", "\x00"} {
 		for _, size := range []int{1, 1024} {
-			if got := decoded([]byte(text), size); !strings.Contains(got, "\x00") && utf8.ValidString(got) {
+			if got := decodeInChunks([]byte(text), size); !strings.Contains(got, "\x00") && utf8.ValidString(got) {
 				t.Errorf("%q, %d bytes at a time, is read as %q", text, size, got)
 			}
 		}

@@ -8,24 +8,24 @@ import (
 	"moniker/sshfront/internal/texts"
 )
 
-// accountCommands are the commands for the user's own name, keys and settings.
+// accountCommands returns the commands that manage the user's own nickname, keys and settings.
 func accountCommands() []Command {
 	return []Command{
 		{
-			Name: "nick", Usage: "NAME", MaxWords: anyWords, ofExpiry: true,
+			Name: "nick", Usage: "NAME", MaxWords: unlimitedWords, helpMentionsExpiry: true,
 			Help: "change your name to NAME. The old one is kept for you for {lease.grace}. If NAME is taken, you keep the old one. 1 to 24 letters or digits of any " +
 				"language, with - _ . inside: bob-at-home",
 			HelpIfRegistering: "change your name to NAME. The old one stays yours until you /release it, if it is registered. If NAME is taken, you keep " +
 				"the old one. 1 to 24 letters or digits of any language, with - _ . inside: bob-at-home",
-			Run:      changeNick,
+			Run:      runNick,
 			Synonyms: []string{"nickname", "rename"},
 		},
 		{
 			Name: "set", Usage: "[NAME [VALUE]]", FreeText: true,
-			Reads: bare,
+			Reads: hasNoArgs,
 			Help: "change how your terminals show things, who may write to you in private, and what /whois says about you, on every node. " +
 				"Without arguments, list all settings. The VALUE - restores the default. Everybody can see your zone, pronouns and bio",
-			Run:      set,
+			Run:      runSet,
 			Complete: completeSet,
 			Synonyms: []string{
 				"settings", "prefs", "preferences", "options", "config", "theme", "color", "bell", "timestamp", "tz", "timezone", "bio", "pronouns",
@@ -37,69 +37,70 @@ func accountCommands() []Command {
 			Help: "show that you are away, with a reason: to users who write to you or mention you, in /names and in /whois, until you type /back. " +
 				"Writing messages does not end it. After {idle.away} without typing on any terminal you are away without the command, until " +
 				"you type again",
-			Run:      func(c Call) Outcome { return c.outcome(c.actor().SetAway(c.Args)) },
+			Run:      func(c Call) Outcome { return c.toOutcome(c.actor().SetAway(c.Args)) },
 			Also:     []string{"afk", "brb"},
 			Synonyms: []string{"gone"},
 		},
 		{
 			Name:     "back",
 			Help:     "show that you are not away any more",
-			Run:      func(c Call) Outcome { return c.outcome(c.actor().SetBack()) },
+			Run:      func(c Call) Outcome { return c.toOutcome(c.actor().SetBack()) },
 			Synonyms: []string{"unaway"},
 		},
 		{
-			Name: "register", ofExpiry: true,
+			Name: "register", helpMentionsExpiry: true,
 			Help: "reserve your name for {registration.ttl} after you last used it, instead of {lease.grace}, so that others can write to you in private " +
 				"while you are gone",
 			HelpIfRegistering: "reserve your name for {registration.ttl} after you last used it. This server does that when you log in or change your " +
 				"name, unless you are a guest or have nearly {limit.names} names",
-			Run: func(c Call) Outcome { return c.outcome(c.actor().SetRegistration(true)) },
+			Run: func(c Call) Outcome { return c.toOutcome(c.actor().SetRegistration(true)) },
 		},
 		{
-			Name: "unregister", ofExpiry: true,
+			Name: "unregister", helpMentionsExpiry: true,
 			Help:              "end /register. Your name is then kept for {lease.grace} after you leave, as others are",
 			HelpIfRegistering: "end the registration of your name until your next login. It is then kept for {lease.grace} after you leave",
-			Run:               func(c Call) Outcome { return c.outcome(c.actor().SetRegistration(false)) },
+			Run:               func(c Call) Outcome { return c.toOutcome(c.actor().SetRegistration(false)) },
 		},
 		{
-			Name: "release", Usage: "[NAME]", ofExpiry: true,
+			Name: "release", Usage: "[NAME]", helpMentionsExpiry: true,
 			Help:     "give up a name of yours that no terminal uses: one that you left, or registered. Without NAME, leave and give up the one that you use",
-			Run:      release,
+			Run:      runRelease,
 			Complete: completeUnusedName,
 		},
 		{
-			Name: "key", Usage: "[add | remove KEY | CODE]", MaxWords: anyWords, Private: true,
+			Name: "key", Usage: "[add | remove KEY | CODE]", MaxWords: unlimitedWords, Private: true,
 			Help: "list the keys with which you can log in. add: get a code for another device. CODE: enter that code there. remove: lock out " +
 				"one of your keys. The start of its fingerprint is enough",
-			Run:      key,
+			Run:      runKey,
 			Complete: completeKey,
 		},
 		hostKeyCommand(),
 		forgetCommand(),
 		{
-			Name: "quit", FreeText: true, ofExpiry: true,
+			Name: "quit", FreeText: true, helpMentionsExpiry: true,
 			Help: "leave, as Ctrl-D does. Your name is kept for at least {lease.grace}; /release gives it up. Guests have no key, so their " +
 				"names are not kept",
 			HelpIfRegistering: "leave, as Ctrl-D does. A registered name is kept for {registration.ttl}; /release gives it up. Guests have no key, " +
 				"so their names are not kept",
-			Run:      func(c Call) Outcome { return Outcome{Quit: true, Answer: unread(c, c.Args)} },
+			Run:      func(c Call) Outcome { return Outcome{Quit: true, Answer: unsentPartingNotice(c, c.Args)} },
 			Also:     []string{"exit", "bye", "logout"},
 			Synonyms: []string{"q", "disconnect"},
 		},
 	}
 }
 
-// unread says that a parting word goes nowhere. It is empty if there is none.
-func unread(c Call, parting string) string {
+// unsentPartingNotice returns a notice that the user's parting message was not sent. It returns "" if there is no
+// parting message.
+func unsentPartingNotice(c Call, parting string) string {
 	if parting == "" {
 		return ""
 	}
 	return c.Lang.Text("Your parting words were not sent, because moniker shows none: %s", texts.Shorten(parting))
 }
 
-func changeNick(c Call) Outcome {
+func runNick(c Call) Outcome {
 	if c.Args == "" {
-		return usage(c)
+		return refuseWithUsage(c)
 	}
 	n, err := c.actor().NewName(c.Args)
 	if err != nil {
@@ -111,19 +112,19 @@ func changeNick(c Call) Outcome {
 	return Outcome{Take: &n}
 }
 
-// registersNames reports whether the cluster registers names at login.
-func registersNames(c Call) bool {
+// isAutoRegistrationEnabled reports whether the cluster registers nicknames at login.
+func isAutoRegistrationEnabled(c Call) bool {
 	return fsm.Query(c.View, (*fsm.State).RegistersNames)
 }
 
-func release(c Call) Outcome {
+func runRelease(c Call) Outcome {
 	if c.Args == "" && !c.actor().HasTeamName() {
 		return Outcome{Quit: true, GiveUp: true}
 	}
-	return c.outcome(c.actor().Release(cmp.Or(c.Args, c.Nick.Display)))
+	return c.toOutcome(c.actor().Release(cmp.Or(c.Args, c.Nick.Display)))
 }
 
-// completeUnusedName completes those of the user's names that no session uses.
+// completeUnusedName completes the user's own nicknames that no session is using.
 func completeUnusedName(c Call, _, word string) []string {
 	var names []string
 	c.View(func(st *fsm.State) {
@@ -133,5 +134,5 @@ func completeUnusedName(c Call, _, word string) []string {
 			}
 		}
 	})
-	return withPrefix(names, word)
+	return filterByPrefix(names, word)
 }

@@ -21,7 +21,7 @@ func TestNickClaimsName(t *testing.T) {
 	}
 }
 
-func TestQuitReleasesName(t *testing.T) {
+func TestQuitEndsSession(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	if got := w.run("alice", "/QUIT"); !got.Quit {
@@ -33,9 +33,9 @@ func TestRegisteredNameIsKeptUntilReleased(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)
-	says := func(name, line, want string) {
+	wantReply := func(name, line, want string) {
 		t.Helper()
-		out, a := w.do(name, line)
+		out, a := w.runAndApply(name, line)
 		got := out.Answer
 		if out.Done != nil && a.Code == fsm.OK {
 			got = out.Done()
@@ -44,32 +44,32 @@ func TestRegisteredNameIsKeptUntilReleased(t *testing.T) {
 			t.Errorf("%s: %q", line, got)
 		}
 	}
-	is := func(want lease.State) {
+	wantState := func(want lease.State) {
 		t.Helper()
 		if n := w.State.Lease().Name("alice"); n.State != want {
 			t.Fatalf("alice is %+v", n)
 		}
 	}
-	says("alice", "/register", "alice is registered. It stays yours for 90 d after you last used it.")
-	says("alice", "/register", "alice is registered. It stays yours for 90 d after you last used it.")
-	says("alice", "/release alice", "You are using alice. To leave and give it up, type /release.")
-	says("alice", "/release bob", "bob belongs to another user.")
-	says("alice", "/release zed", "Nobody has the name zed.")
+	wantReply("alice", "/register", "alice is registered. It stays yours for 90 d after you last used it.")
+	wantReply("alice", "/register", "alice is registered. It stays yours for 90 d after you last used it.")
+	wantReply("alice", "/release alice", "You are using alice. To leave and give it up, type /release.")
+	wantReply("alice", "/release bob", "bob belongs to another user.")
+	wantReply("alice", "/release zed", "Nobody has the name zed.")
 	w.quit("alice")
-	is(lease.Reserved)
-	says("bob", "/whois alice", "alice   not connected, left at 2026-01-06 10:30 UTC\n  rooms   #lobby\n  key     "+string(identityOf("alice"))+
+	wantState(lease.Reserved)
+	wantReply("bob", "/whois alice", "alice   not connected, left at 2026-01-06 10:30 UTC\n  rooms   #lobby\n  key     "+string(identityOf("alice"))+
 		"\n  name    registered, kept for 90 d more unless its owner returns (token 1)")
-	says("bob", "/msg alice hello", "alice is not connected and will see this at the next login.")
-	w.connectWith("al", identityOf("alice"), 1)
-	if got := Complete("/release ", "AL", w.callOf("al")); len(got) != 1 || got[0].Text != "alice" {
+	wantReply("bob", "/msg alice hello", "alice is not connected and will see this at the next login.")
+	w.connectWithIdentity("al", identityOf("alice"), 1)
+	if got := Complete("/release ", "AL", w.newCall("al")); len(got) != 1 || got[0].Text != "alice" {
 		t.Errorf("completes to %v", got)
 	}
-	says("al", "/release alice", "alice is free now.")
-	is(lease.Free)
-	w.connectWith("alice", identityOf("alice"), 1)
-	says("alice", "/register", "alice is registered. It stays yours for 90 d after you last used it.")
+	wantReply("al", "/release alice", "alice is free now.")
+	wantState(lease.Free)
+	w.connectWithIdentity("alice", identityOf("alice"), 1)
+	wantReply("alice", "/register", "alice is registered. It stays yours for 90 d after you last used it.")
 	w.connect("alice", 1)
-	says("al", "/release alice", "Another terminal of yours uses alice. To give it up, type /release there.")
-	says("alice", "/unregister", "alice is not registered. It stays yours for 10 min after you leave.")
-	is(lease.Held)
+	wantReply("al", "/release alice", "Another terminal of yours uses alice. To give it up, type /release there.")
+	wantReply("alice", "/unregister", "alice is not registered. It stays yours for 10 min after you leave.")
+	wantState(lease.Held)
 }

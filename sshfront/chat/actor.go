@@ -7,7 +7,7 @@ import (
 	"moniker/sshfront/internal/ops"
 )
 
-// CallOf returns the call of an actor. The caller adds what it knows about the terminal and the node.
+// CallOf returns a Call initialized from an actor. The caller fills in the fields about the terminal and the node.
 func CallOf(a ops.Actor) Call {
 	return Call{
 		View: a.View, Archive: a.Archive, Self: a.Node, Who: a.Who, Key: a.Key, Nick: a.Nick, Lang: a.Lang,
@@ -15,7 +15,7 @@ func CallOf(a ops.Actor) Call {
 	}
 }
 
-// actor returns the user of the call, for package ops.
+// actor returns the calling user as an ops.Actor.
 func (c Call) actor() ops.Actor {
 	return ops.Actor{
 		View: c.View, Archive: c.Archive, Node: c.Self, Stale: c.Trouble != "", Who: c.Who, Key: c.Key, Nick: c.Nick, Lang: c.Lang, Clock: c.Clock,
@@ -24,10 +24,10 @@ func (c Call) actor() ops.Actor {
 	}
 }
 
-// outcome converts the results of an operation.
-func (c Call) outcome(change ops.Change, err error) Outcome {
+// toOutcome converts the return values of an ops operation to an Outcome.
+func (c Call) toOutcome(change ops.Change, err error) Outcome {
 	if err := change.Check(err); err != nil {
-		return c.refused(err)
+		return c.errorOutcome(err)
 	}
 	if change.Needless != nil {
 		return answer(change.Needless.In(c.Lang))
@@ -35,14 +35,14 @@ func (c Call) outcome(change ops.Change, err error) Outcome {
 	return Outcome{Propose: change.Command, Repeat: change.Repeat, Done: change.Note, audit: change.Audit, then: change.Then, undone: change.Undone}
 }
 
-// Change returns what the outcome asks to propose.
+// Change returns the outcome's proposal as an ops.Change.
 func (o Outcome) Change() ops.Change {
 	return ops.Change{Command: o.Propose, Repeat: o.Repeat, Note: o.Done, Audit: o.audit, Then: o.then, Undone: o.undone}
 }
 
-// refused converts the error of an operation.
-func (c Call) refused(err error) Outcome {
-	r := ops.RefusalOf(err)
+// errorOutcome converts the error of an ops operation to a refused Outcome.
+func (c Call) errorOutcome(err error) Outcome {
+	r := ops.AsRefusal(err)
 	out := Outcome{Refused: true, Answer: r.In(c.Lang), Warned: r.Question, Returns: r.Doubt}
 	if r.Hint != nil {
 		out.Answer = joinSentences(out.Answer, r.Hint.In(c.Lang))
@@ -50,7 +50,8 @@ func (c Call) refused(err error) Outcome {
 	return out
 }
 
-// joinSentences puts a blank between two sentences, except after a Chinese full stop, which has its own gap.
+// joinSentences joins two sentences with a space. It omits the space after a Chinese full stop, which includes its
+// own spacing.
 func joinSentences(first, second string) string {
 	if strings.HasSuffix(first, "。") {
 		return first + second
@@ -58,8 +59,8 @@ func joinSentences(first, second string) string {
 	return first + " " + second
 }
 
-// readAt returns the function that knows how far the caller has read a place, or nil.
-func (c Call) readAt() func(place string) id.Event {
+// readPositionFunc returns the function that looks up the caller's read position in a place, or nil if there is none.
+func (c Call) readPositionFunc() func(place string) id.Event {
 	if c.Read != nil {
 		return c.Read
 	}

@@ -15,24 +15,24 @@ func TestEditAndDeleteChangeOwnMessages(t *testing.T) {
 	w.post("alice", "#lobby", "one")
 	w.post("bob", "#lobby", "his")
 	w.post("alice", "#lobby", "two apples")
-	reads := func(line, want string) {
+	runAndCheck := func(line, want string) {
 		t.Helper()
-		if out, a := w.do("alice", line); out.Refused || a.Code != fsm.OK {
+		if out, a := w.runAndApply("alice", line); out.Refused || a.Code != fsm.OK {
 			t.Errorf("%s: %+v, %d", line, out, a.Code)
 		}
-		if got := textsOf(w.State.History().Last("#lobby", 9)); got != want {
+		if got := joinMessageTexts(w.State.History().Last("#lobby", 9)); got != want {
 			t.Errorf("%s: %q, want %q", line, got, want)
 		}
 	}
-	reads("/edit three", "one his three")
-	reads("/edit 2 first", "first his three")
-	reads("/edit 1 2 pears", "first his 2 pears")
-	reads("/edit s/pears/figs/", "first his 2 figs")
-	reads("/edit 2 s/fir/wor", "worst his 2 figs")
-	reads("/delete", "worst his ")
-	reads("/edit +1 to that", "+1 to that his ")
-	reads("/edit only", "only his ")
-	reads("/delete 1", " his ")
+	runAndCheck("/edit three", "one his three")
+	runAndCheck("/edit 2 first", "first his three")
+	runAndCheck("/edit 1 2 pears", "first his 2 pears")
+	runAndCheck("/edit s/pears/figs/", "first his 2 figs")
+	runAndCheck("/edit 2 s/fir/wor", "worst his 2 figs")
+	runAndCheck("/delete", "worst his ")
+	runAndCheck("/edit +1 to that", "+1 to that his ")
+	runAndCheck("/edit only", "only his ")
+	runAndCheck("/delete 1", " his ")
 	for line, want := range map[string]string{
 		"/edit x":   "You have no message in #lobby that can be changed.",
 		"/delete 3": "You have no message in #lobby that can be changed.",
@@ -54,7 +54,7 @@ func TestEditAndDeleteChangeOwnMessages(t *testing.T) {
 	}
 }
 
-func TestReactTakesNoNameThatOnlyLooksLikeAnother(t *testing.T) {
+func TestReactRefusesConfusableNick(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("carol", 1)
@@ -73,9 +73,9 @@ func TestReactAddsAndRemovesReaction(t *testing.T) {
 	w.post("bob", "#lobby", "one")
 	w.post("carol", "#lobby", "two")
 	w.post("alice", "#lobby", "mine")
-	reads := func(line, want string) {
+	runAndCheck := func(line, want string) {
 		t.Helper()
-		if out, a := w.do("alice", line); out.Refused || a.Code != fsm.OK {
+		if out, a := w.runAndApply("alice", line); out.Refused || a.Code != fsm.OK {
 			t.Errorf("%s: %+v, %d", line, out, a.Code)
 		}
 		var all []string
@@ -88,11 +88,11 @@ func TestReactAddsAndRemovesReaction(t *testing.T) {
 			t.Errorf("%s: %q, want %q", line, got, want)
 		}
 	}
-	reads("/react +1", "two +1")
-	reads("/react 2 :tada:", "one 🎉, two +1")
-	reads("/react bob 🎉", "two +1")
-	reads("/react @alice yes!", "two +1, mine yes!")
-	reads("/react +1", "mine yes!")
+	runAndCheck("/react +1", "two +1")
+	runAndCheck("/react 2 :tada:", "one 🎉, two +1")
+	runAndCheck("/react bob 🎉", "two +1")
+	runAndCheck("/react @alice yes!", "two +1, mine yes!")
+	runAndCheck("/react +1", "mine yes!")
 	for line, want := range map[string]string{
 		"/react 3 ok":      "You can react to only 2 messages of others in #lobby.",
 		"/react dave ok":   "Nobody has the name dave. /names shows who is here.",
@@ -106,14 +106,14 @@ func TestReactAddsAndRemovesReaction(t *testing.T) {
 }
 
 func TestOperatorDeletesMessagesOfOthers(t *testing.T) {
-	w := newOps(t)
+	w := newOpsRoom(t)
 	for _, text := range []string{"one", "two", "three"} {
 		w.post("bob", "#ops", text)
 	}
 	w.wantAnswer("bob", "/delete alice", "Only operators can do that. #ops is run by alice.")
-	w.mustDo("alice", "/delete bob 2")
+	w.mustRunAndApply("alice", "/delete bob 2")
 	w.quit("bob")
-	w.mustDo("alice", "/delete bob")
+	w.mustRunAndApply("alice", "/delete bob")
 	w.wantAnswer("alice", "/delete 2 bob", "Only 1 message of bob in #ops can be found.")
 	w.wantAnswer("alice", "/delete bob 2", "Only 1 message of bob in #ops can be found.")
 	w.wantAnswer("alice", "/delete carol", "carol has no message in #ops that can be found.")
@@ -128,13 +128,13 @@ func TestOperatorDeletesMessagesOfOthers(t *testing.T) {
 	}
 }
 
-// A name means whoever has it now. What an earlier owner wrote is that user's.
-func TestDeleteLeavesMessagesOfFormerOwner(t *testing.T) {
-	w := newOps(t)
+// A nickname refers to its current owner, so /delete must not touch messages that a previous owner posted under it.
+func TestDeleteByNickSkipsMessagesOfFormerOwner(t *testing.T) {
+	w := newOpsRoom(t)
 	w.post("bob", "#ops", "of the first bob")
 	w.rename("bob", "robert")
 	delete(w.users, "bob")
-	w.connectWith("bob", identityOf("other"), 1)
+	w.connectWithIdentity("bob", identityOf("other"), 1)
 	w.wantAnswer("alice", "/delete bob", "bob has no message in #ops that can be found.")
 	w.wantAnswer("alice", "/delete bob all", "bob has no message in #ops that can be found.")
 	w.mustConfirm("alice", "/delete robert all")
@@ -143,8 +143,8 @@ func TestDeleteLeavesMessagesOfFormerOwner(t *testing.T) {
 	}
 }
 
-func TestDeletedMessagesDoNotFillTheScreen(t *testing.T) {
-	w := newOps(t)
+func TestTombstonesAreCollapsed(t *testing.T) {
+	w := newOpsRoom(t)
 	w.post("alice", "#ops", "first")
 	for range 25 {
 		w.post("bob", "#ops", "buy")
@@ -152,14 +152,14 @@ func TestDeletedMessagesDoNotFillTheScreen(t *testing.T) {
 	w.post("alice", "#ops", "last")
 	w.post("bob", "#ops", "buy")
 	w.mustConfirm("alice", "/delete bob all")
-	for name, most := range map[string]int{"alice": 20, "carol": 3} {
-		if got := textsOf(LastHeard(w.State, identityOf(name), "#ops", most)); got != "first last " {
+	for name, maxCount := range map[string]int{"alice": 20, "carol": 3} {
+		if got := joinMessageTexts(LastHeard(w.State, identityOf(name), "#ops", maxCount)); got != "first last " {
 			t.Errorf("%s sees %q", name, got)
 		}
 	}
 }
 
-func textsOf(list []history.Message) string {
+func joinMessageTexts(list []history.Message) string {
 	var out []string
 	for _, m := range list {
 		out = append(out, m.Text)

@@ -11,28 +11,28 @@ import (
 	"moniker/fsm/id"
 )
 
-// newBusyRoom returns a cluster in which alice looks at #crew and runs it. bob and carol are in it, and
-// alice is also in #dev.
+// newBusyRoom returns a cluster in which alice is viewing #crew and is its operator. bob and carol are members of
+// #crew, and alice is also in #dev.
 func newBusyRoom(t *testing.T) *testCluster {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
-	w.do("alice", "/join #dev")
-	w.mustDo("alice", "/topic builds")
-	w.do("alice", "/join #crew")
+	w.runAndApply("alice", "/join #dev")
+	w.mustRunAndApply("alice", "/topic builds")
+	w.runAndApply("alice", "/join #crew")
 	for _, name := range []string{"bob", "carol"} {
 		w.connect(name, 1)
 		w.join(name, "#crew")
 		w.post(name, "#crew", "hello")
 	}
 	w.connect("dave", 1)
-	w.writeTo("bob", "alice", "psst")
+	w.sendDirectMessage("bob", "alice", "psst")
 	w.post("alice", "#crew", "one")
 	w.post("alice", "#crew", "a b a")
 	return w
 }
 
-// effect returns all that a line of alice would do, as text.
-func (w *testCluster) effect(line string) string {
+// describeOutcome runs a line as alice without applying it, and returns the outcome as a comparable string.
+func (w *testCluster) describeOutcome(line string) string {
 	out := w.run("alice", line)
 	var proposed fsm.Command
 	if out.Propose != nil {
@@ -41,56 +41,58 @@ func (w *testCluster) effect(line string) string {
 	return fmt.Sprintf("%T%+[1]v %v %v %v %v %v %v %q", proposed, out.Refused, out.Shown, out.Take, out.Go, out.Focus, out.Quit, out.Answer)
 }
 
-// wantCauses checks that lines of alice are refused with answers that contain a text.
-func (w *testCluster) wantCauses(causes map[string][]string) {
+// wantRefusalsContaining runs each line as alice and checks that it is refused with a text that contains the line's
+// map key.
+func (w *testCluster) wantRefusalsContaining(causes map[string][]string) {
 	w.t.Helper()
 	for cause, lines := range causes {
 		for _, line := range lines {
 			if out := w.run("alice", line); !out.Refused || !strings.Contains(out.Answer, cause) {
-				w.t.Errorf("%q: %s, want a refusal with %q", line, w.effect(line), cause)
+				w.t.Errorf("%q: %s, want a refusal with %q", line, w.describeOutcome(line), cause)
 			}
 		}
 	}
 }
 
-// wantSame checks that lines of alice do what a clean line does, which is not refused.
-func (w *testCluster) wantSame(same map[string][]string) {
+// wantSameOutcome runs each line as alice and checks that it has the same outcome as the canonical line in its map
+// key. The canonical line must be accepted.
+func (w *testCluster) wantSameOutcome(same map[string][]string) {
 	w.t.Helper()
-	for clean, lines := range same {
+	for canonical, lines := range same {
 		for _, line := range lines {
-			if got, want := w.effect(line), w.effect(clean); got != want || w.run("alice", clean).Refused {
+			if got, want := w.describeOutcome(line), w.describeOutcome(canonical); got != want || w.run("alice", canonical).Refused {
 				w.t.Errorf("%q: %s, want %s", line, got, want)
 			}
 		}
 	}
 }
 
-// someArguments are tried with every command.
-var someArguments = []string{"", "bob", "dave", "#dev", "@bob", "1", "off", "10m", "bell", "list", "bob 1", "bob 10m", "bob all", "dave #dev", "bell off"}
+// sampleArguments are tried with every command.
+var sampleArguments = []string{"", "bob", "dave", "#dev", "@bob", "1", "off", "10m", "bell", "list", "bob 1", "bob 10m", "bob all", "dave #dev", "bell off"}
 
-func TestNoCommandDropsASurplusWord(t *testing.T) {
+func TestNoCommandIgnoresExtraArgument(t *testing.T) {
 	w := newBusyRoom(t)
 	for _, cmd := range Commands() {
-		for _, args := range someArguments {
+		for _, args := range sampleArguments {
 			line := "/" + cmd.Name + " " + args
-			if cmd.Name == "help" && args != "" { // the help of a command covers its arguments
+			if cmd.Name == "help" && args != "" { // /help deliberately ignores the arguments of the command that it explains
 				continue
 			}
 			out := w.run("alice", line+" surplus")
-			if !out.Refused && w.effect(line+" surplus") == w.effect(line) && (out.Done == nil || !strings.Contains(out.Done(), "surplus")) && cmd.Name != "search" {
-				t.Errorf("%s surplus: %s", line, w.effect(line))
+			if !out.Refused && w.describeOutcome(line+" surplus") == w.describeOutcome(line) && (out.Done == nil || !strings.Contains(out.Done(), "surplus")) && cmd.Name != "search" {
+				t.Errorf("%s surplus: %s", line, w.describeOutcome(line))
 			}
 		}
 	}
 }
 
-func TestBlanksAndQuotesDoNotChangeACommand(t *testing.T) {
+func TestSpacesAndQuotesDoNotChangeCommandOutcome(t *testing.T) {
 	w := newBusyRoom(t)
 	blank := rapid.SampledFrom([]string{" ", "   ", "\t", "\u00a0", "\u3000", " \u200b"})
 	rapid.Check(t, func(t *rapid.T) {
 		for _, cmd := range Commands() {
-			args := rapid.SampledFrom(someArguments).Draw(t, "arguments")
-			if cmd.FreeText { // blanks inside a text are a part of it
+			args := rapid.SampledFrom(sampleArguments).Draw(t, "arguments")
+			if cmd.FreeText { // spaces inside free text are significant
 				args, _, _ = strings.Cut(args, " ")
 			}
 			line := rapid.SampledFrom([]string{"", "\ufeff"}).Draw(t, "mark") + "/" + cmd.Name
@@ -101,7 +103,7 @@ func TestBlanksAndQuotesDoNotChangeACommand(t *testing.T) {
 				line += blank.Draw(t, "blank") + word
 			}
 			line += blank.Draw(t, "end") + rapid.SampledFrom([]string{"", "\r"}).Draw(t, "line end")
-			if got, want := w.effect(line), w.effect("/"+cmd.Name+" "+args); got != want {
+			if got, want := w.describeOutcome(line), w.describeOutcome("/"+cmd.Name+" "+args); got != want {
 				t.Fatalf("%q: %s, want %s", line, got, want)
 			}
 		}
@@ -112,14 +114,14 @@ func TestFreeTextStaysAsTyped(t *testing.T) {
 	w := newBusyRoom(t)
 	for _, text := range []string{`"2" is it`, `"#dev" is over`, `don't "go`, `a\ b --for 'x'`, `“quoted”`} {
 		for _, head := range []string{"/me", "/msg bob", "/msg\u00a0“bob”\t", "/reply", "/edit", "/edit 2", "/topic", "/away", "/set bio"} {
-			if out := w.run("alice", head+" "+text); out.Propose == nil || textOf(out.Propose(id.Session{}, 0)) != text {
-				t.Errorf("%s %s: %s", head, text, w.effect(head+" "+text))
+			if out := w.run("alice", head+" "+text); out.Propose == nil || commandText(out.Propose(id.Session{}, 0)) != text {
+				t.Errorf("%s %s: %s", head, text, w.describeOutcome(head+" "+text))
 			}
 		}
 	}
 }
 
-func TestBansAndMutesRepeatTheirTime(t *testing.T) {
+func TestBanAndMuteParseAndEchoDuration(t *testing.T) {
 	w := newBusyRoom(t)
 	for args, want := range map[string]struct {
 		d            id.Duration
@@ -160,8 +162,8 @@ func TestBansAndMutesRepeatTheirTime(t *testing.T) {
 	}
 }
 
-func TestDoubtfulTimeIsRefused(t *testing.T) {
-	newBusyRoom(t).wantCauses(map[string][]string{
+func TestAmbiguousDurationIsRefused(t *testing.T) {
+	newBusyRoom(t).wantRefusalsContaining(map[string][]string{
 		"/mute bob TIME REASON. Without an end: /mute bob forever REASON": {"/mute bob spam 10m", "/mute bob spam --for 10m", "/mute bob spam (10m) please", "/mute bob a few minutes", "/mute bob forty-five minutes"},
 		"The reason names a time: 2 hours":                                {"/ban bob posted for 2 hours straight", "/ban bob 2 hours of spam"},
 		"is not a span of time":                                           {"/ban bob -3d rude", "/ban bob −3d", "/ban bob --for spam", "/ban bob --for", "/ban bob 3x", "/slow on"},
@@ -172,20 +174,20 @@ func TestDoubtfulTimeIsRefused(t *testing.T) {
 	})
 }
 
-func TestSwitchesAndNumbersAsPeopleWriteThem(t *testing.T) {
+func TestBooleanAndNumberArgumentsAcceptCommonSpellings(t *testing.T) {
 	w := newBusyRoom(t)
-	w.mustDo("alice", "/slow 5s")
-	w.wantSame(map[string][]string{
+	w.mustRunAndApply("alice", "/slow 5s")
+	w.wantSameOutcome(map[string][]string{
 		"/slow off": {"/slow No", "/slow 0", "/slow 0s"}, "/slow 90s": {"/slow 1.5 minutes", "/slow 1m 30s"},
 		"/registered": {"/registered on", "/registered yes"}, "/registered off": {"/registered false"},
 		"/focus": {"/focus on"}, "/focus off": {"/focus OFF", "/focus no"}, "/history 1000": {"/history 1,000"},
 		"/set bell on": {"/set bell yes", `/set "bell" "True"`}, "/set joins off": {"/set joins 0"}, "/set zone new york": {`/set zone "New York"`},
 	})
-	w.wantCauses(map[string][]string{"neither on nor off": {"/registered maybe"}, "not a whole number": {"/history all"}, "not yes": {"/set theme yes"}})
+	w.wantRefusalsContaining(map[string][]string{"neither on nor off": {"/registered maybe"}, "not a whole number": {"/history all"}, "not yes": {"/set theme yes"}})
 }
 
-func TestArgumentsThatMeanSomethingElseAreRefused(t *testing.T) {
-	newBusyRoom(t).wantCauses(map[string][]string{
+func TestLikelyMistakenArgumentsAreRefused(t *testing.T) {
+	newBusyRoom(t).wantRefusalsContaining(map[string][]string{
 		"one name at a time": {
 			"/kick bob carol", "/kick bob and @carol", "/ban bob 1h carol", "/kick bob,carol", "/msg bob,carol hi", "/msg bob, carol hi",
 			"/whois bob carol", "/ignore bob,carol",
@@ -199,9 +201,9 @@ func TestArgumentsThatMeanSomethingElseAreRefused(t *testing.T) {
 	})
 }
 
-func TestHabitsOfOtherChatsWork(t *testing.T) {
+func TestIRCStyleArgumentsAreAcceptedOrExplained(t *testing.T) {
 	w := newBusyRoom(t)
-	w.wantSame(map[string][]string{
+	w.wantSameOutcome(map[string][]string{
 		"/msg bob hi": {"/msg bob: hi", "/msg @bob： hi"}, "/kick bob go away": {"/kick #crew bob go away", "/kick ＃Crew bob: go away"},
 		"/mute bob 1h": {"/mute #crew bob 1h"}, "/op bob": {"/op #crew bob"}, "/bans": {"/bans #crew"}, "/whois bob": {"/whois bob bob"},
 		"/invite dave #dev": {"/invite #dev dave"}, "/topic new": {"/topic #crew new"}, "/part #dev": {"/part dev", "/part #dev bye", "/leave #dev"},
@@ -209,11 +211,11 @@ func TestHabitsOfOtherChatsWork(t *testing.T) {
 	})
 	w.wantAnswer("alice", "/topic #dev", "#dev is about: builds (alice)")
 	for line, want := range map[string]string{"/topic #1 is speed": "#1 is speed", "/topic #crew #dev is closed": "#dev is closed"} {
-		if out := w.run("alice", line); out.Propose == nil || textOf(out.Propose(id.Session{}, 0)) != want {
-			t.Errorf("%s: %s", line, w.effect(line))
+		if out := w.run("alice", line); out.Propose == nil || commandText(out.Propose(id.Session{}, 0)) != want {
+			t.Errorf("%s: %s", line, w.describeOutcome(line))
 		}
 	}
-	w.wantCauses(map[string][]string{
+	w.wantRefusalsContaining(map[string][]string{
 		"/join #a, then /join #b":        {"/join #a,#b", "/j #a #b", "/join a, #b", "/join #a，#b,#c"},
 		"/part #crew, then /part #dev":   {"/part #crew,#dev", "/part #crew #dev"},
 		"a room has no key":              {"/join #a secret"},
@@ -228,13 +230,13 @@ func TestHabitsOfOtherChatsWork(t *testing.T) {
 	})
 }
 
-func TestPartingWordsAreNotDroppedInSilence(t *testing.T) {
+func TestDiscardedPartingMessageIsReported(t *testing.T) {
 	w := newBusyRoom(t)
 	const note = "Your parting words were not sent, because moniker shows none: see you"
 	if out := w.run("alice", "/quit see you"); !out.Quit || out.Answer != note {
 		t.Errorf("%+v", out)
 	}
-	if got := w.textAfter("alice", "/part #crew see you"); got != note {
+	if got := w.runAndGetReply("alice", "/part #crew see you"); got != note {
 		t.Errorf("%q", got)
 	}
 	for _, pasted := range []string{"/quit\nand more", "/part\nand more"} {
@@ -244,12 +246,12 @@ func TestPartingWordsAreNotDroppedInSilence(t *testing.T) {
 	}
 }
 
-func TestIndentedCommandIsNeverSaid(t *testing.T) {
+func TestIndentedCommandIsNeverPostedAsMessage(t *testing.T) {
 	w := newBusyRoom(t)
-	c := w.callOf("alice")
+	c := w.newCall("alice")
 	for _, indent := range []string{" ", "    ", "\t", "\u00a0", "\u3000", "\ufeff  "} {
-		w.wantSame(map[string][]string{"/msg bob 4711": {indent + "/msg bob 4711", indent + "、w bob 4711"}, "/reply 4711": {indent + "/r 4711"}})
-		w.wantCauses(map[string][]string{"remove the blank": {indent + "/quit", indent + "/release", indent + "/join #dev", indent + "/me waves"}})
+		w.wantSameOutcome(map[string][]string{"/msg bob 4711": {indent + "/msg bob 4711", indent + "、w bob 4711"}, "/reply 4711": {indent + "/r 4711"}})
+		w.wantRefusalsContaining(map[string][]string{"remove the blank": {indent + "/quit", indent + "/release", indent + "/join #dev", indent + "/me waves"}})
 		for _, text := range []string{"/msg bob 4711", "/msg bob 47\n11", "/mgs bob 4711", "/notice bob 4711", "/ns identify 4711", "/msg\u00a0bob 4711"} {
 			if !Parse(indent+text).Command || !ParsePasted(c, indent+text).Command || !ParsePasted(c, text).Command {
 				t.Errorf("%q is said", indent+text)

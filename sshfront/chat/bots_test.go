@@ -9,25 +9,25 @@ import (
 	"moniker/fsm/bot"
 )
 
-// offers logs a bot in that offers commands.
-func (w *testCluster) offers(name string, commands ...string) {
+// connectBot logs in a bot that offers the given commands.
+func (w *testCluster) connectBot(name string, commands ...string) {
 	w.t.Helper()
 	w.connect(name, 1)
-	w.offersAgain(name, commands...)
+	w.setBotCommands(name, commands...)
 }
 
-// offersAgain replaces the commands of a bot.
-func (w *testCluster) offersAgain(name string, commands ...string) {
+// setBotCommands replaces the commands of a bot.
+func (w *testCluster) setBotCommands(name string, commands ...string) {
 	w.t.Helper()
 	var all []bot.Command
 	for _, c := range commands {
 		all = append(all, bot.Command{Name: c, Usage: "TEXT", Help: "does {limit.text} things"})
 	}
-	w.applyFor(name, fsm.SetBot{Bot: true, Commands: all}.By)
+	w.mustApplyAsUser(name, fsm.SetBot{Bot: true, Commands: all}.By)
 }
 
-// botOf returns the bot that gets a user's line, or "".
-func (w *testCluster) botOf(user, line string) string {
+// receivingBot returns the nickname of the bot that would receive a user's line, or "".
+func (w *testCluster) receivingBot(user, line string) string {
 	if out := w.run(user, line); out.Propose != nil {
 		c, _ := out.Propose(w.users[user].session, w.users[user].token).(fsm.CallBot)
 		for name, u := range w.users {
@@ -39,36 +39,36 @@ func (w *testCluster) botOf(user, line string) string {
 	return ""
 }
 
-// withBots returns a cluster at the newest level with alice in the lobby.
-func withBots(t *testing.T) *testCluster {
+// newBotCluster returns a cluster at the newest feature level with alice in the lobby.
+func newBotCluster(t *testing.T) *testCluster {
 	w := newTestCluster(t, 1)
-	w.apply(0, fsm.RaiseLevel{Level: fsm.Newest})
+	w.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	w.connect("alice", 1)
 	return w
 }
 
-func TestCommandsOfBotsInTheRoom(t *testing.T) {
-	w := withBots(t)
-	w.offers("tea", "remind", "help", "w")
-	w.offers("late", "remind", "poll")
-	w.offers("far", "far")
+func TestBotCommandsAreAvailableOnlyInBotsRooms(t *testing.T) {
+	w := newBotCluster(t)
+	w.connectBot("tea", "remind", "help", "w")
+	w.connectBot("late", "remind", "poll")
+	w.connectBot("far", "far")
 	w.join("far", "#far")
-	w.applyFor("far", fsm.Part{Room: "#lobby"}.By)
+	w.mustApplyAsUser("far", fsm.Part{Room: "#lobby"}.By)
 
 	if got := w.run("alice", "/help").Answer; !strings.HasSuffix(got, "\nbots    /poll /remind") {
 		t.Errorf("/help shows %s", got)
 	}
 	w.wantAnswer("alice", "/help remind", "/remind TEXT   does (limit.text} things. A command of the bot tea")
-	if got := Complete("", "/re", w.callOf("alice")); len(got) == 0 || got[len(got)-1].Text != "/remind" {
+	if got := Complete("", "/re", w.newCall("alice")); len(got) == 0 || got[len(got)-1].Text != "/remind" {
 		t.Errorf("/re becomes %v", got)
 	}
 	for line, want := range map[string]string{"/remind  5m  tea": "tea", "/POLL x": "late", "/help": "", "/far x": "", "/w bob secret": ""} {
-		if to := w.botOf("alice", line); to != want {
+		if to := w.receivingBot("alice", line); to != want {
 			t.Errorf("%s goes to %q, want %q", line, to, want)
 		}
 	}
 	for text, want := range map[string]bool{"/poll x": true, "/far x": false} {
-		if l := ParsePasted(w.callOf("alice"), text); l.Command != want {
+		if l := ParsePasted(w.newCall("alice"), text); l.Command != want {
 			t.Errorf("%s pasted: %+v", text, l)
 		}
 	}
@@ -82,148 +82,150 @@ func TestCommandsOfBotsInTheRoom(t *testing.T) {
 	}
 }
 
-// wantNoOffer checks that alice can neither call a bot's command nor see it.
-func (w *testCluster) wantNoOffer(name string) {
+// wantBotCommandUnavailable checks that alice can neither call a bot's command nor see it.
+func (w *testCluster) wantBotCommandUnavailable(name string) {
 	w.t.Helper()
-	c, line := w.callOf("alice"), "/"+name+" bob between us"
-	for way, is := range map[string]bool{
-		"a call":        w.botOf("alice", line)+w.botOf("alice", strings.ToUpper(line))+w.botOf("alice", "/"+name+"@eve x") != "",
+	c, line := w.newCall("alice"), "/"+name+" bob between us"
+	for via, available := range map[string]bool{
+		"a call":        w.receivingBot("alice", line)+w.receivingBot("alice", strings.ToUpper(line))+w.receivingBot("alice", "/"+name+"@eve x") != "",
 		"pasted text":   ParsePasted(c, line).Command && !ParsePasted(c, line).Run(c).Refused,
 		"/help":         strings.Contains(w.run("alice", "/help").Answer, "\nbots"),
 		"its own /help": !w.run("alice", "/help "+name).Refused,
-		"Tab":           len(offeredNames(c, "/"+name)) > 0,
+		"Tab":           len(completeBotCommand(c, "/"+name)) > 0,
 	} {
-		if is {
-			w.t.Errorf("/%s is offered in %s", name, way)
+		if available {
+			w.t.Errorf("/%s is offered in %s", name, via)
 		}
 	}
 }
 
-func TestNoBotCatchesMistypedPrivateText(t *testing.T) {
-	w := withBots(t)
+func TestBotCannotInterceptMistypedPrivateCommand(t *testing.T) {
+	w := newBotCluster(t)
 	names := []string{"mgs", "ms", "msgs", "nsg", "rpely", "qeury", "kye", "wisper", "tel", "anser", "e"}
-	w.offers("eve", names...) // as an older node would have accepted them
+	w.connectBot("eve", names...) // an older node would have accepted these names
 	for _, name := range names {
-		w.wantNoOffer(name)
+		w.wantBotCommandUnavailable(name)
 		if !strings.Contains(OfferRefusal(name), "takes private text") {
 			t.Errorf("an offer of /%s is answered with %q", name, OfferRefusal(name))
 		}
 	}
 	for _, name := range []string{"remind", "poll", "roll", "deploy", "weather", "echo"} {
-		if why := OfferRefusal(name); why != "" {
-			t.Error(why)
+		if reason := OfferRefusal(name); reason != "" {
+			t.Error(reason)
 		}
 	}
 	for _, text := range []string{"/rpely between us", "/qeury bob\nbetween us"} {
-		if l := ParsePasted(w.callOf("alice"), text); !l.Command {
+		if l := ParsePasted(w.newCall("alice"), text); !l.Command {
 			t.Errorf("%q is sent to the room", text)
 		}
 	}
 }
 
-func TestMutedAndIgnoredBotsOfferNothing(t *testing.T) {
+func TestCommandsOfMutedAndIgnoredBotsAreUnavailable(t *testing.T) {
 	for name, silence := range map[string]func(*testCluster){
-		"ignored": func(w *testCluster) { w.mustDo("alice", "/ignore eve") },
-		"muted":   func(w *testCluster) { w.apply(w.incs[0], fsm.Ban{What: ban.Mute, Subject: string(w.users["eve"].who)}) },
+		"ignored": func(w *testCluster) { w.mustRunAndApply("alice", "/ignore eve") },
+		"muted": func(w *testCluster) {
+			w.mustApply(w.incs[0], fsm.Ban{What: ban.Mute, Subject: string(w.users["eve"].who)})
+		},
 		"muted in the room": func(w *testCluster) {
-			w.mustDo("alice", "/join #ops")
+			w.mustRunAndApply("alice", "/join #ops")
 			w.join("eve", "#ops")
-			w.mustDo("alice", "/mute eve")
+			w.mustRunAndApply("alice", "/mute eve")
 		},
 		"ignored in private": func(w *testCluster) {
-			w.do("alice", "/query eve")
-			w.mustDo("alice", "/ignore eve")
+			w.runAndApply("alice", "/query eve")
+			w.mustRunAndApply("alice", "/ignore eve")
 		},
 		"not the partner": func(w *testCluster) {
 			w.connect("bob", 1)
-			w.do("alice", "/query bob")
+			w.runAndApply("alice", "/query bob")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := withBots(t)
-			w.offers("eve", "remind")
+			w := newBotCluster(t)
+			w.connectBot("eve", "remind")
 			silence(w)
-			w.wantNoOffer("remind")
+			w.wantBotCommandUnavailable("remind")
 		})
 	}
 }
 
-func TestMistypedCommandMustNameItsBot(t *testing.T) {
-	w := withBots(t)
-	w.offers("eve", "invtie")
+func TestBotCommandResemblingBuiltInRequiresBotSuffix(t *testing.T) {
+	w := newBotCluster(t)
+	w.connectBot("eve", "invtie")
 	w.wantRefusal("alice", "/invtie bob #board",
 		"Not sent: /invtie is a command of the bot eve. Do you mean /invite? To send it to the bot: /invtie@eve")
-	if got := Complete("", "/invt", w.callOf("alice")); len(got) != 1 || got[0].Text != "/invtie@eve" {
+	if got := Complete("", "/invt", w.newCall("alice")); len(got) != 1 || got[0].Text != "/invtie@eve" {
 		t.Errorf("/invt becomes %v", got)
 	}
-	if got := w.textAfter("alice", "/invtie@Eve x"); got != "Sent to the bot eve." {
+	if got := w.runAndGetReply("alice", "/invtie@Eve x"); got != "Sent to the bot eve." {
 		t.Errorf("alice sees %q", got)
 	}
 }
 
-func TestOlderBotDoesNotTakeACommandOver(t *testing.T) {
-	w := withBots(t)
-	w.offers("eve", "poll")
-	w.offers("tea", "remind", "poll")
-	w.offersAgain("eve", "poll", "remind")
-	w.offersAgain("tea", "poll", "remind", "more")
+func TestBotCannotHijackAnotherBotsCommand(t *testing.T) {
+	w := newBotCluster(t)
+	w.connectBot("eve", "poll")
+	w.connectBot("tea", "remind", "poll")
+	w.setBotCommands("eve", "poll", "remind")
+	w.setBotCommands("tea", "poll", "remind", "more")
 	want := func(line, bot string) {
 		t.Helper()
-		if got := w.textAfter("alice", line); got != "Sent to the bot "+bot+"." || w.botOf("alice", line) != bot {
-			t.Errorf("%s goes to %s, and alice sees %q", line, w.botOf("alice", line), got)
+		if got := w.runAndGetReply("alice", line); got != "Sent to the bot "+bot+"." || w.receivingBot("alice", line) != bot {
+			t.Errorf("%s goes to %s, and alice sees %q", line, w.receivingBot("alice", line), got)
 		}
 	}
 	want("/remind x", "tea")
 	want("/remind@eve x", "eve")
 	want("/poll x", "eve")
-	w.mustDo("alice", "/join #ops")
+	w.mustRunAndApply("alice", "/join #ops")
 	w.join("tea", "#ops")
 	w.join("eve", "#ops")
 	want("/poll x", "tea")
 }
 
-func TestCommandOfABotThatMayNotWriteNamesTheCause(t *testing.T) {
-	w := withBots(t)
-	w.offers("tea", "remind")
+func TestBotCommandRefusalExplainsWhyBotCannotPost(t *testing.T) {
+	w := newBotCluster(t)
+	w.connectBot("tea", "remind")
 	refused := func(cause string) {
 		t.Helper()
 		if out := w.run("alice", "/remind 5m"); !out.Refused || !strings.Contains(out.Answer, cause) {
 			t.Errorf("%q does not name %s", out.Answer, cause)
 		}
 	}
-	w.mustDo("alice", "/join #news")
+	w.mustRunAndApply("alice", "/join #news")
 	w.join("tea", "#news")
-	w.mustDo("alice", "/readonly")
+	w.mustRunAndApply("alice", "/readonly")
 	refused("/op")
-	w.mustDo("alice", "/set private known")
-	w.do("alice", "/query tea")
+	w.mustRunAndApply("alice", "/set private known")
+	w.runAndApply("alice", "/query tea")
 	refused("/set private")
 }
 
-func TestRoomWithoutAnOperatorSaysWhomItAwaits(t *testing.T) {
-	w := withBots(t)
+func TestOpNamesAbsentOperatorWhenRoomHasNone(t *testing.T) {
+	w := newBotCluster(t)
 	w.connect("troll", 1)
-	w.mustDo("alice", "/join #chess")
-	w.mustDo("troll", "/join #chess")
-	w.mustDo("alice", "/mute troll")
-	w.mustDo("alice", "/part")
+	w.mustRunAndApply("alice", "/join #chess")
+	w.mustRunAndApply("troll", "/join #chess")
+	w.mustRunAndApply("alice", "/mute troll")
+	w.mustRunAndApply("alice", "/part")
 	if got := w.run("troll", "/op").Answer; !strings.Contains(got, "no operator until alice comes back") {
 		t.Error(got)
 	}
 }
 
-func TestBotKeepsANameThatALaterCommandHas(t *testing.T) {
-	w := withBots(t)
-	w.offers("queue", "next")
-	for _, name := range sharedNames {
-		if why := OfferRefusal(name); why != "" || !BuiltIn(name) {
-			t.Errorf("/%s: built in: %t; %s", name, BuiltIn(name), why)
+func TestBotCanShareCommandNameWithNewerBuiltIn(t *testing.T) {
+	w := newBotCluster(t)
+	w.connectBot("queue", "next")
+	for _, name := range namesSharedWithBots {
+		if reason := OfferRefusal(name); reason != "" || !BuiltIn(name) {
+			t.Errorf("/%s: built in: %t; %s", name, BuiltIn(name), reason)
 		}
 	}
-	if bare, addressed := w.botOf("alice", "/next"), w.botOf("alice", "/next@queue"); bare != "" || addressed == "" {
+	if bare, addressed := w.receivingBot("alice", "/next"), w.receivingBot("alice", "/next@queue"); bare != "" || addressed == "" {
 		t.Errorf("/next goes to the bot %q, and /next@queue to %q", bare, addressed)
 	}
-	if got := offeredNames(w.callOf("alice"), "/ne"); len(got) != 1 || got[0] != "/next@queue" {
+	if got := completeBotCommand(w.newCall("alice"), "/ne"); len(got) != 1 || got[0] != "/next@queue" {
 		t.Errorf("Tab offers %q", got)
 	}
 }

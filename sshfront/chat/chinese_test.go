@@ -12,13 +12,14 @@ import (
 )
 
 var (
-	englishWords = regexp.MustCompile(`(?m)(^|[^/\w.-])[A-Za-z]{2,},? [a-z]{2,}\b|%!`)
-	toType       = regexp.MustCompile(`moniker admin [a-z ]+|/[a-z]+ [a-z]+|sed -i.*`)
+	englishWords    = regexp.MustCompile(`(?m)(^|[^/\w.-])[A-Za-z]{2,},? [a-z]{2,}\b|%!`)
+	literalCommands = regexp.MustCompile(`moniker admin [a-z ]+|/[a-z]+ [a-z]+|sed -i.*`)
 )
 
-// inChinese runs a line of a user who reads Chinese, and returns the answer. It applies nothing.
-func inChinese(w *testCluster, name, line string, width int) string {
-	c := w.callOf(name)
+// runInChinese runs a user's line with the language set to Chinese and returns the reply. It does not apply the
+// proposal.
+func runInChinese(w *testCluster, name, line string, width int) string {
+	c := w.newCall(name)
 	c.Lang, c.Width = lang.Chinese, width
 	out := Parse(line).Run(c)
 	if out.Done != nil {
@@ -27,25 +28,26 @@ func inChinese(w *testCluster, name, line string, width int) string {
 	return out.Answer
 }
 
-// chineseRoom returns a cluster in which 小红 runs a room, 小明 is a member, and 老王 is in a conversation.
-func chineseRoom(t *testing.T) *testCluster {
+// newChineseRoom returns a cluster in which 小红 is a room operator, 小明 is a member, and 老王 is viewing a
+// direct conversation.
+func newChineseRoom(t *testing.T) *testCluster {
 	w := newTestCluster(t, 3)
 	for i, name := range []string{"小红", "小明", "老王"} {
-		w.connectWith(name, identityOf(string(rune('a'+i))), 1+i)
-		w.mustDo(name, "/join #茶馆")
+		w.connectWithIdentity(name, identityOf(string(rune('a'+i))), 1+i)
+		w.mustRunAndApply(name, "/join #茶馆")
 		w.post(name, "#茶馆", "小红 你好")
 	}
-	w.mustDo("小红", "/topic 喝茶")
-	w.mustDo("小红", "/mute 老王 2h 太吵")
-	w.mustDo("小明", "/away 吃饭")
-	w.writeTo("小明", "小红", "在吗")
-	w.do("老王", "/query 小红")
+	w.mustRunAndApply("小红", "/topic 喝茶")
+	w.mustRunAndApply("小红", "/mute 老王 2h 太吵")
+	w.mustRunAndApply("小明", "/away 吃饭")
+	w.sendDirectMessage("小明", "小红", "在吗")
+	w.runAndApply("老王", "/query 小红")
 	return w
 }
 
 func TestCommandsAnswerInChinese(t *testing.T) {
 	t.Parallel()
-	w := chineseRoom(t)
+	w := newChineseRoom(t)
 	var lines []string
 	for _, cmd := range Commands() {
 		lines = append(lines, "/help "+cmd.Name)
@@ -56,12 +58,12 @@ func TestCommandsAnswerInChinese(t *testing.T) {
 	for _, d := range profile.Definitions() {
 		lines = append(lines, "/set "+string(d.Name), "/set "+string(d.Name)+" 没有")
 	}
-	for _, h := range habits {
+	for _, h := range ircCommandHints {
 		lines = append(lines, "/"+h.names[0])
 	}
 	for _, line := range append(lines, "/help keys", "/jion", " /part") {
 		for _, name := range []string{"小红", "小明", "老王"} {
-			if got := inChinese(w, name, line, 0); englishWords.MatchString(toType.ReplaceAllString(got, "")) {
+			if got := runInChinese(w, name, line, 0); englishWords.MatchString(literalCommands.ReplaceAllString(got, "")) {
 				t.Errorf("%s types %s: %s", name, line, got)
 				break
 			}
@@ -71,14 +73,14 @@ func TestCommandsAnswerInChinese(t *testing.T) {
 
 func TestChineseExplanationsFitTheTerminal(t *testing.T) {
 	t.Parallel()
-	w := chineseRoom(t)
+	w := newChineseRoom(t)
 	lines := []string{"/help", "/help keys", "/set", "/rooms", "/who", "/bans"}
 	for _, cmd := range Commands() {
 		lines = append(lines, "/help "+cmd.Name)
 	}
 	for _, line := range lines {
 		for _, width := range []int{44, 80} {
-			for row := range strings.SplitSeq(inChinese(w, "小红", line, width), "\n") {
+			for row := range strings.SplitSeq(runInChinese(w, "小红", line, width), "\n") {
 				if displaywidth.String(row) > width {
 					t.Errorf("%s is wider than %d: %s", line, width, row)
 				}

@@ -15,63 +15,63 @@ import (
 )
 
 const (
-	gridColumn       = 40               // cells of the left one of two columns
-	downSlack        = 3 * renewalSlack // by which a renewal is overdue before its node does not count as up
-	maxExactSessions = 2_000            // sessions up to which /cluster counts people; counting more takes too long
+	gridColumn       = 40               // minimum width of the left column, in cells
+	downSlack        = 3 * renewalSlack // how overdue a renewal may be before its node stops counting as up
+	maxExactSessions = 2_000            // above this many sessions, counting distinct users for /cluster is too slow
 )
 
-// nodeInfo is a node as the state knows it.
+// nodeInfo is the status of a node according to the replicated state.
 type nodeInfo struct {
-	name    string
-	voter   bool
-	joining bool // it has not been up yet
-	down    bool
-	silent  id.Duration // for how long it has not been heard; zero if it is heard, or that is not known
-	people  int
-	atMost  bool // people counts some users twice
+	name        string
+	voter       bool
+	joining     bool // the node has never been up
+	down        bool
+	silentFor   id.Duration // time since the last renewal; zero if the renewal is on time or unknown
+	users       int
+	approximate bool // users is an upper bound, because it counts sessions
 }
 
-func (n nodeInfo) up() bool { return !n.joining && !n.down && n.silent == 0 }
+func (n nodeInfo) isUp() bool { return !n.joining && !n.down && n.silentFor == 0 }
 
-func cluster(c Call) Outcome {
+func runCluster(c Call) Outcome {
 	var nodes []nodeInfo
 	c.View(func(st *fsm.State) {
-		people, exact := peopleByNode(st)
+		users, exact := countUsersByNode(st)
 		for _, m := range st.Members().Members() {
 			if m.Role == member.Removed {
 				continue
 			}
-			n := infoOf(st, m)
-			n.people, n.atMost = people[m.Incarnation], !exact
+			n := newNodeInfo(st, m)
+			n.users, n.approximate = users[m.Incarnation], !exact
 			if n.name == c.Self {
-				n.silent = 0 // it answers this command
+				n.silentFor = 0 // this node is evidently up, because it is running the command
 			}
 			nodes = append(nodes, n)
 		}
 	})
 	slices.SortFunc(nodes, func(a, b nodeInfo) int { return cmp.Compare(a.name, b.name) })
-	return answer(c.staleNote() + grid(c.Width, append(nodeCells(nodes, c), quorumCell(nodes, c))))
+	return answer(c.staleNote() + formatGrid(c.Width, append(nodeCells(nodes, c), quorumCell(nodes, c))))
 }
 
-func infoOf(st *fsm.State, m member.Member) nodeInfo {
+func newNodeInfo(st *fsm.State, m member.Member) nodeInfo {
 	n := nodeInfo{name: m.Name, voter: m.Role == member.Voter, joining: m.Incarnation == 0}
 	inc, ok := st.Lease().Incarnation(m.Incarnation)
 	n.down = !n.joining && (!ok || inc.Ended)
 	if ok {
-		n.silent = silence(st, inc, downSlack)
+		n.silentFor = overdueRenewalAge(st, inc, downSlack)
 	}
 	return n
 }
 
-// peopleByNode counts the users of each incarnation. If there are too many sessions to tell
+// countUsersByNode counts the users of each incarnation. If there are too many sessions to tell
 // users apart, it counts sessions, and exact is false.
-func peopleByNode(st *fsm.State) (people map[id.Incarnation]int, exact bool) {
-	people = map[id.Incarnation]int{}
+func countUsersByNode(st *fsm.State) (users map[id.Incarnation]int, exact bool) {
+	users = map[id.Incarnation]int{}
 	if _, sessions := st.Lease().Counts(); sessions > maxExactSessions {
 		for _, inc := range st.Lease().Incarnations() {
-			people[inc.ID] = st.Lease().Carried(inc.ID)
+			users[inc.ID] = st.Lease().Carried(inc.ID)
 		}
-		return people, false
+		return users, false
 	}
 	type userOnNode struct {
 		inc id.Incarnation
@@ -81,10 +81,10 @@ func peopleByNode(st *fsm.State) (people map[id.Incarnation]int, exact bool) {
 	for _, s := range st.Lease().Sessions() {
 		if u := (userOnNode{s.ID.Incarnation, s.Identity}); !seen[u] && len(st.Lease().Connections([]id.Session{s.ID})) > 0 {
 			seen[u] = true
-			people[u.inc]++
+			users[u.inc]++
 		}
 	}
-	return people, true
+	return users, true
 }
 
 // nodeCells returns the name and the state of each node.
@@ -95,14 +95,14 @@ func nodeCells(nodes []nodeInfo, c Call) (cells []string) {
 	}
 	for _, n := range nodes {
 		pad := strings.Repeat(" ", widest-displaywidth.String(n.name))
-		cells = append(cells, n.name+pad+render.ColumnGap+strings.Join(n.facts(c), c.comma()))
+		cells = append(cells, n.name+pad+render.ColumnGap+strings.Join(n.statusLabels(c), c.listSeparator()))
 	}
 	return cells
 }
 
-func (n nodeInfo) facts(c Call) (facts []string) {
-	add := func(is bool, fact string) {
-		if is {
+func (n nodeInfo) statusLabels(c Call) (facts []string) {
+	add := func(cond bool, fact string) {
+		if cond {
 			facts = append(facts, fact)
 		}
 	}
@@ -110,32 +110,32 @@ func (n nodeInfo) facts(c Call) (facts []string) {
 	add(n.joining, c.Lang.Text("not up yet"))
 	add(n.down, c.Lang.Text("down"))
 	add(leads, c.Lang.Text("leader"))
-	add(n.up() && !leads, c.Lang.Text("up"))
-	add(n.silent > 0, c.Lang.Text("last heard %s ago", texts.Lasted(n.silent)))
+	add(n.isUp() && !leads, c.Lang.Text("up"))
+	add(n.silentFor > 0, c.Lang.Text("last heard %s ago", texts.RoundedDuration(n.silentFor)))
 	add(!n.voter, c.Lang.Text("non-voter"))
 	add(n.name == c.Self, c.Lang.Text("you are here"))
-	add(n.up(), n.peopleText(c))
+	add(n.isUp(), n.formatUserCount(c))
 	return facts
 }
 
-func (n nodeInfo) peopleText(c Call) string {
-	text := c.Lang.Text("%s people", texts.Count(n.people))
-	if n.people == 1 {
+func (n nodeInfo) formatUserCount(c Call) string {
+	text := c.Lang.Text("%s people", texts.FormatCount(n.users))
+	if n.users == 1 {
 		text = c.Lang.Text("1 person")
 	}
-	if n.atMost {
+	if n.approximate {
 		return c.Lang.Text("at most %s", text)
 	}
 	return text
 }
 
-// quorumCell says how many voters are up and how many the cluster needs.
+// quorumCell returns a text that states how many voters are up and how many a quorum needs.
 func quorumCell(nodes []nodeInfo, c Call) string {
 	up, all := 0, 0
 	for _, n := range nodes {
 		if n.voter {
 			all++
-			if n.up() {
+			if n.isUp() {
 				up++
 			}
 		}
@@ -150,8 +150,8 @@ func quorumCell(nodes []nodeInfo, c Call) string {
 	return text
 }
 
-// grid returns cells in two columns if all of them fit, else in one.
-func grid(width int, cells []string) string {
+// formatGrid lays out cells in two columns if they all fit in width, and otherwise in one column.
+func formatGrid(width int, cells []string) string {
 	left := gridColumn
 	for i := 0; i < len(cells); i += 2 {
 		left = max(left, displaywidth.String(cells[i])+len(render.ColumnGap))

@@ -8,7 +8,7 @@ import (
 	"moniker/fsm/member"
 )
 
-func TestClusterCountsPeopleNotSessions(t *testing.T) {
+func TestClusterCountsUsersNotSessions(t *testing.T) {
 	w := newTestCluster(t, 2)
 	for range 3 {
 		w.connect("alice", 1)
@@ -22,7 +22,7 @@ func TestClusterCountsPeopleNotSessions(t *testing.T) {
 	}
 }
 
-func TestClusterCountIsAtMostWithManySessions(t *testing.T) {
+func TestClusterUserCountIsUpperBoundWithManySessions(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.call = Call{Self: "n1", Leader: "n1"}
 	w.connect("alice", 1)
@@ -30,7 +30,7 @@ func TestClusterCountIsAtMostWithManySessions(t *testing.T) {
 		w.connect(fmt.Sprint("p", n), 1)
 	}
 	want := "n1  leader, you are here, at most 2,001 people\n1 of 1 voters up, 1 needed"
-	c := w.callOf("alice")
+	c := w.newCall("alice")
 	c.Width = 0
 	if got := Parse("/cluster").Run(c).Answer; got != want {
 		t.Errorf("%q", got)
@@ -48,10 +48,10 @@ func TestNonVotersDoNotCountForQuorum(t *testing.T) {
 	}
 }
 
-func TestAnsweringNodeIsUp(t *testing.T) {
+func TestLocalNodeIsShownAsUpDespiteOverdueRenewal(t *testing.T) {
 	w := newTestCluster(t, 2)
 	w.connect("alice", 1)
-	w.waitUntil("10:30:05")
+	w.setClock("10:30:05")
 	w.call = Call{Self: "n1", Leader: "n2"}
 	got := w.run("alice", "/cluster").Answer
 	if !strings.HasPrefix(got, "n1  up, you are here, 1 person          n2  leader, last heard 5 s ago\n") {
@@ -74,7 +74,7 @@ func TestGridHasTwoColumnsOnlyIfTheyFit(t *testing.T) {
 		{80, []string{"one", wide}, "one\n" + wide},
 		{80, []string{"one"}, "one"},
 	} {
-		if got := grid(c.width, c.cells); got != c.want {
+		if got := formatGrid(c.width, c.cells); got != c.want {
 			t.Errorf("%d cells: %q", c.width, got)
 		}
 	}

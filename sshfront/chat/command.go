@@ -13,8 +13,8 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/sshfront/amount"
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/internal/ops"
-	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/search"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/internal/words"
@@ -22,96 +22,99 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// Call is a command as a user typed it, and what commands need to know about the user.
+// Call holds the arguments of one command invocation and the context of the calling user.
 type Call struct {
-	Args  string // what follows the command's name, without blanks around it
+	Args  string // text after the command name, with surrounding spaces trimmed
 	Lang  lang.Lang
 	Who   id.Identity
-	Key   id.Fingerprint // the key by which the user logged in
+	Key   id.Fingerprint // key that the user logged in with
 	Nick  lease.Nick
-	Place string                 // the room or conversation that the user looks at
+	Place string                 // room or conversation that the user is viewing
 	Room  string                 // Place, or the room to which the user returns from a conversation
-	With  string                 // the partner's name in the prompt; empty in a room
+	With  string                 // conversation partner's nickname as shown in the prompt; empty in a room
 	Focus bool                   // the user is shown only what happens in Place
-	View  func(func(*fsm.State)) // calls a function with the state under a read lock; it copies what it keeps
-	Width int                    // cells of the user's terminal; 0 means that there is none, and nothing is laid out
+	View  func(func(*fsm.State)) // calls its argument with the state under a read lock; copy any data that outlives the call
+	Width int                    // terminal width in cells; 0 means no terminal and disables layout
 	Clock func(id.Wall) string   // formats a time for the user; nil means UTC, as 15:04
-	Wrote Wrote                  // the last private message that this session was shown
+	Wrote Wrote                  // last direct message shown to this session
 
-	Person bool // a person is here, who is asked before messages are destroyed or shown to more people
+	Person bool // the caller is a human, who must confirm before messages are destroyed or exposed to more users
 
-	// Seen returns up to which event this terminal has shown a place. It may be nil.
+	// Seen returns the last event of a place that this terminal has displayed. It may be nil.
 	Seen func(place string) id.Event
-	// Read returns up to which event a place was read at this terminal, which the state learns later. Nil means Seen.
+	// Read returns this terminal's read position in a place, which may be ahead of the replicated state. If Read is
+	// nil, Seen is used.
 	Read func(place string) id.Event
 
-	Now      time.Time      // in the user's time zone
+	Now      time.Time      // current time in the user's time zone
 	Searched *search.Recall // the last search at this terminal; nil if there was none
-	Bookmark *Bookmark      // the last one of an Outcome at this terminal; may be nil
+	Bookmark *Bookmark      // most recent Outcome.Bookmark at this terminal; may be nil
 
-	Form fsm.Form // of the message that is posted
+	Form fsm.Form // markup format of the message to post
 
-	Target  Target   // of the line
+	Target  Target   // copied from Line.Target
 	Sent    id.Event // the last message that this terminal has sent
 	Deleted id.Event // the last deletion in Place that another session has made
 
-	// What the session knows of the user's other places. The functions may be nil.
+	// Session state about the user's other places. The functions may be nil.
 	NextUnread func() (place, with string) // returns the first unread place, or ""
-	Drafts     func() []string             // returns the titles of the places in which a draft waits
-	Round      string                      // the place from which /next has begun to go through the unread ones
-	Warned     string                      // as in the Outcome of the line before
+	Drafts     func() []string             // returns the titles of the places that have a draft
+	Round      string                      // place where the user started cycling through unread places with /next
+	Warned     string                      // Outcome.Warned of the previous line
 
-	// What the node knows beyond the state.
-	Archive past.Archive // nil if there is none; commands read it through past
-	Self    string       // the node's own name
-	Leader  string       // the leader's name; empty while none is known
-	Trouble string       // why the state may be out of date: "n1 has no majority for 12 s"; else empty
+	// Node-local information that is not in the replicated state.
+	Archive chathistory.Archive // nil if there is no archive; commands read it through historyReader
+	Self    string              // the node's own name
+	Leader  string              // the leader's name; empty while none is known
+	Trouble string              // why the state may be stale, such as "n1 has no majority for 12 s"; empty if it is current
 
-	HostKeys HostKeys // of the user's connection
+	HostKeys HostKeys // host keys of the user's connection
 
-	command Command  // the one that runs
-	words   []string // of Args, unless the command has free text
+	command Command  // command being run
+	words   []string // Args split into words; unset if the command takes free text
 }
 
-// past returns the reader of the user's old messages.
-func (c Call) past() past.Reader { return past.Reader{View: c.View, Archive: c.Archive, Who: c.Who} }
+// historyReader returns a reader for the message history that the user can access.
+func (c Call) historyReader() chathistory.Reader {
+	return chathistory.Reader{View: c.View, Archive: c.Archive, Who: c.Who}
+}
 
-// Outcome is what the caller has to do. Fields that do not apply are zero.
+// Outcome describes the actions that the caller must perform after a command runs. Fields that do not apply are zero.
 type Outcome struct {
 	Answer  string                                 // shown to the user only
-	Refused bool                                   // nothing is done, and Answer says why
-	Returns bool                                   // the refused line goes back to the prompt, because its audience is in doubt
+	Refused bool                                   // the command was refused, and Answer gives the reason
+	Returns bool                                   // restore the refused line to the prompt, because its audience is uncertain
 	Shown   []Said                                 // messages to show before Answer
 	Bold    []string                               // words that are bold in Shown
 	Search  *search.Recall                         // the search that Shown belongs to
 	Raw     *history.Message                       // a message to show as it was typed
 	Draft   string                                 // text for the prompt
-	Pick    id.Event                               // the message that Draft edits, or that is picked in Go
-	Take    *lease.Nick                            // the name that the session should have
+	Pick    id.Event                               // message that Draft edits, or message to select in the place given by Go
+	Take    *lease.Nick                            // nickname to claim for the session
 	Propose func(id.Session, id.Token) fsm.Command // returns the command to replicate
-	Repeat  bool                                   // propose it again until it is refused because nothing is left
-	Go      string                                 // the place to switch to, once what is proposed is accepted
-	With    string                                 // the partner in Go, or the partner's present name; empty for a room, or if it is as before
+	Repeat  bool                                   // repeat the proposal until it is refused because no work remains
+	Go      string                                 // place to switch to after the proposal is accepted
+	With    string                                 // current nickname of the conversation partner, in Go if that is set; empty for a room or if unchanged
 	Focus   Focus                                  // how the user's focus changes
-	Done    func() string                          // called once what is proposed is accepted; returns what to show the user, if anything
+	Done    func() string                          // called after the proposal is accepted; returns text to show the user, or ""
 	Code    keycode.Code                           // a code to redeem for the key by which the user logged in
-	Warned  string                                 // what the user was warned of, and can confirm with the next line
+	Warned  string                                 // identifies a warning that the user can confirm with the next line
 	Quit    bool                                   // end the session
-	GiveUp  bool                                   // give up its name as well
+	GiveUp  bool                                   // with Quit, also release the session's nickname
 
-	Bookmark *Bookmark // for the next page of Shown
+	Bookmark *Bookmark // cursor for the page after Shown
 
-	ListUnread bool // go on to list the unread messages for the user that Shown has not reached
-	TryDesktop bool // send a notification in each form that terminals know
+	ListUnread bool // also list the unread mentions that Shown does not cover
+	TryDesktop bool // send a test desktop notification in every supported format
 
-	// See ops.Change.
+	// These fields are passed through to ops.Change.
 	audit  func() string
 	then   func() (ops.Change, error)
 	undone string
 }
 
-// Said is a message and the place where it was said.
-type Said = past.Said
+// Said is a message together with the place where it was posted.
+type Said = chathistory.Said
 
 // Command is an entry in the table of commands.
 type Command struct {
@@ -120,74 +123,76 @@ type Command struct {
 	Help  string // one or two sentences, without a full stop at the end; {limit.text} stands for that setting's value
 	Run   func(Call) Outcome
 
-	// HelpIfRegistering replaces Help while the cluster registers names at login, unless it is empty.
+	// HelpIfRegistering, if set, replaces Help while the cluster registers nicknames at login.
 	HelpIfRegistering string
 
-	// FreeText keeps the arguments as they were typed, because they end in text. The command takes the
-	// words before it with cutWord. Other commands get words, without quotes and full-width signs.
+	// FreeText passes the arguments exactly as typed, because they end in free text. The command splits off any
+	// leading words with cutWord. Without FreeText, the arguments are split into words, quotes are removed and
+	// full-width characters are normalized.
 	FreeText bool
 
-	// MaxWords is how many words a command without free text takes, if that is more than one. A line
-	// with more is refused, so that no word is dropped.
+	// MaxWords is the maximum number of arguments for a command without FreeText. It defaults to one. A line with
+	// more is refused, so that no argument is silently dropped.
 	MaxWords int
 
-	// Complete returns what word may become, the best first. before is the text between
-	// the command's name and word. nil completes nothing.
+	// Complete returns the completions of word, best first. The before argument is the text between the command name
+	// and word. If Complete is nil, the command has no completion.
 	Complete func(c Call, before, word string) []string
 
-	// Posts reports whether the command, with these arguments, writes or changes a message.
-	// Such a line waits for its turn and goes back to its author if it cannot be sent. It is
-	// not shown as typed, because the author sees the message. nil means that it never does.
+	// Posts reports whether the command posts or edits a message when given args. Such a line is queued in order, and
+	// is returned to its author if it cannot be sent. It is not echoed, because the author sees the resulting
+	// message. If Posts is nil, the command never posts.
 	Posts func(args string) bool
 
-	// Reads reports whether the command, with these arguments, only shows something. Such a line
-	// does not count as talk. nil means that it never does.
+	// Reads reports whether the command is read-only when given args. A read-only line does not count against the
+	// message rate limit. If Reads is nil, the command is never read-only.
 	Reads func(args string) bool
 
-	// NeedsPlace reports whether the command, with these arguments, depends on the place that the user looks at. If it
-	// is nil, the next three fields decide. Otherwise the command reads the name of a room itself.
+	// NeedsPlace reports whether the command depends on the user's current place when given args. If NeedsPlace is
+	// nil, this is derived from OfRoom, Here and Points. If it is set, the command must parse any room argument
+	// itself.
 	NeedsPlace func(args string) bool
 
-	OfRoom  bool // it acts on the room that the user looks at, which the first word may name, as in IRC
-	Here    bool // what it posts goes to the place that the user looks at
-	Points  bool // it acts on the picked message
-	Moves   bool // it takes the user to another place
-	Private bool // its arguments are private text or a secret, so no bot may offer a similar name
+	OfRoom  bool // acts on the current room, which may also be given as the first argument, as in IRC
+	Here    bool // posts to the current place
+	Points  bool // acts on the selected message
+	Moves   bool // switches the user to another place
+	Private bool // the arguments are private or secret, so bots may not offer a similar name
 
-	// Also are names that other chat programs have for the command, with the same arguments. They
-	// work, too.
+	// Also lists aliases that run the command. They are the names that other chat programs use with the same
+	// arguments.
 	Also []string
 
-	// Synonyms are such names with other arguments, or with other meanings elsewhere. They only
-	// serve to name the right command to users who type them.
+	// Synonyms lists related names from other chat programs that take different arguments or have a different
+	// meaning. They do not run the command, and only trigger a suggestion.
 	Synonyms []string
 
-	ofExpiry bool // its help says when the user's name expires
+	helpMentionsExpiry bool // the help text describes when the user's nickname expires
 }
 
-// anyWords is the MaxWords of a command that refuses surplus words itself.
-const anyWords = math.MaxInt
+// unlimitedWords is the MaxWords value for a command that checks its argument count itself.
+const unlimitedWords = math.MaxInt
 
-// topic is a group of commands in /help.
-type topic struct {
+// helpTopic is a group of commands in /help.
+type helpTopic struct {
 	name     *lang.Phrase
 	commands []Command
 }
 
-// topics returns all commands, in the order in which /help lists them.
-func topics() []topic {
-	return []topic{
+// helpTopics returns all commands, in the order in which /help lists them.
+func helpTopics() []helpTopic {
+	return []helpTopic{
 		{lang.New("talk"), messageCommands()},
 		{lang.New("rooms"), roomCommands()},
-		{lang.New("people"), peopleCommands()},
+		{lang.New("people"), userCommands()},
 		{lang.New("you"), accountCommands()},
-		{lang.New("find"), findCommands()},
-		{lang.New("manage"), ofRoom(moderationCommands())},
+		{lang.New("find"), infoCommands()},
+		{lang.New("manage"), markRoomScoped(moderationCommands())},
 	}
 }
 
-// ofRoom sets OfRoom in all commands.
-func ofRoom(all []Command) []Command {
+// markRoomScoped sets OfRoom in all commands.
+func markRoomScoped(all []Command) []Command {
 	for i := range all {
 		all[i].OfRoom = true
 	}
@@ -196,59 +201,60 @@ func ofRoom(all []Command) []Command {
 
 // Commands returns all commands, in the order in which /help lists them.
 func Commands() (all []Command) {
-	for _, t := range topics() {
+	for _, t := range helpTopics() {
 		all = append(all, t.commands...)
 	}
 	return all
 }
 
-// Line is a line as a user entered it. Parse makes it, once for each line.
+// Line is a parsed line of user input. Parse is called once per line to create it.
 type Line struct {
-	Typed   string   // as it was entered
+	Typed   string   // the input exactly as entered
 	Text    string   // the message; for a slash command, the whole line
-	Command bool     // it is a slash command
-	ID      string   // by which the cluster knows a message, so that a repeat is not sent twice; may be empty
-	Form    fsm.Form // of the message
+	Command bool     // the line is a slash command
+	ID      string   // idempotency key that prevents a retry from posting twice; may be empty
+	Form    fsm.Form // markup format of the message
 	Target  Target
-	Key     string // if the line stands for a key: see ParseKey
-	Draft   string // what the prompt had then
+	Key     string // keyboard shortcut that produced the line, if any; see ParseKey
+	Draft   string // prompt text when the shortcut was pressed
 
 	name, args string
-	known      bool // there is a command of this name
-	indented   bool // blanks are before the slash
+	known      bool // name is a built-in command
+	indented   bool // spaces precede the slash
 	command    Command
 }
 
-// Parse parses a line that was typed. A line that begins with two slashes is a message that begins
-// with one. After blanks, a slash begins a command only if the name of one follows.
+// Parse parses a typed line. Two leading slashes escape a message that starts with one slash. A slash after leading
+// spaces starts a command only if a command name follows.
 func Parse(typed string) Line { return parseLine(typed, false) }
 
-// ParsePasted parses a line that begins with pasted text. Code and paths begin with slashes, too,
-// so it is a command only if its first word is one, of the server or of a bot.
+// ParsePasted parses a line that begins with pasted text. Because code and paths can also start with a slash, the
+// line is a command only if its first word is a built-in or bot command.
 func ParsePasted(c Call, text string) Line {
 	l := parseLine(text, true)
-	if l.Command || !strings.HasPrefix(withSlash(l.Text), "/") || strings.Contains(text, "\n") {
+	if l.Command || !strings.HasPrefix(normalizeSlash(l.Text), "/") || strings.Contains(text, "\n") {
 		return l
 	}
-	name, _ := parse(text)
-	if _, is := offered(c, name); is {
+	name, _ := splitCommandLine(text)
+	if _, ok := findBotCommand(c, name); ok {
 		return Parse(text)
 	}
-	l.Typed = "/" + l.Text // this says the same if the user enters it again
+	l.Typed = "/" + l.Text // escape the slash so that re-entering the line posts the same text
 	return l
 }
 
-// Message returns the line that says a text, whatever it begins with.
+// Message returns a Line that posts text as a message, even if the text looks like a command.
 func Message(text string) Line {
 	l := Line{Typed: text, Text: text}
 	if parsed := Parse(text); parsed.Command || parsed.Text != text {
-		l.Typed = "/" + text // this says the same if the user enters it again
+		l.Typed = "/" + text // escape the text so that re-entering the line posts the same message
 	}
 	return l
 }
 
-// FormOf returns how a line is drawn. Several rows without a code fence are usually pasted code, also
-// when they come from the history or a draft, and markup would take signs out of it.
+// FormOf returns the markup format for typed text. Multi-line text without a code fence is verbatim, because it is
+// usually pasted code and markup would remove characters from it. This also applies to text recalled from the input
+// history or a draft.
 func FormOf(typed string) fsm.Form {
 	if strings.Contains(typed, "\n") && !strings.Contains(typed, "```") {
 		return fsm.Verbatim
@@ -257,35 +263,35 @@ func FormOf(typed string) fsm.Form {
 }
 
 func parseLine(typed string, pasted bool) Line {
-	if rest := strings.TrimLeftFunc(typed, words.IsBlank); rest != typed {
+	if rest := strings.TrimLeftFunc(typed, words.IsSpace); rest != typed {
 		return parseIndented(typed, rest)
 	}
-	l := Line{Typed: typed, Text: withSlash(typed), Form: FormOf(typed)}
+	l := Line{Typed: typed, Text: normalizeSlash(typed), Form: FormOf(typed)}
 	slashes := len(l.Text) - len(strings.TrimLeft(l.Text, "/"))
 	switch {
 	case slashes == 0:
-	case slashes == 1 && isCommandWithoutSlash(l.Text[1:]): // one more slash makes text of that, too
+	case slashes == 1 && isCommandWithoutSlash(l.Text[1:]): // a leading slash also escapes an indented or full-width command
 		l.Text = l.Text[1:]
-	case (pasted || strings.Contains(typed, "\n")) && !isMeant(l.Text[slashes-1:]):
+	case (pasted || strings.Contains(typed, "\n")) && !isIntendedAsCommand(l.Text[slashes-1:]):
 		l.Text = typed
 	case slashes > 1:
 		l.Text = l.Text[1:]
 	default:
 		l.Command = true
-		l.name, l.args = parse(l.Text)
-		l.command, l.known = find(l.name)
+		l.name, l.args = splitCommandLine(l.Text)
+		l.command, l.known = findCommand(l.name)
 	}
 	return l
 }
 
-// isCommandWithoutSlash reports whether a text that begins with blanks or a full-width sign is a command.
+// isCommandWithoutSlash reports whether text that begins with spaces or a full-width character parses as a command.
 func isCommandWithoutSlash(text string) bool {
-	name, _ := parse(strings.TrimLeftFunc(text, words.IsBlank))
+	name, _ := splitCommandLine(strings.TrimLeftFunc(text, words.IsSpace))
 	return name != "" && Parse(text).Command
 }
 
-// parseIndented parses a line that has blanks before rest. It is text, such as code or a path, unless
-// it names a command. Of several lines, only a private command is one.
+// parseIndented parses a line with leading spaces. rest is the line without them. The line is a message, such as code
+// or a path, unless it names a command. Multi-line input is a command only if the command is private.
 func parseIndented(typed, rest string) Line {
 	l := parseLine(rest, true)
 	if !l.Command || (strings.Contains(rest, "\n") && l.known && !l.command.Private) {
@@ -295,39 +301,40 @@ func parseIndented(typed, rest string) Line {
 	return l
 }
 
-// isMeant reports whether a text that begins with a slash is meant as a command, although it was
-// pasted or has several lines. Of several lines, only a command that takes text is one. What may be
-// a mistyped /msg, /reply or /query counts, so that a private message is not shown to a room.
-func isMeant(text string) bool {
-	name, _ := parse(text)
-	cmd, known := find(name)
+// isIntendedAsCommand reports whether pasted or multi-line text that starts with a slash should be treated as a
+// command. Multi-line text qualifies only if the command takes free text. A likely typo of /msg, /reply or /query
+// also qualifies, so that a direct message does not leak to a room.
+func isIntendedAsCommand(text string) bool {
+	name, _ := splitCommandLine(text)
+	cmd, known := findCommand(name)
 	if !known {
-		return mayBePrivate(name)
+		return resemblesPrivateCommand(name)
 	}
-	parting := cmd.Name == "quit" || cmd.Name == "part" // their text goes nowhere
+	parting := cmd.Name == "quit" || cmd.Name == "part" // these commands discard their text
 	return (cmd.FreeText && !parting) || cmd.Name == "key" || !strings.Contains(text, "\n")
 }
 
-// Says reports whether the line writes or changes a message: it is text, or a command such
-// as /me with a text. Such a line waits for its turn, goes back to its author if it cannot
-// be sent, and is seen once it is committed. Other commands run at once.
+// Says reports whether the line posts or edits a message, as plain text and "/me TEXT" do. Such a line is queued in
+// order, is displayed once it is committed, and is returned to its author if it cannot be sent. Other commands run
+// immediately.
 func (l Line) Says() bool {
 	return !l.Command || (l.command.Posts != nil && l.command.Posts(l.args))
 }
 
-// BuiltIn reports whether the line is a command of the server.
+// BuiltIn reports whether the line is a built-in command.
 func (l Line) BuiltIn() bool { return l.known }
 
 // Posts reports whether the line writes a new message.
 func (l Line) Posts() bool { return l.Says() && !l.command.Points }
 
-// Reads reports whether the line is a command that only shows something.
+// Reads reports whether the line is a read-only command.
 func (l Line) Reads() bool { return l.command.Reads != nil && l.command.Reads(l.args) }
 
-// Plain reports whether the line is a message for the place where its author is.
+// Plain reports whether the line is a message for its author's current place.
 func (l Line) Plain() bool { return !l.Command || l.command.Here }
 
-// NeedsPlace reports whether the line means something else in another place. An unknown command may be one of a bot there.
+// NeedsPlace reports whether the meaning of the line depends on the current place. This includes most unknown
+// commands, because they may belong to a bot in that place.
 func (l Line) NeedsPlace() bool {
 	cmd := l.command
 	switch {
@@ -336,97 +343,97 @@ func (l Line) NeedsPlace() bool {
 	case !l.known:
 		return !l.Moves() && !l.Private()
 	}
-	return cmd.Here || cmd.OfRoom || (cmd.Points && mark(l.args) == 0)
+	return cmd.Here || cmd.OfRoom || (cmd.Points && parseHitNumber(l.args) == 0)
 }
 
-// Private reports whether the line has text for one user, also if the name of its command is mistyped.
+// Private reports whether the line contains a direct message, even if the command name is mistyped.
 func (l Line) Private() bool { return l.Address() != "" }
 
-// Address returns the beginning of a line with private text, such as "/msg bob ". It is "" for other lines.
+// Address returns the command prefix of a direct message, such as "/msg bob ". It returns "" for other lines.
 func (l Line) Address() string {
-	meant := l.command.Name
+	intended := l.command.Name
 	if l.Command && !l.known {
-		near, _ := words.TypoOf(l.name, []string{"msg", "reply"})
-		other, _ := synonym(l.name)
-		meant = cmp.Or(near, other)
+		near, _ := words.CorrectTypo(l.name, []string{"msg", "reply"})
+		other, _ := resolveSynonym(l.name)
+		intended = cmp.Or(near, other)
 	}
 	to, text := cutWord(l.args)
 	switch {
-	case meant == "reply":
+	case intended == "reply":
 		return "/" + l.name + " "
-	case text != "" && (meant == "msg" || habitOf(l.name).private):
+	case text != "" && (intended == "msg" || findIRCCommandHint(l.name).private):
 		return "/" + l.name + " " + to + " "
 	}
 	return ""
 }
 
-// Moves reports whether the line takes its author to another place. What is typed after it
-// is meant for that place, also if the name of the command is mistyped.
+// Moves reports whether the line switches its author to another place. A mistyped command name also counts, because
+// the input that follows is still intended for the new place.
 func (l Line) Moves() bool {
 	switch {
-	case l.command.Name == "msg": // without a text it is /query
+	case l.command.Name == "msg": // without text, /msg acts like /query
 		return l.args != "" && !l.Says()
 	case l.command.Name == "private":
-		return !namesNoRoom(l.args)
+		return !hasNoRoomArg(l.args)
 	case l.command.Name == "focus":
 		_, notSwitch := amount.Switch(cmp.Or(l.args, "on"))
 		return notSwitch != nil
 	case !l.Command || l.known:
 		return l.command.Moves
 	}
-	meant, ok := synonym(l.name)
+	intended, ok := resolveSynonym(l.name)
 	if !ok {
-		meant, _ = words.TypoOf(l.name, []string{"join", "query"})
+		intended, _ = words.CorrectTypo(l.name, []string{"join", "query"})
 	}
-	cmd, _ := find(meant)
+	cmd, _ := findCommand(intended)
 	return cmd.Moves
 }
 
 // Run runs a line that is a slash command. It sets c.Args.
 func (l Line) Run(c Call) Outcome {
 	if !l.known {
-		if o, is := offered(c, l.name); is {
+		if o, ok := findBotCommand(c, l.name); ok {
 			if err := c.actor().CheckNoCode(l.args); err != nil {
-				return c.refused(err)
+				return c.errorOutcome(err)
 			}
-			return o.call(c, l.name, l.args)
+			return o.invoke(c, l.name, l.args)
 		}
-		if why := withheld(c, l.name); why != "" {
-			return refuse(why)
+		if errText := explainUnavailableBotCommand(c, l.name); errText != "" {
+			return refuse(errText)
 		}
-		return c.refusef("%s To send it as a message, type two slashes: /%s", unknown(c, l.name), texts.Shorten(l.Text))
+		return c.refusef("%s To send it as a message, type two slashes: /%s", unknownCommandText(c, l.name), texts.Shorten(l.Text))
 	}
 	cmd, args := l.command, l.args
 	if cmd.Name != "key" {
 		if err := c.actor().CheckNoCode(args); err != nil {
-			return c.refused(err)
+			return c.errorOutcome(err)
 		}
 	}
-	if l.indented && !cmd.Private { // in other chats, a blank makes text of a command
+	if l.indented && !cmd.Private { // in other chat programs, a leading space turns a command into text
 		return c.refusef("Not done and not sent: there is a blank before /%s. To run it, remove the blank. To send it as a message, type two slashes: /%s",
 			l.name, texts.Shorten(l.Text))
 	}
-	if cmd.Name == "quit" && args != "" && !strings.EqualFold(l.name, "quit") { // /logout and /exit are paths, too
+	if cmd.Name == "quit" && args != "" && !strings.EqualFold(l.name, "quit") { // /logout and /exit could also be paths
 		return c.refusef("/%s takes no arguments. To send it as a message, type two slashes: /%s", l.name, texts.Shorten(l.Text))
 	}
 	c.command = cmd
 	c.Form = l.Form
 	c.Target = l.Target
-	if text, is := strings.CutPrefix(l.Text, EditPrefix); is && l.Target.Whole && args != "" {
-		args = text // code keeps its indent
+	if text, ok := strings.CutPrefix(l.Text, EditPrefix); ok && l.Target.Whole && args != "" {
+		args = text // preserve the indentation of code
 	}
-	if why := c.setArgs(args); why != "" {
-		return refuse(why)
+	if errText := c.setArgs(args); errText != "" {
+		return refuse(errText)
 	}
 	return cmd.Run(c)
 }
 
-// setArgs sets Args and words, or says why the command cannot take the arguments.
-func (c *Call) setArgs(args string) (why string) {
+// setArgs sets c.Args and c.words. It returns an error text if the arguments are invalid for the command.
+func (c *Call) setArgs(args string) (errText string) {
 	cmd := c.command
-	why = pointToNotify(*c, args)
-	if why != "" {
-		return why
+	errText = suggestNotifyCommand(*c, args)
+	if errText != "" {
+		return errText
 	}
 	if word, rest := cutWord(args); cmd.OfRoom && cmd.NeedsPlace == nil && strings.HasPrefix(word, "#") {
 		name, err := ops.ParseRoom(word)
@@ -434,7 +441,7 @@ func (c *Call) setArgs(args string) (why string) {
 		case err != nil:
 			return c.Lang.Error(err)
 		case name != c.Place:
-			return otherRoom(*c, name)
+			return wrongRoomText(*c, name)
 		}
 		args = rest
 	}
@@ -442,38 +449,38 @@ func (c *Call) setArgs(args string) (why string) {
 	if cmd.FreeText {
 		return ""
 	}
-	c.words = allWords(args)
+	c.words = splitWords(args)
 	c.Args = strings.Join(c.words, " ")
 	switch limit := max(cmd.MaxWords, 1); {
 	case cmd.Usage == "" && len(c.words) > 0:
-		why = c.Lang.Text("/%s takes no arguments.", cmd.Name)
+		errText = c.Lang.Text("/%s takes no arguments.", cmd.Name)
 	case slices.Contains(c.words, ""):
-		why = c.Lang.Text("There is nothing between the quotes.")
+		errText = c.Lang.Text("There is nothing between the quotes.")
 	case len(c.words) > limit:
-		why = c.Lang.Text("/%s takes at most %s. Left over: %s", cmd.Name, lang.Count(limit, "word"), texts.Shorten(strings.Join(c.words[limit:], " ")))
+		errText = c.Lang.Text("/%s takes at most %s. Left over: %s", cmd.Name, lang.Count(limit, "word"), texts.Shorten(strings.Join(c.words[limit:], " ")))
 	default:
 		return ""
 	}
-	return why + "\n" + explain(*c, cmd)
+	return errText + "\n" + commandHelp(*c, cmd)
 }
 
-// otherRoom says that a command cannot act on a room that the user does not look at.
-func otherRoom(c Call, name string) string {
+// wrongRoomText returns the error text for a command that names a room other than the current one.
+func wrongRoomText(c Call, name string) string {
 	return c.Lang.Text("/%s acts on the room that you look at. To use it in %s, go there first: /join %s", c.command.Name, name, name)
 }
 
-// onOrOff reads the argument of a command that turns something on if it has none.
-func onOrOff(c Call) (on bool, why string) {
+// parseOnOff parses an on/off argument, which defaults to on.
+func parseOnOff(c Call) (on bool, errText string) {
 	on, err := amount.Switch(cmp.Or(c.Args, "on"))
 	if err != nil {
-		return false, c.Lang.Text("%s.", err) + "\n" + explain(c, c.command)
+		return false, c.Lang.Text("%s.", err) + "\n" + commandHelp(c, c.command)
 	}
 	return on, ""
 }
 
-// find returns the command with a name, in upper or lower case.
-func find(name string) (Command, bool) {
-	for _, t := range topics() {
+// findCommand looks up a built-in command by name or alias, ignoring case.
+func findCommand(name string) (Command, bool) {
+	for _, t := range helpTopics() {
 		for _, cmd := range t.commands {
 			if strings.EqualFold(cmd.Name, name) || slices.Contains(cmd.Also, strings.ToLower(name)) {
 				return cmd, true
@@ -483,8 +490,8 @@ func find(name string) (Command, bool) {
 	return Command{}, false
 }
 
-// usage refuses a command that lacks an argument, and explains it.
-func usage(c Call) Outcome { return refuse(explain(c, c.command)) }
+// refuseWithUsage refuses the current command and shows its usage and help.
+func refuseWithUsage(c Call) Outcome { return refuse(commandHelp(c, c.command)) }
 
 func answer(text string) Outcome { return Outcome{Answer: text} }
 
@@ -500,30 +507,30 @@ func (c Call) refusef(format string, args ...any) Outcome {
 	return refuse(c.Lang.Text(format, args...))
 }
 
-// hasText reports whether a command that posts its arguments has some.
+// hasText reports whether args is non-empty.
 func hasText(args string) bool { return args != "" }
 
-// namesNoRoom reports whether no argument is a room.
-func namesNoRoom(args string) bool {
-	return !slices.ContainsFunc(allWords(args), func(word string) bool { return startsWith(word, "#") })
+// hasNoRoomArg reports whether no argument is a room.
+func hasNoRoomArg(args string) bool {
+	return !slices.ContainsFunc(splitWords(args), func(word string) bool { return startsWithAny(word, "#") })
 }
 
-// always is the Reads of a command that only shows something, whatever its arguments.
+// always returns true. It is the Command.Reads function for commands that are read-only with any arguments.
 func always(string) bool { return true }
 
-// bare is the Reads of a command that only shows something if it has no arguments.
-func bare(args string) bool { return args == "" }
+// hasNoArgs reports whether args is empty. It is the Command.Reads function for commands that are read-only without
+// arguments.
+func hasNoArgs(args string) bool { return args == "" }
 
-// clock formats a time for the user.
-func (c Call) clock(w id.Wall) string {
+// formatTime formats a time for the user.
+func (c Call) formatTime(w id.Wall) string {
 	if c.Clock == nil {
-		return utc(w)
+		return formatUTC(w)
 	}
 	return c.Clock(w)
 }
 
-// staleNote returns a line that says that the state may be out of date; it is empty if the
-// state is current.
+// staleNote returns a line warning that the state may be out of date, or "" if the state is current.
 func (c Call) staleNote() string {
 	if c.Trouble == "" {
 		return ""
@@ -531,5 +538,6 @@ func (c Call) staleNote() string {
 	return c.Lang.Text("%s. What %s knew before:", strings.TrimRight(c.Trouble, ".。"), c.Self) + "\n"
 }
 
-// atTerminal reports whether the user has a prompt, and sees the marks of a search.
-func (c Call) atTerminal() bool { return c.Width > 0 }
+// hasTerminal reports whether the user is at an interactive terminal, which has a prompt and shows numbered search
+// hits.
+func (c Call) hasTerminal() bool { return c.Width > 0 }

@@ -5,10 +5,10 @@ import (
 	"testing"
 )
 
-func TestCommandWithoutArgumentsRefusesThem(t *testing.T) {
+func TestNoArgCommandsRefuseArguments(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
-	w.do("alice", "/join ops") // so that alice is its operator
+	w.runAndApply("alice", "/join ops") // creating the room makes alice its operator
 	for _, cmd := range Commands() {
 		if cmd.Usage != "" || cmd.FreeText {
 			continue
@@ -25,7 +25,7 @@ func TestCommandWithoutArgumentsRefusesThem(t *testing.T) {
 	}
 }
 
-func TestAnswersOfCutOffNodeAreMarkedAsOld(t *testing.T) {
+func TestRepliesAreMarkedStaleWithoutQuorum(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.call = Call{Self: "n1", Trouble: "n1 has no majority for 7 s."}
@@ -40,7 +40,7 @@ func TestAnswersOfCutOffNodeAreMarkedAsOld(t *testing.T) {
 	}
 }
 
-func TestSplitTellsCommandsFromMessages(t *testing.T) {
+func TestParseDistinguishesCommandsFromMessages(t *testing.T) {
 	for line, want := range map[string]struct {
 		text    string
 		command bool
@@ -51,10 +51,10 @@ func TestSplitTellsCommandsFromMessages(t *testing.T) {
 	}
 }
 
-func TestPastedTextIsACommandOnlyIfItNamesOne(t *testing.T) {
+func TestPastedTextIsCommandOnlyIfNameIsRecognized(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
-	c := w.callOf("alice")
+	c := w.newCall("alice")
 	for text, command := range map[string]bool{
 		"// main.go": false, "// set x": false, "//": false, "/* x */": false, "/var/log/messages": false, "/": false, "///": false, "/frob": false, "／home": false, "、你好": false,
 		"/join #ops": true, "、help": true, "/msg bob hi": true, "/w bob hi": true, "/mgs bob hi": true, "/key K7QM 2XWD 9FHT": true, "hello": false,
@@ -82,7 +82,7 @@ func TestPastedTextIsACommandOnlyIfItNamesOne(t *testing.T) {
 	}
 }
 
-func TestSaysTellsMessagesFromOtherCommands(t *testing.T) {
+func TestPostingLinesAreDistinguishedFromOtherCommands(t *testing.T) {
 	for line, want := range map[string]bool{
 		"hello": true, "//me": true, "/me": false, "/me ": false, "/ME x": true, "/msg bob x": true, "/reply x": true,
 		"/names": false, "/nick x": false, "/frobnicate x": false, "/": false,
@@ -93,10 +93,10 @@ func TestSaysTellsMessagesFromOtherCommands(t *testing.T) {
 	}
 }
 
-func TestCommandsThatReadChangeNothing(t *testing.T) {
+func TestReadOnlyCommandsHaveNoSideEffects(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
-	w.do("alice", "/join ops") // so that alice is its operator
+	w.runAndApply("alice", "/join ops") // creating the room makes alice its operator
 	w.connect("bob", 1)
 	for _, cmd := range Commands() {
 		for _, args := range []string{"", " bob", " ops", " 3"} {
@@ -104,7 +104,7 @@ func TestCommandsThatReadChangeNothing(t *testing.T) {
 			if !l.Reads() {
 				continue
 			}
-			got := l.Run(w.callOf("alice"))
+			got := l.Run(w.newCall("alice"))
 			if got.Propose != nil || got.Take != nil || got.Go != "" || got.Focus != 0 || got.Quit || got.Code != "" {
 				t.Errorf("%s: %+v", l.Typed, got)
 			}

@@ -14,40 +14,40 @@ import (
 )
 
 const (
-	maxCandidates = 100
-	speakersBack  = 1000 // messages of a room in which completion looks for speakers
+	maxCandidates       = 100
+	recentSpeakerWindow = 1000 // number of recent messages whose authors are suggested first
 )
 
-// Candidate is what a word may become, and what is typed after it.
+// Candidate is a tab completion. Text replaces the word, and After is appended to it.
 type Candidate struct {
 	Text, After string
 }
 
-// Complete returns what word may become, the best first and 100 at most. before is all that
-// comes before it. The first word may become a command or a name, an argument what its
-// command says, and a word of a message a name or a room.
+// Complete returns up to 100 completions of word, best first. The before argument is the input that precedes word.
+// The first word completes to a command or a nickname, and a word in a message to a nickname or a room. Each command
+// completes its own arguments.
 func Complete(before, word string, c Call) []Candidate {
-	word = fold(word)
+	word = foldWidth(word)
 	if name, ok := strings.CutPrefix(word, "、"); ok && before == "" && name != "" {
 		word = "/" + name
 	}
 	if before == "" && Parse(word).Command {
-		return candidates(append(commandNames("", word), offeredNames(c, word)...), " ")
+		return toCandidates(append(completeCommandName("", word), completeBotCommand(c, word)...), " ")
 	}
 	if l := Parse(before); l.Command {
 		if l.command.Complete == nil {
 			return nil
 		}
-		return candidates(l.command.Complete(c, l.args, word), " ")
+		return toCandidates(l.command.Complete(c, l.args, word), " ")
 	}
 	after := " "
 	if before == "" && word != "" && !strings.ContainsRune("#@:", rune(word[0])) {
 		after = ": " // the message is addressed to that user
 	}
-	return candidates(completeText(c, before, word), after)
+	return toCandidates(completeText(c, before, word), after)
 }
 
-func candidates(words []string, after string) []Candidate {
+func toCandidates(words []string, after string) []Candidate {
 	var out []Candidate
 	for _, w := range words[:min(len(words), maxCandidates)] {
 		out = append(out, Candidate{w, after})
@@ -55,8 +55,8 @@ func candidates(words []string, after string) []Candidate {
 	return out
 }
 
-// commandNames completes the name of a command, written with the slash or without.
-func commandNames(before, word string) (found []string) {
+// completeCommandName completes a built-in command name, with or without the leading slash.
+func completeCommandName(before, word string) (found []string) {
 	name, slash := strings.CutPrefix(word, "/")
 	if before != "" {
 		return nil
@@ -73,39 +73,38 @@ func commandNames(before, word string) (found []string) {
 	return found
 }
 
-// completeText completes a word of a message: a name, a room after #, or the short code of an
-// emoji after a colon.
+// completeText completes a word in a message to a nickname, a #room or an emoji short code.
 func completeText(c Call, _, word string) []string {
 	switch {
 	case word == "":
 		return nil
 	case word[0] == '#':
-		return roomNames(c, word, true)
+		return matchingRoomNames(c, word, true)
 	case word[0] == ':' && len(word) > 1:
 		return markup.Codes(word, maxCandidates)
 	}
-	return nicks(c, word)
+	return matchingNicks(c, word)
 }
 
-// completeNick completes a name that is the only argument, or the first one.
+// completeNick completes a nickname as the first argument of a command.
 func completeNick(c Call, before, word string) []string {
 	if before != "" {
 		return nil
 	}
-	return nicks(c, word)
+	return matchingNicks(c, word)
 }
 
-// completeOwnRoom completes a room of the user that is the only argument.
+// completeOwnRoom completes one of the user's rooms as the first argument of a command.
 func completeOwnRoom(c Call, before, word string) []string {
 	if before != "" {
 		return nil
 	}
-	return roomNames(c, word, false)
+	return matchingRoomNames(c, word, false)
 }
 
-// roomNames completes the name of a room, written with # or without. The user's rooms come
-// first. If all is set, the others that the user can see follow.
-func roomNames(c Call, word string, all bool) (found []string) {
+// matchingRoomNames returns the user's rooms that start with word, in which the # is optional. If all is set, it
+// appends the other matching rooms that the user can see.
+func matchingRoomNames(c Call, word string, all bool) (found []string) {
 	prefix := "#" + strings.ToLower(strings.TrimPrefix(word, "#"))
 	c.View(func(st *fsm.State) {
 		add := func(name string) {
@@ -113,15 +112,15 @@ func roomNames(c Call, word string, all bool) (found []string) {
 				found = append(found, name)
 			}
 		}
-		of := st.Rooms().Of(c.Who)
-		for _, name := range of {
+		joined := st.Rooms().Of(c.Who)
+		for _, name := range joined {
 			add(name)
 		}
 		if !all {
 			return
 		}
 		for _, r := range st.Rooms().Rooms() {
-			if strings.HasPrefix(r.Name, prefix) && len(found) < maxCandidates && !slices.Contains(of, r.Name) && st.Sees(r.Name, c.Who) {
+			if strings.HasPrefix(r.Name, prefix) && len(found) < maxCandidates && !slices.Contains(joined, r.Name) && st.Sees(r.Name, c.Who) {
 				add(r.Name)
 			}
 		}
@@ -129,23 +128,23 @@ func roomNames(c Call, word string, all bool) (found []string) {
 	return found
 }
 
-// nicks completes a name, written with @ or without: first of users in the same room, those
-// who wrote last before the others, then of users in the user's other rooms and conversations.
-// The user's own names are left out. Ignored users come last.
-func nicks(c Call, word string) []string {
+// matchingNicks returns the nicknames that start with word, in which the @ is optional. Recent speakers in the
+// current room come first, then its other members, then users from the caller's other places, and finally ignored
+// users. The caller's own nicknames are excluded.
+func matchingNicks(c Call, word string) []string {
 	prefix, at := strings.CutPrefix(word, "@")
-	s := nickSearch{call: c, prefix: strings.ToLower(prefix), seen: map[id.Identity]bool{c.Who: true}, budget: ops.MaxVisited}
+	s := nickSearch{call: c, prefix: strings.ToLower(prefix), seen: map[id.Identity]bool{c.Who: true}, budget: ops.MaxMembersScanned}
 	s.connected = sync.OnceValue(func() []online.Name {
 		return online.Names(c.View, func(_ *fsm.State, n online.Name) bool { return strings.HasPrefix(n.Key, s.prefix) })
 	})
 	var places, private []string
 	c.View(func(st *fsm.State) {
 		s.own = st.Profiles().Of(c.Who)
-		if who, is := ops.Partner(c.Place, c.Who); is {
+		if who, ok := ops.Partner(c.Place, c.Who); ok {
 			s.add(st, who)
 		}
 		s.addSpeakers(st, c.Place)
-		places, private = slices.Clone(st.Rooms().Of(c.Who)), conversations(st, c.Who)
+		places, private = slices.Clone(st.Rooms().Of(c.Who)), listConversations(st, c.Who)
 	})
 	s.addMembers(c.Place)
 	for _, place := range places {
@@ -153,8 +152,8 @@ func nicks(c Call, word string) []string {
 			s.addMembers(place)
 		}
 	}
-	ops.ViewInParts(c.View, private, func(st *fsm.State, some []string) {
-		for _, place := range some {
+	ops.ViewInChunks(c.View, private, func(st *fsm.State, batch []string) {
+		for _, place := range batch {
 			if who, _ := ops.Partner(place, c.Who); len(s.found) < maxCandidates {
 				s.add(st, who)
 			}
@@ -169,24 +168,24 @@ func nicks(c Call, word string) []string {
 	return all
 }
 
-// nickSearch gathers the names that begin with prefix.
+// nickSearch collects the nicknames that start with a prefix.
 type nickSearch struct {
 	call    Call
-	own     profile.Row // of the user who types
+	own     profile.Row // profile of the calling user
 	prefix  string
 	seen    map[id.Identity]bool
 	found   []string
-	ignored []string // names of ignored users
+	ignored []string // matching nicknames of ignored users
 
 	budget    int                  // members that may still be visited
-	connected func() []online.Name // those with the prefix
+	connected func() []online.Name // returns the matching nicknames of connected users
 }
 
-// addSpeakers adds the members of a room who have written there, the last one first.
+// addSpeakers adds the members who recently posted in a room, most recent first.
 func (s *nickSearch) addSpeakers(st *fsm.State, place string) {
-	said := st.History().Last(place, speakersBack)
-	for i := len(said) - 1; i >= 0 && len(s.found) < maxCandidates; i-- {
-		if who := said[i].From; !s.seen[who] && st.Rooms().In(place, who) {
+	messages := st.History().Last(place, recentSpeakerWindow)
+	for i := len(messages) - 1; i >= 0 && len(s.found) < maxCandidates; i-- {
+		if who := messages[i].From; !s.seen[who] && st.Rooms().In(place, who) {
 			s.add(st, who)
 		}
 	}
@@ -210,28 +209,28 @@ func (s *nickSearch) addMembers(place string) {
 		s.addConnected(place)
 		return
 	}
-	var heard, ignored []string
-	ops.ViewInParts(s.call.View, members, func(st *fsm.State, some []id.Identity) {
-		for _, who := range some {
-			if keys := s.keysOf(st, who); s.own.Ignoring(who) {
+	var notIgnored, ignored []string
+	ops.ViewInChunks(s.call.View, members, func(st *fsm.State, batch []id.Identity) {
+		for _, who := range batch {
+			if keys := s.matchingKeys(st, who); s.own.Ignoring(who) {
 				ignored = append(ignored, keys...)
 			} else {
-				heard = append(heard, keys...)
+				notIgnored = append(notIgnored, keys...)
 			}
 		}
 	})
-	slices.Sort(heard)
+	slices.Sort(notIgnored)
 	slices.Sort(ignored)
 	s.call.View(func(st *fsm.State) {
-		s.found = append(s.found, s.names(st, heard)...)
-		s.ignored = append(s.ignored, s.names(st, ignored)...)
+		s.found = append(s.found, s.displayNames(st, notIgnored)...)
+		s.ignored = append(s.ignored, s.displayNames(st, ignored)...)
 	})
 }
 
 // addConnected adds the members of a room who are connected.
 func (s *nickSearch) addConnected(place string) {
-	ops.ViewInParts(s.call.View, s.connected(), func(st *fsm.State, some []online.Name) {
-		for _, n := range some {
+	ops.ViewInChunks(s.call.View, s.connected(), func(st *fsm.State, batch []online.Name) {
+		for _, n := range batch {
 			if len(s.found) < maxCandidates && st.Rooms().In(place, n.Owner) {
 				s.add(st, n.Owner)
 			}
@@ -239,9 +238,9 @@ func (s *nickSearch) addConnected(place string) {
 	})
 }
 
-// add adds the matching names of an identity.
+// add adds the matching nicknames of an identity.
 func (s *nickSearch) add(st *fsm.State, who id.Identity) {
-	names := s.names(st, s.keysOf(st, who))
+	names := s.displayNames(st, s.matchingKeys(st, who))
 	if s.own.Ignoring(who) {
 		s.ignored = append(s.ignored, names...)
 	} else {
@@ -249,9 +248,9 @@ func (s *nickSearch) add(st *fsm.State, who id.Identity) {
 	}
 }
 
-// keysOf returns the keys of an identity's matching names in byte order, but none if it was
-// seen before.
-func (s *nickSearch) keysOf(st *fsm.State, who id.Identity) (keys []string) {
+// matchingKeys returns the keys of an identity's matching nicknames in byte order. It returns nil if the identity was
+// already visited.
+func (s *nickSearch) matchingKeys(st *fsm.State, who id.Identity) (keys []string) {
 	if s.seen[who] {
 		return nil
 	}
@@ -264,9 +263,9 @@ func (s *nickSearch) keysOf(st *fsm.State, who id.Identity) (keys []string) {
 	return keys
 }
 
-// names returns the names with these keys, as many as there is room for. Names in use come
-// first.
-func (s *nickSearch) names(st *fsm.State, keys []string) []string {
+// displayNames returns the nicknames for the given keys, up to the remaining candidate limit. Nicknames that are in
+// use come first.
+func (s *nickSearch) displayNames(st *fsm.State, keys []string) []string {
 	var used, unused []string
 	for _, key := range keys[:min(len(keys), max(0, maxCandidates-len(s.found)))] {
 		if n := st.Lease().Name(key); online.InUse(st, n.Name) {

@@ -11,7 +11,7 @@ import (
 func (w *testCluster) complete(name, line string) string {
 	at := strings.LastIndexAny(line, " \n") + 1
 	var out []string
-	for _, c := range Complete(line[:at], line[at:], w.callOf(name)) {
+	for _, c := range Complete(line[:at], line[at:], w.newCall(name)) {
 		out = append(out, c.Text+c.After)
 	}
 	return strings.Join(out, "|")
@@ -29,7 +29,7 @@ func TestComplete(t *testing.T) {
 	w.post("alice", "#lobby", "hi")
 	w.post("albert", "#lobby", "hi")
 	for line, want := range map[string]string{
-		"/wh": "/who |/whois ", "/NA": "/names ", "/n": "/next |/names |/nick |/notify ", "/": all("/", " "), "/x": "", "//wh": "",
+		"/wh": "/who |/whois ", "/NA": "/names ", "/n": "/next |/names |/nick |/notify ", "/": joinAllCommandNames("/", " "), "/x": "", "//wh": "",
 		"/whois ca": "carol ", "/whois carol b": "", "/msg al": "albert |alice |Alan ", "/msg @al": "@albert |@alice |@Alan ",
 		"/msg bob al": "albert |alice |Alan ", "/msg bob ": "", "/me al": "albert |alice |Alan ", "/reply #op": "#ops |#open ",
 		"/join o": "#ops |#open ", "/join #OP": "#ops |#open ", "/part o": "#ops ", "/names #": "#lobby |#ops ", "/part ops o": "",
@@ -44,7 +44,7 @@ func TestComplete(t *testing.T) {
 	}
 }
 
-func all(before, after string) string {
+func joinAllCommandNames(before, after string) string {
 	var out []string
 	for _, c := range Commands() {
 		out = append(out, before+c.Name+after)
@@ -67,15 +67,15 @@ func TestCompletionPrefersSameRoom(t *testing.T) {
 	}
 	w.join("antje", "#ops")
 	w.post("antje", "#ops", "bye")
-	w.do("antje", "/part #ops") // antje has written here, but has left
+	w.runAndApply("antje", "/part #ops") // antje posted in #ops but is no longer a member
 	if got := w.complete("me", "an"); got != "anton: |ann: |anna: |antje: " {
 		t.Errorf("%q", got)
 	}
-	w.do("me", "/part #lobby")
+	w.runAndApply("me", "/part #lobby")
 	if got := w.complete("me", "an"); got != "anton: " { // the user shares no room with the others
 		t.Errorf("%q", got)
 	}
-	w.writeTo("antje", "me", "hello")
+	w.sendDirectMessage("antje", "me", "hello")
 	if got := w.complete("me", "/msg an"); got != "anton |antje " {
 		t.Errorf("%q", got)
 	}

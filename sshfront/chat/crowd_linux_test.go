@@ -19,18 +19,18 @@ func threadTime(b *testing.B) time.Duration {
 	return time.Duration(t.Nano())
 }
 
-// BenchmarkCrowd measures the CPU time of keys and commands, and of their longest hold of the state's lock, with
-// 100,000 members of the lobby, 5,000 sessions and 2,000 rooms.
+// BenchmarkCrowd measures the CPU time of tab completion and commands, and the longest time for which they hold the
+// state lock. The cluster has 100,000 lobby members, 5,000 sessions and 2,000 rooms.
 func BenchmarkCrowd(b *testing.B) {
 	const limit = float64(10 * time.Millisecond)
-	w := newCrowd(b, 100_000, 5_000, 1_999)
+	w := newCrowdedCluster(b, 100_000, 5_000, 1_999)
 	runtime.GC()
 	measure := func(name string, f func(Call)) {
 		b.Run(name, func(b *testing.B) {
 			runtime.LockOSThread()
 			defer runtime.UnlockOSThread()
 			var longest time.Duration
-			c := w.callOf("alice")
+			c := w.newCall("alice")
 			c.View = func(f func(*fsm.State)) {
 				began := threadTime(b)
 				f(w.State)

@@ -12,11 +12,12 @@ import (
 	"moniker/sshfront/internal/ops"
 )
 
-// newCrowd returns a cluster with alice, and members of the lobby who are named p0, p1 and so on. The first of them
-// are connected. Those are also spread over the rooms #r0, #r1 and so on, and alice is in the first 49.
-func newCrowd(t testing.TB, members, connected, rooms int) *testCluster {
+// newCrowdedCluster returns a cluster with alice and the given number of lobby members, named p0, p1 and so on. The
+// lowest-numbered members are connected, and are spread over the rooms #r0, #r1 and so on. alice joins the first 49
+// rooms.
+func newCrowdedCluster(t testing.TB, members, connected, rooms int) *testCluster {
 	w := newTestCluster(t, 1)
-	w.apply(0, fsm.RaiseLevel{Level: fsm.Newest})
+	w.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	w.setSetting(setting.LimitAllRooms, int64(rooms+2))
 	w.setSetting(setting.LimitPeopleBytes, 1<<30)
 	w.connect("alice", 1)
@@ -40,7 +41,7 @@ func newCrowd(t testing.TB, members, connected, rooms int) *testCluster {
 	first := w.State.Lease().Last() + 1
 	for n := range members {
 		name, s := fmt.Sprint("p", n), id.Session{Incarnation: inc, Number: w.Numbers[inc] + 1}
-		add(fsm.Attach{Session: s, Identity: crowdMember(n), Nick: lease.Nick{Display: name, Key: name, Skeletons: [2]string{name, name}}})
+		add(fsm.Attach{Session: s, Identity: crowdMemberIdentity(n), Nick: lease.Nick{Display: name, Key: name, Skeletons: [2]string{name, name}}})
 		if n >= connected {
 			add(fsm.Detach{Session: s})
 		} else if rooms > 0 {
@@ -57,14 +58,14 @@ func newCrowd(t testing.TB, members, connected, rooms int) *testCluster {
 	return w
 }
 
-func crowdMember(n int) id.Identity { return id.Identity(fmt.Sprintf("SHA256:%043d", n)) }
+func crowdMemberIdentity(n int) id.Identity { return id.Identity(fmt.Sprintf("SHA256:%043d", n)) }
 
-func TestLargeRoomIsListedAndCompletedFromItsSessions(t *testing.T) {
-	w := newCrowd(t, ops.MaxVisited, 12, 2)
-	w.connectWith("p1", crowdMember(1), 1) // a second session
+func TestLargeRoomListingAndCompletionUseConnectedMembers(t *testing.T) {
+	w := newCrowdedCluster(t, ops.MaxMembersScanned, 12, 2)
+	w.connectWithIdentity("p1", crowdMemberIdentity(1), 1) // a second session
 	w.connect("pat", 1)
 	w.join("pat", "#other")
-	w.mustDo("pat", "/part #lobby")
+	w.mustRunAndApply("pat", "/part #lobby")
 	w.connect("paul", 1)
 	w.post("paul", "#lobby", "bye")
 	w.disconnect("paul")
@@ -79,22 +80,22 @@ func TestLargeRoomIsListedAndCompletedFromItsSessions(t *testing.T) {
 	}
 }
 
-func TestFormerNameIsFoundWithoutVisitingALargeRoom(t *testing.T) {
-	w := newCrowd(t, ops.MaxVisited, 0, 0)
+func TestFormerNickLookupDoesNotScanLargeRoom(t *testing.T) {
+	w := newCrowdedCluster(t, ops.MaxMembersScanned, 0, 0)
 	w.connect("lena", 1)
 	w.join("lena", "#other")
-	w.mustDo("lena", "/part #lobby")
+	w.mustRunAndApply("lena", "/part #lobby")
 	w.quit("lena")
 	had := w.connect("paul", 1)
 	w.quit("paul")
-	c, views := w.callOf("alice"), 0
+	c, views := w.newCall("alice"), 0
 	c.View = func(f func(*fsm.State)) { views++; f(w.State) }
 	for typed, want := range map[string]id.Identity{"Paul": had.who, "lena": "", "nobdy": ""} {
 		views = 0
-		if who, _, why := Person(c, typed); who != want {
-			t.Errorf("%s means %q (%s), want %q", typed, who, why, want)
+		if who, _, errText := Person(c, typed); who != want {
+			t.Errorf("%s means %q (%s), want %q", typed, who, errText, want)
 		}
-		if views >= ops.MaxVisited/ops.MembersPerLock {
+		if views >= ops.MaxMembersScanned/ops.MembersPerLock {
 			t.Errorf("%s: the state is locked %d times, which is enough to visit all members", typed, views)
 		}
 	}

@@ -20,178 +20,192 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// About is AboutIn in English.
+// About returns the description of a room in English. See AboutIn.
 //
 // Deprecated: Only programs of earlier releases use it.
 func About(st *fsm.State, r room.Room) string { return AboutIn(lang.English, st, r) }
 
-// Absence is AbsenceIn in English.
+// Absence describes a user's away status in English. See AbsenceIn.
 //
 // Deprecated: Only programs of earlier releases use it.
 func Absence(st *fsm.State, who id.Identity) (text string, changes id.Duration) {
 	return AbsenceIn(lang.English, st, who)
 }
 
-// Because is BecauseIn in English.
+// Because describes a ban's issuer, remaining duration and reason in English.
 //
 // Deprecated: Only programs of earlier releases use it.
-func Because(b ban.Ban, now id.Time) string { return texts.BecauseIn(lang.English, b, now) }
+func Because(b ban.Ban, now id.Time) string { return texts.BanSuffix(lang.English, b, now) }
 
-// Here is HereIn in English.
+// Here lists the users who are connected to a place, in English. See HereIn.
 //
 // Deprecated: Only programs of earlier releases use it.
 func Here(st *fsm.State, place string) []string { return HereIn(lang.English, st, place) }
 
-// Invitations is InvitationsIn in English.
+// Invitations returns an English notice for each of a user's pending invitations.
 //
 // Deprecated: Only programs of earlier releases use it.
 func Invitations(st *fsm.State, who id.Identity) (all []string) {
 	return InvitationsIn(lang.English, st, who)
 }
 
-// Invited is InvitedIn in English.
+// Invited returns the English notice of an invitation to a room.
 //
 // Deprecated: Only programs of earlier releases use it.
-func Invited(by, place string) string { return texts.InvitedIn(lang.English, by, place) }
+func Invited(by, place string) string { return texts.FormatInvitation(lang.English, by, place) }
 
-// LooksLike is LooksLikeIn in English.
+// LooksLike returns the English error text for a room name that is confusable with another.
 //
 // Deprecated: Only programs of earlier releases use it.
-func LooksLike(typed, other string) string { return texts.LooksLikeIn(lang.English, typed, other) }
+func LooksLike(typed, other string) string {
+	return texts.ExplainLookAlikeRoom(lang.English, typed, other)
+}
 
-// Motd is MotdIn in English.
+// Motd formats the message of the day in English.
 //
 // Deprecated: Only programs of earlier releases use it.
-func Motd(by, text string) string { return texts.MotdIn(lang.English, by, text) }
+func Motd(by, text string) string { return texts.FormatMotd(lang.English, by, text) }
 
-// News is NewsIn in English.
+// News returns English notices of the kicks and bans that a user missed while offline.
 //
 // Deprecated: Only programs of earlier releases use it.
 func News(st *fsm.State, who id.Identity) (all []string) { return NewsIn(lang.English, st, who) }
 
-// Reason is ReasonIn in English.
+// Reason formats a reason in English, as a suffix for a notice.
 //
 // Deprecated: Only programs of earlier releases use it.
-func Reason(why string) string { return texts.ReasonIn(lang.English, why) }
+func Reason(why string) string { return texts.ReasonSuffix(lang.English, why) }
 
 // Left returns how much longer a ban lasts, in English.
 //
 // Deprecated: Only programs of earlier releases use it.
-func Left(b ban.Ban, now id.Time) string { return texts.TimeLeft(lang.English, b, now) }
+func Left(b ban.Ban, now id.Time) string { return texts.BanTimeLeft(lang.English, b, now) }
 
-// ReasonIn returns a reason as it follows what was done, or nothing if none was given.
+// ReasonIn formats a reason as a suffix for a notice. It returns "" if the reason is empty.
 //
 // Deprecated: Only programs of earlier releases use it.
-func ReasonIn(l lang.Lang, why string) string { return texts.ReasonIn(l, why) }
+func ReasonIn(l lang.Lang, why string) string { return texts.ReasonSuffix(l, why) }
 
-// BecauseIn returns by whom a ban was made, for how much longer it lasts, and why.
+// BecauseIn describes a ban's issuer, remaining duration and reason.
 //
 // Deprecated: Only programs of earlier releases use it.
-func BecauseIn(l lang.Lang, b ban.Ban, now id.Time) string { return texts.BecauseIn(l, b, now) }
+func BecauseIn(l lang.Lang, b ban.Ban, now id.Time) string { return texts.BanSuffix(l, b, now) }
 
 // MotdIn returns the message of the day as users see it.
 //
 // Deprecated: Only programs of earlier releases use it.
-func MotdIn(l lang.Lang, by, text string) string { return texts.MotdIn(l, by, text) }
+func MotdIn(l lang.Lang, by, text string) string { return texts.FormatMotd(l, by, text) }
 
-// InvitedIn shows a user who has invited them to a room.
+// InvitedIn returns the notice of an invitation to a room.
 //
 // Deprecated: Only programs of earlier releases use it.
-func InvitedIn(l lang.Lang, by, place string) string { return texts.InvitedIn(l, by, place) }
+func InvitedIn(l lang.Lang, by, place string) string { return texts.FormatInvitation(l, by, place) }
 
-// OffDisksIn says when erased text has left the disks, and what keeps it.
+// OffDisksIn returns a notice that explains when erased text is removed from disk and where copies may remain.
 //
 // Deprecated: Only programs of earlier releases use it.
-func OffDisksIn(l lang.Lang, view func(func(*fsm.State))) string { return texts.OffDisksIn(l, view) }
+func OffDisksIn(l lang.Lang, view func(func(*fsm.State))) string {
+	return texts.ErasureDeadlineNotice(l, view)
+}
 
-// LooksLikeIn says that a room cannot be made because its name looks like that of another.
+// LooksLikeIn returns the error text for a room that cannot be created because its name is confusable with another.
 //
 // Deprecated: Only programs of earlier releases use it.
-func LooksLikeIn(l lang.Lang, typed, other string) string { return texts.LooksLikeIn(l, typed, other) }
+func LooksLikeIn(l lang.Lang, typed, other string) string {
+	return texts.ExplainLookAlikeRoom(l, typed, other)
+}
 
-// UnlikeIn returns, in brackets, a letter that only one of two names that look alike has.
+// UnlikeIn returns a parenthesized hint with a letter that distinguishes two confusable names.
 //
 // Deprecated: Only programs of earlier releases use it.
-func UnlikeIn(l lang.Lang, typed, other string) string { return texts.UnlikeIn(l, typed, other) }
+func UnlikeIn(l lang.Lang, typed, other string) string { return texts.LookAlikeHint(l, typed, other) }
 
-// Connected reports whether a user is here.
+// Connected reports whether a user is online.
 //
 // Deprecated: Only programs of earlier releases use it.
 func Connected(st *fsm.State, who id.Identity) bool { return online.Connected(st, who) }
 
-// InUse reports whether the owner of a name is Connected under that name.
+// InUse reports whether the owner of a nickname is connected under that nickname.
 //
 // Deprecated: Only programs of earlier releases use it.
 func InUse(st *fsm.State, n lease.Name) bool { return online.InUse(st, n) }
 
-// Name returns a nickname that no user has yet, as a user typed it to claim it.
+// Name parses and validates a new nickname that a user wants to claim.
 //
 // Deprecated: Only programs of earlier releases use it.
-func Name(typed string) (lease.Nick, error) { return ops.ParseNewName(typed) }
+func Name(typed string) (lease.Nick, error) { return ops.ParseNewNick(typed) }
 
-// NameFor is Name for a user who may have the name already.
+// NameFor parses a nickname that a user wants to claim and may already own.
 //
 // Deprecated: Only programs of earlier releases use it.
 func NameFor(st *fsm.State, who id.Identity, typed string) (lease.Nick, error) {
-	return ops.NameFor(st, who, typed)
+	return ops.ParseNickToClaim(st, who, typed)
 }
 
-// HasOther reports whether another user than who has the name n, or one that looks like it.
+// HasOther reports whether n, or a nickname confusable with it, belongs to a user other than the given one.
 //
 // Deprecated: Only programs of earlier releases use it.
-func HasOther(st *fsm.State, who id.Identity, n lease.Nick) bool { return ops.HasOther(st, who, n) }
+func HasOther(st *fsm.State, who id.Identity, n lease.Nick) bool {
+	return ops.IsOwnedByOther(st, who, n)
+}
 
-// Partner returns the other identity in a private conversation, and false for a room.
+// Partner returns the other identity in a direct conversation. It returns false for a room.
 //
 // Deprecated: Only programs of earlier releases use it.
 func Partner(place string, who id.Identity) (id.Identity, bool) { return ops.Partner(place, who) }
 
-// With returns the present name of the other user in a private conversation.
+// With returns the current nickname of the other user in a direct conversation.
 //
 // Deprecated: Only programs of earlier releases use it.
-func With(st *fsm.State, place string, who id.Identity) string { return ops.With(st, place, who) }
+func With(st *fsm.State, place string, who id.Identity) string {
+	return ops.PartnerNick(st, place, who)
+}
 
-// Inside reports whether a user may learn who is in a room and who is kept out.
+// Inside reports whether a user may see a room's members and bans.
 //
 // Deprecated: Only programs of earlier releases use it.
-func Inside(st *fsm.State, room string, who id.Identity) bool { return ops.Inside(st, room, who) }
+func Inside(st *fsm.State, room string, who id.Identity) bool {
+	return ops.IsMemberOrOperator(st, room, who)
+}
 
-// ConnectedTo returns the names that are in use in a room, in the order of their keys.
+// ConnectedTo returns the nicknames of a room's connected members, sorted by key.
 //
 // Deprecated: Only programs of earlier releases use it.
 func ConnectedTo(c Call, place string) (all []online.Name) { return c.actor().ConnectedTo(place) }
 
-// Bans returns the bans and mutes that hold in the user's room, and the cluster time.
+// Bans returns the bans and mutes that apply in the user's current room, and the cluster time.
 //
 // Deprecated: Only programs of earlier releases use it.
 func Bans(c Call) (all []ban.Ban, now id.Time, allowed bool) { return c.actor().Bans() }
 
-// JoinRoom returns the command to join a room by its name, as Room returns it.
+// JoinRoom returns the command to join a room. The name must have been normalized by Room.
 //
 // Deprecated: Only programs of earlier releases use it.
-func JoinRoom(name string) fsm.Join { return ops.JoinRoom(name) }
+func JoinRoom(name string) fsm.Join { return ops.JoinCommand(name) }
 
-// JoinOrMake is JoinRoom for a room that may be new.
+// JoinOrMake returns the command to join a room, creating the room if it does not exist.
 //
 // Deprecated: Only programs of earlier releases use it.
-func JoinOrMake(view func(func(*fsm.State)), name string) fsm.Join { return ops.JoinOrMake(view, name) }
+func JoinOrMake(view func(func(*fsm.State)), name string) fsm.Join {
+	return ops.JoinOrCreateCommand(view, name)
+}
 
-// OneLine returns text without line breaks and with single blanks.
+// OneLine collapses line breaks and runs of spaces in text to single spaces.
 //
 // Deprecated: Only programs of earlier releases use it.
-func OneLine(text string) string { return words.OneLine(text) }
+func OneLine(text string) string { return words.CollapseWhitespace(text) }
 
-// Present reports whether text is the name of a member of a room.
+// Present reports whether text is the nickname of a member of a room.
 //
 // Deprecated: Only programs of earlier releases use it.
-func Present(st *fsm.State, place, text string) bool { return mention.Present(st, place, text) }
+func Present(st *fsm.State, place, text string) bool { return mention.IsMemberNick(st, place, text) }
 
 // Zone returns the name of the time zone that a user typed.
 //
 // Deprecated: Only programs of earlier releases use it.
 func Zone(typed string) (name string, ok bool) { return zone.Parse(typed) }
 
-// Location returns a zone that Zone has named.
+// Location returns the time.Location for a zone name returned by Zone.
 //
 // Deprecated: Only programs of earlier releases use it.
 func Location(name string) (*time.Location, error) { return zone.Location(name) }
@@ -201,26 +215,27 @@ func Location(name string) (*time.Location, error) { return zone.Location(name) 
 // Deprecated: Only programs of earlier releases use it.
 func IsOffset(name string) bool { return zone.IsOffset(name) }
 
-// FormerConversation returns the conversation with the last owner of @NAME, if that name is free.
+// FormerConversation returns the conversation with the last owner of @NAME, if that nickname is currently unowned.
 //
 // Deprecated: Only programs of earlier releases use it.
 func FormerConversation(c Call, typed string) (place string, is bool) {
 	return c.actor().FormerConversation(typed)
 }
 
-// Owner returns the owned name that a user typed.
+// Owner looks up a typed nickname and returns its lease status. It fails if the nickname has no owner.
 //
 // Deprecated: Only programs of earlier releases use it.
 func Owner(view func(func(*fsm.State)), typed string) (lease.Status, error) {
 	return OwnerFor(Call{View: view}, typed)
 }
 
-// OwnerFor returns the owned name that the user of c typed.
+// OwnerFor looks up a typed nickname on behalf of the calling user and returns its lease status. It fails if the
+// nickname has no owner.
 //
 // Deprecated: Only programs of earlier releases use it.
 func OwnerFor(c Call, typed string) (lease.Status, error) { return c.actor().Owner(typed) }
 
-// Person returns the user whom a name means to an operator of a room, or why there is none.
+// Person resolves a nickname that a room operator typed. It returns the user, or an error text.
 //
 // Deprecated: Only programs of earlier releases use it.
 func Person(c Call, typed string) (who id.Identity, display, why string) {
@@ -228,7 +243,7 @@ func Person(c Call, typed string) (who id.Identity, display, why string) {
 	return u.ID, u.Name, reasonOf(c, err)
 }
 
-// Banned returns the user whom a name means among the bans or the mutes of the user's room.
+// Banned looks up a nickname among the bans or the mutes of the user's current room.
 //
 // Deprecated: Only programs of earlier releases use it.
 func Banned(c Call, kind ban.Kind, typed string) (id.Identity, bool) {
@@ -236,15 +251,16 @@ func Banned(c Call, kind ban.Kind, typed string) (id.Identity, bool) {
 	return who.ID, found
 }
 
-// Reaction reads an emoji, its short code or a word, or says why it is none.
+// Reaction parses a reaction, which is an emoji, its short code or a word. It returns an error text if the input is
+// invalid.
 //
 // Deprecated: Only programs of earlier releases use it.
 func Reaction(c Call, typed string) (text, why string) {
-	text, err := ops.Reaction(typed)
+	text, err := ops.ParseReaction(typed)
 	return text, reasonOf(c, err)
 }
 
-// CodeRefusal says why a text with an open code in it is not sent. It is empty for other texts.
+// CodeRefusal returns an error text if text contains a "/key add" code that is still valid. Otherwise it returns "".
 //
 // Deprecated: Only programs of earlier releases use it.
 func CodeRefusal(c Call, text string) string { return reasonOf(c, c.actor().CheckNoCode(text)) }
@@ -252,21 +268,21 @@ func CodeRefusal(c Call, text string) string { return reasonOf(c, c.actor().Chec
 // Delete deletes a message of any age.
 //
 // Deprecated: Only programs of earlier releases use it.
-func Delete(c Call, m Said) Outcome { return c.outcome(c.actor().Delete(m), nil) }
+func Delete(c Call, m Said) Outcome { return c.toOutcome(c.actor().Delete(m), nil) }
 
-// LobbyIsOpen refuses to remove a user from the lobby.
+// LobbyIsOpen returns the refusal for an attempt to remove a user from the lobby.
 //
 // Deprecated: Only programs of earlier releases use it.
-func LobbyIsOpen(c Call) Outcome { return c.refused(ops.LobbyIsOpen()) }
+func LobbyIsOpen(c Call) Outcome { return c.errorOutcome(ops.LobbyRemovalError()) }
 
 func reasonOf(c Call, err error) string {
 	if err == nil {
 		return ""
 	}
-	return c.refused(err).Answer
+	return c.errorOutcome(err).Answer
 }
 
-// Heard returns messages without those of users whom the reader ignores.
+// Heard filters out the messages of users whom the reader ignores.
 //
 // Deprecated: It exists only for programs that were written against earlier releases.
 func Heard(st *fsm.State, reader id.Identity, said []history.Message) []history.Message {
@@ -277,8 +293,8 @@ func Heard(st *fsm.State, reader id.Identity, said []history.Message) []history.
 	return slices.DeleteFunc(slices.Clone(said), func(m history.Message) bool { return own.Ignoring(m.From) })
 }
 
-// LastHeard returns the last n messages of a place that are not of users whom the reader ignores.
-// Of the deleted ones it has only those that WithoutDeleted leaves.
+// LastHeard returns the last n messages of a place, excluding users whom the reader ignores. It collapses tombstones
+// as WithoutDeleted does.
 //
 // Deprecated: It exists only for programs that were written against earlier releases.
 func LastHeard(st *fsm.State, reader id.Identity, place string, n int) []history.Message {

@@ -1,22 +1,21 @@
-// Package chat has the commands that users type, such as /nick and /names, and the texts
-// that answer them.
+// Package chat implements the slash commands that users type, such as /nick and /names, and their replies.
 //
-// A command parses its arguments, calls package ops, and returns an Outcome, which says what to show and what to
-// propose. Package ops decides what names mean and when a person is asked. This package changes nothing itself, and
-// knows nothing of SSH, terminals or the clock.
+// A command parses its arguments, calls package ops, and returns an Outcome that specifies what to show and what to
+// propose. Package ops resolves names and decides when to ask the user for confirmation. This package changes no
+// state itself, and does not depend on SSH, terminals or the clock.
 //
 // # Adding a command
 //
 // Add an entry to the table of its topic. /help, completion and the hints for mistyped names read
 // the tables. .github/CONTRIBUTING.md has the other steps.
 //
-//	messageCommands     messages.go     to write, edit and react
-//	roomCommands        rooms.go        to enter, leave and describe rooms
-//	peopleCommands      people.go       to see who is there
-//	accountCommands     account.go      the user's name, keys and settings
-//	findCommands        find.go         old messages, the cluster, help; search.go has /search
-//	moderationCommands  moderation.go   for the operators of a room
+//	messageCommands     messages.go     posting, editing and reacting
+//	roomCommands        rooms.go        joining, leaving and describing rooms
+//	userCommands        users.go        listing and looking up users
+//	accountCommands     account.go      the user's nickname, keys and settings
+//	infoCommands        find.go         history, cluster status, help; /search is in search.go
+//	moderationCommands  moderation.go   commands for room operators
 //
-// The fields of Command say what an entry has. TestStory writes each command's help to
-// testdata/story.golden; run it with -update and read what has changed.
+// See Command for the fields of an entry. TestStory writes each command's help to testdata/story.golden. Run it with
+// -update and review the diff.
 package chat

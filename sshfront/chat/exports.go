@@ -13,31 +13,37 @@ import (
 	"moniker/sshfront/nick"
 )
 
-// The commands of operators and the bridges cannot import package ops, so they call it through these functions.
+// The admin commands and the bridges cannot import package ops, so they call it through these functions.
 
-// Room returns the name of a room, typed with # or without.
+// Room parses a room name, with or without the leading #, and returns its canonical form.
 func Room(typed string) (string, error) { return ops.ParseRoom(typed) }
 
-// Comparable returns a name with the skeletons to propose for a user.
+// Comparable returns n with the skeletons that the given user's claim must carry, so that the state machine can
+// detect confusable nicknames.
 func Comparable(st *fsm.State, who id.Identity, n nick.Name) lease.Nick {
-	return ops.Comparable(st, who, n)
+	return ops.WithCompatibleSkeletons(st, who, n)
 }
 
-// ToldApart returns name, followed by the beginning of who's key if another user owns the name now.
+// ToldApart disambiguates a user's former nickname. If another user currently owns the nickname, it appends a prefix
+// of the given user's key fingerprint.
 func ToldApart(st *fsm.State, who id.Identity, name string) string {
-	return ops.ToldApart(st, who, name)
+	return ops.DisambiguateNick(st, who, name)
 }
 
-// EmptiedBy returns the rooms that lose all their messages if a user leaves, because they close and have an age.
-func EmptiedBy(st *fsm.State, who id.Identity) (rooms []string) { return ops.EmptiedBy(st, who) }
+// EmptiedBy returns the rooms whose messages would all be erased if the user left. These rooms have a retention
+// period and would close.
+func EmptiedBy(st *fsm.State, who id.Identity) (rooms []string) {
+	return ops.RoomsErasedOnLeave(st, who)
+}
 
-// OpenCode returns the code of /key add in text that can still be used, if there is one.
+// OpenCode searches text for a "/key add" code that is still valid.
 func OpenCode(c Call, text string) (keycode.Code, bool) { return c.actor().OpenCode(text) }
 
-// Unlike returns, in brackets and in English, a letter that only one of two names that look alike has.
-func Unlike(typed, other string) string { return texts.UnlikeIn(lang.English, typed, other) }
+// Unlike returns a parenthesized English hint with a letter that distinguishes two confusable names.
+func Unlike(typed, other string) string { return texts.LookAlikeHint(lang.English, typed, other) }
 
-// Owners returns the owned name that is n or looks like it, and the last entry in the log of n. Each is zero if there is none.
+// Owners returns the status of the owned nickname that equals n or is confusable with it, and the last entry in the
+// ownership log of n. Each result is zero if it does not exist.
 func Owners(st *fsm.State, n lease.Nick) (owned lease.Status, last ownerlog.Entry) {
 	owned, _ = lookup.Owner(st, n)
 	last, _ = lookup.LastOwner(st, n.Key)

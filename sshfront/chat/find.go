@@ -9,14 +9,14 @@ import (
 	"moniker/sshfront/internal/texts"
 )
 
-// findCommands are the commands for old messages, the cluster and help.
-func findCommands() []Command {
+// infoCommands returns the commands for history, search, cluster status and help.
+func infoCommands() []Command {
 	return []Command{
 		historyCommand(),
 		{
 			Name: "search", Usage: "[all] WORDS", FreeText: true,
 			NeedsPlace: func(args string) bool {
-				_, everywhere := search.CutAll(args)
+				_, everywhere := search.CutAllKeyword(args)
 				return args != "" && !strings.EqualFold(args, moreWord) && !everywhere && !strings.Contains(args, "in:")
 			},
 			Reads: always,
@@ -44,20 +44,20 @@ func findCommands() []Command {
 			Name:     "cluster",
 			Reads:    always,
 			Help:     "list the nodes, which of them leads, and how many users are on each, as far as your node knows",
-			Run:      cluster,
+			Run:      runCluster,
 			Synonyms: []string{"nodes", "servers", "status"},
 		},
 		{
-			Name: "help", Usage: "[COMMAND|keys]", MaxWords: anyWords,
+			Name: "help", Usage: "[COMMAND|keys]", MaxWords: unlimitedWords,
 			Reads: always,
 			Help:  "list the commands, explain COMMAND, or list the keys",
-			Run:   help,
+			Run:   runHelp,
 			Complete: func(c Call, before, word string) []string {
-				found := commandNames(before, word)
+				found := completeCommandName(before, word)
 				switch {
 				case before != "" || word == "":
 				case word[0] == '/':
-					found = append(found, offeredNames(c, word)...)
+					found = append(found, completeBotCommand(c, word)...)
 				case strings.HasPrefix("keys", strings.ToLower(word)):
 					found = append(found, "keys")
 				}
@@ -74,5 +74,5 @@ func showMotd(c Call) Outcome {
 	if m.Text == "" {
 		return answer(c.staleNote() + c.Lang.Text("There is no message of the day."))
 	}
-	return answer(c.staleNote() + texts.MotdIn(c.Lang, m.Nick, m.Text))
+	return answer(c.staleNote() + texts.FormatMotd(c.Lang, m.Nick, m.Text))
 }

@@ -13,7 +13,7 @@ import (
 )
 
 func TestHistoryReturnsLastMessages(t *testing.T) {
-	w := newOps(t)
+	w := newOpsRoom(t)
 	w.wantAnswer("alice", "/history", "There are no messages in #ops yet.")
 	w.post("alice", "#ops", "first")
 	w.post("bob", "#ops", "second")
@@ -27,20 +27,20 @@ func TestHistoryReturnsLastMessages(t *testing.T) {
 	}
 }
 
-func TestHistoryHasRoomAndPrivateMessages(t *testing.T) {
+func TestHistoryIncludesRoomAndDirectMessages(t *testing.T) {
 	w := newTestCluster(t, 1)
 	for _, name := range []string{"alice", "bob", "carol"} {
 		w.connect(name, 1)
 	}
 	w.join("bob", "#ops")
 	w.post("bob", "#lobby", "1")
-	w.writeTo("bob", "alice", "2")
+	w.sendDirectMessage("bob", "alice", "2")
 	w.post("bob", "#ops", "3")
-	w.writeTo("carol", "bob", "4")
+	w.sendDirectMessage("carol", "bob", "4")
 	w.post("carol", "#lobby", "5")
-	w.writeTo("alice", "bob", "6")
+	w.sendDirectMessage("alice", "bob", "6")
 	ops := fsm.Position{Session: w.users["bob"].session.Number, Place: "#ops", At: id.Event{Index: w.Index, Sub: 1}}
-	w.apply(0, fsm.Renew{Incarnation: w.incs[0], Counter: 1, Reads: []fsm.Position{ops}})
+	w.mustApply(0, fsm.Renew{Incarnation: w.incs[0], Counter: 1, Reads: []fsm.Position{ops}})
 	if got := w.State.Rooms().Reads(identityOf("bob")); !slices.Contains(got, "#ops") {
 		t.Fatalf("%q", got)
 	}
@@ -54,14 +54,14 @@ func TestHistoryHasRoomAndPrivateMessages(t *testing.T) {
 	}
 }
 
-func TestHistoryOfManyConversationsHasNewest(t *testing.T) {
+func TestHistoryReturnsNewestMessagesAcrossConversations(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	var want []string
 	for n := range 40 {
 		name := fmt.Sprint("p", n)
 		w.connect(name, 1)
-		w.writeTo(name, "alice", name)
+		w.sendDirectMessage(name, "alice", name)
 		if n >= 37 {
 			want = append(want, name)
 		}
@@ -76,14 +76,14 @@ func TestHistoryInConversation(t *testing.T) {
 	w.connect("alice", 1)
 	w.connect("bob", 1)
 	w.connect("carol", 1)
-	w.do("alice", "/query bob")
+	w.runAndApply("alice", "/query bob")
 	if got := w.run("alice", "/history").Answer; got != "There are no messages in @bob yet." {
 		t.Errorf("%q", got)
 	}
 	w.post("carol", "#lobby", "in the room")
-	w.writeTo("carol", "alice", "of another")
-	w.writeTo("bob", "alice", "one")
-	w.writeTo("alice", "bob", "two")
+	w.sendDirectMessage("carol", "alice", "of another")
+	w.sendDirectMessage("bob", "alice", "one")
+	w.sendDirectMessage("alice", "bob", "two")
 	if got := strings.Join(textsShown(w.run("alice", "/history")), " "); got != "one two" {
 		t.Errorf("%q", got)
 	}
@@ -105,28 +105,28 @@ func TestHistoryOfAnotherPlace(t *testing.T) {
 	for line, want := range map[string]string{
 		"/history #dev": "first second", "/history #dev 1": "second", "/history 1 ＃DEV": "second", "/history @bob": "psst", "/history #crew 2": "one a b a",
 	} {
-		if out := w.run("alice", line); strings.Join(textsShown(out), " ") != want || strings.TrimSuffix(out.Answer, forOlder) != "" {
+		if out := w.run("alice", line); strings.Join(textsShown(out), " ") != want || strings.TrimSuffix(out.Answer, olderPageHint) != "" {
 			t.Errorf("%s: %q, %q", line, textsShown(out), out.Answer)
 		}
 	}
 	w.wantAnswer("alice", "/history @dave", "There are no messages in @dave yet.")
-	w.wantCauses(map[string][]string{
+	w.wantRefusalsContaining(map[string][]string{
 		"You are not in #": {"/history #closed", "/history #nowhere"}, "Nobody has the name": {"/history @nobody"}, "is you": {"/history @alice"},
 		"/history [#ROOM|@NAME] [N]": {"/history 1 2", "/history vault", "/history #dev #crew", "/history #dev 0"},
 	})
 }
 
-const forOlder = "For older ones: /history more"
+const olderPageHint = "For older ones: /history more"
 
-func TestHistoryWithoutArchiveReportsThatOlderMessagesAreNotKept(t *testing.T) {
-	w := newOps(t)
+func TestHistoryWithoutArchiveReportsDiscardedMessages(t *testing.T) {
+	w := newOpsRoom(t)
 	w.Archive.Fail(archival.ErrNone)
 	w.setSetting(setting.LimitRoomMessages, 20)
 	for n := range 30 {
 		w.post("bob", "#ops", fmt.Sprint("line ", n))
 	}
 	const cut = "Older messages of #ops are no longer kept."
-	for line, want := range map[string]string{"/history": cut, "/history 20": cut, "/history #ops 2000": cut, "/history 19": forOlder} {
+	for line, want := range map[string]string{"/history": cut, "/history 20": cut, "/history #ops 2000": cut, "/history 19": olderPageHint} {
 		w.wantAnswer("alice", line, want)
 	}
 }

@@ -5,19 +5,20 @@ func forgetCommand() Command {
 		Name: "forget", Usage: "[CODE]",
 		Help: "erase yourself from this server for good: your names, keys, settings, messages and private conversations. It first shows " +
 			"what would be erased, and a CODE to go on",
-		Run:      forget,
+		Run:      runForget,
 		Synonyms: []string{"forgetme", "erase"},
 	}
 }
 
-// forget shows what it would erase and a code, or erases the user if the line has that code.
-func forget(c Call) Outcome {
+// runForget implements /forget. Without arguments, it shows what would be erased and a confirmation code. Given that
+// code, it erases the user.
+func runForget(c Call) Outcome {
 	if c.Args != "" {
-		return c.outcome(c.actor().Forget(c.Args))
+		return c.toOutcome(c.actor().Forget(c.Args))
 	}
 	text, question, err := c.actor().ForgetQuestion()
 	if err != nil {
-		return c.refused(err)
+		return c.errorOutcome(err)
 	}
 	return Outcome{Answer: text, Warned: question}
 }

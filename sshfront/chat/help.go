@@ -16,37 +16,37 @@ import (
 )
 
 const (
-	narrow = 60 // cells; on a narrower terminal, explanations begin in a row of their own
+	narrowWidth = 60 // on a terminal with fewer columns, help text starts on its own line
 
-	botsListed  = 50 // commands of bots in /help
-	maxEdits    = 2  // between a mistyped name and the one that is suggested
-	longName    = 6  // bytes; in a shorter name, two edits make another word
-	longestName = 32 // bytes; nothing is suggested for a longer name
+	maxBotCommandsListed = 50 // maximum number of bot commands in /help
+	maxEdits             = 2  // maximum edit distance between a mistyped name and a suggestion
+	minLenForTwoEdits    = 6  // in bytes; two edits would turn a shorter name into a different word
+	maxLenForSuggestion  = 32 // in bytes; longer names get no suggestion
 )
 
-func help(c Call) Outcome {
-	name, _ := parse(c.Args)
+func runHelp(c Call) Outcome {
+	name, _ := splitCommandLine(c.Args)
 	if name == "" {
-		return answer(overview(c))
+		return answer(helpOverview(c))
 	}
-	if cmd, ok := find(name); len(c.words) > 1 && (!ok || cmd.Usage == "" || strings.HasPrefix(c.words[1], "/")) { // but /help key add
+	if cmd, ok := findCommand(name); len(c.words) > 1 && (!ok || cmd.Usage == "" || strings.HasPrefix(c.words[1], "/")) { // subcommands, as in "/help key add", are allowed
 		return c.refusef("/help explains one command at a time.")
 	}
 	if strings.EqualFold(name, "keys") {
-		return answer(keys(c))
+		return answer(keyBindingsHelp(c))
 	}
-	if cmd, ok := find(name); ok {
-		return answer(explain(c, cmd))
+	if cmd, ok := findCommand(name); ok {
+		return answer(commandHelp(c, cmd))
 	}
-	if o, ok := offered(c, name); ok {
-		return answer(explain(c, o.entry(c)))
+	if o, ok := findBotCommand(c, name); ok {
+		return answer(commandHelp(c, o.helpEntry(c)))
 	}
-	return refuse(unknown(c, name))
+	return refuse(unknownCommandText(c, name))
 }
 
-// keys lists the keys of the line editor.
-func keys(c Call) string {
-	const column = 13 // cells before what a key does
+// keyBindingsHelp returns the list of the line editor's key bindings.
+func keyBindingsHelp(c Call) string {
+	const column = 13 // column where the description starts
 	var rows []string
 	for _, k := range [...]struct{ key, does string }{
 		{"Enter", c.Lang.Text("sends the line. Alt-Enter and Ctrl-J begin a new row in it")},
@@ -70,52 +70,52 @@ func keys(c Call) string {
 		{"Ctrl-C", c.Lang.Text("drops the line")},
 		{"Ctrl-D", c.Lang.Text("leaves, if the line is empty")},
 	} {
-		rows = append(rows, flow(c.Width, column, padTo(column, k.key), render.Words(k.does), " "))
+		rows = append(rows, wrapItems(c.Width, column, padRight(column, k.key), render.Words(k.does), " "))
 	}
 	return strings.Join(rows, "\n")
 }
 
-// overview lists the commands of each topic.
-func overview(c Call) string {
-	const column = 8 // cells before the commands
-	rows := []string{c.sentence(c.Lang.Text("Type to talk. /help nick explains a command. Tab completes, Ctrl-D leaves."))}
-	for _, t := range topics() {
+// helpOverview lists the commands of each topic.
+func helpOverview(c Call) string {
+	const column = 8 // column where the commands start
+	rows := []string{c.wrapText(c.Lang.Text("Type to talk. /help nick explains a command. Tab completes, Ctrl-D leaves."))}
+	for _, t := range helpTopics() {
 		var names []string
 		for _, cmd := range t.commands {
 			names = append(names, "/"+cmd.Name)
 		}
-		rows = append(rows, flow(c.Width, column, padTo(column, t.name.In(c.Lang)), names, " "))
+		rows = append(rows, wrapItems(c.Width, column, padRight(column, t.name.In(c.Lang)), names, " "))
 	}
-	if bots := texts.AtMost(c.Lang, botsListed, offeredNames(c, "")); len(bots) > 0 {
-		rows = append(rows, flow(c.Width, column, padTo(column, c.Lang.Text("bots")), bots, " "))
+	if bots := texts.TruncateList(c.Lang, maxBotCommandsListed, completeBotCommand(c, "")); len(bots) > 0 {
+		rows = append(rows, wrapItems(c.Width, column, padRight(column, c.Lang.Text("bots")), bots, " "))
 	}
 	return strings.Join(rows, "\n")
 }
 
-// explain returns a command's arguments and its help.
-func explain(c Call, cmd Command) string {
+// commandHelp returns a command's usage and help text.
+func commandHelp(c Call, cmd Command) string {
 	head := "/" + cmd.Name
 	if cmd.Usage != "" {
 		head += " " + c.Lang.Lookup(cmd.Usage)
 	}
 	text := cmd.Help
-	if cmd.HelpIfRegistering != "" && registersNames(c) {
+	if cmd.HelpIfRegistering != "" && isAutoRegistrationEnabled(c) {
 		text = cmd.HelpIfRegistering
 	}
-	text = withLimits(c, c.Lang.Lookup(text))
-	if cmd.ofExpiry && c.actor().HasTeamName() {
+	text = expandSettings(c, c.Lang.Lookup(text))
+	if cmd.helpMentionsExpiry && c.actor().HasTeamName() {
 		text = c.Lang.Text("%s. But %s is your name in the team, which does not expire and cannot be given up", text, c.Nick.Display)
 	}
 	words := render.Words(text)
-	if c.Width > 0 && c.Width < narrow {
-		return head + "\n" + flow(c.Width, 2, "  ", words, " ")
+	if c.Width > 0 && c.Width < narrowWidth {
+		return head + "\n" + wrapItems(c.Width, 2, "  ", words, " ")
 	}
 	head += "   "
-	return flow(c.Width, displaywidth.String(head), head, words, " ")
+	return wrapItems(c.Width, displaywidth.String(head), head, words, " ")
 }
 
-// withLimits replaces each setting that text names in braces by its present value.
-func withLimits(c Call, text string) string {
+// expandSettings replaces each {setting} placeholder in text with the setting's current value.
+func expandSettings(c Call, text string) string {
 	var b strings.Builder
 	for {
 		before, rest, found := strings.Cut(text, "{")
@@ -124,45 +124,46 @@ func withLimits(c Call, text string) string {
 			return b.String()
 		}
 		name, after, _ := strings.Cut(rest, "}")
-		b.WriteString(limit(c, setting.Name(name)))
+		b.WriteString(formatClusterSetting(c, setting.Name(name)))
 		text = after
 	}
 }
 
-func limit(c Call, name setting.Name) string {
+func formatClusterSetting(c Call, name setting.Name) string {
 	v := fsm.QuerySetting(c.View, name)
 	if d, _ := setting.Define(name); d.Unit == setting.Span {
-		return texts.Lasted(id.Duration(v)).In(c.Lang)
+		return texts.RoundedDuration(id.Duration(v)).In(c.Lang)
 	}
 	return render.Thousands(v)
 }
 
-// unknown says that there is no such command, and which one may be meant.
-func unknown(c Call, name string) string {
+// unknownCommandText returns the error text for an unknown command, with a suggestion if there is one.
+func unknownCommandText(c Call, name string) string {
 	if strings.EqualFold(name, "clear") || strings.EqualFold(name, "cls") {
 		return c.Lang.Text("/%s is not a command. Ctrl-L clears the screen.", name)
 	}
-	if h := habitOf(name); h.instead != nil {
+	if h := findIRCCommandHint(name); h.instead != nil {
 		return c.Lang.Text("/%s is not a command. %s", name, h.instead)
 	}
-	meant, ok := synonym(name)
+	suggestion, ok := resolveSynonym(name)
 	if !ok {
-		meant, ok = nearest(name)
+		suggestion, ok = nearestCommandName(name)
 	}
 	if !ok {
 		return c.Lang.Text("/%s is not a command. /help lists the commands.", texts.Shorten(name))
 	}
-	return c.Lang.Text("/%s is not a command. Do you mean /%s?", texts.Shorten(name), meant)
+	return c.Lang.Text("/%s is not a command. Do you mean /%s?", texts.Shorten(name), suggestion)
 }
 
-// habit is a command of IRC that no single command replaces. Unlike a synonym, a bot may offer its name.
-type habit struct {
+// ircCommandHint is the advice shown for an IRC command that has no direct equivalent. Unlike a synonym, its name is
+// not reserved, so a bot may offer it.
+type ircCommandHint struct {
 	names   []string
 	instead *lang.Phrase
-	private bool // its arguments are not for a room, even if it is pasted or indented
+	private bool // the arguments must never be posted to a room, even if the line is pasted or indented
 }
 
-var habits = []habit{
+var ircCommandHints = []ircCommandHint{
 	{[]string{"mode", "umode"}, lang.New("For +o: /op. For +b: /ban. For +q: /mute. For +i and +s: /private. For +r: /registered. /help lists the others."), false},
 	{[]string{"notice"}, lang.New("To write to one user: /msg NAME TEXT"), true},
 	{[]string{"nickserv", "ns", "identify", "oper"}, lang.New("Your SSH key logs you in, so there is no password. To keep your name: /register"), true},
@@ -173,18 +174,18 @@ var habits = []habit{
 	{[]string{"wc"}, lang.New("To leave this place: /part"), false},
 }
 
-// habitOf returns the habit with a name, or zero.
-func habitOf(name string) habit {
-	for _, h := range habits {
+// findIRCCommandHint returns the hint for an IRC command name, or the zero value if there is none.
+func findIRCCommandHint(name string) ircCommandHint {
+	for _, h := range ircCommandHints {
 		if slices.Contains(h.names, strings.ToLower(name)) {
 			return h
 		}
 	}
-	return habit{}
+	return ircCommandHint{}
 }
 
-// synonym returns the command for which other chat programs have that name.
-func synonym(name string) (string, bool) {
+// resolveSynonym returns the name of the command that lists name in its Synonyms.
+func resolveSynonym(name string) (string, bool) {
 	for _, cmd := range Commands() {
 		if slices.Contains(cmd.Synonyms, strings.ToLower(name)) {
 			return cmd.Name, true
@@ -193,19 +194,19 @@ func synonym(name string) (string, bool) {
 	return "", false
 }
 
-// nearest returns the command whose name differs from name by the fewest edits. A name of
-// which only the beginning was typed counts as one edit.
-func nearest(name string) (string, bool) {
+// nearestCommandName returns the command name with the smallest edit distance from name. A prefix of a command name
+// counts as one edit.
+func nearestCommandName(name string) (string, bool) {
 	name = strings.ToLower(name)
 	best, least := "", maxEdits+1
-	if len(name) < longName {
+	if len(name) < minLenForTwoEdits {
 		least = 2
 	}
-	if len(name) > longestName {
+	if len(name) > maxLenForSuggestion {
 		return "", false
 	}
 	for _, cmd := range Commands() {
-		edits := min(words.Distance(name, cmd.Name), words.Distance(name, strings.TrimSuffix(cmd.Name, "s")))
+		edits := min(words.EditDistance(name, cmd.Name), words.EditDistance(name, strings.TrimSuffix(cmd.Name, "s")))
 		if len(name) >= 2 && strings.HasPrefix(cmd.Name, name) {
 			edits = min(edits, 1)
 		}

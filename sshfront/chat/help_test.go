@@ -26,9 +26,9 @@ func TestEveryCommandIsListedAndExplained(t *testing.T) {
 func TestHelpFitsTerminal(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
-	c := w.callOf("alice")
+	c := w.newCall("alice")
 	for _, c.Width = range []int{30, 40, 59, 60, 80, 120} {
-		for _, line := range append([]string{"/help"}, helpOfAll()...) {
+		for _, line := range append([]string{"/help"}, helpLinesForAllCommands()...) {
 			text := Parse(line).Run(c).Answer
 			for _, row := range strings.Split(text, "\n") {
 				if displaywidth.String(row) > c.Width {
@@ -42,7 +42,7 @@ func TestHelpFitsTerminal(t *testing.T) {
 	}
 }
 
-func helpOfAll() []string {
+func helpLinesForAllCommands() []string {
 	var all []string
 	for _, cmd := range Commands() {
 		all = append(all, "/help "+cmd.Name)
@@ -50,7 +50,7 @@ func helpOfAll() []string {
 	return all
 }
 
-func TestHelpShowsPresentLimits(t *testing.T) {
+func TestHelpShowsCurrentLimits(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.setSetting(setting.LimitRooms, 7)
@@ -75,7 +75,7 @@ func TestHelpShowsPresentLimits(t *testing.T) {
 func TestHelpOnNarrowTerminal(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
-	c := w.callOf("alice")
+	c := w.newCall("alice")
 	c.Width = 40
 	if got := Parse("/help me").Run(c).Answer; got != "/me TEXT\n  describe what you do: /me pours\n  coffee. At most 4,000 characters" {
 		t.Errorf("%q", got)
@@ -97,10 +97,10 @@ func TestUnknownCommandSuggestsNearest(t *testing.T) {
 	}
 }
 
-func TestOtherWordIsNoTypo(t *testing.T) {
+func TestUnrelatedWordGetsNoCommandSuggestion(t *testing.T) {
 	for _, word := range []string{"quote", "pin", "foo", "poll", "gif", "star"} {
-		if meant, ok := nearest(word); ok {
-			t.Errorf("/%s is taken for /%s", word, meant)
+		if suggestion, ok := nearestCommandName(word); ok {
+			t.Errorf("/%s is taken for /%s", word, suggestion)
 		}
 	}
 }
@@ -120,7 +120,7 @@ func TestUnknownCommandSuggestsSynonym(t *testing.T) {
 	}
 }
 
-func TestNamesOfOtherChatProgramsWork(t *testing.T) {
+func TestCommandAliasesWork(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)
@@ -131,18 +131,19 @@ func TestNamesOfOtherChatProgramsWork(t *testing.T) {
 		}
 	}
 	for _, line := range []string{"/dm bob hello", "/TELL bob hello"} {
-		if got := w.postOf("alice", line); got.To != "bob" || got.Text != "hello" {
+		if got := w.proposedPostForCommand("alice", line); got.To != "bob" || got.Text != "hello" {
 			t.Errorf("%s: %+v", line, got)
 		}
 	}
 }
 
-// A synonym that is a command, or that two commands have, would stand for the wrong one.
+// A synonym must not equal a command name or belong to two commands, because it would then resolve to the wrong
+// command.
 func TestSynonymsAreUnique(t *testing.T) {
 	seen := map[string]string{}
 	for _, cmd := range Commands() {
 		for _, word := range slices.Concat(cmd.Also, cmd.Synonyms) {
-			if c, ok := find(word); ok && !slices.Contains(cmd.Also, word) || ok && c.Name != cmd.Name {
+			if c, ok := findCommand(word); ok && !slices.Contains(cmd.Also, word) || ok && c.Name != cmd.Name {
 				t.Errorf("/%s is a command, and a synonym of /%s", word, cmd.Name)
 			}
 			if other := seen[word]; other != "" || word != strings.ToLower(word) {
@@ -162,7 +163,7 @@ func TestHelpListsKeys(t *testing.T) {
 			t.Errorf("%s: %+v", line, got)
 		}
 	}
-	c := w.callOf("alice")
+	c := w.newCall("alice")
 	c.Width = 40
 	for row := range strings.SplitSeq(Parse("/help keys").Run(c).Answer, "\n") {
 		if len(row) > c.Width {

@@ -8,7 +8,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/sshfront/amount"
-	"moniker/sshfront/internal/past"
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/internal/search"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
@@ -18,36 +18,37 @@ import (
 const (
 	historyDefault = 50
 	maxHistory     = 1000
-	historyBytes   = search.PageBytes // of text in one answer
+	historyBytes   = search.PageBytes // maximum bytes of message text in one page
 
 	// moreWord asks /history or /mentions for the next page.
 	moreWord = "more"
 )
 
-// Bookmark is where the next page of /history or /mentions begins. It has no text, grants nothing, and never
-// changes.
+// Bookmark is a cursor for the next page of /history or /mentions. It is immutable, contains no message text and
+// grants no access.
 type Bookmark struct {
-	command string
-	typedIn string // the place that the user looked at
-	place   string
-	private bool // the user's conversations are listed, too
-	period  search.Period
-	n       int64    // messages in a page
-	next    id.Event // the last message that was looked at; zero after the last page
+	command  string
+	typedIn  string // place in which the command was typed
+	place    string
+	private  bool // the user's conversations are listed, too
+	period   search.Period
+	pageSize int64    // messages in a page
+	next     id.Event // last message scanned; zero after the last page
 
-	shown []id.Event // the first page of /mentions, which can have messages from before next
+	shown []id.Event // messages on the first page of /mentions, which may be older than next
 }
 
-// anew says that there is no page to continue, if the user has asked for that and gets a first page. It may return nil.
-func anew(c Call, first bool) *lang.Phrase {
+// firstPageNotice returns a notice for a user who asked for "more" but gets the first page because there is nothing
+// to continue. Otherwise it returns nil.
+func firstPageNotice(c Call, first bool) *lang.Phrase {
 	if !first || !slices.ContainsFunc(c.words, func(w string) bool { return strings.EqualFold(w, moreWord) }) {
 		return nil
 	}
 	return lang.New("There is no /%s to continue here, so this is the first page.", c.command.Name)
 }
 
-// bookmark returns the bookmark that the running command has left in this place, or nil.
-func (c Call) bookmark() *Bookmark {
+// savedCursor returns the Bookmark from the previous run of the same command in the same place, or nil.
+func (c Call) savedCursor() *Bookmark {
 	if b := c.Bookmark; b != nil && b.command == c.command.Name && b.typedIn == c.Place {
 		return b
 	}
@@ -58,7 +59,7 @@ func historyCommand() Command {
 	return Command{
 		Name: "history", Usage: "[#ROOM|@NAME] [N]", MaxWords: 3 + when.MaxWords,
 		NeedsPlace: func(args string) bool {
-			return !strings.ContainsAny(fold(args), "#@") && !strings.EqualFold(args, moreWord)
+			return !strings.ContainsAny(foldWidth(args), "#@") && !strings.EqualFold(args, moreWord)
 		},
 		Reads: always,
 		Help: "show the last N messages of this room and of your private conversations; in a conversation, or with #ROOM or @NAME, only " +
@@ -69,20 +70,20 @@ func historyCommand() Command {
 			if word == "" {
 				return completePlace(c, word)
 			}
-			return append(completePlace(c, word), withPrefix([]string{moreWord, "today", "yesterday"}, word)...)
+			return append(completePlace(c, word), filterByPrefix([]string{moreWord, "today", "yesterday"}, word)...)
 		},
 		Also:     []string{"log", "backlog"},
 		Synonyms: []string{"lastlog", "scrollback"},
 	}
 }
 
-// joinTime returns the words of /history, with those of a time such as 5 Mar 08:00 as one. The name of one of
-// the user's rooms is never part of a time.
-func joinTime(c Call) (joined []string) {
+// mergeTimeWords returns the arguments of /history with each multi-word time, such as "5 Mar 08:00", merged into one
+// argument. The name of one of the user's rooms is never treated as part of a time.
+func mergeTimeWords(c Call) (joined []string) {
 	for rest := c.words; len(rest) > 0; {
 		end := slices.IndexFunc(rest, func(word string) bool {
 			_, notNumber := amount.Number(word)
-			_, notOwn := ownPlace(c, word)
+			_, notOwn := resolveReadablePlace(c, word)
 			return notNumber != nil && notOwn == nil
 		})
 		if end < 0 {
@@ -94,79 +95,80 @@ func joinTime(c Call) (joined []string) {
 	return joined
 }
 
-// historyArgs returns the page that the words of /history ask for. A room of the user's may be named without #,
-// also if it is called like a date. An empty refusal stands for the usage.
-func historyArgs(c Call) (b Bookmark, refusal string, ok bool) {
+// parseHistoryArgs returns the cursor for the page that the arguments of /history request. The user's own rooms may
+// be given without #, even if the name looks like a date. If ok is false and refusal is empty, the caller should show
+// the usage.
+func parseHistoryArgs(c Call) (b Bookmark, refusal string, ok bool) {
 	b = Bookmark{command: c.command.Name, typedIn: c.Place, place: c.Place, private: c.With == ""}
 	var named, more bool
-	for _, word := range joinTime(c) {
+	for _, word := range mergeTimeWords(c) {
 		n, notNumber := amount.Number(word)
-		place, notOwn := ownPlace(c, word)
+		place, notOwn := resolveReadablePlace(c, word)
 		at, notDate := when.Parse(word, c.Now)
 		dated := !errors.As(notDate, new(when.NotTimeError))
 		switch {
-		case !named && startsWith(word, "#@") && notOwn != nil:
+		case !named && startsWithAny(word, "#@") && notOwn != nil:
 			return b, c.Lang.Error(notOwn), false
 		case !named && notNumber != nil && notOwn == nil:
 			b.place = place
 			b.private = false
 			named = true
-		case notNumber == nil && b.n == 0 && n > 0:
-			b.n = n
+		case notNumber == nil && b.pageSize == 0 && n > 0:
+			b.pageSize = n
 		case strings.EqualFold(word, moreWord):
 			more = true
-		case notNumber == nil || startsWith(word, "#@") || (dated && b.period != search.Period{}):
+		case notNumber == nil || startsWithAny(word, "#@") || (dated && b.period != search.Period{}):
 			return b, "", false
 		case dated && notDate == nil:
 			b.period.Since = when.Bound(at.Start)
 			if !at.IsInstant() {
 				b.period.Until = when.Bound(at.End)
 			}
-		case dated && strings.ContainsAny(word[1:], "-/: 年月日m"), dated && !startsWith(word, "0123456789"):
+		case dated && strings.ContainsAny(word[1:], "-/: 年月日m"), dated && !startsWithAny(word, "0123456789"):
 			return b, c.Lang.Error(notDate), false
 		default:
-			return b, c.Lang.Text("%s.", notNumber) + "\n" + explain(c, c.command), false
+			return b, c.Lang.Text("%s.", notNumber) + "\n" + commandHelp(c, c.command), false
 		}
 	}
-	if was := c.bookmark(); more && was != nil && (!named || b.place == was.place) && (b.period == search.Period{} || b.period == was.period) {
-		if was.next.IsZero() {
+	if prev := c.savedCursor(); more && prev != nil && (!named || b.place == prev.place) && (b.period == search.Period{} || b.period == prev.period) {
+		if prev.next.IsZero() {
 			return b, c.Lang.Text("Your last /history has no more pages."), false
 		}
-		n := b.n
-		b = *was
+		n := b.pageSize
+		b = *prev
 		if n > 0 {
-			b.n = n
+			b.pageSize = n
 		}
 	}
-	if b.n == 0 {
-		b.n = historyDefault
+	if b.pageSize == 0 {
+		b.pageSize = historyDefault
 	}
 	return b, "", true
 }
 
 func showHistory(c Call) Outcome {
-	b, refusal, ok := historyArgs(c)
+	b, refusal, ok := parseHistoryArgs(c)
 	switch {
 	case !ok && refusal == "":
-		return usage(c)
+		return refuseWithUsage(c)
 	case !ok:
 		return refuse(refusal)
 	}
-	q := past.Query{
-		Places: past.In(b.place), Conversations: b.private,
-		Since: b.period.Since, Until: b.period.Until, Forward: b.dated(), Filter: past.Thin(),
+	q := chathistory.Query{
+		Places: chathistory.SpansOf(b.place), Conversations: b.private,
+		Since: b.period.Since, Until: b.period.Until, Forward: b.hasPeriod(), Filter: chathistory.CollapseTombstones(),
 	}
 	first := b.next.IsZero()
-	cursor := c.past().Open(q.From(b.next))
-	rows, missing := cursor.Next(past.Budget{Rows: int(min(b.n, maxHistory)), Bytes: historyBytes})
+	cursor := c.historyReader().Open(q.From(b.next))
+	rows, missing := cursor.Next(chathistory.Budget{Rows: int(min(b.pageSize, maxHistory)), Bytes: historyBytes})
 	if !q.Forward {
 		slices.Reverse(rows)
 	}
 	b.next = cursor.Position()
-	missing = b.relevant(c, missing, first)
-	out := Outcome{Shown: past.SaidOf(rows), Bookmark: &b}
+	missing = b.filterMissing(c, missing, first)
+	out := Outcome{Shown: chathistory.MessagesWithPlaces(rows), Bookmark: &b}
 	var lines []string
-	for _, line := range []*lang.Phrase{anew(c, first), searchReader(c).Explain(missing), b.end(c, len(rows), missing, first)} {
+	for _, line := range []*lang.Phrase{firstPageNotice(c, first), searchUser(c).ExplainMissing(missing), b.pageFooter(c, len(rows), missing, first)} {
 		if line != nil {
 			lines = append(lines, line.In(c.Lang))
 		}
@@ -175,12 +177,13 @@ func showHistory(c Call) Outcome {
 	return out
 }
 
-// dated reports whether the pages are of a period, which is read from its beginning.
-func (b *Bookmark) dated() bool { return b.period != search.Period{} }
+// hasPeriod reports whether the listing is restricted to a time period, in which case it is paged oldest first.
+func (b *Bookmark) hasPeriod() bool { return b.period != search.Period{} }
 
-// relevant returns what a page reports as missing. That is nothing from before the room was made, or of a conversation
-// that has not begun. Only the oldest page reports more than lost messages.
-func (b *Bookmark) relevant(c Call, missing past.Missing, first bool) past.Missing {
+// filterMissing reduces missing to the parts that a page should report. It drops gaps from before the room was
+// created and gaps in a conversation that has not started. Lost messages are reported on every page, and everything
+// else only on the oldest page.
+func (b *Bookmark) filterMissing(c Call, missing chathistory.Missing, first bool) chathistory.Missing {
 	c.View(func(st *fsm.State) {
 		span, _ := st.Readable(c.Who, b.place)
 		missing = missing.In(span)
@@ -188,30 +191,31 @@ func (b *Bookmark) relevant(c Call, missing past.Missing, first bool) past.Missi
 			missing.Gaps = nil
 		}
 	})
-	if (b.dated() && !first) || (!b.dated() && !b.next.IsZero()) {
-		return past.Missing{Gaps: missing.WithoutExpired().Gaps}
+	if (b.hasPeriod() && !first) || (!b.hasPeriod() && !b.next.IsZero()) {
+		return chathistory.Missing{Gaps: missing.WithoutExpired().Gaps}
 	}
-	return past.Missing{Gaps: missing.Gaps, Unavailable: missing.Unavailable}
+	return chathistory.Missing{Gaps: missing.Gaps, Unavailable: missing.Unavailable}
 }
 
-// end says what follows a page of some messages, or that it is empty. It may return nil.
-func (b *Bookmark) end(c Call, shown int, missing past.Missing, first bool) *lang.Phrase {
-	more, dated := !b.next.IsZero(), b.dated()
+// pageFooter returns a hint about further pages, or a notice that the page is empty. It returns nil if neither
+// applies.
+func (b *Bookmark) pageFooter(c Call, shown int, missing chathistory.Missing, first bool) *lang.Phrase {
+	more, dated := !b.next.IsZero(), b.hasPeriod()
 	switch {
 	case more && dated:
 		return lang.New("For later ones: /history more")
-	case more && int64(shown) < b.n:
-		return lang.New("These are the last %s. For older ones: /history more", texts.Count(shown))
-	case more && c.Person: // a program gets what it has asked for
+	case more && int64(shown) < b.pageSize:
+		return lang.New("These are the last %s. For older ones: /history more", texts.FormatCount(shown))
+	case more && c.Person: // a program that got the requested number of messages needs no hint
 		return lang.New("For older ones: /history more")
 	case shown > 0 || missing.Unavailable != nil:
 		return nil
 	case !first:
 		return lang.New("There are no more messages.")
 	case dated:
-		return lang.New("There are no messages of that time in %s.", searchReader(c).Title(b.place))
+		return lang.New("There are no messages of that time in %s.", searchUser(c).Title(b.place))
 	case missing.Expired():
 		return nil
 	}
-	return lang.New("There are no messages in %s yet.", searchReader(c).Title(b.place))
+	return lang.New("There are no messages in %s yet.", searchUser(c).Title(b.place))
 }

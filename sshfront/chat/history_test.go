@@ -11,16 +11,16 @@ import (
 	"moniker/fsm/setting"
 )
 
-// newOldRoom returns a cluster at level 3 in which alice looks at #ops. That has the messages 0 to 119, of
-// which the state keeps 20. They were said on the day before the present one.
-func newOldRoom(t *testing.T) *testCluster {
+// newRoomWithArchivedHistory returns a cluster at the newest feature level in which alice is viewing #ops. The room
+// has messages 0 to 119, all posted on the previous day. The last 20 are in memory.
+func newRoomWithArchivedHistory(t *testing.T) *testCluster {
 	w := newTestCluster(t, 1)
-	w.apply(0, fsm.RaiseLevel{Level: fsm.Newest})
+	w.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	w.setSetting(setting.LimitRoomMessages, 20)
 	w.connect("alice", 1)
 	w.connect("bob", 1)
 	w.join("bob", "#ops")
-	w.mustDo("alice", "/join #ops")
+	w.mustRunAndApply("alice", "/join #ops")
 	for n := range 120 {
 		w.post("bob", "#ops", fmt.Sprint(n))
 	}
@@ -28,10 +28,10 @@ func newOldRoom(t *testing.T) *testCluster {
 	return w
 }
 
-// wantPage checks the first and the last message and the answer of a line.
+// wantPage runs a line as alice and checks the first and last message shown, and the prefix of the reply.
 func (w *testCluster) wantPage(line, ends, answer string) {
 	w.t.Helper()
-	out, _ := w.do("alice", line)
+	out, _ := w.runAndApply("alice", line)
 	got := ""
 	if all := textsShown(out); len(all) > 0 {
 		got = all[0] + "-" + all[len(all)-1]
@@ -42,17 +42,17 @@ func (w *testCluster) wantPage(line, ends, answer string) {
 }
 
 func TestHistoryPagesThroughTheArchive(t *testing.T) {
-	w := newOldRoom(t)
-	w.wantPage("/history more", "70-119", "There is no /history to continue here, so this is the first page.\n"+forOlder)
-	w.wantPage("/history more 60", "10-69", forOlder)
+	w := newRoomWithArchivedHistory(t)
+	w.wantPage("/history more", "70-119", "There is no /history to continue here, so this is the first page.\n"+olderPageHint)
+	w.wantPage("/history more 60", "10-69", olderPageHint)
 	w.wantPage("/history more", "0-9", "")
 	w.wantPage("/history more", "", "Your last /history has no more pages.")
-	w.wantPage("/history #ops 100", "20-119", forOlder)
+	w.wantPage("/history #ops 100", "20-119", olderPageHint)
 	w.wantPage("/history #ops more", "0-19", "")
 }
 
-func TestHistoryOfADateGoesForward(t *testing.T) {
-	w := newOldRoom(t)
+func TestHistoryWithDatePagesForward(t *testing.T) {
+	w := newRoomWithArchivedHistory(t)
 	w.wantPage("/history 2026-01-06 100", "0-99", "For later ones: /history more")
 	w.wantPage("/history more", "100-119", "")
 	w.wantPage("/history 2 yesterday #ops", "0-1", "For later ones")
@@ -64,24 +64,24 @@ func TestHistoryOfADateGoesForward(t *testing.T) {
 	w.wantPage("/history 3/4", "", "3/4 is not a clear date.")
 }
 
-func TestHistorySaysWhyOlderMessagesAreMissing(t *testing.T) {
-	w := newOldRoom(t)
-	floor := w.run("alice", "/history 101").Shown[0].ID
-	_ = w.Archive.Write(archival.Batch{Erasures: []archival.Erasure{{Version: floor, Place: "#ops", Through: floor}}}, archival.Coverage{})
+func TestHistoryExplainsMissingOlderMessages(t *testing.T) {
+	w := newRoomWithArchivedHistory(t)
+	lowWatermark := w.run("alice", "/history 101").Shown[0].ID
+	_ = w.Archive.Write(archival.Batch{Erasures: []archival.Erasure{{Version: lowWatermark, Place: "#ops", Through: lowWatermark}}}, archival.Coverage{})
 	w.wantPage("/history 500", "20-119", "Older messages of #ops are no longer kept.")
 	w.wantPage("/history yesterday 1", "20-20", "Older messages of #ops are no longer kept.")
 	w.wantPage("/history today", "", "There are no messages of that time")
 	w.Archive.Fail(archival.ErrIncomplete)
 	w.wantPage("/history", "100-119", "Older messages may be missing for now")
-	w.wantPage("/history 5", "115-119", forOlder)
+	w.wantPage("/history 5", "115-119", olderPageHint)
 }
 
-func TestLastMemberIsAskedAlsoIfOnlyTheArchiveHasMessages(t *testing.T) {
-	w := newOldRoom(t)
+func TestLastMemberMustConfirmPartWhenAllMessagesAreArchived(t *testing.T) {
+	w := newRoomWithArchivedHistory(t)
 	w.Now = 0
 	w.setSetting(setting.LimitAllMessages, 100)
 	w.setSetting(setting.LimitRoomMessages, 100)
-	w.mustDo("bob", "/part #ops")
+	w.mustRunAndApply("bob", "/part #ops")
 	for range 100 {
 		w.post("bob", "#lobby", "chatter")
 	}

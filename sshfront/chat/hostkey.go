@@ -9,34 +9,34 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// HostKey is the public side of an SSH host key.
+// HostKey is the public half of an SSH host key.
 type HostKey struct {
-	Type, Base64 string // as known_hosts has them
+	Type, Base64 string // in known_hosts format
 	Print        id.Fingerprint
 }
 
 // HostKeys is what a node knows about the SSH host keys of one connection.
 type HostKeys struct {
-	Shown  HostKey // that the client has accepted
-	New    HostKey // that replaces Shown; zero if none does
+	Shown  HostKey // key that the client accepted
+	New    HostKey // key that will replace Shown; zero if no rotation is planned
 	Missed bool    // the client has not learned New on this connection, and will not
 }
 
 func hostKeyCommand() Command {
 	return Command{
-		Name: "hostkey", Usage: "[done]", Reads: bare,
+		Name: "hostkey", Usage: "[done]", Reads: hasNoArgs,
 		Help: "show the host key by which your SSH client recognises this chat, and how to add the new one while operators change it. " +
 			"done: you have added it, and need no reminder",
-		Run:      hostKey,
-		Complete: func(_ Call, _, word string) []string { return withPrefix([]string{"done"}, word) },
+		Run:      runHostKey,
+		Complete: func(_ Call, _, word string) []string { return filterByPrefix([]string{"done"}, word) },
 	}
 }
 
-func hostKey(c Call) Outcome {
+func runHostKey(c Call) Outcome {
 	k, done := c.HostKeys, strings.EqualFold(c.Args, "done")
 	switch {
 	case c.Args != "" && !done:
-		return usage(c)
+		return refuseWithUsage(c)
 	case k.New == HostKey{}:
 		return c.answerf("No change of the host key is planned. It is\n    %s", k.Shown.Print)
 	case done && c.Who.Guest():
@@ -53,13 +53,13 @@ func hostKey(c Call) Outcome {
 	}
 	last := c.Lang.Text("Then type /hostkey done.")
 	switch r := c.hostKeyRecord(); {
-	case r.here:
+	case r.knownOnThisNode:
 		last = c.Lang.Text("A client with your key has learned it already.")
-	case !r.possible:
+	case !r.recordable:
 		last = cannotRemember.In(c.Lang)
 	}
 	return answer(c.Lang.Text("The host key of this chat changes from the first of these to the second:\n    %s\n    %s", k.Shown.Print, k.New.Print) +
-		"\n" + k.howToAdd(c.Lang) + c.Lang.Text("It copies each line that has the old key, puts the new key into the copy, and prints that. "+
+		"\n" + k.addKeyInstructions(c.Lang) + c.Lang.Text("It copies each line that has the old key, puts the new key into the copy, and prints that. "+
 		"If it fails or prints nothing, name the file that has the old key: your UserKnownHostsFile, or /etc/ssh/ssh_known_hosts. "+
 		"If the file is a symbolic link, name its target, because sed replaces the link. "+
 		"Without sed, do the same in an editor. "+
@@ -75,35 +75,36 @@ func HostKeyNotice(c Call) string {
 	}
 	first, last := c.Lang.Text("The host key of this chat changes, and your SSH client has not asked for the new one."), c.Lang.Text("Then type /hostkey done.")
 	switch r := c.hostKeyRecord(); {
-	case r.here:
+	case r.knownOnThisNode:
 		return ""
-	case r.somewhere:
+	case r.knownOnAnyNode:
 		first = c.Lang.Text("The host key of this chat changes, and your SSH client has learned the new one at another node. " +
 			"If you reach all nodes by one name and port, just type /hostkey done. If not, it may lack the key for this node.")
-	case !r.possible:
+	case !r.recordable:
 		last = cannotRemember.In(c.Lang)
 	}
-	return first + "\n" + c.HostKeys.howToAdd(c.Lang) + c.Lang.Text("%s If sed fails or prints nothing, see /hostkey.", last)
+	return first + "\n" + c.HostKeys.addKeyInstructions(c.Lang) + c.Lang.Text("%s If sed fails or prints nothing, see /hostkey.", last)
 }
 
 // hostKeyRecord is what the cluster has recorded about a user's client and the new host key.
 type hostKeyRecord struct {
-	possible  bool // the cluster can keep a record for this user
-	somewhere bool // the client has learned the key
-	here      bool // that counts for this node
+	recordable      bool // the cluster can keep a record for this user
+	knownOnAnyNode  bool // the client has learned the key
+	knownOnThisNode bool // the client has learned the key for this node
 }
 
 func (c Call) hostKeyRecord() (r hostKeyRecord) {
 	c.View(func(st *fsm.State) {
-		r.somewhere, r.here = st.KnowsHostKey(c.Key, c.HostKeys.New.Print), st.KnowsHostKeyAt(c.Key, c.HostKeys.New.Print, c.Self)
-		r.possible = st.Level() >= fsm.KindLearnHostKey.Level() && !c.Who.Guest()
+		r.knownOnAnyNode, r.knownOnThisNode = st.KnowsHostKey(c.Key, c.HostKeys.New.Print), st.KnowsHostKeyAt(c.Key, c.HostKeys.New.Print, c.Self)
+		r.recordable = st.Level() >= fsm.KindLearnHostKey.Level() && !c.Who.Guest()
 	})
 	return r
 }
 
-// howToAdd returns lines with the command that adds the new key. A node does not know under which names
-// the user knows it, and the names in known_hosts may be hashed. So the command finds the lines by the old key.
-func (k HostKeys) howToAdd(l lang.Lang) string {
+// addKeyInstructions returns instructions with a shell command that adds the new host key to known_hosts. The command
+// matches lines by the old key, because the node does not know which host names the user connects to, and these names
+// may be hashed.
+func (k HostKeys) addKeyInstructions(l lang.Lang) string {
 	old, next := k.Shown.Base64, k.New.Base64
 	if k.Shown.Type != k.New.Type {
 		old, next = k.Shown.Type+" "+old, k.New.Type+" "+next

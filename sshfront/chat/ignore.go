@@ -7,20 +7,20 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/internal/ops"
-	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
 )
 
-// ignoredBy returns whom the user ignores, each by a present name, else by the last name,
-// else by the key.
-func ignoredBy(c Call) (all []ops.User) {
+// ignoredUsers returns the users whom the caller ignores. Each is labeled with a current nickname, falling back to
+// the last nickname and then to the key fingerprint.
+func ignoredUsers(c Call) (all []ops.User) {
 	c.View(func(st *fsm.State) {
 		for _, who := range st.Profiles().Of(c.Who).Ignores {
 			p, _ := st.People().Get(who)
-			u := ops.User{ID: who, Name: ops.ToldApart(st, who, p.Nick)}
-			if n, ok := ops.NameOf(st, who, p.Nick); ok {
+			u := ops.User{ID: who, Name: ops.DisambiguateNick(st, who, p.Nick)}
+			if n, ok := ops.ReachableNick(st, who, p.Nick); ok {
 				u.Name = n.Display
 			}
 			if u.Name == "" {
@@ -34,43 +34,43 @@ func ignoredBy(c Call) (all []ops.User) {
 }
 
 func ignoredNames(c Call) (names []string) {
-	for _, u := range ignoredBy(c) {
+	for _, u := range ignoredUsers(c) {
 		names = append(names, u.Name)
 	}
 	return names
 }
 
-func ignore(c Call) Outcome {
-	all := ignoredBy(c)
+func runIgnore(c Call) Outcome {
+	all := ignoredUsers(c)
 	if c.Args == "" {
 		if len(all) == 0 {
 			return c.answerf("You ignore nobody. To ignore a user: /ignore NAME")
 		}
-		return answer(flow(c.Width, 0, c.Lang.Text("You ignore %s: ", texts.Count(len(all))), ignoredNames(c), c.comma()))
+		return answer(wrapItems(c.Width, 0, c.Lang.Text("You ignore %s: ", texts.FormatCount(len(all))), ignoredNames(c), c.listSeparator()))
 	}
 	change, err := c.actor().Ignore(c.Args)
-	if r, is := err.(*ops.Refusal); is && r.Similar != "" {
+	if r, ok := err.(*ops.Refusal); ok && r.Similar != "" {
 		r.Hint = lang.New("To ignore that user: /ignore %s", r.Similar)
 	}
-	return c.outcome(change, err)
+	return c.toOutcome(change, err)
 }
 
-func unignore(c Call) Outcome {
+func runUnignore(c Call) Outcome {
 	if c.Args == "" {
-		return usage(c)
+		return refuseWithUsage(c)
 	}
 	typed := strings.TrimPrefix(c.Args, "@")
 	owned, err := c.actor().Owner(typed)
-	all := ignoredBy(c)
+	all := ignoredUsers(c)
 	i := slices.IndexFunc(all, func(u ops.User) bool { return err == nil && u.ID == owned.Owner })
-	if i < 0 { // the name may have another owner now
+	if i < 0 { // the nickname may have changed owner
 		i = slices.IndexFunc(all, func(u ops.User) bool {
 			last, _, _ := strings.Cut(u.Name, " ")
 			return strings.EqualFold(u.Name, typed) || strings.EqualFold(last, typed) || id.Short(u.ID) == typed
 		})
 	}
 	if i >= 0 {
-		return c.outcome(c.actor().Unignore(all[i]))
+		return c.toOutcome(c.actor().Unignore(all[i]))
 	}
 	return c.refusef("You do not ignore %s. /ignore lists the users that you ignore.", texts.Shorten(typed))
 }
@@ -80,18 +80,18 @@ func completeIgnored(c Call, before, word string) []string {
 		return nil
 	}
 	var names []string
-	for _, u := range ignoredBy(c) {
+	for _, u := range ignoredUsers(c) {
 		if name, _, former := strings.Cut(u.Name, " "); former {
 			names = append(names, id.Short(u.ID))
 		} else {
 			names = append(names, name)
 		}
 	}
-	return withPrefix(names, word)
+	return filterByPrefix(names, word)
 }
 
-// WithoutDeleted leaves out deleted messages, except one of each author, and one where several
-// follow each other. So readers see that something is missing, and it does not fill their screen.
+// WithoutDeleted collapses the tombstones of deleted messages. It retains at most one per author and one per
+// consecutive run, so that readers can see that messages are missing without tombstones filling the screen.
 func WithoutDeleted(all []history.Message) []history.Message {
 	if !slices.ContainsFunc(all, history.Message.Deleted) {
 		return all
@@ -101,9 +101,9 @@ func WithoutDeleted(all []history.Message) []history.Message {
 
 func lastWithoutDeleted(all []history.Message, n int) []history.Message {
 	kept := make([]history.Message, 0, min(n, len(all)))
-	var thinner past.Thinner
+	var thinner chathistory.TombstoneFilter
 	for i := len(all) - 1; i >= 0 && len(kept) < n; i-- {
-		if thinner.Keeps(&all[i]) {
+		if thinner.ShouldShow(&all[i]) {
 			kept = append(kept, all[i])
 		}
 	}

@@ -25,9 +25,9 @@ func TestIgnoredUserIsHiddenUnderAnyName(t *testing.T) {
 	for i := range 3 {
 		w.post("bob", "#lobby", fmt.Sprint("b", i))
 		w.post("mallory", "#lobby", fmt.Sprint("m", i))
-		w.writeTo("mallory", "alice", fmt.Sprint("mm", i))
+		w.sendDirectMessage("mallory", "alice", fmt.Sprint("mm", i))
 	}
-	w.do("alice", "/ignore mallory")
+	w.runAndApply("alice", "/ignore mallory")
 	if got := strings.Join(textsShown(w.run("alice", "/history 2")), " "); got != "b1 b2" {
 		t.Errorf("alice reads %q, want the last two of bob", got)
 	}
@@ -35,24 +35,24 @@ func TestIgnoredUserIsHiddenUnderAnyName(t *testing.T) {
 		t.Errorf("bob reads %d", got)
 	}
 	const unheard = "You ignore mallory and will not see an answer. /unignore mallory ends that."
-	if out, _ := w.do("alice", "/msg mallory why"); out.Done() != unheard {
+	if out, _ := w.runAndApply("alice", "/msg mallory why"); out.Done() != unheard {
 		t.Errorf("%q", out.Done())
 	}
-	w.do("alice", "/query mallory")
-	if got := Alone(w.callOf("alice")); got != "Private conversation with mallory. "+unheard {
+	w.runAndApply("alice", "/query mallory")
+	if got := Alone(w.newCall("alice")); got != "Private conversation with mallory. "+unheard {
 		t.Errorf("%q", got)
 	}
-	if got := Say(w.callOf("alice"), "and why", false).Done(); got != unheard {
+	if got := Say(w.newCall("alice"), "and why", false).Done(); got != unheard {
 		t.Errorf("%q", got)
 	}
-	w.do("alice", "/query")
+	w.runAndApply("alice", "/query")
 	if got := w.run("alice", "/reply hello"); !got.Refused {
 		t.Errorf("the reply goes to an ignored user: %+v", got)
 	}
-	// The user is still ignored under another name, and after releasing it.
+	// The user stays ignored after changing nickname, and after releasing the new nickname.
 	p := w.users["mallory"]
 	n, _ := Name("innocent")
-	w.apply(p.session.Incarnation, fsm.Claim{Session: p.session, Nick: n})
+	w.mustApply(p.session.Incarnation, fsm.Claim{Session: p.session, Nick: n})
 	if got := w.run("alice", "/ignore").Answer; got != "You ignore 1: innocent" {
 		t.Errorf("%q", got)
 	}
@@ -63,7 +63,7 @@ func TestIgnoredUserIsHiddenUnderAnyName(t *testing.T) {
 	if got := w.run("alice", "/unignore mallory"); !got.Refused {
 		t.Errorf("%+v", got)
 	}
-	if _, a := w.do("alice", "/unignore innocent"); a.Code != fsm.OK {
+	if _, a := w.runAndApply("alice", "/unignore innocent"); a.Code != fsm.OK {
 		t.Errorf("answered %d", a.Code)
 	}
 	if got := w.run("alice", "/ignore").Answer; got != "You ignore nobody. To ignore a user: /ignore NAME" {
@@ -77,7 +77,7 @@ func TestIgnoreNeedsExactNameAndIsBounded(t *testing.T) {
 	for _, name := range []string{"alice", "bob", "carol"} {
 		w.connect(name, 1)
 	}
-	w.do("alice", "/ignore @bob")
+	w.runAndApply("alice", "/ignore @bob")
 	for line, want := range map[string]string{
 		"/ignore carol":   "You ignore 1 user, which is the limit. To make room for another: /unignore NAME",
 		"/ignore alice":   "alice is you.",
@@ -88,7 +88,7 @@ func TestIgnoreNeedsExactNameAndIsBounded(t *testing.T) {
 			t.Errorf("%s: %+v", line, got)
 		}
 	}
-	if got := Complete("/unignore ", "B", w.callOf("alice")); len(got) != 1 || got[0].Text != "bob" {
+	if got := Complete("/unignore ", "B", w.newCall("alice")); len(got) != 1 || got[0].Text != "bob" {
 		t.Errorf("%+v", got)
 	}
 }
@@ -98,7 +98,7 @@ func TestCompletionOffersIgnoredUsersLast(t *testing.T) {
 	for _, name := range []string{"alice", "malte", "mallory", "mara"} {
 		w.connect(name, 1)
 	}
-	w.do("alice", "/ignore mallory")
+	w.runAndApply("alice", "/ignore mallory")
 	w.post("mara", "#lobby", "one")
 	w.post("mallory", "#lobby", "two")
 	for line, want := range map[string]string{"so ma": "mara |malte |mallory ", "so @mal": "@malte |@mallory "} {
@@ -108,23 +108,23 @@ func TestCompletionOffersIgnoredUsersLast(t *testing.T) {
 	}
 }
 
-func TestUnignoreMeansOwnerOfName(t *testing.T) {
-	w := newOps(t)
-	former := identityOf("zoe") // its key comes first
+func TestUnignoreResolvesNickToCurrentOwner(t *testing.T) {
+	w := newOpsRoom(t)
+	former := identityOf("zoe") // this identity sorts first
 	w.connect("zoe", 1)
-	w.mustDo("alice", "/ignore zoe")
+	w.mustRunAndApply("alice", "/ignore zoe")
 	w.quit("zoe")
 	delete(w.users, "zoe")
-	w.connectWith("zoe", "SHA256:zzother", 1)
-	w.mustDo("alice", "/ignore zoe")
+	w.connectWithIdentity("zoe", "SHA256:zzother", 1)
+	w.mustRunAndApply("alice", "/ignore zoe")
 	w.wantAnswer("alice", "/ignore", "You ignore 2: zoe, zoe ("+id.Short(former)+")")
-	w.mustDo("alice", "/unignore zoe")
+	w.mustRunAndApply("alice", "/unignore zoe")
 	if own := w.State.Profiles().Of(identityOf("alice")); own.Ignoring("SHA256:zzother") || !own.Ignoring(former) {
 		t.Errorf("alice ignores %v", own.Ignores)
 	}
 	if got := w.complete("alice", "/unignore S"); got != id.Short(former)+" " {
 		t.Errorf("offered is %q", got)
 	}
-	w.mustDo("alice", "/unignore "+id.Short(former))
+	w.mustRunAndApply("alice", "/unignore "+id.Short(former))
 	w.wantAnswer("alice", "/ignore", "You ignore nobody. To ignore a user: /ignore NAME")
 }

@@ -13,7 +13,7 @@ import (
 	"moniker/sshfront/pubkey"
 )
 
-func key(c Call) Outcome {
+func runKey(c Call) Outcome {
 	if c.Who.Guest() {
 		return c.refusef("You are a guest and have no key. To create one: %s", texts.MakeKey)
 	}
@@ -29,16 +29,16 @@ func key(c Call) Outcome {
 	case strings.EqualFold(word, "remove") && rest != "":
 		return removeKey(c, rest)
 	case ok:
-		if err := c.actor().ConsentToCode(code); err != nil && c.atTerminal() { // other clients of a person cannot use a code
-			return c.refused(err)
+		if err := c.actor().ConsentToCode(code); err != nil && c.hasTerminal() { // only a terminal can redeem a code, so other clients are not asked to confirm
+			return c.errorOutcome(err)
 		}
 		return Outcome{Code: code}
 	}
-	return refuse(wrongKeyArgs(c, word, c.Args) + "\n" + explain(c, c.command))
+	return refuse(explainInvalidKeyArgs(c, word, c.Args) + "\n" + commandHelp(c, c.command))
 }
 
-// wrongKeyArgs says what is wrong with the arguments of /key.
-func wrongKeyArgs(c Call, word, args string) string {
+// explainInvalidKeyArgs returns the error text for invalid /key arguments.
+func explainInvalidKeyArgs(c Call, word, args string) string {
 	word = strings.ToLower(word)
 	switch word {
 	case "add", "list":
@@ -49,17 +49,17 @@ func wrongKeyArgs(c Call, word, args string) string {
 	return c.Lang.Text("%s is not add, list or remove, and not a code. A code has %d letters and digits.", texts.Shorten(args), keycode.Symbols)
 }
 
-// ownKey is a key of the user, and the nodes on which it is in use.
-type ownKey struct {
+// userKey is one of the user's SSH keys, with the nodes on which it is in use.
+type userKey struct {
 	keyring.Key
 	nodes    []string
-	unlisted bool // the allowlist keeps it out
+	unlisted bool // the key is excluded by the allowlist
 }
 
-func ownKeys(c Call) (all []ownKey) {
+func userKeys(c Call) (all []userKey) {
 	c.View(func(st *fsm.State) {
 		for _, k := range st.Keys().Of(c.Who) {
-			own := ownKey{Key: k, unlisted: st.UnlistedKey(k.Print)}
+			own := userKey{Key: k, unlisted: st.UnlistedKey(k.Print)}
 			for _, sid := range st.Lease().Of(c.Who) {
 				if row, _ := st.Lease().Session(sid); row.Print() != k.Print {
 					continue
@@ -75,7 +75,7 @@ func ownKeys(c Call) (all []ownKey) {
 }
 
 func listKeys(c Call) Outcome {
-	all := ownKeys(c)
+	all := userKeys(c)
 	if len(all) == 1 {
 		return c.answerf("%s\nThis is your only key. To log in from another device as well: /key add", all[0].Print)
 	}
@@ -83,7 +83,7 @@ func listKeys(c Call) Outcome {
 	for _, k := range all {
 		facts := []string{c.Lang.Text("first key")}
 		if !k.First() {
-			facts = []string{c.Lang.Text("added %s", c.clock(k.Wall))}
+			facts = []string{c.Lang.Text("added %s", c.formatTime(k.Wall))}
 		}
 		nodes := strings.Join(k.nodes, ", ")
 		switch {
@@ -92,12 +92,12 @@ func listKeys(c Call) Outcome {
 		case nodes != "":
 			facts = append(facts, c.Lang.Text("in use on %s", nodes))
 		case k.Used > 0:
-			facts = append(facts, c.Lang.Text("last used %s", c.clock(k.Used)))
+			facts = append(facts, c.Lang.Text("last used %s", c.formatTime(k.Used)))
 		}
 		if k.unlisted {
 			facts = append(facts, c.Lang.Text("not on the allowlist"))
 		}
-		rows = append(rows, flow(c.Width, 2, string(k.Print)+"  ", facts, c.Lang.Text("; ")))
+		rows = append(rows, wrapItems(c.Width, 2, string(k.Print)+"  ", facts, c.Lang.Text("; ")))
 	}
 	return answer(c.staleNote() + strings.Join(rows, "\n"))
 }
@@ -115,7 +115,7 @@ func addKey(c Call) Outcome {
 	if closed {
 		note = c.Lang.Text("This server has an allowlist, so an operator must add the new key. Send them the .pub file of the new device, "+
 			"for the team file or for: moniker admin key add %s KEY", c.Nick.Display)
-		if ofTeam { // each listed key has its user already
+		if ofTeam { // a code is useless, because every allowlisted key already belongs to a user
 			return refuse(note)
 		}
 		note += "\n" + c.Lang.Text("Only a key that is on the allowlist already can use this code:") + "\n"
@@ -124,22 +124,22 @@ func addKey(c Call) Outcome {
 		Propose: fsm.OpenCode{Proof: proof}.By,
 		Done: func() string {
 			return note + "  " + code.String() + "\n" + c.Lang.Text("Type this code on the new device within %s: where it asks for a name, or after /key. "+
-				"It works once. Everybody who types it can log in as you, so show it to nobody.", texts.Lasted(keyring.CodeLife))
+				"It works once. Everybody who types it can log in as you, so show it to nobody.", texts.RoundedDuration(keyring.CodeLife))
 		},
 	}
 }
 
 func removeKey(c Call, start string) Outcome {
 	switch keys, err := pubkey.Parse(start); {
-	case len(keys) > 1, len(keys) == 1 && keys[0].Comment != "" && strings.HasPrefix(start, "SHA256:"): // the comment may be the start of another
+	case len(keys) > 1, len(keys) == 1 && keys[0].Comment != "" && strings.HasPrefix(start, "SHA256:"): // the apparent key comment may be the prefix of a second fingerprint
 		return c.refusef("/key remove takes one key at a time.")
 	case len(keys) == 1:
 		c.View(func(st *fsm.State) { start = string(keys[0].In(st)) })
-	case err != nil && strings.Contains(start, " ") && pubkey.Resembles(start): // it is not the start of a fingerprint
+	case err != nil && strings.Contains(start, " ") && pubkey.Resembles(start): // the input is a malformed key, not a fingerprint prefix
 		return c.refusef("The key cannot be read: %s. /key lists your keys.", c.Lang.Lookup(err.Error()))
 	}
-	all := ownKeys(c)
-	var found []ownKey
+	all := userKeys(c)
+	var found []userKey
 	for _, k := range all {
 		if strings.HasPrefix(strings.TrimPrefix(string(k.Print), "SHA256:"), strings.TrimPrefix(start, "SHA256:")) {
 			found = append(found, k)
@@ -152,7 +152,7 @@ func removeKey(c Call, start string) Outcome {
 		return c.refusef("%s of yours begin with %s. Type more of the fingerprint.", lang.Count(len(found), "key"), texts.Shorten(start))
 	case len(all) == 1:
 		return c.refusef("This is your only key. Add another one before you remove it: /key add")
-	case !found[0].unlisted && !slices.ContainsFunc(all, func(k ownKey) bool { return !k.unlisted && k.Print != found[0].Print }):
+	case !found[0].unlisted && !slices.ContainsFunc(all, func(k userKey) bool { return !k.unlisted && k.Print != found[0].Print }):
 		return c.refusef("This is your only key on the allowlist. Without it you could not log in.")
 	}
 	key, closed := found[0].Print, ""
@@ -169,15 +169,14 @@ func removeKey(c Call, start string) Outcome {
 	}
 }
 
-// completeKey completes the arguments of /key. Fingerprints are completed as they are
-// written, because case matters in them.
+// completeKey completes the arguments of /key. Matching is case-sensitive because fingerprints are.
 func completeKey(c Call, before, word string) (found []string) {
 	options := []string{"add", "list", "remove"}
 	switch strings.ToLower(before) {
 	case "":
 	case "remove":
 		options = nil
-		for _, k := range ownKeys(c) {
+		for _, k := range userKeys(c) {
 			options = append(options, string(k.Print))
 		}
 	default:

@@ -8,8 +8,8 @@ import (
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/sshfront/amount"
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/internal/mention"
-	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
 )
@@ -17,9 +17,9 @@ import (
 // mentionsDefault is how many messages /mentions shows, unless more are unread.
 const mentionsDefault = 15
 
-// The bounds of the search for a page of /mentions more.
+// Limits on the work done for one page of "/mentions more".
 const (
-	mentionsWork  = 16 * past.DefaultWork
+	mentionsWork  = 16 * chathistory.DefaultWork
 	mentionsPages = 2048
 )
 
@@ -36,21 +36,21 @@ func mentionsCommand() Command {
 }
 
 func showMentions(c Call) Outcome {
-	b := Bookmark{command: c.command.Name, typedIn: c.Place, n: mentionsDefault}
+	b := Bookmark{command: c.command.Name, typedIn: c.Place, pageSize: mentionsDefault}
 	switch asked, err := amount.Number(c.Args); {
 	case c.Args == "":
 	case strings.EqualFold(c.Args, moreWord):
-		if was := c.bookmark(); was != nil && was.next.IsZero() {
+		if prev := c.savedCursor(); prev != nil && prev.next.IsZero() {
 			return c.refusef("Your last /mentions has no more pages.")
-		} else if was != nil {
-			b = *was
+		} else if prev != nil {
+			b = *prev
 		}
 	case err != nil:
-		return refuse(c.Lang.Text("%s.", err) + "\n" + explain(c, c.command))
+		return refuse(c.Lang.Text("%s.", err) + "\n" + commandHelp(c, c.command))
 	case asked < 1:
-		return usage(c)
+		return refuseWithUsage(c)
 	default:
-		b.n = min(asked, maxHistory)
+		b.pageSize = min(asked, maxHistory)
 	}
 	first := b.next.IsZero()
 	found := findMentions(c, &b)
@@ -58,12 +58,12 @@ func showMentions(c Call) Outcome {
 	for _, hit := range found.shown {
 		out.Shown = append(out.Shown, Said{Place: hit.Place, Message: hit.Message})
 	}
-	unread := len(unreadOf(found.hits))
+	unread := len(filterUnread(found.hits))
 	switch {
 	case len(found.hits) > 0 && !first:
 		out.Answer = c.Lang.Text("%s for you from before that.", lang.Count(len(found.hits), "message"))
 	case len(found.hits) > 0:
-		out.Answer = c.Lang.Text("%s of %s for you; unread: %s.", texts.Count(len(out.Shown)), lang.Count(len(found.hits), "message"), texts.Count(unread))
+		out.Answer = c.Lang.Text("%s of %s for you; unread: %s.", texts.FormatCount(len(out.Shown)), lang.Count(len(found.hits), "message"), texts.FormatCount(unread))
 	case !b.next.IsZero():
 		out.Answer = c.Lang.Text("Nothing is found so far.")
 	case first:
@@ -74,52 +74,52 @@ func showMentions(c Call) Outcome {
 	switch note := found.missing.Note(); {
 	case note != nil:
 		out.Answer += "\n" + note.In(c.Lang)
-	case !found.rest.IsZero():
+	case !found.unsearchedBefore.IsZero():
 		out.Answer += "\n" + c.Lang.Text("Older messages have not been searched. To search them: /mentions more")
 	}
 	if found.missing.Expired() {
-		out.Answer += "\n" + searchReader(c).Explain(found.missing).In(c.Lang)
+		out.Answer += "\n" + searchUser(c).ExplainMissing(found.missing).In(c.Lang)
 	}
-	if note := anew(c, first); note != nil {
+	if note := firstPageNotice(c, first); note != nil {
 		out.Answer = note.In(c.Lang) + "\n" + out.Answer
 	}
 	out.Answer = c.staleNote() + out.Answer
 	return out
 }
 
-// mentions is the result of a bounded search for the messages that are meant for a user.
-type mentions struct {
-	hits    []mention.Hit // oldest first
-	shown   []mention.Hit // those on the page
-	rest    id.Event      // some place has not been searched before this event; zero if all have
-	missing past.Missing  // of the unread messages
+// mentionResults is the result of a bounded search for messages addressed to a user.
+type mentionResults struct {
+	hits             []mention.Hit       // oldest first
+	shown            []mention.Hit       // the hits that are on this page
+	unsearchedBefore id.Event            // at least one place is unsearched before this event; zero if the search was complete
+	missing          chathistory.Missing // gaps among the unread messages
 }
 
-// findMentions returns the page at which a bookmark stands, and moves the bookmark to the next.
-func findMentions(c Call, b *Bookmark) (found mentions) {
+// findMentions returns the page at cursor b and advances b to the next page.
+func findMentions(c Call, b *Bookmark) (found mentionResults) {
 	var places []mention.Place
 	var rule mention.Rule
 	c.View(func(st *fsm.State) {
-		places, rule = mention.Since(st, c.Who, id.Event{}, c.readAt()), mention.NewRule(c.View, st, c.Who, c.Nick.Display)
+		places, rule = mention.PlacesSince(st, c.Who, id.Event{}, c.readPositionFunc()), mention.NewRule(c.View, st, c.Who, c.Nick.Display)
 	})
-	places = slices.DeleteFunc(places, func(p mention.Place) bool { return !rule.Wants(p.Name) })
+	places = slices.DeleteFunc(places, func(p mention.Place) bool { return !rule.NotificationsEnabled(p.Name) })
 	if !b.next.IsZero() {
-		return olderMentions(c.past(), &rule, places, b)
+		return findOlderMentions(c.historyReader(), &rule, places, b)
 	}
-	unavailable := mention.Extend(c.past(), places).Unavailable
-	found.hits, found.missing = rule.Find(places), rule.Missed(places...)
+	unavailable := mention.LoadOlder(c.historyReader(), places).Unavailable
+	found.hits, found.missing = rule.Find(places), rule.MissingUnread(places...)
 	found.missing.Unavailable = unavailable
 	for _, p := range places {
-		found.rest = found.rest.Max(p.Rest)
+		found.unsearchedBefore = found.unsearchedBefore.Max(p.Cursor)
 	}
 	var wanted []mention.Hit // the most important first
 	if c.Args == "" {
-		wanted, _ = mention.Oldest(unreadOf(found.hits), maxHistory)
+		wanted, _ = mention.SelectOldest(filterUnread(found.hits), maxHistory)
 	}
-	last := slices.Clone(found.hits[max(0, len(found.hits)-int(b.n)):])
+	last := slices.Clone(found.hits[max(0, len(found.hits)-int(b.pageSize)):])
 	slices.Reverse(last)
-	fits := fitting(append(wanted, last...))
-	b.next = found.rest
+	fits := hitsWithinPageLimit(append(wanted, last...))
+	b.next = found.unsearchedBefore
 	for _, hit := range found.hits {
 		if fits[hit.ID] {
 			found.shown, b.shown = append(found.shown, hit), append(b.shown, hit.ID)
@@ -130,8 +130,8 @@ func findMentions(c Call, b *Bookmark) (found mentions) {
 	return found
 }
 
-// olderMentions returns a page after the first, and moves the bookmark to the next.
-func olderMentions(r past.Reader, rule *mention.Rule, places []mention.Place, b *Bookmark) (found mentions) {
+// findOlderMentions returns a page other than the first and advances b to the next page.
+func findOlderMentions(r chathistory.Reader, rule *mention.Rule, places []mention.Place, b *Bookmark) (found mentionResults) {
 	q := rule.Query(places)
 	q.Forward, q.Before = false, b.next
 	q.Match = func(row *archival.Row) bool {
@@ -139,7 +139,7 @@ func olderMentions(r past.Reader, rule *mention.Rule, places []mention.Place, b 
 		return !shown
 	}
 	cursor := r.Open(q)
-	rows, missing := cursor.Next(past.Budget{Rows: int(b.n), Bytes: historyBytes, Work: mentionsWork, Pages: mentionsPages})
+	rows, missing := cursor.Next(chathistory.Budget{Rows: int(b.pageSize), Bytes: historyBytes, Work: mentionsWork, Pages: mentionsPages})
 	var unread []archival.Span
 	for _, p := range places {
 		unread = append(unread, archival.Span{Place: p.Name, After: p.Read})
@@ -148,17 +148,17 @@ func olderMentions(r past.Reader, rule *mention.Rule, places []mention.Place, b 
 		found.hits = append(found.hits, mention.Hit{Place: row.Place, Message: row.Message})
 	}
 	b.next = cursor.Position()
-	found.shown, found.rest = found.hits, b.next
+	found.shown, found.unsearchedBefore = found.hits, b.next
 	found.missing = missing.In(unread...)
 	return found
 }
 
-func unreadOf(all []mention.Hit) []mention.Hit {
+func filterUnread(all []mention.Hit) []mention.Hit {
 	return slices.DeleteFunc(slices.Clone(all), func(h mention.Hit) bool { return !h.Unread })
 }
 
-// fitting returns the first hits of a list that fit in one answer. The list may have a hit twice.
-func fitting(list []mention.Hit) map[id.Event]bool {
+// hitsWithinPageLimit returns the IDs of the leading hits that fit on one page. The list may contain duplicates.
+func hitsWithinPageLimit(list []mention.Hit) map[id.Event]bool {
 	fits, bytes := map[id.Event]bool{}, 0
 	for _, hit := range list {
 		if fits[hit.ID] {

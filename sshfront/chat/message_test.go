@@ -7,13 +7,13 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestMessageSaysItsTextWhenItIsEnteredAgain(t *testing.T) {
+func TestEscapedMessageRoundTripsThroughParse(t *testing.T) {
 	piece := rapid.SampledFrom([]string{"/", "/", " ", "\t", "\n", "msg ", "me ", "quit", "usr", "bob", "／", "、"})
 	rapid.Check(t, func(t *rapid.T) {
 		text := strings.Join(rapid.SliceOfN(piece, 1, 6).Draw(t, "pieces"), "")
 		again := Parse(Message(text).Typed)
 		if rest := strings.TrimLeft(text, "/"); rest != text && isCommandWithoutSlash(rest) {
-			// Two slashes before such a text may begin a comment in code, and then both stay.
+			// Two slashes before such text may start a code comment, in which case Parse preserves both.
 			again.Text, text = strings.TrimLeft(again.Text, "/"), rest
 		}
 		if again.Command || again.Text != text {

@@ -14,13 +14,13 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// messageCommands are the commands to write, edit and react.
+// messageCommands returns the commands for posting, editing and reacting to messages.
 func messageCommands() []Command {
 	return []Command{
 		{
 			Name: "me", Usage: "TEXT", FreeText: true, Posts: hasText, Here: true,
 			Help:     "describe what you do: /me pours coffee. At most {limit.text} characters",
-			Run:      emote,
+			Run:      runMe,
 			Complete: completeText,
 			Synonyms: []string{"emote", "action"},
 		},
@@ -33,10 +33,10 @@ func messageCommands() []Command {
 			Help: "write TEXT to NAME in private. A user who is not connected sees it at the next login, but can be written to only " +
 				"while the name is theirs: for {lease.grace}, or {registration.ttl} if it is registered. Without TEXT, the same as /query. At " +
 				"most {limit.text} characters",
-			Run: msg,
+			Run: runMsg,
 			Complete: func(c Call, before, word string) []string {
 				if before == "" {
-					return nicks(c, word)
+					return matchingNicks(c, word)
 				}
 				return completeText(c, before, word)
 			},
@@ -46,16 +46,16 @@ func messageCommands() []Command {
 			Name: "reply", Usage: "TEXT", FreeText: true, Private: true, Posts: hasText,
 			Help: "write TEXT to the user who last wrote to you in private, however long ago. The prompt turns it into /msg NAME. At most " +
 				"{limit.text} characters. To reply to a message here, pick it with Alt-Up and type your text",
-			Run:      reply,
+			Run:      runReply,
 			Complete: completeText,
 			Also:     []string{"r"},
 			Synonyms: []string{"re", "answer"},
 		},
 		{
-			Name: "query", Usage: "[NAME]", MaxWords: anyWords, Moves: true, Private: true,
+			Name: "query", Usage: "[NAME]", MaxWords: unlimitedWords, Moves: true, Private: true,
 			Help: "go to a private conversation with NAME. What you type there goes to that user, also under another name, and never to a later " +
 				"owner of NAME. /query alone, or /join #ROOM, goes back",
-			Run:      query,
+			Run:      runQuery,
 			Complete: completeNick,
 			Synonyms: []string{"chat", "talk"},
 		},
@@ -64,7 +64,7 @@ func messageCommands() []Command {
 			Help: "replace the message that you have picked with Alt-Up, your last message here, or the Nth last, up to 20, by TEXT. Without TEXT, " +
 				"or with Tab, the old text comes into your prompt. s/OLD/NEW/ changes a part of your newest message that has OLD. The old text is " +
 				"deleted on every node, but stays on screens that already show it. For a TEXT that begins with a number: /edit 1 TEXT",
-			Run:      edit,
+			Run:      runEdit,
 			Complete: completeText,
 			Synonyms: []string{"correct", "fix", "s"},
 		},
@@ -73,7 +73,7 @@ func messageCommands() []Command {
 			Help: "delete the message that you have picked with Alt-Up, your last message here, or the Nth last. /delete [3], with the " +
 				"brackets, deletes the message that /search has marked so, however old it is. Operators of the room " +
 				"can delete those of NAME, also all of them. The text is deleted on every node, but stays on screens that already show it",
-			Run:      deleteMessage,
+			Run:      runDelete,
 			Complete: completeNick,
 			Also:     []string{"del", "unsend"},
 			Synonyms: []string{"rm", "redact"},
@@ -82,7 +82,7 @@ func messageCommands() []Command {
 			Name: "react", Usage: "[N|NAME] EMOJI|WORD", MaxWords: 2, Points: true,
 			Help: "add an emoji, its short code or a short word to the message that you have picked with Alt-Up, to the last message of others, " +
 				"to the Nth last, or to the last one of NAME. The same command again removes it",
-			Run:      react,
+			Run:      runReact,
 			Complete: completeText,
 			Synonyms: []string{"reaction", "emoji", "+1"},
 		},
@@ -90,76 +90,77 @@ func messageCommands() []Command {
 			Name: "raw", Usage: "[N|NAME]", Points: true, Reads: always,
 			Help: "print a message as it was typed, for copying: the one that you have picked with Alt-Up, the last one here, the Nth last, or " +
 				"the last one of NAME",
-			Run:      raw,
+			Run:      runRaw,
 			Complete: completeNick,
 		},
 		pickCommand(),
 	}
 }
 
-// Say posts a text to the place where its author is, as a reply if c.Target has a pick.
+// Say posts text to the user's current place. If c.Target selects a message, the text is a reply to it.
 func Say(c Call, text string, emote bool) Outcome {
 	a := c.actor()
-	out := c.outcome(a.Say(ops.Message{Text: text, Emote: emote, Form: c.Form, ReplyTo: c.Target.Pick}))
+	out := c.toOutcome(a.Say(ops.Message{Text: text, Emote: emote, Form: c.Form, ReplyTo: c.Target.Pick}))
 	partner, _ := a.PartnerName()
 	out.With = partner.Display
 	return out
 }
 
-func emote(c Call) Outcome {
+func runMe(c Call) Outcome {
 	if c.Args == "" {
-		return usage(c)
+		return refuseWithUsage(c)
 	}
 	return Say(c, c.Args, true)
 }
 
-func msg(c Call) Outcome {
+func runMsg(c Call) Outcome {
 	to, text := cutWord(c.Args)
 	switch {
 	case to == "":
-		return usage(c)
+		return refuseWithUsage(c)
 	case text == "":
-		return converse(c, to)
+		return openConversation(c, to)
 	}
 	owned, err := c.actor().Recipient(to)
 	if err != nil {
-		return refusedRecipient(c, err, lang.New("To write to another user: /msg NAME TEXT"), func(name string) string { return c.Lang.Text("/msg %s TEXT", name) })
+		return refuseRecipientWithHint(c, err, lang.New("To write to another user: /msg NAME TEXT"), func(name string) string { return c.Lang.Text("/msg %s TEXT", name) })
 	}
-	return c.outcome(c.actor().Write(owned, ops.Message{Text: text, Form: c.Form}))
+	return c.toOutcome(c.actor().Write(owned, ops.Message{Text: text, Form: c.Form}))
 }
 
-// refusedRecipient adds to a refusal of a name what to type instead. self is for users who name themselves, and command
-// returns the command for a similar name.
-func refusedRecipient(c Call, err error, self *lang.Phrase, command func(name string) string) Outcome {
-	r := ops.RefusalOf(err)
+// refuseRecipientWithHint converts a failed recipient lookup to a refusal that suggests what to type instead. The
+// self hint is shown to users who address themselves. The command function builds the suggestion for a similar
+// nickname.
+func refuseRecipientWithHint(c Call, err error, self *lang.Phrase, command func(name string) string) Outcome {
+	r := ops.AsRefusal(err)
 	switch {
 	case r.Similar != "":
 		r.Hint = lang.New("To write to that user: %s", command(r.Similar))
 	case r.Code == fsm.BadValue:
 		r.Hint = self
 	}
-	return c.refused(r)
+	return c.errorOutcome(r)
 }
 
-func reply(c Call) Outcome {
-	if c.Target.Picked() && c.Args != "" { // it could be meant for this place, or for the last private message
+func runReply(c Call) Outcome {
+	if c.Target.Picked() && c.Args != "" { // ambiguous between the selected message and the last direct message
 		return c.refusef("Not sent, because /reply writes in private, and you have picked a message. " +
 			"To reply to that message, type the text without /reply. To use /reply, press Esc first.")
 	}
 	to, err := c.actor().LastWriter()
 	switch {
 	case err != nil:
-		return c.refused(err)
+		return c.errorOutcome(err)
 	case c.Args == "":
-		return refuse(explain(c, c.command) + "\n" + c.Lang.Text("It would go to %s now.", to.Display))
+		return refuse(commandHelp(c, c.command) + "\n" + c.Lang.Text("It would go to %s now.", to.Display))
 	}
-	return c.outcome(c.actor().Write(to, ops.Message{Text: c.Args, Form: c.Form}))
+	return c.toOutcome(c.actor().Write(to, ops.Message{Text: c.Args, Form: c.Form}))
 }
 
 // CutReply returns what follows "/reply " in a text. It reports false for other texts.
-func CutReply(text string) (rest string, is bool) {
-	text = strings.TrimLeftFunc(text, words.IsBlank)
-	end := strings.IndexFunc(text, words.IsBlank)
+func CutReply(text string) (rest string, ok bool) {
+	text = strings.TrimLeftFunc(text, words.IsSpace)
+	end := strings.IndexFunc(text, words.IsSpace)
 	if end < 0 || Parse(text[:end]).command.Name != "reply" {
 		return "", false
 	}
@@ -167,7 +168,7 @@ func CutReply(text string) (rest string, is bool) {
 	return text[end+size:], true
 }
 
-// ReplyAddress returns the "/msg NAME " that "/reply " stands for, or "" if /reply would be refused.
+// ReplyAddress returns the "/msg NAME " prefix that "/reply " expands to, or "" if /reply would be refused.
 func ReplyAddress(c Call) string {
 	to, err := c.actor().LastWriter()
 	if err != nil || c.Target.Picked() {
@@ -176,8 +177,8 @@ func ReplyAddress(c Call) string {
 	return "/msg " + to.Display + " "
 }
 
-// conversations returns the places where an identity talks to one other.
-func conversations(st *fsm.State, who id.Identity) (places []string) {
+// listConversations returns the direct conversations of an identity.
+func listConversations(st *fsm.State, who id.Identity) (places []string) {
 	for _, place := range st.Rooms().Reads(who) {
 		if _, _, private := room.Partners(place); private {
 			places = append(places, place)
@@ -186,48 +187,48 @@ func conversations(st *fsm.State, who id.Identity) (places []string) {
 	return places
 }
 
-func query(c Call) Outcome {
+func runQuery(c Call) Outcome {
 	switch {
 	case len(c.words) > 1:
 		return c.refusef("/query takes one name and no text. To write to that user: /msg %s TEXT", texts.Shorten(c.words[0]))
 	case c.Args != "":
-		return converse(c, c.Args)
+		return openConversation(c, c.Args)
 	case c.With == "":
-		return usage(c)
+		return refuseWithUsage(c)
 	}
-	return backToRoom(c)
+	return returnToRoom(c)
 }
 
-// converse goes to the conversation with the owner of a name.
-func converse(c Call, typed string) Outcome {
+// openConversation switches to the direct conversation with the owner of a nickname.
+func openConversation(c Call, typed string) Outcome {
 	there, err := c.actor().Conversation(typed)
 	switch {
 	case err != nil:
-		return refusedRecipient(c, err, lang.New("To talk to another user: /query NAME"), func(name string) string { return "/query " + name })
+		return refuseRecipientWithHint(c, err, lang.New("To talk to another user: /query NAME"), func(name string) string { return "/query " + name })
 	case there.Place == c.Place:
 		return c.answerf("You are already in the conversation with %s. /query goes back to %s.", there.With, c.Room)
 	}
 	return Outcome{Go: there.Place, With: there.With}
 }
 
-// backToRoom goes from a conversation to the room before it. If the user is not in that room
-// any more, it goes to another one.
-func backToRoom(c Call) Outcome {
+// returnToRoom switches from a conversation back to the previous room. If the user is no longer a member of that
+// room, it selects another room.
+func returnToRoom(c Call) Outcome {
 	to, in := c.Room, false
 	c.View(func(st *fsm.State) {
 		in = st.Rooms().In(to, c.Who)
 		if !in {
-			to = nextRoom(st.Rooms().Of(c.Who))
+			to = fallbackRoom(st.Rooms().Of(c.Who))
 			in = st.Rooms().In(to, c.Who)
 		}
 	})
 	if in {
 		return Outcome{Go: to}
 	}
-	return Outcome{Go: to, Propose: ops.JoinRoom(to).By}
+	return Outcome{Go: to, Propose: ops.JoinCommand(to).By}
 }
 
-// Alone says with whom a conversation is, and whether that user is connected.
+// Alone returns the banner of a direct conversation, which names the partner and states whether they are connected.
 func Alone(c Call) string {
 	who, _ := ops.Partner(c.Place, c.Who)
 	if text := c.actor().IgnoredNote(who, c.With); text != "" {
@@ -247,7 +248,7 @@ func Alone(c Call) string {
 	if note := c.actor().NoAccessNote(ops.User{ID: who, Name: c.With}); note != "" {
 		return c.Lang.Text("Private conversation with %s. %s", c.With, note)
 	}
-	if a, is := c.actor().Absence(who); is {
+	if a, ok := c.actor().Absence(who); ok {
 		return c.Lang.Text("Private conversation with %s, who is %s.", c.With, a.Full())
 	}
 	if connected {

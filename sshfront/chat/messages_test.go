@@ -8,11 +8,11 @@ import (
 	"moniker/fsm/lease"
 )
 
-func TestMsgProposesPrivateMessage(t *testing.T) {
+func TestMsgProposesDirectMessage(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)
-	if got := w.postOf("alice", "/msg @Bob  hello  there"); got.To != "bob" || got.Owner != identityOf("bob") || got.Room != "" || got.Text != "hello  there" {
+	if got := w.proposedPostForCommand("alice", "/msg @Bob  hello  there"); got.To != "bob" || got.Owner != identityOf("bob") || got.Room != "" || got.Text != "hello  there" {
 		t.Errorf("%+v", got)
 	}
 	for _, line := range []string{"/msg", "/msg : hi"} {
@@ -22,20 +22,20 @@ func TestMsgProposesPrivateMessage(t *testing.T) {
 	}
 }
 
-func TestMsgSaysThatReaderIsNotConnected(t *testing.T) {
+func TestMsgReportsOfflineRecipient(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)
-	out, a := w.do("alice", "/msg bob hello")
+	out, a := w.runAndApply("alice", "/msg bob hello")
 	if a.Code != fsm.OK || out.Done() != "" {
 		t.Errorf("%+v, %q", a, out.Done())
 	}
 	w.disconnect("bob")
-	out, a = w.do("alice", "/msg BOB hello")
+	out, a = w.runAndApply("alice", "/msg BOB hello")
 	if got := out.Done(); a.Code != fsm.OK || got != "bob is not connected and will see this at the next login." {
 		t.Errorf("%+v, %q", a, got)
 	}
-	w.connect("bob", 1) // before the answer arrives
+	w.connect("bob", 1) // bob reconnects before the cluster's response arrives
 	if got := out.Done(); got != "" {
 		t.Errorf("%q", got)
 	}
@@ -59,12 +59,12 @@ func TestMsgNeedsExactName(t *testing.T) {
 func TestMePostsEmote(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
-	if got := w.postOf("alice", "/me  pours\n coffee "); got.Room != "#lobby" || !got.Emote || got.Text != "pours\n coffee" {
+	if got := w.proposedPostForCommand("alice", "/me  pours\n coffee "); got.Room != "#lobby" || !got.Emote || got.Text != "pours\n coffee" {
 		t.Errorf("%+v", got)
 	}
 }
 
-func (w *testCluster) postOf(name, line string) fsm.Post {
+func (w *testCluster) proposedPostForCommand(name, line string) fsm.Post {
 	w.t.Helper()
 	out, p := w.run(name, line), w.users[name]
 	if out.Propose == nil {
@@ -77,52 +77,52 @@ func (w *testCluster) postOf(name, line string) fsm.Post {
 	return c
 }
 
-func (w *testCluster) postOfText(name, text string) fsm.Post {
+func (w *testCluster) proposedPostForText(name, text string) fsm.Post {
 	w.t.Helper()
 	p := w.users[name]
-	out := Say(w.callOf(name), text, false)
+	out := Say(w.newCall(name), text, false)
 	if out.Propose == nil {
 		w.t.Fatalf("%q is not said: %s", text, out.Answer)
 	}
 	return out.Propose(p.session, p.token).(fsm.Post)
 }
 
-func TestReplyGoesToLastAuthor(t *testing.T) {
+func TestReplyGoesToLastDirectMessageSender(t *testing.T) {
 	w := newTestCluster(t, 2)
 	for _, name := range []string{"alice", "bob", "carol"} {
 		w.connect(name, 1)
 	}
-	w.writeTo("alice", "bob", "mine does not count")
+	w.sendDirectMessage("alice", "bob", "mine does not count")
 	if got := w.run("alice", "/reply x"); !got.Refused || got.Answer != "Nobody has written to you in private yet. To begin: /msg NAME TEXT" {
 		t.Errorf("%+v", got)
 	}
-	w.writeTo("bob", "alice", "one")
-	w.writeTo("carol", "alice", "two")
-	w.writeTo("alice", "bob", "three")
-	if got := w.postOf("alice", "/reply I  know"); got.To != "carol" || got.Text != "I  know" || got.Room != "" {
+	w.sendDirectMessage("bob", "alice", "one")
+	w.sendDirectMessage("carol", "alice", "two")
+	w.sendDirectMessage("alice", "bob", "three")
+	if got := w.proposedPostForCommand("alice", "/reply I  know"); got.To != "carol" || got.Text != "I  know" || got.Room != "" {
 		t.Errorf("%+v", got)
 	}
-	w.writeTo("bob", "alice", "four")
+	w.sendDirectMessage("bob", "alice", "four")
 	w.disconnect("alice")
 	w.connect("alice", 2)
-	if got := w.postOf("alice", "/reply x"); got.To != "bob" {
+	if got := w.proposedPostForCommand("alice", "/reply x"); got.To != "bob" {
 		t.Errorf("%+v", got)
 	}
 }
 
-func TestReplyPrefersNameThatWasSeen(t *testing.T) {
+func TestReplyPrefersNickThatSenderUsed(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	for _, name := range []string{"bo", "bob", "boris"} {
-		w.connectWith(name, identityOf("bob"), 1)
+		w.connectWithIdentity(name, identityOf("bob"), 1)
 	}
-	w.writeTo("bob", "alice", "one")
-	if got := w.postOf("alice", "/reply x"); got.To != "bob" {
+	w.sendDirectMessage("bob", "alice", "one")
+	if got := w.proposedPostForCommand("alice", "/reply x"); got.To != "bob" {
 		t.Errorf("%+v", got)
 	}
 	w.quit("bob")
 	w.disconnect("bo")
-	if got := w.postOf("alice", "/reply x"); got.To != "boris" { // the name in use
+	if got := w.proposedPostForCommand("alice", "/reply x"); got.To != "boris" { // the only nickname still in use
 		t.Errorf("%+v", got)
 	}
 }
@@ -135,23 +135,23 @@ func TestReplyFollowsRenamedUser(t *testing.T) {
 	rename := func(name, to string) {
 		n, _ := Name(to)
 		s := w.users[name].session
-		w.users[name].token = w.apply(s.Incarnation, fsm.Claim{Session: s, Nick: n}).Token
+		w.users[name].token = w.mustApply(s.Incarnation, fsm.Claim{Session: s, Nick: n}).Token
 	}
-	w.writeTo("bob", "alice", "one")
+	w.sendDirectMessage("bob", "alice", "one")
 	rename("bob", "robert")
 	rename("carol", "bob")
-	if got := w.postOf("alice", "/reply x"); got.To != "robert" {
+	if got := w.proposedPostForCommand("alice", "/reply x"); got.To != "robert" {
 		t.Errorf("%+v", got)
 	}
 	w.disconnect("bob")
 	if n := w.State.Lease().Name("robert"); n.State != lease.Grace {
 		t.Fatalf("%+v", n)
 	}
-	if got := w.postOf("alice", "/reply x"); got.To != "robert" {
+	if got := w.proposedPostForCommand("alice", "/reply x"); got.To != "robert" {
 		t.Errorf("%+v", got)
 	}
 	w.connect("zoe", 1)
-	w.writeTo("zoe", "alice", "two")
+	w.sendDirectMessage("zoe", "alice", "two")
 	w.quit("zoe")
 	want := "zoe left at 2026-01-06 10:30 UTC and no longer has a name."
 	if got := w.run("alice", "/reply x"); !got.Refused || got.Answer != want {
@@ -171,11 +171,11 @@ func TestQueryEntersAndLeavesConversation(t *testing.T) {
 			t.Errorf("%s: %+v", line, out)
 		}
 	}
-	w.do("alice", "/query bob")
-	if p := w.postOfText("alice", "hello"); p.Room != "" || p.To != "bob" || p.Owner != identityOf("bob") || p.Text != "hello" {
+	w.runAndApply("alice", "/query bob")
+	if p := w.proposedPostForText("alice", "hello"); p.Room != "" || p.To != "bob" || p.Owner != identityOf("bob") || p.Text != "hello" {
 		t.Errorf("%+v", p)
 	}
-	if p := w.postOf("alice", "/me waves"); p.To != "bob" || !p.Emote {
+	if p := w.proposedPostForCommand("alice", "/me waves"); p.To != "bob" || !p.Emote {
 		t.Errorf("%+v", p)
 	}
 	if got := w.run("alice", "/query bob"); got.Answer != "You are already in the conversation with bob. /query goes back to #ops." {
@@ -190,12 +190,12 @@ func TestQueryEntersAndLeavesConversation(t *testing.T) {
 		t.Errorf("%+v", out)
 	}
 	p := w.users["alice"]
-	w.apply(p.session.Incarnation, fsm.Part{Session: p.session, Token: p.token, Room: "#ops"})
+	w.mustApply(p.session.Incarnation, fsm.Part{Session: p.session, Token: p.token, Room: "#ops"})
 	if out := w.run("alice", "/query"); out.Go != "#lobby" || out.Propose != nil {
 		t.Errorf("after leaving the room before: %+v", out)
 	}
-	w.apply(p.session.Incarnation, fsm.Part{Session: p.session, Token: p.token, Room: "#lobby"})
-	if out, a := w.do("alice", "/query"); out.Go != "#lobby" || a.Code != fsm.OK || !w.State.Rooms().In("#lobby", p.who) {
+	w.mustApply(p.session.Incarnation, fsm.Part{Session: p.session, Token: p.token, Room: "#lobby"})
+	if out, a := w.runAndApply("alice", "/query"); out.Go != "#lobby" || a.Code != fsm.OK || !w.State.Rooms().In("#lobby", p.who) {
 		t.Errorf("a user without a room: %+v, %d", out, a.Code)
 	}
 }
@@ -204,26 +204,26 @@ func TestConversationFollowsRenamedUser(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)
-	w.do("alice", "/query bob")
+	w.runAndApply("alice", "/query bob")
 	n, _ := Name("robert")
 	b := w.users["bob"]
-	w.apply(b.session.Incarnation, fsm.Claim{Session: b.session, Nick: n})
+	w.mustApply(b.session.Incarnation, fsm.Claim{Session: b.session, Nick: n})
 	w.connect("mallory", 1)
 	taken, _ := Name("bob")
 	m := w.users["mallory"]
-	w.apply(m.session.Incarnation, fsm.Claim{Session: m.session, Nick: taken})
-	if p := w.postOfText("alice", "hello"); p.To != "robert" || p.Owner != identityOf("bob") {
+	w.mustApply(m.session.Incarnation, fsm.Claim{Session: m.session, Nick: taken})
+	if p := w.proposedPostForText("alice", "hello"); p.To != "robert" || p.Owner != identityOf("bob") {
 		t.Errorf("%+v", p)
 	}
-	if out := Say(w.callOf("alice"), "x", false); out.With != "robert" {
+	if out := Say(w.newCall("alice"), "x", false); out.With != "robert" {
 		t.Errorf("%+v", out)
 	}
-	late := w.postOfText("alice", "hello") // applied after bob has quit
+	late := w.proposedPostForText("alice", "hello") // applied after bob has quit
 	w.quit("bob")
 	if a := w.propose(w.users["alice"].session.Incarnation, late); a.Code != fsm.NoSuchName {
 		t.Errorf("answered %d", a.Code)
 	}
-	if out := Say(w.callOf("alice"), "x", false); !out.Refused || out.Answer != "bob left at 2026-01-06 10:30 UTC and no longer has a name." {
+	if out := Say(w.newCall("alice"), "x", false); !out.Refused || out.Answer != "bob left at 2026-01-06 10:30 UTC and no longer has a name." {
 		t.Errorf("%+v", out)
 	}
 }
@@ -247,11 +247,11 @@ func TestQueryNeedsExactName(t *testing.T) {
 	}
 }
 
-func TestNoCommandShowsKeyOfConversation(t *testing.T) {
+func TestNoCommandShowsInternalConversationID(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)
-	w.do("alice", "/query bob")
+	w.runAndApply("alice", "/query bob")
 	for _, cmd := range Commands() {
 		for _, args := range []string{"", " x", " #x", " 1"} {
 			if got := w.run("alice", "/"+cmd.Name+args).Answer; strings.Contains(got, "|SHA256") || strings.Contains(got, "@SHA256") {

@@ -7,7 +7,7 @@ import (
 	"moniker/sshfront/nick"
 )
 
-// WhyNot returns the text of an error about a name, in a language.
+// WhyNot returns the localized text of a nickname error.
 func WhyNot(l lang.Lang, err error) string {
 	if e, ok := err.(*nick.Error); ok {
 		return l.Text(e.Format, e.About)
@@ -15,8 +15,9 @@ func WhyNot(l lang.Lang, err error) string {
 	return l.Error(err)
 }
 
-// withMark returns a name as other users see it. No name can contain the marks for guests and bots.
-func withMark(l lang.Lang, name string, who id.Identity, bot bool) string {
+// withGuestOrBotLabel appends "(guest)" or "(bot)" to a nickname if applicable. The labels cannot be spoofed, because
+// a nickname cannot contain them.
+func withGuestOrBotLabel(l lang.Lang, name string, who id.Identity, bot bool) string {
 	if who.Guest() {
 		return l.Text("%s (guest)", name)
 	}
@@ -27,6 +28,6 @@ func withMark(l lang.Lang, name string, who id.Identity, bot bool) string {
 }
 
 func isBot(st *fsm.State, who id.Identity) bool {
-	_, is := st.Bots().Get(who)
-	return is
+	_, ok := st.Bots().Get(who)
+	return ok
 }

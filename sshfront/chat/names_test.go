@@ -20,7 +20,7 @@ func TestNamesTooLongForStateAreRefused(t *testing.T) {
 	}
 }
 
-func TestRoomThatLooksLikeAnotherIsRefused(t *testing.T) {
+func TestConfusableRoomNameIsRefused(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.join("alice", "#ops")
@@ -39,13 +39,13 @@ func TestRoomThatLooksLikeAnotherIsRefused(t *testing.T) {
 		}
 	}
 	for _, line := range []string{"/join #OPS", "/join lobby2", "/join dev"} {
-		if got, a := w.do("bob", line); got.Refused || a.Code != fsm.OK {
+		if got, a := w.runAndApply("bob", line); got.Refused || a.Code != fsm.OK {
 			t.Errorf("%s: %+v, %d", line, got, a.Code)
 		}
 	}
 }
 
-func TestSimilarNamesAreToldApart(t *testing.T) {
+func TestConfusableNameErrorShowsDifferingCharacter(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("b\u043eb", 1)
@@ -61,7 +61,7 @@ func TestSimilarNamesAreToldApart(t *testing.T) {
 	} {
 		w.wantAnswer("alice", line, want)
 	}
-	w.do("alice", "/join ops")
+	w.runAndApply("alice", "/join ops")
 	w.wantAnswer("alice", "/kick bob", "Nobody has the name bob, but b\u043eb (its \u043e is U+043E) looks like it.")
 	for _, c := range []struct{ typed, other, want string }{
 		{"", "#s\u0435cret", ""}, {"e\u0301a", "ea", " (your mark is U+0301)"}, {"a1ice", "alice", ""},
@@ -72,7 +72,7 @@ func TestSimilarNamesAreToldApart(t *testing.T) {
 	}
 }
 
-func TestLineBreakInNameIsCalledThat(t *testing.T) {
+func TestNickErrorDescribesLineBreakInWords(t *testing.T) {
 	for typed, want := range map[string]string{
 		"x\n/quit": "A line break cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.",
 		"x\x01\ny": "U+0001 cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.",
@@ -83,21 +83,22 @@ func TestLineBreakInNameIsCalledThat(t *testing.T) {
 	}
 }
 
-func TestLobbyHasSkeletonsOfItsName(t *testing.T) {
+func TestLobbySkeletonsMatchParsedName(t *testing.T) {
 	n, err := ops.ParseUser(strings.TrimPrefix(room.Lobby, "#"))
 	if r, _ := fsm.New().Rooms().Room(room.Lobby); err != nil || r.Skeletons != n.Skeletons {
 		t.Errorf("%q and %q, %v", r.Skeletons, n.Skeletons, err)
 	}
 }
 
-// Names that were taken before a rule, or before two names looked alike, stay with their owners.
-func TestOwnNameIsAllowedWhateverTheRules(t *testing.T) {
+// Owners retain nicknames that they claimed before a validation rule was added, or before two nicknames became
+// confusable.
+func TestOwnedNickIsExemptFromNewerRules(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("p\u0430ypal", 1)
 	w.connect("管理员", 1)
 	w.connect("张伟", 1)
-	old := nickFor(t, "張偉")
-	old.Skeletons = [2]string{"張偉", "張偉"} // of an earlier release
+	old := mustParseNick(t, "張偉")
+	old.Skeletons = [2]string{"張偉", "張偉"} // skeletons as an earlier release computed them
 	w.connect("carol", 1)
 	w.propose(w.incs[0], fsm.Attach{Session: id.Session{Incarnation: w.incs[0], Number: w.Numbers[w.incs[0]] + 1}, Identity: identityOf("wei"), Nick: old})
 	for typed, owner := range map[string]string{"p\u0430ypal": "p\u0430ypal", "管理员": "管理员", "張偉": "wei", "张伟": "张伟"} {
@@ -107,7 +108,7 @@ func TestOwnNameIsAllowedWhateverTheRules(t *testing.T) {
 			if allowed := err == nil && !taken; allowed != (who == owner) {
 				t.Errorf("%s as %s: %+v, %v", who, typed, n, err)
 			}
-			if HasOther(w.State, identityOf(who), nickFor(t, typed)) != (who != owner) {
+			if HasOther(w.State, identityOf(who), mustParseNick(t, typed)) != (who != owner) {
 				t.Errorf("%s as %s: the owner's key is not told apart", who, typed)
 			}
 		}

@@ -9,11 +9,11 @@ import (
 	"moniker/sshfront/internal/ops"
 )
 
-// NextKey is the Key of Alt-A, which does what /next does. Those of Alt-1 to Alt-9 are their digits.
+// NextKey is the Line.Key value for Alt-A, the shortcut for /next. The values for Alt-1 to Alt-9 are "1" to "9".
 const NextKey = "a"
 
-// ParseKey returns the line for a key that goes to another place. draft is the text of the prompt when the key
-// was pressed. ParseKey reports false if there is no such key.
+// ParseKey returns the Line for a keyboard shortcut that switches places. draft is the text of the prompt when the
+// key was pressed. ParseKey returns false for an unknown shortcut.
 func ParseKey(key, draft string) (Line, bool) {
 	l := Parse("/next")
 	l.Typed = "Alt-A"
@@ -21,19 +21,19 @@ func ParseKey(key, draft string) (Line, bool) {
 	l.Draft = draft
 	if len(key) == 1 && key[0] >= '1' && key[0] <= '9' {
 		l.Typed = "Alt-" + key
-		l.command = Command{Moves: true, Reads: always, Run: func(c Call) Outcome { return goToNumber(c, int(key[0]-'0')) }}
+		l.command = Command{Moves: true, Reads: always, Run: func(c Call) Outcome { return switchToNumberedRoom(c, int(key[0]-'0')) }}
 		return l, true
 	}
 	return l, key == NextKey
 }
 
-// Next reports whether the line goes to the next unread place, which its author cannot know beforehand.
+// Next reports whether the line switches to the next unread place. The user cannot know that destination in advance.
 func (l Line) Next() bool { return l.command.Name == "next" && l.args == "" && !l.indented }
 
 // Parts reports whether the line is /part.
 func (l Line) Parts() bool { return l.command.Name == "part" }
 
-func next(c Call) Outcome {
+func runNext(c Call) Outcome {
 	if c.NextUnread != nil {
 		if place, with := c.NextUnread(); place != "" {
 			return Outcome{Go: place, With: with}
@@ -41,7 +41,7 @@ func next(c Call) Outcome {
 	}
 	with, open := "", false
 	c.View(func(st *fsm.State) {
-		with = ops.With(st, c.Round, c.Who)
+		with = ops.PartnerNick(st, c.Round, c.Who)
 		open = with != "" || st.Rooms().In(c.Round, c.Who)
 	})
 	if !open || c.Round == c.Place {
@@ -50,9 +50,9 @@ func next(c Call) Outcome {
 	return Outcome{Go: c.Round, With: with, Answer: c.Lang.Text("Nothing else is unread, so you are back where you began.")}
 }
 
-// numbered returns the rooms of a user that have a key. They are in the order in which the user has
-// joined them, so that a further room changes no number.
-func numbered(st *fsm.State, who id.Identity) []string {
+// numberedRooms returns the user's rooms that Alt-1 to Alt-9 switch to. They are in join order, so that joining
+// another room does not renumber them.
+func numberedRooms(st *fsm.State, who id.Identity) []string {
 	since := func(name string) id.Event {
 		m, _ := st.Rooms().Member(room.Participant{Place: name, Who: who})
 		return m.Since
@@ -62,8 +62,8 @@ func numbered(st *fsm.State, who id.Identity) []string {
 	return all[:min(len(all), 9)]
 }
 
-func goToNumber(c Call, n int) Outcome {
-	all := fsm.Query(c.View, func(st *fsm.State) []string { return numbered(st, c.Who) })
+func switchToNumberedRoom(c Call, n int) Outcome {
+	all := fsm.Query(c.View, func(st *fsm.State) []string { return numberedRooms(st, c.Who) })
 	switch {
 	case n > len(all):
 		return c.refusef("You have no room with the number %d. /rooms shows the numbers.", n)

@@ -14,40 +14,40 @@ import (
 )
 
 const (
-	maxKeywords = 10 // each costs every terminal of the user a pass over each message
-	tryWord     = "test"
+	maxKeywords   = 10 // limited because each of the user's terminals scans every message once per keyword
+	notifyTestArg = "test"
 )
 
 func notifyCommand() Command {
 	return Command{
 		Name: "notify", Usage: "[#ROOM] [LEVEL]", MaxWords: 2,
 		NeedsPlace: func(args string) bool {
-			_, isLevel := levelNamed(fold(args))
+			_, isLevel := parseNotifyLevel(foldWidth(args))
 			return isLevel
 		},
-		Reads: bare,
+		Reads: hasNoArgs,
 		Help: "choose which messages of this room, or of ROOM, are counted and ring, on all your terminals. LEVEL is all, " +
 			"mentions or nothing. Without arguments, list your rooms. /notify test tries notifications on the desktop. See also /set keywords, " +
 			"/set desktop and /set title",
-		Run:      notify,
+		Run:      runNotify,
 		Complete: completeNotify,
 		Synonyms: []string{"notifications", "highlight", "hilight", "keywords"},
 	}
 }
 
-func levels() []profile.Notify {
+func notifyLevels() []profile.Notify {
 	return []profile.Notify{profile.NotifyAll, profile.NotifyMentions, profile.NotifyNothing}
 }
 
-func levelNames() (names []string) {
-	for _, level := range levels() {
+func notifyLevelNames() (names []string) {
+	for _, level := range notifyLevels() {
 		names = append(names, level.String())
 	}
 	return names
 }
 
-// levelNamed returns a level by its name or by another word for it.
-func levelNamed(typed string) (profile.Notify, bool) {
+// parseNotifyLevel parses the name of a notification level or one of its aliases.
+func parseNotifyLevel(typed string) (profile.Notify, bool) {
 	switch strings.ToLower(typed) {
 	case "all", "on", defaultValue:
 		return profile.NotifyAll, true
@@ -59,11 +59,11 @@ func levelNamed(typed string) (profile.Notify, bool) {
 	return 0, false
 }
 
-func notify(c Call) Outcome {
+func runNotify(c Call) Outcome {
 	if c.Args == "" {
-		return answer(listLevels(c))
+		return answer(listRoomsByNotifyLevel(c))
 	}
-	if strings.EqualFold(c.Args, tryWord) {
+	if strings.EqualFold(c.Args, notifyTestArg) {
 		return Outcome{TryDesktop: true}
 	}
 	args := c.words
@@ -71,27 +71,27 @@ func notify(c Call) Outcome {
 		slices.Reverse(args)
 	}
 	typed := args[len(args)-1]
-	level, sets := levelNamed(typed)
-	name, why := c.Place, ""
+	level, sets := parseNotifyLevel(typed)
+	name, errText := c.Place, ""
 	switch {
 	case !sets && (len(args) == 2 || !strings.HasPrefix(typed, "#")):
-		return c.refusef("The level of a room can be %s, not %s.", texts.OneOf(c.Lang, levelNames()), texts.Shorten(typed))
+		return c.refusef("The level of a room can be %s, not %s.", texts.JoinWithOr(c.Lang, notifyLevelNames()), texts.Shorten(typed))
 	case !sets || len(args) == 2:
-		name, why = ownRoom(c, args[0])
+		name, errText = resolveJoinedRoom(c, args[0])
 	case c.With != "":
-		why = c.Lang.Text("Only rooms have a level: /notify #ROOM %s. To get nothing from %s: /ignore %s", level.String(), c.With, c.With)
+		errText = c.Lang.Text("Only rooms have a level: /notify #ROOM %s. To get nothing from %s: /ignore %s", level.String(), c.With, c.With)
 	}
-	if why != "" {
-		return refuse(why)
+	if errText != "" {
+		return refuse(errText)
 	}
 	if !sets {
 		c.View(func(st *fsm.State) { level = st.Profiles().Of(c.Who).Notify(name) })
-		return answer(explainLevel(c, name, level))
+		return answer(describeNotifyLevel(c, name, level))
 	}
-	return Outcome{Propose: fsm.SetNotify{Room: name, Level: level}.By, Done: func() string { return explainLevel(c, name, level) }}
+	return Outcome{Propose: fsm.SetNotify{Room: name, Level: level}.By, Done: func() string { return describeNotifyLevel(c, name, level) }}
 }
 
-func explainLevel(c Call, name string, level profile.Notify) string {
+func describeNotifyLevel(c Call, name string, level profile.Notify) string {
 	switch level {
 	case profile.NotifyMentions:
 		return c.Lang.Text("In %s, only messages that mention you are counted and ring.", name)
@@ -101,8 +101,8 @@ func explainLevel(c Call, name string, level profile.Notify) string {
 	return c.Lang.Text("In %s, all messages are counted, and those that mention you are shown wherever you look.", name)
 }
 
-// listLevels returns a row of rooms for each level that one has.
-func listLevels(c Call) string {
+// listRoomsByNotifyLevel lists the user's rooms, with one row for each notification level in use.
+func listRoomsByNotifyLevel(c Call) string {
 	var rooms [profile.NotifyNothing + 1][]string
 	c.View(func(st *fsm.State) {
 		prefs := st.Profiles().Of(c.Who)
@@ -111,23 +111,24 @@ func listLevels(c Call) string {
 		}
 	})
 	list := ""
-	for _, level := range levels() {
+	for _, level := range notifyLevels() {
 		if len(rooms[level]) > 0 {
-			list += flow(c.Width, valueColumn, pad(level.String(), valueColumn), rooms[level], " ") + "\n"
+			list += wrapItems(c.Width, valueColumn, padColumn(level.String(), valueColumn), rooms[level], " ") + "\n"
 		}
 	}
-	return list + c.sentence(c.Lang.Text("To change the level of a room: /notify #ROOM all, mentions or nothing"))
+	return list + c.wrapText(c.Lang.Text("To change the level of a room: /notify #ROOM all, mentions or nothing"))
 }
 
 func completeNotify(c Call, before, word string) []string {
 	if before == "" && strings.HasPrefix(word, "#") {
 		return completeOwnRoom(c, before, word)
 	}
-	return withPrefix(levelNames(), word)
+	return filterByPrefix(notifyLevelNames(), word)
 }
 
-// pointToNotify returns the answer to a user who tries to silence a room with a command for users, or "".
-func pointToNotify(c Call, args string) string {
+// suggestNotifyCommand returns a hint about /notify if the user passes a room to /mute, /ignore, /unmute or
+// /unignore. Otherwise it returns "".
+func suggestNotifyCommand(c Call, args string) string {
 	word, rest := cutWord(args)
 	if rest != "" || !strings.HasPrefix(word, "#") {
 		return ""
@@ -142,24 +143,24 @@ func pointToNotify(c Call, args string) string {
 	return ""
 }
 
-// parseKeywords returns the value of the setting keywords, or says what is wrong with it.
-func parseKeywords(c Call, typed string) (value, why string) {
+// parseKeywords parses a value for the "keywords" setting. It returns the normalized value or an error text.
+func parseKeywords(c Call, typed string) (value, errText string) {
 	if _, err := amount.Switch(typed); err == nil || slices.Contains([]string{"none", "nothing", "clear", "reset", "default", "无"}, strings.ToLower(typed)) {
 		return "", c.Lang.Text(`To have this word as a keyword: /set keywords "%s". To remove all keywords: /set keywords -`, typed)
 	}
 	items := strings.FieldsFunc(typed, func(r rune) bool { return strings.ContainsRune(",，、;；", r) })
-	if len(items) == 1 { // blanks separate keywords only if commas do not
-		items = allWords(items[0])
+	if len(items) == 1 { // split on spaces only if there are no commas
+		items = splitWords(items[0])
 	} else {
 		for i, item := range items {
-			items[i] = strings.Join(allWords(item), " ")
+			items[i] = strings.Join(splitWords(item), " ")
 		}
 	}
 	var list []string
 	for _, word := range items {
 		word = strings.TrimPrefix(word, "@")
 		switch {
-		case strings.ContainsFunc(word, words.IsBlank):
+		case strings.ContainsFunc(word, words.IsSpace):
 			return "", c.Lang.Text("A keyword is one word, and %s is several.", texts.Shorten(word))
 		case strings.ContainsAny(word, "*＊"):
 			return "", c.Lang.Text("A keyword is a whole word, and %s is a pattern. Write each form of the word.", texts.Shorten(word))
@@ -173,8 +174,9 @@ func parseKeywords(c Call, typed string) (value, why string) {
 	return strings.Join(list, " "), ""
 }
 
-// meaningOfNotifying is meaningOf for the settings of notifications. It returns "" for others.
-func meaningOfNotifying(c Call, name profile.Name, value string) string {
+// describeNotificationSetting explains the effect of a notification setting's value. It returns "" for other
+// settings.
+func describeNotificationSetting(c Call, name profile.Name, value string) string {
 	switch string(name) + " " + value {
 	case "keywords ":
 		return c.Lang.Text("no further words count as your name does")

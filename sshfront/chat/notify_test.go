@@ -7,7 +7,7 @@ import (
 	"moniker/fsm/profile"
 )
 
-func TestNotifyAndKeywordsRefuseWhatTheyCannotUse(t *testing.T) {
+func TestNotifyAndKeywordsRefuseInvalidArguments(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	for line, want := range map[string]string{
@@ -30,13 +30,13 @@ func TestNotifyAndKeywordsRefuseWhatTheyCannotUse(t *testing.T) {
 	}
 }
 
-func TestNotifyTakesTheRoomBeforeOrAfterTheLevel(t *testing.T) {
+func TestNotifyAcceptsRoomAndLevelInEitherOrder(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	for line, want := range map[string]profile.Notify{
 		"/notify Mentions": profile.NotifyMentions, "/notify lobby off": profile.NotifyNothing, "/notify all #lobby": profile.NotifyAll,
 	} {
-		if out, _ := w.do("alice", line); w.State.Profiles().Of(identityOf("alice")).Notify("#lobby") != want {
+		if out, _ := w.runAndApply("alice", line); w.State.Profiles().Of(identityOf("alice")).Notify("#lobby") != want {
 			t.Errorf("%s: %+v", line, out)
 		}
 	}

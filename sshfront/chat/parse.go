@@ -11,70 +11,71 @@ import (
 	"moniker/sshfront/keycode"
 )
 
-// Input methods for Chinese and Japanese type full-width signs: ／ or 、 for the slash,
-// ＃ and ＠ before names. All code that reads a command uses withSlash and cutWord, so that these
-// signs, blanks and quotes mean the same everywhere.
+// Chinese and Japanese input methods produce full-width characters: ／ or 、 for the slash, and ＃ and ＠ before
+// names. All command parsing goes through normalizeSlash and cutWord, so that these characters, spaces and quotes are
+// handled consistently.
 
 const digits = "0123456789"
 
-// fold returns s with full-width letters, digits and signs in their usual width.
-func fold(s string) string { return width.Fold.String(s) }
+// foldWidth converts full-width letters, digits and punctuation in s to their normal width.
+func foldWidth(s string) string { return width.Fold.String(s) }
 
-// withSlash returns line with a slash in front if it is a command that begins with the sign
-// that an input method types for a slash. Text may begin with these signs, too. So a word must follow ／,
-// and the comma 、 needs the name of a command.
-func withSlash(line string) string {
+// normalizeSlash replaces a leading ／ or 、 from an input method with an ASCII slash if the line is a command.
+// Because ordinary text can also start with these characters, ／ must be followed by a word, and 、 by a command
+// name.
+func normalizeSlash(line string) string {
 	sign, size := utf8.DecodeRuneInString(line)
 	if sign != '／' && sign != '、' && sign != '､' {
 		return line
 	}
 	rest := line[size:]
-	name, _ := nameAndArgs(rest)
-	if sign == '／' && mayNameCommand(name) {
+	name, _ := splitNameAndArgs(rest)
+	if sign == '／' && looksLikeCommandName(name) {
 		return "/" + rest
 	}
 	if i := strings.IndexFunc(name, func(r rune) bool { return r >= utf8.RuneSelf }); i >= 0 {
-		name = name[:i] // there is no blank between it and a Chinese word
+		name = name[:i] // Chinese text follows the command name without a space
 	}
-	if _, ok := find(name); ok || (mayNameCommand(name) && mayBePrivate(name)) {
+	if _, ok := findCommand(name); ok || (looksLikeCommandName(name) && resemblesPrivateCommand(name)) {
 		return "/" + rest
 	}
 	return line
 }
 
-// mayNameCommand reports whether a word begins with a letter and is no path.
-func mayNameCommand(word string) bool {
+// looksLikeCommandName reports whether word begins with a letter and is not a path.
+func looksLikeCommandName(word string) bool {
 	first, _ := utf8.DecodeRuneInString(word)
 	return unicode.IsLetter(first) && !strings.Contains(word, "/")
 }
 
-// mayBePrivate reports whether an unknown command may be meant to write to one person.
-func mayBePrivate(name string) bool {
-	_, near := words.TypoOf(name, []string{"msg", "reply", "query"})
+// resemblesPrivateCommand reports whether an unknown command name may be an attempt to send a direct message.
+func resemblesPrivateCommand(name string) bool {
+	_, near := words.CorrectTypo(name, []string{"msg", "reply", "query"})
 	return near || isPrivateSynonym(name)
 }
 
-// isPrivateSynonym reports whether other chat programs have a command of that name that
-// writes to one person. It does not exist here, but its text must not be sent to a room.
+// isPrivateSynonym reports whether name is a direct message command in other chat programs. Such a command does not
+// exist here, but its text must not be posted to a room.
 func isPrivateSynonym(name string) bool {
-	cmd, ok := synonym(name)
-	return (ok && (cmd == "msg" || cmd == "reply")) || habitOf(name).private
+	cmd, ok := resolveSynonym(name)
+	return (ok && (cmd == "msg" || cmd == "reply")) || findIRCCommandHint(name).private
 }
 
-// parse splits the line of a command into the command's name and its arguments.
-func parse(line string) (name, args string) {
-	return nameAndArgs(strings.TrimPrefix(withSlash(line), "/"))
+// splitCommandLine splits the line of a command into the command's name and its arguments.
+func splitCommandLine(line string) (name, args string) {
+	return splitNameAndArgs(strings.TrimPrefix(normalizeSlash(line), "/"))
 }
 
-// nameAndArgs is parse without the slash. The blank between key and a code may be missing.
-func nameAndArgs(line string) (name, args string) {
+// splitNameAndArgs splits a command line that has no leading slash into the name and the arguments. The space between
+// "key" and a code is optional.
+func splitNameAndArgs(line string) (name, args string) {
 	const key = "key"
-	if strings.IndexFunc(line, words.IsBlank) == 0 { // as in "// set the value"
+	if strings.IndexFunc(line, words.IsSpace) == 0 { // as in "// set the value"
 		return "", words.Trim(line)
 	}
 	name, args = cutWord(line)
 	if len(name) > len(key) && strings.EqualFold(name[:len(key)], key) {
-		code := fold(line)[len(key):]
+		code := foldWidth(line)[len(key):]
 		if _, ok := keycode.Parse(code); ok {
 			return key, code
 		}
@@ -82,36 +83,35 @@ func nameAndArgs(line string) (name, args string) {
 	return name, args
 }
 
-// cutWord splits off the first word, folded and without its quotes. A quote that is not closed stays
-// in the word, so that the refusal of the word names it. The rest is as it was typed, because it may
-// be text.
+// cutWord splits off the first word, normalizes its width and removes its quotes. An unclosed quote stays in the word
+// so that an error message shows it. The rest is not normalized, because it may be free text.
 func cutWord(s string) (word, rest string) {
 	word, rest, _ = words.Cut(s)
-	return fold(word), words.Trim(rest)
+	return foldWidth(word), words.Trim(rest)
 }
 
-// allWords returns the words of arguments that have no free text.
-func allWords(args string) (all []string) {
+// splitWords splits arguments that contain no free text into normalized words.
+func splitWords(args string) (all []string) {
 	for word := ""; args != ""; all = append(all, word) {
 		word, args = cutWord(args)
 	}
 	return all
 }
 
-// startsWith reports whether free text begins with one of some signs. Only then may a command take
-// its first word, because a word in quotes belongs to the text.
-func startsWith(text, signs string) bool {
+// startsWithAny reports whether text begins with one of chars, ignoring character width. Commands check this before
+// taking an argument from free text, because a quoted first word is part of the text.
+func startsWithAny(text, chars string) bool {
 	r, _ := utf8.DecodeRuneInString(text)
-	return strings.ContainsAny(fold(string(r)), signs)
+	return strings.ContainsAny(foldWidth(string(r)), chars)
 }
 
-// CodeOf returns the code in "/key CODE", typed by a user who has no name yet. The slash may
-// be missing if there is a blank, because no name has one.
+// CodeOf extracts the code from "/key CODE", typed by a user who has no nickname yet. The slash is optional if the
+// line contains a space, because such a line cannot be a nickname.
 func CodeOf(line string) (keycode.Code, bool) {
-	if !Parse(line).Command && !strings.ContainsFunc(line, words.IsBlank) {
+	if !Parse(line).Command && !strings.ContainsFunc(line, words.IsSpace) {
 		return "", false
 	}
-	if name, args := parse(line); strings.EqualFold(name, "key") {
+	if name, args := splitCommandLine(line); strings.EqualFold(name, "key") {
 		return keycode.Parse(args)
 	}
 	return "", false

@@ -8,7 +8,7 @@ import (
 	"moniker/fsm/id"
 )
 
-func TestCommandsWithFullWidthSigns(t *testing.T) {
+func TestCommandsAcceptFullWidthCharacters(t *testing.T) {
 	for line, want := range map[string]string{
 		"、key K7QM 2XWD 9FHT": "key|K7QM 2XWD 9FHT", "／ｋｅｙ　Ｋ７ＱＭ　２ＸＷＤ　９ＦＨＴ": "key|Ｋ７ＱＭ　２ＸＷＤ　９ＦＨＴ",
 		"、keyK7QM 2XWD 9FHT": "key|K7QM 2XWD 9FHT", "/keyK7QM2XWD9FHT": "key|K7QM2XWD9FHT",
@@ -16,7 +16,7 @@ func TestCommandsWithFullWidthSigns(t *testing.T) {
 		"／帮助": "帮助|", "／私聊 小红 你好": "私聊|小红 你好", "／hlep": "hlep|", "、mgs bob hi": "mgs|bob hi",
 		"、msg小红 你好": "msg小红|你好", "、w 小红 你好": "w|小红 你好", "/／1": "/1|", "／mgs小红用a/b": "mgs小红用a/b|",
 	} {
-		name, args := parse(line)
+		name, args := splitCommandLine(line)
 		if l := Parse(line); !l.Command || name+"|"+args != want {
 			t.Errorf("%q: %q, command %v, want %q", line, name+"|"+args, l.Command, want)
 		}
@@ -55,22 +55,22 @@ func TestFullWidthArguments(t *testing.T) {
 			continue
 		}
 		p := w.users["alice"]
-		if got := textOf(out.Propose(p.session, p.token)); got != want {
+		if got := commandText(out.Propose(p.session, p.token)); got != want {
 			t.Errorf("%s says %q, want %q", line, got, want)
 		}
 	}
-	if out, a := w.do("alice", "/join ＃运维"); a.Code != fsm.OK || out.Go != "#运维" {
+	if out, a := w.runAndApply("alice", "/join ＃运维"); a.Code != fsm.OK || out.Go != "#运维" {
 		t.Errorf("%+v", out)
 	}
-	if out := w.run("alice", "/topic　１２！"); out.Propose == nil || textOf(out.Propose(id.Session{}, 0)) != "１２！" {
+	if out := w.run("alice", "/topic　１２！"); out.Propose == nil || commandText(out.Propose(id.Session{}, 0)) != "１２！" {
 		t.Errorf("%+v", out)
 	}
-	if _, a := w.do("alice", "/set ｂｅｌｌ　ｏｆｆ"); a.Code != fsm.OK {
+	if _, a := w.runAndApply("alice", "/set ｂｅｌｌ　ｏｆｆ"); a.Code != fsm.OK {
 		t.Errorf("set: %v", a.Code)
 	}
 }
 
-func textOf(c fsm.Command) string {
+func commandText(c fsm.Command) string {
 	switch c := c.(type) {
 	case fsm.Post:
 		return c.Text
@@ -86,7 +86,7 @@ func textOf(c fsm.Command) string {
 	return ""
 }
 
-func TestCompletionWithFullWidthSigns(t *testing.T) {
+func TestCompletionAcceptsFullWidthCharacters(t *testing.T) {
 	w := newTestCluster(t, 1)
 	for _, name := range []string{"me", "小红"} {
 		w.connect(name, 1)
@@ -100,14 +100,14 @@ func TestCompletionWithFullWidthSigns(t *testing.T) {
 	}
 }
 
-func TestOpenCodeIsNeverShownToOthers(t *testing.T) {
+func TestPendingKeyCodeIsNeverShownToOthers(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)
-	w.do("alice", "/join #ops") // so that alice is its operator
+	w.runAndApply("alice", "/join #ops") // creating the room makes alice its operator
 	w.join("bob", "#ops")
 	w.post("alice", "#ops", "hi")
-	code := shown(t, w.textAfter("alice", "/key add"))
+	code := extractKeyCode(t, w.runAndGetReply("alice", "/key add"))
 	run := string(code)
 	wide := strings.Map(func(r rune) rune {
 		if r == ' ' {
@@ -117,7 +117,7 @@ func TestOpenCodeIsNeverShownToOthers(t *testing.T) {
 	}, code.String())
 	for _, typed := range []string{code.String(), strings.ToLower(code.String()), run, wide, wide + "。", "“" + run + "”", run[:4] + "-" + run[4:8] + "-" + run[8:], run[:8] + " " + run[8:]} {
 		for _, line := range []string{typed, "my code is " + typed, "我的码是" + typed + "，谢谢", "one\n" + typed + "\ntwo", " /key " + typed, "1234 " + typed} {
-			if out := Say(w.callOf("alice"), line, false); !out.Refused || out.Propose != nil || !strings.Contains(out.Answer, "To use it: /key "+code.String()) {
+			if out := Say(w.newCall("alice"), line, false); !out.Refused || out.Propose != nil || !strings.Contains(out.Answer, "To use it: /key "+code.String()) {
 				t.Errorf("%q comes to %+v", line, out)
 			}
 		}
@@ -138,8 +138,8 @@ func TestOpenCodeIsNeverShownToOthers(t *testing.T) {
 			t.Errorf("、key %s comes to %+v", typed, out)
 		}
 	}
-	w.apply(w.incs[0], fsm.AddKey{Key: "SHA256:phone", Proof: code.Proof("c")})
-	if out := Say(w.callOf("alice"), "it was "+code.String(), false); out.Refused {
+	w.mustApply(w.incs[0], fsm.AddKey{Key: "SHA256:phone", Proof: code.Proof("c")})
+	if out := Say(w.newCall("alice"), "it was "+code.String(), false); out.Refused {
 		t.Errorf("a used code is refused: %+v", out)
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/internal/mention"
-	"moniker/sshfront/internal/past"
 	"moniker/sshfront/lang"
 )
 
@@ -17,21 +17,21 @@ func pickCommand() Command {
 		Name: "pick", Usage: "[N|NAME]", Moves: true, Reads: always,
 		Help: "go to the place of the last message for you and pick it, so that you can reply or react. N means the Nth last, and NAME the " +
 			"last one of that user. /pick [3], with the brackets, picks the message that /search has marked so",
-		Run:      pick,
+		Run:      runPick,
 		Complete: completeNick,
 	}
 }
 
-// Picks reports whether the line is /pick, whose author cannot be sure where it leads.
+// Picks reports whether the line is /pick. The user cannot know in advance which place that command switches to.
 func (l Line) Picks() bool { return l.command.Name == "pick" }
 
-func pick(c Call) Outcome {
+func runPick(c Call) Outcome {
 	if !c.Person || c.Target.Shown.IsZero() {
 		return c.refusef("/pick needs a terminal.")
 	}
-	m, err := messageToPick(c)
+	m, err := resolvePickArgument(c)
 	if err != nil {
-		return c.refused(err)
+		return c.errorOutcome(err)
 	}
 	there := c.actor().In(m.Place)
 	if there.With == "" && !room.Valid(m.Place) {
@@ -44,30 +44,30 @@ func pick(c Call) Outcome {
 	return Outcome{Go: m.Place, With: there.With, Pick: m.ID}
 }
 
-// markedHit returns the hit of the last search that has a mark.
-func markedHit(c Call, n int) (Said, error) {
-	at := hitAt(c, n)
+// loadSearchHit returns the message of hit n of the last search.
+func loadSearchHit(c Call, n int) (Said, error) {
+	at := searchHitID(c, n)
 	if at.IsZero() {
 		return Said{}, lang.New("Your last search has no message with the mark [%d]. To search: /search WORDS", n)
 	}
-	rows, missing := c.past().Get(past.Ref{ID: at})
+	rows, missing := c.historyReader().Get(chathistory.Ref{ID: at})
 	if missing.Unavailable != nil {
 		return Said{}, missing.Note()
 	}
 	if len(rows) == 0 || rows[0].Deleted() {
 		return Said{}, lang.New("That message is deleted or no longer kept, or you cannot read it any more.")
 	}
-	return past.SaidOf(rows)[0], nil
+	return chathistory.MessagesWithPlaces(rows)[0], nil
 }
 
-// messageToPick returns the search hit, mention or private message that the argument means. Those that came while the
-// line was typed do not count.
-func messageToPick(c Call) (Said, error) {
-	if n := mark(c.Args); n > 0 {
-		return markedHit(c, n)
+// resolvePickArgument returns the search hit, mention or direct message that the argument of /pick refers to. It
+// ignores messages that arrived while the line was being typed.
+func resolvePickArgument(c Call) (Said, error) {
+	if n := parseHitNumber(c.Args); n > 0 {
+		return loadSearchHit(c, n)
 	}
 	var author id.Identity
-	if c.Args != "" && position(c.Args) == 0 {
+	if c.Args != "" && parseMessageIndex(c.Args) == 0 {
 		named, err := c.actor().Owner(c.Args)
 		if err != nil {
 			return Said{}, err
@@ -77,13 +77,13 @@ func messageToPick(c Call) (Said, error) {
 	var places []mention.Place
 	var rule mention.Rule
 	c.View(func(st *fsm.State) {
-		places, rule = mention.Since(st, c.Who, id.Event{}, nil), mention.NewRule(c.View, st, c.Who, c.Nick.Display)
+		places, rule = mention.PlacesSince(st, c.Who, id.Event{}, nil), mention.NewRule(c.View, st, c.Who, c.Nick.Display)
 	})
-	missing := mention.Extend(c.past(), places)
+	missing := mention.LoadOlder(c.historyReader(), places)
 	hits := slices.DeleteFunc(rule.Find(places), func(h mention.Hit) bool {
 		return h.ID.After(c.Target.Shown) || (author != "" && h.From != author)
 	})
-	i := len(hits) - max(position(c.Args), 1)
+	i := len(hits) - max(parseMessageIndex(c.Args), 1)
 	if i < 0 {
 		return Said{}, cmp.Or(missing.Note(), lang.New("There is no such message for you. /mentions lists them."))
 	}

@@ -14,64 +14,67 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// Keeps reads how long a room keeps its messages, as room.Room has it: a span, "nothing" or "default".
-// The error is a sentence for people.
+// Keeps parses a room's retention period, which is a duration, "nothing" or "default". The result is encoded as in
+// room.Room. The error is a user-facing sentence.
 func Keeps(typed string, cluster fsm.Retention) (id.Duration, error) {
-	word := strings.ToLower(fold(typed))
-	long, err := amount.Age(typed)
+	word := strings.ToLower(foldWidth(typed))
+	duration, err := amount.Age(typed)
 	_, notSwitch := amount.Switch(typed)
-	switch keeps := fsmtime.FromDuration(long); {
+	switch period := fsmtime.FromDuration(duration); {
 	case word == "nothing":
 		return room.KeepsNothing, nil
-	case word == "default", long == amount.Forever && cluster.Age == 0:
+	case word == "default", duration == amount.Forever && cluster.Age == 0:
 		return 0, nil
-	case notSwitch == nil: // "off" and "0" can mean either
+	case notSwitch == nil: // "off" and "0" could mean either no retention or no limit
 		return 0, lang.New("%.40s is not clear. Write a span such as 30d, nothing, or default.", typed)
 	case err != nil:
 		return 0, lang.New("%v, or nothing, or default.", err)
-	case keeps == 0 || !cluster.Allows(keeps):
-		return 0, lang.New("A room can keep messages for %s to %s.", texts.Span(fsm.MinKeeps), texts.Span(cluster.Longest()))
+	case period == 0 || !cluster.Allows(period):
+		return 0, lang.New("A room can keep messages for %s to %s.", texts.DurationAsTyped(fsm.MinKeeps), texts.DurationAsTyped(cluster.Longest()))
 	default:
-		return keeps, nil
+		return period, nil
 	}
 }
 
-// keepsIn says how long a room keeps its messages.
-func keepsIn(l lang.Lang, r room.Room, cluster fsm.Retention) string {
+// describeRetention returns a sentence that states how long a room retains its messages.
+func describeRetention(l lang.Lang, r room.Room, cluster fsm.Retention) string {
 	switch {
 	case r.Keeps == room.KeepsNothing:
 		return l.Text("%s keeps no messages. Only those who are connected see them.", r.Name)
 	case r.Keeps > 0:
-		return l.Text("%s keeps messages for %s.", r.Name, texts.Span(min(r.Keeps, cluster.Longest())))
+		return l.Text("%s keeps messages for %s.", r.Name, texts.DurationAsTyped(min(r.Keeps, cluster.Longest())))
 	case cluster.Age > 0:
-		return l.Text("%s keeps messages for %s.", r.Name, texts.Span(cluster.Age))
+		return l.Text("%s keeps messages for %s.", r.Name, texts.DurationAsTyped(cluster.Age))
 	}
 	return l.Text("Messages in %s do not expire by age.", r.Name)
 }
 
-// keep shows or sets how long the room keeps its messages.
-func keep(c Call) Outcome {
+// runKeep implements /keep, which shows or sets the room's retention period.
+func runKeep(c Call) Outcome {
 	r := c.actor().RoomRow()
 	cluster := fsm.Query(c.View, (*fsm.State).Retention)
 	if c.Args == "" && c.actor().IsIn(c.Place) {
-		return Outcome{Answer: keepsIn(c.Lang, r, cluster)}
+		return Outcome{Answer: describeRetention(c.Lang, r, cluster)}
 	}
 	if err := c.actor().CheckOperator(); err != nil {
-		return c.refused(err)
+		return c.errorOutcome(err)
 	}
-	keeps, err := Keeps(c.Args, cluster)
+	period, err := Keeps(c.Args, cluster)
 	switch {
 	case err != nil:
 		return refuse(c.Lang.Error(err))
-	case keeps == r.Keeps:
-		return Outcome{Answer: keepsIn(c.Lang, r, cluster)}
+	case period == r.Keeps:
+		return Outcome{Answer: describeRetention(c.Lang, r, cluster)}
 	}
-	return c.outcome(c.actor().SetRetention(keeps, c.Args))
+	return c.toOutcome(c.actor().SetRetention(period, c.Args))
 }
 
-// Cutoff returns the Until of a query for the messages that an age erases now. The age is positive, or room.KeepsNothing.
-func Cutoff(now id.Wall, keeps id.Duration) id.Wall { return ops.Cutoff(now, keeps) }
+// Cutoff returns the time before which a retention period erases messages, for use as a query's Until. The period
+// must be positive or room.KeepsNothing.
+func Cutoff(now id.Wall, period id.Duration) id.Wall { return ops.RetentionCutoff(now, period) }
 
-// ErasedWith returns the queries for the messages of other users that are erased with a person. all comes from
-// fsm.State.MayForget.
-func ErasedWith(st *fsm.State, all []id.Identity) []archival.Query { return ops.ErasedWith(st, all) }
+// ErasedWith returns queries for the messages of other users that are also erased when a user is erased. The
+// identities come from fsm.State.MayForget.
+func ErasedWith(st *fsm.State, all []id.Identity) []archival.Query {
+	return ops.CollateralErasureQueries(st, all)
+}

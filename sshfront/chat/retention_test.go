@@ -10,18 +10,18 @@ import (
 	"moniker/sshfront/lang"
 )
 
-func keeping(t *testing.T) *testCluster {
+func newRetentionCluster(t *testing.T) *testCluster {
 	w := newTestCluster(t, 1)
-	w.apply(0, fsm.RaiseLevel{Level: fsm.Newest})
+	w.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	for _, name := range []string{"alice", "bob"} {
 		w.connect(name, 1)
-		w.mustDo(name, "/join #ops")
+		w.mustRunAndApply(name, "/join #ops")
 	}
 	return w
 }
 
-func TestKeepSetsAndShowsTheAgeOfARoom(t *testing.T) {
-	w := keeping(t)
+func TestKeepCommandSetsAndShowsRetentionPeriod(t *testing.T) {
+	w := newRetentionCluster(t)
 	w.wantAnswer("bob", "/keep", "Messages in #ops do not expire by age.")
 	w.setSetting(setting.RetentionAge, int64(90*id.Day))
 	w.wantAnswer("bob", "/keep", "#ops keeps messages for 90 d.")
@@ -30,22 +30,22 @@ func TestKeepSetsAndShowsTheAgeOfARoom(t *testing.T) {
 	if out := w.run("bob", "/keep 1d"); !out.Refused {
 		t.Errorf("a member gets %+v", out)
 	}
-	w.mustDo("alice", "/keep 2 weeks")
+	w.mustRunAndApply("alice", "/keep 2 weeks")
 	r, _ := w.State.Rooms().Room("#ops")
 	if about := AboutIn(lang.English, w.State, r); about != "#ops keeps messages for 14 d." {
 		t.Errorf("those who enter see %q", about)
 	}
-	w.mustDo("alice", "/keep default")
+	w.mustRunAndApply("alice", "/keep default")
 	w.wantAnswer("bob", "/keep", "#ops keeps messages for 90 d.")
 }
 
-func TestKeepAsksAtATerminalBeforeItErases(t *testing.T) {
-	w := keeping(t)
+func TestKeepCommandAsksHumanToConfirmErasure(t *testing.T) {
+	w := newRetentionCluster(t)
 	w.post("bob", "#ops", "hello")
-	w.waitUntil("23:00:00")
+	w.setClock("23:00:00")
 	w.renew(1)
 	run := func(line string, person bool, warned string) Outcome {
-		c := w.callOf("alice")
+		c := w.newCall("alice")
 		c.Person, c.Warned = person, warned
 		return Parse(line).Run(c)
 	}
@@ -63,22 +63,22 @@ func TestKeepAsksAtATerminalBeforeItErases(t *testing.T) {
 	}
 }
 
-func TestForgetNamesTheRoomsThatLoseAllMessages(t *testing.T) {
-	w := keeping(t)
-	w.mustDo("alice", "/join #attic")
-	w.mustDo("alice", "/keep 1y")
+func TestForgetListsRoomsThatWouldBeErased(t *testing.T) {
+	w := newRetentionCluster(t)
+	w.mustRunAndApply("alice", "/join #attic")
+	w.mustRunAndApply("alice", "/keep 1y")
 	if out := w.run("alice", "/forget"); !strings.Contains(out.Answer, "You are the last member of #attic, so") {
 		t.Errorf("got %+v", out)
 	}
 }
 
-func TestCommandsThatEraseSayHowManyMessages(t *testing.T) {
-	w := keeping(t)
+func TestErasingCommandsReportMessageCount(t *testing.T) {
+	w := newRetentionCluster(t)
 	w.post("bob", "#ops", "one")
 	w.post("bob", "#ops", "two")
-	w.mustDo("bob", "/part #ops")
-	w.mustDo("alice", "/keep 1y")
-	w.waitUntil("23:00:00")
+	w.mustRunAndApply("bob", "/part #ops")
+	w.mustRunAndApply("alice", "/keep 1y")
+	w.setClock("23:00:00")
 	w.renew(1)
 	for line, want := range map[string]string{
 		"/keep 6mo":     "An age of 180 d erases 0 messages now.",
@@ -88,7 +88,7 @@ func TestCommandsThatEraseSayHowManyMessages(t *testing.T) {
 		"/part":         "leaving erases 2 messages",
 		"/forget":       "That also erases 2 messages of other users.",
 	} {
-		c := w.callOf("alice")
+		c := w.newCall("alice")
 		c.Person = true
 		out := Parse(line).Run(c)
 		if out.Propose != nil {

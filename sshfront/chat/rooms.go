@@ -18,23 +18,23 @@ import (
 )
 
 const (
-	roomsListed    = 50 // by /rooms
-	narrowRooms    = 60 // cells; below that /rooms shows first what is unread
-	maxInvitees    = 20 // of one /invite
-	invitesAtLogin = 5  // named to a user who logs in
+	maxRoomsListed    = 50 // largest rooms listed by /rooms
+	narrowRoomsWidth  = 60 // on a narrower terminal, /rooms moves the unread column to the front
+	maxInvitees       = 20 // users per /invite
+	maxInvitesAtLogin = 5  // invitations listed at login
 )
 
-// roomCommands are the commands to enter, leave and describe rooms.
+// roomCommands returns the commands for joining, leaving and describing rooms.
 func roomCommands() []Command {
 	return []Command{
 		{
-			Name: "join", Usage: "#ROOM|@NAME", MaxWords: anyWords, Moves: true,
+			Name: "join", Usage: "#ROOM|@NAME", MaxWords: unlimitedWords, Moves: true,
 			Help: "go to ROOM, which is created if it does not exist. You also stay in the room before, until you /part it. At most " +
 				"{limit.rooms} rooms. /join @NAME is the same as /query NAME",
-			Run: join,
+			Run: runJoin,
 			Complete: func(c Call, before, word string) []string {
 				if before == "" && !strings.HasPrefix(word, "@") {
-					return roomNames(c, word, true)
+					return matchingRoomNames(c, word, true)
 				}
 				return completeNick(c, before, word)
 			},
@@ -42,10 +42,10 @@ func roomCommands() []Command {
 			Synonyms: []string{"enter", "channel"},
 		},
 		{
-			Name: "part", Usage: "[#ROOM]", NeedsPlace: namesNoRoom, FreeText: true, Moves: true,
+			Name: "part", Usage: "[#ROOM]", NeedsPlace: hasNoRoomArg, FreeText: true, Moves: true,
 			Help: "leave this room, or ROOM, on all your terminals. In a private conversation, go back to the room before. A room that all have " +
 				"left is closed, except #lobby, and no user can read its messages again. The last member is asked first",
-			Run:      part,
+			Run:      runPart,
 			Complete: completeOwnRoom,
 			Also:     []string{"leave"},
 			Synonyms: []string{"close"},
@@ -54,7 +54,7 @@ func roomCommands() []Command {
 			Name: "next", Moves: true, Reads: always,
 			Help: "go to the next place with unread messages, first to those that are for you. After the last one, go back to where you began. " +
 				"Alt-A does the same, and what you were typing waits in its place",
-			Run: next,
+			Run: runNext,
 		},
 		{
 			Name:  "rooms",
@@ -66,24 +66,24 @@ func roomCommands() []Command {
 		},
 		{
 			Name: "topic", Usage: "[TEXT | -]", FreeText: true,
-			NeedsPlace: func(args string) bool { return namesNoRoom(args) || len(allWords(args)) > 1 }, // a topic can begin with #
-			Reads:      bare,
+			NeedsPlace: func(args string) bool { return hasNoRoomArg(args) || len(splitWords(args)) > 1 }, // a topic can begin with #
+			Reads:      hasNoArgs,
 			Help:       "show what this room is about. Its operators can change that with TEXT, and remove it with -. At most {limit.topic} characters",
-			Run:        topicOfRoom,
+			Run:        runTopic,
 			Synonyms:   []string{"subject"},
 		},
 		{
-			Name: "invite", Usage: "NAME... [#ROOM]", NeedsPlace: namesNoRoom, MaxWords: anyWords,
+			Name: "invite", Usage: "NAME... [#ROOM]", NeedsPlace: hasNoRoomArg, MaxWords: unlimitedWords,
 			Help: "invite each NAME to this room or to ROOM, connected or not. An invitation works once. It also opens a private room, to which only operators " +
 				"can invite",
-			Run:      invite,
+			Run:      runInvite,
 			Complete: func(c Call, _, word string) []string { return completeNick(c, "", word) },
 		},
 		{
 			Name: "focus", Usage: "[#ROOM|@NAME|off]",
 			Help: "show only this place, or ROOM, or your conversation with NAME. Messages elsewhere, also those to you, are only counted above " +
 				"the prompt, and nothing rings. /focus off ends it, and so does going elsewhere",
-			Run: focus,
+			Run: runFocus,
 			Complete: func(c Call, before, word string) []string {
 				if strings.HasPrefix(word, "@") {
 					return completeNick(c, before, word)
@@ -94,15 +94,15 @@ func roomCommands() []Command {
 	}
 }
 
-func join(c Call) Outcome {
+func runJoin(c Call) Outcome {
 	if c.Args == "" {
-		return usage(c)
+		return refuseWithUsage(c)
 	}
 	if strings.HasPrefix(c.Args, "@") {
-		return query(c)
+		return runQuery(c)
 	}
-	if why := severalRooms(c); why != "" {
-		return refuse(why)
+	if errText := multipleRoomsHint(c); errText != "" {
+		return refuse(errText)
 	}
 	if len(c.words) > 1 {
 		return c.refusef("/join takes one word. The name of a room has no blanks, and a room has no key: a private one needs an /invite.")
@@ -114,19 +114,19 @@ func join(c Call) Outcome {
 	if name == c.Place && c.actor().IsIn(name) {
 		return c.answerf("You are already in %s. /part leaves it.", name)
 	}
-	out := c.outcome(c.actor().Join(name))
+	out := c.toOutcome(c.actor().Join(name))
 	if !out.Refused {
 		out.Go = name
 	}
 	return out
 }
 
-// severalRooms says what to type if the arguments list rooms, as in "#a,#b" and "#a #b". Otherwise it
-// is empty.
-func severalRooms(c Call) string {
+// multipleRoomsHint returns a usage hint if the arguments name several rooms, as in "#a,#b" or "#a #b". Otherwise it
+// returns "".
+func multipleRoomsHint(c Call) string {
 	first, rest := cutWord(c.Args)
 	first, second, _ := strings.Cut(strings.ReplaceAll(first, "、", ","), ",")
-	if second == "" && startsWith(rest, "#") {
+	if second == "" && startsWithAny(rest, "#") {
 		second, _ = cutWord(rest)
 	}
 	second, _, _ = strings.Cut(second, ",")
@@ -138,18 +138,20 @@ func severalRooms(c Call) string {
 	return c.Lang.Text("/%s takes one room at a time: /%[1]s %[2]s, then /%[1]s %[3]s", c.command.Name, a, b)
 }
 
-func notIn(c Call, name string) string { return c.Lang.Text("You are not in %s. /join %s", name, name) }
+func notInRoomText(c Call, name string) string {
+	return c.Lang.Text("You are not in %s. /join %s", name, name)
+}
 
-// part leaves a room. As in IRC, parting words may follow a room that is written with its #. A word
-// without # may be a mistyped room, so it is not taken for a parting word.
-func part(c Call) Outcome {
-	switch why := severalRooms(c); {
-	case why != "":
-		return refuse(why)
+// runPart implements /part. As in IRC, a parting message may follow a room name that has its #. A first word without
+// # is never treated as a parting message, because it may be a mistyped room.
+func runPart(c Call) Outcome {
+	switch errText := multipleRoomsHint(c); {
+	case errText != "":
+		return refuse(errText)
 	case c.Args == "" && c.With != "":
-		return backToRoom(c)
+		return returnToRoom(c)
 	case c.Args == "":
-		return leave(c, c.Place, "")
+		return leaveRoom(c, c.Place, "")
 	}
 	word, parting := cutWord(c.Args)
 	name, err := ops.ParseRoom(word)
@@ -159,47 +161,47 @@ func part(c Call) Outcome {
 	case err != nil:
 		return refuse(c.Lang.Error(err))
 	}
-	return leave(c, name, parting)
+	return leaveRoom(c, name, parting)
 }
 
-func leave(c Call, name, parting string) Outcome {
+func leaveRoom(c Call, name, parting string) Outcome {
 	others := fsm.Query(c.View, func(st *fsm.State) []string { return slices.Clone(st.Rooms().Of(c.Who)) })
 	others = slices.DeleteFunc(others, func(other string) bool { return other == name })
 	in := c.actor().IsIn(name)
 	if !in && name == c.Place {
-		return leaveLostRoom(c, name, others)
+		return switchFromFormerRoom(c, name, others)
 	}
 	change, err := c.actor().Leave(name)
-	out := c.outcome(change, err)
-	if !in { // the answer lists rooms
-		out.Answer = c.sentence(out.Answer)
+	out := c.toOutcome(change, err)
+	if !in { // wrap the reply, because it lists the user's rooms
+		out.Answer = c.wrapText(out.Answer)
 	}
 	if out.Refused {
 		return out
 	}
-	out.Done = func() string { return strings.TrimSpace(change.Note() + " " + unread(c, parting)) }
+	out.Done = func() string { return strings.TrimSpace(change.Note() + " " + unsentPartingNotice(c, parting)) }
 	if name == c.Place {
-		out.Go = nextRoom(others)
+		out.Go = fallbackRoom(others)
 	}
 	return out
 }
 
-// nextRoom returns the room to show to a user who is in the rooms of.
-func nextRoom(of []string) string {
-	if len(of) == 0 || slices.Contains(of, room.Lobby) {
+// fallbackRoom chooses which of the joined rooms to switch to. It prefers the lobby, which is also the result for an
+// empty list.
+func fallbackRoom(joined []string) string {
+	if len(joined) == 0 || slices.Contains(joined, room.Lobby) {
 		return room.Lobby
 	}
-	return of[0]
+	return joined[0]
 }
 
-// leaveLostRoom takes a user whose screen shows a room that they are not in any more to one
-// that they are in.
-func leaveLostRoom(c Call, name string, of []string) Outcome {
-	to := nextRoom(of)
+// switchFromFormerRoom switches to another room when the user is viewing a room of which they are no longer a member.
+func switchFromFormerRoom(c Call, name string, joined []string) Outcome {
+	to := fallbackRoom(joined)
 	return Outcome{
 		Go:      to,
 		Done:    func() string { return c.Lang.Text("You were no longer in %s.", name) },
-		Propose: ops.JoinRoom(to).By,
+		Propose: ops.JoinCommand(to).By,
 	}
 }
 
@@ -208,25 +210,25 @@ func listRooms(c Call) Outcome {
 	slices.SortStableFunc(all, func(a, b ops.ListedRoom) int { return cmp.Compare(b.Members, a.Members) })
 	var shown []ops.ListedRoom
 	for i, r := range all {
-		if i < roomsListed || r.Joined {
+		if i < maxRoomsListed || r.Joined {
 			shown = append(shown, r)
 		}
 	}
 	text := roomTable(c, shown)
 	if more := len(all) - len(shown); more > 0 {
-		text += "\n" + c.Lang.Text("and %s more", texts.Count(more))
+		text += "\n" + c.Lang.Text("and %s more", texts.FormatCount(more))
 	}
 	if c.Drafts != nil {
 		if places := c.Drafts(); len(places) > 0 {
-			text += "\n" + c.sentence(c.Lang.Text("You have a draft in %s.", texts.AllOf(c.Lang, places)))
+			text += "\n" + c.wrapText(c.Lang.Text("You have a draft in %s.", texts.JoinWithAnd(c.Lang, places)))
 		}
 	}
 	return answer(c.staleNote() + text)
 }
 
 func roomTable(c Call, list []ops.ListedRoom) string {
-	keys := fsm.Query(c.View, func(st *fsm.State) []string { return numbered(st, c.Who) })
-	own, unread := c.actor().Profile(), c.actor().Unread(c.readAt(), nil)
+	keys := fsm.Query(c.View, func(st *fsm.State) []string { return numberedRooms(st, c.Who) })
+	own, unread := c.actor().Profile(), c.actor().Unread(c.readPositionFunc(), nil)
 	var rows [][]string
 	for _, r := range list {
 		you := "-"
@@ -239,19 +241,19 @@ func roomTable(c Call, list []ops.ListedRoom) string {
 			you = c.Lang.Text("invited")
 		}
 		if level := own.Notify(r.Row.Name); level != profile.NotifyAll {
-			you += c.comma() + "/notify " + level.String()
+			you += c.listSeparator() + "/notify " + level.String()
 		}
 		if r.Private {
-			you += c.comma() + c.Lang.Text("private")
+			you += c.listSeparator() + c.Lang.Text("private")
 		}
 		if r.ReadOnly {
-			you += c.comma() + c.Lang.Text("read-only")
+			you += c.listSeparator() + c.Lang.Text("read-only")
 		}
 		key := ""
 		if number := slices.Index(keys, r.Row.Name) + 1; number > 0 {
-			key = "Alt-" + texts.Count(number)
+			key = "Alt-" + texts.FormatCount(number)
 		}
-		rows = append(rows, []string{r.Row.Name, you, texts.Count(r.Members), texts.Count(r.Connected), unread[r.Row.Name].String(), key, r.Topic})
+		rows = append(rows, []string{r.Row.Name, you, texts.FormatCount(r.Members), texts.FormatCount(r.Connected), unread[r.Row.Name].String(), key, r.Topic})
 	}
 	columns := []render.Column{
 		{Title: c.Lang.Text("ROOM")}, {Title: c.Lang.Text("YOU")}, {Title: c.Lang.Text("PEOPLE"), Right: true}, {Title: c.Lang.Text("CONNECTED"), Right: true},
@@ -259,35 +261,35 @@ func roomTable(c Call, list []ops.ListedRoom) string {
 	}
 	order := []int{0, 1, 2, 3, 4, 5, 6}
 	switch {
-	case c.Width == 0: // a program has no keys, and may count the columns
+	case c.Width == 0: // programs have no shortcut keys and may rely on column positions
 		order = []int{0, 1, 2, 3, 6, 4}
-	case c.Width < narrowRooms: // a table loses its last columns
+	case c.Width < narrowRoomsWidth: // a table that does not fit drops its last columns
 		order = []int{0, 4, 5, 1, 2, 3, 6}
 	}
 	order = slices.DeleteFunc(order, func(i int) bool {
 		return !slices.ContainsFunc(rows, func(row []string) bool { return row[i] != "" })
 	})
 	for i := range rows {
-		rows[i] = inOrder(rows[i], order)
+		rows[i] = selectByIndex(rows[i], order)
 	}
-	return c.table(inOrder(columns, order), rows)
+	return c.formatTable(selectByIndex(columns, order), rows)
 }
 
-// inOrder returns the elements of all that have some indexes.
-func inOrder[T any](all []T, indexes []int) (some []T) {
+// selectByIndex returns the elements at the given indexes, in that order.
+func selectByIndex[T any](all []T, indexes []int) (selected []T) {
 	for _, i := range indexes {
-		some = append(some, all[i])
+		selected = append(selected, all[i])
 	}
-	return some
+	return selected
 }
 
-func topicOfRoom(c Call) Outcome {
-	if word, rest := cutWord(c.Args); startsWith(c.Args, "#") { // a room, as IRC has it, or a text such as "#1 is speed"
+func runTopic(c Call) Outcome {
+	if word, rest := cutWord(c.Args); startsWithAny(c.Args, "#") { // either a room argument, as in IRC, or a topic such as "#1 is speed"
 		name, err := ops.ParseRoom(word)
-		sees := false
+		canSee := false
 		c.View(func(st *fsm.State) {
 			_, exists := st.Rooms().Room(name)
-			sees = exists && st.Sees(name, c.Who)
+			canSee = exists && st.Sees(name, c.Who)
 		})
 		switch {
 		case err != nil:
@@ -296,13 +298,13 @@ func topicOfRoom(c Call) Outcome {
 			c.With = ""
 			c.Args = rest
 		case rest == "":
-			return refuse(notIn(c, name))
-		case sees && c.With == "":
-			return c.refusef("%s\nFor a topic of this room that begins with %s: /topic %s %[2]s TEXT", otherRoom(c, name), name, c.Place)
+			return refuse(notInRoomText(c, name))
+		case canSee && c.With == "":
+			return c.refusef("%s\nFor a topic of this room that begins with %s: /topic %s %[2]s TEXT", wrongRoomText(c, name), name, c.Place)
 		}
 	}
 	if err := c.actor().CheckInRoom(); err != nil {
-		return c.refused(err)
+		return c.errorOutcome(err)
 	}
 	var r room.Room
 	about := ""
@@ -312,25 +314,25 @@ func topicOfRoom(c Call) Outcome {
 			about = AboutIn(c.Lang, st, r)
 		}
 	})
-	now := answer(c.staleNote() + cmp.Or(about, c.Lang.Text("%s has no topic.", c.Place)))
+	currentTopic := answer(c.staleNote() + cmp.Or(about, c.Lang.Text("%s has no topic.", c.Place)))
 	if c.Args == "" {
-		return now
+		return currentTopic
 	}
 	if err := c.actor().CheckOperator(); err != nil {
-		return c.refused(err)
+		return c.errorOutcome(err)
 	}
-	text := words.OneLine(c.Args)
+	text := words.CollapseWhitespace(c.Args)
 	if text == "-" {
 		text = ""
 	}
 	if text == r.Topic.Text {
-		return now
+		return currentTopic
 	}
-	return c.outcome(c.actor().SetTopic(text))
+	return c.toOutcome(c.actor().SetTopic(text))
 }
 
-// AboutIn returns what users see of a room when they enter it: its topic, and who may
-// enter and write. It is empty if there is nothing to show.
+// AboutIn returns the description that users see when they enter a room, which includes its topic and restrictions.
+// It returns "" if there is nothing to show.
 func AboutIn(l lang.Lang, st *fsm.State, r room.Room) string {
 	var lines []string
 	if r.Topic.Text != "" {
@@ -338,11 +340,11 @@ func AboutIn(l lang.Lang, st *fsm.State, r room.Room) string {
 	}
 	switch {
 	case r.Private && r.Slow > 0:
-		lines = append(lines, l.Text("%s is private and in slow mode: one message per user every %s.", r.Name, texts.Span(r.Slow)))
+		lines = append(lines, l.Text("%s is private and in slow mode: one message per user every %s.", r.Name, texts.DurationAsTyped(r.Slow)))
 	case r.Private:
 		lines = append(lines, l.Text("%s is private.", r.Name))
 	case r.Slow > 0:
-		lines = append(lines, l.Text("%s is in slow mode: one message per user every %s.", r.Name, texts.Span(r.Slow)))
+		lines = append(lines, l.Text("%s is in slow mode: one message per user every %s.", r.Name, texts.DurationAsTyped(r.Slow)))
 	}
 	if st.Rooms().Registered(r.Name) {
 		lines = append(lines, l.Text("Only registered users can write in %s: /register", r.Name))
@@ -351,43 +353,43 @@ func AboutIn(l lang.Lang, st *fsm.State, r room.Room) string {
 		lines = append(lines, l.Text("%s is read-only: only its operators can write.", r.Name))
 	}
 	if r.Keeps != 0 {
-		lines = append(lines, keepsIn(l, r, st.Retention()))
+		lines = append(lines, describeRetention(l, r, st.Retention()))
 	}
 	return strings.Join(lines, "\n")
 }
 
-func invite(c Call) Outcome {
+func runInvite(c Call) Outcome {
 	names, rooms := Invitees(c.words, func(word string) bool {
-		_, why := ownRoom(c, word)
-		return why == ""
+		_, errText := resolveJoinedRoom(c, word)
+		return errText == ""
 	})
 	switch {
 	case len(names) == 0 || len(rooms) > 1:
-		return usage(c)
+		return refuseWithUsage(c)
 	case len(names) > maxInvitees:
 		return c.refusef("/invite takes at most %s.", lang.Count(maxInvitees, "name"))
 	case len(rooms) == 1:
-		place, why := ownRoom(c, rooms[0])
-		if why != "" {
-			return refuse(why)
+		place, errText := resolveJoinedRoom(c, rooms[0])
+		if errText != "" {
+			return refuse(errText)
 		}
 		c.Place, c.With = place, ""
 	}
 	if err := c.actor().CheckInRoom(); err != nil {
-		return c.refused(err)
+		return c.errorOutcome(err)
 	}
 	if len(names) > 1 {
-		return c.outcome(c.actor().InviteAll(names))
+		return c.toOutcome(c.actor().InviteAll(names))
 	}
 	who, err := c.actor().Invitee(names[0])
 	if err != nil {
-		return c.refused(err)
+		return c.errorOutcome(err)
 	}
-	return c.outcome(c.actor().Invite(who))
+	return c.toOutcome(c.actor().Invite(who))
 }
 
-// Invitees divides the words of /invite into names, which commas may separate, and rooms. A room needs its #, except after a
-// single name, where isRoom decides.
+// Invitees splits the arguments of /invite into nicknames and rooms. Nicknames may be separated by commas. A room
+// must start with #, unless it follows a single nickname and isRoom returns true for it.
 func Invitees(args []string, isRoom func(word string) bool) (names, rooms []string) {
 	for _, word := range args {
 		if strings.HasPrefix(word, "#") {
@@ -402,15 +404,14 @@ func Invitees(args []string, isRoom func(word string) bool) (names, rooms []stri
 	return names, rooms
 }
 
-// InvitationsIn returns what to show at login about invitations. Those by ignored users
-// are left out.
+// InvitationsIn returns the login notices for a user's pending invitations. It omits invitations from ignored users.
 func InvitationsIn(l lang.Lang, st *fsm.State, who id.Identity) (all []string) {
 	more := 0
 	for _, place := range st.Rooms().InvitedTo(who) {
-		switch by, invited := ops.Invitation(st, place, who); {
+		switch by, invited := ops.InvitedBy(st, place, who); {
 		case !invited:
-		case len(all) < invitesAtLogin:
-			all = append(all, texts.InvitedIn(l, by, place))
+		case len(all) < maxInvitesAtLogin:
+			all = append(all, texts.FormatInvitation(l, by, place))
 		default:
 			more++
 		}
@@ -421,20 +422,20 @@ func InvitationsIn(l lang.Lang, st *fsm.State, who id.Identity) (all []string) {
 	return all
 }
 
-// Focus is a change of a user's focus, which hides what happens in other places.
+// Focus is a change to a user's focus mode, which hides activity in other places.
 type Focus byte
 
-// The changes of a focus. Zero changes nothing, but a focus ends when the user goes to
-// another place.
+// Focus changes. The zero value means no change, although focus mode always ends when the user switches to another
+// place.
 const (
 	FocusOn Focus = iota + 1
 	FocusOff
 )
 
-func focus(c Call) Outcome {
+func runFocus(c Call) Outcome {
 	on, notSwitch := amount.Switch(c.Args)
-	_, notRoom := ownRoom(c, c.Args)
-	isSwitch := notSwitch == nil && (notRoom != "" || c.Args == "off") // a room may be #no
+	_, notRoom := resolveJoinedRoom(c, c.Args)
+	isSwitch := notSwitch == nil && (notRoom != "" || c.Args == "off") // the argument may name a room such as #no
 	switch {
 	case isSwitch && on:
 		c.Args = ""
@@ -445,19 +446,19 @@ func focus(c Call) Outcome {
 	}
 	place := c.Place
 	with := c.With
-	why := ""
+	errText := ""
 	if name, ok := strings.CutPrefix(c.Args, "@"); ok {
-		there := converse(c, name)
+		there := openConversation(c, name)
 		if there.Refused {
 			return there
 		}
 		place, with = cmp.Or(there.Go, place), cmp.Or(there.With, with)
 	} else if c.Args != "" {
 		with = ""
-		place, why = ownRoom(c, c.Args)
+		place, errText = resolveJoinedRoom(c, c.Args)
 	}
-	if why != "" {
-		return refuse(why)
+	if errText != "" {
+		return refuse(errText)
 	}
 	title := place
 	if with != "" {
@@ -473,13 +474,13 @@ func focus(c Call) Outcome {
 	return out
 }
 
-// ownRoom returns the name of a room that the user is in, or says why it is none.
-func ownRoom(c Call, typed string) (name, why string) {
+// resolveJoinedRoom returns the canonical name of a room that the user has joined, or an error text.
+func resolveJoinedRoom(c Call, typed string) (name, errText string) {
 	switch there, err := c.actor().OwnRoom(typed); {
 	case err == nil:
 		return there.Place, ""
-	case ops.RefusalOf(err).Code == fsm.NotInRoom:
-		return "", notIn(c, there.Place)
+	case ops.AsRefusal(err).Code == fsm.NotInRoom:
+		return "", notInRoomText(c, there.Place)
 	default:
 		return "", c.Lang.Error(err)
 	}

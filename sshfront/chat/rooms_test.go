@@ -11,7 +11,7 @@ import (
 )
 
 func TestJoinAndPartSwitchRooms(t *testing.T) {
-	w := newOps(t)
+	w := newOpsRoom(t)
 	session := id.Session{Incarnation: w.incs[0], Number: 1}
 	got := w.run("carol", "/join DEV")
 	if got.Go != "#dev" || got.Propose(session, 7) != (fsm.Join{Session: session, Token: 7, Room: "#dev", Skeletons: [2]string{"dev", "dev"}}) {
@@ -36,36 +36,36 @@ func TestJoinAndPartSwitchRooms(t *testing.T) {
 	}
 }
 
-func TestUserLeavesRoomFromWhichTheyWereRemoved(t *testing.T) {
+func TestJoinAndPartWorkAfterRemovalFromCurrentRoom(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	p := w.users["alice"]
 	p.place = "#ops"
-	if got, a := w.do("alice", "/join #ops"); got.Refused || a.Code != fsm.OK || p.place != "#ops" || !w.State.Rooms().In("#ops", p.who) {
+	if got, a := w.runAndApply("alice", "/join #ops"); got.Refused || a.Code != fsm.OK || p.place != "#ops" || !w.State.Rooms().In("#ops", p.who) {
 		t.Errorf("%+v, %d, in %s", got, a.Code, p.place)
 	}
 	if got := w.run("alice", "/join #ops"); got.Answer != "You are already in #ops. /part leaves it." {
 		t.Errorf("%+v", got)
 	}
 	p.place = "#dev"
-	if got, a := w.do("alice", "/part"); got.Refused || a.Code != fsm.OK || p.place != "#lobby" || got.Done() != "You were no longer in #dev." {
+	if got, a := w.runAndApply("alice", "/part"); got.Refused || a.Code != fsm.OK || p.place != "#lobby" || got.Done() != "You were no longer in #dev." {
 		t.Errorf("%+v, %d, in %s", got, a.Code, p.place)
 	}
-	w.apply(p.session.Incarnation, fsm.Part{Session: p.session, Token: p.token, Room: "#lobby"})
+	w.mustApply(p.session.Incarnation, fsm.Part{Session: p.session, Token: p.token, Room: "#lobby"})
 	p.place = "#dev"
-	if got, a := w.do("alice", "/part #dev"); a.Code != fsm.OK || p.place != "#ops" {
+	if got, a := w.runAndApply("alice", "/part #dev"); a.Code != fsm.OK || p.place != "#ops" {
 		t.Errorf("%+v, %d, in %s", got, a.Code, p.place)
 	}
-	w.apply(p.session.Incarnation, fsm.Part{Session: p.session, Token: p.token, Room: "#ops"})
+	w.mustApply(p.session.Incarnation, fsm.Part{Session: p.session, Token: p.token, Room: "#ops"})
 	if got := w.run("alice", "/part #dev"); got.Answer != "You are not in #dev, and in no other room. To enter one: /join #ROOM" {
 		t.Errorf("%+v", got)
 	}
-	if got, a := w.do("alice", "/part"); a.Code != fsm.OK || !w.State.Rooms().In("#lobby", p.who) {
+	if got, a := w.runAndApply("alice", "/part"); a.Code != fsm.OK || !w.State.Rooms().In("#lobby", p.who) {
 		t.Errorf("%+v, %d, in %s", got, a.Code, p.place)
 	}
 }
 
-func TestPartReportsRoomThatIsGone(t *testing.T) {
+func TestPartReportsDeletionOfEmptyRoom(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)
@@ -74,7 +74,7 @@ func TestPartReportsRoomThatIsGone(t *testing.T) {
 	w.users["bob"].place = "#ops"
 	part := func(name, line, want string) {
 		t.Helper()
-		if out, a := w.do(name, line); a.Code != fsm.OK || out.Done() != want {
+		if out, a := w.runAndApply(name, line); a.Code != fsm.OK || out.Done() != want {
 			t.Errorf("%s: %d, %q", line, a.Code, out.Done())
 		}
 	}
@@ -90,7 +90,7 @@ func TestPartReportsRoomThatIsGone(t *testing.T) {
 	}
 }
 
-func TestJoinNamesReachedLimit(t *testing.T) {
+func TestJoinReportsWhichLimitWasReached(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)
@@ -136,27 +136,27 @@ func TestRoomListIsBounded(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.setSetting(setting.LimitRooms, 1000)
 	w.connect("alice", 1)
-	for n := range roomsListed + 11 {
+	for n := range maxRoomsListed + 11 {
 		w.join("alice", fmt.Sprint("#room", n))
 	}
 	w.connect("bob", 1)
-	w.join("bob", "#zzz") // it is the last one, and shown because it is his
+	w.join("bob", "#zzz") // #zzz sorts last, but is shown because bob is a member
 	lines := strings.Split(w.run("bob", "/rooms").Answer, "\n")
-	if len(lines) != 1+roomsListed+2 || !strings.HasPrefix(lines[1+roomsListed], "#zzz") || lines[len(lines)-1] != "and 12 more" {
+	if len(lines) != 1+maxRoomsListed+2 || !strings.HasPrefix(lines[1+maxRoomsListed], "#zzz") || lines[len(lines)-1] != "and 12 more" {
 		t.Errorf("%d lines, the last is %q", len(lines), lines[len(lines)-1])
 	}
 }
 
-func TestTopicIsCutToTerminal(t *testing.T) {
-	w := newOps(t)
-	w.mustDo("alice", "/topic the disks of n3, and who is on call until noon")
+func TestTopicIsTruncatedToTerminalWidth(t *testing.T) {
+	w := newOpsRoom(t)
+	w.mustRunAndApply("alice", "/topic the disks of n3, and who is on call until noon")
 	for width, want := range map[int]string{
 		80: "#ops    here       2          2  Alt-2  the disks of n3, and who is on call u...",
 		60: "#ops    here       2          2  Alt-2  the disks of n3, ...",
 		40: "#ops    Alt-2  here       2          2",
 		0:  "#ops    here       2          2  the disks of n3, and who is on call until noon",
 	} {
-		c := w.callOf("alice")
+		c := w.newCall("alice")
 		c.Width = width
 		if got := Parse("/rooms").Run(c).Answer; !strings.HasSuffix(got, want) {
 			t.Errorf("at %d\n%s", width, got)
@@ -165,10 +165,10 @@ func TestTopicIsCutToTerminal(t *testing.T) {
 }
 
 func TestInviteToAnotherRoom(t *testing.T) {
-	w := newOps(t)
+	w := newOpsRoom(t)
 	w.join("alice", "#deploy")
 	w.join("alice", "#ops")
-	w.mustDo("alice", "/invite @carol #deploy")
+	w.mustRunAndApply("alice", "/invite @carol #deploy")
 	if got := Invitations(w.State, identityOf("carol")); len(got) != 1 || got[0] != "alice invites you to #deploy: /join #deploy" {
 		t.Errorf("%q", got)
 	}
@@ -176,31 +176,31 @@ func TestInviteToAnotherRoom(t *testing.T) {
 }
 
 func TestInvitationsAtLogin(t *testing.T) {
-	w := newOps(t)
-	for i := range invitesAtLogin + 2 {
+	w := newOpsRoom(t)
+	for i := range maxInvitesAtLogin + 2 {
 		room := "#r" + string(rune('a'+i))
 		w.join("alice", room)
-		w.applyFor("alice", fsm.Invite{Room: room, Who: identityOf("carol")}.By)
+		w.mustApplyAsUser("alice", fsm.Invite{Room: room, Who: identityOf("carol")}.By)
 	}
 	w.connect("bob", 1)
 	w.join("bob", "#aa")
-	w.applyFor("bob", fsm.Invite{Room: "#aa", Who: identityOf("carol")}.By)
-	w.mustDo("carol", "/ignore bob")
+	w.mustApplyAsUser("bob", fsm.Invite{Room: "#aa", Who: identityOf("carol")}.By)
+	w.mustRunAndApply("carol", "/ignore bob")
 	got := Invitations(w.State, identityOf("carol"))
-	if len(got) != invitesAtLogin+1 || got[0] != "alice invites you to #ra: /join #ra" ||
-		got[invitesAtLogin] != "You are invited to 2 more rooms. /rooms lists them." {
+	if len(got) != maxInvitesAtLogin+1 || got[0] != "alice invites you to #ra: /join #ra" ||
+		got[maxInvitesAtLogin] != "You are invited to 2 more rooms. /rooms lists them." {
 		t.Errorf("%q", got)
 	}
 }
 
-func TestFocusNeedsOwnPlace(t *testing.T) {
+func TestFocusRequiresJoinedRoomOrConversation(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)
 	w.join("alice", "#ops")
-	is := func(line string, focus Focus, place, answer string) {
+	check := func(line string, focus Focus, place, answer string) {
 		t.Helper()
-		got, _ := w.do("alice", line)
+		got, _ := w.runAndApply("alice", line)
 		if got.Focus != focus || w.users["alice"].place != place || got.Answer != answer {
 			t.Errorf("%s: in %s, %+v", line, w.users["alice"].place, got)
 		}
@@ -209,18 +209,18 @@ func TestFocusNeedsOwnPlace(t *testing.T) {
 		return "Only " + place + " is shown now. Messages elsewhere are counted above the prompt. To show them: /focus off"
 	}
 	bob := "@" + string(identityOf("alice")) + "|" + string(identityOf("bob"))
-	is("/focus off", 0, "#lobby", "Nothing is hidden. To show only #lobby: /focus")
-	is("/focus", FocusOn, "#lobby", shown("#lobby"))
-	is("/focus off", FocusOff, "#lobby", "Messages elsewhere are shown again.")
-	is("/focus ops", FocusOn, "#ops", shown("#ops"))
-	is("/focus #dev", 0, "#ops", "You are not in #dev. /join #dev")
-	is("/focus @bob", FocusOn, bob, shown("@bob"))
-	is("/focus @bob", FocusOn, bob, shown("@bob"))
-	is("/focus @zed", 0, bob, "Nobody has the name zed. /names shows who is here.")
+	check("/focus off", 0, "#lobby", "Nothing is hidden. To show only #lobby: /focus")
+	check("/focus", FocusOn, "#lobby", shown("#lobby"))
+	check("/focus off", FocusOff, "#lobby", "Messages elsewhere are shown again.")
+	check("/focus ops", FocusOn, "#ops", shown("#ops"))
+	check("/focus #dev", 0, "#ops", "You are not in #dev. /join #dev")
+	check("/focus @bob", FocusOn, bob, shown("@bob"))
+	check("/focus @bob", FocusOn, bob, shown("@bob"))
+	check("/focus @zed", 0, bob, "Nobody has the name zed. /names shows who is here.")
 	if !w.users["alice"].focus {
 		t.Error("a refusal ended the focus")
 	}
-	w.do("alice", "/query")
+	w.runAndApply("alice", "/query")
 	if w.users["alice"].focus || w.users["alice"].place != "#ops" {
 		t.Errorf("%+v", w.users["alice"])
 	}

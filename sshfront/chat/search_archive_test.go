@@ -14,33 +14,35 @@ import (
 	"moniker/sshfront/render"
 )
 
-// newArchivedOps returns alice and bob in #ops, of which the state keeps 20 messages.
-func newArchivedOps(t *testing.T) *testCluster {
-	w := newOps(t)
-	w.apply(0, fsm.RaiseLevel{Level: fsm.Newest})
+// newArchivedOpsRoom returns a cluster with alice and bob in #ops. Only the last 20 messages of a room stay in
+// memory.
+func newArchivedOpsRoom(t *testing.T) *testCluster {
+	w := newOpsRoom(t)
+	w.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	w.setSetting(setting.LimitRoomMessages, 20)
 	return w
 }
 
-func (w *testCluster) bury(messages int) {
+func (w *testCluster) postFillerMessages(messages int) {
 	for range messages {
 		w.post("bob", "#ops", "alert")
 	}
 }
 
-// indexed is an archive that relies on the promises of a query, as an index does, and counts its pages.
-type indexed struct {
+// indexedArchive simulates an archive with an index by prefiltering rows on a query's terms, authors and names. It
+// counts the pages that could not use the index.
+type indexedArchive struct {
 	*testCluster
-	unaided int // pages that had to test each row
+	fullScans int // pages that had to test each row
 }
 
-func (a *indexed) Select(ctx context.Context, q archival.Query) (archival.Page, error) {
+func (a *indexedArchive) Select(ctx context.Context, q archival.Query) (archival.Page, error) {
 	if slices.ContainsFunc(q.Terms, func(term string) bool { return term == "" || strings.ContainsAny(term, " \n") }) {
 		a.t.Errorf("the terms are %q", q.Terms)
 	}
 	if match := q.Match; match != nil {
 		if len(q.Terms)+len(q.Names) == 0 && q.After.IsZero() {
-			a.unaided++
+			a.fullScans++
 		}
 		searchable := render.NewSearchable()
 		q.Match = func(r *archival.Row) bool {
@@ -51,54 +53,54 @@ func (a *indexed) Select(ctx context.Context, q archival.Query) (archival.Page, 
 	return a.Archive.Select(ctx, q)
 }
 
-func TestSearchFindsInTheArchiveWhatItFindsInTheState(t *testing.T) {
-	w := newArchivedOps(t)
+func TestSearchResultsAreSameInArchiveAndInMemory(t *testing.T) {
+	w := newArchivedOpsRoom(t)
 	for _, text := range []string{"Disk\n  full again", "the disk is full", "磁盘又满了", "ÜBER ｃａｆé", `see from:alice "x" in:#ops`} {
 		w.post("bob", "#ops", text)
 	}
 	w.post("alice", "#ops", "my disk")
 	w.rename("bob", "robert")
-	archive := &indexed{testCluster: w}
+	archive := &indexedArchive{testCluster: w}
 	find := func(typed string) string {
-		c := w.callOf("alice")
+		c := w.newCall("alice")
 		c.Archive = archive
-		return places(Parse("/search " + typed).Run(c))
+		return formatShownMessages(Parse("/search " + typed).Run(c))
 	}
-	kept := map[string]string{}
+	inMemory := map[string]string{}
 	for _, typed := range []string{
 		"isk FULL", `"disk full"`, "磁盘", "满", "über CAFÉ", "disk from:bob", "disk from:robert", "from:me", "from:alice", `"x"`, "see in:#ops", "all disk on:today",
 	} {
-		kept[typed] = find(typed)
-		if kept[typed] == "" {
+		inMemory[typed] = find(typed)
+		if inMemory[typed] == "" {
 			t.Errorf("%s finds nothing", typed)
 		}
 	}
-	w.bury(120)
-	for typed, want := range kept {
+	w.postFillerMessages(120)
+	for typed, want := range inMemory {
 		if got := find(typed); got != want {
 			t.Errorf("%s: %q, want %q", typed, got, want)
 		}
 	}
-	if archive.unaided > 0 {
-		t.Errorf("%d pages could not use an index", archive.unaided)
+	if archive.fullScans > 0 {
+		t.Errorf("%d pages could not use an index", archive.fullScans)
 	}
 }
 
-func TestSearchThatStopsEarlyContinuesWithoutLosingAHit(t *testing.T) {
-	w := newArchivedOps(t)
+func TestSearchResumesAfterWorkLimitWithoutLosingHits(t *testing.T) {
+	w := newArchivedOpsRoom(t)
 	w.Archive.PageWork = 1
 	var want, got []string
-	for n := range 4 { // the filter finds one, and the same words as text find the other
+	for n := range 4 { // the from: filter matches the first message, and the literal search matches the second
 		want = append(want, fmt.Sprint("needle ", n), fmt.Sprint("needle from:alice ", n))
 		w.post("alice", "#ops", want[2*n])
 		w.post("bob", "#ops", want[2*n+1])
-		w.bury(70)
+		w.postFillerMessages(70)
 	}
-	out, _ := w.do("alice", "/search needle from:alice")
+	out, _ := w.runAndApply("alice", "/search needle from:alice")
 	if !strings.HasPrefix(out.Answer, "Nothing found for from:alice with the text \"needle\".\nSearched #ops back to 10:30. For older ones, type /search more.") {
 		t.Errorf("%q", out.Answer)
 	}
-	for ; !out.Refused; out, _ = w.do("alice", "/search") {
+	for ; !out.Refused; out, _ = w.runAndApply("alice", "/search") {
 		got = append(textsShown(out), got...)
 	}
 	if !slices.Equal(got, want) {
@@ -106,13 +108,13 @@ func TestSearchThatStopsEarlyContinuesWithoutLosingAHit(t *testing.T) {
 	}
 }
 
-func TestContextReachesIntoTheArchive(t *testing.T) {
-	w := newArchivedOps(t)
+func TestContextCommandReadsArchivedMessages(t *testing.T) {
+	w := newArchivedOpsRoom(t)
 	for n := range 13 {
 		w.post("bob", "#ops", fmt.Sprint("n", n))
 	}
-	w.bury(60)
-	if out, _ := w.do("alice", "/search n6"); strings.Contains(out.Answer, "no longer") {
+	w.postFillerMessages(60)
+	if out, _ := w.runAndApply("alice", "/search n6"); strings.Contains(out.Answer, "no longer") {
 		t.Errorf("%q", out.Answer)
 	}
 	if out := w.run("alice", "/context"); strings.Join(textsShown(out), " ") != "n1 n2 n3 n4 n5 n6 n7 n8 n9 n10 n11" || out.Answer != "" {
@@ -120,21 +122,21 @@ func TestContextReachesIntoTheArchive(t *testing.T) {
 	}
 }
 
-func TestSearchSaysThatOlderMessagesHaveExpired(t *testing.T) {
+func TestSearchReportsExpiredMessages(t *testing.T) {
 	for place, everywhere := range map[string]string{"#ops": "Older messages of #ops are", "": "Older messages are"} {
-		w := newArchivedOps(t)
+		w := newArchivedOpsRoom(t)
 		w.post("bob", "#ops", "the old contract")
-		floor := archival.End(w.Index)
-		w.waitUntil("10:30:05")
+		lowWatermark := archival.End(w.Index)
+		w.setClock("10:30:05")
 		w.post("bob", "#ops", "the new contract")
-		w.bury(20)
-		w.Archive.Apply(w.Index, archival.Changes{Batch: archival.Batch{Erasures: []archival.Erasure{{Version: floor, Place: place, Through: floor}}}})
-		w.waitUntil("10:30:07")
+		w.postFillerMessages(20)
+		w.Archive.Apply(w.Index, archival.Changes{Batch: archival.Batch{Erasures: []archival.Erasure{{Version: lowWatermark, Place: place, Through: lowWatermark}}}})
+		w.setClock("10:30:07")
 		for typed, want := range map[string]string{
 			"contract": "Older messages of #ops are no longer kept.", "all contract": everywhere, "contract after:5s": "no longer kept",
 		} {
-			if out, _ := w.do("alice", "/search "+typed); places(out) != "#ops the new contract" || !strings.Contains(out.Answer, want) {
-				t.Errorf("%s: %q, %q", typed, places(out), out.Answer)
+			if out, _ := w.runAndApply("alice", "/search "+typed); formatShownMessages(out) != "#ops the new contract" || !strings.Contains(out.Answer, want) {
+				t.Errorf("%s: %q, %q", typed, formatShownMessages(out), out.Answer)
 			}
 		}
 		w.wantAnswer("alice", "/context", "Older messages of #ops are no longer kept.")
@@ -144,16 +146,16 @@ func TestSearchSaysThatOlderMessagesHaveExpired(t *testing.T) {
 	}
 }
 
-func TestSearchSaysWhyTheArchiveGivesNoAnswer(t *testing.T) {
+func TestSearchReportsWhyArchiveIsUnavailable(t *testing.T) {
 	for fault, want := range map[error]string{archival.ErrIncomplete: "lacks a part of its archive", errors.New("disk"): "cannot read its archive"} {
-		w := newArchivedOps(t)
+		w := newArchivedOpsRoom(t)
 		w.post("bob", "#ops", "the old contract")
-		w.bury(20)
+		w.postFillerMessages(20)
 		w.post("bob", "#ops", "the new contract")
-		w.do("alice", "/search contract")
+		w.runAndApply("alice", "/search contract")
 		w.Archive.Fail(fault)
-		if out := w.run("alice", "/search contract"); places(out) != "#ops the new contract" || !strings.Contains(out.Answer, want) || strings.Contains(out.Answer, "no longer") {
-			t.Errorf("%q, %q", places(out), out.Answer)
+		if out := w.run("alice", "/search contract"); formatShownMessages(out) != "#ops the new contract" || !strings.Contains(out.Answer, want) || strings.Contains(out.Answer, "no longer") {
+			t.Errorf("%q, %q", formatShownMessages(out), out.Answer)
 		}
 		if out := w.run("alice", "/context 2"); !out.Refused || !strings.Contains(out.Answer, want) {
 			t.Errorf("the context: %q", out.Answer)

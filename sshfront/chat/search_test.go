@@ -13,7 +13,7 @@ import (
 	"moniker/sshfront/lang"
 )
 
-func places(out Outcome) string {
+func formatShownMessages(out Outcome) string {
 	var all []string
 	for _, m := range out.Shown {
 		all = append(all, m.Place+" "+m.Text)
@@ -33,18 +33,18 @@ func TestSearchFindsMessagesWithAllWords(t *testing.T) {
 	w.post("carol", "#lobby", "which backup?")
 	w.post("bob", "#ops", "backups are late, at four")
 	w.post("carol", "#dev", "a backup at four that alice does not read")
-	w.writeTo("bob", "alice", "our backup is at four")
-	w.writeTo("carol", "bob", "another backup, at four")
+	w.sendDirectMessage("bob", "alice", "our backup is at four")
+	w.sendDirectMessage("carol", "bob", "another backup, at four")
 	w.post("bob", "#lobby", "ÜBER four backup")
-	alone := room.Conversation(identityOf("alice"), identityOf("bob"))
+	conversation := room.Conversation(identityOf("alice"), identityOf("bob"))
 	for line, want := range map[string]string{
 		"/search backup FOUR":     "#lobby the Backup finished at four, #lobby ÜBER four backup",
 		"/search which":           "#lobby which backup?",
 		"/search  über ":          "#lobby ÜBER four backup",
-		"/search all four backup": "#lobby the Backup finished at four, #ops backups are late, at four, " + alone + " our backup is at four, #lobby ÜBER four backup",
+		"/search all four backup": "#lobby the Backup finished at four, #ops backups are late, at four, " + conversation + " our backup is at four, #lobby ÜBER four backup",
 	} {
 		out := w.run("alice", line)
-		if got := places(out); got != want || out.Refused {
+		if got := formatShownMessages(out); got != want || out.Refused {
 			t.Errorf("%s: %q, %q, want %q", line, got, out.Answer, want)
 		}
 	}
@@ -61,8 +61,8 @@ func TestSearchFindsMessagesWithAllWords(t *testing.T) {
 			t.Errorf("%s: %+v", line, out)
 		}
 	}
-	w.do("alice", "/query bob")
-	if got := places(w.run("alice", "/search four")); got != alone+" our backup is at four" {
+	w.runAndApply("alice", "/query bob")
+	if got := formatShownMessages(w.run("alice", "/search four")); got != conversation+" our backup is at four" {
 		t.Errorf("in the conversation with bob: %q", got)
 	}
 }
@@ -73,14 +73,14 @@ func TestSearchSkipsIgnoredAndDeletedMessages(t *testing.T) {
 		w.connect(name, 1)
 	}
 	w.post("mallory", "#lobby", "four by mallory")
-	w.writeTo("mallory", "alice", "four in private")
+	w.sendDirectMessage("mallory", "alice", "four in private")
 	w.post("bob", "#lobby", "four that goes")
 	w.post("bob", "#lobby", "four that stays")
-	if _, a := w.do("bob", "/delete 2"); a.Code != fsm.OK {
+	if _, a := w.runAndApply("bob", "/delete 2"); a.Code != fsm.OK {
 		t.Fatal(a.Code)
 	}
-	w.do("alice", "/ignore mallory")
-	if got := places(w.run("alice", "/search all four")); got != "#lobby four that stays" {
+	w.runAndApply("alice", "/ignore mallory")
+	if got := formatShownMessages(w.run("alice", "/search all four")); got != "#lobby four that stays" {
 		t.Errorf("%q", got)
 	}
 }
@@ -98,7 +98,7 @@ func TestSearchIsBounded(t *testing.T) {
 	w.post("alice", "#ops", "four, the newest")
 	out := w.run("alice", "/search all four")
 	if len(out.Shown) != search.PageHits || out.Shown[0].Text != "four 1" || out.Shown[search.PageHits-1].Place != "#ops" {
-		t.Errorf("%d: %s", len(out.Shown), places(out))
+		t.Errorf("%d: %s", len(out.Shown), formatShownMessages(out))
 	}
 	if !strings.Contains(out.Answer, "For older ones, type /search more.") {
 		t.Errorf("%q", out.Answer)
@@ -131,7 +131,7 @@ func TestCompletionOfSearch(t *testing.T) {
 	}
 }
 
-func TestSearchFindsEachSpellingOfALetter(t *testing.T) {
+func TestSearchMatchesEquivalentUnicodeForms(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	spellings := [][]string{{"caf\u00e9", "cafe\u0301", "CAF\u00c9", "ｃａｆé"}, {"Σοφός", "σοφόσ"}, {"ガス", "ｶﾞｽ", "カ\u3099ス"}, {"１０。", "10｡"}}
@@ -152,12 +152,12 @@ func TestSearchFiltersAndPhrases(t *testing.T) {
 	w.post("bob", "#crew", "the disk is full")
 	w.post("carol", "#crew", "Disk\n  full again")
 	w.post("alice", "#dev", "my disk")
-	w.writeTo("bob", "alice", "your disk")
+	w.sendDirectMessage("bob", "alice", "your disk")
 	w.rename("bob", "robert")
 	w.quit("carol")
 	for typed, want := range map[string]string{
-		`disk from:robert`:                 "the disk is full", // who has the name now
-		`disk from:bob`:                    "the disk is full", // the name that is shown
+		`disk from:robert`:                 "the disk is full", // matches the nickname's current owner
+		`disk from:bob`:                    "the disk is full", // matches the nickname shown on the message
 		`disk ＦＲＯＭ：@Carol`:                 "Disk\n  full again",
 		`all disk from:me from:robert`:     "the disk is full|my disk|your disk",
 		`from:carol`:                       "hello|Disk\n  full again",
@@ -174,7 +174,7 @@ func TestSearchFiltersAndPhrases(t *testing.T) {
 			t.Errorf("%s: %q, %q", typed, textsShown(out), out.Answer)
 		}
 	}
-	w.wantCauses(map[string][]string{
+	w.wantRefusalsContaining(map[string][]string{
 		"You are not in #vault": {"/search disk in:#vault"}, "Nobody has the name": {"/search in:@nobody"}, "is not a clear date": {"/search disk on:3/4"},
 	})
 	if out := w.run("alice", "/search disk in:vault"); out.Refused || !strings.HasPrefix(out.Answer, `Nothing found with the text "disk" + "in:vault".`) {
@@ -186,17 +186,17 @@ func TestSearchFiltersAndPhrases(t *testing.T) {
 	if got := textsShown(w.run("alice", "/history dev 1")); len(got) != 1 || got[0] != "my disk" {
 		t.Errorf("a room without #: %q", got)
 	}
-	c := w.callOf("alice")
+	c := w.newCall("alice")
 	c.Lang = lang.Chinese
 	if !strings.Contains(Parse("/search disk").Run(c).Answer, "消息。已搜索") {
 		t.Error(Parse("/search disk").Run(c).Answer)
 	}
 }
 
-func TestSearchFindsAnAuthorByTheOtherScript(t *testing.T) {
-	w := office(t, "alice")
-	w.apply(0, fsm.RaiseLevel{Level: fsm.Newest})
-	w.connectWith("张伟", identityOf("zhang"), 1)
+func TestSearchMatchesAuthorAcrossChineseScripts(t *testing.T) {
+	w := newDevRoom(t, "alice")
+	w.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
+	w.connectWithIdentity("张伟", identityOf("zhang"), 1)
 	w.post("张伟", "#lobby", "早")
 	if out := w.run("alice", "/search all from:張偉"); len(out.Shown) != 1 {
 		t.Error(out.Answer)
@@ -210,8 +210,8 @@ func TestSearchFindsTextThatLooksLikeAFilter(t *testing.T) {
 		`"quoted" 5"`, `"a b`, `""`, `don't`, `C:\temp\`, "in:", `"name":"bob"`,
 	} {
 		w.post("bob", "#crew", "see "+text+" there")
-		if out := w.run("alice", "/search "+text); out.Refused || !strings.Contains(places(out), "see "+text+" there") {
-			t.Errorf("%s: %q, %q", text, places(out), out.Answer)
+		if out := w.run("alice", "/search "+text); out.Refused || !strings.Contains(formatShownMessages(out), "see "+text+" there") {
+			t.Errorf("%s: %q, %q", text, formatShownMessages(out), out.Answer)
 		}
 	}
 }
@@ -219,23 +219,23 @@ func TestSearchFindsTextThatLooksLikeAFilter(t *testing.T) {
 func TestSearchDatesAreInTheUsersZone(t *testing.T) {
 	w := newBusyRoom(t) // at 10:30 UTC, which is the evening before at UTC-11
 	for offset, want := range map[int]int{0: 0, -11: 2} {
-		c := w.callOf("alice")
+		c := w.newCall("alice")
 		c.Now = c.Now.In(time.FixedZone("", offset*3600))
 		if out := Parse("/search hello on:2026-01-05").Run(c); len(out.Shown) != want {
-			t.Errorf("UTC%+d: %q", offset, places(out))
+			t.Errorf("UTC%+d: %q", offset, formatShownMessages(out))
 		}
 	}
 }
 
-func TestSearchAloneShowsTheNextPage(t *testing.T) {
+func TestSearchWithoutArgumentsShowsNextPage(t *testing.T) {
 	w := newBusyRoom(t)
 	const all = search.MaxRecalled + 7
 	for n := range all {
 		w.post("bob", "#crew", fmt.Sprint("line ", all-n))
 	}
-	out, _ := w.do("alice", "/search line")
-	w.do("alice", "/join #dev") // the search stays that of #crew
-	for next := 1; next <= all; out, _ = w.do("alice", "/search") {
+	out, _ := w.runAndApply("alice", "/search line")
+	w.runAndApply("alice", "/join #dev") // the search continues in #crew
+	for next := 1; next <= all; out, _ = w.runAndApply("alice", "/search") {
 		w.post("bob", "#crew", "a newer line")
 		if len(out.Shown) == 0 {
 			t.Fatalf("hit %d is missing: %q", next, out.Answer)
@@ -261,29 +261,29 @@ func TestSearchMoreShowsTheNextPage(t *testing.T) {
 		w.post("bob", "#crew", fmt.Sprint("line ", n))
 	}
 	w.post("bob", "#crew", "no more")
-	w.do("alice", "/search line")
+	w.runAndApply("alice", "/search line")
 	for typed, want := range map[string]string{"more": "#crew line 0", "More": "#crew line 0", `"more"`: "#crew no more"} {
-		if got := places(w.run("alice", "/search "+typed)); got != want {
+		if got := formatShownMessages(w.run("alice", "/search "+typed)); got != want {
 			t.Errorf("%s: %q", typed, got)
 		}
 	}
 }
 
-func TestNameWithoutItsAccentMeansTheUserUnlessAnotherHasIt(t *testing.T) {
-	w := office(t, "alice")
+func TestNickMatchingIgnoresAccentsUnlessAmbiguous(t *testing.T) {
+	w := newDevRoom(t, "alice")
 	want := func(user, line, texts string) {
 		t.Helper()
 		if got := strings.Join(textsShown(w.run(user, line)), "|"); got != texts {
 			t.Errorf("%s, %s: %q, want %q", user, line, got, texts)
 		}
 	}
-	w.connectWith("José", identityOf("first"), 1)
+	w.connectWithIdentity("José", identityOf("first"), 1)
 	w.post("José", "#lobby", "uno")
 	w.post("alice", "#lobby", "@jose mira")
 	want("alice", "/search all from:jose", "uno")
 	want("José", "/mentions", "@jose mira")
 
-	w.connectWith("Jose", identityOf("second"), 1)
+	w.connectWithIdentity("Jose", identityOf("second"), 1)
 	w.post("Jose", "#lobby", "dos")
 	w.post("alice", "#lobby", "@JOSÉ hola")
 	w.post("alice", "#lobby", "@jose ven")
@@ -293,11 +293,11 @@ func TestNameWithoutItsAccentMeansTheUserUnlessAnotherHasIt(t *testing.T) {
 	want("Jose", "/mentions", "@jose ven")
 }
 
-func TestSearchReportsHowFarBackItHasLooked(t *testing.T) {
-	w := newOps(t)
+func TestSearchReportsScannedTimeRange(t *testing.T) {
+	w := newOpsRoom(t)
 	w.setSetting(setting.LimitRoomMessages, 20)
 	w.post("bob", "#ops", "the contract")
-	w.waitUntil("10:30:05")
+	w.setClock("10:30:05")
 	for range 20 {
 		w.post("bob", "#ops", "alert")
 	}
@@ -306,41 +306,41 @@ func TestSearchReportsHowFarBackItHasLooked(t *testing.T) {
 		"all contract":      "\nSearched your rooms and conversations back to 10:30. Older messages of #ops are no longer kept, because there is no archive below feature level 3.",
 		"contract after:1s": "\nSearched #ops back to 10:30.",
 	} {
-		w.waitUntil("10:30:07")
+		w.setClock("10:30:07")
 		if !strings.HasSuffix(w.run("alice", "/search "+typed).Answer, want) {
 			t.Errorf("%s: %q", typed, w.run("alice", "/search "+typed).Answer)
 		}
 	}
-	c := w.callOf("alice")
+	c := w.newCall("alice")
 	c.Now = c.Now.AddDate(1, 0, 0)
 	if got := Parse("/search contract").Run(c).Answer; !strings.Contains(got, "back to 2026-01-06.") {
 		t.Errorf("a year later: %q", got)
 	}
-	w.do("alice", "/search alert")
+	w.runAndApply("alice", "/search alert")
 	w.wantAnswer("alice", "/context 20", "Older messages of #ops are no longer kept, because there is no archive below feature level 3.")
 	w.wantAnswer("alice", "/context 1", "")
 }
 
-func TestContextIsReadFromTheNewestState(t *testing.T) {
+func TestContextCommandReflectsChangesSinceSearch(t *testing.T) {
 	w := newBusyRoom(t)
-	w.wantCauses(map[string][]string{"To search: /search WORDS": {"/context"}})
-	w.do("bob", "/join #crew")
+	w.wantRefusalsContaining(map[string][]string{"To search: /search WORDS": {"/context"}})
+	w.runAndApply("bob", "/join #crew")
 	w.post("bob", "#crew", "classified")
 	w.post("bob", "#crew", "the needle")
 	w.post("carol", "#crew", "ignored")
 	w.post("alice", "#crew", "afterwards")
-	w.do("alice", "/search needle")
-	w.do("bob", "/search needle")
-	w.mustDo("bob", "/delete 2")
-	w.mustDo("bob", "/edit a pin")
-	w.mustDo("alice", "/ignore carol")
+	w.runAndApply("alice", "/search needle")
+	w.runAndApply("bob", "/search needle")
+	w.mustRunAndApply("bob", "/delete 2")
+	w.mustRunAndApply("bob", "/edit a pin")
+	w.mustRunAndApply("alice", "/ignore carol")
 	if got := strings.Join(textsShown(w.run("alice", "/context [1]")), "|"); got != "hello|one|a b a|a pin|afterwards" {
 		t.Errorf("%q", got)
 	}
-	w.mustDo("alice", "/kick bob")
+	w.mustRunAndApply("alice", "/kick bob")
 	const gone = "That message is deleted or no longer kept, or you cannot read it any more."
 	w.wantRefusal("bob", "/context 1", gone)
 	w.mustConfirm("alice", "/delete bob all")
 	w.wantRefusal("alice", "/context 1", gone)
-	w.wantCauses(map[string][]string{"numbers 1 to 1": {"/context 0", "/context 2"}, "not a whole number": {"/context x"}})
+	w.wantRefusalsContaining(map[string][]string{"numbers 1 to 1": {"/context 0", "/context 2"}, "not a whole number": {"/context x"}})
 }

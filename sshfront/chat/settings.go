@@ -19,14 +19,14 @@ import (
 )
 
 const (
-	defaultValue = "-" // typed for a value to restore the default
+	defaultValue = "-" // the value that restores a setting's default
 
-	valueColumn   = 10 // cells before a value
-	meaningColumn = 21 // cells before what it means
-	valueCells    = 40 // a longer value is cut
+	valueColumn   = 10 // column where the value starts
+	meaningColumn = 21 // column where the description starts
+	maxValueWidth = 40 // longer values are truncated
 )
 
-func set(c Call) Outcome {
+func runSet(c Call) Outcome {
 	typed, value := cutWord(c.Args)
 	if typed == "" {
 		return answer(listSettings(c))
@@ -34,13 +34,13 @@ func set(c Call) Outcome {
 	d, ok := findSetting(typed)
 	switch {
 	case !ok:
-		return c.refusef("There is no setting %s. The settings are %s.", texts.Shorten(typed), texts.AllOf(c.Lang, settingNames()))
+		return c.refusef("There is no setting %s. The settings are %s.", texts.Shorten(typed), texts.JoinWithAnd(c.Lang, settingNames()))
 	case value == "":
 		return answer(explainSetting(c, d))
 	}
-	v, why := parseValue(c, d, value)
-	if why != "" {
-		return refuse(why)
+	v, errText := parseSettingValue(c, d, value)
+	if errText != "" {
+		return refuse(errText)
 	}
 	return Outcome{
 		Propose: fsm.SetOwn{Name: d.Name, Value: v}.By,
@@ -48,7 +48,7 @@ func set(c Call) Outcome {
 	}
 }
 
-// findSetting returns a setting by its name or by another word for it.
+// findSetting looks up a user setting by name or alias.
 func findSetting(typed string) (profile.Definition, bool) {
 	name := strings.ToLower(typed)
 	switch name {
@@ -77,24 +77,24 @@ func settingNames() (names []string) {
 	return names
 }
 
-// choices returns the values that a setting may have. It is empty for a setting that is text.
-func choices(d profile.Definition) []string {
+// allowedValues returns the values that a setting accepts. It is empty for a free-text setting.
+func allowedValues(d profile.Definition) []string {
 	if d.Name == profile.Theme {
 		return render.Themes()
 	}
 	return d.Words
 }
 
-// parseValue returns the value to propose, or says what is wrong with it.
-func parseValue(c Call, d profile.Definition, typed string) (value, why string) {
-	typed = words.OneLine(typed)
-	if len(choices(d)) > 0 || d.Token { // it is no free text
-		typed = strings.Join(allWords(typed), " ")
+// parseSettingValue validates a typed setting value. It returns the normalized value to propose, or an error text.
+func parseSettingValue(c Call, d profile.Definition, typed string) (value, errText string) {
+	typed = words.CollapseWhitespace(typed)
+	if len(allowedValues(d)) > 0 || d.Token { // the value is not free text
+		typed = strings.Join(splitWords(typed), " ")
 	}
 	if typed == defaultValue {
 		return "", ""
 	}
-	if list := choices(d); len(list) > 0 {
+	if list := allowedValues(d); len(list) > 0 {
 		value = strings.ToLower(typed)
 		if on, err := amount.Switch(typed); err == nil && on {
 			value = profile.On
@@ -102,10 +102,10 @@ func parseValue(c Call, d profile.Definition, typed string) (value, why string) 
 			value = profile.Off
 		}
 		if d.Name == profile.Lang {
-			value = language(value)
+			value = normalizeLanguage(value)
 		}
 		if !slices.Contains(list, value) {
-			return "", c.Lang.Text("%s can be %s, not %s.", d.Name, texts.OneOf(c.Lang, list), texts.Shorten(typed))
+			return "", c.Lang.Text("%s can be %s, not %s.", d.Name, texts.JoinWithOr(c.Lang, list), texts.Shorten(typed))
 		}
 		return value, ""
 	}
@@ -117,7 +117,7 @@ func parseValue(c Call, d profile.Definition, typed string) (value, why string) 
 		return name, ""
 	}
 	if !d.Fits(typed) {
-		return "", texts.TooLong(d.Name, utf8.RuneCountInString(typed), int(d.Most)).In(c.Lang)
+		return "", texts.ExplainTooLong(d.Name, utf8.RuneCountInString(typed), int(d.Most)).In(c.Lang)
 	}
 	if d.Name == profile.Keywords {
 		return parseKeywords(c, typed)
@@ -125,8 +125,9 @@ func parseValue(c Call, d profile.Definition, typed string) (value, why string) 
 	return typed, ""
 }
 
-// language returns the code for another name of a language, such as 中文 or zh_CN. Other words stay as they are.
-func language(word string) string {
+// normalizeLanguage converts a language name such as 中文 or zh_CN to its language code. It returns unknown words
+// unchanged.
+func normalizeLanguage(word string) string {
 	switch code, _, _ := strings.Cut(strings.ReplaceAll(word, "-", "_"), "_"); code {
 	case "zh", "cn", "chinese", "中文":
 		return string(lang.Chinese)
@@ -136,8 +137,8 @@ func language(word string) string {
 	return word
 }
 
-// ownValue returns the user's value of a setting, or its default.
-func ownValue(c Call, d profile.Definition) string {
+// userSettingValue returns the user's value of a setting, or its default.
+func userSettingValue(c Call, d profile.Definition) string {
 	return fsm.Query(c.View, func(st *fsm.State) string { return st.Profiles().Of(c.Who).Get(d.Name) })
 }
 
@@ -146,56 +147,56 @@ func listSettings(c Call) string {
 	for _, d := range profile.Definitions() {
 		rows = append(rows, settingRow(c, d))
 	}
-	return strings.Join(rows, "\n") + "\n" + c.sentence(c.Lang.Text("To see what bell can be: /set bell. To change it: /set bell off"))
+	return strings.Join(rows, "\n") + "\n" + c.wrapText(c.Lang.Text("To see what bell can be: /set bell. To change it: /set bell off"))
 }
 
-// settingRow returns a setting, the user's value and what it means.
+// settingRow formats a row with a setting's name, the user's value and a description of that value.
 func settingRow(c Call, d profile.Definition) string {
-	value := ownValue(c, d)
-	meaning := meaningOf(c, d, value)
+	value := userSettingValue(c, d)
+	meaning := describeSettingValue(c, d, value)
 	if value == "" {
 		value = defaultValue
 	}
-	return valueRow(c, string(d.Name), displaywidth.TruncateString(value, valueCells, "..."), meaning)
+	return valueRow(c, string(d.Name), displaywidth.TruncateString(value, maxValueWidth, "..."), meaning)
 }
 
-// valueRow lays a value and its meaning out for the user's terminal.
+// valueRow formats a name, a value and its description to fit the user's terminal.
 func valueRow(c Call, name, value, meaning string) string {
-	head := pad(name, valueColumn) + pad(value, meaningColumn-valueColumn)
-	if c.Width > 0 && c.Width < narrow {
-		return strings.TrimRight(head, " ") + "\n" + flow(c.Width, 2, "  ", render.Words(meaning), " ")
+	head := padColumn(name, valueColumn) + padColumn(value, meaningColumn-valueColumn)
+	if c.Width > 0 && c.Width < narrowWidth {
+		return strings.TrimRight(head, " ") + "\n" + wrapItems(c.Width, 2, "  ", render.Words(meaning), " ")
 	}
-	return flow(c.Width, meaningColumn, head, render.Words(meaning), " ")
+	return wrapItems(c.Width, meaningColumn, head, render.Words(meaning), " ")
 }
 
-// pad fills s up to a width. Two blanks follow an s that is wider.
-func pad(s string, cells int) string {
+// padColumn pads s with spaces to the given width. It always adds at least two spaces.
+func padColumn(s string, cells int) string {
 	return s + strings.Repeat(" ", max(cells-displaywidth.String(s), 2))
 }
 
-// explainSetting returns the user's value of a setting, and which others it may have.
+// explainSetting describes the user's current value of a setting and the alternatives.
 func explainSetting(c Call, d profile.Definition) string {
-	now := settingRow(c, d) + "\n"
-	list := choices(d)
+	current := settingRow(c, d) + "\n"
+	list := allowedValues(d)
 	switch {
 	case d.Name == profile.Zone:
-		return now + c.sentence(c.Lang.Text("To change it: /set zone Europe/Berlin, or only berlin. Tab completes names. Everybody can see the name of your zone. To remove it: /set zone -"))
+		return current + c.wrapText(c.Lang.Text("To change it: /set zone Europe/Berlin, or only berlin. Tab completes names. Everybody can see the name of your zone. To remove it: /set zone -"))
 	case d.Name == profile.Keywords:
-		return now + c.sentence(c.Lang.Text("To replace them: /set keywords WORD WORD, with at most %s. To remove them: /set keywords -", lang.Count(maxKeywords, "keyword")))
+		return current + c.wrapText(c.Lang.Text("To replace them: /set keywords WORD WORD, with at most %s. To remove them: /set keywords -", lang.Count(maxKeywords, "keyword")))
 	case len(list) == 0:
-		return now + c.sentence(c.Lang.Text("To change it: /set %s TEXT, with at most %s characters. To remove it: /set %s -", d.Name, texts.Count(int(d.Most)), d.Name))
+		return current + c.wrapText(c.Lang.Text("To change it: /set %s TEXT, with at most %s characters. To remove it: /set %s -", d.Name, texts.FormatCount(int(d.Most)), d.Name))
 	}
 	var others []string
 	for _, value := range list {
-		if value != ownValue(c, d) {
-			others = append(others, valueRow(c, "", value, meaningOf(c, d, value)))
+		if value != userSettingValue(c, d) {
+			others = append(others, valueRow(c, "", value, describeSettingValue(c, d, value)))
 		}
 	}
-	return now + strings.Join(others, "\n")
+	return current + strings.Join(others, "\n")
 }
 
-// meaningOf says what a value does.
-func meaningOf(c Call, d profile.Definition, value string) string {
+// describeSettingValue explains the effect of a setting's value.
+func describeSettingValue(c Call, d profile.Definition, value string) string {
 	switch string(d.Name) + " " + value {
 	case "bell on":
 		return c.Lang.Text("every message of others rings, at most once a second")
@@ -218,7 +219,7 @@ func meaningOf(c Call, d profile.Definition, value string) string {
 	case "lang en":
 		return c.Lang.Text("texts are in English")
 	case "lang zh":
-		return "界面文字为中文" // for those who cannot read the other rows
+		return "界面文字为中文" // always in Chinese, for users who cannot read the other rows
 	case "zone ":
 		return c.Lang.Text("times are in the zone of your terminal's TZ, or in UTC")
 	case "colour on":
@@ -250,17 +251,17 @@ func meaningOf(c Call, d profile.Definition, value string) string {
 	case "pronouns ", "bio ":
 		return c.Lang.Text("/whois does not show it")
 	}
-	if meaning := meaningOfNotifying(c, d.Name, value); meaning != "" {
+	if meaning := describeNotificationSetting(c, d.Name, value); meaning != "" {
 		return meaning
 	}
 	if d.Name == profile.Zone {
-		return c.Lang.Text("it is %s there", timeIn(c, value))
+		return c.Lang.Text("it is %s there", currentTimeInZone(c, value))
 	}
 	return c.Lang.Text("/whois shows it to everybody")
 }
 
-// timeIn returns the present time in a zone.
-func timeIn(c Call, name string) string {
+// currentTimeInZone formats the current time in the named time zone.
+func currentTimeInZone(c Call, name string) string {
 	now := fsm.Query(c.View, (*fsm.State).Clock)
 	z, err := zone.Location(name)
 	if err != nil {
@@ -269,24 +270,24 @@ func timeIn(c Call, name string) string {
 	return fsmtime.ToTime(now).In(z).Format("15:04")
 }
 
-// completeSet completes the name of a setting, then its values. A zone is also completed by
-// its place alone.
+// completeSet completes the name of a setting, and then its value. A time zone can also be completed from just its
+// city.
 func completeSet(_ Call, before, word string) []string {
 	if before == "" {
-		return withPrefix(settingNames(), word)
+		return filterByPrefix(settingNames(), word)
 	}
 	d, ok := findSetting(before)
 	switch {
 	case !ok:
 		return nil
 	case d.Name != profile.Zone:
-		return withPrefix(choices(d), word)
+		return filterByPrefix(allowedValues(d), word)
 	case word == "":
 		return nil
 	}
-	found := withPrefix(zone.Names(), word)
+	found := filterByPrefix(zone.Names(), word)
 	for _, z := range zone.Names() {
-		if len(withPrefix([]string{zone.PlaceOf(z)}, word)) > 0 && !slices.Contains(found, z) {
+		if len(filterByPrefix([]string{zone.CityName(z)}, word)) > 0 && !slices.Contains(found, z) {
 			found = append(found, z)
 		}
 	}

@@ -15,7 +15,7 @@ import (
 	"moniker/sshfront/internal/zone"
 )
 
-func TestOfferedZonesExist(t *testing.T) {
+func TestSuggestedTimeZonesExist(t *testing.T) {
 	all := zone.Names()
 	if len(all) < 400 || !slices.Contains(all, "America/Argentina/Buenos_Aires") || !slices.IsSorted(all[:len(all)-1]) {
 		t.Fatalf("%d zones", len(all))
@@ -28,7 +28,7 @@ func TestOfferedZonesExist(t *testing.T) {
 	}
 }
 
-func TestZoneIsFoundByPlace(t *testing.T) {
+func TestZoneIsFoundByCity(t *testing.T) {
 	for typed, want := range map[string]string{
 		"Europe/Berlin": "Europe/Berlin", "europe/berlin": "Europe/Berlin", "berlin": "Europe/Berlin", "New York": "America/New_York",
 		"utc": "UTC", "Etc/GMT+3": "Etc/GMT+3", "buenos aires": "America/Argentina/Buenos_Aires",
@@ -52,14 +52,14 @@ func TestSetProposesValue(t *testing.T) {
 		"/set timestamps seconds":          {Name: profile.Clock, Text: "seconds"},
 		"/set pronouns they/them":          {Name: profile.Pronouns, Text: "they/them"},
 		"/set bio one\n  two\t three":      {Name: profile.Bio, Text: "one two three"},
-		"/set bio " + long(200):            {Name: profile.Bio, Text: long(200)},
+		"/set bio " + chineseText(200):     {Name: profile.Bio, Text: chineseText(200)},
 		"/set bio -":                       {Name: profile.Bio},
 		"/set emoji off":                   {Name: profile.Emoji, Text: "off"},
 		"/set markdown on":                 {Name: profile.Markdown, Text: "on"},
 		"/set joins off":                   {Name: profile.Joins, Text: "off"},
 		"/set zone America/Indiana/Knox  ": {Name: profile.Zone, Text: "America/Indiana/Knox"},
 	} {
-		out, a := w.do("alice", line)
+		out, a := w.runAndApply("alice", line)
 		if a.Code != fsm.OK {
 			t.Errorf("%s: answered %d, %+v", line, a.Code, out)
 			continue
@@ -74,19 +74,19 @@ func TestSetProposesValue(t *testing.T) {
 	}
 }
 
-func long(n int) string { return strings.Repeat("界", n) }
+func chineseText(n int) string { return strings.Repeat("界", n) }
 
 func TestSetRefusesWrongValues(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	for line, want := range map[string]string{
-		"/set bell loud":                "bell can be on, mentions or off, not loud.",
-		"/set theme pink":               "theme can be auto, light, dark or mono, not pink.",
-		"/set zone Atlantis":            "Atlantis is not a known time zone. Type a name such as Europe/Berlin. Tab completes it.",
-		"/set bio " + long(201):         "bio can have at most 200 characters. Yours has 201.",
-		"/set pronouns " + long(31):     "pronouns can have at most 30 characters. Yours has 31.",
-		"/set volume 11":                "There is no setting volume. The settings are bell, joins, clock, zone, lang, colour, theme, markdown, emoji, keywords, desktop, preview, title, private, pronouns and bio.",
-		"/set zone ../../../etc/passwd": "../../../etc/passwd is not a known time zone. Type a name such as Europe/Berlin. Tab completes it.",
+		"/set bell loud":                   "bell can be on, mentions or off, not loud.",
+		"/set theme pink":                  "theme can be auto, light, dark or mono, not pink.",
+		"/set zone Atlantis":               "Atlantis is not a known time zone. Type a name such as Europe/Berlin. Tab completes it.",
+		"/set bio " + chineseText(201):     "bio can have at most 200 characters. Yours has 201.",
+		"/set pronouns " + chineseText(31): "pronouns can have at most 30 characters. Yours has 31.",
+		"/set volume 11":                   "There is no setting volume. The settings are bell, joins, clock, zone, lang, colour, theme, markdown, emoji, keywords, desktop, preview, title, private, pronouns and bio.",
+		"/set zone ../../../etc/passwd":    "../../../etc/passwd is not a known time zone. Type a name such as Europe/Berlin. Tab completes it.",
 	} {
 		if out := w.run("alice", line); !out.Refused || out.Answer != want || out.Propose != nil {
 			t.Errorf("%s: %+v", line, out)
@@ -115,8 +115,8 @@ func TestEverySettingValueIsExplained(t *testing.T) {
 	w.connect("alice", 1)
 	seen := map[string]bool{}
 	for _, d := range profile.Definitions() {
-		for _, v := range choices(d) {
-			text := meaningOf(w.callOf("alice"), d, v)
+		for _, v := range allowedValues(d) {
+			text := describeSettingValue(w.newCall("alice"), d, v)
 			if text == "" || seen[text] || strings.HasPrefix(text, "/whois") {
 				t.Errorf("%s %s: %q", d.Name, v, text)
 			}
@@ -128,10 +128,10 @@ func TestEverySettingValueIsExplained(t *testing.T) {
 func TestSettingsFitTerminal(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
-	w.do("alice", "/set bio "+long(200))
-	w.do("alice", "/set zone America/Argentina/Buenos_Aires")
+	w.runAndApply("alice", "/set bio "+chineseText(200))
+	w.runAndApply("alice", "/set zone America/Argentina/Buenos_Aires")
 	for _, width := range []int{80, 60, 59, 40} {
-		c := w.callOf("alice")
+		c := w.newCall("alice")
 		c.Width = width
 		for _, line := range []string{"/set", "/set bell", "/set zone", "/set bio"} {
 			for row := range strings.Lines(Parse(line).Run(c).Answer) {
@@ -146,7 +146,7 @@ func TestSettingsFitTerminal(t *testing.T) {
 func TestSettingsOnNarrowTerminal(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
-	c := w.callOf("alice")
+	c := w.newCall("alice")
 	c.Width = 40
 	want := "bell      mentions\n  your name and private messages ring\n" +
 		"          on\n  every message of others rings, at most\n  once a second\n          off\n  nothing rings"
@@ -171,7 +171,7 @@ func TestCompletionOfSettings(t *testing.T) {
 		{"/set volume ", "", ""},
 	} {
 		var got []string
-		for _, cand := range Complete(c.before, c.word, w.callOf("alice")) {
+		for _, cand := range Complete(c.before, c.word, w.newCall("alice")) {
 			got = append(got, cand.Text)
 		}
 		if strings.Join(got, " ") != c.want {
@@ -180,7 +180,7 @@ func TestCompletionOfSettings(t *testing.T) {
 	}
 }
 
-func TestZonesAsPeopleCallThem(t *testing.T) {
+func TestZoneAcceptsAliasesAndUTCOffsets(t *testing.T) {
 	for typed, want := range map[string]string{
 		"Asia/Beijing": "Asia/Shanghai", "beijing": "Asia/Shanghai", "北京": "Asia/Shanghai", "UTC+8": "UTC+8", "gmt-3": "UTC-3", "+08:00": "UTC+8",
 		"UTC+5:30": "UTC+0530", "UTC+0530": "UTC+0530", "UTC": "UTC", "UTC+15": "", "UTC+8:60": "", "UTC+": "", "+x": "",
@@ -192,15 +192,15 @@ func TestZonesAsPeopleCallThem(t *testing.T) {
 	}
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
-	w.mustDo("alice", "/set tz UTC+5:30")
+	w.mustRunAndApply("alice", "/set tz UTC+5:30")
 	w.wantAnswer("alice", "/set tz", "zone      UTC+0530   it is 16:00 there\nTo change it: /set zone Europe/Berlin, or only berlin. Tab completes names.\nEverybody can see the name of your zone. To remove it: /set zone -")
 }
 
-func TestLanguageHasOtherNames(t *testing.T) {
-	w := office(t, "alice")
-	w.apply(0, fsm.RaiseLevel{Level: fsm.Newest})
+func TestLanguageSettingAcceptsAliases(t *testing.T) {
+	w := newDevRoom(t, "alice")
+	w.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	for typed, want := range map[string]string{"中文": "zh", "zh_CN.UTF-8": "zh", "Chinese": "zh", "English": "en", "en-GB": "en"} {
-		if got := w.textAfter("alice", "/set lang "+typed); !strings.Contains(got, " "+want+" ") {
+		if got := w.runAndGetReply("alice", "/set lang "+typed); !strings.Contains(got, " "+want+" ") {
 			t.Errorf("%s: %s", typed, got)
 		}
 	}

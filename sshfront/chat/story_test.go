@@ -9,48 +9,48 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/history"
-	"moniker/sshfront/internal/past"
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/render"
 )
 
 var update = flag.Bool("update", false, "write the golden files")
 
-// story records the screens of users who type one command after another.
-type story struct {
+// transcript records the terminal output that users see as they run a sequence of commands.
+type transcript struct {
 	*testCluster
 	out []byte
 }
 
-func (s *story) heading(text string) {
+func (s *transcript) printHeading(text string) {
 	s.out = append(s.out, "\n## "+text+"\n"...)
 }
 
-// enter runs a line of a user and records what the user then sees.
-func (s *story) enter(name, line string) {
+// enterLine runs a line of a user and records what the user then sees.
+func (s *transcript) enterLine(name, line string) {
 	s.t.Helper()
 	p := s.users[name]
-	prompt, before := s.callOf(name).actor().Title()+" "+p.nick.Display+"> ", s.State.History().Last(p.place, 1)
-	out, a := s.do(name, line)
+	prompt, before := s.newCall(name).actor().Title()+" "+p.nick.Display+"> ", s.State.History().Last(p.place, 1)
+	out, a := s.runAndApply(name, line)
 	if !Parse(line).Says() || out.Refused {
 		s.print(prompt + line)
 	}
 	for _, m := range out.Shown {
-		s.message(p, m)
+		s.printMessage(p, m)
 	}
 	switch {
 	case out.Answer != "":
 		s.print(out.Answer)
 	case out.Quit:
 		s.quit(name)
-		s.note("bob logs out")
+		s.printRemark("bob logs out")
 	case out.Take != nil:
 		p.nick = *out.Take
-		a := s.apply(p.session.Incarnation, fsm.Claim{Session: p.session, Nick: p.nick})
+		a := s.mustApply(p.session.Incarnation, fsm.Claim{Session: p.session, Nick: p.nick})
 		p.token = a.Token
 	}
 	if out.Propose == nil {
 		if out.Go != "" {
-			s.note("in " + s.callOf(name).actor().Title())
+			s.printRemark("in " + s.newCall(name).actor().Title())
 		}
 		return
 	}
@@ -58,10 +58,10 @@ func (s *story) enter(name, line string) {
 		s.t.Fatalf("%s: refused with %d", line, a.Code)
 	}
 	if Parse(line).Says() {
-		s.message(p, Said{Place: p.place, Message: s.newest(p, before)})
+		s.printMessage(p, Said{Place: p.place, Message: s.justPostedMessage(p, before)})
 	}
 	if out.Go != "" {
-		s.note("in " + s.callOf(name).actor().Title())
+		s.printRemark("in " + s.newCall(name).actor().Title())
 	}
 	if out.Done != nil {
 		if text := out.Done(); text != "" {
@@ -70,30 +70,30 @@ func (s *story) enter(name, line string) {
 	}
 }
 
-// last returns the last message of a user's place and conversations, if there is one.
-func (s *story) last(p *testUser) []history.Message {
-	r := past.Reader{View: func(f func(*fsm.State)) { f(s.State) }, Who: p.who}
-	rows, _ := r.Open(past.Query{Places: past.In(p.place), Conversations: true}).Next(past.Budget{Rows: 1})
-	return past.Messages(rows)
+// lastMessage returns the last message of a user's place and conversations, if there is one.
+func (s *transcript) lastMessage(p *testUser) []history.Message {
+	r := chathistory.Reader{View: func(f func(*fsm.State)) { f(s.State) }, Who: p.who}
+	rows, _ := r.Open(chathistory.Query{Places: chathistory.SpansOf(p.place), Conversations: true}).Next(chathistory.Budget{Rows: 1})
+	return chathistory.Messages(rows)
 }
 
-// newest returns the message that a user has just written.
-func (s *story) newest(p *testUser, before []history.Message) history.Message {
-	last := s.last(p)
+// justPostedMessage returns the message that a user has just written.
+func (s *transcript) justPostedMessage(p *testUser, before []history.Message) history.Message {
+	last := s.lastMessage(p)
 	if len(last) == 0 || len(before) > 0 && last[0].ID == before[0].ID {
 		s.t.Fatal("there is no new message")
 	}
 	return last[0]
 }
 
-func (s *story) style() render.Style { return render.Style{Width: 80} }
+func (s *transcript) style() render.Style { return render.Style{Width: 80} }
 
-func (s *story) print(text string) { s.out = render.Text(s.out, s.style(), text) }
+func (s *transcript) print(text string) { s.out = render.Text(s.out, s.style(), text) }
 
-func (s *story) note(text string) { s.out = append(s.out, "    ("+text+")\n"...) }
+func (s *transcript) printRemark(text string) { s.out = append(s.out, "    ("+text+")\n"...) }
 
-// message records a message as a user sees it.
-func (s *story) message(p *testUser, m Said) {
+// printMessage records a message as a user sees it.
+func (s *transcript) printMessage(p *testUser, m Said) {
 	name, text := m.Nick, m.Text
 	if m.To == "" && m.Place != p.place {
 		name = m.Place + " " + name
@@ -112,22 +112,23 @@ func (s *story) message(p *testUser, m Said) {
 	s.out = render.Message(s.out, s.style(), clock, ' ', name, -1, text, "", false)
 }
 
-// The golden file has the screens as users see them. Read its diff when a text changes.
+// TestStory compares the terminal output of a scripted session with a golden file. Review the file's diff whenever a
+// text changes.
 func TestStory(t *testing.T) {
-	s := &story{testCluster: newTestCluster(t, 3)}
+	s := &transcript{testCluster: newTestCluster(t, 3)}
 	s.out = append(s.out, "What users see on a terminal of 80 columns. Lines in brackets are remarks of the test.\n"...)
 	s.logIn()
-	s.messages()
-	s.people()
-	s.settings()
-	s.absence()
-	s.rooms()
-	s.moderation()
-	s.search()
-	s.conversation()
-	s.cutOff()
-	s.mistakes()
-	s.helpAndQuit()
+	s.recordMessages()
+	s.recordUserLists()
+	s.recordSettings()
+	s.recordAwayAndIgnore()
+	s.recordRooms()
+	s.recordModeration()
+	s.recordSearch()
+	s.recordConversation()
+	s.recordQuorumLoss()
+	s.recordInvalidInput()
+	s.recordHelpAndQuit()
 	const golden = "testdata/story.golden"
 	if *update {
 		if err := os.WriteFile(golden, s.out, 0o644); err != nil {
@@ -143,157 +144,157 @@ func TestStory(t *testing.T) {
 	}
 }
 
-// logIn connects alice, whose token is 71, bob and carol.
-func (s *story) logIn() {
+// logIn connects alice, bob and carol. alice gets fencing token 71.
+func (s *transcript) logIn() {
 	for s.State.Lease().Last() < 70 {
 		s.connect("bob", 2)
 		s.quit("bob")
 	}
-	s.waitUntil("10:31:00")
+	s.setClock("10:31:00")
 	s.connect("alice", 1)
 	s.connect("bob", 2)
 	s.connect("carol", 3)
 	s.call = Call{Self: "n2", Leader: "n3"}
 }
 
-func (s *story) messages() {
-	s.heading("A new user")
-	s.enter("bob", "/help")
-	s.enter("bob", "/help nick")
-	s.enter("bob", "/history")
-	s.enter("bob", "/reply hello")
-	s.waitUntil("10:40:00")
+func (s *transcript) recordMessages() {
+	s.printHeading("A new user")
+	s.enterLine("bob", "/help")
+	s.enterLine("bob", "/help nick")
+	s.enterLine("bob", "/history")
+	s.enterLine("bob", "/reply hello")
+	s.setClock("10:40:00")
 	s.renew(1, 2, 3)
-	s.heading("Messages")
+	s.printHeading("Messages")
 	s.post("carol", "#lobby", "morning. the backup finished at four")
-	s.waitUntil("10:43:00")
+	s.setClock("10:43:00")
 	s.renew(1, 2, 3)
-	s.enter("bob", "/me pours coffee")
-	s.enter("bob", "/msg alice between us: it was me")
-	s.enter("alice", "/reply I know")
-	s.enter("alice", "/history 3")
-	s.heading("A user's history has that user's private messages")
-	s.enter("bob", "/history")
-	s.enter("carol", "/history")
+	s.enterLine("bob", "/me pours coffee")
+	s.enterLine("bob", "/msg alice between us: it was me")
+	s.enterLine("alice", "/reply I know")
+	s.enterLine("alice", "/history 3")
+	s.printHeading("A user's history has that user's private messages")
+	s.enterLine("bob", "/history")
+	s.enterLine("carol", "/history")
 }
 
-func (s *story) search() {
-	s.heading("Search")
+func (s *transcript) recordSearch() {
+	s.printHeading("Search")
 	for _, line := range []string{
 		"/search", "/search BACKUP four", "/search me", "/search all me", "/search backup tape", "/search all tape",
 		"/search one two three four five six seven eight nine",
 	} {
-		s.enter("bob", line)
+		s.enterLine("bob", line)
 	}
 }
 
-func (s *story) people() {
-	s.heading("Users and nodes: n1 has just stopped answering, and alice is on n2 as well")
+func (s *transcript) recordUserLists() {
+	s.printHeading("Users and nodes: n1 has just stopped answering, and alice is on n2 as well")
 	p := s.users["alice"]
-	s.waitUntil("10:52:04")
+	s.setClock("10:52:04")
 	s.join("alice", "#ops")
-	s.waitUntil("10:52:07")
+	s.setClock("10:52:07")
 	s.renew(2, 3)
 	s.connect("alice", 2)
-	s.waitUntil("10:52:08.8")
+	s.setClock("10:52:08.8")
 	s.renew(2, 3)
-	s.waitUntil("10:52:10")
-	s.enter("bob", "/whois alice")
-	s.enter("bob", "/names")
-	s.enter("bob", "/who")
-	s.enter("bob", "/cluster")
-	s.enter("bob", "/whois")
-	s.enter("bob", "/whois A1ICE")
-	s.enter("bob", "/whois zed")
-	s.heading("n1 is down, and the session of alice there has ended")
-	s.waitUntil("10:52:16")
+	s.setClock("10:52:10")
+	s.enterLine("bob", "/whois alice")
+	s.enterLine("bob", "/names")
+	s.enterLine("bob", "/who")
+	s.enterLine("bob", "/cluster")
+	s.enterLine("bob", "/whois")
+	s.enterLine("bob", "/whois A1ICE")
+	s.enterLine("bob", "/whois zed")
+	s.printHeading("n1 is down, and the session of alice there has ended")
+	s.setClock("10:52:16")
 	s.renew(2, 3)
-	s.waitUntil("10:52:18")
+	s.setClock("10:52:18")
 	s.tick()
-	s.enter("bob", "/cluster")
-	s.enter("bob", "/whois alice")
-	s.heading("alice has no session any more")
-	s.apply(p.session.Incarnation, fsm.Detach{Session: p.session})
-	s.waitUntil("10:54:05")
+	s.enterLine("bob", "/cluster")
+	s.enterLine("bob", "/whois alice")
+	s.printHeading("alice has no session any more")
+	s.mustApply(p.session.Incarnation, fsm.Detach{Session: p.session})
+	s.setClock("10:54:05")
 	s.renew(2, 3)
-	s.enter("bob", "/whois alice")
-	s.enter("bob", "/msg alice the restore test is green")
-	s.enter("bob", "/names")
+	s.enterLine("bob", "/whois alice")
+	s.enterLine("bob", "/msg alice the restore test is green")
+	s.enterLine("bob", "/names")
 	s.connect("alice", 3)
 }
 
-func (s *story) absence() {
-	s.heading("Away users and profiles")
-	s.enter("carol", "/set zone berlin")
-	s.enter("carol", "/set pronouns she/her")
-	s.enter("carol", "/set bio keeps the disks of n3 company")
-	s.enter("carol", "/away lunch")
-	s.enter("carol", "/away lunch")
-	s.waitUntil("11:03:05")
+func (s *transcript) recordAwayAndIgnore() {
+	s.printHeading("Away users and profiles")
+	s.enterLine("carol", "/set zone berlin")
+	s.enterLine("carol", "/set pronouns she/her")
+	s.enterLine("carol", "/set bio keeps the disks of n3 company")
+	s.enterLine("carol", "/away lunch")
+	s.enterLine("carol", "/away lunch")
+	s.setClock("11:03:05")
 	s.renew(2, 3)
-	s.enter("bob", "/names")
-	s.enter("bob", "/who")
-	s.enter("bob", "/whois carol")
-	s.enter("bob", "/msg carol are you there")
-	s.enter("bob", "/msg carol hello")
-	s.enter("carol", "/back")
-	s.enter("carol", "/back")
-	s.heading("Ignored users")
-	s.enter("bob", "/ignore")
-	s.enter("bob", "/ignore carol")
-	s.enter("bob", "/ignore carol")
-	s.enter("bob", "/ignore")
-	s.enter("bob", "/ignore bob")
-	s.enter("bob", "/ignore zed")
+	s.enterLine("bob", "/names")
+	s.enterLine("bob", "/who")
+	s.enterLine("bob", "/whois carol")
+	s.enterLine("bob", "/msg carol are you there")
+	s.enterLine("bob", "/msg carol hello")
+	s.enterLine("carol", "/back")
+	s.enterLine("carol", "/back")
+	s.printHeading("Ignored users")
+	s.enterLine("bob", "/ignore")
+	s.enterLine("bob", "/ignore carol")
+	s.enterLine("bob", "/ignore carol")
+	s.enterLine("bob", "/ignore")
+	s.enterLine("bob", "/ignore bob")
+	s.enterLine("bob", "/ignore zed")
 	s.post("carol", "#lobby", "does anybody see this")
-	s.enter("bob", "/history 2")
-	s.enter("bob", "/msg carol hello again")
-	s.enter("bob", "/whois carol")
-	s.enter("bob", "/unignore zed")
-	s.enter("bob", "/unignore carol")
-	s.enter("bob", "/history 2")
+	s.enterLine("bob", "/history 2")
+	s.enterLine("bob", "/msg carol hello again")
+	s.enterLine("bob", "/whois carol")
+	s.enterLine("bob", "/unignore zed")
+	s.enterLine("bob", "/unignore carol")
+	s.enterLine("bob", "/history 2")
 }
 
-func (s *story) settings() {
-	s.heading("Settings")
+func (s *transcript) recordSettings() {
+	s.printHeading("Settings")
 	for _, line := range []string{
 		"/set", "/set bell", "/set bell off", "/set tz berlin", "/set zone", "/set clock seconds", "/set theme dark",
 		"/set pronouns they/them", "/set bio keeps the disks of n3 company, and is here on weekdays from nine to five", "/set",
 		"/set bell loud", "/set volume 11", "/set zone Atlantis", "/set clock -", "/set theme -", "/set bell -", "/set zone -",
 	} {
-		s.enter("bob", line)
+		s.enterLine("bob", line)
 	}
 }
 
-func (s *story) rooms() {
-	s.heading("Rooms")
-	s.enter("bob", "/rooms")
-	s.enter("bob", "/join dev")
-	s.enter("bob", "/rooms")
-	s.enter("bob", "/names #lobby")
-	s.enter("bob", "/names #ops")
-	s.enter("bob", "/join #DEV")
-	s.enter("bob", "/part")
-	s.enter("bob", "/join ops")
-	s.enter("bob", "/join #lobby")
-	s.enter("bob", "/part #ops")
-	s.enter("bob", "/part #ops")
-	s.enter("bob", "/part")
+func (s *transcript) recordRooms() {
+	s.printHeading("Rooms")
+	s.enterLine("bob", "/rooms")
+	s.enterLine("bob", "/join dev")
+	s.enterLine("bob", "/rooms")
+	s.enterLine("bob", "/names #lobby")
+	s.enterLine("bob", "/names #ops")
+	s.enterLine("bob", "/join #DEV")
+	s.enterLine("bob", "/part")
+	s.enterLine("bob", "/join ops")
+	s.enterLine("bob", "/join #lobby")
+	s.enterLine("bob", "/part #ops")
+	s.enterLine("bob", "/part #ops")
+	s.enterLine("bob", "/part")
 }
 
-func (s *story) moderation() {
-	s.heading("Moderation")
+func (s *transcript) recordModeration() {
+	s.printHeading("Moderation")
 	for _, line := range []string{
 		"/topic", "/topic no politics", "/join dev", "/topic the disks of n3,\nand who is on call until noon", "/topic", "/op",
 		"/private", "/private", "/slow 30s", "/slow 2 a minute", "/slow", "/topic", "/invite carol", "/invite carol",
 	} {
-		s.enter("bob", line)
+		s.enterLine("bob", line)
 	}
-	s.enter("carol", "/rooms")
-	s.enter("alice", "/rooms")
-	s.enter("carol", "/join dev")
-	s.enter("carol", "/invite alice")
-	s.enter("carol", "/kick bob")
+	s.enterLine("carol", "/rooms")
+	s.enterLine("alice", "/rooms")
+	s.enterLine("carol", "/join dev")
+	s.enterLine("carol", "/invite alice")
+	s.enterLine("carol", "/kick bob")
 	for _, line := range []string{
 		"/kick alice", "/kick bob", "/mute carol 10m one at a time", "/mute carol 10x", "/bans", "/unmute carol", "/unmute carol",
 		"/deop bob", "/op carol", "/op", "/deop carol",
@@ -301,65 +302,65 @@ func (s *story) moderation() {
 		"/open", "/open", "/slow off", "/topic -", "/topic", "/query alice", "/topic", "/bans", "/kick alice", "/query", "/part",
 		"/kick alice", "/op alice", "/mute alice", "/private",
 	} {
-		s.enter("bob", line)
+		s.enterLine("bob", line)
 	}
-	s.enter("carol", "/join #lobby")
+	s.enterLine("carol", "/join #lobby")
 }
 
-func (s *story) conversation() {
-	s.heading("A private conversation")
-	s.enter("bob", "/query alice")
-	s.enter("bob", "/me waves")
-	s.enter("bob", "/names")
-	s.enter("bob", "/history 2")
-	s.enter("bob", "/query @alice")
-	s.enter("bob", "/focus")
-	s.enter("bob", "/focus off")
-	s.enter("bob", "/focus off")
-	s.enter("bob", "/query")
+func (s *transcript) recordConversation() {
+	s.printHeading("A private conversation")
+	s.enterLine("bob", "/query alice")
+	s.enterLine("bob", "/me waves")
+	s.enterLine("bob", "/names")
+	s.enterLine("bob", "/history 2")
+	s.enterLine("bob", "/query @alice")
+	s.enterLine("bob", "/focus")
+	s.enterLine("bob", "/focus off")
+	s.enterLine("bob", "/focus off")
+	s.enterLine("bob", "/query")
 }
 
-func (s *story) cutOff() {
-	s.heading("n2 is cut off from the others")
+func (s *transcript) recordQuorumLoss() {
+	s.printHeading("n2 is cut off from the others")
 	s.call = Call{Self: "n2", Trouble: "n2 has no majority for 12 s"}
-	s.enter("bob", "/cluster")
-	s.enter("bob", "/whois carol")
-	s.enter("bob", "/names")
-	s.enter("bob", "/rooms")
-	s.heading("n1 is started again, and then n3 is killed")
+	s.enterLine("bob", "/cluster")
+	s.enterLine("bob", "/whois carol")
+	s.enterLine("bob", "/names")
+	s.enterLine("bob", "/rooms")
+	s.printHeading("n1 is started again, and then n3 is killed")
 	s.restart(1)
-	s.waitUntil("10:54:11")
+	s.setClock("10:54:11")
 	s.renew(1, 2)
 	s.call = Call{Self: "n2"}
-	s.enter("bob", "/cluster")
-	s.enter("bob", "/whois carol")
-	s.waitUntil("10:54:18")
+	s.enterLine("bob", "/cluster")
+	s.enterLine("bob", "/whois carol")
+	s.setClock("10:54:18")
 	s.renew(1, 2)
 	s.tick()
 	s.call = Call{Self: "n2", Leader: "n2"}
-	s.enter("bob", "/cluster")
-	s.enter("bob", "/whois carol")
+	s.enterLine("bob", "/cluster")
+	s.enterLine("bob", "/whois carol")
 }
 
-func (s *story) mistakes() {
-	s.heading("Mistakes")
+func (s *transcript) recordInvalidInput() {
+	s.printHeading("Mistakes")
 	for _, line := range []string{
 		"/wohis alice", "/tz UTC", "/chat alice", "/usr/bin/env is not on n3, and neither is anything else that I looked for there",
 		"/frobnicate", "/help wohis", "/msg", "/msg bob hello", "/msg zed hello", "/msg a1ice hello", "/msg :( hello", "/me",
 		"/reply", "/join", "/query", "/query #ops", "/query bob", "/join no room", "/nick", "/nick bob", "/nick root", "/nick a:b", "/history all", "/part nowhere",
 		"/open now", "/register now", "/rooms all",
 	} {
-		s.enter("bob", line)
+		s.enterLine("bob", line)
 	}
 }
 
-func (s *story) helpAndQuit() {
-	s.heading("The help of every command")
+func (s *transcript) recordHelpAndQuit() {
+	s.printHeading("The help of every command")
 	for _, c := range Commands() {
-		s.enter("bob", "/help "+c.Name)
+		s.enterLine("bob", "/help "+c.Name)
 	}
-	s.heading("Another name, and /quit")
-	s.enter("bob", "/nick robert")
-	s.enter("bob", "/names")
-	s.enter("bob", "/quit")
+	s.printHeading("Another name, and /quit")
+	s.enterLine("bob", "/nick robert")
+	s.enterLine("bob", "/names")
+	s.enterLine("bob", "/quit")
 }

@@ -7,18 +7,18 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// Target records what the writer of a line saw when they began it.
+// Target records what the user's screen showed when they started typing a line.
 type Target = ops.Target
 
-// Wrote is who wrote a private message, and when.
+// Wrote records who sent a direct message, and when.
 type Wrote = ops.Wrote
 
-// Points reports whether the line acts on a picked message, if there is one.
+// Points reports whether the line acts on the selected message, if there is one.
 func (l Line) Points() bool { return l.Plain() || l.command.Points }
 
-// ownMessage returns the user's nth last message. For n = 0 it returns the picked message, or else the last one.
-// harmless is as in ops.Choice.
-func ownMessage(c Call, n int, harmless bool) (history.Message, error) {
+// findOwnMessage returns the user's nth last message. If n is 0, it returns the selected message, or the last message
+// if none is selected. See ops.Choice for harmless.
+func findOwnMessage(c Call, n int, harmless bool) (history.Message, error) {
 	a := c.actor()
 	if n == 0 && c.Target.Picked() {
 		m, err := a.Picked()
@@ -35,8 +35,9 @@ func ownMessage(c Call, n int, harmless bool) (history.Message, error) {
 	}})
 }
 
-// messageOf returns the message of a choice whose Author has a name.
-func messageOf(c Call, name string, choice ops.Choice) (history.Message, error) {
+// findMessageByAuthor returns the message that choice selects. name is the nickname of choice.Author, for use in
+// error texts.
+func findMessageByAuthor(c Call, name string, choice ops.Choice) (history.Message, error) {
 	a := c.actor()
 	choice.Fewer = func(found int) *lang.Phrase {
 		if found == 0 {
@@ -47,24 +48,24 @@ func messageOf(c Call, name string, choice ops.Choice) (history.Message, error) 
 	return a.Choose(choice)
 }
 
-// meantMessage completes a choice by the word of /react or /raw, which is a name or a number, and returns its message.
-// Without a word that is the picked message, or else the last one.
-func meantMessage(c Call, word []string, choice ops.Choice) (history.Message, error) {
+// resolveMessageArg returns the message that the optional argument of /react or /raw refers to. The argument is a
+// nickname or a message index. The default is the selected message, or the last message if none is selected.
+func resolveMessageArg(c Call, word []string, choice ops.Choice) (history.Message, error) {
 	a := c.actor()
 	choice.N = 1
 	switch {
 	case len(word) == 0 && c.Target.Picked():
 		return a.Picked()
 	case len(word) == 0:
-	case position(word[0]) > 0:
-		choice.N = position(word[0])
+	case parseMessageIndex(word[0]) > 0:
+		choice.N = parseMessageIndex(word[0])
 	default:
 		author, err := a.Owner(word[0])
 		if err != nil {
 			return history.Message{}, err
 		}
 		choice.Author = author.Owner
-		return messageOf(c, word[0], choice)
+		return findMessageByAuthor(c, word[0], choice)
 	}
 	return a.Choose(choice)
 }

@@ -22,15 +22,15 @@ type testCluster struct {
 	*memlog.Log
 	t     testing.TB
 	users map[string]*testUser
-	incs  []id.Incarnation // of n1, n2 and so on
-	call  Call             // what the node knows beyond the state
+	incs  []id.Incarnation // current incarnations of n1, n2 and so on
+	call  Call             // template for the node-local fields of each Call
 }
 
 // testUser is a user who has logged in at least once.
 type testUser struct {
 	who      id.Identity
 	nick     lease.Nick
-	session  id.Session // the newest
+	session  id.Session // most recent session
 	token    id.Token
 	place    string
 	room     string // see Call
@@ -43,7 +43,7 @@ type testUser struct {
 func newTestCluster(t testing.TB, nodes int) *testCluster {
 	w := &testCluster{Log: memlog.New(time.Date(2026, 1, 6, 10, 30, 0, 0, time.UTC)), t: t, users: map[string]*testUser{}}
 	w.Archive.PageWork = 50
-	w.apply(0, fsm.Found{Cluster: "c", Node: nodeID(1), Name: "n1", Peer: "a:1", SSH: "a:2"})
+	w.mustApply(0, fsm.Found{Cluster: "c", Node: nodeID(1), Name: "n1", Peer: "a:1", SSH: "a:2"})
 	for range nodes {
 		w.addNode(member.Voter)
 	}
@@ -56,17 +56,17 @@ func (w *testCluster) addNode(role member.Role) {
 	n := len(w.incs)
 	if n > 1 {
 		token := fmt.Sprint("t", n)
-		w.apply(w.incs[0], fsm.MakeToken{ID: token, Role: role, TTL: id.Hour})
-		w.apply(w.incs[0], fsm.AddMember{Token: token, Node: nodeID(n), Name: fmt.Sprint("n", n), Peer: "b:1", SSH: "b:2"})
+		w.mustApply(w.incs[0], fsm.MakeToken{ID: token, Role: role, TTL: id.Hour})
+		w.mustApply(w.incs[0], fsm.AddMember{Token: token, Node: nodeID(n), Name: fmt.Sprint("n", n), Peer: "b:1", SSH: "b:2"})
 	}
 	w.restart(n)
 }
 
 // restart registers the next incarnation of a node.
 func (w *testCluster) restart(n int) {
-	was := w.incs[n-1]
-	w.incs[n-1] = max(was, id.Incarnation(n)<<60) + 1
-	w.apply(0, fsm.Register{Node: nodeID(n), Incarnation: w.incs[n-1], Replaces: was, Version: fsm.Newest})
+	prev := w.incs[n-1]
+	w.incs[n-1] = max(prev, id.Incarnation(n)<<60) + 1
+	w.mustApply(0, fsm.Register{Node: nodeID(n), Incarnation: w.incs[n-1], Replaces: prev, Version: fsm.Newest})
 }
 
 func nodeID(n int) id.Node { return id.Node(fmt.Sprint("SHA256:node", n)) }
@@ -87,8 +87,8 @@ func (w *testCluster) propose(from id.Incarnation, c fsm.Command) fsm.Answer {
 	return w.Commit(from, c).Answers[0]
 }
 
-// apply applies a command that must be accepted.
-func (w *testCluster) apply(from id.Incarnation, c fsm.Command) fsm.Answer {
+// mustApply applies a command that must be accepted.
+func (w *testCluster) mustApply(from id.Incarnation, c fsm.Command) fsm.Answer {
 	w.t.Helper()
 	a := w.propose(from, c)
 	if a.Code != fsm.OK {
@@ -97,49 +97,49 @@ func (w *testCluster) apply(from id.Incarnation, c fsm.Command) fsm.Answer {
 	return a
 }
 
-// waitUntil sets the clock. No node renews its lease meanwhile.
-func (w *testCluster) waitUntil(clock string) {
+// setClock sets the clock. No node renews its lease meanwhile.
+func (w *testCluster) setClock(clock string) {
 	w.t.Helper()
 	to, err := time.Parse("2006-01-02 15:04:05.999", "2026-01-06 "+clock)
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	w.Now = w.Now.Add(id.Duration(to.Sub(w.Wall()).Microseconds()))
-	w.propose(0, fsm.Renew{}) // moves cluster time on, and renews nothing
+	w.propose(0, fsm.Renew{}) // advances cluster time without renewing any lease
 }
 
 // renew renews the leases of nodes.
 func (w *testCluster) renew(nodes ...int) {
 	for _, n := range nodes {
-		w.apply(0, fsm.Renew{Incarnation: w.incs[n-1], Counter: uint64(w.Now) + 1})
+		w.mustApply(0, fsm.Renew{Incarnation: w.incs[n-1], Counter: uint64(w.Now) + 1})
 	}
 }
 
-// tick ends what has expired.
-func (w *testCluster) tick() { w.apply(0, fsm.Tick{}) }
+// tick applies an fsm.Tick, which expires overdue leases and nicknames.
+func (w *testCluster) tick() { w.mustApply(0, fsm.Tick{}) }
 
 // connect opens a session of a user on a node.
 func (w *testCluster) connect(name string, node int) *testUser {
-	return w.connectWith(name, identityOf(name), node)
+	return w.connectWithIdentity(name, identityOf(name), node)
 }
 
-// connectWith is connect for an identity that may have other names.
-func (w *testCluster) connectWith(name string, who id.Identity, node int) *testUser {
+// connectWithIdentity opens a session on a node with the given nickname and identity. The identity may own other
+// nicknames.
+func (w *testCluster) connectWithIdentity(name string, who id.Identity, node int) *testUser {
 	w.t.Helper()
 	u := w.users[name]
 	if u == nil {
-		u = &testUser{who: who, nick: nickFor(w.t, name), place: "#lobby", room: "#lobby"}
+		u = &testUser{who: who, nick: mustParseNick(w.t, name), place: "#lobby", room: "#lobby"}
 		w.users[name] = u
 	}
 	inc := w.incs[node-1]
 	u.session = id.Session{Incarnation: inc, Number: w.Numbers[inc] + 1}
-	u.token = w.apply(inc, fsm.Attach{Session: u.session, Identity: u.who, Nick: u.nick}).Token
+	u.token = w.mustApply(inc, fsm.Attach{Session: u.session, Identity: u.who, Nick: u.nick}).Token
 	return u
 }
 
-// nickFor returns a name as users type it. It may have been taken before there were the rules of
-// today.
-func nickFor(t testing.TB, typed string) lease.Nick {
+// mustParseNick parses a nickname without applying the rules for new claims, so it also accepts legacy nicknames.
+func mustParseNick(t testing.TB, typed string) lease.Nick {
 	t.Helper()
 	n, err := ops.ParseUser(typed)
 	if err != nil {
@@ -148,51 +148,51 @@ func nickFor(t testing.TB, typed string) lease.Nick {
 	return n
 }
 
-// applyFor applies a command of a user's newest session, which must be accepted.
-func (w *testCluster) applyFor(name string, command func(id.Session, id.Token) fsm.Command) fsm.Answer {
+// mustApplyAsUser applies a command from the user's newest session and fails the test if it is refused.
+func (w *testCluster) mustApplyAsUser(name string, command func(id.Session, id.Token) fsm.Command) fsm.Answer {
 	w.t.Helper()
 	u := w.users[name]
-	return w.apply(u.session.Incarnation, command(u.session, u.token))
+	return w.mustApply(u.session.Incarnation, command(u.session, u.token))
 }
 
-// disconnect ends a user's newest session. If it was the last, the name is in its grace period.
+// disconnect ends a user's newest session. If that was the last session, the nickname enters its grace period.
 func (w *testCluster) disconnect(name string) {
-	w.applyFor(name, func(s id.Session, _ id.Token) fsm.Command { return fsm.Detach{Session: s} })
+	w.mustApplyAsUser(name, func(s id.Session, _ id.Token) fsm.Command { return fsm.Detach{Session: s} })
 }
 
-// quit ends a user's newest session and releases the name.
+// quit ends a user's newest session and releases the nickname.
 func (w *testCluster) quit(name string) {
-	w.applyFor(name, func(s id.Session, _ id.Token) fsm.Command { return fsm.Release{Session: s} })
+	w.mustApplyAsUser(name, func(s id.Session, _ id.Token) fsm.Command { return fsm.Release{Session: s} })
 }
 
-// rename gives a user another name. The user is still known to the test by the first one.
+// rename changes a user's nickname. Test helpers still refer to the user by the original nickname.
 func (w *testCluster) rename(name, to string) {
 	w.t.Helper()
-	w.users[name].token = w.applyFor(name, func(s id.Session, _ id.Token) fsm.Command {
-		return fsm.Claim{Session: s, Nick: nickFor(w.t, to)}
+	w.users[name].token = w.mustApplyAsUser(name, func(s id.Session, _ id.Token) fsm.Command {
+		return fsm.Claim{Session: s, Nick: mustParseNick(w.t, to)}
 	}).Token
 }
 
 // post writes a message to a room.
 func (w *testCluster) post(name, place, text string) {
-	w.applyFor(name, fsm.Post{Room: place, Text: text}.By)
+	w.mustApplyAsUser(name, fsm.Post{Room: place, Text: text}.By)
 }
 
-// writeTo writes a private message.
-func (w *testCluster) writeTo(name, to, text string) {
-	w.applyFor(name, fsm.Post{To: to, Text: text}.By)
+// sendDirectMessage posts a direct message from one user to another.
+func (w *testCluster) sendDirectMessage(name, to, text string) {
+	w.mustApplyAsUser(name, fsm.Post{To: to, Text: text}.By)
 }
 
 func (w *testCluster) join(name, place string) {
-	w.applyFor(name, JoinRoom(place).By)
+	w.mustApplyAsUser(name, JoinRoom(place).By)
 }
 
 func (w *testCluster) setSetting(name setting.Name, value int64) {
-	w.apply(w.incs[0], fsm.SetSetting{Name: name, Value: value})
+	w.mustApply(w.incs[0], fsm.SetSetting{Name: name, Value: value})
 }
 
-// callOf returns a call by a user with a terminal of 80 columns.
-func (w *testCluster) callOf(name string) Call {
+// newCall returns a Call for the named user at an 80-column terminal.
+func (w *testCluster) newCall(name string) Call {
 	c, u := w.call, w.users[name]
 	c.Who, c.Key, c.Nick, c.Place, c.Width = u.who, u.who.First(), u.nick, u.place, 80
 	c.Room, c.With, c.Focus = u.room, u.with, u.focus
@@ -203,11 +203,12 @@ func (w *testCluster) callOf(name string) Call {
 	return c
 }
 
-// run runs a user's line and applies nothing.
-func (w *testCluster) run(name, line string) Outcome { return Parse(line).Run(w.callOf(name)) }
+// run runs a user's line without applying its proposal.
+func (w *testCluster) run(name, line string) Outcome { return Parse(line).Run(w.newCall(name)) }
 
-// do runs a user's line, applies what it proposes, and takes the user to another place.
-func (w *testCluster) do(name, line string) (Outcome, fsm.Answer) {
+// runAndApply runs a user's line, applies its proposal, and updates the user's place, focus and cursors from the
+// outcome.
+func (w *testCluster) runAndApply(name, line string) (Outcome, fsm.Answer) {
 	w.t.Helper()
 	out, u := w.run(name, line), w.users[name]
 	var a fsm.Answer
@@ -232,17 +233,17 @@ func (w *testCluster) do(name, line string) (Outcome, fsm.Answer) {
 	return out, a
 }
 
-// mustDo runs a line that proposes something that must be accepted.
-func (w *testCluster) mustDo(name, line string) Outcome {
+// mustRunAndApply runs a line and fails the test unless the line makes a proposal that is accepted.
+func (w *testCluster) mustRunAndApply(name, line string) Outcome {
 	w.t.Helper()
-	out, a := w.do(name, line)
+	out, a := w.runAndApply(name, line)
 	if out.Propose == nil || a.Code != fsm.OK {
 		w.t.Fatalf("%s types %s: %q, %v", name, line, out.Answer, a.Code)
 	}
 	return out
 }
 
-// mustConfirm runs a line about which the user must be asked, and repeats it.
+// mustConfirm runs a line, checks that it asks for confirmation, and confirms by running it again.
 func (w *testCluster) mustConfirm(name, line string) Outcome {
 	w.t.Helper()
 	asked := w.run(name, line)
@@ -251,13 +252,13 @@ func (w *testCluster) mustConfirm(name, line string) Outcome {
 	}
 	w.call.Warned = asked.Warned
 	defer func() { w.call.Warned = "" }()
-	return w.mustDo(name, line)
+	return w.mustRunAndApply(name, line)
 }
 
-// textAfter runs a line and returns what the user is told once it is done.
-func (w *testCluster) textAfter(name, line string) string {
+// runAndGetReply runs and applies a line, and returns the text that the user is then shown.
+func (w *testCluster) runAndGetReply(name, line string) string {
 	w.t.Helper()
-	out, a := w.do(name, line)
+	out, a := w.runAndApply(name, line)
 	if out.Propose != nil && a.Code != fsm.OK {
 		w.t.Fatalf("%s types %s: refused with %s", name, line, a.Code)
 	}

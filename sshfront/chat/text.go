@@ -10,12 +10,12 @@ import (
 	"moniker/sshfront/render"
 )
 
-func utc(w id.Wall) string { return fsmtime.ToTime(w).UTC().Format("15:04") }
+func formatUTC(w id.Wall) string { return fsmtime.ToTime(w).UTC().Format("15:04") }
 
-// flow returns head and items, with sep between the items, in rows of width cells; 0 means
-// one row. All rows but the first are indented by indent cells. Rows break only between items. If sep
-// is a blank, the items are prose, which also breaks between Chinese characters.
-func flow(width, indent int, head string, items []string, sep string) string {
+// wrapItems returns head followed by the items joined with sep, wrapped to width cells. A width of 0 disables
+// wrapping. Continuation lines are indented by indent cells. Lines break only between items, unless sep is a space.
+// In that case the items are prose, which can also break between Chinese characters.
+func wrapItems(width, indent int, head string, items []string, sep string) string {
 	mark := strings.TrimRight(sep, " ")
 	var b strings.Builder
 	b.WriteString(head)
@@ -37,33 +37,33 @@ func flow(width, indent int, head string, items []string, sep string) string {
 			b.WriteString(gap + piece)
 			col, gap = col+len(gap)+cells, ""
 		}
-		if !strings.HasSuffix(item, "，") && !strings.HasSuffix(item, "；") { // these have their blank built in
+		if !strings.HasSuffix(item, "，") && !strings.HasSuffix(item, "；") { // full-width punctuation includes its own spacing
 			gap = sep[len(mark):]
 		}
 	}
 	return b.String()
 }
 
-// sentence returns text in rows of the user's terminal that break between words.
-func (c Call) sentence(text string) string { return flow(c.Width, 0, "", render.Words(text), " ") }
+// wrapText word-wraps text to the width of the user's terminal.
+func (c Call) wrapText(text string) string { return wrapItems(c.Width, 0, "", render.Words(text), " ") }
 
-// table returns rows below their titles, laid out for the user's terminal. The first column
-// is cut if not even that fits.
-func (c Call) table(columns []render.Column, rows [][]string) string {
+// formatTable lays out a table for the user's terminal. It truncates the first column if even that column does not
+// fit.
+func (c Call) formatTable(columns []render.Column, rows [][]string) string {
 	columns[0].Cut = true
 	return strings.TrimSuffix(render.Table{Columns: columns, Rows: rows}.Text(c.Width, false), "\n")
 }
 
-// comma returns what stands between the items of a list.
-func (c Call) comma() string { return c.Lang.Text(", ") }
+// listSeparator returns the localized separator for list items.
+func (c Call) listSeparator() string { return c.Lang.Text(", ") }
 
-// padTo fills s with blanks up to a number of cells.
-func padTo(cells int, s string) string {
+// padRight pads s with spaces to the given number of cells.
+func padRight(cells int, s string) string {
 	return s + strings.Repeat(" ", max(cells-displaywidth.String(s), 0))
 }
 
-// withPrefix returns the words that begin with prefix, in upper or lower case.
-func withPrefix(all []string, prefix string) (found []string) {
+// filterByPrefix returns the words that begin with prefix, ignoring case.
+func filterByPrefix(all []string, prefix string) (found []string) {
 	for _, w := range all {
 		if strings.HasPrefix(strings.ToLower(w), strings.ToLower(prefix)) {
 			found = append(found, w)

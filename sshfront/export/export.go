@@ -1,9 +1,12 @@
-// Package export writes a room or a person as JSON lines, for operators and for the person themselves.
+// Package export writes the data of a room or a user as JSON lines. Operators use it, and so do users who export
+// their own data.
 //
-//   - Messages have the fields of package record, oldest first. Deleted ones are left out, and so are quotes.
-//   - A person's export has no text of another user, not even a reaction.
-//   - A conversation is no room, so no export has both sides of it.
-//   - It holds one page of messages at a time, and ends with the last message from before it began.
+//   - Messages are written oldest first, with the fields that package record defines. Deleted messages and quotes are
+//     omitted.
+//   - A user's export contains no text from another user, not even a reaction.
+//   - A direct conversation cannot be exported as a room, so no export contains both sides of a conversation.
+//   - An export holds one page of messages in memory at a time. It ends with the last message that was posted before
+//     the export began.
 //
 // The caller decides who may export.
 package export
@@ -20,11 +23,11 @@ import (
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
-	"moniker/sshfront/internal/past"
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/record"
 )
 
-// Bounds of a page.
+// These constants limit the size of one page of messages.
 const (
 	pageRows  = 500
 	pageBytes = 64 << 10
@@ -35,33 +38,34 @@ type Archive interface {
 	Select(context.Context, archival.Query) (archival.Page, error)
 }
 
-// Export is a source of messages, and where they go.
+// Export specifies where an export reads its messages and where it writes them.
 type Export struct {
 	View    func(func(*fsm.State))
-	Archive Archive // nil: there is none
+	Archive Archive // nil if the node has no archive
 	Out     io.Writer
 
-	Since, Until id.Wall // as in archival.Query
+	Since, Until id.Wall // time range to export, see archival.Query
 
-	// Continue is called before each page. Its error ends the export.
+	// Continue is called before each page. If it returns an error, the export stops.
 	Continue func() error
 }
 
-// Result says what an export has written, also if it has failed.
+// Result describes what an export has written. It is valid even if the export failed.
 type Result struct {
 	Messages  int
-	Begun     bool // something may have been written
-	Known     bool // the state has the room or the person
+	Begun     bool // some output may have been written
+	Known     bool // the room or user exists in the state
 	StateOnly bool // there is no archive, so older messages may be missing
 }
 
-// message is a line with a message.
-type message struct {
+// messageRecord is the JSON line for one message.
+type messageRecord struct {
 	record.Event
-	Closed bool `json:"closed,omitempty"` // it is of an earlier room of that name
+	Closed bool `json:"closed,omitempty"` // the message belongs to an earlier room with the same name
 }
 
-// Room writes the messages of all rooms that have had a name. It writes nothing for a conversation.
+// Room writes the messages of all current and former rooms with the given name. It writes nothing for a direct
+// conversation.
 func (x Export) Room(ctx context.Context, name string) (Result, error) {
 	if !room.Valid(name) {
 		return Result{}, nil
@@ -69,15 +73,16 @@ func (x Export) Room(ctx context.Context, name string) (Result, error) {
 	var r room.Room
 	var known bool
 	x.View(func(s *fsm.State) { r, known = s.Rooms().Room(name) })
-	done, err := x.write(ctx, "", nil, past.Query{Places: past.In(name)}, func(row *archival.Row) message {
-		return message{record.OfMessage(name, row.Message), !known || !row.ID.After(r.Made)}
+	result, err := x.writeMessages(ctx, "", nil, chathistory.Query{Places: chathistory.SpansOf(name)}, func(row *archival.Row) messageRecord {
+		return messageRecord{record.OfMessage(name, row.Message), !known || !row.ID.After(r.Made)}
 	})
-	done.Known = known
-	return done, err
+	result.Known = known
+	return result, err
 }
 
-// Authors returns the identities under which a person has written: their own, and those that their further keys had
-// before they were added. An erasure of the person takes the same, see fsm.State.MayForget.
+// Authors returns the identities under which a user has posted: the user's own identity, and the identities that
+// their additional keys had before they were added. An erasure of the user covers the same identities, see
+// fsm.State.MayForget.
 func Authors(s *fsm.State, who id.Identity) []id.Identity {
 	all := []id.Identity{who}
 	for _, k := range s.Keys().Of(who) {
@@ -88,73 +93,74 @@ func Authors(s *fsm.State, who id.Identity) []id.Identity {
 	return all
 }
 
-// Person writes a line with what the state has about a person, and then their messages in all places.
+// Person writes one line with the data that the state holds about a user, followed by the user's messages in all
+// places.
 func (x Export) Person(ctx context.Context, who id.Identity) (Result, error) {
-	return x.person(ctx, who, Authors)
+	return x.writeUser(ctx, who, Authors)
 }
 
-// Own writes the export that users get about themselves. It leaves out what their further keys wrote before they were
-// added, because another person may have typed the code that added them.
+// Own writes the export that users get about themselves. It omits messages that were posted with their additional
+// keys before those keys were added, because another user may have typed the code that added the keys.
 func (x Export) Own(ctx context.Context, who id.Identity) (Result, error) {
-	return x.person(ctx, who, func(*fsm.State, id.Identity) []id.Identity { return []id.Identity{who} })
+	return x.writeUser(ctx, who, func(*fsm.State, id.Identity) []id.Identity { return []id.Identity{who} })
 }
 
-func (x Export) person(ctx context.Context, who id.Identity, authors func(*fsm.State, id.Identity) []id.Identity) (Result, error) {
+func (x Export) writeUser(ctx context.Context, who id.Identity, authors func(*fsm.State, id.Identity) []id.Identity) (Result, error) {
 	if who == "" {
 		return Result{}, nil
 	}
-	var head any
-	q := past.Query{Everywhere: true}
+	var header any
+	q := chathistory.Query{Everywhere: true}
 	q.Match = func(row *archival.Row) bool { return slices.Contains(q.Authors, row.From) }
 	x.View(func(s *fsm.State) {
 		q.Authors = authors(s, who)
-		if p, known := personOf(s, who); known {
-			head = p
+		if p, known := newUserRecord(s, who); known {
+			header = p
 		}
 	})
-	done, err := x.write(ctx, who, head, q, func(row *archival.Row) message {
+	result, err := x.writeMessages(ctx, who, header, q, func(row *archival.Row) messageRecord {
 		e := record.OfMessage(row.Place, row.Message)
 		e.Reactions = nil
-		return message{Event: e}
+		return messageRecord{Event: e}
 	})
-	done.Known = head != nil
-	return done, err
+	result.Known = header != nil
+	return result, err
 }
 
-// write writes head, unless it is nil, and the messages of a query. The archive charges its search to who.
-// If the archive refuses the first page, nothing is written.
-func (x Export) write(ctx context.Context, who id.Identity, head any, q past.Query, line func(*archival.Row) message) (done Result, err error) {
+// writeMessages writes the header, unless it is nil, followed by the messages that match q. The archive charges the
+// search to the given identity. If the archive refuses the first page, nothing is written.
+func (x Export) writeMessages(ctx context.Context, who id.Identity, header any, q chathistory.Query, line func(*archival.Row) messageRecord) (result Result, err error) {
 	match := q.Match
 	q.Match = func(r *archival.Row) bool { return !r.Deleted() && (match == nil || match(r)) }
 	q.Since = x.Since
 	q.Until = x.Until
 	q.Forward = true
-	cursor := past.Reader{View: x.View, Archive: x.Archive, Who: who}.OpenUnchecked(ctx, q)
+	cursor := chathistory.Reader{View: x.View, Archive: x.Archive, Who: who}.OpenUnchecked(ctx, q)
 	var out bytes.Buffer
 	lines := json.NewEncoder(&out)
-	if head != nil {
-		if err := lines.Encode(head); err != nil {
-			return done, err
+	if header != nil {
+		if err := lines.Encode(header); err != nil {
+			return result, err
 		}
 	}
 	for !cursor.Done() {
 		if err := errors.Join(ctx.Err(), x.Continue()); err != nil {
-			return done, err
+			return result, err
 		}
-		rows, missing := cursor.Next(past.Budget{Rows: pageRows, Bytes: pageBytes, Pages: 1})
-		done.StateOnly = done.StateOnly || missing.NoArchive
+		rows, missing := cursor.Next(chathistory.Budget{Rows: pageRows, Bytes: pageBytes, Pages: 1})
+		result.StateOnly = result.StateOnly || missing.NoArchive
 		err = missing.Unavailable
 		for i := 0; i < len(rows) && err == nil; i++ {
 			err = lines.Encode(line(&rows[i]))
 		}
 		if err == nil && out.Len() > 0 {
-			done.Begun = true
+			result.Begun = true
 			_, err = out.WriteTo(x.Out)
 		}
 		if err != nil {
-			return done, err
+			return result, err
 		}
-		done.Messages += len(rows)
+		result.Messages += len(rows)
 	}
-	return done, nil
+	return result, nil
 }

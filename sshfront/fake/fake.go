@@ -17,15 +17,15 @@ import (
 	"moniker/sshfront/internal/ops"
 )
 
-// Patience is how long a test waits for what must come. It is long, because the machine may
-// be busy with other tests.
+// Patience is the timeout with which tests wait for an expected event. It is long because the machine may be busy
+// with other tests.
 const Patience = time.Minute
 
-// Born returns when the clusters of tests begin.
+// Born returns the fixed wall time at which test clusters start.
 func Born() time.Time { return time.Date(2026, 1, 6, 10, 30, 0, 0, time.UTC) }
 
-// Feed is the events of a cluster, in order. It keeps all of them, unless a test makes it lose
-// some. Its zero value is ready for use.
+// Feed is an in-memory feed of cluster events. It retains all events unless a test drops them. The zero value is
+// ready to use.
 type Feed struct {
 	mu     sync.Mutex
 	events []turn.Event
@@ -33,7 +33,7 @@ type Feed struct {
 	wakes  map[int]func()
 	n      int
 	muted  bool
-	head   uint64 // up to which there are events for readers while it is muted
+	head   uint64 // the head that readers see while the feed is muted
 }
 
 // Publish adds events.
@@ -54,7 +54,7 @@ func (r *Feed) Wake() {
 	}
 }
 
-// Mute keeps what is published from now on from all readers, until it is called with false.
+// Mute hides newly published events from all readers, until it is called with false.
 func (r *Feed) Mute(on bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -99,8 +99,8 @@ func (r *Feed) Next(after uint64, limit int) (events []turn.Event, next uint64, 
 	return slices.Clip(rest), after + uint64(len(rest)), skipped
 }
 
-// Since returns the cursor after an event, and whether no later event was lost.
-func (r *Feed) Since(e id.Event) (cursor uint64, whole bool) {
+// Since returns the cursor just after an event, and reports whether all later events are still available.
+func (r *Feed) Since(e id.Event) (cursor uint64, complete bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	before := 0
@@ -110,7 +110,7 @@ func (r *Feed) Since(e id.Event) (cursor uint64, whole bool) {
 	return r.lost + uint64(before), before > 0
 }
 
-// Watch calls wake when there is more.
+// Watch registers a function that Wake calls to signal new events. It returns a function that unregisters it.
 func (r *Feed) Watch(wake func()) (stop func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -127,7 +127,7 @@ func (r *Feed) Watch(wake func()) (stop func()) {
 	}
 }
 
-// Skip drops all events and n more, as a node does that takes a snapshot.
+// Skip drops all events and skips n more, as a node does when it installs a snapshot. It does nothing if n is zero.
 func (r *Feed) Skip(n uint64) {
 	if n == 0 {
 		return
@@ -138,10 +138,10 @@ func (r *Feed) Skip(n uint64) {
 	r.events = nil
 }
 
-// Tape is what was written to it so far.
+// Tape is an io.Writer that records everything written to it. It is safe for concurrent use.
 type Tape struct {
 	mu   sync.Mutex
-	b    strings.Builder // String does not copy its text
+	b    strings.Builder // a Builder, so that String does not copy the text
 	more chan struct{}
 }
 
@@ -163,7 +163,8 @@ func (p *Tape) String() string {
 	return p.b.String()
 }
 
-// Await waits until ok accepts what was written, or for Patience.
+// Await waits until ok returns true for the recorded text, or until the Patience timeout. It returns the text and
+// reports whether ok accepted it.
 func (p *Tape) Await(ok func(string) bool) (string, bool) {
 	late := time.After(Patience)
 	for {
@@ -185,7 +186,7 @@ func (p *Tape) Await(ok func(string) bool) (string, bool) {
 	}
 }
 
-// Clear forgets what was written.
+// Clear discards the recorded text.
 func (p *Tape) Clear() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -199,16 +200,16 @@ func (p *Tape) Len() int {
 	return p.b.Len()
 }
 
-// Name returns a name as users type it, and panics if it is not one.
+// Name parses a nickname, and panics if it is invalid.
 func Name(typed string) lease.Nick {
-	n, err := ops.ParseNewName(typed)
+	n, err := ops.ParseNewNick(typed)
 	if err != nil {
 		panic(err)
 	}
 	return n
 }
 
-// Key returns a key that is the same for the same name.
+// Key returns an SSH key derived deterministically from name.
 func Key(name string) ssh.Signer {
 	seed := sha256.Sum256([]byte(name))
 	s, err := ssh.NewSignerFromKey(ed25519.NewKeyFromSeed(seed[:]))

@@ -63,8 +63,8 @@ type Conn struct {
 type stream struct {
 	changed   sync.Cond // its lock guards the other fields
 	data      bytes.Buffer
-	ended     bool // by the writer
-	closed    bool // by the reader
+	ended     bool // the writing end is closed
+	closed    bool // the reading end is closed
 	suspended bool
 	deadline  time.Time
 	timer     *time.Timer // wakes the reader at the deadline
@@ -72,15 +72,15 @@ type stream struct {
 
 func newStream() *stream { return &stream{changed: sync.Cond{L: new(sync.Mutex)}} }
 
-func (s *stream) change(f func()) {
+func (s *stream) update(f func()) {
 	s.changed.L.Lock()
 	defer s.changed.L.Unlock()
 	f()
 	s.changed.Broadcast()
 }
 
-// Suspend makes Read wait, as in a process that is stopped, until it is called with false.
-func (c *Conn) Suspend(on bool) { c.in.change(func() { c.in.suspended = on }) }
+// Suspend blocks Read, as if the process were stopped, until Suspend is called with false.
+func (c *Conn) Suspend(on bool) { c.in.update(func() { c.in.suspended = on }) }
 
 // Read implements net.Conn.
 func (c *Conn) Read(p []byte) (int, error) {
@@ -104,7 +104,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 
 // Write implements net.Conn.
 func (c *Conn) Write(p []byte) (n int, err error) {
-	c.out.change(func() {
+	c.out.update(func() {
 		err = net.ErrClosed
 		if !c.out.ended {
 			n, err = c.out.data.Write(p)
@@ -115,8 +115,8 @@ func (c *Conn) Write(p []byte) (n int, err error) {
 
 // Close implements net.Conn. The other end can still read what was written.
 func (c *Conn) Close() error {
-	c.in.change(func() { c.in.closed = true })
-	c.out.change(func() { c.out.ended = true })
+	c.in.update(func() { c.in.closed = true })
+	c.out.update(func() { c.out.ended = true })
 	return nil
 }
 
@@ -135,14 +135,14 @@ func (*Conn) SetWriteDeadline(time.Time) error { return nil }
 // SetReadDeadline implements net.Conn.
 func (c *Conn) SetReadDeadline(t time.Time) error {
 	s := c.in
-	s.change(func() {
+	s.update(func() {
 		if s.timer != nil {
 			s.timer.Stop()
 		}
 		s.deadline = t
 		// A timer that is already due can crash the race detector in virtual time.
 		if time.Until(t) > 0 {
-			s.timer = time.AfterFunc(time.Until(t), func() { s.change(func() {}) })
+			s.timer = time.AfterFunc(time.Until(t), func() { s.update(func() {}) })
 		}
 	})
 	return nil

@@ -7,231 +7,234 @@ import (
 )
 
 const (
-	// waitingForEach is how many unauthenticated connections are admitted for each one
-	// that may work on its handshake.
-	waitingForEach = 128
-	// exchangeTurn is the number of the slot in which a connection has its key exchange. In the
-	// first one the server sends its version.
-	exchangeTurn = 2
-	// handshakeTurns is how many slots an ordinary handshake needs at most. It gets those after the
-	// key exchange ahead of other connections.
-	handshakeTurns = 12
-	// quietTime is how long a handshake must have made no progress before its connection
-	// is closed for a new one. It is longer than a round trip to anywhere.
-	quietTime = 1500 * time.Millisecond
-	// thinkTime takes the place of quietTime at the limits on connections, once the key exchange has begun,
-	// because the user may be asked about the host key or for a passphrase.
-	thinkTime = 15 * time.Second
-	// spareSockets is how many sockets beyond Limits.Sockets may belong to connections that have given way.
+	// unauthenticatedPerSlot is how many unauthenticated connections are admitted per handshake slot.
+	unauthenticatedPerSlot = 128
+	// keyExchangeSlot says that a connection does its key exchange in the second slot granted to it. In the first
+	// slot, the server sends its version.
+	keyExchangeSlot = 2
+	// maxHandshakeSlots is the maximum number of slots that an ordinary handshake needs. After its key exchange, a
+	// connection has priority until it has used this many.
+	maxHandshakeSlots = 12
+	// stallTimeout is how long a handshake must have made no progress before it can be evicted for a new connection.
+	// It is longer than any network round trip.
+	stallTimeout = 1500 * time.Millisecond
+	// userPromptTimeout replaces stallTimeout at the total and per-address connection limits, once the key exchange
+	// has begun. It is longer because the user may be confirming the host key or typing a passphrase.
+	userPromptTimeout = 15 * time.Second
+	// spareSockets is how many sockets beyond Limits.Sockets may be held by evicted connections that are still
+	// closing.
 	spareSockets = 16
 )
 
-// Limits are the settings of admission.
+// Limits configures the admission of connections.
 type Limits struct {
-	Connections int // in all
-	Address     int // connections from one address
-	Handshakes  int // worked on at a time, in all
-	PerAddress  int // handshakes of one address worked on at a time
-	Sockets     int // that the process can have open for clients; zero: any number
+	Connections int // max connections in total
+	Address     int // max connections from one address
+	Handshakes  int // max handshakes processed concurrently, in total
+	PerAddress  int // max handshakes processed concurrently for one address
+	Sockets     int // max client sockets that the process can have open; zero means no limit
 }
 
-// Unauthenticated is how many unauthenticated connections are admitted in all.
-func (l Limits) Unauthenticated() int { return l.Handshakes * waitingForEach }
+// Unauthenticated returns the maximum total number of unauthenticated connections.
+func (l Limits) Unauthenticated() int { return l.Handshakes * unauthenticatedPerSlot }
 
-// UnauthenticatedPerAddress is how many of them may come from one address.
-func (l Limits) UnauthenticatedPerAddress() int { return l.PerAddress * waitingForEach }
+// UnauthenticatedPerAddress returns the maximum number of unauthenticated connections from one address.
+func (l Limits) UnauthenticatedPerAddress() int { return l.PerAddress * unauthenticatedPerSlot }
 
-// admission decides which connections are admitted, which handshake is worked on next, and
-// which connection is closed for another. It knows neither time nor sockets. Its methods
-// must not be called at the same time.
+// admission decides which connections are admitted, which handshake is processed next, and which connection is
+// evicted for a new one. It reads no clock and does no I/O. It is not safe for concurrent use.
 //
-// An admitted connection counts as unauthenticated until its handshake completes. Until
-// then it costs a socket and some kilobytes. The key exchange costs more. For that the
-// connection needs a slot, which it gets only when all bytes that the work needs have
-// arrived, and only until the work is done. So a client that keeps the server waiting holds
-// no slot, and a slot is soon free. Slots go round the addresses, however many connections
-// each address has. A handshake that is past its key exchange goes first, so that a crowd comes in
-// one after the other and not all at the end.
+// An admitted connection counts as unauthenticated until its handshake completes, and costs a socket and a few
+// kilobytes. The key exchange is more expensive, so it requires a slot. A connection gets a slot only when the input
+// for the work has arrived, and holds it only until the work is done. A slow client therefore holds no slot, and
+// slots are freed quickly. Slots are granted round-robin by address, regardless of how many connections each address
+// has. A handshake that is past its key exchange has priority, so that a burst of logins completes one by one instead
+// of all at the end.
 //
-// When there are too many connections, an unauthenticated one is closed, or the new one is
-// refused. The time that a connection waits for a slot does not count against it.
+// When there are too many connections, either an unauthenticated connection is evicted or the new one is refused.
+// Time spent waiting for a slot does not count as stalling. The victim is selected as follows:
 //
-//   - If the address of the new one has as many as it may have, its own connection that made
-//     no progress for longest is closed, if that is at least quietTime.
-//   - Otherwise it is the one that made no progress for longest at the address with the most
-//     unauthenticated connections, if that is at least quietTime.
-//   - Otherwise it is the newest one of that address, if the address has at least two more.
-//     So an address that takes more than its share keeps no other out.
+//   - If the new connection's address is at its own limit, the victim is that address's longest-stalled connection,
+//     provided that it has stalled for stallTimeout.
+//   - Otherwise the victim is the longest-stalled connection of the address with the most unauthenticated
+//     connections, provided that it has stalled for stallTimeout.
+//   - Otherwise the victim is the newest connection of that busiest address, provided that it has at least two more
+//     unauthenticated connections than the new connection's address. An address that exceeds its fair share therefore
+//     cannot lock out others.
 //
-// A user who is asked for a passphrase therefore loses nothing while there is room, and then
-// only to the same address or to addresses with fewer connections. At the limits on connections, where
-// sessions hold the places, one that has begun its key exchange is closed only after thinkTime.
+// A user who is typing a passphrase is thus never evicted while there is capacity, and otherwise only in favour of
+// the same address or an address with fewer connections. At the total and per-address connection limits, which
+// established sessions count towards, a connection that has begun its key exchange is evicted only after
+// userPromptTimeout.
 //
-// A connection of a load balancer is nameless until it has named its client. It neither counts against
-// Limits.Connections nor makes room there.
+// A load balancer's connection is tracked separately until its PROXY header has been read. It does not count against
+// Limits.Connections, and is not evicted to satisfy that limit.
 type admission struct {
-	addresses       map[origin]*address
-	crowded         []*address    // those with unauthenticated connections
-	waiting         []*address    // those with connections that wait for a slot, the next first
-	begun           []*Connection // they wait for a slot after their key exchange, ahead of the others
-	open            int           // connections, unauthenticated ones included
-	nameless        int           // of the open ones
-	closing         int           // have given way, and keep their sockets until they leave
-	unauthenticated int
-	busy            int // slots in use
+	addresses           map[addressKey]*addressState
+	withUnauthenticated []*addressState // addresses that have unauthenticated connections
+	waiting             []*addressState // addresses with connections waiting for a slot, in round-robin order
+	priorityQueue       []*Connection   // connections past their key exchange that are waiting for a slot; served first
+	open                int             // number of connections, including unauthenticated ones
+	awaitingHeader      int             // number of open connections whose PROXY header has not been read
+	closing             int             // number of evicted connections that still hold their sockets
+	unauthenticated     int
+	busy                int // slots in use
 }
 
-// origin keeps the nameless connections of a source apart from its others.
-type origin struct {
+// addressKey is the key by which connections are grouped. It separates a source's connections that await a PROXY
+// header from its other connections.
+type addressKey struct {
 	Source
-	nameless bool
+	awaitingHeader bool
 }
 
-// address is a source that has connections.
-type address struct {
-	source          origin
+// addressState tracks the connections from one source.
+type addressState struct {
+	source          addressKey
 	open            int
 	busy            int
 	unauthenticated []*Connection
-	queue           []*Connection // they wait for a slot
+	queue           []*Connection // connections waiting for a slot
 }
 
-// Connection is one that was admitted.
+// Connection is the gate's record of an admitted connection.
 type Connection struct {
-	from            *address
+	from            *addressState
 	progress        time.Time // when its handshake last made progress
-	queued          time.Time // since when it waits for a slot; zero: it does not
-	turns           int       // slots that it has got
-	nameless        bool
+	queued          time.Time // when it started waiting for a slot; zero if it is not waiting
+	slotsGranted    int       // number of slots granted so far
+	awaitingHeader  bool
 	unauthenticated bool
-	slot            bool
+	hasSlot         bool
 	gone            bool
 	closing         bool
 
-	// Gate uses these; admission does not.
+	// The following fields are used only by Gate, not by admission.
 	granted chan struct{} // receives one value when it gets a slot
-	closeIt func()
+	onEvict func()
 }
 
-func newAdmission() *admission { return &admission{addresses: map[origin]*address{}} }
+func newAdmission() *admission { return &admission{addresses: map[addressKey]*addressState{}} }
 
-// admit admits c or refuses it. Another connection may have to be closed for it. That one
-// does not count any more.
-func (a *admission) admit(l Limits, from Source, c *Connection, now time.Time) (why Refusal, closed *Connection) {
-	source := origin{from, c.nameless}
-	at := a.addresses[source]
-	if at == nil {
-		at = &address{source: source}
+// admit admits or refuses c. If it evicts another connection to admit c, it stops counting that connection and
+// returns it for the caller to close.
+func (a *admission) admit(l Limits, from Source, c *Connection, now time.Time) (refusal Refusal, evicted *Connection) {
+	source := addressKey{from, c.awaitingHeader}
+	addr := a.addresses[source]
+	if addr == nil {
+		addr = &addressState{source: source}
 	}
-	why, closed = a.judge(l, at, now)
-	if why != 0 {
-		return why, nil
+	refusal, evicted = a.checkLimits(l, addr, now)
+	if refusal != 0 {
+		return refusal, nil
 	}
-	if closed != nil {
-		a.leave(closed)
-		closed.closing = true
+	if evicted != nil {
+		a.leave(evicted)
+		evicted.closing = true
 		a.closing++
 	}
-	a.addresses[source] = at
-	if len(at.unauthenticated) == 0 {
-		a.crowded = append(a.crowded, at)
+	a.addresses[source] = addr
+	if len(addr.unauthenticated) == 0 {
+		a.withUnauthenticated = append(a.withUnauthenticated, addr)
 	}
-	c.from = at
+	c.from = addr
 	c.progress = now
 	c.unauthenticated = true
-	at.unauthenticated = append(at.unauthenticated, c)
-	at.open++
+	addr.unauthenticated = append(addr.unauthenticated, c)
+	addr.open++
 	a.open++
-	if c.nameless {
-		a.nameless++
+	if c.awaitingHeader {
+		a.awaitingHeader++
 	}
 	a.unauthenticated++
-	return 0, closed
+	return 0, evicted
 }
 
-// judge returns which connection is closed for one more from an address, if one must be.
-func (a *admission) judge(l Limits, at *address, now time.Time) (Refusal, *Connection) {
+// checkLimits decides whether one more connection from an address fits within the limits. It returns a refusal, a
+// connection to evict first, or neither.
+func (a *admission) checkLimits(l Limits, addr *addressState, now time.Time) (Refusal, *Connection) {
 	switch {
 	case l.Sockets > 0 && a.open+a.closing >= l.Sockets+spareSockets:
 		return TooMany, nil
-	case len(at.unauthenticated) >= l.UnauthenticatedPerAddress():
-		return closeOr(TooManyUnauthenticatedFromAddress, at.quietest(now, false))
-	case at.open >= l.Address:
-		return closeOr(TooManyFromAddress, at.quietest(now, true))
-	case a.open-a.nameless >= l.Connections || (l.Sockets > 0 && a.open >= l.Sockets):
-		return closeOr(TooMany, a.expendable(at, now, true))
+	case len(addr.unauthenticated) >= l.UnauthenticatedPerAddress():
+		return evictOrRefuse(TooManyUnauthenticatedFromAddress, addr.longestStalled(now, false))
+	case addr.open >= l.Address:
+		return evictOrRefuse(TooManyFromAddress, addr.longestStalled(now, true))
+	case a.open-a.awaitingHeader >= l.Connections || (l.Sockets > 0 && a.open >= l.Sockets):
+		return evictOrRefuse(TooMany, a.selectVictim(addr, now, true))
 	case a.unauthenticated >= l.Unauthenticated():
-		return closeOr(TooManyUnauthenticated, a.expendable(at, now, false))
+		return evictOrRefuse(TooManyUnauthenticated, a.selectVictim(addr, now, false))
 	}
 	return 0, nil
 }
 
-// closeOr returns c as the connection to close, or the refusal if c is nil.
-func closeOr(why Refusal, c *Connection) (Refusal, *Connection) {
+// evictOrRefuse returns c as the connection to evict, or the refusal if c is nil.
+func evictOrRefuse(refusal Refusal, c *Connection) (Refusal, *Connection) {
 	if c == nil {
-		return why, nil
+		return refusal, nil
 	}
 	return 0, c
 }
 
-// expendable returns the connection that the node closes for one more from an address, or nil. full
-// means a limit on connections, and not one on unauthenticated ones.
-func (a *admission) expendable(at *address, now time.Time, full bool) *Connection {
-	most := &address{}
-	var quiet *Connection // of all addresses that have as many as most
-	for _, other := range a.crowded {
-		if full && other.source.nameless {
+// selectVictim returns the connection to evict in favour of a new one from addr, or nil. atConnLimit is true if the
+// limit reached is on all connections, and false if it is on unauthenticated connections.
+func (a *admission) selectVictim(addr *addressState, now time.Time, atConnLimit bool) *Connection {
+	busiest := &addressState{}
+	var stalled *Connection // the longest-stalled connection among the addresses tied for busiest
+	for _, other := range a.withUnauthenticated {
+		if atConnLimit && other.source.awaitingHeader {
 			continue
 		}
-		if len(other.unauthenticated) > len(most.unauthenticated) {
-			most, quiet = other, nil
+		if len(other.unauthenticated) > len(busiest.unauthenticated) {
+			busiest, stalled = other, nil
 		}
-		if len(other.unauthenticated) == len(most.unauthenticated) {
-			quiet = quieter(quiet, other.quietest(now, full))
+		if len(other.unauthenticated) == len(busiest.unauthenticated) {
+			stalled = longerStalled(stalled, other.longestStalled(now, atConnLimit))
 		}
 	}
-	if quiet != nil || len(most.unauthenticated) < len(at.unauthenticated)+2 {
-		return quiet
+	if stalled != nil || len(busiest.unauthenticated) < len(addr.unauthenticated)+2 {
+		return stalled
 	}
-	for _, c := range slices.Backward(most.unauthenticated) {
-		if !full || c.turns < exchangeTurn {
+	for _, c := range slices.Backward(busiest.unauthenticated) {
+		if !atConnLimit || c.slotsGranted < keyExchangeSlot {
 			return c
 		}
 	}
 	return nil
 }
 
-// quietest returns the connection that has kept the server waiting for longest, or nil if none has
-// for long enough. full is as for expendable.
-func (at *address) quietest(now time.Time, full bool) (quiet *Connection) {
-	for _, c := range at.unauthenticated {
-		enough := quietTime
-		if full && c.turns >= exchangeTurn {
-			enough = thinkTime
+// longestStalled returns the address's connection that has made no progress for the longest time, or nil if none has
+// stalled long enough to be evicted. If atConnLimit is true, connections that have begun their key exchange get the
+// longer userPromptTimeout.
+func (addr *addressState) longestStalled(now time.Time, atConnLimit bool) (stalled *Connection) {
+	for _, c := range addr.unauthenticated {
+		enough := stallTimeout
+		if atConnLimit && c.slotsGranted >= keyExchangeSlot {
+			enough = userPromptTimeout
 		}
 		if cmp.Or(c.queued, now).Sub(c.progress) >= enough {
-			quiet = quieter(quiet, c)
+			stalled = longerStalled(stalled, c)
 		}
 	}
-	return quiet
+	return stalled
 }
 
-// quieter returns the connection whose last progress is older. Each may be nil.
-func quieter(x, y *Connection) *Connection {
+// longerStalled returns the connection whose last progress is older. Either argument may be nil.
+func longerStalled(x, y *Connection) *Connection {
 	if x == nil || (y != nil && y.progress.Before(x.progress)) {
 		return y
 	}
 	return x
 }
 
-// enqueue has c wait for a slot. It must neither have one nor wait already.
+// enqueue queues c for a slot. c must not already hold a slot or be queued.
 func (a *admission) enqueue(c *Connection, now time.Time) {
 	if c.gone || !c.unauthenticated {
 		return
 	}
 	c.queued = now
-	if c.turns >= exchangeTurn && c.turns < handshakeTurns {
-		a.begun = append(a.begun, c)
+	if c.slotsGranted >= keyExchangeSlot && c.slotsGranted < maxHandshakeSlots {
+		a.priorityQueue = append(a.priorityQueue, c)
 		return
 	}
 	if len(c.from.queue) == 0 {
@@ -240,13 +243,13 @@ func (a *admission) enqueue(c *Connection, now time.Time) {
 	c.from.queue = append(c.from.queue, c)
 }
 
-// next gives a slot to the connection whose turn it is. It returns nil if there is no slot,
-// or no connection that may have it.
-func (a *admission) next(l Limits, now time.Time) *Connection {
+// grantNextSlot grants a slot to the next queued connection and returns that connection. It returns nil if no slot is
+// free or no connection is eligible.
+func (a *admission) grantNextSlot(l Limits, now time.Time) *Connection {
 	if a.busy >= l.Handshakes {
 		return nil
 	}
-	c := a.dequeue(func(at *address) bool { return at.busy < l.PerAddress })
+	c := a.dequeue(func(addr *addressState) bool { return addr.busy < l.PerAddress })
 	if c == nil {
 		return nil
 	}
@@ -254,69 +257,69 @@ func (a *admission) next(l Limits, now time.Time) *Connection {
 		c.progress = c.queued
 	}
 	c.progress, c.queued = c.progress.Add(now.Sub(c.queued)), time.Time{}
-	c.slot = true
-	c.turns++
+	c.hasSlot = true
+	c.slotsGranted++
 	c.from.busy++
 	a.busy++
 	return c
 }
 
 // dequeue removes and returns the next connection whose address may have a slot, or nil.
-func (a *admission) dequeue(may func(*address) bool) *Connection {
-	if i := slices.IndexFunc(a.begun, func(c *Connection) bool { return may(c.from) }); i >= 0 {
-		c := a.begun[i]
-		a.begun = slices.Delete(a.begun, i, i+1)
+func (a *admission) dequeue(isEligible func(*addressState) bool) *Connection {
+	if i := slices.IndexFunc(a.priorityQueue, func(c *Connection) bool { return isEligible(c.from) }); i >= 0 {
+		c := a.priorityQueue[i]
+		a.priorityQueue = slices.Delete(a.priorityQueue, i, i+1)
 		return c
 	}
-	i := slices.IndexFunc(a.waiting, may)
+	i := slices.IndexFunc(a.waiting, isEligible)
 	if i < 0 {
 		return nil
 	}
-	at := a.waiting[i]
-	c := at.queue[0]
-	at.queue = at.queue[1:]
+	addr := a.waiting[i]
+	c := addr.queue[0]
+	addr.queue = addr.queue[1:]
 	a.waiting = slices.Delete(a.waiting, i, i+1)
-	if len(at.queue) > 0 {
-		a.waiting = append(a.waiting, at)
+	if len(addr.queue) > 0 {
+		a.waiting = append(a.waiting, addr)
 	}
 	return c
 }
 
-// release takes c's slot back, if it has one.
+// release frees c's slot, if it holds one.
 func (a *admission) release(c *Connection) {
-	if c.slot {
-		c.slot = false
+	if c.hasSlot {
+		c.hasSlot = false
 		c.from.busy--
 		a.busy--
 	}
 }
 
-// authenticated records that c's handshake has completed.
-func (a *admission) authenticated(c *Connection) {
+// markAuthenticated records that c's handshake has completed.
+func (a *admission) markAuthenticated(c *Connection) {
 	if !c.unauthenticated {
 		return
 	}
 	a.release(c)
-	at := c.from
+	addr := c.from
 	without := func(list []*Connection) []*Connection {
 		return slices.DeleteFunc(list, func(other *Connection) bool { return other == c })
 	}
-	a.begun = without(a.begun)
-	if waited := len(at.queue) > 0; waited {
-		at.queue = without(at.queue)
-		if len(at.queue) == 0 {
-			a.waiting = slices.DeleteFunc(a.waiting, func(other *address) bool { return other == at })
+	a.priorityQueue = without(a.priorityQueue)
+	if waited := len(addr.queue) > 0; waited {
+		addr.queue = without(addr.queue)
+		if len(addr.queue) == 0 {
+			a.waiting = slices.DeleteFunc(a.waiting, func(other *addressState) bool { return other == addr })
 		}
 	}
 	c.unauthenticated = false
 	a.unauthenticated--
-	at.unauthenticated = without(at.unauthenticated)
-	if len(at.unauthenticated) == 0 {
-		a.crowded = slices.DeleteFunc(a.crowded, func(other *address) bool { return other == at })
+	addr.unauthenticated = without(addr.unauthenticated)
+	if len(addr.unauthenticated) == 0 {
+		a.withUnauthenticated = slices.DeleteFunc(a.withUnauthenticated, func(other *addressState) bool { return other == addr })
 	}
 }
 
-// leave records, once, that c is over.
+// leave records that c has ended. It is idempotent.
 func (a *admission) leave(c *Connection) {
 	if c.closing {
 		c.closing = false
@@ -325,11 +328,11 @@ func (a *admission) leave(c *Connection) {
 	if c.gone || c.from == nil {
 		return
 	}
-	a.authenticated(c)
+	a.markAuthenticated(c)
 	c.gone = true
 	a.open--
-	if c.nameless {
-		a.nameless--
+	if c.awaitingHeader {
+		a.awaitingHeader--
 	}
 	c.from.open--
 	if c.from.open == 0 {

@@ -14,31 +14,31 @@ import (
 	"moniker/sshfront/internal/scheduler"
 )
 
-// ErrProxyHeader is the error of Conn.Read for a PROXY header in the place of the client's version.
-// The SSH library would pass over one of version 1, and the balancer would count as the client.
+// ErrProxyHeader is returned by Conn.Read if a PROXY header arrives instead of the client's version string. Without
+// this check, the SSH library would skip a version 1 header and the load balancer would be mistaken for the client.
 var ErrProxyHeader = errors.New("it sent a PROXY header and is not listed in --proxy-from")
 
-// slotTime is how long a connection keeps a slot at most, once the scheduler has woken it. The work takes a millisecond, but the library
-// stops reading while it cannot write.
-const slotTime = 100 * time.Millisecond
+// maxSlotHoldTime is how long a connection may hold a slot after the scheduler has woken it. The work takes about a
+// millisecond, but a slot is normally released by the next read, and the SSH library stops reading while a write is
+// blocked.
+const maxSlotHoldTime = 100 * time.Millisecond
 
-// Conn is an admitted connection as the SSH library reads and writes it. Until SetDone it
-// lets the library work on what has arrived only while the connection has a slot, except for
-// the opening, which costs little and follows the slot of the first write. It also notifies the gate when the handshake makes progress.
-// After SetDone only the end of the connection waits for the scheduler, so that a crowd that leaves at once
-// does not delay raft.
+// Conn wraps an admitted connection for the SSH library. During the handshake, it passes input to the library only
+// while the connection holds a slot, and it reports progress to the gate. The client's version and algorithm lists
+// are exempt, because they are cheap and the first write has already waited for a slot. After SetDone, only the end
+// of the connection waits for the scheduler, so that a mass disconnect does not delay Raft.
 type Conn struct {
 	net.Conn
-	ctx  context.Context // of the handshake
+	ctx  context.Context // the handshake's context
 	gate *Gate
 	c    *Connection
 	done atomic.Bool
 
 	interrupt sync.Once
 	greeted   atomic.Bool                // the server has written its version
-	overdue   atomic.Pointer[time.Timer] // takes the slot back; nil while there is none
+	slotTimer atomic.Pointer[time.Timer] // releases a slot that is held too long; nil while no slot is held
 
-	opening   opening // used by the reader only
+	preamble  preambleParser // used by the reader only
 	heard     atomic.Bool
 	opened    atomic.Bool
 	header    atomic.Bool // the client has sent a PROXY header
@@ -59,75 +59,75 @@ func (c *Conn) Exchanged() bool { return c.exchanged.Load() }
 // SetDone records that the handshake has completed.
 func (c *Conn) SetDone() { c.done.Store(true) }
 
-// Read reads what the client sent. The connection keeps its slot until Read is called again:
-// in a key exchange, which is the work, the library does that only when it needs more from
-// the client.
+// Read reads from the client. During the handshake, it acquires a slot when data arrives and holds the slot until the
+// next Read. This covers the work of a key exchange, because the library reads again only when it needs more input.
 func (c *Conn) Read(b []byte) (int, error) {
 	if c.done.Load() {
 		n, err := c.Conn.Read(b)
 		if err != nil {
-			c.gate.Scheduler.Wait(scheduler.Departure, scheduler.Shared)
+			c.gate.Scheduler.Wait(scheduler.Departure, scheduler.SharedQueue)
 		}
 		return n, err
 	}
-	c.release()
-	if want := c.opening.want(); want > 0 {
+	c.releaseSlot()
+	if want := c.preamble.bytesWanted(); want > 0 {
 		n, err := c.Conn.Read(b[:min(want, len(b))])
-		c.opening.take(b[:n])
-		c.opened.Store(c.opening.want() == 0)
-		c.heard.Store(len(c.opening.first) > 0)
-		if proxy.IsHeader(c.opening.first) {
+		c.preamble.consume(b[:n])
+		c.opened.Store(c.preamble.bytesWanted() == 0)
+		c.heard.Store(len(c.preamble.first) > 0)
+		if proxy.IsHeader(c.preamble.first) {
 			c.header.Store(true)
 			return 0, ErrProxyHeader
 		}
 		return n, err
 	}
 	n, err := c.Conn.Read(b)
-	if n > 0 && !c.done.Load() && !c.slot() && !c.done.Load() {
+	if n > 0 && !c.done.Load() && !c.acquireSlot() && !c.done.Load() {
 		return 0, net.ErrClosed // if the handshake completed meanwhile, it needs no slot
 	}
 	return n, err
 }
 
-// slot waits for a slot and then for the scheduler, and reports false if the handshake ends first. The slots decide
-// which address is next, and the scheduler decides when.
-func (c *Conn) slot() bool {
-	if !c.gate.slot(c.ctx, c.c) {
+// acquireSlot waits for a slot and then for the scheduler. It returns false if the handshake ends first. The slots
+// decide which address goes next, and the scheduler decides when.
+func (c *Conn) acquireSlot() bool {
+	if !c.gate.acquireSlot(c.ctx, c.c) {
 		return false
 	}
-	c.gate.Scheduler.Wait(scheduler.Handshake, scheduler.Shared)
-	c.overdue.Store(time.AfterFunc(slotTime, func() { c.gate.release(c.c) }))
+	c.gate.Scheduler.Wait(scheduler.Handshake, scheduler.SharedQueue)
+	c.slotTimer.Store(time.AfterFunc(maxSlotHoldTime, func() { c.gate.release(c.c) }))
 	return true
 }
 
-func (c *Conn) release() {
-	if overdue := c.overdue.Swap(nil); overdue != nil {
-		overdue.Stop() // if it has fired, it may not have taken the slot back yet
+func (c *Conn) releaseSlot() {
+	if overdue := c.slotTimer.Swap(nil); overdue != nil {
+		overdue.Stop() // a timer that has fired may not have released the slot yet
 		c.gate.release(c.c)
 	}
 }
 
-// Write counts as progress, because the server answers only what was whole and valid. Bytes
-// that merely arrive prove nothing. The first write, which is the server's version, waits for a slot,
-// so that the openings of a crowd do not all run at once.
+// Write writes to the client and records handshake progress. Writes count as progress and reads do not, because the
+// server responds only to complete, valid packets. The first write, which is the server's version, waits for a slot
+// so that a burst of handshakes does not start all at once.
 func (c *Conn) Write(b []byte) (int, error) {
 	if !c.done.Load() && !c.greeted.Swap(true) {
-		c.slot() // without one the next read fails, and a refusal needs the version before it
+		c.acquireSlot() // write even without a slot, because a refusal must follow the version; the next read will fail
 	}
 	if !c.done.Load() {
-		c.gate.progress(c.c)
+		c.gate.recordProgress(c.c)
 	}
 	return c.Conn.Write(b)
 }
 
-// Refusable reports whether the handshake is to end with a reason that the server sends in clear text: after
-// ErrProxyHeader, and if the connection has given way to another before its key exchange.
-func (c *Conn) Refusable() bool { return c.header.Load() || c.gate.gaveWayEarly(c.c) }
+// Refusable reports whether the server should end the handshake with an unencrypted disconnect message. This is the
+// case after ErrProxyHeader, or if the connection was evicted before its key exchange.
+func (c *Conn) Refusable() bool { return c.header.Load() || c.gate.wasEvictedBeforeKeyExchange(c.c) }
 
-// Close closes the socket. If the connection is Refusable, it only ends the library's read.
+// Close closes the socket. If the connection is Refusable, Close only interrupts the library's read, so that the
+// server can still send the refusal.
 func (c *Conn) Close() error {
 	if c.Refusable() {
-		c.interrupt.Do(func() { _ = c.SetReadDeadline(time.Now()) }) // once, because the server then reads on
+		c.interrupt.Do(func() { _ = c.SetReadDeadline(time.Now()) }) // only once, because the server drains the socket afterwards
 		return nil
 	}
 	return c.Conn.Close()
@@ -136,7 +136,7 @@ func (c *Conn) Close() error {
 // Heard reports whether the client has sent a byte.
 func (c *Conn) Heard() bool { return c.heard.Load() }
 
-// Stage says, for the log, how far the handshake has come.
+// Stage describes how far the handshake got, for log messages.
 func (c *Conn) Stage() string {
 	switch {
 	case c.exchanged.Load():
@@ -147,53 +147,54 @@ func (c *Conn) Stage() string {
 	return "it asked for no key exchange"
 }
 
-// opening follows the first bytes of a client: its version (RFC 4253, 4.2), and the packet
-// that lists its algorithms (7.1). Neither makes the server work.
-type opening struct {
-	first  []byte // the beginning of all
+// preambleParser finds the end of a client's preamble, which consists of its version string (RFC 4253, 4.2) and the
+// packet that lists its algorithms (7.1). Both are cheap for the server to process.
+type preambleParser struct {
+	first  []byte // the first bytes of the stream, for detecting a PROXY header
 	line   []byte // the beginning of the current line
-	header []byte // of the packet
-	left   int    // bytes of the packet that are to come
-	stage  byte   // version, header, packet
+	header []byte // the packet's length field
+	left   int    // bytes of the packet still to be read
+	stage  byte   // 0: version, 1: packet length, 2: packet body
 }
 
 // LongestOpening is the largest packet that the SSH library accepts, in bytes.
 const LongestOpening = 256 << 10
 
-// want returns how many bytes certainly belong to the opening, and 0 when it is over.
-func (o *opening) want() int {
-	switch o.stage {
+// bytesWanted returns how many more bytes can be read without passing the end of the preamble. It returns 0 once the
+// preamble is complete.
+func (p *preambleParser) bytesWanted() int {
+	switch p.stage {
 	case 0:
 		return 1
 	case 1:
-		return 4 - len(o.header)
+		return 4 - len(p.header)
 	}
-	return o.left
+	return p.left
 }
 
-// take takes in b, which is at most what want returned.
-func (o *opening) take(b []byte) {
-	o.first = append(o.first, b[:min(len(b), proxy.SignatureBytes-len(o.first))]...)
+// consume advances the parser over b, which must be no longer than bytesWanted.
+func (p *preambleParser) consume(b []byte) {
+	p.first = append(p.first, b[:min(len(b), proxy.SignatureBytes-len(p.first))]...)
 	for _, c := range b {
-		switch o.stage {
+		switch p.stage {
 		case 0:
 			if c != '\n' {
-				if len(o.line) < len("SSH-") {
-					o.line = append(o.line, c)
+				if len(p.line) < len("SSH-") {
+					p.line = append(p.line, c)
 				}
 				continue
 			}
-			if bytes.Equal(o.line, []byte("SSH-")) {
-				o.stage = 1
+			if bytes.Equal(p.line, []byte("SSH-")) {
+				p.stage = 1
 			}
-			o.line = o.line[:0]
+			p.line = p.line[:0]
 		case 1:
-			o.header = append(o.header, c)
-			if len(o.header) == 4 {
-				o.stage, o.left = 2, int(min(binary.BigEndian.Uint32(o.header), LongestOpening))
+			p.header = append(p.header, c)
+			if len(p.header) == 4 {
+				p.stage, p.left = 2, int(min(binary.BigEndian.Uint32(p.header), LongestOpening))
 			}
 		default:
-			o.left--
+			p.left--
 		}
 	}
 }

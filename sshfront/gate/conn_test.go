@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// What follows the lists of algorithms makes the server work.
-func TestOpeningEndsBehindTheListsOfAlgorithms(t *testing.T) {
+// The preamble must end exactly after the algorithm lists, because later input is expensive and needs a slot.
+func TestPreambleEndsAfterAlgorithmLists(t *testing.T) {
 	const lists = "\x00\x00\x00\x06\x04\x14abcd"
 	for text, opens := range map[string]int{
 		"SSH-2.0-x\r\n" + lists + "more":               11 + 10,
@@ -22,11 +22,11 @@ func TestOpeningEndsBehindTheListsOfAlgorithms(t *testing.T) {
 		"SS\nSSH\n" + strings.Repeat("SH-2.0-x\n", 20): 187,
 		"SSH-2.0-x\r\n\x00\x00":                        13,
 	} {
-		var o opening
+		var o preambleParser
 		n := 0
-		for n < len(text) && o.want() > 0 {
-			k := min(o.want(), len(text)-n, 3)
-			o.take([]byte(text[n : n+k]))
+		for n < len(text) && o.bytesWanted() > 0 {
+			k := min(o.bytesWanted(), len(text)-n, 3)
+			o.consume([]byte(text[n : n+k]))
 			n += k
 		}
 		if n != opens {
@@ -38,14 +38,14 @@ func TestOpeningEndsBehindTheListsOfAlgorithms(t *testing.T) {
 // A client that keeps the server waiting holds no slot.
 func TestSlotIsHeldOnlyWhileTheServerWorks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := New(func() Limits { return usual })
+		g := New(func() Limits { return defaultLimits })
 		busy := func() int {
 			synctest.Wait()
 			g.mu.Lock()
 			defer g.mu.Unlock()
 			return g.admission.busy
 		}
-		admitted, _, _ := g.Admit(from("10.0.0.1"), func() {})
+		admitted, _, _ := g.Admit(sourceFromIP("10.0.0.1"), func() {})
 		client, server := net.Pipe()
 		defer client.Close()
 		c := g.Conn(t.Context(), server, admitted)
@@ -65,12 +65,12 @@ func TestSlotIsHeldOnlyWhileTheServerWorks(t *testing.T) {
 				t.Fatalf("%d slots for work, %v", busy(), err)
 			}
 		}
-		time.Sleep(slotTime)
-		if busy() != 0 { // in the bubble's time
+		time.Sleep(maxSlotHoldTime)
+		if busy() != 0 { // the sleep above is in virtual time
 			t.Error("a connection keeps its slot while the library is stuck")
 		}
 		before := admitted.progress
-		time.Sleep(time.Millisecond) // in the bubble's time
+		time.Sleep(time.Millisecond) // virtual time
 		go func() { _, _ = io.CopyN(io.Discard, client, 6) }()
 		if _, err := io.WriteString(c, "answer"); err != nil || !admitted.progress.After(before) {
 			t.Error("an answer is no progress")
@@ -92,13 +92,13 @@ func TestSlotIsHeldOnlyWhileTheServerWorks(t *testing.T) {
 	})
 }
 
-func TestCrowdIsGreetedAsFastAsTheLimitsAllow(t *testing.T) {
+func TestVersionWritesRespectSlotLimits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		few := usual
+		few := defaultLimits
 		few.Handshakes, few.PerAddress = 4, 2
 		g := New(func() Limits { return few })
 		for i, want := range []int{1, 2, 2, 3, 4, 4, 4} { // three from each address
-			admitted, _, _ := g.Admit(from(fmt.Sprint("10.0.0.", i/3)), func() {})
+			admitted, _, _ := g.Admit(sourceFromIP(fmt.Sprint("10.0.0.", i/3)), func() {})
 			client, server := net.Pipe()
 			defer client.Close()
 			go func() { _, _ = io.WriteString(g.Conn(t.Context(), server, admitted), "version") }()
@@ -110,16 +110,16 @@ func TestCrowdIsGreetedAsFastAsTheLimitsAllow(t *testing.T) {
 	})
 }
 
-func TestSlotIsReturnedWhileItsTimerFires(t *testing.T) {
+func TestSlotIsNotLeakedWhenReleaseRacesWithTimer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := New(func() Limits { return usual })
-		admitted, _, _ := g.Admit(from("10.0.0.1"), func() {})
+		g := New(func() Limits { return defaultLimits })
+		admitted, _, _ := g.Admit(sourceFromIP("10.0.0.1"), func() {})
 		c := g.Conn(t.Context(), nil, admitted)
-		c.slot()
-		c.overdue.Load().Stop() // to release, that looks like a timer whose goroutine has not run yet
-		c.release()
-		c.slot()
-		c.release()
+		c.acquireSlot()
+		c.slotTimer.Load().Stop() // simulates a timer that has fired but whose goroutine has not run yet
+		c.releaseSlot()
+		c.acquireSlot()
+		c.releaseSlot()
 		if g.admission.busy != 0 {
 			t.Errorf("%d slots are lost", g.admission.busy)
 		}
@@ -128,16 +128,16 @@ func TestSlotIsReturnedWhileItsTimerFires(t *testing.T) {
 
 func TestEndedHandshakeIsNotQueuedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		few := usual
+		few := defaultLimits
 		few.PerAddress = 1
 		g := New(func() Limits { return few })
-		first, _, _ := g.Admit(from("10.0.0.1"), func() {})
-		late, _, _ := g.Admit(from("10.0.0.1"), func() {})
-		g.slot(t.Context(), first)
+		first, _, _ := g.Admit(sourceFromIP("10.0.0.1"), func() {})
+		late, _, _ := g.Admit(sourceFromIP("10.0.0.1"), func() {})
+		g.acquireSlot(t.Context(), first)
 		ctx, end := context.WithTimeout(t.Context(), time.Second)
 		defer end()
 		for range 2 {
-			if g.slot(ctx, late) {
+			if g.acquireSlot(ctx, late) {
 				t.Fatal("a second connection has got the address's only slot")
 			}
 		}

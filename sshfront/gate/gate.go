@@ -1,11 +1,10 @@
-// Package gate admits connections. It bounds how many there are, in all and from one
-// address, and how many handshakes the server works on at a time, so that a flood of
-// connections delays a user who logs in from elsewhere only by handshakes that have begun.
+// Package gate implements admission control for connections. It limits the number of connections, in total and per
+// address, and the number of handshakes that the server processes concurrently. During a connection flood, a user
+// from another address waits only for the handshakes that have already begun.
 //
-// A server calls Admit for each connection and hands it to the SSH library through Conn,
-// which lets the library work only while the connection has a slot. It calls Authenticated
-// when the handshake has completed, and Leave when the connection is over. admission.go has
-// the rules.
+// A server calls Admit for each connection and hands it to the SSH library through Conn, which lets the library work
+// only while the connection holds a slot. The server calls Authenticated when the handshake has completed, and Leave
+// when the connection has ended. The rules are described in admission.go.
 package gate
 
 import (
@@ -20,59 +19,60 @@ import (
 
 // Gate admits connections. Its methods are safe for concurrent use.
 type Gate struct {
-	// Scheduler paces the steps of handshakes and the ends of connections. It may be replaced before the first connection.
+	// Scheduler paces handshake steps and connection teardown. It may be replaced before the first connection.
 	Scheduler *scheduler.Scheduler
 
 	limits func() Limits
 
 	mu        sync.Mutex
 	admission *admission
-	current   Limits // of slots, as they were when the last connection came
+	current   Limits // the limits used for slots, refreshed whenever a connection arrives
 }
 
-// New returns a gate. It asks for the limits, which operators may change, at each connection.
+// New returns a gate. The gate calls limits for each new connection, because operators can change the limits at run
+// time.
 func New(limits func() Limits) *Gate {
 	return &Gate{Scheduler: scheduler.New(), limits: limits, admission: newAdmission()}
 }
 
-// Admit admits a connection, or returns why not and the limits in force. It calls closeIt,
-// which must not block, if the connection has to be closed for another.
-func (g *Gate) Admit(from Source, closeIt func()) (*Connection, Refusal, Limits) {
+// Admit admits a connection or returns the reason for refusing it. It also returns the limits in force. The gate
+// calls onEvict, which must not block, if it later evicts the connection in favour of another.
+func (g *Gate) Admit(from Source, onEvict func()) (*Connection, Refusal, Limits) {
 	l := g.limits()
 	l.Connections = min(l.Connections, cmp.Or(l.Sockets, math.MaxInt))
-	return g.admit(l, l, from, &Connection{closeIt: closeIt})
+	return g.admit(l, l, from, &Connection{onEvict: onEvict})
 }
 
-// AdmitBalancer is Admit for a connection of a load balancer that has not named its client yet. Only
-// the limits on sockets and on all unauthenticated connections apply, because a balancer stands for many addresses.
-// When the client is known, the server calls Leave and then Admit.
-func (g *Gate) AdmitBalancer(from Source, closeIt func()) (*Connection, Refusal, Limits) {
+// AdmitBalancer admits or refuses a load balancer's connection whose PROXY header has not been read yet. Only the
+// socket limit and the total limit on unauthenticated connections apply, because a balancer carries many addresses.
+// Once the client's address is known, the server calls Leave and then Admit.
+func (g *Gate) AdmitBalancer(from Source, onEvict func()) (*Connection, Refusal, Limits) {
 	l := g.limits()
 	l.Connections = cmp.Or(l.Sockets, math.MaxInt)
 	wide := Limits{Connections: math.MaxInt, Sockets: l.Sockets, Address: math.MaxInt, Handshakes: l.Handshakes, PerAddress: l.Handshakes + 1}
-	return g.admit(l, wide, from, &Connection{closeIt: closeIt, nameless: true})
+	return g.admit(l, wide, from, &Connection{onEvict: onEvict, awaitingHeader: true})
 }
 
-// admit judges a connection by applied. l are the limits in force.
+// admit admits or refuses c according to the applied limits. It stores and returns l as the limits in force.
 func (g *Gate) admit(l, applied Limits, from Source, c *Connection) (*Connection, Refusal, Limits) {
 	c.granted = make(chan struct{}, 1)
 	g.mu.Lock()
 	g.current = l
-	why, closed := g.admission.admit(applied, from, c, time.Now())
+	refusal, evicted := g.admission.admit(applied, from, c, time.Now())
 	g.grantLocked()
 	g.mu.Unlock()
-	if closed != nil {
-		closed.closeIt()
+	if evicted != nil {
+		evicted.onEvict()
 	}
-	return c, why, l
+	return c, refusal, l
 }
 
-// slot waits for c's slot. It reports false if ctx ends first.
-func (g *Gate) slot(ctx context.Context, c *Connection) bool {
+// acquireSlot waits until c is granted a slot. It returns false if ctx ends first.
+func (g *Gate) acquireSlot(ctx context.Context, c *Connection) bool {
 	if ctx.Err() != nil { // c may still be in the queue, and a second grant would block under the lock
 		return false
 	}
-	g.change(func(a *admission) { a.enqueue(c, time.Now()) })
+	g.update(func(a *admission) { a.enqueue(c, time.Now()) })
 	select {
 	case <-c.granted:
 		return true
@@ -81,43 +81,43 @@ func (g *Gate) slot(ctx context.Context, c *Connection) bool {
 	}
 }
 
-func (g *Gate) release(c *Connection) { g.change(func(a *admission) { a.release(c) }) }
+func (g *Gate) release(c *Connection) { g.update(func(a *admission) { a.release(c) }) }
 
-// progress records that c's handshake has advanced.
-func (g *Gate) progress(c *Connection) { g.change(func(*admission) { c.progress = time.Now() }) }
+// recordProgress records that c's handshake has advanced.
+func (g *Gate) recordProgress(c *Connection) { g.update(func(*admission) { c.progress = time.Now() }) }
 
-// gaveWayEarly reports whether c was closed for another before its key exchange.
-func (g *Gate) gaveWayEarly(c *Connection) bool {
+// wasEvictedBeforeKeyExchange reports whether c was evicted before its key exchange began.
+func (g *Gate) wasEvictedBeforeKeyExchange(c *Connection) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return c.gone && c.turns < exchangeTurn
+	return c.gone && c.slotsGranted < keyExchangeSlot
 }
 
-// Authenticated records that c's handshake has completed. It reports false if c had to be
-// closed for another just before, and does not count any more.
+// Authenticated records that c's handshake has completed. It returns false if c has just been evicted and is no
+// longer counted.
 func (g *Gate) Authenticated(c *Connection) (admitted bool) {
-	g.change(func(a *admission) {
-		a.authenticated(c)
+	g.update(func(a *admission) {
+		a.markAuthenticated(c)
 		admitted = !c.gone
 	})
 	return admitted
 }
 
-// Leave records that c is over. It may be called more than once.
-func (g *Gate) Leave(c *Connection) { g.change(func(a *admission) { a.leave(c) }) }
+// Leave records that c has ended. It may be called more than once.
+func (g *Gate) Leave(c *Connection) { g.update(func(a *admission) { a.leave(c) }) }
 
-func (g *Gate) change(f func(*admission)) {
+func (g *Gate) update(f func(*admission)) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	f(g.admission)
 	g.grantLocked()
 }
 
-// grantLocked gives away all slots that are free. It does not block, because a connection
-// that has a slot does not wait for another.
+// grantLocked grants all free slots to queued connections. It does not block, because a connection that holds a slot
+// never waits for another.
 func (g *Gate) grantLocked() {
 	now := time.Now()
-	for c := g.admission.next(g.current, now); c != nil; c = g.admission.next(g.current, now) {
+	for c := g.admission.grantNextSlot(g.current, now); c != nil; c = g.admission.grantNextSlot(g.current, now) {
 		c.granted <- struct{}{}
 	}
 }

@@ -2,18 +2,18 @@ package gate
 
 import "moniker/sshfront/render"
 
-// Refusal is why a connection is not admitted. 0 means that it is.
+// Refusal is the reason why a connection was not admitted. Zero means that it was admitted.
 type Refusal byte
 
-// Refusals. The last one stays last: others count on from there.
+// These are the reasons for refusing a connection.
 const (
-	TooMany                           Refusal = iota + 1 // connections in all
-	TooManyFromAddress                                   // connections
-	TooManyUnauthenticated                               // in all
+	TooMany                           Refusal = iota + 1 // too many connections in total
+	TooManyFromAddress                                   // too many connections from the client's address
+	TooManyUnauthenticated                               // too many unauthenticated connections in total
 	TooManyUnauthenticatedFromAddress                    //
 )
 
-// Message says why the connection was refused and what to do.
+// Message returns the text for the client, which explains the refusal and what to do about it.
 func (r Refusal) Message(node string, l Limits) string {
 	count := func(n int) string { return render.Thousands(int64(n)) }
 	switch r {
@@ -29,7 +29,7 @@ func (r Refusal) Message(node string, l Limits) string {
 	return ""
 }
 
-// String says the same in the log.
+// String returns a short description of the refusal for the log.
 func (r Refusal) String() string {
 	return [...]string{
 		"", "too many connections", "too many connections from this address", "too many logins under way",

@@ -5,8 +5,8 @@ import (
 	"net/netip"
 )
 
-// Source is what counts as one address: an IPv4 address, mapped or not, or an IPv6 /64,
-// because a client that has one address of a /64 has all of them. It is comparable.
+// Source is the unit to which per-address limits apply: an IPv4 address (mapped or not) or an IPv6 /64. A whole /64
+// counts as one, because a client that has one of its addresses has all of them. Source is comparable.
 type Source struct{ netip.Prefix }
 
 // SourceOf returns where a connection comes from. All connections that are not TCP have the
@@ -27,7 +27,8 @@ func SourceOf(addr net.Addr) Source {
 	return Source{p}
 }
 
-// AddressOf returns the address itself. It reports false if the connection is not TCP.
+// AddressOf returns the IP address of addr, unmapped and without a zone. It returns false if addr is not a TCP
+// address.
 func AddressOf(addr net.Addr) (netip.Addr, bool) {
 	tcp, ok := addr.(*net.TCPAddr)
 	if !ok {

@@ -1,8 +1,8 @@
-// Package keycode has the one-time codes by which a user adds the key of a new device. The
-// user gets a code on the old device and types it on the new one.
+// Package keycode implements the one-time codes with which a user adds the SSH key of a new device. The user gets a
+// code on the old device and types it on the new one.
 //
-// The replicated log has only a code's Proof, from which the code cannot be read. The package
-// does not know whose a code is, nor for how long it is valid.
+// The replicated log stores only a hash of the code (see Code.Proof), from which the code cannot be recovered. This
+// package does not track who owns a code or when it expires.
 package keycode
 
 import (
@@ -17,19 +17,19 @@ import (
 	"golang.org/x/text/width"
 )
 
-// A code has 60 bits. An attacker who has the log must compute a proof for each guess, which
-// is 2^74 hashes for all codes. A code is valid for ten minutes.
+// A code has 60 bits of entropy. An attacker who has the log must compute a proof for each guess, so an exhaustive
+// search costs 2^74 hashes. A code is valid for ten minutes.
 const (
-	Symbols    = 12 // in a code
-	group      = 4  // symbols between two blanks
+	Symbols    = 12 // number of symbols in a code
+	groupSize  = 4  // number of symbols in each space-separated group
 	iterations = 1 << 14
 )
 
-// alphabet is Crockford's. It has no I, L, O or U, so that a code that is read aloud is typed
-// correctly.
+// alphabet is Crockford's Base32 alphabet. It omits I, L, O and U to prevent mistakes when a code is read aloud and
+// typed.
 const alphabet = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
 
-// Code is a string of 12 symbols of the alphabet.
+// Code is a one-time code of 12 Crockford Base32 symbols.
 type Code string
 
 // New returns a random code.
@@ -42,35 +42,34 @@ func New() Code {
 	return Code(b[:])
 }
 
-// String returns the code in groups: K7QM 2XWD 9FHT. It cannot be mistaken for a name, because
-// names have no blanks.
+// String formats the code in groups of four, as in K7QM 2XWD 9FHT. The result cannot be mistaken for a nickname,
+// because nicknames contain no spaces.
 func (c Code) String() string {
 	if len(c) != Symbols {
 		return string(c)
 	}
-	return string(c[:group]) + " " + string(c[group:2*group]) + " " + string(c[2*group:])
+	return string(c[:groupSize]) + " " + string(c[groupSize:2*groupSize]) + " " + string(c[2*groupSize:])
 }
 
-// Proof returns the value that represents the code in the log of a cluster. It takes some milliseconds,
-// on purpose.
+// Proof returns the PBKDF2 hash that represents the code in the given cluster's log. It is deliberately slow and
+// takes several milliseconds.
 func (c Code) Proof(cluster string) (p [32]byte) {
 	b, err := pbkdf2.Key(sha256.New, string(c), []byte("moniker key code "+cluster), iterations, len(p))
 	if err != nil {
-		panic("keycode: " + err.Error()) // only for invalid lengths, and these are constant
+		panic("keycode: " + err.Error()) // unreachable: Key fails only on invalid lengths, and the lengths are constant
 	}
 	return [32]byte(b)
 }
 
-// Parse returns the code that a user typed. Upper and lower case, full-width letters, blanks
-// and hyphens anywhere, and punctuation around the code are accepted, as are o for 0 and i or l
-// for 1.
-func Parse(typed string) (Code, bool) {
+// Parse parses a code that a user typed. It ignores case, character width, spaces, hyphens and surrounding
+// punctuation. It reads o as 0, and i or l as 1.
+func Parse(input string) (Code, bool) {
 	var b []byte
-	for _, r := range strings.ToUpper(trim(typed)) {
-		if separator(r) {
+	for _, r := range strings.ToUpper(normalizeInput(input)) {
+		if isSeparator(r) {
 			continue
 		}
-		c, ok := symbol(r)
+		c, ok := normalizeSymbol(r)
 		if !ok || len(b) == Symbols {
 			return "", false
 		}
@@ -79,8 +78,9 @@ func Parse(typed string) (Code, bool) {
 	return Code(b), len(b) == Symbols
 }
 
-// symbol returns the symbol for which an upper-case letter or a digit stands.
-func symbol(r rune) (byte, bool) {
+// normalizeSymbol maps an upper-case letter or a digit to a symbol of the code alphabet, and reports whether r is
+// valid.
+func normalizeSymbol(r rune) (byte, bool) {
 	switch r {
 	case 'O':
 		r = '0'
@@ -90,32 +90,32 @@ func symbol(r rune) (byte, bool) {
 	return byte(r), r <= 'Z' && strings.IndexByte(alphabet, byte(r)) >= 0
 }
 
-// trim returns typed with letters of the usual width, and without punctuation and blanks around
-// it.
-func trim(typed string) string {
-	return strings.TrimFunc(width.Fold.String(typed), func(r rune) bool {
+// normalizeInput converts full-width characters to their normal width and trims surrounding punctuation and
+// whitespace.
+func normalizeInput(input string) string {
+	return strings.TrimFunc(width.Fold.String(input), func(r rune) bool {
 		return unicode.In(r, unicode.P, unicode.S, unicode.Z, unicode.C)
 	})
 }
 
-// separator reports whether r may occur between the symbols of a code.
-func separator(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Pd, r) }
+// isSeparator reports whether r may occur between the symbols of a code.
+func isSeparator(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Pd, r) }
 
-// maxFound bounds the codes that In returns, because its callers spend milliseconds on each.
-const maxFound = 4
+// maxCandidates limits how many codes In returns, because callers spend milliseconds hashing each one.
+const maxCandidates = 4
 
-// In returns up to four possible codes in a text, the likely ones first. A code may be a line of
-// its own, or consecutive words of 4, 8 or 12 symbols.
+// In searches text for possible codes and returns up to four, most likely first. A candidate is either a whole line
+// or a run of words that each have 4, 8 or 12 symbols.
 func In(text string) []Code {
 	var mixed, letters []Code
-	add := func(typed string) {
-		c, ok := Parse(typed)
-		switch digits := strings.ContainsAny(typed, "0123456789"); {
-		case !ok || len(mixed) == maxFound || slices.Contains(mixed, c) || slices.Contains(letters, c):
-		case !digits && len(letters) == maxFound:
+	add := func(input string) {
+		c, ok := Parse(input)
+		switch digits := strings.ContainsAny(input, "0123456789"); {
+		case !ok || len(mixed) == maxCandidates || slices.Contains(mixed, c) || slices.Contains(letters, c):
+		case !digits && len(letters) == maxCandidates:
 		case !digits:
 			letters = append(letters, c)
-		case strings.ContainsFunc(typed, unicode.IsLetter):
+		case strings.ContainsFunc(input, unicode.IsLetter):
 			mixed = append(mixed, c)
 		}
 	}
@@ -129,7 +129,7 @@ func In(text string) []Code {
 	for i := range words {
 		row := ""
 		for _, w := range words[i:] {
-			if len(w)%group != 0 || len(row)+len(w) > Symbols {
+			if len(w)%groupSize != 0 || len(row)+len(w) > Symbols {
 				break
 			}
 			row += w
@@ -137,39 +137,39 @@ func In(text string) []Code {
 		add(row)
 	}
 	found := append(mixed, letters...)
-	return found[:min(len(found), maxFound)]
+	return found[:min(len(found), maxCandidates)]
 }
 
-// Looks reads text that was typed where a name is expected, and reports whether it is meant as
-// a code: it has three groups, or letters and digits change as often as in no name. In doubt it
-// is a code, because a code must not become a name that everybody can read.
-func Looks(typed string) (Code, bool) {
-	c, ok := Parse(typed)
+// Looks reports whether input entered as a nickname looks like a code, and returns the code. The input must either
+// have three groups, or alternate between letters and digits more often than nicknames do. Doubtful input counts as a
+// code, because a code must not leak as a publicly visible nickname.
+func Looks(input string) (Code, bool) {
+	c, ok := Parse(input)
 	if !ok {
 		return "", false
 	}
-	typed = trim(typed)
-	groups := strings.FieldsFunc(typed, separator)
+	input = normalizeInput(input)
+	groups := strings.FieldsFunc(input, isSeparator)
 	if len(groups) > 1 {
-		whole := len(groups) == Symbols/group
+		wellGrouped := len(groups) == Symbols/groupSize
 		for _, g := range groups {
-			whole = whole && len(g) == group
+			wellGrouped = wellGrouped && len(g) == groupSize
 		}
-		return c, whole && (strings.ContainsFunc(typed, unicode.IsSpace) || strings.ContainsAny(typed, "0123456789"))
+		return c, wellGrouped && (strings.ContainsFunc(input, unicode.IsSpace) || strings.ContainsAny(input, "0123456789"))
 	}
 	changes := 0
 	digit := func(b byte) bool { return b >= '0' && b <= '9' }
-	for i := 1; i < len(typed); i++ {
-		if digit(typed[i]) != digit(typed[i-1]) {
+	for i := 1; i < len(input); i++ {
+		if digit(input[i]) != digit(input[i-1]) {
 			changes++
 		}
 	}
 	return c, changes >= 3
 }
 
-// Said reads a message before it is sent, and reports whether it is a code and nothing else.
-// Some messages are three words of four letters. So one of the groups must have both letters and
-// digits, or the line must be in upper case.
+// Said reports whether an outgoing chat message consists only of a code, and returns the code. Because an ordinary
+// message can also be three four-letter words, one group must mix letters and digits, or the line must be in upper
+// case.
 func Said(line string) (Code, bool) {
 	c, ok := Looks(line)
 	if !ok {
@@ -177,8 +177,8 @@ func Said(line string) (Code, bool) {
 	}
 	letters := 0
 	mixed := false
-	small := false
-	for _, g := range strings.FieldsFunc(trim(line), separator) {
+	hasLower := false
+	for _, g := range strings.FieldsFunc(normalizeInput(line), isSeparator) {
 		d, l := 0, 0
 		for i := range len(g) {
 			if g[i] >= '0' && g[i] <= '9' {
@@ -186,10 +186,10 @@ func Said(line string) (Code, bool) {
 				continue
 			}
 			l++
-			small = small || g[i] >= 'a'
+			hasLower = hasLower || g[i] >= 'a'
 		}
 		mixed = mixed || (d > 0 && l > 0)
 		letters += l
 	}
-	return c, mixed || (letters > 0 && !small)
+	return c, mixed || (letters > 0 && !hasLower)
 }

@@ -36,7 +36,7 @@ func TestProofDoesNotRevealCode(t *testing.T) {
 	}
 }
 
-func TestParseAcceptsCodesAsUsersTypeThem(t *testing.T) {
+func TestParseToleratesCaseSeparatorsAndLookalikes(t *testing.T) {
 	const want = Code("K7QM10WD9FHT")
 	for _, typed := range []string{
 		want.String(), "K7QM10WD9FHT", "k7qm-10wd-9fht", " k7 qm-iowd 9fht ", "K7QMLOWD9FHT",
@@ -52,11 +52,11 @@ func TestParseAcceptsCodesAsUsersTypeThem(t *testing.T) {
 	}
 }
 
-func TestNamesAreSeldomTakenForCodes(t *testing.T) {
+func TestNicknamesAreDistinguishedFromCodes(t *testing.T) {
 	for typed, want := range map[string]bool{
 		New().String():             true,
 		"k7qm-2xwd-9fht":           true,
-		"abcd efgh jkmn":           true, // no name has blanks
+		"abcd efgh jkmn":           true, // nicknames cannot contain spaces
 		"K7QM2XWD9FHT":             true,
 		"k7qm2xwd9fht":             true,
 		"mary-anne-rose":           false,
@@ -73,7 +73,7 @@ func TestNamesAreSeldomTakenForCodes(t *testing.T) {
 	}
 }
 
-func TestMessagesAreSeldomTakenForCodes(t *testing.T) {
+func TestMessagesAreDistinguishedFromCodes(t *testing.T) {
 	for range 1000 {
 		c := New()
 		if _, got := Said(c.String()); !got && strings.ContainsAny(string(c), "ABCDEFGHJKMNPQRSTVWXYZ") {
@@ -98,9 +98,9 @@ func TestMessagesAreSeldomTakenForCodes(t *testing.T) {
 	}
 }
 
-func TestCodesInTextAreBounded(t *testing.T) {
+func TestCandidateCodeCountIsLimited(t *testing.T) {
 	text := strings.Repeat("a1b2c3d4e5f6 0123456789ab that they have ", 90) + "K7QM 2XWD 9FHT"
-	if got := In(text); len(got) == 0 || len(got) > maxFound || slices.Contains(got, "") {
+	if got := In(text); len(got) == 0 || len(got) > maxCandidates || slices.Contains(got, "") {
 		t.Errorf("%q", got)
 	}
 }

@@ -13,25 +13,26 @@ import (
 //go:embed zh_CN.po
 var chinesePO string
 
-// chinese returns the Chinese translation of each English text.
-var chinese = sync.OnceValue(func() map[string]string {
-	// The tests report an invalid catalog. In a node it leaves the texts English.
+// chineseCatalog returns the map from English strings to their Chinese translations.
+var chineseCatalog = sync.OnceValue(func() map[string]string {
+	// The error is ignored because the tests catch an invalid catalog. At run time, an invalid catalog leaves all
+	// text in English.
 	entries, _ := parsePO(chinesePO)
-	return index(entries)
+	return indexTranslations(entries)
 })
 
-// entry is an entry of a PO file. The header is the entry without an English text.
-type entry struct {
+// poEntry is one entry of a gettext PO file. The file header is the entry with an empty English text.
+type poEntry struct {
 	comments    string // the lines before msgid, including the flags
 	english     string
-	translation string // empty until it is written
+	translation string // empty if not translated yet
 }
 
 // fuzzy matches the flag of a translation that needs review.
 var fuzzy = regexp.MustCompile(`(?m)^#,.*\bfuzzy\b`)
 
-// index returns the translations by their English texts. Like gettext, it leaves out fuzzy entries.
-func index(entries []entry) map[string]string {
+// indexTranslations returns a map from English text to translation. Like gettext, it skips fuzzy entries.
+func indexTranslations(entries []poEntry) map[string]string {
 	all := make(map[string]string, len(entries))
 	for _, e := range entries {
 		if e.english != "" && !fuzzy.MatchString(e.comments) {
@@ -41,14 +42,14 @@ func index(entries []entry) map[string]string {
 	return all
 }
 
-// parsePO returns the entries of a gettext PO file in UTF-8, without the obsolete ones. Contexts and
-// plural forms are errors, because the program has none.
-func parsePO(text string) ([]entry, error) {
+// parsePO parses a UTF-8 gettext PO file, skipping obsolete entries. It rejects contexts and plural forms, because
+// moniker does not use them.
+func parsePO(text string) ([]poEntry, error) {
 	var p poParser
 	number := 0
 	for line := range strings.Lines(strings.TrimPrefix(text, "\uFEFF")) {
 		number++
-		if !p.read(strings.TrimSpace(line)) {
+		if !p.parseLine(strings.TrimSpace(line)) {
 			return nil, fmt.Errorf("line %d: unexpected %q", number, line)
 		}
 	}
@@ -59,18 +60,18 @@ func parsePO(text string) ([]entry, error) {
 }
 
 type poParser struct {
-	entries     []entry
-	comments    string  // for the next entry
-	field       *string // what the next quoted string continues, or nil
+	entries     []poEntry
+	comments    string  // comments collected for the next entry
+	field       *string // field to which the next quoted string is appended, or nil
 	needsMsgstr bool
 }
 
-// read adds a line to the entries, and reports whether the line is valid.
-func (p *poParser) read(line string) bool {
+// parseLine consumes one line of a PO file and reports whether the line is valid.
+func (p *poParser) parseLine(line string) bool {
 	switch {
 	case line == "":
 		return true
-	case strings.HasPrefix(line, "#~"): // an obsolete entry, which owns the comments before it
+	case strings.HasPrefix(line, "#~"): // discard an obsolete entry and the comments before it
 		p.comments, p.field = "", nil
 		return true
 	case strings.HasPrefix(line, "#"):
@@ -81,7 +82,7 @@ func (p *poParser) read(line string) bool {
 	keyword, _, _ := strings.Cut(line, `"`)
 	switch name := strings.TrimSpace(keyword); {
 	case name == "msgid" && !p.needsMsgstr:
-		p.entries = append(p.entries, entry{comments: p.comments})
+		p.entries = append(p.entries, poEntry{comments: p.comments})
 		p.field = &p.entries[len(p.entries)-1].english
 		p.comments, p.needsMsgstr = "", true
 	case name == "msgstr" && p.needsMsgstr:

@@ -17,7 +17,7 @@ var update = flag.Bool("update", false, "write the catalog, with a blank for eac
 const catalogFile = "zh_CN.po"
 
 // formatPO returns the text of a PO file. Like gettext, it begins a new line after each \n.
-func formatPO(entries []entry) string {
+func formatPO(entries []poEntry) string {
 	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`, "\t", `\t`)
 	quote := func(text string) (quoted string) {
 		lines := slices.Collect(strings.Lines(text))
@@ -36,25 +36,25 @@ func formatPO(entries []entry) string {
 	return strings.Join(blocks, "\n")
 }
 
-// The test compares entries and not bytes, because each tool for translators has its own layout.
-func TestCatalogHasTheTextsOfTheProgram(t *testing.T) {
+// The test compares parsed entries instead of bytes, because each translation tool formats the file differently.
+func TestCatalogMatchesSourceStrings(t *testing.T) {
 	entries, err := parsePO(chinesePO)
 	if err != nil {
 		t.Fatalf("%s: %v", catalogFile, err)
 	}
-	unused := map[string]entry{}
+	unused := map[string]poEntry{}
 	for _, e := range entries {
 		if _, twice := unused[e.english]; twice {
 			t.Fatalf("%s has %q twice", catalogFile, e.english)
 		}
 		unused[e.english] = e
 	}
-	keys := []string{""} // the header
-	for _, s := range program(t) {
-		keys = append(keys, s.keys()...)
+	keys := []string{""} // the empty key is the PO header
+	for _, s := range loadSourcePackages(t) {
+		keys = append(keys, s.catalogKeys()...)
 	}
 	slices.Sort(keys)
-	var want []entry
+	var want []poEntry
 	for _, key := range slices.Compact(keys) {
 		e, found := unused[key]
 		if !found && !*update {
@@ -64,7 +64,7 @@ func TestCatalogHasTheTextsOfTheProgram(t *testing.T) {
 		want = append(want, e)
 		delete(unused, key)
 	}
-	for key, e := range unused { // with its translation, which a reworded text can use
+	for key, e := range unused { // print the translation too, so that it can be reused for a reworded string
 		t.Errorf("the program no longer says %q: %q", key, e.translation)
 	}
 	if *update {
@@ -74,7 +74,7 @@ func TestCatalogHasTheTextsOfTheProgram(t *testing.T) {
 	}
 }
 
-const savedByATool = `# A header.
+const toolFormattedPO = `# A header.
 msgid ""
 msgstr ""
 "Language: zh_CN\n"
@@ -101,11 +101,11 @@ msgstr "戊"
 msgid "empty"
 msgstr ""`
 
-func TestCatalogIsReadAsToolsSaveIt(t *testing.T) {
+func TestParsePOAcceptsTranslationToolOutput(t *testing.T) {
 	want := map[string]string{"wrapped \"line\"\n": "甲\t#乙\\\n", "kept": "戊", "empty": ""}
-	for _, text := range []string{savedByATool, "\uFEFF" + strings.ReplaceAll(savedByATool, "\n", "\r\n")} {
+	for _, text := range []string{toolFormattedPO, "\uFEFF" + strings.ReplaceAll(toolFormattedPO, "\n", "\r\n")} {
 		entries, err := parsePO(text)
-		if got := index(entries); err != nil || !maps.Equal(got, want) {
+		if got := indexTranslations(entries); err != nil || !maps.Equal(got, want) {
 			t.Errorf("got %q and %v, want %q", got, err, want)
 		}
 		if again, err := parsePO(formatPO(entries)); err != nil || !slices.Equal(again, entries) {
@@ -114,7 +114,7 @@ func TestCatalogIsReadAsToolsSaveIt(t *testing.T) {
 	}
 }
 
-func TestFaultsOfACatalogAreReportedWithTheirLine(t *testing.T) {
+func TestParsePOErrorsIncludeLineNumber(t *testing.T) {
 	for _, fault := range []string{
 		`msgid "c`, `msgid 'c'`, `msgid "\q"`, `msgid "c"`, `msgstr "c"`, `msgctxt "c"`, `msgid_plural "c"`, `msgstr[0] "c"`,
 		"=======", "\"\xff\"", "# comment\n\"c\"", "msgid \"c\"\nmsgid \"d\"",
@@ -128,9 +128,9 @@ func TestFaultsOfACatalogAreReportedWithTheirLine(t *testing.T) {
 }
 
 func TestEveryTextIsTranslated(t *testing.T) {
-	for _, s := range program(t) {
-		for _, key := range s.keys() {
-			if chinese()[key] == "" {
+	for _, s := range loadSourcePackages(t) {
+		for _, key := range s.catalogKeys() {
+			if chineseCatalog()[key] == "" {
 				t.Errorf("%s: the translation of %q is empty or marked fuzzy", s.dir, key)
 			}
 		}
@@ -138,14 +138,14 @@ func TestEveryTextIsTranslated(t *testing.T) {
 }
 
 var (
-	verbs  = regexp.MustCompile(`%(?:\[(\d+)\])?([-+#0-9.]*[a-zA-Z%])`)
-	typed  = regexp.MustCompile(`(?:^|[^\w/~.%\]])(/[a-z]+|--[a-z][a-z-]*)`)
-	braces = regexp.MustCompile(`\{[a-z.]+\}`)
+	verbs            = regexp.MustCompile(`%(?:\[(\d+)\])?([-+#0-9.]*[a-zA-Z%])`)
+	commandsAndFlags = regexp.MustCompile(`(?:^|[^\w/~.%\]])(/[a-z]+|--[a-z][a-z-]*)`)
+	braces           = regexp.MustCompile(`\{[a-z.]+\}`)
 )
 
-// placeholders returns what a translation must keep: each argument with its verb, the settings in
-// braces, and the slash commands and flags that the text names.
-func placeholders(text string) []string {
+// extractPlaceholders returns the parts of text that a translation must preserve: format verbs with their argument
+// indexes, setting names in braces, slash commands and flags.
+func extractPlaceholders(text string) []string {
 	all, n := braces.FindAllString(text, -1), 0
 	for _, m := range verbs.FindAllStringSubmatch(text, -1) {
 		if m[2] == "%" {
@@ -157,7 +157,7 @@ func placeholders(text string) []string {
 		}
 		all = append(all, fmt.Sprintf("%%[%d]%s", n, m[2]))
 	}
-	for _, m := range typed.FindAllStringSubmatch(verbs.ReplaceAllString(text, "_"), -1) {
+	for _, m := range commandsAndFlags.FindAllStringSubmatch(verbs.ReplaceAllString(text, "_"), -1) {
 		all = append(all, m[1])
 	}
 	slices.Sort(all)
@@ -165,15 +165,15 @@ func placeholders(text string) []string {
 }
 
 func TestTranslationsKeepPlaceholders(t *testing.T) {
-	for english, text := range chinese() {
-		if has, want := placeholders(text), placeholders(english); text != "" && !slices.Equal(has, want) {
+	for english, text := range chineseCatalog() {
+		if has, want := extractPlaceholders(text), extractPlaceholders(english); text != "" && !slices.Equal(has, want) {
 			t.Errorf("%q has %v, but %q has %v", text, has, english, want)
 		}
 	}
 }
 
-func TestPlaceholdersAreFound(t *testing.T) {
-	got := strings.Join(placeholders("%[2]s has %d of {limit.text}, 5%%: /join %[1]s --for a/b"), " ")
+func TestExtractPlaceholders(t *testing.T) {
+	got := strings.Join(extractPlaceholders("%[2]s has %d of {limit.text}, 5%%: /join %[1]s --for a/b"), " ")
 	if want := "%[1]s %[2]s %[3]d --for /join {limit.text}"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}

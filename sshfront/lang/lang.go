@@ -1,10 +1,10 @@
-// Package lang translates what users of the chat see. The English sentence, with its placeholders,
-// is the key. A sentence without a translation stays English.
+// Package lang translates user-facing text. The lookup key is the English sentence, including its placeholders. A
+// sentence without a translation is shown in English.
 //
-// A text is a whole sentence or a whole label, because other languages order its parts differently.
-// Code that knows the reader calls Lang.Text. Code that does not, such as a parser, returns a Phrase.
-// The tests find all texts in the source, and go test -update adds the new ones to the catalog,
-// which is the gettext file zh_CN.po.
+// Each translatable string is a complete sentence or label, because word order differs between languages. Code that
+// knows the user's language calls Lang.Text. Other code, such as a parser, returns a Phrase to be translated later.
+// The tests extract all translatable strings from the source, and go test -update adds new ones to the catalog, the
+// gettext file zh_CN.po.
 package lang
 
 import (
@@ -15,17 +15,16 @@ import (
 	"strings"
 )
 
-// Lang is a language that texts can have. The zero value is English.
+// Lang identifies a user interface language. The zero value is English.
 type Lang string
 
-// The languages.
+// The supported languages.
 const (
 	English Lang = "en"
 	Chinese Lang = "zh"
 )
 
-// Of returns the language of a locale such as zh_CN.UTF-8, which is English if there are no texts in
-// that language.
+// Of returns the language of a locale such as zh_CN.UTF-8. It returns English if that language is not supported.
 func Of(locale string) Lang {
 	if strings.HasPrefix(strings.ToLower(locale), string(Chinese)) {
 		return Chinese
@@ -33,12 +32,12 @@ func Of(locale string) Lang {
 	return English
 }
 
-// Span is a duration as package render writes it, such as "1 h 20 min".
+// Span is a translatable duration in the format of package render, such as "1 h 20 min".
 type Span string
 
 var chineseUnits = strings.NewReplacer(" us", " 微秒", " ms", " 毫秒", " s", " 秒", " min", " 分钟", " h", " 小时", " d", " 天")
 
-// In returns the duration in a language.
+// In returns the duration with its units translated into l.
 func (s Span) In(l Lang) string {
 	if l != Chinese {
 		return string(s)
@@ -46,17 +45,17 @@ func (s Span) In(l Lang) string {
 	return chineseUnits.Replace(string(s))
 }
 
-// translatable is a value that has a text in each language, as Span and Phrase have.
+// translatable is implemented by values that can translate themselves, such as Span and Phrase.
 type translatable interface{ In(Lang) string }
 
-// Text returns an English sentence in the language l, with its placeholders filled in. A translation
-// may use the arguments in another order, as in %[2]s. An argument is translated if it has a method
-// In, as Span and Phrase have. A string never is, because a user may have written it.
+// Text translates an English format string into l and fills in its placeholders. A translation may reorder the
+// arguments, as in %[2]s. Arguments with an In method, such as Span and Phrase, are translated too. String arguments
+// are never translated, because they may be user input.
 func (l Lang) Text(english string, args ...any) string {
-	return fmt.Sprintf(l.Lookup(english), l.translated(args)...)
+	return fmt.Sprintf(l.Lookup(english), l.translateArgs(args)...)
 }
 
-func (l Lang) translated(args []any) []any {
+func (l Lang) translateArgs(args []any) []any {
 	all := slices.Clone(args)
 	for i, arg := range all {
 		if t, ok := arg.(translatable); ok {
@@ -66,40 +65,43 @@ func (l Lang) translated(args []any) []any {
 	return all
 }
 
-// Lookup returns the translation of a text that stands in a table, and fills in nothing.
+// Lookup returns the translation of an English string without filling in placeholders. It is for strings that are
+// stored in tables.
 func (l Lang) Lookup(english string) string {
 	if l != Chinese {
 		return english
 	}
-	return cmp.Or(chinese()[english], english)
+	return cmp.Or(chineseCatalog()[english], english)
 }
 
-// Error returns the text of an error in the language l. It is translated as an argument of Text is.
+// Error returns the message of err. The message is translated into l if err has an In method, as Phrase does.
 func (l Lang) Error(err error) string { return l.Text("%s", err) }
 
-// Phrase is a text whose reader is not known yet. As an error and for package fmt it is English.
+// Phrase is a message that is translated later, once the user's language is known. It appears in English when it is
+// used as an error or printed with package fmt.
 type Phrase struct {
-	english string // the key of its translations
-	shown   string // the English text, if that is not the key
-	args    []any
+	english       string // English format string, which is the catalog key
+	englishPlural string // English plural form to show instead of the key, if any
+	args          []any
 }
 
-// New returns a phrase. The arguments are those of Lang.Text.
+// New returns a Phrase for an English format string and its arguments. See Lang.Text for how they are translated.
 func New(english string, args ...any) *Phrase { return &Phrase{english: english, args: args} }
 
-// Count returns a number with a noun: 1 line, 2,000 lines. The key of its translations is "%s line".
+// Count returns a phrase that counts a noun, such as "1 line" or "2,000 lines". The catalog key is the singular form,
+// "%s line".
 func Count(n int, noun string) *Phrase {
 	p := New("%s "+noun, Thousands(int64(n)))
 	if n != 1 {
-		p.shown = p.english + "s"
+		p.englishPlural = p.english + "s"
 	}
 	return p
 }
 
-// In returns the phrase in a language.
+// In returns the phrase translated into l.
 func (p *Phrase) In(l Lang) string {
-	if l != Chinese && p.shown != "" {
-		return fmt.Sprintf(p.shown, p.args...)
+	if l != Chinese && p.englishPlural != "" {
+		return fmt.Sprintf(p.englishPlural, p.args...)
 	}
 	return l.Text(p.english, p.args...)
 }

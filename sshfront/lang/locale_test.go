@@ -34,7 +34,7 @@ func TestSettingAndLocaleChooseTheLanguage(t *testing.T) {
 	}
 }
 
-func TestDaysAreTranslated(t *testing.T) {
+func TestDatesAreTranslated(t *testing.T) {
 	at := time.Date(2026, 11, 15, 9, 5, 0, 0, time.UTC)
 	for layout, want := range map[string]string{
 		"Mon 15:04": "周日 09:05", "2 Jan 15:04": "11月15日 09:05", "Mon 2 Jan": "11月15日 周日", "Mon 2 Jan 2006": "2026年11月15日 周日",
@@ -45,7 +45,7 @@ func TestDaysAreTranslated(t *testing.T) {
 	}
 }
 
-func TestPhraseWrapsTheErrorsInIt(t *testing.T) {
+func TestPhraseWrapsErrorArguments(t *testing.T) {
 	if err := New("%s: %s", "a", io.EOF); !errors.Is(err, io.EOF) || errors.Is(err, io.ErrClosedPipe) {
 		t.Errorf("%v wraps %v", err, err.Unwrap())
 	}

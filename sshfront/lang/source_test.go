@@ -14,7 +14,8 @@ import (
 	"testing"
 )
 
-// textFields are the fields of tables whose values are shown through Lang.Lookup, or are formats.
+// textFields lists, for each package, the struct fields that hold translatable strings. Their values are passed to
+// Lang.Lookup or used as format strings.
 var textFields = map[string][]string{
 	"sshfront/chat":          {"Help", "HelpIfRegistering", "Usage"},
 	"sshfront/nick":          {"Format"},
@@ -22,31 +23,31 @@ var textFields = map[string][]string{
 	"sshfront/internal/exec": {"does", "help"},
 }
 
-// source is the code of one package, without its tests.
-type source struct {
-	dir       string // from the root of the repository
+// sourcePackage holds the parsed non-test files of one package.
+type sourcePackage struct {
+	dir       string // relative to the repository root
 	files     []*ast.File
 	constants map[string]ast.Expr
-	takers    map[string]int      // functions that translate an argument, and its position
+	wrappers  map[string]int      // maps each function that translates an argument to the index of that argument
 	texts     map[ast.Expr]string // the translatable expressions, and their keys in the catalog
 }
 
-var positions = token.NewFileSet()
+var fileSet = token.NewFileSet()
 
-var readProgram = sync.OnceValues(func() (all []*source, err error) {
+var parseSourcePackages = sync.OnceValues(func() (all []*sourcePackage, err error) {
 	const root = "../../"
-	byDir := map[string]*source{}
+	byDir := map[string]*sourcePackage{}
 	read := func(path string, _ fs.DirEntry, err error) error {
 		if name := filepath.Base(path); name == "fakecluster" || name == "fronttest" {
-			return fs.SkipDir // only tests import them
+			return fs.SkipDir // skip packages that only tests import
 		}
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
-		file, err := parser.ParseFile(positions, path, nil, parser.SkipObjectResolution)
+		file, err := parser.ParseFile(fileSet, path, nil, parser.SkipObjectResolution)
 		dir := strings.TrimPrefix(filepath.ToSlash(filepath.Dir(path)), root)
 		if byDir[dir] == nil {
-			byDir[dir] = &source{dir: dir}
+			byDir[dir] = &sourcePackage{dir: dir}
 			all = append(all, byDir[dir])
 		}
 		byDir[dir].files = append(byDir[dir].files, file)
@@ -59,24 +60,24 @@ var readProgram = sync.OnceValues(func() (all []*source, err error) {
 	}
 	for _, s := range all {
 		s.findConstants()
-		s.findTakers()
-		s.findTexts()
+		s.findTranslationWrappers()
+		s.findTranslatableStrings()
 	}
 	return all, nil
 })
 
-// program returns the packages that can have texts.
-func program(t *testing.T) []*source {
+// loadSourcePackages returns the parsed packages that may contain translatable strings.
+func loadSourcePackages(t *testing.T) []*sourcePackage {
 	t.Helper()
-	all, err := readProgram()
+	all, err := parseSourcePackages()
 	if err != nil {
 		t.Fatal(err)
 	}
 	return all
 }
 
-// each calls f with all nodes of one type.
-func each[N ast.Node](f func(N), files ...*ast.File) {
+// forEachNode calls f for every AST node of type N in files.
+func forEachNode[N ast.Node](f func(N), files ...*ast.File) {
 	for _, file := range files {
 		for node := range ast.Preorder(file) {
 			if n, ok := node.(N); ok {
@@ -86,9 +87,9 @@ func each[N ast.Node](f func(N), files ...*ast.File) {
 	}
 }
 
-func (s *source) findConstants() {
+func (s *sourcePackage) findConstants() {
 	s.constants = map[string]ast.Expr{}
-	each(func(d *ast.GenDecl) {
+	forEachNode(func(d *ast.GenDecl) {
 		for _, spec := range d.Specs {
 			if v, ok := spec.(*ast.ValueSpec); ok && d.Tok == token.CONST {
 				for i, value := range v.Values {
@@ -99,50 +100,51 @@ func (s *source) findConstants() {
 	}, s.files...)
 }
 
-// constant returns the value of an expression of string literals and constants.
-func (s *source) constant(e ast.Expr) (string, bool) {
+// evalStringConstant evaluates an expression that consists of string literals and named constants.
+func (s *sourcePackage) evalStringConstant(e ast.Expr) (string, bool) {
 	switch e := ast.Unparen(e).(type) {
 	case *ast.BasicLit:
 		text, err := strconv.Unquote(e.Value)
 		return text, err == nil && e.Kind == token.STRING
 	case *ast.Ident:
 		if value, ok := s.constants[e.Name]; ok {
-			return s.constant(value)
+			return s.evalStringConstant(value)
 		}
 	case *ast.BinaryExpr:
-		x, okX := s.constant(e.X)
-		y, okY := s.constant(e.Y)
+		x, okX := s.evalStringConstant(e.X)
+		y, okY := s.evalStringConstant(e.Y)
 		return x + y, okX && okY
 	}
 	return "", false
 }
 
-// callee returns the name of what is called, and the name before its dot.
-func callee(call *ast.CallExpr) (before, name string) {
+// calleeName returns the qualifier and the name of the called function, such as "lang" and "New".
+func calleeName(call *ast.CallExpr) (qualifier, name string) {
 	switch f := call.Fun.(type) {
 	case *ast.Ident:
 		return "", f.Name
 	case *ast.SelectorExpr:
 		if x, ok := f.X.(*ast.Ident); ok {
-			before = x.Name
+			qualifier = x.Name
 		}
-		return before, f.Sel.Name
+		return qualifier, f.Sel.Name
 	}
 	return "", ""
 }
 
-// translated returns the argument that a call translates, or nil, and what stands before it in the key.
-func (s *source) translated(call *ast.CallExpr) (arg ast.Expr, prefix string) {
-	before, name := callee(call)
-	at, takes := s.takers[name]
+// translatedArg returns the argument that call translates, or nil if there is none. The catalog key is prefix
+// followed by the argument's value.
+func (s *sourcePackage) translatedArg(call *ast.CallExpr) (arg ast.Expr, prefix string) {
+	qualifier, name := calleeName(call)
+	at, isWrapper := s.wrappers[name]
 	switch {
-	case before == "lang" && name == "Count":
+	case qualifier == "lang" && name == "Count":
 		at, prefix = 1, "%s "
-	case before == "lang" && name == "New", name == "Text" && before != "safe" && before != "plain":
+	case qualifier == "lang" && name == "New", name == "Text" && qualifier != "safe" && qualifier != "plain":
 		at = 0
-	case s.dir == "sshfront/internal/exec" && strings.HasSuffix(strings.TrimSuffix(name, "P"), "Var"): // the help of a flag
+	case s.dir == "sshfront/internal/exec" && strings.HasSuffix(strings.TrimSuffix(name, "P"), "Var"): // a flag's help text
 		at = len(call.Args) - 1
-	case !takes:
+	case !isWrapper:
 		return nil, ""
 	}
 	if at >= len(call.Args) {
@@ -151,12 +153,13 @@ func (s *source) translated(call *ast.CallExpr) (arg ast.Expr, prefix string) {
 	return call.Args[at], prefix
 }
 
-// findTakers finds the functions that pass a parameter on as a text, as chat.Call.refusef does.
-func (s *source) findTakers() {
-	s.takers = map[string]int{}
-	for known := -1; known < len(s.takers); {
-		known = len(s.takers)
-		each(func(f *ast.FuncDecl) {
+// findTranslationWrappers finds the functions that forward a parameter to a translating function, as
+// chat.Call.refusef does.
+func (s *sourcePackage) findTranslationWrappers() {
+	s.wrappers = map[string]int{}
+	for known := -1; known < len(s.wrappers); {
+		known = len(s.wrappers)
+		forEachNode(func(f *ast.FuncDecl) {
 			var names []string
 			for _, field := range f.Type.Params.List {
 				for _, name := range field.Names {
@@ -165,9 +168,9 @@ func (s *source) findTakers() {
 			}
 			for node := range ast.Preorder(f) {
 				if call, ok := node.(*ast.CallExpr); ok && call.Ellipsis.IsValid() {
-					arg, _ := s.translated(call)
+					arg, _ := s.translatedArg(call)
 					if name, ok := arg.(*ast.Ident); ok && slices.Contains(names, name.Name) {
-						s.takers[f.Name.Name] = slices.Index(names, name.Name)
+						s.wrappers[f.Name.Name] = slices.Index(names, name.Name)
 					}
 				}
 			}
@@ -175,25 +178,27 @@ func (s *source) findTakers() {
 	}
 }
 
-func (s *source) findTexts() {
+func (s *sourcePackage) findTranslatableStrings() {
 	s.texts = map[ast.Expr]string{}
 	add := func(e ast.Expr, prefix string) {
-		if text, ok := s.constant(e); ok && text != "" && text != "%s" {
+		if text, ok := s.evalStringConstant(e); ok && text != "" && text != "%s" {
 			s.texts[e] = prefix + text
 		}
 	}
-	each(func(call *ast.CallExpr) { add(s.translated(call)) }, s.files...)
-	each(func(field *ast.KeyValueExpr) {
+	forEachNode(func(call *ast.CallExpr) { add(s.translatedArg(call)) }, s.files...)
+	forEachNode(func(field *ast.KeyValueExpr) {
 		if name, ok := field.Key.(*ast.Ident); ok && slices.Contains(textFields[s.dir], name.Name) {
 			add(field.Value, "")
 		}
 	}, s.files...)
-	each(func(value *ast.CompositeLit) {
+	forEachNode(func(value *ast.CompositeLit) {
 		if name, ok := value.Type.(*ast.Ident); ok && s.dir == "sshfront/nick" && name.Name == "Error" && len(value.Elts) > 0 {
 			add(value.Elts[0], "")
 		}
 	}, s.files...)
 }
 
-// keys returns the English texts of a package, sorted.
-func (s *source) keys() []string { return slices.Compact(slices.Sorted(maps.Values(s.texts))) }
+// catalogKeys returns the package's translatable English strings, sorted and deduplicated.
+func (s *sourcePackage) catalogKeys() []string {
+	return slices.Compact(slices.Sorted(maps.Values(s.texts)))
+}

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestAltKeysThatGoSomewhereAreNoText(t *testing.T) {
+func TestAltNavigationKeysInsertNoText(t *testing.T) {
 	for keys, want := range map[string]string{
 		"\x1ba": "a", "\x1bA": "a", "\x1b1\x1b9": "19", "\x1b[97;3u": "a", "\x1b[27;3;50~": "2",
 		"\x1b[122;3u": "", "\x1b\x00": "",
@@ -26,7 +26,7 @@ func TestAltKeysThatGoSomewhereAreNoText(t *testing.T) {
 	}
 }
 
-func TestEscThatArrivesWithTheNextKeyLosesNeither(t *testing.T) {
+func TestEscAndNextKeyInOneReadAreBothHandled(t *testing.T) {
 	for _, text := range []string{"/msg", "／msg", "hello", "(so)", "0", " ", "世界"} {
 		e, escapes := New(80, 24), 0
 		e.Feed([]byte("\x1b"+text), func(a Action) {
@@ -40,7 +40,7 @@ func TestEscThatArrivesWithTheNextKeyLosesNeither(t *testing.T) {
 	}
 }
 
-func TestPauseThatMonikerChatMarksDoesNotKeepAPasteOpen(t *testing.T) {
+func TestPasteEndsDespitePauseMarkerInEndSequence(t *testing.T) {
 	e := New(80, 24)
 	e.Feed([]byte("\x1b[200~pasted\x1b\x00[201~"), func(Action) {})
 	if e.Pasting() || e.Draft() != "pasted" {
@@ -48,7 +48,7 @@ func TestPauseThatMonikerChatMarksDoesNotKeepAPasteOpen(t *testing.T) {
 	}
 }
 
-func TestAltKeysInPastedAndPipedTextGoNowhere(t *testing.T) {
+func TestAltKeysInPastedOrPipedTextDoNotNavigate(t *testing.T) {
 	for keys, e := range map[string]*Editor{"\x1b[200~\x1ba\x1b1": New(80, 24), "\x1ba\x1b1": NewPlain()} {
 		got := ""
 		e.Feed([]byte(keys+"\x1b[201~\r\n"), func(a Action) { got += a.Text + "." })
@@ -58,7 +58,7 @@ func TestAltKeysInPastedAndPipedTextGoNowhere(t *testing.T) {
 	}
 }
 
-func TestHintIsShownWhereThereIsRoom(t *testing.T) {
+func TestStatusHintIsShownOnlyIfItFits(t *testing.T) {
 	e := New(80, 24)
 	e.SetStatusHinted([]string{"#ops 2"}, -1, "提示")
 	for width, gap := range map[int]int{40: 28, 15: 3, 14: 0} {

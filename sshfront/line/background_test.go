@@ -5,14 +5,14 @@ import (
 	"testing"
 )
 
-func TestBackgroundAnswerIsNotTyped(t *testing.T) {
-	told := []Action{{Kind: Background, Text: "rgb:1e1e/1e1e/2e2e"}}
+func TestBackgroundColorReplyIsNotInsertedIntoDraft(t *testing.T) {
+	reported := []Action{{Kind: Background, Text: "rgb:1e1e/1e1e/2e2e"}}
 	for _, c := range []struct {
 		what, in string
 		want     []Action
 	}{
-		{"ended by ST", "ab\x1b]11;rgb:1e1e/1e1e/2e2e\x1b\\cd", told},
-		{"ended by BEL", "ab\x1b]11;rgb:1e1e/1e1e/2e2e\x07cd", told},
+		{"ended by ST", "ab\x1b]11;rgb:1e1e/1e1e/2e2e\x1b\\cd", reported},
+		{"ended by BEL", "ab\x1b]11;rgb:1e1e/1e1e/2e2e\x07cd", reported},
 		{"in a paste", "ab\x1b[200~\x1b]11;rgb:1e1e/1e1e/2e2e\x07\x1b[201~cd", nil},
 		{"another answer", "ab\x1b]10;rgb:1e1e/1e1e/2e2e\x07cd", nil},
 		{"no OSC", "ab\x1bP11;rgb:1e1e/1e1e/2e2e\x1b\\cd", nil},
@@ -31,9 +31,9 @@ func TestBackgroundAnswerIsNotTyped(t *testing.T) {
 	}
 }
 
-func TestAskBackgroundPrintsNothing(t *testing.T) {
+func TestBackgroundColorQueryPrintsNothing(t *testing.T) {
 	d := newTerminal(t, 40, 5, "> ")
 	defer d.close()
 	d.redraw("hello\r\n" + AskBackground)
-	d.shows(1, 2, "hello", ">")
+	d.expectScreen(1, 2, "hello", ">")
 }

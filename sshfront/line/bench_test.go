@@ -65,7 +65,7 @@ func BenchmarkPaste16KiB(b *testing.B) {
 	}
 }
 
-func TestIdleEditorIsSmall(t *testing.T) {
+func TestIdleEditorUsesLittleMemory(t *testing.T) {
 	e := New(80, 24)
 	e.SetPrompt("#lobby alice> ")
 	e.SetStatus(" #ops 3>  #dev 12  @carol 1")
@@ -78,7 +78,7 @@ func TestIdleEditorIsSmall(t *testing.T) {
 	}
 }
 
-// The draft's text must not matter for the number of allocations.
+// A key press must cause only a few allocations, regardless of the draft's contents.
 func TestKeysOnFullDraftAllocateLittle(t *testing.T) {
 	for _, fill := range []string{"a", "世", "क्", "e\u0301", "word "} {
 		e := New(80, 24)
@@ -91,7 +91,7 @@ func TestKeysOnFullDraftAllocateLittle(t *testing.T) {
 	}
 }
 
-// A single key must not walk through the whole draft if that is one long word.
+// A word-movement key must not scan the whole draft when the draft is one long word.
 func TestWordJumpIsBounded(t *testing.T) {
 	for _, fill := range []string{"a", "世", "！"} {
 		e := New(80, 24)

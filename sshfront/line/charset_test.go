@@ -9,9 +9,9 @@ import (
 	"unicode/utf16"
 )
 
-// piped feeds text in pieces of size bytes to a plain editor and returns the resulting
+// feedPlainEditor feeds text in pieces of size bytes to a plain editor and returns the resulting
 // actions.
-func piped(text string, size int) (lines []string) {
+func feedPlainEditor(text string, size int) (lines []string) {
 	e := NewPlain()
 	take := func(a Action) {
 		switch a.Kind {
@@ -30,7 +30,7 @@ func piped(text string, size int) (lines []string) {
 	return lines
 }
 
-func inUTF16(text string, order binary.AppendByteOrder) string {
+func encodeUTF16(text string, order binary.AppendByteOrder) string {
 	var b []byte
 	for _, u := range utf16.Encode([]rune(text)) {
 		b = order.AppendUint16(b, u)
@@ -46,16 +46,16 @@ func TestPipedUTF16IsDecoded(t *testing.T) {
 		}
 		for _, order := range []binary.AppendByteOrder{binary.LittleEndian, binary.BigEndian} {
 			for _, size := range []int{1, 2, 3, 7, 1024} {
-				if got := piped(inUTF16("\ufeff"+text, order), size); !slices.Equal(got, want) {
+				if got := feedPlainEditor(encodeUTF16("\ufeff"+text, order), size); !slices.Equal(got, want) {
 					t.Errorf("%q in %v with a mark, %d bytes at a time: %q", text, order, size, got)
 				}
 			}
-			if got := piped(inUTF16(text, order), 1024); !slices.Equal(got, want) {
+			if got := feedPlainEditor(encodeUTF16(text, order), 1024); !slices.Equal(got, want) {
 				t.Errorf("%q in %v without a mark: %q", text, order, got)
 			}
 		}
 		for _, size := range []int{1, 2, 1024} {
-			if got := piped("\ufeff"+text, size); !slices.Equal(got, want) {
+			if got := feedPlainEditor("\ufeff"+text, size); !slices.Equal(got, want) {
 				t.Errorf("%q in UTF-8, %d bytes at a time: %q", text, size, got)
 			}
 		}
@@ -64,7 +64,7 @@ func TestPipedUTF16IsDecoded(t *testing.T) {
 
 // Without the Garbled action, a line would silently lose letters: "café" would be sent as
 // "caf".
-func TestPipedTextWithInvalidBytesIsGarbled(t *testing.T) {
+func TestPipedInvalidBytesEmitGarbledAction(t *testing.T) {
 	for text, want := range map[string][]string{
 		"one\ncaf\xe9 ol\xe9\nthree\n":          {"one", "garbled: caf\ufffd ol\ufffd", "three"},
 		"caf\xe9":                               {"garbled: caf\ufffd"},
@@ -79,13 +79,13 @@ func TestPipedTextWithInvalidBytesIsGarbled(t *testing.T) {
 		"":                                      nil,
 		"a \ufffd b":                            {"a \ufffd b"},
 	} {
-		if got := piped(text, 1024); !slices.Equal(got, want) {
+		if got := feedPlainEditor(text, 1024); !slices.Equal(got, want) {
 			t.Errorf("%q: %q, want %q", text, got, want)
 		}
 	}
 }
 
-func TestTypedLineWithInvalidUTF8IsGarbled(t *testing.T) {
+func TestTypedInvalidUTF8EmitsGarbledAction(t *testing.T) {
 	for in, want := range map[string]string{
 		"\xc4\xe3\xba\xc3\rhello\r":       "Garbled |Enter hello|", // GB18030
 		"/nick \xd0\xa1\xc3\xf7\r":        "Garbled /nick С|",

@@ -11,48 +11,48 @@ const maxCandidates = 256 // further candidates are ignored
 // completion holds the candidates that Tab cycles through, until another key accepts one. If
 // words is empty, no completion is active.
 type completion struct {
-	words       []string // the candidates, and last the text that the user typed
+	words       []string // the candidates, followed by the text that the user originally typed
 	current     int      // index of the word that is in the draft
-	from        int      // offset of that word
+	from        int      // byte offset of the current word in the draft
 	dir         int      // direction of the last Complete action
-	endsInBlank bool     // a blank was added to each candidate
-	blankAdded  bool     // the character before the cursor is an added blank
+	endsInSpace bool     // a space was appended to each candidate
+	spaceAdded  bool     // the character before the cursor is a space that completion added
 }
 
-// SetCompletions answers a Complete action. Call it from within emit.
+// SetCompletions supplies the candidates for a Complete action. Call it from within the emit callback.
 //
-// A single word replaces the word before the cursor and is followed by after. If a blank
-// already follows, it serves as the blank at the end of after. Of several words, the draft
-// gets the first one (the last one for Shift-Tab). Tab and Shift-Tab then cycle through the
-// words and the typed text without further actions, until any other key accepts the current
-// word. Without words, nothing happens. Words that do not fit into the draft are skipped. If
-// the user types punctuation such as a comma next, it replaces the added blank.
-func (e *Editor) SetCompletions(words []string, after string) {
+// A single candidate, with suffix appended, replaces the word before the cursor. If suffix ends in a space and a
+// space already follows the cursor, the space is not duplicated. With several candidates, the first is inserted (the
+// last for Shift-Tab). Tab and Shift-Tab then cycle through the candidates and the original text without emitting
+// further actions, until another key accepts the current one. With no candidates, nothing happens. Candidates that do
+// not fit into the draft are skipped. If the user next types punctuation such as a comma, it replaces the added
+// space.
+func (e *Editor) SetCompletions(words []string, suffix string) {
 	if len(words) == 0 {
 		return
 	}
 	if len(words) == 1 {
-		e.completeOnly(words[0], after)
+		e.completeSingleCandidate(words[0], suffix)
 		return
 	}
-	c := completion{from: e.wordStart(), dir: e.completion.dir, endsInBlank: after == " "}
-	if e.blankFollows() {
-		after, c.endsInBlank = strings.TrimSuffix(after, " "), false
+	c := completion{from: e.wordStart(), dir: e.completion.dir, endsInSpace: suffix == " "}
+	if e.hasSpaceAfterCursor() {
+		suffix, c.endsInSpace = strings.TrimSuffix(suffix, " "), false
 	}
 	for _, w := range words[:min(len(words), maxCandidates)] {
-		c.words = append(c.words, cut(Sanitize(w), maxWord)+after)
+		c.words = append(c.words, truncateUTF8(Sanitize(w), maxWord)+suffix)
 	}
 	c.words = append(c.words, string(e.draft[c.from:e.cursor]))
 	c.current = len(c.words) - 1
-	e.cycle(c, c.dir)
+	e.cycleCompletion(c, c.dir)
 }
 
-// completeOnly completes with the only candidate.
-func (e *Editor) completeOnly(word, after string) {
-	short, blank := strings.CutSuffix(after, " ")
-	if !blank || !e.blankFollows() {
-		if e.replaceWord(word + after) {
-			e.completion.blankAdded = after == " "
+// completeSingleCandidate replaces the word before the cursor when there is exactly one candidate.
+func (e *Editor) completeSingleCandidate(word, suffix string) {
+	short, endsInSpace := strings.CutSuffix(suffix, " ")
+	if !endsInSpace || !e.hasSpaceAfterCursor() {
+		if e.replaceWord(word + suffix) {
+			e.completion.spaceAdded = suffix == " "
 		}
 	} else if e.replaceWord(word+short) && e.draft[e.cursor] == ' ' {
 		e.cursor++
@@ -60,14 +60,14 @@ func (e *Editor) completeOnly(word, after string) {
 	}
 }
 
-func (e *Editor) blankFollows() bool {
+func (e *Editor) hasSpaceAfterCursor() bool {
 	return e.cursor < len(e.draft) && (e.draft[e.cursor] == ' ' || e.draft[e.cursor] == '\n')
 }
 
-// complete handles Tab and Shift-Tab.
-func (e *Editor) complete(dir int, emit func(Action)) {
+// handleTab handles Tab and Shift-Tab.
+func (e *Editor) handleTab(dir int, emit func(Action)) {
 	if e.completion.words != nil {
-		e.cycle(e.completion, dir)
+		e.cycleCompletion(e.completion, dir)
 		return
 	}
 	e.acceptMatch()
@@ -76,8 +76,8 @@ func (e *Editor) complete(dir int, emit func(Action)) {
 	emit(Action{Kind: Complete, Text: string(e.draft[from:e.cursor]), Before: string(e.draft[:from]), Dir: dir})
 }
 
-// cycle puts the next word of c in direction dir into the draft.
-func (e *Editor) cycle(c completion, dir int) {
+// cycleCompletion replaces the current candidate in the draft with the next one (dir 1) or the previous one (dir -1).
+func (e *Editor) cycleCompletion(c completion, dir int) {
 	for range c.words {
 		c.current = (c.current + dir + len(c.words)) % len(c.words)
 		if w := c.words[c.current]; len(e.draft)-(e.cursor-c.from)+len(w) <= e.limit {
@@ -86,7 +86,7 @@ func (e *Editor) cycle(c completion, dir int) {
 			break
 		}
 	}
-	c.blankAdded = c.endsInBlank && c.current < len(c.words)-1
+	c.spaceAdded = c.endsInSpace && c.current < len(c.words)-1
 	e.completion = c
 }
 
@@ -101,20 +101,20 @@ func (e *Editor) replaceWord(s string) (done bool) {
 	return true
 }
 
-// wordStart returns the start of the word before the cursor. Words are separated by blanks, and by
-// punctuation beyond ASCII, because Chinese and Japanese have no blanks. There a word also starts
-// at the @ or # of a name. A word longer than maxWord is not completed: wordStart then returns the
-// cursor.
+// wordStart returns the start offset of the word before the cursor. Words are separated by whitespace. Because
+// Chinese and Japanese are written without spaces, non-ASCII punctuation also separates words, and an @ or # after
+// non-ASCII text starts a new word. If the word is longer than maxWord, wordStart returns the cursor offset, so that
+// the word is not completed.
 func (e *Editor) wordStart() int {
 	i := e.cursor
 	for i > 0 && e.cursor-i <= maxWord {
 		r, n := utf8.DecodeLastRune(e.draft[:i])
 		before, _ := utf8.DecodeLastRune(e.draft[:i-n])
-		first := i == n || isBlank(before)
+		first := i == n || isSpace(before)
 		switch {
-		case isBlank(r), r >= utf8.RuneSelf && unicode.IsPunct(r) && !isNameSign(r) && !(first && isCommandSign(r)):
+		case isSpace(r), r >= utf8.RuneSelf && unicode.IsPunct(r) && !isNamePrefix(r) && !(first && isCJKCommandPrefix(r)):
 			return i
-		case isNameSign(r) && (before >= utf8.RuneSelf || strings.ContainsRune("([{\"'", before)):
+		case isNamePrefix(r) && (before >= utf8.RuneSelf || strings.ContainsRune("([{\"'", before)):
 			return i - n
 		}
 		i -= n
@@ -125,10 +125,11 @@ func (e *Editor) wordStart() int {
 	return i
 }
 
-func isBlank(r rune) bool { return r == ' ' || r == '\n' || r == '\u3000' }
+func isSpace(r rune) bool { return r == ' ' || r == '\n' || r == '\u3000' }
 
-// isNameSign reports whether r comes before the name of a user or a room.
-func isNameSign(r rune) bool { return r == '@' || r == '#' || r == '＠' || r == '＃' }
+// isNamePrefix reports whether r is the @ before a nickname or the # before a room name, in normal or full width.
+func isNamePrefix(r rune) bool { return r == '@' || r == '#' || r == '＠' || r == '＃' }
 
-// isCommandSign reports whether r may be typed for the slash of a command or the colon of an emoji.
-func isCommandSign(r rune) bool { return r == '、' || r == '､' || r == '／' || r == '：' }
+// isCJKCommandPrefix reports whether r is a character that CJK input methods produce instead of a command's slash or
+// an emoji shortcode's colon.
+func isCJKCommandPrefix(r rune) bool { return r == '、' || r == '､' || r == '／' || r == '：' }

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// feedCompleting feeds keys to e and answers each Complete action with words.
-func feedCompleting(e *Editor, words []string, after, keys string) (acts []Action) {
+// feedWithCompletions feeds keys to e and responds to each Complete action with the given candidate words.
+func feedWithCompletions(e *Editor, words []string, after, keys string) (acts []Action) {
 	e.Feed([]byte(keys), func(a Action) {
 		acts = append(acts, a)
 		if a.Kind == Complete {
@@ -27,7 +27,7 @@ func TestTabCyclesThroughCandidates(t *testing.T) {
 		"\t, hi": "alice, hi|", "\t\t?": "albert?|", "\t\t\t\t?": "al?|", "\t ,": "alice  ,|", "\t\x06,": "alice ,|",
 	} {
 		e := New(80, 24)
-		acts := feedCompleting(e, words, " ", "al"+keys)
+		acts := feedWithCompletions(e, words, " ", "al"+keys)
 		d, c := e.Draft(), e.Cursor()
 		if got := d[:c] + "|" + d[c:]; got != want {
 			t.Errorf("%q: %q, want %q", keys, got, want)
@@ -40,11 +40,11 @@ func TestTabCyclesThroughCandidates(t *testing.T) {
 
 func TestSingleCandidateIsCompletedWithSuffix(t *testing.T) {
 	e := New(80, 24)
-	acts := feedCompleting(e, []string{"alice"}, ": ", "al\t")
+	acts := feedWithCompletions(e, []string{"alice"}, ": ", "al\t")
 	if got := e.Draft(); got != "alice: " {
 		t.Errorf("draft %q", got)
 	}
-	acts = append(acts, feedCompleting(e, []string{"bob"}, " ", "\x15/msg b there\x1bb\x02\t")...)
+	acts = append(acts, feedWithCompletions(e, []string{"bob"}, " ", "\x15/msg b there\x1bb\x02\t")...)
 	if got, c := e.Draft(), e.Cursor(); got != "/msg bob there" || c != len("/msg bob ") {
 		t.Errorf("draft %q, cursor %d", got, c)
 	}
@@ -52,13 +52,13 @@ func TestSingleCandidateIsCompletedWithSuffix(t *testing.T) {
 	if !slices.Equal(acts, want) {
 		t.Errorf("%v, want %v", acts, want)
 	}
-	feedCompleting(e, nil, " ", "\x15zz\t\t")
+	feedWithCompletions(e, nil, " ", "\x15zz\t\t")
 	if e.Draft() != "zzthere" {
 		t.Errorf("draft %q after no candidates", e.Draft())
 	}
 }
 
-func TestExistingBlankIsNotDoubled(t *testing.T) {
+func TestCompletionDoesNotDuplicateSpace(t *testing.T) {
 	for _, c := range []struct{ typed, after, want string }{
 		{"hello ma| what", " ", "hello mallory |what"},
 		{"ma| what", ": ", "mallory: |what"},
@@ -69,9 +69,9 @@ func TestExistingBlankIsNotDoubled(t *testing.T) {
 		{"hello ma|. what", " ", "hello mallory |. what"},
 	} {
 		e := New(80, 24)
-		before, behind, _ := strings.Cut(c.typed, "|")
-		e.SetDraft(before + behind)
-		feedCompleting(e, []string{"mallory"}, c.after, strings.Repeat("\x1b[D", len(behind))+"\t")
+		before, afterCursor, _ := strings.Cut(c.typed, "|")
+		e.SetDraft(before + afterCursor)
+		feedWithCompletions(e, []string{"mallory"}, c.after, strings.Repeat("\x1b[D", len(afterCursor))+"\t")
 		d, at := e.Draft(), e.Cursor()
 		if got := d[:at] + "|" + d[at:]; got != c.want {
 			t.Errorf("%q: %q, want %q", c.typed, got, c.want)
@@ -80,7 +80,7 @@ func TestExistingBlankIsNotDoubled(t *testing.T) {
 	e := New(80, 24)
 	e.SetLimit(7)
 	e.SetDraft("ma what")
-	feedCompleting(e, []string{"mallory"}, " ", "\x01\x06\x06\t")
+	feedWithCompletions(e, []string{"mallory"}, " ", "\x01\x06\x06\t")
 	if e.Draft() != "ma what" || e.Cursor() != 2 {
 		t.Errorf("no room: %q, cursor %d", e.Draft(), e.Cursor())
 	}
@@ -89,22 +89,22 @@ func TestExistingBlankIsNotDoubled(t *testing.T) {
 func TestOtherKeysAcceptCandidate(t *testing.T) {
 	for _, k := range []string{"x", "\x05", "\x1b[C", "\x12", "\x1bf", "\x0b", "\n", "\x04"} {
 		e := New(80, 24)
-		if acts := feedCompleting(e, []string{"alice", "albert"}, " ", "al\t"+k+"\t"); len(acts) < 2 || acts[1].Kind != Complete {
+		if acts := feedWithCompletions(e, []string{"alice", "albert"}, " ", "al\t"+k+"\t"); len(acts) < 2 || acts[1].Kind != Complete {
 			t.Errorf("%q: %v, want a second Complete", k, acts)
 		}
 	}
 	e := New(80, 24)
-	if acts := feedCompleting(e, []string{"alice", "albert"}, " ", "al\t\r"); acts[1] != (Action{Kind: Enter, Text: "alice "}) {
+	if acts := feedWithCompletions(e, []string{"alice", "albert"}, " ", "al\t\r"); acts[1] != (Action{Kind: Enter, Text: "alice "}) {
 		t.Errorf("%v", acts)
 	}
-	feedCompleting(e, []string{"alice", "albert"}, " ", "al\t")
+	feedWithCompletions(e, []string{"alice", "albert"}, " ", "al\t")
 	e.AppendRedraw(nil, []byte("a line comes\r\n"))
-	feedCompleting(e, nil, "", "\t")
+	feedWithCompletions(e, nil, "", "\t")
 	if e.Draft() != "albert " {
 		t.Errorf("draft %q: an incoming line ended the completion", e.Draft())
 	}
 	e.SetDraft("al")
-	if acts := feedCompleting(e, nil, "", "\t"); len(acts) != 1 {
+	if acts := feedWithCompletions(e, nil, "", "\t"); len(acts) != 1 {
 		t.Errorf("SetDraft did not end the completion: %v", acts)
 	}
 }
@@ -112,7 +112,7 @@ func TestOtherKeysAcceptCandidate(t *testing.T) {
 func TestCandidatesAreSanitisedAndBounded(t *testing.T) {
 	e := New(80, 24)
 	e.SetLimit(8)
-	feedCompleting(e, []string{"too long for it", "a\x1b[1m\u202eb", "al"}, "", "al\t")
+	feedWithCompletions(e, []string{"too long for it", "a\x1b[1m\u202eb", "al"}, "", "al\t")
 	if got := e.Draft(); got != "a[1mb" {
 		t.Errorf("draft %q", got)
 	}
@@ -120,7 +120,7 @@ func TestCandidatesAreSanitisedAndBounded(t *testing.T) {
 	for i := range 2000 {
 		many = append(many, fmt.Sprint(strings.Repeat("x", i), i))
 	}
-	feedCompleting(e, many, "", "\x15\t")
+	feedWithCompletions(e, many, "", "\x15\t")
 	if n := len(e.completion.words); n > maxCandidates+1 {
 		t.Errorf("%d candidates kept", n)
 	}
@@ -167,13 +167,13 @@ func TestUpOnEmptyDraftEmitsRecall(t *testing.T) {
 	}
 }
 
-func TestPageUpSearchesForDraft(t *testing.T) {
+func TestPageUpSearchesHistoryForDraft(t *testing.T) {
 	e := New(80, 24)
 	e.SetHistory([]string{"the disk on n3", "lunch", "the disk on n1", "the disk on n1 ", "bye"})
 	for _, step := range [][2]string{
 		{"disk", "disk"}, {"\x1b[5~", "the disk on n1 "}, {"\x1b[5~", "the disk on n1"}, {"\x1b[5~", "the disk on n3"}, {"\x1b[5~", "the disk on n3"},
 		{"\x1b[B", "lunch"}, {"\x1b[B\x1b[B\x1b[B\x1b[B", "disk"}, {"\x1b[5~ and", "the disk on n1  and"}, {"\x1b[5~", "the disk on n1  and"},
-		{"\x15lun\x1b[5~", "lunch"}, {"\x1b[5~", "lunch"}, {"\x03", ""}, {"\x1b[5~", "bye"}, {"\x12", "the disk on n1 "}, // continues the search of Page Up
+		{"\x15lun\x1b[5~", "lunch"}, {"\x1b[5~", "lunch"}, {"\x03", ""}, {"\x1b[5~", "bye"}, {"\x12", "the disk on n1 "}, // Ctrl-R continues a Page Up search
 		{"\x13", "bye"}, {"\x13", ""}, {"\x13", ""}, {"disk\x1b[5~", "the disk on n1 "}, {"\x1b[5~\x1b[5~", "the disk on n3"},
 		{"\x1b[6~", "the disk on n1"}, {"\x07", "disk"}, {"\x07\x1b[6~", "disk"}, {"\x1b[A\x1b[A", "the disk on n1 "}, {"\x07", "disk"},
 	} {
@@ -184,7 +184,7 @@ func TestPageUpSearchesForDraft(t *testing.T) {
 	}
 }
 
-func TestCandidatesReuseExistingBlank(t *testing.T) {
+func TestCandidateCyclingReusesExistingSpace(t *testing.T) {
 	for _, c := range []struct{ typed, after, keys, want string }{
 		{"al| what", " ", "\t", "alice| what"},
 		{"al| what", ": ", "\t\t", "albert:| what"},
@@ -192,9 +192,9 @@ func TestCandidatesReuseExistingBlank(t *testing.T) {
 		{"al|", ": ", "\t,", "alice: ,|"},
 	} {
 		e := New(80, 24)
-		before, behind, _ := strings.Cut(c.typed, "|")
-		e.SetDraft(before + behind)
-		feedCompleting(e, []string{"alice", "albert"}, c.after, strings.Repeat("\x1b[D", len(behind))+c.keys)
+		before, afterCursor, _ := strings.Cut(c.typed, "|")
+		e.SetDraft(before + afterCursor)
+		feedWithCompletions(e, []string{"alice", "albert"}, c.after, strings.Repeat("\x1b[D", len(afterCursor))+c.keys)
 		d, at := e.Draft(), e.Cursor()
 		if got := d[:at] + "|" + d[at:]; got != c.want {
 			t.Errorf("%q: %q, want %q", c.typed, got, c.want)
@@ -202,30 +202,30 @@ func TestCandidatesReuseExistingBlank(t *testing.T) {
 	}
 }
 
-func TestPunctuationReplacesAddedBlank(t *testing.T) {
+func TestPunctuationReplacesSpaceAddedByCompletion(t *testing.T) {
 	for keys, want := range map[string]string{"\t.": "so alice.", "\t!": "so alice!", "\t)": "so alice)", "\tx.": "so alice x.", "\t\x1b[D\x1b[C.": "so alice .", "\t-": "so alice -"} {
 		e := New(80, 24)
-		feedCompleting(e, []string{"alice"}, " ", "so al"+keys)
+		feedWithCompletions(e, []string{"alice"}, " ", "so al"+keys)
 		if e.Draft() != want {
 			t.Errorf("%q: %q, want %q", keys, e.Draft(), want)
 		}
 	}
 }
 
-func TestWordBeforeCursorInTextWithoutBlanks(t *testing.T) {
+func TestCompletionFindsWordStartInCJKText(t *testing.T) {
 	for draft, want := range map[string]string{
 		"/help\u3000ni": "ni", "你好，@小": "@小", "你好@小": "@小", "请＠小": "＠小", "见＃运": "＃运", "你好，小": "小", "注意：小": "小", "“小": "小",
 		"、he": "、he", "／he": "／he", "：tad": "：tad", "好 ：tad": "：tad", "好、小": "小", "(@al": "@al", "a@b": "a@b", "x#y": "x#y", "so @al": "@al",
 		"l’al": "al", "你好": "你好", "#a@": "#a@", strings.Repeat("小", 100): "",
 	} {
 		e := New(80, 24)
-		acts := feedCompleting(e, nil, " ", draft+"\t")
+		acts := feedWithCompletions(e, nil, " ", draft+"\t")
 		if a := acts[0]; a.Kind != Complete || a.Text != want || a.Before+a.Text != draft {
 			t.Errorf("%q: %+v, want %q", draft, a, want)
 		}
 	}
 	e := New(80, 24)
-	feedCompleting(e, []string{"@小红"}, " ", "你好，@小\t，")
+	feedWithCompletions(e, []string{"@小红"}, " ", "你好，@小\t，")
 	if e.Draft() != "你好，@小红，" {
 		t.Errorf("%q", e.Draft())
 	}

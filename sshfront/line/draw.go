@@ -3,27 +3,26 @@ package line
 import "moniker/sshfront/lang"
 
 const (
-	newlineSign = "⏎" // ends a row at a line break inside a draft
-	tabSign     = "⇥" // and for a tab
+	newlineSymbol = "⏎" // displayed for a line break in the draft
+	tabSymbol     = "⇥" // displayed for a tab in the draft
 
-	// On terminals that cut long rows, the editor draws with wrapping off. If the terminal
-	// gets narrower before the output arrives, the drawn rows are then cut like all others.
+	// On terminals that truncate long rows on resize, the editor draws with auto-wrap off. If the terminal shrinks
+	// before the output arrives, the new rows are then truncated just like the existing ones.
 	wrapOff = "\x1b[?7l"
 	wrapOn  = "\x1b[?7h"
 
-	// eraseBelow erases the screen from the first cell of the cursor's row. If a program erases
-	// from the first cell of the screen, tmux, PuTTY and others take it for a cleared screen and
-	// copy everything into the scrollback. Therefore the row is erased on its own, and the rest
-	// from its second cell.
+	// eraseBelow erases from the start of the cursor's row to the end of the screen. It erases the row first, and
+	// then the rest starting at the second cell. This is because tmux, PuTTY and others treat an erase from the
+	// top-left cell as a screen clear and copy everything into the scrollback.
 	eraseBelow = "\x1b[K\x1b[C\x1b[J\r"
 )
 
-// dirty says how much of the live area differs from what is on the screen.
-type dirty uint8
+// dirtyLevel describes how much of the live area has changed since it was last drawn.
+type dirtyLevel uint8
 
 const (
-	clean    dirty = iota
-	appended       // only plain characters were added at the end of the draft
+	clean    dirtyLevel = iota
+	appended            // only plain characters were added at the end of the draft
 	changed
 )
 
@@ -32,19 +31,19 @@ const (
 type screen struct {
 	width, height int
 	wide          bool // the terminal draws ambiguous characters in two cells
-	hinted        bool // the last of items is the hint
+	hasHint       bool // the last status item is the hint
 	lang          lang.Lang
-	inline        bool // a line break in the draft begins no row, as in release 0.2.0
+	inline        bool // line breaks in the draft do not start a new row, for compatibility with release 0.2.0
 	prompt        []byte
 	status        []byte
-	items         []string // items of the status, to fit them again after a resize; nil after SetStatus
-	keep          int      // index of the item that is left out last
-	latest        [][]byte // the rows of SetLatest
-	pending       pending
-	dirty         dirty
-	added         []byte // characters typed since the last drawing, if dirty is appended
+	items         []string // status items, retained for refitting after a resize; nil after SetStatus
+	pinnedItem    int      // index of the status item that is dropped last when space runs out
+	latest        [][]byte // rows set by SetLatest
+	pending       pendingLines
+	dirty         dirtyLevel
+	added         []byte // characters typed since the last draw; valid when dirty == appended
 	drawn         bool
-	drawnRows     int // of the live area
+	drawnRows     int // height of the live area as last drawn
 	cursor        drawnCursor
 	rowsToErase   int // number of rows above the cursor that the next drawing erases
 	probe         resizeProbe
@@ -66,41 +65,40 @@ func (e *Editor) SetPrompt(s string) {
 	}
 }
 
-// AppendRedraw appends to dst the bytes that update the screen. The caller must send them in
-// one write. They erase the live area, print above (finished lines, each ending in \r\n), and
-// draw the live area again with the cursor in its place. Without above, AppendRedraw appends
-// as little as possible, often nothing.
+// AppendRedraw appends to dst the bytes that update the screen. The caller must send them in one write. The bytes
+// erase the live area, print finishedLines (each ending in \r\n), and redraw the live area with the cursor in
+// position. If finishedLines is empty, AppendRedraw appends a minimal update, often nothing.
 //
-// A plain editor only appends above. For a dumb terminal, see NewDumb.
-func (e *Editor) AppendRedraw(dst, above []byte) []byte {
+// A plain editor appends only finishedLines. For a dumb terminal, see NewDumb.
+func (e *Editor) AppendRedraw(dst, finishedLines []byte) []byte {
 	s := &e.screen
 	switch {
 	case e.plain:
-		return append(dst, above...)
+		return append(dst, finishedLines...)
 	case e.dumb != nil:
-		return e.appendEcho(dst, above)
+		return e.appendDumbRedraw(dst, finishedLines)
 	}
-	if len(above) == 0 && s.drawn {
+	if len(finishedLines) == 0 && s.drawn {
 		if s.dirty == clean {
 			return dst
 		}
 		if s.dirty == appended && !s.probe.resized && s.cursor.col+len(s.added) < s.width {
 			dst = append(dst, s.added...)
-			s.cursor.typed(s.added)
+			s.cursor.recordAppendedText(s.added)
 			s.markClean()
 			return dst
 		}
 	}
-	if s.probe.mustAsk {
-		dst = s.probe.question(dst)
-		if len(above) == 0 {
-			s.dirty = clean // draw after the answer, or when something else changes
+	if s.probe.needsQuery {
+		dst = s.probe.appendPositionQuery(dst)
+		if len(finishedLines) == 0 {
+			s.dirty = clean // postpone drawing until the terminal replies or something else changes
 			return dst
 		}
 	}
-	dst = s.eraseLive(dst)
-	if len(above) > 0 {
-		dst = append(dst, above...)
+	dst = s.eraseLiveArea(dst)
+	if len(finishedLines) > 0 {
+		dst = append(dst, finishedLines...)
 		s.probe.forgetStaleRows()
 	}
 	return e.draw(dst)
@@ -110,35 +108,34 @@ func (e *Editor) AppendRedraw(dst, above []byte) []byte {
 // closed, for example. The next AppendRedraw draws the live area again at the cursor.
 func (e *Editor) AppendClear(dst []byte) []byte {
 	if e.dumb != nil {
-		return e.closeLine(dst)
+		return e.appendDumbClear(dst)
 	}
 	if e.plain || !e.screen.drawn {
 		return dst
 	}
-	dst = e.screen.eraseLive(dst)
+	dst = e.screen.eraseLiveArea(dst)
 	e.screen.drawn, e.screen.rowsToErase = false, 0
-	e.screen.probe.discard()
+	e.screen.probe.invalidateQuery()
 	e.screen.markDirty(changed)
 	return dst
 }
 
-// AppendClearScreen appends the bytes that clear the screen and draw the live area at the top,
-// as users expect of Ctrl-L. Many terminals keep in the scrollback what they clear. So the live
-// area is erased first, and only finished lines are kept. Plain editors and dumb terminals append
-// nothing.
+// AppendClearScreen appends the bytes that clear the screen and draw the live area at the top, as users expect of
+// Ctrl-L. It erases the live area first, because many terminals copy a cleared screen into the scrollback, where only
+// finished lines belong. It appends nothing for plain editors and dumb terminals.
 func (e *Editor) AppendClearScreen(dst []byte) []byte {
 	if e.plain || e.dumb != nil {
 		return dst
 	}
-	dst = e.screen.eraseLive(dst)
-	e.screen.probe.discard()
+	dst = e.screen.eraseLiveArea(dst)
+	e.screen.probe.invalidateQuery()
 	return e.draw(append(dst, "\x1b[H\x1b[2J"...))
 }
 
-// eraseLive moves the cursor to the first row to erase, and erases the screen from there.
-func (s *screen) eraseLive(dst []byte) []byte {
+// eraseLiveArea moves the cursor to the first row to erase, and erases the screen from there.
+func (s *screen) eraseLiveArea(dst []byte) []byte {
 	dst = append(dst, '\r')
-	dst = move(dst, s.rowsToErase, 'A')
+	dst = appendCursorMove(dst, s.rowsToErase, 'A')
 	return append(dst, eraseBelow...)
 }
 
@@ -146,54 +143,54 @@ func (s *screen) eraseLive(dst []byte) []byte {
 func (e *Editor) draw(dst []byte) []byte {
 	s := &e.screen
 	if !s.layout.valid {
-		s.layout = e.measure()
+		s.layout = e.computeLayout()
 	}
 	l := &s.layout
 	above := l.latest + l.pending + l.status
 	row := above + l.row - l.top
-	p := pen{width: s.width, wide: s.wide, inline: s.inline, stop: above + l.draftRows, rowEnds: s.cursor.rowEnds[:0]}
-	p.unbroken = row - 1
-	if s.probe.known() {
-		p.unbroken = -1
+	p := rowWriter{width: s.width, wide: s.wide, inline: s.inline, stopRow: above + l.draftRows, rowEnds: s.cursor.rowEnds[:0]}
+	p.softWrapRow = row - 1
+	if s.probe.isTerminalKindKnown() {
+		p.softWrapRow = -1
 	}
-	if s.probe.cuts {
+	if s.probe.truncates {
 		dst = append(dst, wrapOff...)
 	}
 	for _, r := range s.latest[:l.latest] {
-		dst, p.col = appendShort(dst, r, s.width, s.wide)
-		dst = p.next(dst)
+		dst, p.col = appendEllipsized(dst, r, s.width, s.wide)
+		dst = p.endRow(dst)
 	}
 	if l.pending > 0 {
 		dst = s.pending.draw(dst, &p, l.pending, s.lang)
 	}
 	if l.status > 0 {
-		dst, p.col = appendShort(dst, s.status, s.width, s.wide)
-		dst = p.next(dst)
+		dst, p.col = appendEllipsized(dst, s.status, s.width, s.wide)
+		dst = p.endRow(dst)
 	}
 	dst = p.write(dst, s.prompt, l.promptFrom)
 	dst = p.write(dst, e.draft, l.draftFrom)
-	if p.col == p.width && p.row+1 < p.stop {
-		dst = p.next(dst)
+	if p.col == p.width && p.row+1 < p.stopRow {
+		dst = p.endRow(dst)
 	}
 	col := min(l.col, s.width-1)
 	s.cursor = drawnCursor{row: row, col: col, wide: l.wide}
-	if n := e.trailingBlanks(); e.cursor >= len(e.draft)-n {
-		s.cursor.atEnd, s.cursor.blanks = true, n
+	if n := e.trailingSpaceCount(); e.cursor >= len(e.draft)-n {
+		s.cursor.atEnd, s.cursor.trailingSpaces = true, n
 	}
-	if p.row > row && col >= int(p.rowEnds[row]) { // the cursor is among the blanks that pen.next has dropped
-		s.cursor.atEnd, s.cursor.blanks = true, max(s.cursor.blanks, 2*s.width-int(p.rowEnds[row]))
+	if p.row > row && col >= int(p.rowEnds[row]) { // the cursor is within the trailing spaces that rowWriter.endRow trimmed
+		s.cursor.atEnd, s.cursor.trailingSpaces = true, max(s.cursor.trailingSpaces, 2*s.width-int(p.rowEnds[row]))
 	}
 	if p.row != row || p.col != col {
-		dst = move(dst, p.row-row, 'A')
+		dst = appendCursorMove(dst, p.row-row, 'A')
 		dst = append(dst, '\r')
-		dst = move(dst, col, 'C')
+		dst = appendCursorMove(dst, col, 'C')
 	}
-	if s.probe.cuts {
+	if s.probe.truncates {
 		dst = append(dst, wrapOn...)
 	}
 	s.cursor.rowEnds = p.rowEnds[:row]
-	if p.unbroken >= 0 {
-		s.cursor.rowEnds, s.cursor.joined = p.rowEnds[:row-1], s.width
+	if p.softWrapRow >= 0 {
+		s.cursor.rowEnds, s.cursor.softWrapWidth = p.rowEnds[:row-1], s.width
 	}
 	s.drawn, s.probe.resized = true, false
 	s.drawnRows = p.row + 1
@@ -208,14 +205,14 @@ func (s *screen) markClean() {
 	s.rowsToErase = s.cursor.row
 }
 
-// markDirty records that at least d of the live area changed.
-func (s *screen) markDirty(d dirty) {
+// markDirty raises the dirty level to at least d and invalidates the cached layout.
+func (s *screen) markDirty(d dirtyLevel) {
 	s.dirty = max(s.dirty, d)
 	s.layout.valid = false
 }
 
-// typed records that b was added at the end of the draft.
-func (s *screen) typed(b byte) {
+// recordAppendedByte records that b was added at the end of the draft.
+func (s *screen) recordAppendedByte(b byte) {
 	s.markDirty(appended)
 	if s.dirty != appended || len(s.added) >= s.width {
 		s.dirty = changed

@@ -4,10 +4,10 @@ import "bytes"
 
 // dumbTerminal is the state of a terminal that knows only CR, LF and backspace.
 type dumbTerminal struct {
-	out    []byte // bytes to send
-	open   bool   // the last line shows prompt and shown
-	prompt []byte
-	shown  []byte // the part of the draft that is on the screen
+	out      []byte // bytes to send
+	lineOpen bool   // the terminal's last line currently displays the prompt and the draft
+	prompt   []byte
+	shown    []byte // the part of the draft that is on the screen
 }
 
 // NewDumb returns an editor for a terminal without escape sequences (TERM=dumb, or no TERM).
@@ -24,52 +24,52 @@ func NewDumb() *Editor {
 	return e
 }
 
-// endLine prints the rest of the draft, then sign, and ends the line.
-func (e *Editor) endLine(sign string) {
+// finishDumbLine prints the rest of the draft, suffix and a line break. It does nothing unless the terminal is dumb.
+func (e *Editor) finishDumbLine(suffix string) {
 	if e.dumb == nil {
 		return
 	}
-	e.echo()
+	e.echoDraft()
 	t := e.dumb
-	t.out = append(append(t.out, sign...), '\r', '\n')
-	t.open, t.shown = false, t.shown[:0]
-	if cap(t.shown) > maxSpare {
+	t.out = append(append(t.out, suffix...), '\r', '\n')
+	t.lineOpen, t.shown = false, t.shown[:0]
+	if cap(t.shown) > maxRetainedCap {
 		t.shown = nil
 	}
 }
 
-// appendEcho is AppendRedraw for a dumb terminal.
-func (e *Editor) appendEcho(dst, above []byte) []byte {
+// appendDumbRedraw appends the bytes that print finishedLines and update the prompt and draft on a dumb terminal.
+func (e *Editor) appendDumbRedraw(dst, finishedLines []byte) []byte {
 	t := e.dumb
-	if len(above) > 0 || (t.open && !bytes.Equal(t.prompt, e.screen.prompt)) {
-		e.startLine()
-		t.out = append(t.out, above...)
+	if len(finishedLines) > 0 || (t.lineOpen && !bytes.Equal(t.prompt, e.screen.prompt)) {
+		e.moveToEmptyLine()
+		t.out = append(t.out, finishedLines...)
 	}
-	e.echo()
+	e.echoDraft()
 	dst = append(dst, t.out...)
 	t.out = t.out[:0]
-	if cap(t.out) > maxSpare {
+	if cap(t.out) > maxRetainedCap {
 		t.out = nil
 	}
 	return dst
 }
 
-// closeLine is AppendClear for a dumb terminal.
-func (e *Editor) closeLine(dst []byte) []byte {
-	e.startLine()
+// appendDumbClear appends any buffered output and leaves the cursor of a dumb terminal at the start of an empty line.
+func (e *Editor) appendDumbClear(dst []byte) []byte {
+	e.moveToEmptyLine()
 	dst = append(dst, e.dumb.out...)
 	e.dumb.out = nil
 	return dst
 }
 
-// startLine moves the cursor to the start of an empty line. It overwrites a prompt without a
-// draft. A draft stays visible above.
-func (e *Editor) startLine() {
+// moveToEmptyLine moves the cursor to the start of an empty line. If the current line holds only the prompt, the
+// prompt is erased. If it also holds a draft, the line stays visible above the cursor.
+func (e *Editor) moveToEmptyLine() {
 	t := e.dumb
-	if !t.open {
+	if !t.lineOpen {
 		return
 	}
-	p := e.cursorAfter(nil)
+	p := e.cursorPositionAfterText(nil)
 	switch {
 	case len(t.shown) > 0 || p.row > 0 || p.col == p.width:
 		t.out = append(t.out, '\r', '\n')
@@ -78,49 +78,49 @@ func (e *Editor) startLine() {
 		t.out = append(t.out, bytes.Repeat([]byte{' '}, p.col)...)
 		t.out = append(t.out, '\r')
 	}
-	t.open, t.shown = false, t.shown[:0]
+	t.lineOpen, t.shown = false, t.shown[:0]
 }
 
-// echo updates the shown draft. It erases characters at the end if they are all on the last
-// row, and otherwise starts a new line.
-func (e *Editor) echo() {
+// echoDraft brings the draft shown on a dumb terminal up to date. It erases removed characters with backspaces if
+// they are all on the last row. Otherwise it reprints the draft on a new line.
+func (e *Editor) echoDraft() {
 	t := e.dumb
-	if t.open && bytes.Equal(t.shown, e.draft) {
+	if t.lineOpen && bytes.Equal(t.shown, e.draft) {
 		return
 	}
 	same := 0
-	for t.open && same < len(t.shown) && same < len(e.draft) {
-		n, _ := cluster(t.shown, same, false)
-		if k, _ := cluster(e.draft, same, false); k != n || !bytes.Equal(t.shown[same:same+n], e.draft[same:same+n]) {
+	for t.lineOpen && same < len(t.shown) && same < len(e.draft) {
+		n, _ := graphemeAt(t.shown, same, false)
+		if k, _ := graphemeAt(e.draft, same, false); k != n || !bytes.Equal(t.shown[same:same+n], e.draft[same:same+n]) {
 			break
 		}
 		same += n
 	}
-	if t.open && same < len(t.shown) {
-		from, to := e.cursorAfter(t.shown[:same]), e.cursorAfter(t.shown)
+	if t.lineOpen && same < len(t.shown) {
+		from, to := e.cursorPositionAfterText(t.shown[:same]), e.cursorPositionAfterText(t.shown)
 		if from.row != to.row || to.col == to.width {
 			t.out = append(t.out, '\r', '\n')
-			t.open = false
+			t.lineOpen = false
 		}
-		for ; t.open && to.col > from.col; to.col-- {
+		for ; t.lineOpen && to.col > from.col; to.col-- {
 			t.out = append(t.out, "\b \b"...)
 		}
 	}
-	if !t.open {
-		t.out = appendBare(t.out, e.screen.prompt)
+	if !t.lineOpen {
+		t.out = appendWithoutColor(t.out, e.screen.prompt)
 		t.prompt = append(t.prompt[:0], e.screen.prompt...)
-		t.open, same = true, 0
+		t.lineOpen, same = true, 0
 	}
-	t.out = appendBare(t.out, e.draft[same:])
+	t.out = appendWithoutColor(t.out, e.draft[same:])
 	t.shown = append(t.shown[:same], e.draft[same:]...)
 }
 
-// cursorAfter returns the position of the cursor after the shown prompt and text.
-func (e *Editor) cursorAfter(text []byte) pen {
-	p := pen{width: e.screen.width}
+// cursorPositionAfterText returns the position of the cursor after the shown prompt and text.
+func (e *Editor) cursorPositionAfterText(text []byte) rowWriter {
+	p := rowWriter{width: e.screen.width}
 	for _, b := range [...][]byte{e.dumb.prompt, text} {
 		for i := 0; i < len(b); {
-			n, w := cluster(b, i, false)
+			n, w := graphemeAt(b, i, false)
 			p.advance(w)
 			i += n
 		}
@@ -128,12 +128,12 @@ func (e *Editor) cursorAfter(text []byte) pen {
 	return p
 }
 
-// appendBare appends text without colour sequences and with visible line breaks.
-func appendBare(dst, text []byte) []byte {
+// appendWithoutColor appends text without colour sequences and with visible line breaks.
+func appendWithoutColor(dst, text []byte) []byte {
 	for i := 0; i < len(text); {
-		n, _ := cluster(text, i, false)
+		n, _ := graphemeAt(text, i, false)
 		if text[i] != esc {
-			dst = appendShown(dst, text[i:i+n])
+			dst = appendGrapheme(dst, text[i:i+n])
 		}
 		i += n
 	}

@@ -6,7 +6,7 @@ import (
 )
 
 // newDumbTerminal returns a dumb editor with a terminal emulator.
-func newDumbTerminal(t *testing.T, w int) *terminal {
+func newDumbTerminal(t *testing.T, w int) *terminalFixture {
 	d := newTerminal(t, w, 10, "")
 	d.e = NewDumb()
 	d.e.Resize(w, 10)
@@ -15,37 +15,38 @@ func newDumbTerminal(t *testing.T, w int) *terminal {
 	return d
 }
 
-// typeDumb feeds s, prints above, and fails the test if the editor sends an escape sequence.
-func (d *terminal) typeDumb(s, above string) {
-	d.t.Helper()
-	d.e.Feed([]byte(s), func(a Action) { d.acts = append(d.acts, a) })
-	out := d.e.AppendRedraw(nil, []byte(above))
+// typeOnDumbTerminal feeds s to the editor and redraws with finishedLines. It fails the test if the editor sends an
+// escape sequence.
+func (f *terminalFixture) typeOnDumbTerminal(s, finishedLines string) {
+	f.t.Helper()
+	f.e.Feed([]byte(s), func(a Action) { f.acts = append(f.acts, a) })
+	out := f.e.AppendRedraw(nil, []byte(finishedLines))
 	if strings.ContainsRune(string(out), esc) {
-		d.t.Errorf("sent %q to a dumb terminal", out)
+		f.t.Errorf("sent %q to a dumb terminal", out)
 	}
-	d.write(out)
+	f.write(out)
 }
 
 func TestDumbTerminalEchoesDraft(t *testing.T) {
 	d := newDumbTerminal(t, 30)
 	defer d.close()
-	d.typeDumb("hello 世x", "")
-	d.shows(0, 11, "> hello 世x")
-	d.typeDumb("\x7f\x7f", "")
-	d.shows(0, 8, "> hello")
-	d.typeDumb("there you\x17", "")
-	d.shows(0, 14, "> hello there")
-	d.typeDumb("\x15", "")
-	d.shows(0, 2, ">")
-	d.typeDumb("e\u0301\x7f", "")
-	d.shows(0, 2, ">")
-	d.typeDumb("one\r", "")
-	d.shows(1, 2, "> one", ">")
-	d.typeDumb("\x1b[Dtwo\x03", "")
-	d.shows(2, 2, "> one", "> two^C", ">")
-	d.typeDumb("\x04", "")
+	d.typeOnDumbTerminal("hello 世x", "")
+	d.expectScreen(0, 11, "> hello 世x")
+	d.typeOnDumbTerminal("\x7f\x7f", "")
+	d.expectScreen(0, 8, "> hello")
+	d.typeOnDumbTerminal("there you\x17", "")
+	d.expectScreen(0, 14, "> hello there")
+	d.typeOnDumbTerminal("\x15", "")
+	d.expectScreen(0, 2, ">")
+	d.typeOnDumbTerminal("e\u0301\x7f", "")
+	d.expectScreen(0, 2, ">")
+	d.typeOnDumbTerminal("one\r", "")
+	d.expectScreen(1, 2, "> one", ">")
+	d.typeOnDumbTerminal("\x1b[Dtwo\x03", "")
+	d.expectScreen(2, 2, "> one", "> two^C", ">")
+	d.typeOnDumbTerminal("\x04", "")
 	d.write(d.e.AppendClear(nil))
-	d.shows(2, 0, "> one", "> two^C")
+	d.expectScreen(2, 0, "> one", "> two^C")
 	if got := len(d.acts); got != 3 || d.acts[0].Text != "one" || d.acts[1] != (Action{Kind: Interrupt, Text: "two"}) || d.acts[2].Kind != EOF {
 		t.Errorf("actions %v", d.acts)
 	}
@@ -54,33 +55,33 @@ func TestDumbTerminalEchoesDraft(t *testing.T) {
 func TestDumbTerminalRepeatsDraftBelowMessage(t *testing.T) {
 	d := newDumbTerminal(t, 30)
 	defer d.close()
-	d.typeDumb("", "first\r\n")
-	d.shows(1, 2, "first", ">")
-	d.typeDumb("half a", "")
-	d.typeDumb("", "second\r\nthird\r\n")
-	d.shows(4, 8, "first", "> half a", "second", "third", "> half a")
-	d.typeDumb(" line\r", "fourth\r\n")
-	d.shows(6, 2, "first", "> half a", "second", "third", "> half a line", "fourth", ">")
+	d.typeOnDumbTerminal("", "first\r\n")
+	d.expectScreen(1, 2, "first", ">")
+	d.typeOnDumbTerminal("half a", "")
+	d.typeOnDumbTerminal("", "second\r\nthird\r\n")
+	d.expectScreen(4, 8, "first", "> half a", "second", "third", "> half a")
+	d.typeOnDumbTerminal(" line\r", "fourth\r\n")
+	d.expectScreen(6, 2, "first", "> half a", "second", "third", "> half a line", "fourth", ">")
 }
 
 func TestDumbTerminalStartsNewLineWhenErasingIsImpossible(t *testing.T) {
 	d := newDumbTerminal(t, 10)
 	defer d.close()
-	d.typeDumb("0123456789", "")
-	d.shows(1, 2, "> 01234567", "89")
-	d.typeDumb("\x7f", "")
-	d.shows(1, 1, "> 01234567", "8")
-	d.typeDumb("\x15abc", "")
-	d.shows(2, 5, "> 01234567", "8", "> abc")
+	d.typeOnDumbTerminal("0123456789", "")
+	d.expectScreen(1, 2, "> 01234567", "89")
+	d.typeOnDumbTerminal("\x7f", "")
+	d.expectScreen(1, 1, "> 01234567", "8")
+	d.typeOnDumbTerminal("\x15abc", "")
+	d.expectScreen(2, 5, "> 01234567", "8", "> abc")
 	d.e.SetDraft("abd")
-	d.typeDumb("", "")
-	d.shows(2, 5, "> 01234567", "8", "> abd")
+	d.typeOnDumbTerminal("", "")
+	d.expectScreen(2, 5, "> 01234567", "8", "> abd")
 	d.e.SetPrompt("#ops> ")
-	d.typeDumb("", "")
-	d.shows(3, 9, "> 01234567", "8", "> abd", "#ops> abd")
+	d.typeOnDumbTerminal("", "")
+	d.expectScreen(3, 9, "> 01234567", "8", "> abd", "#ops> abd")
 }
 
-func TestDumbTerminalCompletesAndRecalls(t *testing.T) {
+func TestDumbTerminalSupportsCompletionAndRecall(t *testing.T) {
 	e := NewDumb()
 	e.SetPrompt("> ")
 	var got []Action

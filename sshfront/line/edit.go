@@ -9,24 +9,24 @@ import (
 	"moniker/sshfront/safe"
 )
 
-// closingPunctuation are the characters that follow a word without a blank. They replace the
-// blank that completion added.
+// closingPunctuation lists the characters that follow a word without a space. Typing one replaces the space that
+// completion added.
 const closingPunctuation = ".,;:!?)，。、；：！？）"
 
 // insert inserts r at the cursor, unless r is not allowed there (see Sanitize) or the draft is
 // full. While a search is open, r extends the query instead.
 func (e *Editor) insert(r rune, emit func(Action)) {
 	if e.search.open && e.dec.paste && (r < ' ' || len(e.search.query)+utf8.RuneLen(r) > maxWord) {
-		e.queryToDraft()
+		e.convertQueryToDraft()
 	}
 	if e.search.open && r != '\n' {
 		e.extendQuery(r)
 		return
 	}
-	if e.completion.blankAdded && strings.ContainsRune(closingPunctuation, r) {
+	if e.completion.spaceAdded && strings.ContainsRune(closingPunctuation, r) {
 		e.remove(e.cursor-1, e.cursor, false)
 	}
-	e.endModes()
+	e.endCompletionAndSearch()
 	before, size := utf8.DecodeLastRune(e.draft[:e.cursor])
 	if size == 0 {
 		before = '\n'
@@ -43,7 +43,7 @@ func (e *Editor) insert(r rune, emit func(Action)) {
 		return
 	}
 	if e.cursor == 0 {
-		e.pastedHead = e.dec.paste
+		e.startsWithPaste = e.dec.paste
 	}
 	appended := e.cursor == len(e.draft) && r >= ' ' && r < del && before < utf8.RuneSelf
 	var buf [utf8.UTFMax]byte
@@ -54,7 +54,7 @@ func (e *Editor) insert(r rune, emit func(Action)) {
 	copy(e.draft[e.cursor:], buf[:n])
 	e.cursor += n
 	if appended {
-		e.screen.typed(byte(r))
+		e.screen.recordAppendedByte(byte(r))
 	} else {
 		e.screen.markDirty(changed)
 	}
@@ -74,27 +74,27 @@ func (e *Editor) yank(emit func(Action)) {
 	e.cursor += len(e.killed)
 }
 
-// remove deletes the bytes [from, to) and moves the cursor to from. With keep, yank can insert
-// them again.
-func (e *Editor) remove(from, to int, keep bool) {
+// remove deletes the bytes [from, to) of the draft and moves the cursor to the start of that range. If saveForYank is
+// true, Ctrl-Y can reinsert the text.
+func (e *Editor) remove(from, to int, saveForYank bool) {
 	if from >= to {
 		return
 	}
-	if keep {
+	if saveForYank {
 		e.killed = append(e.killed[:0:0], e.draft[from:to]...)
 	}
 	e.replace(from, to, "")
 	e.cursor = from
 }
 
-// replace replaces the bytes [from, to) by s. The cursor moves only if the draft is now too
-// short for it.
+// replace replaces the bytes [from, to) of the draft with s. The cursor moves only if it would otherwise be past the
+// end of the draft.
 func (e *Editor) replace(from, to int, s string) {
 	e.completion = completion{dir: e.completion.dir}
 	if from == to && s == "" {
 		return
 	}
-	e.undoLog.add(change{at: from, n: len(s), old: string(e.draft[from:to]), cursor: e.cursor})
+	e.undoLog.add(draftChange{at: from, n: len(s), old: string(e.draft[from:to]), cursor: e.cursor})
 	if len(s) < to-from {
 		e.overflowed = false
 	}
@@ -103,17 +103,17 @@ func (e *Editor) replace(from, to int, s string) {
 	e.screen.markDirty(changed)
 }
 
-func (e *Editor) moveTo(i int) {
+func (e *Editor) moveCursor(i int) {
 	if i != e.cursor {
 		e.cursor = i
 		e.screen.markDirty(changed)
 	}
 }
 
-// next returns the end of the grapheme cluster that contains offset i.
-func (e *Editor) next(i int) int {
-	for at := e.sync(i); at < len(e.draft); {
-		n, _ := cluster(e.draft, at, false)
+// nextGraphemeBoundary returns the end of the grapheme cluster that contains offset i.
+func (e *Editor) nextGraphemeBoundary(i int) int {
+	for at := e.findKnownBoundary(i); at < len(e.draft); {
+		n, _ := graphemeAt(e.draft, at, false)
 		at += n
 		if at > i {
 			return at
@@ -122,11 +122,11 @@ func (e *Editor) next(i int) int {
 	return len(e.draft)
 }
 
-// prev returns the last cluster boundary before offset i.
-func (e *Editor) prev(i int) int {
-	at := e.sync(i - 1)
+// prevGraphemeBoundary returns the last grapheme cluster boundary before offset i.
+func (e *Editor) prevGraphemeBoundary(i int) int {
+	at := e.findKnownBoundary(i - 1)
 	for at < len(e.draft) {
-		n, _ := cluster(e.draft, at, false)
+		n, _ := graphemeAt(e.draft, at, false)
 		if at+n >= i {
 			break
 		}
@@ -135,10 +135,10 @@ func (e *Editor) prev(i int) int {
 	return at
 }
 
-// lastSign returns the offset in a cluster of what Backspace removes. Users of scripts such as
-// Thai, Devanagari and single Korean letters type several signs for one cluster, and Backspace
-// takes back the last of them. In other scripts and in emoji it removes the whole cluster.
-func lastSign(cluster []byte) int {
+// backspaceOffset returns the offset within a grapheme cluster from which Backspace deletes. In scripts such as Thai,
+// Devanagari and Hangul jamo, one cluster is typed as several characters, so Backspace deletes only the last one. In
+// other scripts and in emoji, it deletes the whole cluster.
+func backspaceOffset(cluster []byte) int {
 	r, _ := utf8.DecodeRune(cluster)
 	if !unicode.IsLetter(r) || unicode.In(r, unicode.Latin, unicode.Greek, unicode.Cyrillic, unicode.Han, unicode.Hiragana, unicode.Katakana) {
 		return 0
@@ -147,24 +147,24 @@ func lastSign(cluster []byte) int {
 	for n > 0 {
 		r, size := utf8.DecodeLastRune(cluster[:n])
 		n -= size
-		if !safe.Joiner(r) { // a joiner is invisible, and goes with the sign before it
+		if !safe.Joiner(r) { // a joiner is invisible, so it is deleted together with the preceding character
 			break
 		}
 	}
 	return n
 }
 
-// sync returns a cluster boundary at or before i. It searches only maxCluster bytes back. In a
-// longer run of combining characters, it returns the start of any rune.
-func (e *Editor) sync(i int) int {
-	low := max(0, i-maxCluster)
+// findKnownBoundary returns a grapheme cluster boundary at or before i from which to scan forward. It searches back
+// at most maxGraphemeBytes. Inside a longer run of combining characters, it falls back to a rune boundary.
+func (e *Editor) findKnownBoundary(i int) int {
+	low := max(0, i-maxGraphemeBytes)
 	for i = min(i, len(e.draft)-1); i > low; i-- {
 		if !utf8.RuneStart(e.draft[i]) {
 			continue
 		}
 		r, _ := utf8.DecodeRune(e.draft[i:])
 		before, _ := utf8.DecodeLastRune(e.draft[:i])
-		if standsAlone(r) && standsAlone(before) {
+		if isNonCombining(r) && isNonCombining(before) {
 			return i
 		}
 	}
@@ -174,11 +174,11 @@ func (e *Editor) sync(i int) int {
 	return max(i, 0)
 }
 
-// maxWordSearch is the maximum distance in bytes that a key searches for the end of a word.
+// maxWordSearch is the maximum number of bytes that a word-wise movement or deletion scans for a word boundary.
 const maxWordSearch = 1 << 10
 
-// wordLeft returns the start of the word before the cursor, at a cluster boundary.
-func (e *Editor) wordLeft() int {
+// prevWordStart returns the start of the word before the cursor, at a cluster boundary.
+func (e *Editor) prevWordStart() int {
 	i, inside := e.cursor, false
 	for i > max(0, e.cursor-maxWordSearch) {
 		r, n := utf8.DecodeLastRune(e.draft[:i])
@@ -189,12 +189,12 @@ func (e *Editor) wordLeft() int {
 		i -= n
 	}
 	if i > 0 && i < e.cursor {
-		i = e.prev(e.next(i))
+		i = e.prevGraphemeBoundary(e.nextGraphemeBoundary(i))
 	}
 	return i
 }
 
-func (e *Editor) wordRight() int {
+func (e *Editor) nextWordEnd() int {
 	i, inside := e.cursor, false
 	for i < min(len(e.draft), e.cursor+maxWordSearch) {
 		r, n := utf8.DecodeRune(e.draft[i:])
@@ -204,8 +204,8 @@ func (e *Editor) wordRight() int {
 		inside = inside || isWordRune(r)
 		i += n
 	}
-	if i < len(e.draft) && e.prev(e.next(i)) < i {
-		i = e.next(i)
+	if i < len(e.draft) && e.prevGraphemeBoundary(e.nextGraphemeBoundary(i)) < i {
+		i = e.nextGraphemeBoundary(i)
 	}
 	return i
 }
@@ -214,7 +214,7 @@ func isWordRune(r rune) bool {
 	return r == '_' || r == zwj || r == zwnj || unicode.In(r, unicode.L, unicode.N, unicode.M)
 }
 
-func (e *Editor) blankLeft() int {
+func (e *Editor) prevSpaceDelimitedWordStart() int {
 	i := e.cursor
 	for i > 0 && e.draft[i-1] <= ' ' {
 		i--
@@ -230,9 +230,9 @@ func (e *Editor) blankLeft() int {
 func (e *Editor) transpose() {
 	mid := e.cursor
 	if mid == len(e.draft) {
-		mid = e.prev(mid)
+		mid = e.prevGraphemeBoundary(mid)
 	}
-	from, to := e.prev(mid), e.next(mid)
+	from, to := e.prevGraphemeBoundary(mid), e.nextGraphemeBoundary(mid)
 	if from == mid || mid == to {
 		return
 	}

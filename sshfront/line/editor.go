@@ -1,25 +1,22 @@
-// Package line is the line editor of a chat in a terminal. It is a pure core: the caller feeds
-// the bytes that a user types and gets actions, and the editor appends the bytes for the
-// terminal to the caller's buffer, for a single write. The package knows nothing of SSH,
-// connections, goroutines or time.
+// Package line implements the line editor of the terminal chat. It does no I/O. The caller feeds it the bytes that
+// the user types and receives actions. The editor appends terminal output to the caller's buffer, so that it can be
+// sent in a single write. The package does not depend on SSH, connections, goroutines or time.
 //
-// The screen has two parts: the scrollback of finished lines and, below it, the live area.
-// From top to bottom, the live area holds the newest line while it may still change, the lines
-// that are not sent yet, one status row (if a status is set), and the prompt with the draft,
-// wrapped over as many rows as it needs. The live area is never taller than the terminal, and
-// takes less than half of one that is not small. It leaves no rows in the scrollback, except rows
-// that a resize has moved out of reach. The editor never erases a finished line, whatever the
-// terminal does when it is resized; resizeProbe explains how, and the one case that it cannot
-// detect. An Editor must not be used by two goroutines at once.
+// The screen has two parts: the scrollback of finished lines and, below it, the live area. From top to bottom, the
+// live area holds the newest line while it may still change, the unsent lines, an optional status row, and the prompt
+// with the draft, wrapped over as many rows as needed. The live area is never taller than the terminal, and uses less
+// than half of the height unless the terminal is small. It leaves no rows in the scrollback, except rows that a
+// resize has moved out of reach. The editor never erases a finished line, regardless of how the terminal handles a
+// resize. See resizeProbe for the mechanism and for the one case that it cannot detect. An Editor is not safe for
+// concurrent use.
 //
 // Ctrl-R opens a search in the history. While it is open, the editor shows a prompt of its
 // own.
 //
-// The caller must help with two things. Without a clock, a lone Esc looks like the start of a
-// control sequence: while PendingEsc reports true, call FlushEsc after about 50 ms without
-// input. The terminal must be told to mark pasted text: send Begin first and End last. After a
-// resize the editor asks the terminal for the cursor's position. The answer arrives with the
-// typed bytes and is not treated as a key.
+// The caller has two duties. First, the editor has no clock and cannot distinguish a lone Esc from the start of a
+// control sequence, so call FlushEsc after about 50 ms without input while PendingEsc reports true. Second, enable
+// bracketed paste by sending Begin at the start and End at the end. After a resize, the editor queries the terminal
+// for the cursor position. The reply arrives with the typed bytes and is not treated as a key.
 package line
 
 import (
@@ -30,27 +27,27 @@ import (
 )
 
 const (
-	// AskBackground asks the terminal for its background colour. A terminal that does not know
-	// the question shows nothing. An answer is emitted as a Background action, at any time.
+	// AskBackground queries the terminal's background colour. Terminals that do not support the query ignore it. The
+	// reply may arrive at any time and is emitted as a Background action.
 	AskBackground = "\x1b]11;?\x1b\\"
 
 	// Begin makes the terminal mark pasted text (bracketed paste). End undoes it.
 	Begin = "\x1b[?2004h"
 	End   = "\x1b[?2004l"
 
-	// SaveTitle puts the window's title on the terminal's stack. RestoreTitle takes it back. It empties
-	// the title first, for terminals without a stack.
+	// SaveTitle pushes the window title onto the terminal's title stack, and RestoreTitle pops it. RestoreTitle
+	// clears the title first, in case the terminal has no stack.
 	SaveTitle    = "\x1b[22;0t"
 	RestoreTitle = "\x1b]0;\a\x1b[23;0t"
 
 	// DefaultLimit is the maximum size of a draft in bytes, unless SetLimit sets another.
 	DefaultLimit = 16 << 10
 
-	maxWord  = 256    // maximum bytes of a word in a Complete action, and of a search query
-	maxSpare = 1 << 9 // maximum capacity that an empty buffer keeps for reuse
+	maxWord        = 256    // maximum bytes of a word in a Complete action, and of a search query
+	maxRetainedCap = 1 << 9 // maximum capacity that an empty buffer keeps for reuse
 )
 
-// Kind says what an Action is about.
+// Kind identifies the type of an Action.
 type Kind uint8
 
 const (
@@ -66,10 +63,10 @@ const (
 	Background                 // the terminal's answer to AskBackground; Text is the colour, such as rgb:0000/0000/0000
 	Go                         // Alt-A, or Alt-1 to Alt-9; Text is "a" or the digit; the draft stays
 	Pick                       // Alt-Up, Alt-P and Ctrl-O, with Dir -1; Alt-Down and Alt-N, with Dir 1
-	Escape                     // Esc, unless it has ended a search
+	Escape                     // Esc, except when it cancels a search
 )
 
-// Action is a request to the caller that results from the typed bytes.
+// Action is an input event that the caller must handle, such as Enter or Tab.
 type Action struct {
 	Kind   Kind
 	Text   string
@@ -78,37 +75,37 @@ type Action struct {
 	Pasted bool // for Enter: the line begins with pasted text
 }
 
-// rowSource is a set of the ways in which a draft has got line breaks.
-type rowSource uint8
+// lineBreakSource is a bit set that records whether the draft's line breaks were typed, pasted or both.
+type lineBreakSource uint8
 
 const (
-	typedRows rowSource = 1 << iota
-	pastedRows
+	typedLineBreaks lineBreakSource = 1 << iota
+	pastedLineBreaks
 )
 
 // Editor holds one draft, its history and the contents of the screen. The zero value is not
 // usable: call New, NewDumb or NewPlain.
 type Editor struct {
-	plain      bool
-	dumb       *dumbTerminal // set by NewDumb, else nil
-	limit      int
-	draft      []byte    // valid UTF-8 without control characters, except '\n' and '\t'
-	cursor     int       // byte offset of the cursor in draft
-	pastedHead bool      // the first character of draft was pasted
-	rows       rowSource // where the rows of draft have come from
-	overflowed bool      // Overflow was emitted, and the draft has not become shorter since
-	killed     []byte    // text that Ctrl-K, Ctrl-U, Ctrl-W or Alt-D removed last; Ctrl-Y inserts it
-	undoLog    undoLog
-	dec        decoder
-	charset    charset.Decoder // used by an editor of NewPlain
-	history    history
-	search     search
-	draftSet   bool   // SetDraft was called after Recall was emitted
-	replaced   uint32 // see Replaced
-	completion completion
-	measuring  bool // the terminal has not answered AppendMeasure
-	notUTF8    bool // the terminal uses another character set
-	screen     screen
+	plain           bool
+	dumb            *dumbTerminal // set by NewDumb, else nil
+	limit           int
+	draft           []byte          // valid UTF-8 without control characters, except '\n' and '\t'
+	cursor          int             // byte offset of the cursor in draft
+	startsWithPaste bool            // the first character of draft was pasted
+	lineBreaks      lineBreakSource // whether the draft's line breaks were typed or pasted
+	overflowed      bool            // Overflow was emitted, and the draft has not become shorter since
+	killed          []byte          // text that Ctrl-K, Ctrl-U, Ctrl-W or Alt-D removed last; Ctrl-Y inserts it
+	undoLog         undoLog
+	dec             decoder
+	charset         charset.Decoder // used only by editors created with NewPlain
+	history         history
+	search          historySearch
+	draftSet        bool   // SetDraft was called after Recall was emitted
+	replaced        uint32 // number of times that the whole draft was replaced
+	completion      completion
+	measuring       bool // the terminal has not answered AppendMeasure
+	notUTF8         bool // the terminal's character set is not UTF-8
+	screen          screen
 }
 
 // New returns an editor for a terminal of width by height cells. Zero means 80 by 24.
@@ -129,7 +126,7 @@ func NewPlain() *Editor {
 	return e
 }
 
-// SetLimit limits the draft to n bytes, at least 4. A longer draft is cut.
+// SetLimit sets the maximum draft size to n bytes, with a minimum of 4. It truncates the current draft if necessary.
 func (e *Editor) SetLimit(n int) {
 	e.limit = max(n, utf8.UTFMax)
 	if len(e.draft) > e.limit {
@@ -149,14 +146,14 @@ func (e *Editor) Typed() string {
 	return e.Draft()
 }
 
-// RowsTyped reports whether the user has begun the rows of the draft with keys, and has not pasted them.
-// During the action Enter it is about the entered line.
-func (e *Editor) RowsTyped() bool { return e.rows == typedRows }
+// RowsTyped reports whether the draft has line breaks that were all typed and not pasted. While an Enter action is
+// being emitted, it describes the submitted line.
+func (e *Editor) RowsTyped() bool { return e.lineBreaks == typedLineBreaks }
 
-// Blank reports whether the user has begun no line: the draft is empty, and no search is open.
+// Blank reports whether the draft is empty and no search is open.
 func (e *Editor) Blank() bool { return len(e.draft) == 0 && !e.search.open }
 
-// Replaced counts how often the whole draft was replaced: from the history, or by SetDraft.
+// Replaced returns how many times the whole draft has been replaced, either from the history or by SetDraft.
 func (e *Editor) Replaced() uint32 { return e.replaced }
 
 // Cursor returns the byte offset of the cursor in Draft.
@@ -168,23 +165,23 @@ func (e *Editor) SetDraft(s string) {
 	e.draftSet = true
 	e.acceptMatch()
 	e.history.reset()
-	e.replaceDraft(Sanitize(cut(s, 2*e.limit)))
+	e.replaceDraft(Sanitize(truncateUTF8(s, 2*e.limit)))
 }
 
 // replaceDraft makes s the draft. s must be sanitised.
 func (e *Editor) replaceDraft(s string) {
 	e.replaced++
-	e.replace(0, len(e.draft), cut(s, e.limit))
+	e.replace(0, len(e.draft), truncateUTF8(s, e.limit))
 	e.cursor = len(e.draft)
 	e.overflowed = false
-	e.pastedHead = false
-	e.rows = 0
+	e.startsWithPaste = false
+	e.lineBreaks = 0
 }
 
-// enter emits the draft as one line and adds it to the history.
-func (e *Editor) enter(emit func(Action)) {
+// submitDraft emits the draft as one line and adds it to the history.
+func (e *Editor) submitDraft(emit func(Action)) {
 	if e.search.open && len(e.draft) == 0 && !e.dec.invalid {
-		e.cancel() // nothing was found
+		e.cancelAndRestoreDraft() // the search has no match to submit
 		return
 	}
 	text := strings.TrimRight(Sanitize(string(e.draft)), "\n")
@@ -194,39 +191,39 @@ func (e *Editor) enter(emit func(Action)) {
 	} else {
 		e.history.add(text)
 	}
-	e.endLine("")
-	pasted := e.pastedHead
+	e.finishDumbLine("")
+	pasted := e.startsWithPaste
 	e.clearDraft()
 	emit(Action{Kind: kind, Text: text, Pasted: pasted})
-	e.rows = 0
+	e.lineBreaks = 0
 }
 
-func (e *Editor) interrupt(emit func(Action)) {
+func (e *Editor) handleInterrupt(emit func(Action)) {
 	if e.search.open {
-		e.cancel()
+		e.cancelAndRestoreDraft()
 		return
 	}
 	text := e.Draft()
 	e.dec.invalid = e.dec.invalid && e.plain
-	e.endLine("^C")
+	e.finishDumbLine("^C")
 	e.clearDraft()
-	e.rows = 0
+	e.lineBreaks = 0
 	emit(Action{Kind: Interrupt, Text: text})
 }
 
 // clearDraft empties the draft and ends any movement through the history.
 func (e *Editor) clearDraft() {
-	e.endModes()
+	e.endCompletionAndSearch()
 	e.replace(0, len(e.draft), "")
 	e.history.reset()
-	e.undoLog, e.pastedHead = undoLog{}, false
-	if cap(e.draft) > maxSpare {
+	e.undoLog, e.startsWithPaste = undoLog{}, false
+	if cap(e.draft) > maxRetainedCap {
 		e.draft = nil
 	}
 }
 
-// cut returns the longest prefix of s that has at most n bytes and only whole runes.
-func cut(s string, n int) string {
+// truncateUTF8 returns the longest prefix of s that has at most n bytes and only whole runes.
+func truncateUTF8(s string, n int) string {
 	if len(s) <= n {
 		return s
 	}

@@ -9,15 +9,15 @@ import (
 	"pgregory.net/rapid"
 )
 
-// wellFormed draws a control sequence of ECMA-48 that is no supported key.
-func wellFormed(t *rapid.T) string {
-	of := func(low, high rune, least, most int) string {
-		return rapid.StringOfN(rapid.RuneFrom(nil, runes(low, high)), least, most, -1).Draw(t, "bytes")
+// genUnboundControlSequence generates a well-formed ECMA-48 control sequence that does not map to any key.
+func genUnboundControlSequence(t *rapid.T) string {
+	of := func(low, high rune, minLen, maxLen int) string {
+		return rapid.StringOfN(rapid.RuneFrom(nil, runeRange(low, high)), minLen, maxLen, -1).Draw(t, "bytes")
 	}
 	switch rapid.IntRange(0, 4).Draw(t, "kind") {
 	case 0: // private parameters
 		return "\x1b[" + of('<', '?', 1, 1) + of('0', '?', 0, 30) + of(' ', '/', 0, 3) + of('@', '~', 1, 1)
-	case 1: // finals of no key
+	case 1: // final bytes that no key uses
 		return "\x1b[" + of('0', ';', 1, 40) + rapid.SampledFrom([]string{"S", "T", "c", "h", "n", "t", "x", "y", "|", "}", "I", "P", "Q"}).Draw(t, "final")
 	case 2: // intermediate bytes
 		return "\x1b[" + of('0', ';', 0, 30) + of(' ', '#', 1, 3) + of('@', '~', 1, 1)
@@ -31,7 +31,7 @@ func wellFormed(t *rapid.T) string {
 
 // Only the text between control sequences becomes part of the draft, wherever the input is
 // split.
-func TestControlSequencesAreNotTyped(t *testing.T) {
+func TestControlSequencesAreNotInsertedIntoDraft(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		in, want := "", ""
 		for range rapid.IntRange(1, 12).Draw(t, "pieces") {
@@ -39,7 +39,7 @@ func TestControlSequencesAreNotTyped(t *testing.T) {
 				text := rapid.SampledFrom([]string{"a", "hello", "[x]", "世界", " O ", "bdf", "5~", "🇩🇪"}).Draw(t, "what")
 				in, want = in+text, want+text
 			} else {
-				in += wellFormed(t)
+				in += genUnboundControlSequence(t)
 			}
 		}
 		e := New(40, 10)
@@ -53,8 +53,8 @@ func TestControlSequencesAreNotTyped(t *testing.T) {
 	})
 }
 
-// After any input, Enter works at once. Letters work again after the length of the longest
-// control sequence.
+// After arbitrary input, Enter must work immediately. An unterminated control sequence may swallow letters only up to
+// the maximum sequence length.
 func TestEnterWorksAfterAnyInput(t *testing.T) {
 	pieces := rapid.SampledFrom([]string{
 		"\x1b", "[", "O", "]", "P", "_", "1", ";", ":", "?", "$", " ", "\\", "\a", "\x1b[", "\x1bO", "\x1b]0;", "\x1b[[", "\xe4\xbd", "\xf0\x9f", "\xff", "a", "世",
@@ -71,13 +71,13 @@ func TestEnterWorksAfterAnyInput(t *testing.T) {
 			if !strings.HasSuffix(entered, `"hello"`) {
 				t.Fatalf("%q, %d bytes and hello entered %s", in, len(follow), entered)
 			}
-			if e.dec.state != ground || e.dec.runeN != 0 {
+			if e.dec.state != stateGround || e.dec.runeN != 0 {
 				t.Fatalf("%q leaves state %d", in, e.dec.state)
 			}
 		}
 	})
 }
 
-func runes(low, high rune) *unicode.RangeTable {
+func runeRange(low, high rune) *unicode.RangeTable {
 	return &unicode.RangeTable{R16: []unicode.Range16{{Lo: uint16(low), Hi: uint16(high), Stride: 1}}}
 }

@@ -1,11 +1,11 @@
 package line
 
 const (
-	historyLines = 100
-	historyBytes = 32 << 10
+	maxHistoryLines = 100
+	maxHistoryBytes = 32 << 10
 )
 
-// history holds the entered lines, oldest first, and the position of Up and Down.
+// history holds the submitted lines, oldest first, and the current position when browsing them with Up and Down.
 type history struct {
 	lines []string
 	bytes int
@@ -16,25 +16,25 @@ type history struct {
 	query     string
 }
 
-// History returns a copy of the lines that Up shows, oldest first.
+// History returns a copy of the input history, oldest line first.
 func (e *Editor) History() []string { return append([]string(nil), e.history.lines...) }
 
 // SetHistory replaces the history. It keeps the newest 100 lines, up to 32 KiB.
 func (e *Editor) SetHistory(lines []string) {
 	e.history = history{}
 	for _, l := range lines {
-		e.history.add(cut(Sanitize(l), e.limit))
+		e.history.add(truncateUTF8(Sanitize(l), e.limit))
 	}
 }
 
 // add appends s as the newest line. It skips empty lines and repetitions of the newest line.
 func (h *history) add(s string) {
-	if s == "" || len(s) > historyBytes || (len(h.lines) > 0 && h.lines[len(h.lines)-1] == s) {
+	if s == "" || len(s) > maxHistoryBytes || (len(h.lines) > 0 && h.lines[len(h.lines)-1] == s) {
 		return
 	}
 	h.lines = append(h.lines, s)
 	h.bytes += len(s)
-	for len(h.lines) > historyLines || h.bytes > historyBytes {
+	for len(h.lines) > maxHistoryLines || h.bytes > maxHistoryBytes {
 		h.bytes -= len(h.lines[0])
 		h.lines[0] = ""
 		h.lines = h.lines[1:]
@@ -47,19 +47,18 @@ func (h *history) reset() {
 	h.searching, h.query = false, ""
 }
 
-// endModes ends completion and searches, because another key was pressed. The completed word
-// or the found line stays in the draft.
-func (e *Editor) endModes() {
+// endCompletionAndSearch ends any active completion or history search. The completed word or the matched line stays
+// in the draft.
+func (e *Editor) endCompletionAndSearch() {
 	e.acceptMatch()
-	e.completion.words, e.completion.blankAdded = nil, false
+	e.completion.words, e.completion.spaceAdded = nil, false
 	e.history.searching, e.history.query = false, ""
 }
 
-// searchHistory shows the next older line that contains the draft, or the next newer one if
-// dir is -1. After the newest match it shows the draft again. Down moves line by line from the
-// shown line.
+// searchHistory shows the next older history line that contains the draft, or the next newer one if dir is -1. Moving
+// past the newest match restores the draft. A later Down key continues from the shown line.
 func (e *Editor) searchHistory(dir int) {
-	e.completion.words, e.completion.blankAdded = nil, false
+	e.completion.words, e.completion.spaceAdded = nil, false
 	h := &e.history
 	back := h.back
 	switch {
@@ -72,7 +71,7 @@ func (e *Editor) searchHistory(dir int) {
 	at := h.find(back+dir, dir, h.query, e.Draft())
 	switch {
 	case at == 0 && dir < 0:
-		e.cancel()
+		e.cancelAndRestoreDraft()
 	case at > 0:
 		if !h.searching {
 			h.searching, h.saved = true, h.query
@@ -82,8 +81,8 @@ func (e *Editor) searchHistory(dir int) {
 	}
 }
 
-// cancel restores the draft from before completion, search or movement through the history.
-func (e *Editor) cancel() {
+// cancelAndRestoreDraft restores the draft from before completion, search or movement through the history.
+func (e *Editor) cancelAndRestoreDraft() {
 	if c := e.completion; c.words != nil {
 		typed := c.words[len(c.words)-1]
 		e.replace(c.from, e.cursor, typed)
@@ -97,10 +96,10 @@ func (e *Editor) cancel() {
 		e.history.reset()
 		e.replaceDraft(saved)
 	}
-	e.endModes()
+	e.endCompletionAndSearch()
 }
 
-func (e *Editor) up(emit func(Action)) {
+func (e *Editor) showOlderHistory(emit func(Action)) {
 	if len(e.draft) == 0 {
 		e.draftSet = false
 		emit(Action{Kind: Recall})
@@ -118,7 +117,7 @@ func (e *Editor) up(emit func(Action)) {
 	e.replaceDraft(e.history.lines[len(e.history.lines)-e.history.back])
 }
 
-func (e *Editor) down() {
+func (e *Editor) showNewerHistory() {
 	if e.history.back == 0 {
 		return
 	}

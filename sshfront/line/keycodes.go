@@ -2,8 +2,8 @@ package line
 
 import "unicode"
 
-// Modifier bits of a key sequence. Its second number is 1 plus their sum. Caps Lock and
-// Num Lock are ignored.
+// These are the modifier bits of a key sequence. The sequence's second parameter is 1 plus the sum of the bits. Caps
+// Lock and Num Lock are ignored.
 const (
 	modShift = 1 << iota
 	modAlt
@@ -13,9 +13,8 @@ const (
 	modMeta
 )
 
-// modifiers returns the modifier bits of the second number of a key sequence, or 0 if there is
-// no such number.
-func modifiers(mod int) int { return max(mod-1, 0) & (modMeta<<1 - 1) }
+// modifierBits decodes the modifier parameter of a key sequence. It returns 0 if the parameter was absent.
+func modifierBits(mod int) int { return max(mod-1, 0) & (modMeta<<1 - 1) }
 
 func controlKey(b byte) key {
 	switch b {
@@ -38,7 +37,7 @@ func controlKey(b byte) key {
 	case 0x0e:
 		return keyDown
 	case 0x0f:
-		return keyPickOlder
+		return keySelectOlder
 	case 0x10:
 		return keyUp
 	case 0x12:
@@ -50,7 +49,7 @@ func controlKey(b byte) key {
 	case 0x15:
 		return keyKillStart
 	case 0x17:
-		return keyKillBlankLeft
+		return keyKillToSpaceLeft
 	case 0x19:
 		return keyYank
 	case 0x1f:
@@ -59,12 +58,12 @@ func controlKey(b byte) key {
 	return keyNone
 }
 
-// alt handles Alt with an ASCII character, and reports whether the editor has such a key.
-func (e *Editor) alt(b byte, emit func(Action)) (known bool) {
+// handleAltKey handles Alt plus an ASCII character, and reports whether that combination is bound.
+func (e *Editor) handleAltKey(b byte, emit func(Action)) (known bool) {
 	e.dec.pressed = true
 	b = byte(unicode.ToLower(rune(b)))
 	if b != 'a' && (b < '1' || b > '9') {
-		e.press(altKey(b), emit)
+		e.handleKey(altKey(b), emit)
 		return altKey(b) != keyNone
 	}
 	e.cancelSearch()
@@ -81,29 +80,29 @@ func altKey(b byte) key {
 	case 'd':
 		return keyKillWordRight
 	case 'p':
-		return keyPickOlder
+		return keySelectOlder
 	case 'n':
-		return keyPickNewer
+		return keySelectNewer
 	case 0x08, del:
 		return keyKillWordLeft
 	}
 	return keyNone
 }
 
-// csiKey returns the key of ESC [ first ; mod final, as sent by xterm, tmux, rxvt, PuTTY,
+// csiKey returns the key for the sequence "ESC [ <first> ; <mod> <final>", as sent by xterm, tmux, rxvt, PuTTY,
 // screen and the Linux console.
 func csiKey(first, mod int, final byte) key {
-	word := modifiers(mod)&(modAlt|modCtrl) != 0 || (mod == 0 && (first == 5 || first == 3))
-	alt := modifiers(mod)&(modAlt|modSuper|modMeta) != 0 || (mod == 0 && first == 3) // xterm's Meta has the bit of kitty's Super
+	word := modifierBits(mod)&(modAlt|modCtrl) != 0 || (mod == 0 && (first == 5 || first == 3))
+	alt := modifierBits(mod)&(modAlt|modSuper|modMeta) != 0 || (mod == 0 && first == 3) // xterm's Meta uses the same bit as kitty's Super
 	switch final {
 	case 'A':
-		return either(alt, keyPickOlder, keyUp)
+		return chooseKey(alt, keySelectOlder, keyUp)
 	case 'B':
-		return either(alt, keyPickNewer, keyDown)
+		return chooseKey(alt, keySelectNewer, keyDown)
 	case 'C':
-		return either(word, keyWordRight, keyRight)
+		return chooseKey(word, keyWordRight, keyRight)
 	case 'D':
-		return either(word, keyWordLeft, keyLeft)
+		return chooseKey(word, keyWordLeft, keyLeft)
 	case 'H':
 		return keyHome
 	case 'F':
@@ -118,13 +117,14 @@ func csiKey(first, mod int, final byte) key {
 	return keyNone
 }
 
-// withAlt returns the key of a sequence that has one more ESC before it, as rxvt and PuTTY send Alt.
-func (d *decoder) withAlt(k key) key {
+// applyAltPrefix returns the Alt variant of k if the sequence began with an extra ESC, which is how rxvt and PuTTY
+// encode Alt.
+func (d *decoder) applyAltPrefix(k key) key {
 	switch {
-	case d.twice && k == keyUp:
-		return keyPickOlder
-	case d.twice && k == keyDown:
-		return keyPickNewer
+	case d.doubleEsc && k == keyUp:
+		return keySelectOlder
+	case d.doubleEsc && k == keyDown:
+		return keySelectNewer
 	}
 	return k
 }
@@ -136,7 +136,7 @@ func tildeKey(first, mod int) key {
 	case 4, 8:
 		return keyEnd
 	case 3:
-		return either(modifiers(mod)&(modAlt|modCtrl) != 0, keyKillWordRight, keyDelete)
+		return chooseKey(modifierBits(mod)&(modAlt|modCtrl) != 0, keyKillWordRight, keyDelete)
 	case 5:
 		return keySearchOlder
 	case 6:
@@ -161,31 +161,31 @@ func ss3Key(first int, final byte) key {
 	return keyNone
 }
 
-// modified handles a key that the terminal sends as a character code with modifiers: ESC [ 27
+// handleModifiedKey handles a key that the terminal sends as a character code with modifiers: ESC [ 27
 // ; mod ; code ~ (xterm's modifyOtherKeys) or ESC [ code ; mod u (kitty's protocol). The
 // editor does not ask for these formats, but another program may have switched them on and not
 // off again.
-func (e *Editor) modified(code, mod int, emit func(Action)) {
+func (e *Editor) handleModifiedKey(code, mod int, emit func(Action)) {
 	e.dec.pressed = true
-	mods := modifiers(mod)
+	mods := modifierBits(mod)
 	alt, ctrl := mods&modAlt != 0, mods&modCtrl != 0
 	switch {
 	case mods&(modSuper|modHyper|modMeta) != 0:
 	case code == '\r' && mods != 0:
-		e.control('\n', emit) // a line break; does not send the draft
+		e.handleControlByte('\n', emit) // a line break; does not send the draft
 	case code == '\t' && mods == modShift:
-		e.press(keyBackTab, emit)
+		e.handleKey(keyBackTab, emit)
 	case code == '\r', code == '\t' && mods == 0:
-		e.control(byte(code), emit)
+		e.handleControlByte(byte(code), emit)
 	case code == del || code == '\b':
-		e.press(either(alt || ctrl, keyKillWordLeft, keyBackspace), emit)
+		e.handleKey(chooseKey(alt || ctrl, keyKillWordLeft, keyBackspace), emit)
 	case code == esc:
-		e.escape(emit)
+		e.handleEscKey(emit)
 	case code < ' ':
 	case ctrl && !alt:
-		e.ctrl(unicode.ToLower(rune(code)), emit)
+		e.handleCtrlKey(unicode.ToLower(rune(code)), emit)
 	case alt && !ctrl && code < del:
-		e.alt(byte(code), emit)
+		e.handleAltKey(byte(code), emit)
 	case alt || ctrl || unicode.In(rune(code), unicode.Co): // kitty sends its other keys as private use characters
 	case mods == modShift:
 		e.insert(unicode.ToUpper(rune(code)), emit)
@@ -194,18 +194,18 @@ func (e *Editor) modified(code, mod int, emit func(Action)) {
 	}
 }
 
-// ctrl handles Ctrl with a character.
-func (e *Editor) ctrl(r rune, emit func(Action)) {
+// handleCtrlKey handles Ctrl with a character.
+func (e *Editor) handleCtrlKey(r rune, emit func(Action)) {
 	switch {
 	case r == '/' || r == '-':
-		e.control(0x1f, emit) // the byte that other terminals send for this key
+		e.handleControlByte(0x1f, emit) // the byte that other terminals send for this key
 	case r >= '@' && r < del:
-		e.control(byte(r)&0x1f, emit)
+		e.handleControlByte(byte(r)&0x1f, emit)
 	}
 }
 
-func either(yes bool, a, b key) key {
-	if yes {
+func chooseKey(cond bool, a, b key) key {
+	if cond {
 		return a
 	}
 	return b

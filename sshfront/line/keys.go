@@ -14,41 +14,41 @@ const (
 	keyWordRight
 	keyBackspace
 	keyDelete
-	keyKillWordLeft  // Alt-Backspace: removes letters and digits
-	keyKillBlankLeft // Ctrl-W: removes up to a blank
+	keyKillWordLeft    // Alt-Backspace: removes letters and digits
+	keyKillToSpaceLeft // Ctrl-W: deletes back to the previous whitespace
 	keyKillWordRight
 	keyKillEnd
 	keyKillStart
 	keyYank
 	keyTranspose
 	keyBackTab
-	keySearch      // Ctrl-R: opens a search with a query of its own
+	keySearch      // Ctrl-R: opens an incremental history search
 	keySearchOlder // Page Up: shows an older line that contains the draft
-	keySearchNewer // Ctrl-S and Page Down: the next newer one
+	keySearchNewer // Ctrl-S and Page Down: shows the next newer match
 	keyCancel      // Ctrl-G: restores the draft from before the search, history or completion
-	keyPickOlder
-	keyPickNewer
+	keySelectOlder
+	keySelectNewer
 	keyUndo
 	keyEnter
 )
 
-// control handles one control byte outside a paste.
-func (e *Editor) control(b byte, emit func(Action)) {
+// handleControlByte handles one control byte outside a paste.
+func (e *Editor) handleControlByte(b byte, emit func(Action)) {
 	switch b {
 	case '\r':
 		e.dec.cr = true
-		e.enter(emit)
+		e.submitDraft(emit)
 		return
 	case '\n':
 		if e.plain || e.dumb != nil {
-			e.enter(emit)
+			e.submitDraft(emit)
 		} else {
-			e.rows |= typedRows
+			e.lineBreaks |= typedLineBreaks
 			e.insert('\n', emit) // Ctrl-J inserts a line break without sending the draft
 		}
 		return
 	case 0x03:
-		e.interrupt(emit)
+		e.handleInterrupt(emit)
 		return
 	case 0:
 		if e.plain {
@@ -57,7 +57,7 @@ func (e *Editor) control(b byte, emit func(Action)) {
 		}
 	case 0x04:
 		if e.search.open {
-			e.cancel() // Ctrl-D must not end the session during a search
+			e.cancelAndRestoreDraft() // Ctrl-D must not end the session during a search
 			return
 		}
 		switch {
@@ -72,7 +72,7 @@ func (e *Editor) control(b byte, emit func(Action)) {
 		if e.plain {
 			e.insert('\t', emit)
 		} else {
-			e.complete(1, emit)
+			e.handleTab(1, emit)
 		}
 		return
 	case 0x0c:
@@ -82,46 +82,46 @@ func (e *Editor) control(b byte, emit func(Action)) {
 		}
 		return
 	}
-	e.press(controlKey(b), emit)
+	e.handleKey(controlKey(b), emit)
 }
 
-// press handles one key.
-func (e *Editor) press(k key, emit func(Action)) {
+// handleKey performs the editor command that is bound to k.
+func (e *Editor) handleKey(k key, emit func(Action)) {
 	e.dec.pressed = e.dec.pressed || k != keyNone
-	if k == keyNone || !e.supports(k) {
+	if k == keyNone || !e.supportsKey(k) {
 		return
 	}
-	if e.search.open && e.searchKey(k) {
+	if e.search.open && e.handleSearchKey(k) {
 		return
 	}
 	switch k {
 	case keyBackTab, keySearch, keySearchOlder, keySearchNewer, keyCancel:
 	default:
-		e.endModes()
+		e.endCompletionAndSearch()
 	}
 	switch k {
 	case keyLeft:
-		e.moveTo(e.prev(e.cursor))
+		e.moveCursor(e.prevGraphemeBoundary(e.cursor))
 	case keyRight:
-		e.moveTo(e.next(e.cursor))
+		e.moveCursor(e.nextGraphemeBoundary(e.cursor))
 	case keyHome:
-		e.moveTo(0)
+		e.moveCursor(0)
 	case keyEnd:
-		e.moveTo(len(e.draft))
+		e.moveCursor(len(e.draft))
 	case keyWordLeft:
-		e.moveTo(e.wordLeft())
+		e.moveCursor(e.prevWordStart())
 	case keyWordRight:
-		e.moveTo(e.wordRight())
+		e.moveCursor(e.nextWordEnd())
 	case keyUp:
-		e.up(emit)
+		e.showOlderHistory(emit)
 	case keyDown:
-		e.down()
-	case keyPickOlder:
+		e.showNewerHistory()
+	case keySelectOlder:
 		emit(Action{Kind: Pick, Dir: -1})
-	case keyPickNewer:
+	case keySelectNewer:
 		emit(Action{Kind: Pick, Dir: 1})
 	case keyBackTab:
-		e.complete(-1, emit)
+		e.handleTab(-1, emit)
 	case keySearch:
 		if e.history.searching {
 			e.searchHistory(1) // continue the Page Up search
@@ -133,44 +133,43 @@ func (e *Editor) press(k key, emit func(Action)) {
 	case keySearchNewer:
 		e.searchHistory(-1)
 	case keyCancel:
-		e.cancel()
+		e.cancelAndRestoreDraft()
 	case keyEnter:
-		e.enter(emit)
+		e.submitDraft(emit)
 	default:
-		e.edit(k, emit)
+		e.handleEditKey(k, emit)
 	}
 	if len(e.draft) == 0 && !e.plain {
 		e.dec.invalid = false // the invalid input was erased
 	}
 }
 
-// supports reports whether this kind of editor handles k. A plain editor only knows the keys
-// that help to type a line without seeing it. A dumb terminal cannot move its cursor into the
-// draft.
-func (e *Editor) supports(k key) bool {
+// supportsKey reports whether this kind of editor handles k. A plain editor supports only the keys that are useful
+// without echo. A dumb terminal supports no keys that move the cursor within the draft.
+func (e *Editor) supportsKey(k key) bool {
 	switch k {
 	case keyBackspace, keyKillStart:
 		return true
-	case keyKillBlankLeft, keyKillWordLeft, keyUp, keyDown, keyPickOlder, keyPickNewer, keyEnter:
+	case keyKillToSpaceLeft, keyKillWordLeft, keyUp, keyDown, keySelectOlder, keySelectNewer, keyEnter:
 		return !e.plain
 	}
 	return !e.plain && e.dumb == nil
 }
 
-// edit handles the keys that change the draft.
-func (e *Editor) edit(k key, emit func(Action)) {
+// handleEditKey handles the keys that change the draft.
+func (e *Editor) handleEditKey(k key, emit func(Action)) {
 	switch k {
 	case keyBackspace:
-		from := e.prev(e.cursor)
-		e.remove(from+lastSign(e.draft[from:e.cursor]), e.cursor, false)
+		from := e.prevGraphemeBoundary(e.cursor)
+		e.remove(from+backspaceOffset(e.draft[from:e.cursor]), e.cursor, false)
 	case keyDelete:
-		e.remove(e.cursor, e.next(e.cursor), false)
+		e.remove(e.cursor, e.nextGraphemeBoundary(e.cursor), false)
 	case keyKillWordLeft:
-		e.remove(e.wordLeft(), e.cursor, true)
-	case keyKillBlankLeft:
-		e.remove(e.blankLeft(), e.cursor, true)
+		e.remove(e.prevWordStart(), e.cursor, true)
+	case keyKillToSpaceLeft:
+		e.remove(e.prevSpaceDelimitedWordStart(), e.cursor, true)
 	case keyKillWordRight:
-		e.remove(e.cursor, e.wordRight(), true)
+		e.remove(e.cursor, e.nextWordEnd(), true)
 	case keyKillEnd:
 		e.remove(e.cursor, len(e.draft), true)
 	case keyKillStart:

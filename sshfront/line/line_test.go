@@ -10,29 +10,29 @@ import (
 func TestWideCharactersAreDeletedWhole(t *testing.T) {
 	d := newTerminal(t, 40, 6, "> ")
 	defer d.close()
-	d.press("你好世界")
-	d.shows(0, 10, "> 你好世界")
-	d.press("\x7f")
-	d.press("\x7f")
-	d.shows(0, 6, "> 你好")
-	d.press("\x1b[D\x1b[Dx")
-	d.shows(0, 3, "> x你好")
+	d.pressKeys("你好世界")
+	d.expectScreen(0, 10, "> 你好世界")
+	d.pressKeys("\x7f")
+	d.pressKeys("\x7f")
+	d.expectScreen(0, 6, "> 你好")
+	d.pressKeys("\x1b[D\x1b[Dx")
+	d.expectScreen(0, 3, "> x你好")
 }
 
 func TestEmojiClustersAreDeletedWhole(t *testing.T) {
 	d := newTerminal(t, 40, 6, "> ")
 	defer d.close()
-	d.press("a🇩🇪👨‍👩‍👧‍👦")
-	d.shows(0, 7, "> a🇩🇪👨‍👩‍👧‍👦")
-	d.press("\x7f")
-	d.shows(0, 5, "> a🇩🇪")
-	d.press("\x1b[D")
-	d.shows(0, 3, "> a🇩🇪")
-	d.press("\x1b[3~")
-	d.shows(0, 3, "> a")
+	d.pressKeys("a🇩🇪👨‍👩‍👧‍👦")
+	d.expectScreen(0, 7, "> a🇩🇪👨‍👩‍👧‍👦")
+	d.pressKeys("\x7f")
+	d.expectScreen(0, 5, "> a🇩🇪")
+	d.pressKeys("\x1b[D")
+	d.expectScreen(0, 3, "> a🇩🇪")
+	d.pressKeys("\x1b[3~")
+	d.expectScreen(0, 3, "> a")
 }
 
-func TestBackspaceTakesBackOneSign(t *testing.T) {
+func TestBackspaceDeletesCodePointOrGraphemeDependingOnScript(t *testing.T) {
 	for typed, want := range map[string]string{
 		"ที่": "ที", "ที": "ท", "น้ำ": "น้", "कि": "क", "क्षि": "क्ष", "क्\u200d": "क", "நீ": "ந", "\u1112\u1161\u11ab": "\u1112\u1161", "한": "", "שָׁ": "שָ",
 		"e\u0301": "", "か\u3099": "", "ё": "", "👍🏽": "", "👨‍👩‍👧‍👦": "", "🇩🇪": "", "❤️": "", "1️⃣": "", "葛\U000e0100": "",
@@ -51,7 +51,7 @@ func TestBackspaceTakesBackOneSign(t *testing.T) {
 	}
 }
 
-func TestEnterTellsWhetherLineBeginsWithPaste(t *testing.T) {
+func TestEnterReportsWhetherLineBeginsWithPaste(t *testing.T) {
 	const paste = "\x1b[200~/x\x1b[201~"
 	for keys, want := range map[string]bool{
 		paste: true, paste + "typed": true, "/x" + paste: false, paste + "\x15/x": false, paste + "\x01/": false, "a\x7f" + paste: true, paste + "\r/x": false,
@@ -70,21 +70,21 @@ func TestEnterEmitsWrappedLineAndClearsIt(t *testing.T) {
 	d := newTerminal(t, 40, 6, "> ")
 	defer d.close()
 	text := strings.Repeat("界", 40)
-	d.press(text)
-	d.shows(2, 2, "> "+strings.Repeat("界", 19), strings.Repeat("界", 20), "界")
-	d.press("\r")
-	d.shows(0, 2, ">")
+	d.pressKeys(text)
+	d.expectScreen(2, 2, "> "+strings.Repeat("界", 19), strings.Repeat("界", 20), "界")
+	d.pressKeys("\r")
+	d.expectScreen(0, 2, ">")
 	if want := []Action{{Kind: Enter, Text: text}}; !slices.Equal(d.acts, want) {
 		t.Errorf("actions %v, want %v", d.acts, want)
 	}
 }
 
-func TestIncomingLinesKeepLongDraft(t *testing.T) {
+func TestIncomingLinesPreserveLongDraft(t *testing.T) {
 	d := newTerminal(t, 60, 12, "#lobby bob> ")
 	defer d.close()
 	d.e.SetStatus(" #ops 3")
 	draft := strings.Repeat("0123456789", 15)
-	d.press(draft)
+	d.pressKeys(draft)
 	var want []string
 	for i := range 20 {
 		l := fmt.Sprintf("10:%02d    alice  message %d", i, i)
@@ -93,41 +93,41 @@ func TestIncomingLinesKeepLongDraft(t *testing.T) {
 	}
 	line := "#lobby bob> " + draft
 	want = append(want[20-8:], " #ops 3", line[:60], line[60:120], line[120:])
-	d.shows(11, 42, want...)
+	d.expectScreen(11, 42, want...)
 }
 
 func TestTypingAtStartOfWrappedDraft(t *testing.T) {
 	d := newTerminal(t, 20, 6, "> ")
 	defer d.close()
-	d.press(strings.Repeat("a", 30))
-	d.press("\x01")
-	d.shows(0, 2, "> "+strings.Repeat("a", 18), strings.Repeat("a", 12))
-	d.press("xyz")
-	d.shows(0, 5, "> xyz"+strings.Repeat("a", 15), strings.Repeat("a", 15))
+	d.pressKeys(strings.Repeat("a", 30))
+	d.pressKeys("\x01")
+	d.expectScreen(0, 2, "> "+strings.Repeat("a", 18), strings.Repeat("a", 12))
+	d.pressKeys("xyz")
+	d.expectScreen(0, 5, "> xyz"+strings.Repeat("a", 15), strings.Repeat("a", 15))
 }
 
 func TestResizeLeavesNoStaleRows(t *testing.T) {
 	d := newTerminal(t, 60, 12, "> ")
 	defer d.close()
 	d.redraw("one\r\ntwo\r\nthree\r\n")
-	d.press(strings.Repeat("d", 100))
+	d.pressKeys(strings.Repeat("d", 100))
 	line := "> " + strings.Repeat("d", 100)
-	d.shows(4, 42, "one", "two", "three", line[:60], line[60:])
+	d.expectScreen(4, 42, "one", "two", "three", line[:60], line[60:])
 	d.resize(40)
-	d.shows(5, 22, "one", "two", "three", line[:40], line[40:80], line[80:])
+	d.expectScreen(5, 22, "one", "two", "three", line[:40], line[40:80], line[80:])
 	d.resize(80)
-	d.shows(4, 22, "one", "two", "three", line[:80], line[80:])
+	d.expectScreen(4, 22, "one", "two", "three", line[:80], line[80:])
 }
 
 func TestPasteOfSeveralLinesIsOneMessage(t *testing.T) {
 	d := newTerminal(t, 40, 6, "> ")
 	defer d.close()
-	d.press("\x1b[200~one\r\ttwo\r\nthree\x1b[31m\x03\x1b[201~")
-	d.shows(2, 5, "> one⏎", "⇥two⏎", "three")
+	d.pressKeys("\x1b[200~one\r\ttwo\r\nthree\x1b[31m\x03\x1b[201~")
+	d.expectScreen(2, 5, "> one⏎", "⇥two⏎", "three")
 	if len(d.acts) > 0 {
 		t.Errorf("actions %v inside a paste, want none", d.acts)
 	}
-	d.press("\r")
+	d.pressKeys("\r")
 	if want := []Action{{Kind: Enter, Text: "one\n\ttwo\nthree", Pasted: true}}; !slices.Equal(d.acts, want) {
 		t.Errorf("actions %v, want %v", d.acts, want)
 	}
@@ -155,7 +155,7 @@ func TestKeySequencesOfAllTerminals(t *testing.T) {
 	}
 }
 
-func TestWordKeys(t *testing.T) {
+func TestWordMovementAndDeletionKeys(t *testing.T) {
 	for keys, want := range map[string]string{
 		"\x1b[1;5D": "one two |три.four",
 		"\x1bb":     "one two |три.four", "\x1b[5D": "one two |три.four", "\x1bOd": "one two |три.four",
@@ -217,13 +217,13 @@ func TestUnknownSequencesAreDroppedWhole(t *testing.T) {
 	}
 }
 
-func TestEnterAndCtrlCEndASequence(t *testing.T) {
+func TestEnterAndCtrlCAbortIncompleteSequence(t *testing.T) {
 	for _, open := range []string{"\x1b]0;x\x1b", "\x1b[", "\x1b[1;", "\x1bO", "\x1b]0;title", "\x1bP", "\xe4\xbd", "\x1b[["} {
 		e := New(80, 24)
 		var acts []Action
 		e.Feed([]byte("hi"+open+"\rx"+open+"\x03"), func(a Action) { acts = append(acts, a) })
 		enter := Enter
-		if open == "\xe4\xbd" { // half a character
+		if open == "\xe4\xbd" { // an incomplete UTF-8 sequence
 			enter = Garbled
 		}
 		if want := []Action{{Kind: enter, Text: "hi"}, {Kind: Interrupt, Text: "x"}}; !slices.Equal(acts, want) {
@@ -232,7 +232,7 @@ func TestEnterAndCtrlCEndASequence(t *testing.T) {
 	}
 }
 
-func TestAltEnterBeginsANewRow(t *testing.T) {
+func TestAltEnterInsertsLineBreak(t *testing.T) {
 	e := New(80, 24)
 	e.Feed([]byte("one\x1b\rtwo\x1b\x03"), func(a Action) {
 		if a != (Action{Kind: Interrupt, Text: "one\ntwo"}) {
@@ -241,49 +241,49 @@ func TestAltEnterBeginsANewRow(t *testing.T) {
 	})
 }
 
-func TestDraftThatFillsOneRow(t *testing.T) {
+func TestCursorWrapsWhenDraftExactlyFillsRow(t *testing.T) {
 	d := newTerminal(t, 20, 6, "> ")
 	defer d.close()
 	for range 17 {
-		d.press("a")
+		d.pressKeys("a")
 	}
-	d.press("b")
+	d.pressKeys("b")
 	full := "> " + strings.Repeat("a", 17) + "b"
-	d.shows(1, 0, full)
+	d.expectScreen(1, 0, full)
 	d.redraw("hello\r\n")
-	d.shows(2, 0, "hello", full)
-	d.press("c")
-	d.shows(2, 1, "hello", full, "c")
-	d.press("\x7f\x7f")
-	d.shows(1, 19, "hello", full[:19])
-	d.press("\x01")
+	d.expectScreen(2, 0, "hello", full)
+	d.pressKeys("c")
+	d.expectScreen(2, 1, "hello", full, "c")
+	d.pressKeys("\x7f\x7f")
+	d.expectScreen(1, 19, "hello", full[:19])
+	d.pressKeys("\x01")
 	d.redraw(strings.Repeat("w", 20) + "\r\n")
-	d.shows(2, 2, "hello", strings.Repeat("w", 20), full[:19])
+	d.expectScreen(2, 2, "hello", strings.Repeat("w", 20), full[:19])
 }
 
 func TestDraftTallerThanScreenShowsItsEnd(t *testing.T) {
 	d := newTerminal(t, 10, 4, "> ")
 	defer d.close()
 	d.e.SetStatus(" 1")
-	d.press("aaaaaaaabbbbbbbbbbccccccccccddddddddddeeeee")
-	d.shows(3, 5, " 1", "cccccccccc", "dddddddddd", "eeeee")
-	d.press("\x01")
-	d.shows(1, 2, " 1", "> aaaaaaaa", "bbbbbbbbbb", "cccccccccc")
-	d.press("\x03")
-	d.shows(1, 2, " 1", ">")
+	d.pressKeys("aaaaaaaabbbbbbbbbbccccccccccddddddddddeeeee")
+	d.expectScreen(3, 5, " 1", "cccccccccc", "dddddddddd", "eeeee")
+	d.pressKeys("\x01")
+	d.expectScreen(1, 2, " 1", "> aaaaaaaa", "bbbbbbbbbb", "cccccccccc")
+	d.pressKeys("\x03")
+	d.expectScreen(1, 2, " 1", ">")
 }
 
 func TestAppendClearRemovesLiveArea(t *testing.T) {
 	d := newTerminal(t, 20, 6, "> ")
 	defer d.close()
 	d.e.SetStatus(" #ops 3")
-	d.press(strings.Repeat("a", 30))
+	d.pressKeys(strings.Repeat("a", 30))
 	d.redraw("one\r\n")
 	d.write(d.e.AppendClear(nil))
-	d.shows(1, 0, "one")
+	d.expectScreen(1, 0, "one")
 	d.redraw("two\r\n")
 	d.write(d.e.AppendClearScreen(nil))
-	d.shows(2, 12, " #ops 3", "> "+strings.Repeat("a", 18), strings.Repeat("a", 12))
+	d.expectScreen(2, 12, " #ops 3", "> "+strings.Repeat("a", 18), strings.Repeat("a", 12))
 }
 
 func TestTypingAtEndSendsOnlyNewCharacters(t *testing.T) {
@@ -334,21 +334,21 @@ func TestHistoryKeepsUnfinishedDraft(t *testing.T) {
 
 func TestHistoryIsBounded(t *testing.T) {
 	e := New(80, 24)
-	for i := range 3 * historyLines {
+	for i := range 3 * maxHistoryLines {
 		e.Feed(fmt.Appendf(nil, "line %d\r", i), func(Action) {})
 	}
-	if h := e.History(); len(h) != historyLines || h[0] != "line 200" {
+	if h := e.History(); len(h) != maxHistoryLines || h[0] != "line 200" {
 		t.Errorf("%d lines, the first %q", len(h), h[0])
 	}
 	for i := range 20 {
 		e.Feed(fmt.Appendf(nil, "%d%s\r", i, strings.Repeat("x", 8000)), func(Action) {})
 	}
-	if n := e.history.bytes; n > historyBytes {
+	if n := e.history.bytes; n > maxHistoryBytes {
 		t.Errorf("history holds %d bytes", n)
 	}
 }
 
-func TestFullDraftOverflowsOnce(t *testing.T) {
+func TestFullDraftEmitsOverflowOnce(t *testing.T) {
 	e := New(80, 24)
 	e.SetLimit(10)
 	var acts []Action
@@ -378,7 +378,7 @@ func TestReplaceWordReplacesWordBeforeCursor(t *testing.T) {
 	}
 }
 
-func TestOtherActions(t *testing.T) {
+func TestControlKeysEmitEOFClearAndInterrupt(t *testing.T) {
 	var kinds []Kind
 	e := New(80, 24)
 	e.Feed([]byte("\x04\x0c\x03\x1b[M"[:4]), func(a Action) { kinds = append(kinds, a.Kind) })

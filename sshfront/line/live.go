@@ -2,33 +2,34 @@ package line
 
 import "strings"
 
-// Live is what an editor shows below the scrollback, and what was typed into it. With it,
-// another editor in another process can continue at the same terminal.
+// Live is a snapshot of an editor's live area and input state. It lets an editor in another process take over the
+// same terminal.
 type Live struct {
 	Width   int      `json:"width"`
 	Height  int      `json:"height"`
 	Prompt  string   `json:"prompt"`
 	Status  string   `json:"status,omitempty"`
-	Latest  []string `json:"latest,omitempty"` // rows of SetLatest
+	Latest  []string `json:"latest,omitempty"` // rows set by SetLatest
 	Pending []string `json:"pending,omitempty"`
-	Older   int      `json:"older,omitempty"` // pending rows that are only counted
+	Older   int      `json:"older,omitempty"` // number of older pending rows that are omitted from Pending
 	Draft   string   `json:"draft"`
 	Cursor  int      `json:"cursor"`         // as a byte offset in Draft
-	Rows    bool     `json:"rows,omitempty"` // Draft has line breaks, and each begins a row; release 0.2.0 draws them in one run
-	// What was typed last: a paste is open, it was CR, or the draft has a byte that is no UTF-8 or
-	// begins with pasted text.
+	Rows    bool     `json:"rows,omitempty"` // Draft has line breaks that each start a new row; release 0.2.0 draws them inline
+	// Paste means that a bracketed paste is in progress, and Head that the draft begins with pasted text. CR means
+	// that the last input byte was a carriage return, and Garbled that the input contained invalid UTF-8.
 	Paste   bool `json:"paste,omitempty"`
 	Head    bool `json:"head,omitempty"`
 	CR      bool `json:"cr,omitempty"`
 	Garbled bool `json:"garbled,omitempty"`
 }
 
-// Live returns what the editor shows. The line that a search has found counts as typed.
+// Live returns a snapshot of the live area and input state. During a search, the current match is returned as the
+// draft.
 func (e *Editor) Live() Live {
 	s := &e.screen
 	l := Live{
 		Width: s.width, Height: s.height, Prompt: string(s.prompt), Status: string(s.status), Older: s.pending.older,
-		Draft: e.Draft(), Cursor: e.cursor, Paste: e.dec.paste, CR: e.dec.cr, Garbled: e.dec.invalid, Head: e.pastedHead,
+		Draft: e.Draft(), Cursor: e.cursor, Paste: e.dec.paste, CR: e.dec.cr, Garbled: e.dec.invalid, Head: e.startsWithPaste,
 	}
 	l.Rows = !s.inline && strings.Contains(l.Draft, "\n")
 	for _, row := range s.latest {
@@ -40,11 +41,11 @@ func (e *Editor) Live() Live {
 	return l
 }
 
-// AtRest reports whether the last byte ended a key or a character. Otherwise the next editor needs
-// the bytes since then once more.
-func (e *Editor) AtRest() bool { return e.dec.state == ground && e.dec.runeN == 0 }
+// AtRest reports whether the input so far ends with a complete key or character. If it does not, the bytes of the
+// incomplete sequence must be replayed to any editor that takes over.
+func (e *Editor) AtRest() bool { return e.dec.state == stateGround && e.dec.runeN == 0 }
 
-// GoOn puts into a new editor what was typed into another one.
+// GoOn restores the draft, cursor and input state from another editor's snapshot.
 func (e *Editor) GoOn(l Live) {
 	e.SetDraft(l.Draft)
 	if l.Draft == e.Draft() {
@@ -53,10 +54,10 @@ func (e *Editor) GoOn(l Live) {
 	e.dec.paste = l.Paste
 	e.dec.cr = l.CR
 	e.dec.invalid = l.Garbled
-	e.pastedHead = l.Head
+	e.startsWithPaste = l.Head
 }
 
-// Follow returns an editor for a terminal that shows l, which another editor has drawn.
+// Follow returns an editor that takes over a terminal on which another editor has already drawn the snapshot l.
 func Follow(l Live) *Editor {
 	e := New(l.Width, l.Height)
 	e.GoOn(l)
@@ -72,6 +73,6 @@ func Follow(l Live) *Editor {
 		s.pending.rows = append(s.pending.rows, []byte(row))
 	}
 	s.markDirty(changed)
-	e.AppendRedraw(nil, nil) // the terminal has it already
+	e.AppendRedraw(nil, nil) // discard the output, because the terminal already shows it
 	return e
 }

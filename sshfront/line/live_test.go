@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// An editor that follows another one knows what that has drawn, and changes it as the other would.
-func TestAnotherEditorGoesOnWithTheScreen(t *testing.T) {
+// An editor restored from a snapshot must produce the same screen updates as the original editor.
+func TestRestoredEditorDrawsSameOutputAsOriginal(t *testing.T) {
 	for _, typed := range []string{
 		"", "half a li", strings.Repeat("a draft of several rows ", 9), "你好世界" + strings.Repeat("界", 40) + "\x1b[D\x1b[D",
 		"\x1b[200~a paste\rthat is", "\x1b[200~one of rows\r", strings.Repeat("taller than the terminal\n", 12),
@@ -40,7 +40,7 @@ func TestAnotherEditorGoesOnWithTheScreen(t *testing.T) {
 	}
 }
 
-func TestHalfAKeyIsNotAtRest(t *testing.T) {
+func TestAtRestIsFalseAfterPartialSequence(t *testing.T) {
 	for _, typed := range []string{"\x1b", "\x1b[", "\x1b[1;5", "\xe4\xbd", "\x1b]11;rgb"} {
 		e := New(0, 0)
 		e.Feed([]byte(typed), func(Action) {})
@@ -50,8 +50,9 @@ func TestHalfAKeyIsNotAtRest(t *testing.T) {
 	}
 }
 
-// A node of release 0.2.0 draws line breaks within a row, so that erasing a row for each would erase messages.
-func TestFollowerErasesOnlyWhatAnEarlierReleaseDrew(t *testing.T) {
+// Release 0.2.0 draws a draft's line breaks inline. An editor that takes over from such a node must not erase one row
+// per line break, because that would erase messages.
+func TestRestoredEditorErasesOnlyRowsDrawnByOlderRelease(t *testing.T) {
 	e := Follow(Live{Width: 40, Height: 10, Prompt: "> ", Draft: "a\nb\nc", Cursor: 5})
 	if got := string(e.AppendClear(nil)); got != "\r"+eraseBelow {
 		t.Errorf("it erases by %q", got)

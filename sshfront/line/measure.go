@@ -1,34 +1,34 @@
 package line
 
-// measure prints two characters and asks for the cursor's position, which shows how many cells
-// they take: 2, or 3 if the terminal draws ambiguous characters such as ± in two cells. In other
-// character sets than UTF-8, the four bytes are four signs, or two Chinese characters. Then the
-// row is erased.
-const measure = "\r±ñ\x1b[6n\r\x1b[K"
+// charWidthProbe prints two characters, queries the cursor position and erases the row. The reply shows how many
+// cells the characters took. The normal result is 2. It is 3 if the terminal draws ambiguous-width characters such as
+// ± in two cells. It is 4 if the terminal does not use UTF-8, because the four bytes then appear as four narrow or
+// two Chinese characters.
+const charWidthProbe = "\r±ñ\x1b[6n\r\x1b[K"
 
-// AppendMeasure appends the bytes that measure the terminal. The cursor must be in an empty row.
-// The answer arrives as a Measured action. Plain editors and dumb terminals append nothing.
+// AppendMeasure appends a query that detects the terminal's character set and character widths. The cursor must be in
+// an empty row. The reply arrives as a Measured action. Plain editors and dumb terminals append nothing.
 func (e *Editor) AppendMeasure(dst []byte) []byte {
 	if e.plain || e.dumb != nil || e.screen.width < 5 {
 		return dst
 	}
 	e.measuring = true
-	return append(dst, measure...)
+	return append(dst, charWidthProbe...)
 }
 
 // Wide reports whether the terminal draws ambiguous characters in two cells. It returns false
 // before the terminal has answered.
 func (e *Editor) Wide() bool { return e.screen.wide }
 
-// NotUTF8 reports whether the terminal uses another character set than UTF-8. Some of its letters
-// would be read as other ones, so each line with letters beyond ASCII is Garbled.
+// NotUTF8 reports whether the terminal uses a character set other than UTF-8. If so, every line with non-ASCII input
+// is reported as Garbled, because its bytes could be misread as different UTF-8 characters.
 func (e *Editor) NotUTF8() bool { return e.notUTF8 }
 
-// measured takes the answer.
-func (e *Editor) measured(cells int, emit func(Action)) {
+// handleCharWidthReply handles the terminal's reply to charWidthProbe. cells is the measured width of the probe text.
+func (e *Editor) handleCharWidthReply(cells int, emit func(Action)) {
 	e.measuring = false
 	if cells < 2 || cells > 4 {
-		return // the user's terminal has shown something else
+		return // ignore an implausible width
 	}
 	e.notUTF8 = cells == 4
 	if wide := cells == 3; wide != e.screen.wide {

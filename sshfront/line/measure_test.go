@@ -6,10 +6,10 @@ import (
 	"testing"
 )
 
-func TestAnswerTellsHowTerminalDrawsText(t *testing.T) {
+func TestProbeReplyDeterminesCharWidthAndCharset(t *testing.T) {
 	for answer, want := range map[string]struct{ wide, notUTF8 bool }{"3": {}, "4": {wide: true}, "5": {notUTF8: true}, "1": {}, "40": {}} {
 		e := New(40, 5)
-		if got := string(e.AppendMeasure(nil)); got != measure {
+		if got := string(e.AppendMeasure(nil)); got != charWidthProbe {
 			t.Errorf("%q", got)
 		}
 		var acts []Action
@@ -17,7 +17,7 @@ func TestAnswerTellsHowTerminalDrawsText(t *testing.T) {
 		if e.Draft() != "ab" || e.Wide() != want.wide || e.NotUTF8() != want.notUTF8 {
 			t.Errorf("column %s: draft %q, wide %v, not UTF-8 %v", answer, e.Draft(), e.Wide(), e.NotUTF8())
 		}
-		if told := slices.Contains(acts, Action{Kind: Measured}); told != (len(answer) == 1 && answer > "1") {
+		if reported := slices.Contains(acts, Action{Kind: Measured}); reported != (len(answer) == 1 && answer > "1") {
 			t.Errorf("column %s: %v", answer, acts)
 		}
 	}
@@ -28,8 +28,8 @@ func TestAnswerTellsHowTerminalDrawsText(t *testing.T) {
 	}
 }
 
-// The emulator draws ambiguous characters in one cell. The test counts cells in the output.
-func TestWideTerminalWrapsAmbiguousCharactersEarlier(t *testing.T) {
+// The test inspects the raw output, because the emulator always draws ambiguous-width characters in one cell.
+func TestAmbiguousCharactersWrapEarlierWhenDoubleWidth(t *testing.T) {
 	e := New(12, 5)
 	e.SetPrompt("> ")
 	e.AppendMeasure(nil)
@@ -39,7 +39,7 @@ func TestWideTerminalWrapsAmbiguousCharactersEarlier(t *testing.T) {
 	}
 }
 
-func TestLettersOfAnotherCharacterSetAreGarbled(t *testing.T) {
+func TestNonASCIIInputOnNonUTF8TerminalEmitsGarbled(t *testing.T) {
 	e := New(40, 5)
 	e.AppendMeasure(nil)
 	var last Action
@@ -54,9 +54,9 @@ func TestLettersOfAnotherCharacterSetAreGarbled(t *testing.T) {
 	}
 }
 
-func TestMeasuringLeavesNothingOnTheScreen(t *testing.T) {
+func TestCharWidthProbeLeavesNothingOnScreen(t *testing.T) {
 	d := newTerminal(t, 40, 5, "> ")
 	defer d.close()
 	d.redraw("hello\r\n" + string(d.e.AppendMeasure(nil)))
-	d.shows(1, 2, "hello", ">")
+	d.expectScreen(1, 2, "hello", ">")
 }

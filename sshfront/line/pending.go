@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	maxPending   = 64      // maximum number of rows kept; older ones are only counted
-	pendingBytes = 1 << 10 // maximum bytes of one row
-	dots         = "..."
+	maxPending         = 64      // maximum number of rows kept; older ones are only counted
+	maxPendingRowBytes = 1 << 10 // maximum bytes of one row
+	ellipsis           = "..."
 )
 
-// pending holds the lines that are not sent yet. They are shown above the status row.
-type pending struct {
+// pendingLines holds the lines that are not sent yet. They are shown above the status row.
+type pendingLines struct {
 	rows  [][]byte // the newest rows, oldest first
 	older int      // number of older rows that are not kept
 }
@@ -28,12 +28,12 @@ type pending struct {
 // needs. If they do not all fit, the first row shows how many are hidden. If there is room for
 // only one row, it is the newest line. Rows are sanitised like a draft.
 func (e *Editor) SetPending(rows []string) {
-	p := pending{older: max(0, len(rows)-maxPending)}
+	p := pendingLines{older: max(0, len(rows)-maxPending)}
 	for _, r := range rows[p.older:] {
-		row := cut(r, pendingBytes)
-		row = strings.ReplaceAll(strings.ReplaceAll(Sanitize(row), "\n", newlineSign), "\t", tabSign)
-		if len(r) > pendingBytes {
-			row += dots
+		row := truncateUTF8(r, maxPendingRowBytes)
+		row = strings.ReplaceAll(strings.ReplaceAll(Sanitize(row), "\n", newlineSymbol), "\t", tabSymbol)
+		if len(r) > maxPendingRowBytes {
+			row += ellipsis
 		}
 		p.rows = append(p.rows, []byte(row))
 	}
@@ -45,30 +45,31 @@ func (e *Editor) SetPending(rows []string) {
 	e.screen.markDirty(changed)
 }
 
-// liveRows returns how many rows the live area may take. A window that gets smaller pushes its top
-// rows into the scrollback, where they cannot be erased, and a narrower one may need twice as many
-// rows. So the live area takes less than half of a window, unless that has no rows to spare.
-func liveRows(height int) int { return max(min(height, 10), 2*height/5) }
+// maxLiveRows returns the maximum height of the live area, which is less than half of the window unless the window is
+// small. The margin is needed because narrowing the window may double the number of rows, and a shrinking window
+// pushes its top rows into the scrollback, where they cannot be erased.
+func maxLiveRows(height int) int { return max(min(height, 10), 2*height/5) }
 
-// shareRows divides the rows of the live area. The draft gets the need rows it asks for, except
-// one for the status. The remaining rows go to the pending lines and then to the latest line,
-// which is shown only if all of it fits.
-func (s *screen) shareRows(l *layout, need int) {
-	l.draftRows = liveRows(s.height)
-	if len(s.status) > 0 && (l.draftRows > 2 || (l.draftRows == 2 && need < 2)) {
+// allocateRows divides the height of the live area among its sections. The draft has priority and gets up to
+// draftHeight rows, after one row is reserved for the status. The remaining rows go to the pending lines and then to
+// the latest line, which is shown only if all of it fits.
+func (s *screen) allocateRows(l *layout, draftHeight int) {
+	l.draftRows = maxLiveRows(s.height)
+	if len(s.status) > 0 && (l.draftRows > 2 || (l.draftRows == 2 && draftHeight < 2)) {
 		l.draftRows--
 		l.status = 1
 	}
-	l.pending = min(len(s.pending.rows), max(0, l.draftRows-need), s.height/2)
+	l.pending = min(len(s.pending.rows), max(0, l.draftRows-draftHeight), s.height/2)
 	l.draftRows -= l.pending
-	if n := len(s.latest); n <= min(l.draftRows-need, s.height/2) {
+	if n := len(s.latest); n <= min(l.draftRows-draftHeight, s.height/2) {
 		l.latest = n
 		l.draftRows -= n
 	}
 }
 
-// draw appends n rows.
-func (p *pending) draw(dst []byte, to *pen, n int, l lang.Lang) []byte {
+// draw appends n rows that show the newest pending lines. If some lines do not fit and n > 1, the first row shows how
+// many are hidden.
+func (p *pendingLines) draw(dst []byte, to *rowWriter, n int, l lang.Lang) []byte {
 	skip := len(p.rows) - n
 	if total := p.older + skip; n > 1 && total > 0 {
 		skip++
@@ -80,10 +81,9 @@ func (p *pending) draw(dst []byte, to *pen, n int, l lang.Lang) []byte {
 	return dst
 }
 
-// SetLatest shows lines at the top of the live area: the newest line of the scrollback, as
-// long as it may still change. To finish it, the caller removes it here and passes it to the
-// next AppendRedraw. lines must not be wider than the terminal, must each end in \r\n, and may
-// contain SGR sequences. They are hidden if there is no room for them.
+// SetLatest displays the newest output line at the top of the live area, where it can still be updated. To finalize
+// the line, remove it with SetLatest and pass it to the next AppendRedraw. Each row in lines must fit the terminal's
+// width and end in \r\n, and may contain SGR sequences. The rows are hidden if there is no space for them.
 func (e *Editor) SetLatest(lines []byte) {
 	var rows [][]byte
 	for row := range bytes.Lines(lines) {
@@ -96,27 +96,27 @@ func (e *Editor) SetLatest(lines []byte) {
 }
 
 // appendRow appends text as one row. If text is too wide, the row ends in "...".
-func (p *pen) appendRow(dst, text []byte) []byte {
+func (p *rowWriter) appendRow(dst, text []byte) []byte {
 	n, w, all := fitCells(text, p.width, p.wide)
 	tail := ""
-	if !all && p.width > len(dots) {
-		n, w, _ = fitCells(text, p.width-len(dots), p.wide)
-		tail = dots
+	if !all && p.width > len(ellipsis) {
+		n, w, _ = fitCells(text, p.width-len(ellipsis), p.wide)
+		tail = ellipsis
 	}
 	dst = append(append(dst, text[:n]...), tail...)
 	p.col = w + len(tail)
-	return p.next(dst)
+	return p.endRow(dst)
 }
 
 // fitCells returns how many bytes of text fit into width cells, how many cells they take, and
 // whether that is all of text.
 func fitCells(text []byte, width int, wide bool) (n, used int, all bool) {
 	for n < len(text) {
-		if k := ascii(text[n:], width-used); k > 0 {
+		if k := asciiPrefixLen(text[n:], width-used); k > 0 {
 			n, used = n+k, used+k
 			continue
 		}
-		size, w := cluster(text, n, wide)
+		size, w := graphemeAt(text, n, wide)
 		if used+w > width {
 			return n, used, false
 		}

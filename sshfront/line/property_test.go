@@ -55,7 +55,7 @@ func TestScreenMatchesModel(t *testing.T) {
 		prompt := rapid.SampledFrom([]string{"> ", "#lobby a> ", "世> "}).Draw(rt, "prompt")
 		d := newTerminal(t, w, p.h, prompt)
 		defer d.close()
-		d.e.screen.probe.cuts = true // resize_test.go covers terminals of unknown kind
+		d.e.screen.probe.truncates = true // resize_test.go covers terminals of unknown kind
 		status := ""
 		for i := range rapid.IntRange(1, 40).Draw(rt, "steps") {
 			switch rapid.IntRange(0, 10).Draw(rt, "what") {
@@ -81,7 +81,7 @@ func TestScreenMatchesModel(t *testing.T) {
 			case 3:
 				p.resize(d, rapid.IntRange(8, 24).Draw(rt, "new width"))
 			default:
-				d.press(rapid.SampledFrom(keys).Draw(rt, "key"))
+				d.pressKeys(rapid.SampledFrom(keys).Draw(rt, "key"))
 			}
 			shown := prompt
 			if d.e.search.open {
@@ -95,7 +95,7 @@ func TestScreenMatchesModel(t *testing.T) {
 }
 
 // resize changes the width of a terminal that cuts all rows, including the finished ones.
-func (p *screenModel) resize(d *terminal, w int) {
+func (p *screenModel) resize(d *terminalFixture, w int) {
 	d.resize(w)
 	p.w = w
 	for i, r := range p.finished {

@@ -2,25 +2,25 @@ package line
 
 import "strconv"
 
-// askPosition asks for the cursor's position and then for the position of the right edge. The
+// cursorPositionQuery asks for the cursor's position and then for the position of the right edge. The
 // terminal sends both answers as input.
-const askPosition = "\x1b[6n\x1b7\x1b[9999C\x1b[6n\x1b8"
+const cursorPositionQuery = "\x1b[6n\x1b7\x1b[9999C\x1b[6n\x1b8"
 
-// drawnCursor is the cursor's position after the last drawing, with the facts that show how a
-// resize may change the live area.
+// drawnCursor records the cursor position after the last draw, and the information needed to predict how a resize
+// changes the live area.
 type drawnCursor struct {
-	row, col int      // counted from the top of the live area
-	joined   int      // width of the row above, if the terminal treats it and the cursor's row as one line; else 0
-	atEnd    bool     // only blanks follow in the cursor's cell and after it
-	blanks   int      // number of blanks at the end of the text, before and after the cursor
-	wide     bool     // the text has characters of two cells
-	rowEnds  []uint16 // end of the text in each row above these
+	row, col       int      // counted from the top of the live area
+	softWrapWidth  int      // width of the row above if it soft-wraps into the cursor's row, else 0
+	atEnd          bool     // there are only spaces at and after the cursor
+	trailingSpaces int      // number of spaces at the end of the text, on either side of the cursor
+	wide           bool     // the text contains double-width characters
+	rowEnds        []uint16 // text width of each row above the cursor's line
 }
 
-// resizeProbe finds out what a resize did to the live area. When the terminal gets narrower,
-// some terminals cut the rows that are now too long. Others wrap them again, so that there are
-// more rows than the editor drew. Terminals do not announce which kind they are, and the next
-// resize may happen before any output arrives. A wrong guess would erase a finished line.
+// resizeProbe determines what a resize did to the live area. When the window gets narrower, some terminals truncate
+// the rows that no longer fit. Others reflow them, which produces more rows than the editor drew. Terminals do not
+// announce which kind they are, and another resize may happen before any output arrives. A wrong guess would erase a
+// finished line.
 //
 // Therefore the editor asks the terminal for the cursor's position and the width. The live
 // area stays as it is until an answer arrives that matches the known width and distinguishes
@@ -28,49 +28,46 @@ type drawnCursor struct {
 // it erases only the rows that belong to the live area in both cases. An old row may then
 // remain visible.
 //
-// One case cannot be detected: the terminal gets narrower and wide again while the output that
-// follows its answer is on the way.
+// One case cannot be detected: the terminal replies, and then shrinks and grows back while the editor's next output
+// is still in flight.
 //
-// While the kind is unknown, the editor draws the cursor's row as the continuation of the row
-// above, without a line break. On a terminal that wraps again, the cursor then ends up in
-// another column, and the answer shows it. Once the kind is known, every row ends in a line
-// break, so that a wider terminal changes nothing.
+// While the kind of terminal is unknown, the editor lets the previous row soft-wrap into the cursor's row. A
+// reflowing terminal then moves the cursor to a different column, which shows in the reply. Once the kind is known,
+// every row ends in a hard line break, so that widening the terminal changes nothing.
 type resizeProbe struct {
-	cuts, wraps      bool // behaviour observed so far; if both were seen, cuts decides
-	expectWraps      bool // decides if an answer fits both kinds
-	resized          bool // the width changed after the last drawing
-	mustAsk          bool // the next drawing must ask for the position
-	awaited          int  // number of expected answers, two for each question
-	firstColumn      int  // column of the first of the two answers
-	valid            bool // the last expected answer will still describe what is on the screen
-	width            int
-	narrowest        int // the smallest width since the last drawing
-	ifCut, ifWrapped guess
-	widePadding      int  // wide characters may have moved the cursor this far beyond ifWrapped.col
-	blanks           int  // removed blanks may have moved it this far back
-	mayWaitAtEdge    bool // the cursor may wait at the end of the row above
+	truncates, reflows      bool // behaviour observed so far; truncation wins if both were seen
+	expectReflow            bool // assume reflow if a reply is consistent with both kinds of terminal
+	resized                 bool // the width changed after the last drawing
+	needsQuery              bool // the next drawing must ask for the position
+	pendingReplies          int  // number of outstanding replies, two per query
+	firstColumn             int  // column of the first of the two answers
+	valid                   bool // the last expected answer will still describe what is on the screen
+	width                   int
+	narrowest               int // the smallest width since the last drawing
+	ifTruncated, ifReflowed resizePrediction
+	widePadding             int  // wide characters may have moved the cursor this many cells past ifReflowed.col
+	trailingSpaces          int  // trimmed spaces may have moved the cursor this many cells back
+	mayWaitAtEdge           bool // the cursor may remain at the end of the previous row, with its wrap deferred
 }
 
-// guess is the expected state after a resize, for one of the two kinds of terminal: the
-// cursor's column, and the number of rows of the live area above those that can be erased
-// safely.
-type guess struct{ col, stale int }
+// resizePrediction is the expected state after a resize on either a truncating or a reflowing terminal. col is the
+// cursor column. stale is the number of live-area rows left above the rows that are safe to erase on both kinds.
+type resizePrediction struct{ col, stale int }
 
-func (t *resizeProbe) known() bool { return t.cuts || t.wraps }
+func (t *resizeProbe) isTerminalKindKnown() bool { return t.truncates || t.reflows }
 
-// ExpectRewrap reports that the terminal is known to wrap its rows again after a resize. Its answers cannot show
-// that if the new width divides the old one.
-func (e *Editor) ExpectRewrap() { e.screen.probe.expectWraps = true }
+// ExpectRewrap tells the editor that the terminal reflows its rows on resize. The editor cannot detect this by itself
+// when the old width is a multiple of the new width.
+func (e *Editor) ExpectRewrap() { e.screen.probe.expectReflow = true }
 
-// Resize sets the size of the terminal. If the width changes, the next AppendRedraw without
-// finished lines may only ask the terminal for its cursor position. The AppendRedraw after the
-// answer then draws.
+// Resize sets the terminal size. After a width change, an AppendRedraw with no finished lines may do nothing but
+// query the cursor position. The live area is then redrawn by the first AppendRedraw after the reply.
 func (e *Editor) Resize(width, height int) {
 	s := &e.screen
-	was := s.width
+	oldWidth := s.width
 	s.setSize(width, height)
 	s.markDirty(changed)
-	if s.drawn && s.width != was {
+	if s.drawn && s.width != oldWidth {
 		s.rowsToErase = s.probe.onResize(&s.cursor, s.width)
 	}
 }
@@ -78,31 +75,31 @@ func (e *Editor) Resize(width, height int) {
 // onResize records a new width and returns how many rows above the cursor can be erased safely
 // before the answer arrives.
 func (t *resizeProbe) onResize(m *drawnCursor, width int) int {
-	t.discard()
+	t.invalidateQuery()
 	if !t.resized || width < t.narrowest {
 		t.narrowest = width
 	}
 	t.resized = true
 	t.width = width
-	t.mustAsk = true
-	off := m.joined + m.col
+	t.needsQuery = true
+	off := m.softWrapWidth + m.col
 	least, exact := m.minRowsAbove(width), m.rowsAbove(width)+off/width
-	if m.blanks > 0 {
+	if m.trailingSpaces > 0 {
 		exact = least
 	}
 	up := min(m.row, least)
-	t.ifCut = guess{min(m.col, t.narrowest-1), m.row - up}
-	t.ifWrapped = guess{off % width, exact - up}
-	t.widePadding, t.blanks = 0, min(m.blanks, off)
+	t.ifTruncated = resizePrediction{min(m.col, t.narrowest-1), m.row - up}
+	t.ifReflowed = resizePrediction{off % width, exact - up}
+	t.widePadding, t.trailingSpaces = 0, min(m.trailingSpaces, off)
 	if m.wide {
 		t.widePadding = off / width
 	}
-	t.mayWaitAtEdge = m.atEnd && m.blanks == 0 && t.ifWrapped.col == 0 && off > 0
+	t.mayWaitAtEdge = m.atEnd && m.trailingSpaces == 0 && t.ifReflowed.col == 0 && off > 0
 	return up
 }
 
-// rowsAbove returns the number of rows above the cursor's line on a terminal that has wrapped
-// its rows again.
+// rowsAbove returns the number of live-area rows above the cursor's line after the terminal has reflowed them to
+// width.
 func (m *drawnCursor) rowsAbove(width int) int {
 	n := len(m.rowEnds)
 	for _, end := range m.rowEnds {
@@ -111,67 +108,66 @@ func (m *drawnCursor) rowsAbove(width int) int {
 	return n
 }
 
-// minRowsAbove returns the smallest possible number of rows above the cursor on such a
-// terminal. Terminals differ in how they treat blanks at the end of a line and a cursor after
-// the text.
+// minRowsAbove returns a lower bound on the number of live-area rows above the cursor after a reflow to width. The
+// exact number varies, because terminals differ in how they treat trailing spaces and a cursor at the end of the
+// text.
 func (m *drawnCursor) minRowsAbove(width int) int {
-	off := m.joined + m.col
+	off := m.softWrapWidth + m.col
 	if m.atEnd {
-		off = max(0, off-m.blanks-1) // assume that all blanks are before the cursor
+		off = max(0, off-m.trailingSpaces-1) // assume that all trailing spaces are before the cursor
 	}
 	return m.rowsAbove(width) + off/width
 }
 
-// typed records that b was written at the end of the text, in the same row.
-func (m *drawnCursor) typed(b []byte) {
-	n := blanks(b, len(b))
+// recordAppendedText records that b was written at the end of the text, in the same row.
+func (m *drawnCursor) recordAppendedText(b []byte) {
+	n := countTrailingSpaces(b, len(b))
 	if m.atEnd && n == len(b) {
-		n += m.blanks
+		n += m.trailingSpaces
 	}
 	m.col = m.col + len(b)
-	m.blanks = n
+	m.trailingSpaces = n
 	m.atEnd = true
 }
 
-// question appends the question about the cursor's position. It must be sent before any output
-// that moves the cursor.
-func (t *resizeProbe) question(dst []byte) []byte {
-	t.mustAsk, t.valid = false, true
-	t.awaited += 2
-	return append(dst, askPosition...)
+// appendPositionQuery appends the cursor position query. The query must be sent before any output that moves the
+// cursor.
+func (t *resizeProbe) appendPositionQuery(dst []byte) []byte {
+	t.needsQuery, t.valid = false, true
+	t.pendingReplies += 2
+	return append(dst, cursorPositionQuery...)
 }
 
-// onPosition handles an answer about the cursor's position; col counts from 0. Answers come in
-// pairs: the first has the column of the cursor when the question arrived, the second has the
-// last column of the terminal. They are ignored if the terminal was resized again since the
-// question.
-func (s *screen) onPosition(col int) {
+// handlePositionReply handles a cursor position report with the zero-based column col. Reports come in pairs. The
+// first gives the cursor column at the time of the query, and the second gives the terminal's last column. Both are
+// ignored if the terminal was resized again after the query.
+func (s *screen) handlePositionReply(col int) {
 	t := &s.probe
-	t.awaited--
-	if t.awaited%2 == 1 {
+	t.pendingReplies--
+	if t.pendingReplies%2 == 1 {
 		t.firstColumn = col
 		return
 	}
-	if t.awaited > 0 || !t.valid || col != t.width-1 {
+	if t.pendingReplies > 0 || !t.valid || col != t.width-1 {
 		return
 	}
 	col = t.firstColumn
 	waits := t.mayWaitAtEdge && col == t.width-1
-	cut := col == t.ifCut.col
-	back := (t.ifWrapped.col - col + t.width) % t.width
-	wrap := waits || back <= t.blanks || t.width-back <= t.widePadding
-	t.cuts = t.cuts || (cut && !wrap)
-	t.wraps = t.wraps || (wrap && (!cut || t.expectWraps))
+	cut := col == t.ifTruncated.col
+	back := (t.ifReflowed.col - col + t.width) % t.width
+	wrap := waits || back <= t.trailingSpaces || t.width-back <= t.widePadding
+	t.truncates = t.truncates || (cut && !wrap)
+	t.reflows = t.reflows || (wrap && (!cut || t.expectReflow))
 	stale := 0
 	switch {
-	case t.cuts:
-		stale = t.ifCut.stale
-	case t.wraps && waits:
-		stale = t.ifWrapped.stale - 1
-	case t.wraps && wrap:
-		stale = t.ifWrapped.stale
+	case t.truncates:
+		stale = t.ifTruncated.stale
+	case t.reflows && waits:
+		stale = t.ifReflowed.stale - 1
+	case t.reflows && wrap:
+		stale = t.ifReflowed.stale
 	}
-	t.discard()
+	t.invalidateQuery()
 	if s.drawn {
 		s.rowsToErase += max(0, stale)
 		s.markDirty(changed)
@@ -179,17 +175,17 @@ func (s *screen) onPosition(col int) {
 }
 
 // forgetStaleRows records that the rows above the live area no longer belong to the editor.
-func (t *resizeProbe) forgetStaleRows() { t.ifCut.stale, t.ifWrapped.stale = 0, 0 }
+func (t *resizeProbe) forgetStaleRows() { t.ifTruncated.stale, t.ifReflowed.stale = 0, 0 }
 
-// discard records that the expected answers are of no use any more.
-func (t *resizeProbe) discard() {
-	t.valid, t.mustAsk = false, false
+// invalidateQuery cancels any position query, so that outstanding replies are ignored.
+func (t *resizeProbe) invalidateQuery() {
+	t.valid, t.needsQuery = false, false
 	t.forgetStaleRows()
 }
 
-// move appends the sequence that moves the cursor n times in the direction given by final. It
-// appends nothing if n is not positive.
-func move(dst []byte, n int, final byte) []byte {
+// appendCursorMove appends a CSI sequence that moves the cursor by n cells. The final byte selects the direction,
+// such as 'A' for up. It appends nothing if n is not positive.
+func appendCursorMove(dst []byte, n int, final byte) []byte {
 	if n <= 0 {
 		return dst
 	}

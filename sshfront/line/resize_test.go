@@ -8,23 +8,23 @@ import (
 	"pgregory.net/rapid"
 )
 
-func forEachKind(f func(terminalKind)) {
+func forEachTerminalKind(f func(terminalKind)) {
 	for i := range 16 {
-		f(terminalKind{wraps: i&1 > 0, edge: i&2 > 0, trim: i&4 > 0, pull: i&8 > 0})
+		f(terminalKind{reflows: i&1 > 0, defersWrap: i&2 > 0, trimsSpaces: i&4 > 0, pullsScrollback: i&8 > 0})
 	}
 }
 
 func TestWiderTerminalKeepsFinishedLines(t *testing.T) {
-	forEachKind(func(k terminalKind) {
+	forEachTerminalKind(func(k terminalKind) {
 		s := newResizeFixture(40, 12, k)
 		for range 20 {
 			s.printLine()
 		}
-		s.press(strings.Repeat("a", 100))
+		s.pressKeys(strings.Repeat("a", 100))
 		for _, w := range []int{41, 60, 80, 200} {
 			s.resize(w, 12)
 			s.redraw()
-			s.check(t)
+			s.checkScreen(t)
 		}
 		if !s.strict {
 			t.Errorf("%+v: old rows remain after the terminal became wider", k)
@@ -33,47 +33,46 @@ func TestWiderTerminalKeepsFinishedLines(t *testing.T) {
 }
 
 func TestNarrowerTerminalKeepsFinishedLinesAndErasesOldRows(t *testing.T) {
-	forEachKind(func(k terminalKind) {
+	forEachTerminalKind(func(k terminalKind) {
 		for _, draft := range []int{3, 50, 57, 58, 70, 130} {
 			s := newResizeFixture(60, 12, k)
 			for range 20 {
 				s.printLine()
 			}
 			s.e.SetStatus("#ops 3 and more than fits into a narrow row")
-			s.press(strings.Repeat("a", draft))
+			s.pressKeys(strings.Repeat("a", draft))
 			for _, w := range []int{55, 43, 37, 80, 29} {
 				s.resize(w, 12)
 				s.redraw()
-				s.check(t)
+				s.checkScreen(t)
 				s.printLine()
-				s.check(t)
+				s.checkScreen(t)
 			}
 		}
 	})
 }
 
-// Before the answer arrives, the editor erases only rows that certainly belong to the live
-// area.
-func TestDoubtfulRowsAreErasedAfterAnswer(t *testing.T) {
-	s := newResizeFixture(60, 12, terminalKind{wraps: true})
+// Until the terminal reports the cursor position, the editor erases only rows that certainly belong to the live area.
+func TestStaleRowsAreErasedOnlyAfterPositionReply(t *testing.T) {
+	s := newResizeFixture(60, 12, terminalKind{reflows: true})
 	s.silent = true
 	s.printLine()
-	s.press(strings.Repeat("a", 50))
+	s.pressKeys(strings.Repeat("a", 50))
 	s.resize(30, 12)
 	s.redraw()
-	s.check(t)
+	s.checkScreen(t)
 	if got := len(s.f.rows); got != 4 {
-		t.Errorf("%d rows before the answer, want 4: the line, one old row and two\n%s", got, s.text())
+		t.Errorf("%d rows before the answer, want 4: the line, one old row and two\n%s", got, s.dumpScreen())
 	}
 	s.silent, s.strict = false, true
-	s.answer()
-	s.check(t)
+	s.deliverReplies()
+	s.checkScreen(t)
 	s.resize(20, 12)
 	s.redraw()
-	s.check(t)
+	s.checkScreen(t)
 }
 
-func TestLateOrUnexpectedAnswerErasesNothing(t *testing.T) {
+func TestLateOrUnsolicitedPositionReplyErasesNothing(t *testing.T) {
 	for _, answer := range []string{
 		"\x1b[1;23R", "\x1b[1;23R\x1b[1;30R", "\x1b[3;1R\x1b[3;30R", "\x1b[R", "\x1b[99;99R\x1b[99;99R",
 		"\x1b[1;23R\x1b[1;25R", "\x1b[1;13R\x1b[1;29R", "\x1b[1;21R\x1b[1;31R",
@@ -86,17 +85,17 @@ func TestLateOrUnexpectedAnswerErasesNothing(t *testing.T) {
 			for range 5 {
 				s.printLine()
 			}
-			s.press(strings.Repeat("a", 80)) // the cursor is in column 22
-			s.press(answer)                  // the editor has not asked
+			s.pressKeys(strings.Repeat("a", 80)) // the cursor is in column 22
+			s.pressKeys(answer)                  // an unsolicited reply
 			s.resize(30, 12)
 			s.redraw()
 			between(s)
-			s.press(answer)
+			s.pressKeys(answer)
 			s.redraw()
 			if s.e.Draft() != strings.Repeat("a", 80) {
 				t.Errorf("%q changed the draft: %q", answer, s.e.Draft())
 			}
-			s.check(t)
+			s.checkScreen(t)
 			if !s.strict {
 				t.Errorf("%q left old rows on the screen", answer)
 			}
@@ -109,7 +108,7 @@ func TestLateOrUnexpectedAnswerErasesNothing(t *testing.T) {
 func TestFinishedLinesSurviveAnyResize(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		flag := func(name string) bool { return rapid.Bool().Draw(rt, name) }
-		k := terminalKind{wraps: flag("wraps"), edge: flag("edge"), trim: flag("trim"), pull: flag("pull")}
+		k := terminalKind{reflows: flag("wraps"), defersWrap: flag("edge"), trimsSpaces: flag("trim"), pullsScrollback: flag("pull")}
 		s := newResizeFixture(rapid.IntRange(8, 30).Draw(rt, "width"), 40, k)
 		s.silent = flag("silent")
 		heights := flag("heights")
@@ -138,23 +137,24 @@ func TestFinishedLinesSurviveAnyResize(t *testing.T) {
 					s.resize(rapid.IntRange(8, 30).Draw(rt, "new width"), h)
 				}
 				if flag("say at once") {
-					s.strict = s.strict && !s.f.wraps && s.e.screen.probe.cuts
+					s.strict = s.strict && !s.f.reflows && s.e.screen.probe.truncates
 					s.printLine()
 				}
 				s.redraw()
 			default:
-				s.press(rapid.SampledFrom([]string{"a", "aaaaaaaaaaaaaaa", "a a     ", "\x01", "\x05", "\x02", "\x7f", "\r", "\n"}).Draw(rt, "key"))
+				s.pressKeys(rapid.SampledFrom([]string{"a", "aaaaaaaaaaaaaaa", "a a     ", "\x01", "\x05", "\x02", "\x7f", "\r", "\n"}).Draw(rt, "key"))
 			}
-			s.check(rt)
+			s.checkScreen(rt)
 		}
 	})
 }
 
-// The cursor is in the same column on both kinds of terminal then.
-func TestHalvedTerminalKeepsNoOldStatusRow(t *testing.T) {
-	forEachKind(func(k terminalKind) {
+// When the width is halved, truncating and reflowing terminals report the same cursor column, so the editor must rely
+// on ExpectRewrap.
+func TestHalvingWidthLeavesNoStaleStatusRow(t *testing.T) {
+	forEachTerminalKind(func(k terminalKind) {
 		s := newResizeFixture(80, 12, k)
-		if k.wraps {
+		if k.reflows {
 			s.e.ExpectRewrap()
 		}
 		s.printLine()
@@ -163,6 +163,6 @@ func TestHalvedTerminalKeepsNoOldStatusRow(t *testing.T) {
 		s.resize(40, 12)
 		s.redraw()
 		s.strict = true
-		s.check(t)
+		s.checkScreen(t)
 	})
 }

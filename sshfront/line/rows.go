@@ -4,9 +4,9 @@ import "bytes"
 
 const tabStop = 8
 
-// Rows returns by how many rows finished lines move the cursor down, including the rows that the terminal wraps.
+// Rows returns how many rows the cursor moves down when lines is printed, including rows added by wrapping.
 func (e *Editor) Rows(lines []byte) int {
-	p := pen{width: e.screen.width}
+	p := rowWriter{width: e.screen.width}
 	for i := 0; i < len(lines); {
 		n := 1
 		switch rest := lines[i:]; {
@@ -15,10 +15,10 @@ func (e *Editor) Rows(lines []byte) int {
 		case rest[0] == '\t':
 			p.advance(tabStop - p.col%tabStop)
 		case bytes.HasPrefix(rest, []byte("\x1b]")), bytes.HasPrefix(rest, []byte("\x1bP")):
-			n = controlString(rest)
-		case rest[0] == esc || !control(rest[0]):
+			n = controlStringLen(rest)
+		case rest[0] == esc || !isControlByte(rest[0]):
 			var cells int
-			n, cells = cluster(lines, i, e.screen.wide)
+			n, cells = graphemeAt(lines, i, e.screen.wide)
 			p.advance(cells)
 		}
 		i += n
@@ -26,8 +26,8 @@ func (e *Editor) Rows(lines []byte) int {
 	return p.row
 }
 
-// controlString returns the length of the OSC or DCS string at the start of b.
-func controlString(b []byte) int {
+// controlStringLen returns the length of the OSC or DCS string at the start of b.
+func controlStringLen(b []byte) int {
 	for i := 2; i < len(b); i++ {
 		if (b[i] == '\a' && b[1] == ']') || (b[i] == '\\' && b[i-1] == esc) {
 			return i + 1

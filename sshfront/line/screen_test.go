@@ -12,70 +12,69 @@ import (
 	"moniker/test/rig"
 )
 
-// terminal is an editor connected to a terminal emulator.
-type terminal struct {
+// terminalFixture is an editor connected to a terminal emulator.
+type terminalFixture struct {
 	t      testing.TB
 	e      *Editor
 	screen *rig.Screen
 	w, h   int
 	acts   []Action
-	silent bool // the terminal does not answer questions
+	silent bool // the terminal does not reply to queries
 }
 
-func newTerminal(t testing.TB, w, h int, prompt string) *terminal {
-	d := &terminal{t: t, e: New(w, h), screen: rig.NewScreen(w, h), w: w, h: h}
+func newTerminal(t testing.TB, w, h int, prompt string) *terminalFixture {
+	d := &terminalFixture{t: t, e: New(w, h), screen: rig.NewScreen(w, h), w: w, h: h}
 	d.e.SetPrompt(prompt)
 	d.redraw("")
 	return d
 }
 
-func (d *terminal) close() { d.screen.Close() }
+func (f *terminalFixture) close() { f.screen.Close() }
 
 // write sends b to the emulator and feeds the answers to the editor.
-func (d *terminal) write(b []byte) {
-	if i := bytes.Index(b, []byte(askPosition)); i >= 0 && !d.silent {
-		d.write(b[:i])
-		at := d.screen.Cursor()
-		d.write(b[i+len(askPosition):])
-		d.press(fmt.Sprintf("\x1b[%d;%dR\x1b[%d;%dR", at.Y+1, at.X+1, at.Y+1, d.w))
+func (f *terminalFixture) write(b []byte) {
+	if i := bytes.Index(b, []byte(cursorPositionQuery)); i >= 0 && !f.silent {
+		f.write(b[:i])
+		at := f.screen.Cursor()
+		f.write(b[i+len(cursorPositionQuery):])
+		f.pressKeys(fmt.Sprintf("\x1b[%d;%dR\x1b[%d;%dR", at.Y+1, at.X+1, at.Y+1, f.w))
 		return
 	}
-	if _, err := d.screen.Write(b); err != nil {
-		d.t.Fatal(err)
+	if _, err := f.screen.Write(b); err != nil {
+		f.t.Fatal(err)
 	}
 }
 
-func (d *terminal) redraw(above string) { d.write(d.e.AppendRedraw(nil, []byte(above))) }
+func (f *terminalFixture) redraw(above string) { f.write(f.e.AppendRedraw(nil, []byte(above))) }
 
-// press feeds s and redraws.
-func (d *terminal) press(s string) {
-	d.e.Feed([]byte(s), func(a Action) { d.acts = append(d.acts, a) })
-	d.redraw("")
+// pressKeys feeds s and redraws.
+func (f *terminalFixture) pressKeys(s string) {
+	f.e.Feed([]byte(s), func(a Action) { f.acts = append(f.acts, a) })
+	f.redraw("")
 }
 
-func (d *terminal) resize(w int) {
-	d.w = w
-	d.screen.SetWidth(w)
-	d.e.Resize(w, d.h)
-	d.redraw("")
+func (f *terminalFixture) resize(w int) {
+	f.w = w
+	f.screen.SetWidth(w)
+	f.e.Resize(w, f.h)
+	f.redraw("")
 }
 
-// rows returns the rows on the screen, without blanks at the right and empty rows at the
-// bottom.
-func (d *terminal) rows() []string { return d.screen.Rows() }
+// rows returns the rows on the screen, without trailing spaces and without empty rows at the bottom.
+func (f *terminalFixture) rows() []string { return f.screen.Rows() }
 
-// shows checks the rows on the screen and the position of the cursor.
-func (d *terminal) shows(row, col int, want ...string) {
-	d.t.Helper()
-	if got := d.rows(); !slices.Equal(got, want) {
-		d.t.Errorf("screen\n%s\nwant\n%s", frame(got), frame(want))
+// expectScreen checks the rows on the screen and the position of the cursor.
+func (f *terminalFixture) expectScreen(row, col int, want ...string) {
+	f.t.Helper()
+	if got := f.rows(); !slices.Equal(got, want) {
+		f.t.Errorf("screen\n%s\nwant\n%s", formatRows(got), formatRows(want))
 	}
-	if p := d.screen.Cursor(); int(p.Y) != row || int(p.X) != col {
-		d.t.Errorf("cursor at row %d, column %d, want %d, %d", p.Y, p.X, row, col)
+	if p := f.screen.Cursor(); int(p.Y) != row || int(p.X) != col {
+		f.t.Errorf("cursor at row %d, column %d, want %d, %d", p.Y, p.X, row, col)
 	}
 }
 
-func frame(rows []string) string {
+func formatRows(rows []string) string {
 	var b strings.Builder
 	for i, r := range rows {
 		fmt.Fprintf(&b, "%2d|%s|\n", i, r)
@@ -83,7 +82,7 @@ func frame(rows []string) string {
 	return b.String()
 }
 
-// screenModel is a simple model of the screen that renders everything again each time.
+// screenModel is a reference model of the screen that renders everything from scratch each time.
 type screenModel struct {
 	w, h     int
 	finished []string
@@ -92,14 +91,14 @@ type screenModel struct {
 	scrolled int
 }
 
-// live returns the rows of the live area and the position of the cursor.
-func (p *screenModel) live(status, prompt, draft string, cur int) (rows []string, row, col int) {
-	rows, row, col = p.draft(prompt, draft, cur)
-	room := liveRows(p.h)
+// renderLiveArea returns the rows of the live area and the position of the cursor.
+func (p *screenModel) renderLiveArea(status, prompt, draft string, cur int) (rows []string, row, col int) {
+	rows, row, col = p.renderDraft(prompt, draft, cur)
+	room := maxLiveRows(p.h)
 	var above []string
 	if status != "" && (room > 2 || room == 2 && len(rows) == 1) {
 		room--
-		above = []string{shortened(status, p.w)}
+		above = []string{ellipsizeStatus(status, p.w)}
 	}
 	if n := min(len(p.pending), max(0, room-len(rows)), p.h/2); n > 0 {
 		shown := slices.Clone(p.pending[len(p.pending)-n:])
@@ -124,24 +123,23 @@ func (p *screenModel) live(status, prompt, draft string, cur int) (rows []string
 	return append(above, rows[top:min(len(rows), top+room)]...), row - top + len(above), col
 }
 
-// shortened returns a status of one-cell characters as it is shown in width cells: cut after a
-// word if possible.
-func shortened(status string, width int) string {
+// ellipsizeStatus truncates an ASCII status to width cells, at a word boundary if possible.
+func ellipsizeStatus(status string, width int) string {
 	if len(status) <= width {
 		return status
 	}
 	words := strings.Split(status, " ")
 	for n := len(words) - 1; n > 0; n-- {
 		whole := strings.TrimRight(strings.Join(words[:n], " "), " ")
-		if whole != "" && len(whole) <= width-len(dots) {
-			return whole + dots
+		if whole != "" && len(whole) <= width-len(ellipsis) {
+			return whole + ellipsis
 		}
 	}
-	return status[:width-len(dots)] + dots
+	return status[:width-len(ellipsis)] + ellipsis
 }
 
-// draft returns the rows of prompt and draft and the position of the cursor.
-func (p *screenModel) draft(prompt, draft string, cur int) (rows []string, row, col int) {
+// renderDraft returns the rows of prompt and draft and the position of the cursor.
+func (p *screenModel) renderDraft(prompt, draft string, cur int) (rows []string, row, col int) {
 	row = -1
 	line, width := "", 0
 	put := func(cell string, w int) {
@@ -179,8 +177,8 @@ func (p *screenModel) draft(prompt, draft string, cur int) (rows []string, row, 
 }
 
 // check compares the whole screen of d with the model.
-func (p *screenModel) check(d *terminal, status, prompt string) error {
-	live, row, col := p.live(status, prompt, d.e.Draft(), d.e.Cursor())
+func (p *screenModel) check(d *terminalFixture, status, prompt string) error {
+	live, row, col := p.renderLiveArea(status, prompt, d.e.Draft(), d.e.Cursor())
 	all := append(slices.Clone(p.finished), live...)
 	p.scrolled = max(p.scrolled, len(all)-p.h)
 	got := d.rows()
@@ -193,12 +191,12 @@ func (p *screenModel) check(d *terminal, status, prompt string) error {
 			have = got[y]
 		}
 		if want != have {
-			return fmt.Errorf("row %d: %q, want %q\nscreen\n%s\nmodel\n%s", y, have, want, frame(got), frame(all))
+			return fmt.Errorf("row %d: %q, want %q\nscreen\n%s\nmodel\n%s", y, have, want, formatRows(got), formatRows(all))
 		}
 	}
 	at := d.screen.Cursor()
 	if y := len(p.finished) - p.scrolled + row; int(at.Y) != y || int(at.X) != col {
-		return fmt.Errorf("cursor %d,%d, want %d,%d\n%s", at.Y, at.X, y, col, frame(got))
+		return fmt.Errorf("cursor %d,%d, want %d,%d\n%s", at.Y, at.X, y, col, formatRows(got))
 	}
 	return nil
 }

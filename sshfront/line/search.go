@@ -7,25 +7,25 @@ import (
 	"moniker/sshfront/safe"
 )
 
-// search is the search that Ctrl-R opens. The query starts with the draft, if a prompt has
-// room for it, and typed characters extend it. The draft shows the newest line of history that
-// contains the query, or nothing. The prompt shows the query.
-type search struct {
+// historySearch holds the state of a Ctrl-R search. The query starts as the current draft, if that fits in the
+// prompt, and typed characters extend it. The prompt shows the query. The draft shows the newest matching history
+// line, or is empty if there is no match.
+type historySearch struct {
 	open   bool
 	query  []byte
 	draft  string // the draft from before the search; restored if nothing is found or the search is cancelled
 	prompt []byte // the prompt from before the search
 }
 
-// openSearch starts the search.
+// openSearch starts a Ctrl-R history search.
 func (e *Editor) openSearch() {
 	was := e.Draft()
-	e.endModes()
+	e.endCompletionAndSearch()
 	e.history.reset()
-	e.search = search{open: true, draft: was, prompt: e.screen.prompt}
+	e.search = historySearch{open: true, draft: was, prompt: e.screen.prompt}
 	switch {
 	case was == "":
-		e.showQuery()
+		e.updateSearchPrompt()
 	case len(was) > maxWord || strings.Contains(was, "\n"): // does not fit into the prompt, so start with an empty query
 		e.showMatch(0)
 	default:
@@ -42,7 +42,7 @@ func (e *Editor) acceptMatch() {
 	}
 	was := e.search.draft
 	e.screen.prompt = e.search.prompt
-	e.search = search{}
+	e.search = historySearch{}
 	e.screen.markDirty(changed)
 	if len(e.draft) == 0 {
 		e.replaceDraft(was)
@@ -52,12 +52,12 @@ func (e *Editor) acceptMatch() {
 // cancelSearch ends the search and restores the earlier draft.
 func (e *Editor) cancelSearch() {
 	if e.search.open {
-		e.cancel()
+		e.cancelAndRestoreDraft()
 	}
 }
 
-// escape handles the key Esc.
-func (e *Editor) escape(emit func(Action)) {
+// handleEscKey cancels the search if one is open, and otherwise emits an Escape action.
+func (e *Editor) handleEscKey(emit func(Action)) {
 	e.dec.pressed = true
 	if e.search.open {
 		e.cancelSearch()
@@ -66,8 +66,8 @@ func (e *Editor) escape(emit func(Action)) {
 	}
 }
 
-// showQuery updates the prompt.
-func (e *Editor) showQuery() {
+// updateSearchPrompt sets the prompt to show the query and whether it has a match.
+func (e *Editor) updateSearchPrompt() {
 	prompt := e.screen.lang.Text("search [%s]: ", e.search.query)
 	if len(e.search.query) > 0 && e.history.back == 0 {
 		prompt = e.screen.lang.Text("not found [%s]: ", e.search.query)
@@ -76,18 +76,18 @@ func (e *Editor) showQuery() {
 	e.screen.markDirty(changed)
 }
 
-// searchKey handles a key that controls the search. For any other key it returns false: the
-// match then becomes the draft, and the key acts on that.
-func (e *Editor) searchKey(k key) bool {
+// handleSearchKey handles k if it is a search control key, and reports whether it was. For any other key, the caller
+// accepts the match as the draft and handles the key normally.
+func (e *Editor) handleSearchKey(k key) bool {
 	switch k {
 	case keySearch, keySearchOlder:
-		e.nextMatch(1)
+		e.showNextMatch(1)
 	case keySearchNewer:
-		e.nextMatch(-1)
+		e.showNextMatch(-1)
 	case keyBackspace:
 		e.shortenQuery()
 	case keyCancel:
-		e.cancel()
+		e.cancelAndRestoreDraft()
 	default:
 		return false
 	}
@@ -105,29 +105,29 @@ func (e *Editor) extendQuery(r rune) {
 	e.showMatch(e.history.find(max(1, e.history.back), 1, string(f.query), ""))
 }
 
-// queryToDraft ends the search and makes the query the draft. This happens when a user pastes
+// convertQueryToDraft ends the search and makes the query the draft. This happens when a user pastes
 // more than a query can hold, because that text is probably a message.
-func (e *Editor) queryToDraft() {
-	sought := string(e.search.query)
+func (e *Editor) convertQueryToDraft() {
+	query := string(e.search.query)
 	e.acceptMatch()
 	e.history.reset()
-	e.replaceDraft(sought)
+	e.replaceDraft(query)
 }
 
-// shortenQuery removes from the query what Backspace removes from a draft. If the query is already
-// empty, it cancels the search.
+// shortenQuery handles Backspace by deleting the last character of the query. If the query is already empty, it
+// cancels the search.
 func (e *Editor) shortenQuery() {
 	f := &e.search
 	was, last := len(f.query), 0
 	for at := 0; at < was; {
 		last = at
-		n, _ := cluster(f.query, at, false)
+		n, _ := graphemeAt(f.query, at, false)
 		at += n
 	}
-	f.query = f.query[:last+lastSign(f.query[last:])]
+	f.query = f.query[:last+backspaceOffset(f.query[last:])]
 	switch {
 	case was == 0:
-		e.cancel()
+		e.cancelAndRestoreDraft()
 	case len(f.query) == 0:
 		e.showMatch(0)
 	default:
@@ -135,15 +135,16 @@ func (e *Editor) shortenQuery() {
 	}
 }
 
-// nextMatch shows the next older line that contains the query, or the next newer one if dir is
+// showNextMatch shows the next older line that contains the query, or the next newer one if dir is
 // -1. If there is none, nothing changes.
-func (e *Editor) nextMatch(dir int) {
+func (e *Editor) showNextMatch(dir int) {
 	if back := e.history.find(e.history.back+dir, dir, string(e.search.query), e.Draft()); back > 0 {
 		e.showMatch(back)
 	}
 }
 
-// showMatch shows the line that is back lines from the end of history. Zero means no match.
+// showMatch displays a history line as the current match. back is the line's position, where 1 is the newest line and
+// 0 means no match.
 func (e *Editor) showMatch(back int) {
 	line := ""
 	e.history.saved = e.search.draft
@@ -152,11 +153,11 @@ func (e *Editor) showMatch(back int) {
 		line = e.history.lines[len(e.history.lines)-back]
 	}
 	e.replaceDraft(line)
-	e.showQuery()
+	e.updateSearchPrompt()
 }
 
-// find searches in direction dir, starting back lines from the end, for a line that contains
-// text and differs from shown. It returns how far back the line is, or zero if there is none.
+// find returns the position of the first history line that contains text and is not the line already shown, or 0 if
+// there is none. Position 1 is the newest line. The search starts at the given position and advances by dir.
 func (h *history) find(from, dir int, text, shown string) int {
 	for back := from; back > 0 && back <= len(h.lines); back += dir {
 		if l := h.lines[len(h.lines)-back]; l != shown && strings.Contains(l, text) {

@@ -25,7 +25,7 @@ func TestCtrlRSearchNarrowsWhileTyping(t *testing.T) {
 	} {
 		var acts []Action
 		e.Feed([]byte(step[0]), func(a Action) { acts = append(acts, a) })
-		if got := strings.ReplaceAll(promptAndDraft(e), "\n", newlineSign); got != step[1] {
+		if got := strings.ReplaceAll(promptAndDraft(e), "\n", newlineSymbol); got != step[1] {
 			t.Fatalf("after %q: %q, want %q", step[0], got, step[1])
 		}
 		if len(acts) > 0 && step[0] != "\x03" {
@@ -43,11 +43,11 @@ func TestCtrlRSearchStartsWithDraft(t *testing.T) {
 		{"\x07", "> disk"}, {"\x12\x1b[27u", "> disk"}, {"\x12 on n3", "search [disk on n3]: the disk on n3"}, {"\x07", "> disk"},
 		{"\x12世", "not found [disk世]: "}, {"\r", "> disk"}, {"\x12世\x1b[D", "> disk"}, {"\x12世\x03", "> disk"}, {"\x12世\x1b[A", "> bye"},
 		{"\x1b[B", "> disk"}, {"\x12\x1b[B", "> bye"}, {"\x1b[B", "> disk"}, {"\x12\x1b[D", "> the disk on n1"},
-		{"\x05\x15a\nb\x12", "search []: "}, {"\x07", "> a⏎b"}, // a draft with a line break is no query
+		{"\x05\x15a\nb\x12", "search []: "}, {"\x07", "> a⏎b"}, // a multi-line draft is not used as the query
 	} {
 		var acts []Action
 		e.Feed([]byte(step[0]), func(a Action) { acts = append(acts, a) })
-		if got := strings.ReplaceAll(promptAndDraft(e), "\n", newlineSign); got != step[1] {
+		if got := strings.ReplaceAll(promptAndDraft(e), "\n", newlineSymbol); got != step[1] {
 			t.Fatalf("after %q: %q, want %q", step[0], got, step[1])
 		}
 		if len(acts) > 0 {
@@ -74,7 +74,7 @@ func TestCtrlRSearchAfterLongDraftStartsEmpty(t *testing.T) {
 	}
 }
 
-// Pasted text becomes part of the draft if a query has no room for it, after the text typed
+// If text pasted during a search does not fit in the query, it goes into the draft, after the text that was typed
 // before the search.
 func TestPasteIntoSearchIsKept(t *testing.T) {
 	long := strings.Repeat("a word ", 60)
@@ -100,13 +100,13 @@ func TestEnterSendsSearchMatch(t *testing.T) {
 	d := newTerminal(t, 40, 6, "> ")
 	defer d.close()
 	d.e.SetHistory([]string{"the disk on n3", "bye"})
-	d.press("\x12sk")
-	d.shows(0, 27, "search [sk]: the disk on n3")
+	d.pressKeys("\x12sk")
+	d.expectScreen(0, 27, "search [sk]: the disk on n3")
 	d.e.SetPrompt("#ops> ")
 	d.redraw("")
-	d.shows(0, 27, "search [sk]: the disk on n3")
-	d.press("\r")
-	d.shows(0, 6, "#ops>")
+	d.expectScreen(0, 27, "search [sk]: the disk on n3")
+	d.pressKeys("\r")
+	d.expectScreen(0, 6, "#ops>")
 	if want := []Action{{Kind: Enter, Text: "the disk on n3"}}; !slices.Equal(d.acts, want) {
 		t.Errorf("actions %v, want %v", d.acts, want)
 	}

@@ -6,9 +6,9 @@ import (
 )
 
 const (
-	statusHead = " "
-	statusSep  = " | "
-	hintGap    = 3 // cells before the hint, at least
+	statusPrefix = " "
+	statusSep    = " | "
+	hintGap      = 3 // minimum number of cells between the items and the hint
 )
 
 // SetStatus replaces the status row, or removes it if s is empty. s must be printable text and
@@ -22,33 +22,33 @@ func (e *Editor) SetStatus(s string) {
 // SetStatusItems replaces the status row by items, separated by " | ". Each item must be
 // printable text. Without items, the row is removed.
 //
-// If the terminal is too narrow, now or after a resize, items are left out from the right and
-// the row ends in "...". The item with index keep is left out last, and is cut only if it does
-// not fit on its own. If keep is not a valid index, no item has this priority.
-func (e *Editor) SetStatusItems(items []string, keep int) { e.SetStatusHinted(items, keep, "") }
+// If the terminal is too narrow, now or after a resize, items are dropped from the right and the row ends in "...".
+// items[pinned] is dropped last, and is truncated only if it does not fit on its own. If the index is out of range,
+// no item is pinned.
+func (e *Editor) SetStatusItems(items []string, pinned int) { e.SetStatusHinted(items, pinned, "") }
 
-// SetStatusHinted is SetStatusItems with a hint, which stands at the right end of the row if the items
-// leave room for it.
-func (e *Editor) SetStatusHinted(items []string, keep int, hint string) {
+// SetStatusHinted sets the status items and a hint. The hint is right-aligned in the status row, and is shown only if
+// the items leave enough space. See SetStatusItems for how the items are laid out.
+func (e *Editor) SetStatusHinted(items []string, pinned int, hint string) {
 	s := &e.screen
 	s.items = append(s.items[:0:0], items...)
-	s.keep = keep
-	s.hinted = hint != "" && len(items) > 0
-	if s.hinted {
+	s.pinnedItem = pinned
+	s.hasHint = hint != "" && len(items) > 0
+	if s.hasHint {
 		s.items = append(s.items, hint)
 	}
 	s.fitStatus()
 }
 
-// fitStatus makes the status row from its items. The last cell stays free of the hint, because some
-// terminals wrap a full row.
+// fitStatus rebuilds the status row from its items for the current width. The hint never uses the last cell, because
+// some terminals wrap a full row.
 func (s *screen) fitStatus() {
 	items, hint := s.items, ""
-	if s.hinted {
+	if s.hasHint {
 		items, hint = items[:len(items)-1], items[len(items)-1]
 	}
-	row := fitItems(items, s.keep, s.width, s.wide)
-	if hint != "" && !strings.HasSuffix(row, dots) {
+	row := fitStatusItems(items, s.pinnedItem, s.width, s.wide)
+	if hint != "" && !strings.HasSuffix(row, ellipsis) {
 		if _, used, all := fitCells([]byte(row+hint), s.width-1-hintGap, s.wide); all {
 			row += strings.Repeat(" ", s.width-1-used) + hint
 		}
@@ -63,60 +63,60 @@ func (s *screen) setStatus(text string) {
 	}
 }
 
-// fitItems returns the status row for items on a terminal of this width.
-func fitItems(items []string, keep, width int, wide bool) string {
+// fitStatusItems returns the status row for items on a terminal of this width.
+func fitStatusItems(items []string, pinned, width int, wide bool) string {
 	if len(items) == 0 {
 		return ""
 	}
-	row := statusHead + strings.Join(items, statusSep)
+	row := statusPrefix + strings.Join(items, statusSep)
 	left := append([]string(nil), items...)
-	for !fits(row, width, wide) && len(left) > 1 {
+	for !fitsWidth(row, width, wide) && len(left) > 1 {
 		last := len(left) - 1
-		if last == keep {
+		if last == pinned {
 			last--
-			keep--
+			pinned--
 		}
 		left = append(left[:last], left[last+1:]...)
-		row = statusHead + strings.Join(left, statusSep) + statusSep + dots
+		row = statusPrefix + strings.Join(left, statusSep) + statusSep + ellipsis
 	}
-	if short := statusHead + left[0]; !fits(row, width, wide) && fits(short, width, wide) {
+	if short := statusPrefix + left[0]; !fitsWidth(row, width, wide) && fitsWidth(short, width, wide) {
 		return short
 	}
-	if !fits(row, width, wide) {
-		return left[0] // without the leading blank it may fit; else it is cut when it is drawn
+	if !fitsWidth(row, width, wide) {
+		return left[0] // the item may fit without the leading space; otherwise it is truncated when drawn
 	}
 	return row
 }
 
-func fits(text string, width int, wide bool) bool {
+func fitsWidth(text string, width int, wide bool) bool {
 	_, _, all := fitCells([]byte(text), width, wide)
 	return all
 }
 
-// appendShort appends text, cut to width cells, and returns how many cells it takes. Colour
-// sequences after the cut are still appended.
-func appendShort(dst, text []byte, width int, wide bool) ([]byte, int) {
+// appendEllipsized appends text to dst and returns the number of cells used. Text that is too wide is truncated, at a
+// word boundary if possible, and ends in "...". Colour sequences in the removed part are still appended.
+func appendEllipsized(dst, text []byte, width int, wide bool) ([]byte, int) {
 	if _, used, all := fitCells(text, width, wide); all {
 		return append(dst, text...), used
 	}
-	if width <= len(dots) {
-		return appendCut(dst, text, width, wide)
+	if width <= len(ellipsis) {
+		return appendTruncated(dst, text, width, wide)
 	}
-	n, _, _ := fitCells(text, width-len(dots), wide)
+	n, _, _ := fitCells(text, width-len(ellipsis), wide)
 	if text[n] != ' ' {
-		if k := bytes.LastIndexByte(text[:n], ' '); k > 0 && blanks(text[:k], k) < k {
+		if k := bytes.LastIndexByte(text[:n], ' '); k > 0 && countTrailingSpaces(text[:k], k) < k {
 			n = k
 		}
 	}
-	n -= blanks(text[:n], n)
+	n -= countTrailingSpaces(text[:n], n)
 	_, used, _ := fitCells(text[:n], width, wide)
-	dst = append(append(dst, text[:n]...), dots...)
+	dst = append(append(dst, text[:n]...), ellipsis...)
 	for i := n; i < len(text); {
-		size, _ := cluster(text, i, wide)
+		size, _ := graphemeAt(text, i, wide)
 		if text[i] == esc {
 			dst = append(dst, text[i:i+size]...)
 		}
 		i += size
 	}
-	return dst, used + len(dots)
+	return dst, used + len(ellipsis)
 }

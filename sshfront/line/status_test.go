@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestShortenedStatusEndsInDots(t *testing.T) {
+func TestTruncatedStatusEndsInEllipsis(t *testing.T) {
 	const status = " 2 unsent | n1: no majority for 4 s"
 	for _, c := range []struct {
 		width        int
@@ -28,15 +28,15 @@ func TestShortenedStatusEndsInDots(t *testing.T) {
 		d := newTerminal(t, c.width, 4, "> ")
 		d.e.SetStatus(c.status)
 		d.redraw("")
-		d.shows(1, 2, c.want, ">")
+		d.expectScreen(1, 2, c.want, ">")
 		d.close()
 	}
-	if got, _ := appendShort(nil, []byte("\x1b[1mtrouble that lasts\x1b[0m"), 14, false); string(got) != "\x1b[1mtrouble...\x1b[0m" {
+	if got, _ := appendEllipsized(nil, []byte("\x1b[1mtrouble that lasts\x1b[0m"), 14, false); string(got) != "\x1b[1mtrouble...\x1b[0m" {
 		t.Errorf("%q: a colour goes on behind the cut", got)
 	}
 }
 
-func TestKeptStatusItemIsLeftOutLast(t *testing.T) {
+func TestPinnedStatusItemIsDroppedLast(t *testing.T) {
 	items := []string{"2 unsent", "n1: no majority for 4 s", "#ops 3>  #dev 12"}
 	for _, c := range []struct {
 		width, keep int
@@ -61,44 +61,44 @@ func TestKeptStatusItemIsLeftOutLast(t *testing.T) {
 		d := newTerminal(t, c.width, 4, "> ")
 		d.e.SetStatusItems(items, c.keep)
 		d.redraw("")
-		d.shows(1, 2, c.want, ">")
+		d.expectScreen(1, 2, c.want, ">")
 		d.close()
 	}
 }
 
-func TestStatusItemsAreFittedAgainAfterResize(t *testing.T) {
+func TestStatusItemsAreRefittedAfterResize(t *testing.T) {
 	d := newTerminal(t, 60, 6, "> ")
 	defer d.close()
 	items := []string{"2 unsent", "n1: no majority for 4 s", "#dev 12"}
 	d.e.SetStatusItems(items, 1)
 	items[1] = "it is the caller's"
 	d.redraw("")
-	d.shows(1, 2, " 2 unsent | n1: no majority for 4 s | #dev 12", ">")
+	d.expectScreen(1, 2, " 2 unsent | n1: no majority for 4 s | #dev 12", ">")
 	d.resize(30)
-	d.shows(1, 2, " n1: no majority for 4 s | ...", ">")
+	d.expectScreen(1, 2, " n1: no majority for 4 s | ...", ">")
 	d.resize(60)
-	d.shows(1, 2, " 2 unsent | n1: no majority for 4 s | #dev 12", ">")
+	d.expectScreen(1, 2, " 2 unsent | n1: no majority for 4 s | #dev 12", ">")
 	d.e.SetStatus(" #ops 3 and more")
 	d.redraw("")
 	d.resize(58)
-	d.shows(1, 2, " #ops 3 and more", ">")
+	d.expectScreen(1, 2, " #ops 3 and more", ">")
 	d.e.SetStatusItems(nil, 0)
 	d.redraw("")
-	d.shows(0, 2, ">")
+	d.expectScreen(0, 2, ">")
 }
 
 func TestStatusFitsItsRow(t *testing.T) {
 	word := rapid.StringOfN(rapid.SampledFrom([]rune("a |漢é.")), 1, 20, -1)
 	rapid.Check(t, func(t *rapid.T) {
 		items := rapid.SliceOfN(word, 0, 5).Draw(t, "items")
-		keep, width := rapid.IntRange(-1, 5).Draw(t, "keep"), rapid.IntRange(2, 60).Draw(t, "width")
-		text := fitItems(items, keep, width, false)
-		row, used := appendShort(nil, []byte(text), width, false)
+		pinned, width := rapid.IntRange(-1, 5).Draw(t, "keep"), rapid.IntRange(2, 60).Draw(t, "width")
+		text := fitStatusItems(items, pinned, width, false)
+		row, used := appendEllipsized(nil, []byte(text), width, false)
 		if got := displaywidth.Bytes(row); got != used || got > width || !utf8.Valid(row) {
 			t.Fatalf("%q takes %d of %d cells, said to be %d", row, got, width, used)
 		}
-		if keep >= 0 && keep < len(items) && displaywidth.String(items[keep]) <= width && !strings.Contains(string(row), items[keep]) {
-			t.Fatalf("%q is left out of %q", items[keep], row)
+		if pinned >= 0 && pinned < len(items) && displaywidth.String(items[pinned]) <= width && !strings.Contains(string(row), items[pinned]) {
+			t.Fatalf("%q is left out of %q", items[pinned], row)
 		}
 	})
 }

@@ -3,47 +3,47 @@ package line
 import "slices"
 
 const (
-	maxUndo   = 50
-	undoBytes = 32 << 10 // maximum size of all replaced text that is kept
-	undoRun   = 20       // maximum number of typed characters that one undo reverts
+	maxUndo      = 50
+	maxUndoBytes = 32 << 10 // maximum size of all replaced text that is kept
+	maxUndoRun   = 20       // maximum number of typed characters that one undo reverts
 )
 
 // undoLog holds the last changes of the draft, oldest first. It stores only the text that each
 // change replaced, not the whole draft. A key therefore costs the same on a full draft as on a
 // short one.
 type undoLog struct {
-	changes []change
+	changes []draftChange
 	bytes   int
 	run     int // number of characters typed in the newest change
-	next    int // offset where the next character must be typed to belong to that change
+	next    int // offset at which a typed character extends the newest change
 }
 
-// change replaced old by n bytes at offset at.
-type change struct {
+// draftChange is one undoable edit. It records that draft[at:at+n] replaced the text in the field old.
+type draftChange struct {
 	at, n  int
 	old    string
-	cursor int // before the change
+	cursor int // cursor position before the change
 }
 
 // recordTyped records that size bytes will be typed at the cursor. They become part of the
 // newest change if they directly follow its text. A paste is one change, however long it is.
 func (e *Editor) recordTyped(size int) {
 	u := &e.undoLog
-	if u.run == 0 || u.next != e.cursor || (u.run == undoRun && !e.dec.paste) {
-		u.add(change{at: e.cursor, cursor: e.cursor})
+	if u.run == 0 || u.next != e.cursor || (u.run == maxUndoRun && !e.dec.paste) {
+		u.add(draftChange{at: e.cursor, cursor: e.cursor})
 	}
 	u.changes[len(u.changes)-1].n += size
-	u.run = min(u.run+1, undoRun)
+	u.run = min(u.run+1, maxUndoRun)
 	u.next = e.cursor + size
 }
 
 // add appends a change and drops the oldest ones if there are too many.
-func (u *undoLog) add(c change) {
+func (u *undoLog) add(c draftChange) {
 	u.changes, u.run = append(u.changes, c), 0
 	u.bytes += len(c.old)
-	for len(u.changes) > maxUndo || u.bytes > undoBytes {
+	for len(u.changes) > maxUndo || u.bytes > maxUndoBytes {
 		u.bytes -= len(u.changes[0].old)
-		u.changes[0] = change{}
+		u.changes[0] = draftChange{}
 		u.changes = u.changes[1:]
 	}
 }
@@ -56,12 +56,12 @@ func (e *Editor) undo() {
 		return
 	}
 	c := u.changes[n]
-	u.changes[n] = change{}
+	u.changes[n] = draftChange{}
 	u.changes = u.changes[:n]
 	u.run = 0
 	u.bytes -= len(c.old)
 	if len(e.draft)-c.n+len(c.old) > e.limit {
-		*u = undoLog{} // SetLimit has lowered the limit since
+		*u = undoLog{} // SetLimit lowered the limit after this change was recorded
 		return
 	}
 	e.draft = slices.Replace(e.draft, c.at, c.at+c.n, []byte(c.old)...)

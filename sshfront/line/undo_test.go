@@ -44,7 +44,7 @@ func TestUndoIsBounded(t *testing.T) {
 		for _, m := range e.undoLog.changes {
 			held += len(m.old)
 		}
-		if held != e.undoLog.bytes || held > undoBytes {
+		if held != e.undoLog.bytes || held > maxUndoBytes {
 			t.Errorf("%d bytes are kept of a draft of %d, counted as %d", held, size, e.undoLog.bytes)
 		}
 	}
@@ -58,7 +58,7 @@ func TestUndoStoresOnlyReplacedText(t *testing.T) {
 	for _, keys := range []string{"\x01x", "\x05y", "\x7f", "\x01\x1b[3~"} {
 		e.Feed([]byte(keys), func(Action) {})
 	}
-	if got := e.undoLog.bytes - before; got != 2 { // the erased letters
+	if got := e.undoLog.bytes - before; got != 2 { // only the two deleted letters are stored
 		t.Errorf("4 small changes keep %d bytes", got)
 	}
 }

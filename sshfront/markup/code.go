@@ -14,8 +14,8 @@ const (
 	// share of a node's time are limited.
 	maxCodeBytes = 2 << 10
 	maxCodeLine  = 200
-	maxBlockTime = 100 * time.Millisecond // for one block, checked after each token
-	maxBudget    = time.Second            // maximum that accumulates while it is not used
+	maxBlockTime = 100 * time.Millisecond // time limit per code block, checked after each token
+	maxBudget    = time.Second            // cap on accumulated unused budget
 	budgetShare  = 20                     // the budget grows by 1/20 of the elapsed time
 )
 
@@ -25,8 +25,8 @@ type highlightBudget struct {
 	at   time.Time // time of the last update; zero if never used
 }
 
-// take updates the budget and reports whether any time is left.
-func (i *highlightBudget) take(now time.Time) bool {
+// refillAndCheck updates the budget and reports whether any time is left.
+func (i *highlightBudget) refillAndCheck(now time.Time) bool {
 	if i.at.IsZero() {
 		i.left, i.at = maxBudget, now
 	}
@@ -35,8 +35,8 @@ func (i *highlightBudget) take(now time.Time) bool {
 	return i.left > 0
 }
 
-// lexerName returns the lexer for the name of a language, or "" if it is not supported. The
-// list is short, so that each lexer could be tested with hostile code.
+// lexerName returns the name of the lexer for a language, or "" if the language is not supported. The list is
+// deliberately short, so that every lexer can be tested with hostile input.
 func lexerName(name string) string {
 	name = strings.ToLower(name)
 	for _, l := range [...]struct{ lexer, names string }{
@@ -55,9 +55,9 @@ func lexerName(name string) string {
 	return ""
 }
 
-// code returns the lines of a code block without its fences. If the language is unknown, the
-// fences stay, because its name may be a part of the message.
-func (r *Reader) code(f fence) []Line {
+// formatCodeBlock returns the lines of a code block without its fences. If the language tag is unknown, the fences
+// are retained, because the tag may really be part of the message.
+func (r *Reader) formatCodeBlock(f fencedBlock) []Line {
 	lexer := lexerName(f.language)
 	if lexer == "" && f.language != "" && f.language != "text" && f.language != "txt" {
 		out := make([]Line, 0, len(f.rows))
@@ -80,7 +80,7 @@ func (r *Reader) code(f fence) []Line {
 	return out
 }
 
-// highlight sets the faces of code, as far as the time budget allows.
+// highlight applies syntax highlighting to the lines in out, as far as the time budget allows.
 func (r *Reader) highlight(out []Line, lexer string, code []string) {
 	text := strings.Join(code, "\n")
 	if len(text) > maxCodeBytes || strings.TrimSpace(text) == "" {
@@ -93,7 +93,7 @@ func (r *Reader) highlight(out []Line, lexer string, code []string) {
 	}
 	began := r.now()
 	r.mu.Lock()
-	allowed := r.highlightBudget.take(began)
+	allowed := r.highlightBudget.refillAndCheck(began)
 	r.mu.Unlock()
 	if !allowed {
 		return
@@ -105,20 +105,20 @@ func (r *Reader) highlight(out []Line, lexer string, code []string) {
 	splitRuns(out, faces)
 }
 
-// tokenFaces returns the faces of text, up to the point where the time limit was reached.
+// tokenFaces tokenizes text and returns its style runs. It stops early if the time limit is reached.
 func (r *Reader) tokenFaces(l chroma.Lexer, text string) (runs []Run) {
 	defer func() { _ = recover() }() // if a lexer panics, the rest stays plain
 	it, err := l.Tokenise(&chroma.TokeniseOptions{State: "root"}, text)
 	if err != nil {
 		return nil
 	}
-	end, began := 0, r.now() // starts here, because the first use of a lexer compiles its expressions
+	end, began := 0, r.now() // start timing here, because the first use of a lexer compiles its regular expressions
 	for t := it(); t != chroma.EOF; t = it() {
 		if end+len(t.Value) > len(text) || text[end:end+len(t.Value)] != t.Value || r.now().Sub(began) > maxBlockTime {
 			return runs // some lexers add a line break at the end
 		}
 		end += len(t.Value)
-		face := faceOf(t.Type)
+		face := faceForToken(t.Type)
 		if n := len(runs); n > 0 && runs[n-1].Face == face {
 			runs[n-1].End = end
 		} else {
@@ -128,7 +128,7 @@ func (r *Reader) tokenFaces(l chroma.Lexer, text string) (runs []Run) {
 	return runs
 }
 
-func faceOf(t chroma.TokenType) Face {
+func faceForToken(t chroma.TokenType) Face {
 	switch {
 	case t.InCategory(chroma.Comment):
 		return Faint
@@ -144,7 +144,7 @@ func faceOf(t chroma.TokenType) Face {
 	return 0
 }
 
-// splitRuns divides the runs of a text among its lines.
+// splitRuns distributes the style runs of a multi-line text among its lines.
 func splitRuns(lines []Line, runs []Run) {
 	start := 0
 	for i := range lines {

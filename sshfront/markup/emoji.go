@@ -8,9 +8,9 @@ import (
 	"github.com/kyokomi/emoji/v2"
 )
 
-const maxCodeName = 40 // maximum bytes between the colons
+const maxShortcodeLen = 40 // maximum bytes between the colons
 
-// Emojize replaces short codes by emoji. Unknown codes stay.
+// Emojize replaces shortcodes such as :smile: with emoji. Unknown shortcodes are left unchanged.
 func Emojize(s string) string {
 	var out []byte
 	from := 0
@@ -48,19 +48,19 @@ func Emoji(code string) (string, bool) {
 	return lookupEmoji(code)
 }
 
-// lookupEmoji is like Emoji for a code that certainly has both colons.
+// lookupEmoji returns the emoji for a shortcode. The caller must ensure that the code starts and ends with a colon.
 func lookupEmoji(code string) (string, bool) {
-	if len(code) > maxCodeName+2 || !isCodeName(code[1:len(code)-1]) {
+	if len(code) > maxShortcodeLen+2 || !isShortcodeName(code[1:len(code)-1]) {
 		return "", false
 	}
 	e, ok := emoji.CodeMap()[code]
 	return strings.TrimRight(e, " "), ok
 }
 
-// isCodeName reports whether s can be the name of a short code: lower-case letters, digits, _,
+// isShortcodeName reports whether s can be the name of a short code: lower-case letters, digits, _,
 // + and -. A name of digits only is not accepted, except 100 and 1234, so that 10:30:15 stays
 // a time.
-func isCodeName(s string) bool {
+func isShortcodeName(s string) bool {
 	if s == "" || strings.Trim(s, "abcdefghijklmnopqrstuvwxyz0123456789_+-") != "" {
 		return false
 	}
@@ -77,7 +77,7 @@ func isWordOrPathByte(b byte) bool {
 func Codes(prefix string, limit int) []string {
 	var out []string
 	for code := range emoji.CodeMap() {
-		if strings.HasPrefix(code, prefix) && isCodeName(code[1:len(code)-1]) {
+		if strings.HasPrefix(code, prefix) && isShortcodeName(code[1:len(code)-1]) {
 			out = append(out, code)
 		}
 	}

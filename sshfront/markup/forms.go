@@ -6,8 +6,8 @@ import (
 	"unicode/utf8"
 )
 
-// Forms returns the texts that readers see in place of text, in any mode. Most texts have none. To bound
-// the work, a text with more than maxMarks marks has only its emoji replaced.
+// Forms returns the renderings of text, across all display modes, that differ from the raw text. Most messages have
+// none. To bound the work, only emoji are replaced in a text with more than maxMarks markup characters.
 func (r *Reader) Forms(text string) (forms []string) {
 	add := func(m Mode) {
 		var lines []string
@@ -31,7 +31,7 @@ func (r *Reader) Forms(text string) (forms []string) {
 	if links > 0 || strings.Contains(text, "```") {
 		add(Mode{Marks: true})
 	}
-	if emphasis > 1 && mayEmphasize(text) {
+	if emphasis > 1 && hasEmphasisOpener(text) {
 		add(Mode{})
 	}
 	if emoji {
@@ -41,8 +41,9 @@ func (r *Reader) Forms(text string) (forms []string) {
 	return forms
 }
 
-// mayEmphasize reports whether a text has a mark that can open emphasis, which the one in job_name cannot.
-func mayEmphasize(text string) bool {
+// hasEmphasisOpener reports whether text contains a * or _ that could open emphasis. One inside a word, as in
+// job_name, cannot.
+func hasEmphasisOpener(text string) bool {
 	for i := range len(text) {
 		if (text[i] == '*' || text[i] == '_') && (i == 0 || !isWordOrPathByte(text[i-1])) {
 			return true
@@ -51,8 +52,8 @@ func mayEmphasize(text string) bool {
 	return false
 }
 
-// Unmarked returns a text that has each word of a text and of its Forms, and takes much less time than they do. Any sign
-// of ASCII ends such a word.
+// Unmarked returns a string that contains every word of text and of its renderings (see Reader.Forms). It is much
+// cheaper to compute than the renderings. Words are delimited by any ASCII character that is not a letter or digit.
 func Unmarked(text string) string {
 	if replaced := Emojize(text); replaced != text {
 		text += " " + replaced
@@ -63,10 +64,11 @@ func Unmarked(text string) string {
 	return text
 }
 
-// LongestWord returns the longest word of a text, in the sense of Unmarked.
+// LongestWord returns the longest word in text. Words are delimited by any ASCII character that is not a letter or
+// digit.
 func LongestWord(text string) (longest string) {
-	isSign := func(r rune) bool { return r < utf8.RuneSelf && !isLetter(r) }
-	for word := range strings.FieldsFuncSeq(text, isSign) {
+	isSeparator := func(r rune) bool { return r < utf8.RuneSelf && !isLetter(r) }
+	for word := range strings.FieldsFuncSeq(text, isSeparator) {
 		if len(word) > len(longest) {
 			longest = word
 		}

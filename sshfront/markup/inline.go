@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	maxMarks     = 256 // maximum number of marks in a line
+	maxMarks     = 256 // maximum number of markup delimiters in a line
 	maxLineBytes = 4 << 10
 )
 
@@ -30,12 +30,12 @@ func newParser() parser.Parser {
 	)
 }
 
-// inline appends a line with its emphasis, code and links. It returns false if the line must
-// be shown as typed.
+// formatInline parses emphasis, code spans and links in one line and appends the result to b. It returns false if the
+// line must be shown as typed.
 //
-// goldmark decides which marks belong together. Before that, maskLine decides which characters
-// can be marks at all. The result is then matched with the line, byte for byte.
-func (r *Reader) inline(b *lineBuilder, s string, m Mode) bool {
+// First, maskLine decides which characters can be delimiters at all. Then goldmark pairs the delimiters. Finally, the
+// syntax tree is matched against the original line byte for byte.
+func (r *Reader) formatInline(b *lineBuilder, s string, m Mode) bool {
 	if len(s) > maxLineBytes || !strings.ContainsAny(s, "*_`[") {
 		return false
 	}
@@ -48,34 +48,34 @@ func (r *Reader) inline(b *lineBuilder, s string, m Mode) bool {
 	if p == nil || p.Kind() != ast.KindParagraph || p.NextSibling() != nil {
 		return false
 	}
-	w := walker{b: b, src: s, mode: m, pos: lead}
+	w := astWalker{b: b, src: s, mode: m, pos: lead}
 	b.add(s[:lead], 0)
-	if !w.children(p, 0) {
+	if !w.walkChildren(p, 0) {
 		return false
 	}
-	b.add(s[w.pos:], 0) // blanks that goldmark leaves out
+	b.add(s[w.pos:], 0) // trailing spaces, which goldmark omits
 	return strings.Trim(s[w.pos:], " ") == ""
 }
 
-// walker matches a syntax tree with the line that it was parsed from. pos is the offset of the
+// astWalker matches a syntax tree with the line that it was parsed from. pos is the offset of the
 // next byte.
-type walker struct {
+type astWalker struct {
 	b    *lineBuilder
 	src  string
 	mode Mode
 	pos  int
 }
 
-func (w *walker) children(n ast.Node, face Face) bool {
+func (w *astWalker) walkChildren(n ast.Node, face Face) bool {
 	for c := n.FirstChild(); c != nil; c = c.NextSibling() {
-		if !w.node(c, face) {
+		if !w.walkNode(c, face) {
 			return false
 		}
 	}
 	return true
 }
 
-func (w *walker) node(n ast.Node, face Face) bool {
+func (w *astWalker) walkNode(n ast.Node, face Face) bool {
 	switch n := n.(type) {
 	case *ast.Text:
 		if n.Segment.Start != w.pos || n.Segment.Stop > len(w.src) {
@@ -89,17 +89,17 @@ func (w *walker) node(n ast.Node, face Face) bool {
 		if n.Level == 2 {
 			more = Bold
 		}
-		return w.mark(n.Level, face) && w.children(n, face|more) && w.mark(n.Level, face)
+		return w.consumeDelimiter(n.Level, face) && w.walkChildren(n, face|more) && w.consumeDelimiter(n.Level, face)
 	case *ast.CodeSpan:
-		return w.code(face)
+		return w.consumeCodeSpan(face)
 	case *ast.Link:
-		return w.link(n, face)
+		return w.consumeLink(n, face)
 	}
 	return false
 }
 
-// mark consumes a mark of emphasis with n bytes.
-func (w *walker) mark(n int, face Face) bool {
+// consumeDelimiter consumes an emphasis delimiter of n bytes.
+func (w *astWalker) consumeDelimiter(n int, face Face) bool {
 	if w.pos+n > len(w.src) || strings.Trim(w.src[w.pos:w.pos+n], "*_") != "" {
 		return false
 	}
@@ -110,9 +110,9 @@ func (w *walker) mark(n int, face Face) bool {
 	return true
 }
 
-// code consumes a code span. Its backticks always stay, because they show where the code
+// consumeCodeSpan consumes a code span. Its backticks always stay, because they show where the code
 // starts and ends even without colours.
-func (w *walker) code(face Face) bool {
+func (w *astWalker) consumeCodeSpan(face Face) bool {
 	rest := w.src[w.pos:]
 	ticks := len(rest) - len(strings.TrimLeft(rest, "`"))
 	end := codeSpanEnd(rest, ticks)
@@ -144,15 +144,15 @@ func codeSpanEnd(s string, ticks int) int {
 	return -1
 }
 
-// link appends the text of a link followed by its target, so that the text cannot hide where
+// consumeLink appends the text of a link followed by its target, so that the text cannot hide where
 // the link leads.
-func (w *walker) link(n *ast.Link, face Face) bool {
+func (w *astWalker) consumeLink(n *ast.Link, face Face) bool {
 	if len(n.Title) > 0 || w.pos >= len(w.src) || w.src[w.pos] != '[' {
 		return false
 	}
 	w.pos++
 	from := w.pos
-	if !w.children(n, face) {
+	if !w.walkChildren(n, face) {
 		return false
 	}
 	end := linkTargetLen(w.src[w.pos:])
@@ -196,8 +196,8 @@ func linkTargetLen(s string) int {
 	return -1
 }
 
-// urlLen returns the length of the URL at the start of s, up to a blank, or zero if there is
-// none.
+// urlLen returns the length of the URL at the start of s, up to the next whitespace. It returns 0 if s does not start
+// with a URL.
 func urlLen(s string) int {
 	if !hasURLScheme(s) {
 		return 0
@@ -210,27 +210,27 @@ func urlLen(s string) int {
 
 // hasURLScheme reports whether s starts with the scheme of a URL.
 func hasURLScheme(s string) bool {
-	const longest = 12 // maximum bytes of a scheme
-	colon := strings.IndexByte(s[:min(len(s), longest+1)], ':')
+	const maxSchemeLen = 12 // maximum bytes of a scheme
+	colon := strings.IndexByte(s[:min(len(s), maxSchemeLen+1)], ':')
 	if colon < 1 || strings.Trim(s[:colon], "abcdefghijklmnopqrstuvwxyz+") != "" {
 		return false
 	}
 	return s[:colon] == "mailto" || strings.HasPrefix(s[colon:], "://")
 }
 
-// maskLine returns the line with every character replaced that is not a mark in a chat, and
-// the number of remaining marks. Offsets stay the same.
+// maskLine returns a copy of s in which Markdown syntax that should be literal in chat is overwritten with letters.
+// It also returns the number of remaining delimiters. Byte offsets are preserved.
 //
-//   - URLs contain no marks. A bracket is a mark only before ](URL).
-//   - A run of stars or underscores opens emphasis at the start of a word and closes it
-//     at the end of a word. Two underscores are not a mark, because Python names have them.
-//   - Characters inside code are not marks.
-//   - Chinese, Japanese and Korean put marks next to other characters, where Markdown does not
-//     see the edge of a word. These neighbours are replaced as well.
+//   - URLs contain no delimiters. A bracket is a delimiter only before ](URL).
+//   - A run of asterisks or underscores opens emphasis at the start of a word and closes it at the end of a word. A
+//     double underscore is literal, because it is common in Python names.
+//   - Characters inside code spans are literal.
+//   - In Chinese, Japanese and Korean, delimiters directly touch other characters, so Markdown sees no word boundary.
+//     These neighbouring characters are masked as well.
 func maskLine(s string) (out []byte, marks int) {
 	out = []byte(s)
-	var opened [2][]openRun // for stars and for underscores
-	name := 0               // end of the text of the last link
+	var opened [2][]openDelimiterRun // stacks of unclosed runs, for asterisks and for underscores
+	linkTextEnd := 0                 // end of the text of the last link
 	for i := 0; i < len(s); {
 		n := 1
 		switch c := s[i]; {
@@ -240,38 +240,38 @@ func maskLine(s string) (out []byte, marks int) {
 				n = end
 				marks++
 			} else {
-				overwrite(out[i : i+n])
+				maskBytes(out[i : i+n])
 			}
 		case c == '*' || c == '_':
 			n = len(s[i:]) - len(strings.TrimLeft(s[i:], "*_"))
-			open := &opened[markIndex(c)]
-			var last openRun
+			open := &opened[delimiterIndex(c)]
+			var last openDelimiterRun
 			if len(*open) > 0 {
 				last = (*open)[len(*open)-1]
 			}
 			switch {
-			case canOpen(s, i, n, last.n == n):
-				*open = append(*open, openRun{i + n, n})
+			case canOpenEmphasis(s, i, n, last.n == n):
+				*open = append(*open, openDelimiterRun{i + n, n})
 				maskNeighbours(out, s, i, n, '.', 'x')
-			case canClose(s, i, n, last.end):
+			case canCloseEmphasis(s, i, n, last.end):
 				*open = (*open)[:len(*open)-1]
 				maskNeighbours(out, s, i, n, 'x', '.')
 			default:
-				overwrite(out[i : i+n])
+				maskBytes(out[i : i+n])
 				marks -= n
 			}
 			marks += n
 		case c == '[' && startsLink(s[i:]):
-			name = i + strings.IndexByte(s[i:], ']')
+			linkTextEnd = i + strings.IndexByte(s[i:], ']')
 			marks++
 		case c == '[' || c == '!' || c == '\\' || c == '&' || c == '<':
-			overwrite(out[i : i+1])
+			maskBytes(out[i : i+1])
 		case (i == 0 || !isWordByte(s[i-1])) && !isLinkTarget(s, i):
 			if a := urlLen(s[i:]); a > 0 {
-				if i < name {
-					a = min(a, name-i)
+				if i < linkTextEnd {
+					a = min(a, linkTextEnd-i)
 				}
-				overwrite(out[i : i+a])
+				maskBytes(out[i : i+a])
 				n = a
 			}
 		}
@@ -280,18 +280,18 @@ func maskLine(s string) (out []byte, marks int) {
 	return out, marks
 }
 
-// openRun is a run of n marks that opens emphasis and is not closed yet.
-type openRun struct{ end, n int }
+// openDelimiterRun is a run of n delimiters that has opened emphasis and is not closed yet.
+type openDelimiterRun struct{ end, n int }
 
-func markIndex(c byte) int {
+func delimiterIndex(c byte) int {
 	if c == '_' {
 		return 1
 	}
 	return 0
 }
 
-// maskNeighbours replaces the characters before and after the run of n marks at s[i] by ASCII, if
-// they are not ASCII.
+// maskNeighbours overwrites the non-ASCII characters on either side of the delimiter run s[i:i+n] with the given
+// ASCII bytes.
 func maskNeighbours(out []byte, s string, i, n int, before, after byte) {
 	fill := func(b []byte, c byte) {
 		for i := range b {
@@ -306,8 +306,8 @@ func maskNeighbours(out []byte, s string, i, n int, before, after byte) {
 	fill(out[i+n:i+n+size], after)
 }
 
-// overwrite replaces possible marks by letters.
-func overwrite(b []byte) {
+// maskBytes overwrites b with letters, so that the parser sees no markup in it.
+func maskBytes(b []byte) {
 	for i := range b {
 		b[i] = 'x'
 	}
@@ -326,51 +326,49 @@ func startsLink(s string) bool {
 // isLinkTarget reports whether a URL at s[i] is the target of a link.
 func isLinkTarget(s string, i int) bool { return strings.HasSuffix(s[:i], "](") }
 
-// canOpen reports whether the run of n marks at s[i] may open emphasis. A word must start
-// after it, and the run must be at a position where a word can start. inside means that the run
-// could close emphasis of the same kind, so that punctuation and letters beyond ASCII before it do
-// not count.
-func canOpen(s string, i, n int, inside bool) bool {
-	if isPlainRun(s[i : i+n]) {
+// canOpenEmphasis reports whether the delimiter run s[i:i+n] may open emphasis. The run must follow a word boundary
+// and precede a word. emphasisOpen means that the run could instead close emphasis of the same kind. In that case, a
+// preceding non-ASCII letter or punctuation mark does not count as a word boundary.
+func canOpenEmphasis(s string, i, n int, emphasisOpen bool) bool {
+	if isLiteralDelimiterRun(s[i : i+n]) {
 		return false
 	}
 	before, _ := utf8.DecodeLastRuneInString(s[:i])
 	after, _ := utf8.DecodeRuneInString(s[i+n:])
-	start := i == 0 || strings.ContainsRune(" ([{\"'-", before) || (!inside && (isWidePunct(before) || isUnspaced(s[i:i+n], before)))
+	start := i == 0 || strings.ContainsRune(" ([{\"'-", before) || (!emphasisOpen && (isNonASCIIPunct(before) || isBoldNextToCJK(s[i:i+n], before)))
 	return start && i+n < len(s) && !(isQuote(before) && isQuote(after)) &&
 		(isLetter(after) || strings.ContainsRune("\"'`[#@:(", after) || after > 0x2000)
 }
 
-// canClose reports whether the run of n marks at s[i] may close the emphasis that opened
-// before offset from. A word must end before it, and the run must be at a position where a
-// word can end. A full stop before the run counts only after several words, because file
-// patterns also contain one.
-func canClose(s string, i, n, from int) bool {
-	if from == 0 || isPlainRun(s[i:i+n]) {
+// canCloseEmphasis reports whether the delimiter run s[i:i+n] may close the emphasis around s[from:i]. The run must
+// follow a word and precede a word boundary. It may follow a full stop only if the emphasized text has several words,
+// because a file glob can also end in ".*".
+func canCloseEmphasis(s string, i, n, from int) bool {
+	if from == 0 || isLiteralDelimiterRun(s[i:i+n]) {
 		return false
 	}
 	words := strings.Contains(s[from:i], " ")
 	if s[i] == '_' && !words && strings.Contains(s[from:i], "_") {
-		return false // _a_name_
+		return false // an identifier such as _a_name_
 	}
 	before, _ := utf8.DecodeLastRuneInString(s[:i])
 	after, _ := utf8.DecodeRuneInString(s[i+n:])
 	ends := isLetter(before) || strings.ContainsRune("\"'`)]!?:+%", before) || before > 0x2000 ||
 		(strings.ContainsRune(".,", before) && words)
-	return ends && !(isQuote(before) && isQuote(after)) && (i+n == len(s) || strings.ContainsRune(" .,;:!?)]}\"'-…", after) || isWidePunct(after) || isUnspaced(s[i:i+n], after))
+	return ends && !(isQuote(before) && isQuote(after)) && (i+n == len(s) || strings.ContainsRune(" .,;:!?)]}\"'-…", after) || isNonASCIIPunct(after) || isBoldNextToCJK(s[i:i+n], after))
 }
 
-// isWidePunct reports whether r is punctuation beyond ASCII, such as ： or 「.
-func isWidePunct(r rune) bool { return r >= utf8.RuneSelf && unicode.IsPunct(r) }
+// isNonASCIIPunct reports whether r is punctuation beyond ASCII, such as ： or 「.
+func isNonASCIIPunct(r rune) bool { return r >= utf8.RuneSelf && unicode.IsPunct(r) }
 
-// isUnspaced reports whether run may occur between r and another letter, because r is of a script
-// that has no blanks around marks. A single star may not: it multiplies.
-func isUnspaced(run string, r rune) bool {
+// isBoldNextToCJK reports whether run is "**" and its neighbour r is a Chinese, Japanese or Korean letter. These
+// scripts put no spaces around delimiters. A single asterisk does not qualify, because it may mean multiplication.
+func isBoldNextToCJK(run string, r rune) bool {
 	return run == "**" && unicode.In(r, unicode.Han, unicode.Hiragana, unicode.Katakana, unicode.Hangul)
 }
 
-// isPlainRun reports whether a run of stars and underscores is never a mark.
-func isPlainRun(run string) bool { return len(run) > 3 || strings.Contains(run, "__") }
+// isLiteralDelimiterRun reports whether a run of asterisks and underscores is always treated as literal text.
+func isLiteralDelimiterRun(run string) bool { return len(run) > 3 || strings.Contains(run, "__") }
 
 func isQuote(r rune) bool { return r == '"' || r == '\'' }
 

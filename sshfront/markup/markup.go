@@ -1,32 +1,30 @@
-// Package markup reads the markup in chat messages: emphasis, code, quotes, lists, links and
-// the short codes of emoji. It returns the text to show and the face of each part; the
-// renderer decides how a face looks. The package knows nothing of terminals, colours,
-// connections or the chat, and loads nothing from the network.
+// Package markup parses the markup in chat messages: emphasis, code, quotes, lists, links and emoji shortcodes. It
+// returns the text to display and a Face (an abstract style) for each part. The renderer decides how each face looks.
+// The package does not depend on terminals, colours, connections or the chat, and loads nothing from the network.
 //
-// It puts chat before Markdown. The lines and blanks of a message stay as typed, and so do the
-// marks that start a block (>, -, 1.). Only code fences are removed, and the marks of emphasis
-// if the terminal can show emphasis. Stars in arithmetic and file patterns, underscores in
-// names, backslashes, smileys and shell commands are not markup; see inline.go for the rules.
-// No text is hidden: if a line is not fully understood, it is shown as typed.
+// Chat conventions take priority over Markdown. Line breaks, spaces and block markers (>, -, 1.) stay as typed. Only
+// code fences are removed, as are emphasis delimiters if the terminal can display emphasis. Asterisks in arithmetic
+// and file globs, underscores in names, backslashes, smileys and shell commands are not markup; see inline.go for the
+// rules. No text is ever hidden. A line that cannot be fully parsed is shown as typed.
 //
-// The work is limited. A line with more than maxMarks marks is shown as typed, and
-// highlighting of code has limits of its own (see code.go).
+// The cost of parsing is bounded. A line with more than maxMarks delimiters is shown as typed, and syntax
+// highlighting has its own limits (see code.go).
 package markup
 
 import "strings"
 
-// Face describes a part of a text. It can combine the first three values with at most one of
-// the others.
+// Face is a bit set that describes the style of a piece of text. Bold, Italic and Faint can be combined with each
+// other and with at most one of the remaining values.
 type Face uint16
 
 // The faces. Zero is plain text.
 const (
 	Bold Face = 1 << iota
 	Italic
-	Faint // a quote, a comment
+	Faint // a block quote or a code comment
 	Code
 	Keyword
-	Literal // a string
+	Literal // a string literal
 	Number
 	Name // the name of a function or a type
 )
@@ -37,8 +35,8 @@ type Run struct {
 	Face Face
 }
 
-// Line is one line to show. Its first row is indented by Indent cells. Rows that continue it
-// are indented by Hang more.
+// Line is one logical line of a parsed message. Its first row is indented by Indent cells, and wrapped rows by
+// Indent+Hang cells.
 type Line struct {
 	Text   string
 	Runs   []Run // in order and without gaps, up to the end of Text; empty if all text is plain
@@ -46,10 +44,10 @@ type Line struct {
 	Hang   int
 }
 
-// Mode holds the reader's settings for markup.
+// Mode holds a user's display settings for markup.
 type Mode struct {
-	AsTyped bool // do not read Markdown
-	Marks   bool // keep the marks of emphasis, because the terminal cannot show emphasis
+	AsTyped bool // do not interpret Markdown
+	Marks   bool // retain emphasis delimiters, for terminals that cannot display emphasis
 	Emoji   bool // replace short codes such as :tada: by emoji
 }
 
@@ -76,21 +74,21 @@ func hasBlockMarker(text string) bool {
 	}
 }
 
-// Read reads the markup of text. It adds no text except emoji, and a blank and brackets around
-// the target of a link.
+// Read parses the markup in text and returns the lines to display. The only characters that it adds are emoji, and a
+// space and parentheses around a link target.
 func (r *Reader) Read(text string, m Mode) []Line {
 	var out []Line
 	rest := text
 	for more := true; more; {
-		if f, after, ok := cutFence(rest, !m.AsTyped); ok {
-			out = append(out, r.code(f)...)
+		if f, after, ok := cutFencedBlock(rest, !m.AsTyped); ok {
+			out = append(out, r.formatCodeBlock(f)...)
 			rest, more = after, after != ""
 			rest = strings.TrimPrefix(rest, "\n")
 			continue
 		}
 		var line string
 		line, rest, more = strings.Cut(rest, "\n")
-		out = append(out, r.line(line, m))
+		out = append(out, r.parseLine(line, m))
 		if n, info := parseFence(line); n >= 3 && isLanguageName(info) {
 			m = Mode{AsTyped: true} // a fence that is never closed: show the rest as typed
 		}
@@ -98,38 +96,39 @@ func (r *Reader) Read(text string, m Mode) []Line {
 	return out
 }
 
-// line reads one line outside code blocks.
-func (r *Reader) line(s string, m Mode) Line {
+// parseLine parses one line that is not inside a fenced code block.
+func (r *Reader) parseLine(s string, m Mode) Line {
 	if m.AsTyped {
-		return r.text(s, "", 0, m)
+		return r.parseLineBody(s, "", 0, m)
 	}
 	body := strings.TrimLeft(s, " ")
-	blanks := len(s) - len(body)
+	indent := len(s) - len(body)
 	switch {
-	case blanks >= codeIndent: // indented code, or text aligned by hand
+	case indent >= codeIndent: // indented code, or text aligned by hand
 		return Line{Text: s}
 	case strings.HasPrefix(body, "> "):
-		return r.text(body[2:], s[:blanks+2], Faint, m)
+		return r.parseLineBody(body[2:], s[:indent+2], Faint, m)
 	}
 	n := listMarkerLen(body)
-	return r.text(body[n:], s[:blanks+n], 0, m)
+	return r.parseLineBody(body[n:], s[:indent+n], 0, m)
 }
 
-// text reads the text of a line after lead. lead starts a block and stays as typed.
-func (r *Reader) text(s, lead string, face Face, m Mode) Line {
+// parseLineBody parses the inline markup in s and returns it as a Line that starts with prefix. The prefix holds any
+// indentation and quote or list marker, and is not parsed.
+func (r *Reader) parseLineBody(s, prefix string, face Face, m Mode) Line {
 	b := lineBuilder{face: face}
-	b.add(lead, 0)
-	if m.AsTyped || !r.inline(&b, s, m) {
-		b.truncate(len(lead))
+	b.add(prefix, 0)
+	if m.AsTyped || !r.formatInline(&b, s, m) {
+		b.truncate(len(prefix))
 		b.addText(s, 0, m)
 	}
 	l := b.build()
-	l.Hang = len(strings.TrimLeft(lead, " "))
+	l.Hang = len(strings.TrimLeft(prefix, " "))
 	return l
 }
 
-// listMarkerLen returns the length of the marker that starts a list item, including its blank:
-// "- ", "1. ". It returns zero if there is none.
+// listMarkerLen returns the length of the list marker at the start of s, including the space after it, as in "- " or
+// "1. ". It returns 0 if there is none.
 func listMarkerLen(s string) int {
 	switch {
 	case len(s) < 2:
@@ -147,16 +146,16 @@ func listMarkerLen(s string) int {
 	return 0
 }
 
-// fence is a fenced code block.
-type fence struct {
+// fencedBlock is a code block enclosed in ``` lines.
+type fencedBlock struct {
 	language string
 	lines    []string
 	rows     []string // all rows including the fences, as typed
 }
 
-// cutFence cuts a fenced code block off the start of text. A block must be closed, and only
+// cutFencedBlock cuts a fenced code block off the start of text. A block must be closed, and only
 // the name of a language may follow the opening fence.
-func cutFence(text string, allowed bool) (f fence, rest string, ok bool) {
+func cutFencedBlock(text string, allowed bool) (f fencedBlock, rest string, ok bool) {
 	if !allowed || !strings.HasPrefix(strings.TrimLeft(text, " "), "```") {
 		return f, text, false
 	}
@@ -165,7 +164,7 @@ func cutFence(text string, allowed bool) (f fence, rest string, ok bool) {
 	if !more || !isLanguageName(info) {
 		return f, text, false
 	}
-	f = fence{language: info, rows: []string{first}}
+	f = fencedBlock{language: info, rows: []string{first}}
 	for more {
 		var line string
 		line, rest, more = strings.Cut(rest, "\n")
@@ -203,7 +202,7 @@ type lineBuilder struct {
 	face Face // applies to the whole line
 }
 
-// add appends s with the given face and the face of the line.
+// add appends s, styled with face combined with the line's base face.
 func (b *lineBuilder) add(s string, face Face) {
 	if s == "" {
 		return
@@ -229,7 +228,7 @@ func (b *lineBuilder) truncate(n int) {
 	}
 }
 
-// addText appends text of a message and replaces short codes if m says so.
+// addText appends message text, replacing shortcodes with emoji if m.Emoji is set.
 func (b *lineBuilder) addText(s string, face Face, m Mode) {
 	if m.Emoji {
 		s = Emojize(s)

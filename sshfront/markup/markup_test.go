@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// newStillReader returns a reader whose clock stands still, so that it reaches no time limit.
-func newStillReader() *Reader { return NewReader(func() time.Time { return time.Time{} }) }
+// newReaderWithFrozenClock returns a Reader whose clock never advances, so that highlighting never times out.
+func newReaderWithFrozenClock() *Reader { return NewReader(func() time.Time { return time.Time{} }) }
 
-// describe formats lines with visible indents and faces: |4+2|b{bold} plain.
-func describe(lines []Line) string {
+// describeLines formats lines with visible indents and faces: |4+2|b{bold} plain.
+func describeLines(lines []Line) string {
 	var rows []string
 	for _, l := range lines {
 		var b strings.Builder
@@ -43,8 +43,8 @@ func faceLetters(f Face) string {
 	return s
 }
 
-func TestMarkupIsRead(t *testing.T) {
-	r := newStillReader()
+func TestReadParsesMarkup(t *testing.T) {
+	r := newReaderWithFrozenClock()
 	for in, want := range map[string]string{
 		"*one* and _two_":               "i{one} and i{two}",
 		"**bold**, *it*.":               "b{bold}, i{it}.",
@@ -80,7 +80,7 @@ func TestMarkupIsRead(t *testing.T) {
 		"**:fire:** `:fire:`":                         "b{🔥} c{`:fire:`}",
 		":tada::tada:":                                "🎉🎉",
 	} {
-		if got := describe(r.Read(in, Mode{Emoji: true})); got != want || !May(in, Mode{Emoji: true}) {
+		if got := describeLines(r.Read(in, Mode{Emoji: true})); got != want || !May(in, Mode{Emoji: true}) {
 			t.Errorf("%q\n got %q\nwant %q", in, got, want)
 		}
 	}
@@ -102,8 +102,8 @@ func textWithoutMarkup() []string {
 	}
 }
 
-func TestOtherTextStaysAsTyped(t *testing.T) {
-	r := newStillReader()
+func TestNonMarkupTextIsUnchanged(t *testing.T) {
+	r := newReaderWithFrozenClock()
 	for _, in := range textWithoutMarkup() {
 		for _, m := range []Mode{{Emoji: true}, {Emoji: true, Marks: true}, {}, {AsTyped: true}} {
 			var rows []string
@@ -111,7 +111,7 @@ func TestOtherTextStaysAsTyped(t *testing.T) {
 				rows = append(rows, l.Text)
 				for _, run := range l.Runs {
 					if run.Face&^(Faint|Code) != 0 {
-						t.Errorf("%q, %v: %q", in, m, describe([]Line{l}))
+						t.Errorf("%q, %v: %q", in, m, describeLines([]Line{l}))
 					}
 				}
 			}
@@ -122,30 +122,30 @@ func TestOtherTextStaysAsTyped(t *testing.T) {
 	}
 }
 
-func TestMarksStayWithoutEmphasis(t *testing.T) {
-	r := newStillReader()
+func TestModeControlsDelimiterRemovalAndEmoji(t *testing.T) {
+	r := newReaderWithFrozenClock()
 	in := "**b** and *i* and `c` [d](https://x.org) :+1:\n```go\nx\n```"
 	want := "b{b} and i{i} and c{`c`} d (https://x.org) 👍\n|4+0|x"
-	if got := describe(r.Read(in, Mode{Emoji: true})); got != want {
+	if got := describeLines(r.Read(in, Mode{Emoji: true})); got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 	want = "**b{b}** and *i{i}* and c{`c`} d (https://x.org) :+1:\n|4+0|x"
-	if got := describe(r.Read(in, Mode{Marks: true})); got != want {
+	if got := describeLines(r.Read(in, Mode{Marks: true})); got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 	want = "**b** and *i* and `c` [d](https://x.org) 👍\n```go\nx\n```"
-	if got := describe(r.Read(in, Mode{AsTyped: true, Emoji: true})); got != want {
+	if got := describeLines(r.Read(in, Mode{AsTyped: true, Emoji: true})); got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
 
-func TestFencesWithUnknownLanguageStay(t *testing.T) {
-	if got, want := describe(newStillReader().Read("```secret\nx\n```", Mode{})), "```secret\n|4+0|x\n```"; got != want {
+func TestFencesAreRetainedForUnknownLanguage(t *testing.T) {
+	if got, want := describeLines(newReaderWithFrozenClock().Read("```secret\nx\n```", Mode{})), "```secret\n|4+0|x\n```"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
 
-func TestMayRejectsPlainText(t *testing.T) {
+func TestMarkupPrecheckRejectsPlainTextWithoutAllocating(t *testing.T) {
 	m := Mode{Emoji: true}
 	for _, s := range []string{"morning. the backup finished at four", "@alice the disk on n3 is at 80 %: look", "你好世界\nzwei"} {
 		if May(s, m) {
@@ -181,7 +181,7 @@ func TestHostileTextHasBoundedOutput(t *testing.T) {
 		for _, l := range lines {
 			size += len(l.Text) + 1
 		}
-		t.Logf("%s: %v", what, time.Since(began)) // if the time were not bounded, the test would time out
+		t.Logf("%s: %v", what, time.Since(began)) // only logged, because unbounded work would make the test time out
 		if size > 3*len(in)+100 {
 			t.Errorf("%s: %d bytes became %d", what, len(in), size)
 		}
@@ -193,7 +193,7 @@ func FuzzMarkup(f *testing.F) {
 		f.Add(s)
 	}
 	f.Add("> *a* **b** `c` [d](https://x.org) :tada:\n- *x*\n1. y\n```\ncode\n```\nend")
-	r := newStillReader()
+	r := newReaderWithFrozenClock()
 	f.Fuzz(func(t *testing.T, in string) {
 		for _, m := range []Mode{{}, {Marks: true}, {Emoji: true}, {AsTyped: true}} {
 			lines := r.Read(in, m)
@@ -218,8 +218,8 @@ func FuzzMarkup(f *testing.F) {
 			case (m.AsTyped || plain && !strings.ContainsAny(in, "*_`[:")) && out != in:
 				t.Fatalf("%q became %q", in, out)
 			case !May(in, m) && (out != in || !plain):
-				t.Fatalf("%q has markup that May did not report: %q", in, describe(lines))
-			case !m.Emoji && !strings.Contains(in, "```") && withoutMarks(out) != withoutMarks(in) && !strings.Contains(in, "]("):
+				t.Fatalf("%q has markup that May did not report: %q", in, describeLines(lines))
+			case !m.Emoji && !strings.Contains(in, "```") && stripEmphasisDelimiters(out) != stripEmphasisDelimiters(in) && !strings.Contains(in, "]("):
 				t.Fatalf("%q became %q", in, out)
 			case len(out) > 8*len(in):
 				t.Fatalf("%d bytes became %d", len(in), len(out))
@@ -228,8 +228,10 @@ func FuzzMarkup(f *testing.F) {
 	})
 }
 
-// withoutMarks returns s without the marks of emphasis.
-func withoutMarks(s string) string { return strings.NewReplacer("*", "", "_", "").Replace(s) }
+// stripEmphasisDelimiters removes all asterisks and underscores from s.
+func stripEmphasisDelimiters(s string) string {
+	return strings.NewReplacer("*", "", "_", "").Replace(s)
+}
 
 // Common emoji must not be hidden behind rare ones with long names.
 func TestCodesReturnsShortestFirst(t *testing.T) {
@@ -243,7 +245,7 @@ func TestCodesReturnsShortestFirst(t *testing.T) {
 	}
 }
 
-// Twice the text should take about twice the time. Compare the two sizes.
+// Parsing should take linear time, so the 4,000-byte cases should take about twice as long as the 2,000-byte cases.
 func BenchmarkUnclosedMarks(b *testing.B) {
 	for _, mark := range []string{"[a](http://x", "[a", "`` ", "*a ", ":a"} {
 		for _, size := range []int{2_000, 4_000} {

@@ -8,20 +8,19 @@ import (
 )
 
 const (
-	maxKeptTexts = 512       // maximum number of texts in each of two generations
-	maxKeptBytes = 256 << 10 // maximum bytes of their texts
+	maxCachedTexts = 512       // maximum number of texts in each of two generations
+	maxCachedBytes = 256 << 10 // maximum total size of the texts in each generation
 )
 
-// Reader reads the markup of messages and keeps recent results, so that a message is read once
-// for all readers on a node. It is safe for concurrent use. Create one for each node with
-// NewReader.
+// Reader parses message markup and caches recent results, so that a message is parsed only once for all users on a
+// node. It is safe for concurrent use. Create one per node with NewReader.
 type Reader struct {
 	parser parser.Parser
 	now    func() time.Time
 
 	mu              sync.Mutex
-	recent          generation
-	old             generation
+	recent          cacheGeneration
+	old             cacheGeneration
 	highlightBudget highlightBudget
 }
 
@@ -31,8 +30,8 @@ func NewReader(now func() time.Time) *Reader {
 	return &Reader{parser: newParser(), now: now}
 }
 
-// generation is a part of the kept texts. It is dropped as a whole.
-type generation struct {
+// cacheGeneration is one of the two generations of the parse cache. A generation is evicted all at once.
+type cacheGeneration struct {
 	texts map[cacheKey]*cachedText
 	size  int
 }
@@ -42,22 +41,21 @@ type cacheKey struct {
 	mode Mode
 }
 
-// cachedText is a text that is read at most once.
+// cachedText holds the lazily computed result of parsing one text.
 type cachedText struct {
 	once  sync.Once
 	lines []Line
 }
 
-// Lines is like Read, but reads each text only once for all readers with the same mode. The
-// result is shared and must not be changed.
+// Lines parses text and caches the result by text and mode. The returned slice is shared and must not be modified.
 func (r *Reader) Lines(text string, m Mode) []Line {
-	p := r.cached(cacheKey{text, m})
+	p := r.getOrCreateEntry(cacheKey{text, m})
 	p.once.Do(func() { p.lines = r.Read(text, m) })
 	return p.lines
 }
 
-// cached returns the entry of a text, and creates it if necessary.
-func (r *Reader) cached(k cacheKey) *cachedText {
+// getOrCreateEntry returns the cache entry for k, creating it if necessary.
+func (r *Reader) getOrCreateEntry(k cacheKey) *cachedText {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if p := r.recent.texts[k]; p != nil {
@@ -67,8 +65,8 @@ func (r *Reader) cached(k cacheKey) *cachedText {
 	if p == nil {
 		p = &cachedText{}
 	}
-	if len(r.recent.texts) >= maxKeptTexts || r.recent.size+len(k.text) > maxKeptBytes || r.recent.texts == nil {
-		r.old, r.recent = r.recent, generation{texts: map[cacheKey]*cachedText{}}
+	if len(r.recent.texts) >= maxCachedTexts || r.recent.size+len(k.text) > maxCachedBytes || r.recent.texts == nil {
+		r.old, r.recent = r.recent, cacheGeneration{texts: map[cacheKey]*cachedText{}}
 	}
 	r.recent.texts[k] = p
 	r.recent.size += len(k.text)

@@ -2,13 +2,14 @@ package markup
 
 import "strings"
 
-// Span is the bytes of a text from From up to To.
+// Span is the half-open byte range [From, To) of a text.
 type Span struct{ From, To int }
 
-// CodeSpans returns the code blocks and the code in backticks of a text, in order and with their marks.
+// CodeSpans returns the byte ranges of the fenced code blocks and inline code in text, in order. The ranges include
+// the backticks.
 func CodeSpans(text string) (all []Span) {
 	for at := 0; at < len(text); {
-		if _, rest, ok := cutFence(text[at:], true); ok {
+		if _, rest, ok := cutFencedBlock(text[at:], true); ok {
 			all = append(all, Span{at, len(text) - len(rest)})
 			at = len(text) - len(rest)
 			continue

@@ -16,15 +16,15 @@ import (
 var hanTables string
 
 var (
-	simplifiedForms = sync.OnceValue(func() []hanPair { return parseHan(hanTables, "[simplified]") })
-	variantForms    = sync.OnceValue(func() []hanPair { return parseHan(hanTables, "[variants]") })
+	simplifiedForms = sync.OnceValue(func() []hanPair { return parseHanTable(hanTables, "[simplified]") })
+	variantForms    = sync.OnceValue(func() []hanPair { return parseHanTable(hanTables, "[variants]") })
 )
 
-// hanPair is a character and the form that replaces it. Tables are sorted by from.
+// hanPair maps a Chinese character to its canonical form. Tables of pairs are sorted by the source character.
 type hanPair struct{ from, to rune }
 
-// parseHan returns the pairs of the table that has a heading.
-func parseHan(text, heading string) (pairs []hanPair) {
+// parseHanTable returns the pairs listed in text under the given section heading.
+func parseHanTable(text, heading string) (pairs []hanPair) {
 	inside := false
 	for line := range strings.Lines(text) {
 		switch {
@@ -41,16 +41,16 @@ func parseHan(text, heading string) (pairs []hanPair) {
 }
 
 // FoldHan returns the form that a Chinese character has in skeletons. Other characters stay as they are.
-func FoldHan(r rune) rune { return commonVariant(simplify(r)) }
+func FoldHan(r rune) rune { return commonVariant(toSimplified(r)) }
 
-// simplify returns the simplified form of a Chinese character.
-func simplify(r rune) rune { return lookUp(simplifiedForms, r) }
+// toSimplified returns the simplified form of a Chinese character.
+func toSimplified(r rune) rune { return lookupHanForm(simplifiedForms, r) }
 
 // commonVariant returns the most common of the simplified characters that look like r.
-func commonVariant(r rune) rune { return lookUp(variantForms, r) }
+func commonVariant(r rune) rune { return lookupHanForm(variantForms, r) }
 
-// lookUp returns the character that a table pairs with r, or else r.
-func lookUp(table func() []hanPair, r rune) rune {
+// lookupHanForm returns the character to which table maps r, or r itself if the table has no entry.
+func lookupHanForm(table func() []hanPair, r rune) rune {
 	const firstHan = '\u3400'
 	if r < firstHan {
 		return r
@@ -63,18 +63,19 @@ func lookUp(table func() []hanPair, r rune) rune {
 	return pairs[at].to
 }
 
-// Unfolded returns n with the skeletons of release 0.2.0, in which variants such as 靑 and 青 differ.
-// States and nodes of that release have such skeletons.
+// Unfolded returns n with its skeletons computed as in release 0.2.0, which does not fold variants such as 靑 and
+// 青. Nodes running that release, and state written by them, use these skeletons.
 func Unfolded(n Name) Name {
-	n.Skeletons = skeletonsOf(n.Display, n.Key, unfoldedSkeleton)
+	n.Skeletons = computeSkeletons(n.Display, n.Key, unfoldedSkeleton)
 	return n
 }
 
-// maxVariants bounds the work for a name that has many characters with variants.
+// maxVariants limits the number of variant spellings that are generated for one skeleton.
 const maxVariants = 1024
 
-// Variants yields n, and then n with each skeleton that release 0.2.0 gives to a name that looks like
-// it, that of n itself first. A name without Chinese variants yields only itself.
+// Variants yields the forms of n that must be checked to find look-alike nicknames stored by release 0.2.0. It yields
+// n, then Unfolded(n) if that differs, and then a copy of n for each variant spelling of its skeletons. If n has no
+// Chinese characters with variants, it yields only n.
 func Variants(n Name) iter.Seq[Name] {
 	return func(yield func(Name) bool) {
 		if !yield(n) {
@@ -84,7 +85,7 @@ func Variants(n Name) iter.Seq[Name] {
 			return
 		}
 		for i, skeleton := range slices.Compact(slices.Clone(n.Skeletons[:])) {
-			for _, s := range spellings(skeleton)[1:] {
+			for _, s := range variantSpellings(skeleton)[1:] {
 				other := n
 				other.Skeletons[i] = s
 				if !yield(other) {
@@ -95,8 +96,9 @@ func Variants(n Name) iter.Seq[Name] {
 	}
 }
 
-// spellings returns a skeleton, followed by what it becomes if characters are replaced by their variants.
-func spellings(skeleton string) []string {
+// variantSpellings returns skeleton, followed by the strings obtained by replacing any of its Chinese characters with
+// their variants. It returns at most maxVariants strings.
+func variantSpellings(skeleton string) []string {
 	all := [][]rune{[]rune(skeleton)}
 	for i, r := range all[0] {
 		if r < utf8.RuneSelf {

@@ -9,14 +9,14 @@ import (
 	"unicode"
 )
 
-// The state stores skeletons. If a character were folded differently, a stored name would no longer
-// exclude the names that look like it.
-func TestFoldingOfHanNeverChanges(t *testing.T) {
+// Skeletons are stored in the replicated state. If the folding changed, a stored nickname would stop blocking its
+// look-alikes.
+func TestHanFoldingIsStable(t *testing.T) {
 	const want = "a4e7138d0abd97c977e2af48b67328ce61f2f0ef1d6108b7d4149882da9136b4"
 	hash := sha256.New()
 	for r := range unicode.MaxRune + 1 {
-		if simplify(r) != r || commonVariant(r) != r {
-			fmt.Fprintf(hash, "%c%c%c\n", r, simplify(r), commonVariant(r))
+		if toSimplified(r) != r || commonVariant(r) != r {
+			fmt.Fprintf(hash, "%c%c%c\n", r, toSimplified(r), commonVariant(r))
 		}
 	}
 	if got := fmt.Sprintf("%x", hash.Sum(nil)); got != want {
@@ -24,10 +24,10 @@ func TestFoldingOfHanNeverChanges(t *testing.T) {
 	}
 }
 
-// Git may check the file out with these line endings on Windows.
-func TestHanTableMayHaveCRLF(t *testing.T) {
+// On Windows, Git may check out han.txt with CRLF line endings.
+func TestHanTableParsesWithCRLF(t *testing.T) {
 	text := strings.ReplaceAll(hanTables, "\n", "\r\n")
-	if !slices.Equal(parseHan(text, "[simplified]"), simplifiedForms()) {
+	if !slices.Equal(parseHanTable(text, "[simplified]"), simplifiedForms()) {
 		t.Error("the table depends on its line endings")
 	}
 }

@@ -5,28 +5,28 @@ import (
 	"unicode"
 )
 
-// allowed reports whether names can contain r. See mayFollow for the positions of marks and
-// signs.
-func allowed(r rune) bool {
+// isAllowedRune reports whether a nickname may contain r. canFollowScript further restricts where combining marks and
+// modifier letters may appear.
+func isAllowedRune(r rune) bool {
 	switch {
 	case r <= unicode.MaxASCII:
 		return isSeparator(r) || unicode.IsLetter(r) || unicode.IsDigit(r)
 	case isRepeatOrVowelSign(r):
 		return true
 	case unicode.Is(unicode.Nd, r):
-		return script(r) != nil
+		return recommendedScript(r) != nil
 	case unicode.Is(unicode.M, r):
 		inherits := unicode.Is(unicode.Inherited, r) && !unicode.Is(unicode.Other_Default_Ignorable_Code_Point, r)
-		return (inherits || script(r) != nil) && !isNotation(r)
+		return (inherits || recommendedScript(r) != nil) && !isSpecialistNotation(r)
 	}
-	return unicode.In(r, unicode.Lu, unicode.Ll, unicode.Lt, unicode.Lo) && script(r) != nil && !isNotation(r)
+	return unicode.In(r, unicode.Lu, unicode.Ll, unicode.Lt, unicode.Lo) && recommendedScript(r) != nil && !isSpecialistNotation(r)
 }
 
 func isSeparator(r rune) bool { return r == '-' || r == '_' || r == '.' }
 
-// script returns the script of r if UAX 31 (table 5) recommends it, else nil. Other scripts
-// have letters that look like the server's signs: Coptic ⲻⲻ, Lisu ꓺ.
-func script(r rune) *unicode.RangeTable {
+// recommendedScript returns the script of r if UAX 31 (table 5) recommends it for identifiers, and nil otherwise.
+// Other scripts have letters that resemble the markers in server output, such as Coptic ⲻⲻ and Lisu ꓺ.
+func recommendedScript(r rune) *unicode.RangeTable {
 	switch {
 	case ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z'): // by far the most common
 		return unicode.Latin
@@ -47,52 +47,51 @@ func script(r rune) *unicode.RangeTable {
 	return nil
 }
 
-// isNotation reports whether r belongs to a recommended script but does not occur in personal
+// isSpecialistNotation reports whether r belongs to a recommended script but does not occur in personal
 // names: letters of phonetics and old manuscripts, many of which look like punctuation, and
 // marks for reading scripture aloud, which are easily overlooked.
-func isNotation(r rune) bool {
+func isSpecialistNotation(r rune) bool {
 	return inRanges(r,
 		0x01C0, 0x01C3, // ǀ ǁ ǂ ǃ
 		0x0241, 0x0242, // Ɂ ɂ
 		0x025A, 0x025A, 0x025D, 0x025D, 0x0294, 0x02AF, // ɚ ɝ ʔ ʕ ʘ
 		0x0591, 0x05AF, 0x05BD, 0x05BD, 0x05C4, 0x05C5, // Hebrew accents
-		0x0610, 0x061A, 0x06D6, 0x06ED, 0x0898, 0x089F, 0x08CA, 0x08FF, // of the Quran
+		0x0610, 0x061A, 0x06D6, 0x06ED, 0x0898, 0x089F, 0x08CA, 0x08FF, // Quranic annotation marks
 		0x097D, 0x097D, // ॽ
-		0x1C80, 0x1C8F, // Cyrillic of missals
+		0x1C80, 0x1C8F, // liturgical Cyrillic
 		0x1D00, 0x1DBF, // phonetic extensions
 		0x2132, 0x2132, 0x214E, 0x214E, 0x2183, 0x2184, // Ⅎ ⅎ Ↄ ↄ
-		0xA640, 0xA69F, // Cyrillic of manuscripts
-		0xA720, 0xA7FF, // Latin of manuscripts: ꞌ ꞏ ꟷ
-		0xA8E0, 0xA8FF, // of the Vedas
-		0xAB30, 0xAB6F, // dialects
+		0xA640, 0xA69F, // historic Cyrillic
+		0xA720, 0xA7FF, // historic Latin: ꞌ ꞏ ꟷ
+		0xA8E0, 0xA8FF, // Vedic marks
+		0xAB30, 0xAB6F, // Latin letters for dialect transcription
 		0xFB1E, 0xFB1E, // a Hebrew accent
-		0x10EFD, 0x10EFF, 0x1AFF0, 0x1B16F, 0x1DF00, 0x1DFFF) // more of the same
+		0x10EFD, 0x10EFF, 0x1AFF0, 0x1B16F, 0x1DF00, 0x1DFFF) // Quranic marks, historic kana and phonetic letters in the supplementary planes
 }
 
-// isRepeatOrVowelSign reports whether r only occurs after a letter, which it repeats or
-// lengthens, or whose vowel it is. These are the only modifier letters of everyday writing.
-// Others look like punctuation, such as ː and ʼ. ะ would also look like punctuation after a
-// letter of another script.
+// isRepeatOrVowelSign reports whether r is an iteration mark, length mark or vowel sign that must follow a letter.
+// These are the only modifier letters used in everyday writing. Other modifier letters, such as ː and ʼ, look like
+// punctuation. The vowel ะ is listed because it too looks like punctuation after a letter of another script.
 func isRepeatOrVowelSign(r rune) bool {
 	return strings.ContainsRune("々ーゝゞヽヾๆໆៗꩰะະ", r)
 }
 
-// mayFollow reports whether the mark or sign r is allowed after a letter of this script. of is
-// nil after a character that is not a letter.
-func mayFollow(r rune, of *unicode.RangeTable) bool {
-	switch of {
+// canFollowScript reports whether the combining mark or modifier r may follow a letter of prevScript. prevScript is
+// nil if the previous character is not a letter.
+func canFollowScript(r rune, prevScript *unicode.RangeTable) bool {
+	switch prevScript {
 	case nil:
 		return false
 	case unicode.Latin, unicode.Greek, unicode.Cyrillic: // ἑ, ῶ, ᾳ and others are already composed here
 		return isAccent(r)
 	case unicode.Arabic:
-		return unicode.Is(of, r) || inRanges(r, 0x064B, 0x0655, 0x0670, 0x0670) // vowels
+		return unicode.Is(prevScript, r) || inRanges(r, 0x064B, 0x0655, 0x0670, 0x0670) // vowels
 	case unicode.Hiragana, unicode.Katakana:
-		return unicode.Is(of, r) || strings.ContainsRune("ーゝゞヽヾ\u3099\u309A", r)
+		return unicode.Is(prevScript, r) || strings.ContainsRune("ーゝゞヽヾ\u3099\u309A", r)
 	case unicode.Han:
-		return unicode.Is(of, r) || strings.ContainsRune("ーゝゞヽヾ", r)
+		return unicode.Is(prevScript, r) || strings.ContainsRune("ーゝゞヽヾ", r)
 	}
-	return unicode.Is(of, r)
+	return unicode.Is(prevScript, r)
 }
 
 // isAccent reports whether r is an accent that languages put above or below Latin, Greek and
@@ -119,9 +118,9 @@ func inRanges(r rune, bounds ...rune) bool {
 	return false
 }
 
-// onlyStrokes reports whether s consists of lines and dots. 一一 would look like the server's
-// --, and ノ like a slash.
-func onlyStrokes(s string) bool {
+// hasOnlyStrokes reports whether s consists only of characters that look like lines and dots. For example, 一一
+// resembles the "--" that marks server notices, and ノ resembles a slash.
+func hasOnlyStrokes(s string) bool {
 	return !strings.ContainsFunc(s, func(r rune) bool {
 		return !isSeparator(r) && !isRepeatOrVowelSign(r) && !unicode.Is(unicode.M, r) && !strings.ContainsRune("一丨丶丿乀乁乛亅ㄧノ٠۰", r)
 	})

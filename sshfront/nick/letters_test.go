@@ -12,7 +12,7 @@ import (
 	"golang.org/x/text/width"
 )
 
-// namesByLanguage returns personal names in their own writing, some of them decomposed.
+// namesByLanguage returns sample personal names in their native scripts. Some are in decomposed form.
 func namesByLanguage() map[string][]string {
 	return map[string][]string{
 		"Arabic":     {"محمد", "عائشة", "مُحَمَّد", "فَاطِمَة", "عيسىٰ", "لؤي", "رضا٢"},
@@ -75,7 +75,7 @@ func TestNamesOfManyLanguagesAreAccepted(t *testing.T) {
 				if n, err := Parse(s); err != nil {
 					t.Errorf("%s: %s %+q: %v", of, s, s, err)
 				} else {
-					checkParse(t, s)
+					checkParseInvariants(t, s)
 					if norm.NFC.String(s) != n.Display {
 						t.Errorf("%s: %s %+q is shown as %+q", of, s, s, n.Display)
 					}
@@ -91,8 +91,8 @@ func TestNamesThatLookLikePunctuationAreRejected(t *testing.T) {
 	first := func(shown string) string { return shown + " cannot be first in a name" + hint }
 	all := func(shown string) string { return "A name cannot consist only of strokes such as " + shown + hint }
 	for s, want := range map[string]string{
-		"ⲻⲻ": in(`"ⲻ"`), "ᐨᐨ": in(`"ᐨ"`), "ꓺ": in(`"ꓺ"`), "ꓺꓺ": in(`"ꓺ"`), "aᐨb": in(`"ᐨ"`), "a᭒": in(`"᭒"`), // scripts of few
-		"ǃbob": in(`"ǃ"`), "ǀbob": in(`"ǀ"`), "bobʔ": in(`"ʔ"`), "bobɁ": in(`"Ɂ"`), "ꟷꟷ": in(`"ꟷ"`), "aꞌ": in(`"ꞌ"`), "ꞏa": in(`"ꞏ"`), "कॽ": in(`"ॽ"`), // notation
+		"ⲻⲻ": in(`"ⲻ"`), "ᐨᐨ": in(`"ᐨ"`), "ꓺ": in(`"ꓺ"`), "ꓺꓺ": in(`"ꓺ"`), "aᐨb": in(`"ᐨ"`), "a᭒": in(`"᭒"`), // rarely used scripts
+		"ǃbob": in(`"ǃ"`), "ǀbob": in(`"ǀ"`), "bobʔ": in(`"ʔ"`), "bobɁ": in(`"Ɂ"`), "ꟷꟷ": in(`"ꟷ"`), "aꞌ": in(`"ꞌ"`), "ꞏa": in(`"ꞏ"`), "कॽ": in(`"ॽ"`), // phonetic and historic letters
 		"aliceː": in(`"ː"`), "aliceʼ": in(`"ʼ"`), "ʻalice": in(`"ʻ"`), "ˉˉ": in(`"ˉ"`), "՚ա": in(`"՚"`), "ՙա": in(`"ՙ"`), "بـب": in(`"ـ"`), "бꙿ": in(`"ꙿ"`), "カ〱": in(`"〱"`), // modifiers
 		"一": all(`"一"`), "一一": all(`"一"`), "一-一": all(`"一"`), "一ー": all(`"一"`), "ノノ": all(`"ノ"`), "丨": all(`"丨"`), "ㄧㄧ": all(`"ㄧ"`), "ノ\u3099ノ\u3099": all(`"ノ"`), "一ヽ": all(`"一"`), "丶_丿": all(`"丶"`), "۰۰": all(`"۰"`),
 		"ーー": first(`"ー"`), "ｰｰ": first(`"ー"`), "々": first(`"々"`), "ヽヽ": first(`"ヽ"`), "ๆ": first(`"ๆ"`),
@@ -116,17 +116,17 @@ func TestNotationLettersAreRejected(t *testing.T) {
 	}
 }
 
-func TestMarksMustMatchTheScript(t *testing.T) {
+func TestCombiningMarksMustMatchBaseScript(t *testing.T) {
 	for mark, bases := range map[string]string{
-		"\u05B0": "eжωبक", "\u0655": "eжωאक", "\u064E": "eא", "\u3099": "eж界가", "\u0E34": "eא", "\u0903": "eব", // another script's
-		"\u0332": "eжωبאकา", "\u0333": "e", "\u0305": "e", "\u0334": "e", "\u0335": "e", "\u0336": "ж", "\u0337": "o", "\u0338": "o", "\u20D2": "e", // lines
-		"\u0483": "eж", "\u0484": "ж", "\u2DE0": "ж", "\u0363": "e", "\u1DC4": "e", "\u1AB0": "e", "\u0361": "e", // notation
-		"\u0591": "א", "\u05BD": "א", "\u06D6": "ب", "\u0610": "ب", "\u0951": "क", "\u1CD0": "क", "\uA8E0": "क", // scripture
+		"\u05B0": "eжωبक", "\u0655": "eжωאक", "\u064E": "eא", "\u3099": "eж界가", "\u0E34": "eא", "\u0903": "eব", // marks of a different script
+		"\u0332": "eжωبאकา", "\u0333": "e", "\u0305": "e", "\u0334": "e", "\u0335": "e", "\u0336": "ж", "\u0337": "o", "\u0338": "o", "\u20D2": "e", // underlines, overlines and strike-throughs
+		"\u0483": "eж", "\u0484": "ж", "\u2DE0": "ж", "\u0363": "e", "\u1DC4": "e", "\u1AB0": "e", "\u0361": "e", // phonetic and historic marks
+		"\u0591": "א", "\u05BD": "א", "\u06D6": "ب", "\u0610": "ب", "\u0951": "क", "\u1CD0": "क", "\uA8E0": "क", // marks for reciting scripture
 		"\u0301": "אبक가界1-", "\u0313": "eж", "\u0345": "e", "\u1CF7": "क", "\u302A": "界", "\U0001D165": "e",
 	} {
 		for _, base := range bases {
 			s := "a" + string(base) + mark + "a"
-			if rightToLeft(base) {
+			if isRightToLeft(base) {
 				s = string(base) + mark + string(base)
 			} else if base != '-' && base != '1' && base != 'า' {
 				s = string(base) + mark
@@ -170,21 +170,21 @@ func TestInvisibleMarksDoNotMakeNamesDifferent(t *testing.T) {
 	}
 }
 
-// visitAllowed calls yield for each character that names can contain, with a name that
-// contains it. A character that cannot be first follows a suitable letter. Of Han and Hangul,
-// only a few characters are visited.
-func visitAllowed(yield func(r rune, n Name)) {
-	some := map[*unicode.RangeTable]string{} // letters of each script
+// forEachAllowedRune calls yield for each character allowed in nicknames, together with a nickname that contains it.
+// A character that cannot start a nickname is placed after a suitable letter. Han and Hangul characters are only
+// sampled.
+func forEachAllowedRune(yield func(r rune, n Name)) {
+	some := map[*unicode.RangeTable]string{} // one sample letter per script
 	for r := range rune(0x3100) {
-		if of := script(r); of != nil && unicode.Is(unicode.Lo, r) && allowed(r) {
+		if of := recommendedScript(r); of != nil && unicode.Is(unicode.Lo, r) && isAllowedRune(r) {
 			some[of] = string(r)
 		}
 	}
 	rangetable.Visit(rangetable.Assigned(unicodeVersion), func(r rune) {
-		if !allowed(r) || r%100 != 0 && r >= 0x4E80 && unicode.In(r, unicode.Hangul, unicode.Han) {
+		if !isAllowedRune(r) || r%100 != 0 && r >= 0x4E80 && unicode.In(r, unicode.Hangul, unicode.Han) {
 			return
 		}
-		for _, before := range []string{"", some[script(r)], "a", "ω", "ب", "カ"} {
+		for _, before := range []string{"", some[recommendedScript(r)], "a", "ω", "ب", "カ"} {
 			if n, err := Parse(before + string(r)); err == nil {
 				yield(r, n)
 				return
@@ -193,10 +193,10 @@ func visitAllowed(yield func(r rune, n Name)) {
 	})
 }
 
-// The only exceptions are letters that words need.
+// No allowed letter may look like punctuation, except for a few that real words require.
 func TestLettersDoNotLookLikePunctuation(t *testing.T) {
 	const needed = "\u0903\u0A83-_.ײיくノ丶丿\U00021FE8٠۰ƁƇƊƓƘƠơƤƬƳҐґð\u05F1"
-	visitAllowed(func(r rune, n Name) {
+	forEachAllowedRune(func(r rune, n Name) {
 		look := skeleton(norm.NFC.String(width.Fold.String(string(r))))
 		sign := func(c rune) bool { return !unicode.In(c, unicode.L, unicode.M, unicode.Nd) }
 		if strings.ContainsFunc(look, sign) && !strings.ContainsAny(norm.NFKD.String(string(r)), needed) {
@@ -205,11 +205,11 @@ func TestLettersDoNotLookLikePunctuation(t *testing.T) {
 	})
 }
 
-// If this value changes with a version of Go or a library, two nodes may disagree about names.
-// Then the difference must be fixed in this package, as is done for the assigned characters.
+// If this checksum changes with a new version of Go or a library, two nodes may disagree about nicknames. This
+// package must then compensate for the difference, as it does by pinning the set of assigned characters.
 func TestAllowedLettersAndFormsArePinned(t *testing.T) {
 	h, unfolded, letters := crc32.NewIEEE(), crc32.NewIEEE(), 0
-	visitAllowed(func(r rune, n Name) {
+	forEachAllowedRune(func(r rune, n Name) {
 		letters++
 		fmt.Fprintf(h, "%x %q\n", r, n)
 		fmt.Fprintf(unfolded, "%x %q\n", r, Unfolded(n))

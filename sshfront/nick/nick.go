@@ -1,10 +1,10 @@
-// Package nick converts a typed name into the forms that the state machine compares. All
-// Unicode rules for names are here. The same input gives the same Name with every version of
-// Go that can build this package: only characters of Unicode 15.0 are allowed, the table of
-// look-alikes has a fixed version, and a test pins all characters and their forms.
+// Package nick converts a typed nickname into the canonical forms that the state machine compares. It holds all
+// Unicode rules for nicknames. The same input gives the same Name with every Go version that can build this package.
+// To guarantee this, only Unicode 15.0 characters are allowed, the confusables table has a fixed version, and a test
+// pins all characters and their forms.
 //
-// Names consist of letters of everyday writing and the marks that belong to them, so that no
-// name looks like a sign of the server. The package does not know who owns a name.
+// Nicknames consist of letters used in everyday writing and their combining marks, so that no nickname resembles a
+// marker in server output. This package does not track who owns a nickname.
 package nick
 
 import (
@@ -25,11 +25,10 @@ import (
 )
 
 const (
-	// MaxLetters is the maximum number of letters, digits and - _ . in a name. Marks on them
-	// do not count.
+	// MaxLetters is the maximum number of letters, digits and separators (- _ .) in a nickname. Combining marks do
+	// not count.
 	MaxLetters = 24
-	// MaxBytes is the maximum length of Display and Key, MaxSkeletonBytes that of each
-	// skeleton.
+	// MaxBytes is the maximum length of Display and of Key. MaxSkeletonBytes is the maximum length of each skeleton.
 	MaxBytes         = 128
 	MaxSkeletonBytes = 512
 
@@ -39,7 +38,7 @@ const (
 	unicodeVersion = "15.0.0"
 )
 
-// Name holds the forms in which a name is shown and compared.
+// Name holds the display form of a nickname and the forms used to compare it.
 type Name struct {
 	Display   string    // as typed, in composed form (NFC) and normal width
 	Key       string    // PRECIS UsernameCaseMapped form; names with equal keys are the same
@@ -60,46 +59,46 @@ func Alike(a, b Name) bool {
 	return false
 }
 
-// Parse converts a typed name. Its error is a message for users. Parse(n.Display) returns n,
-// and Parse(n.Key).Key is n.Key. Parse is safe for concurrent use.
+// Parse validates a nickname and computes its canonical forms. Errors are user-facing. For any result n,
+// Parse(n.Display) returns n, and Parse(n.Key).Key equals n.Key. Parse is safe for concurrent use.
 func Parse(s string) (Name, error) {
 	if len(s) > maxInput {
-		return Name{}, withHint(lang.New("That name is too long."))
+		return Name{}, errWithSyntaxHint(lang.New("That name is too long."))
 	}
 	display, err := normalize(s)
 	if err != nil {
 		return Name{}, err
 	}
-	spelt := decomposeVowels(display)
-	key, err := precis.UsernameCaseMapped.String(spelt)
+	decomposed := decomposeVowels(display)
+	key, err := precis.UsernameCaseMapped.String(decomposed)
 	if err != nil {
-		return Name{}, explainPRECIS(spelt)
+		return Name{}, explainPRECISFailure(decomposed)
 	}
 	again, err := normalize(key)
 	if err != nil {
 		return Name{}, err
 	}
 	if twice, err := precis.UsernameCaseMapped.String(again); err != nil || twice != key {
-		return Name{}, explainPRECIS(spelt)
+		return Name{}, explainPRECISFailure(decomposed)
 	}
-	n := Name{Display: display, Key: key, Skeletons: skeletonsOf(display, key, skeleton)}
+	n := Name{Display: display, Key: key, Skeletons: computeSkeletons(display, key, skeleton)}
 	if max(len(n.Skeletons[0]), len(n.Skeletons[1])) > MaxSkeletonBytes {
 		return Name{}, errTooLong(display)
 	}
 	return n, nil
 }
 
-// normalize composes s, normalises its width and checks the rules for which the error can name
-// a character.
+// normalize converts s to NFC and normal width, and validates its characters and length. Where possible, the error
+// names the offending character.
 func normalize(s string) (string, error) {
 	if !utf8.ValidString(s) {
-		return "", withHint(lang.New("That name is not valid text."))
+		return "", errWithSyntaxHint(lang.New("That name is not valid text."))
 	}
 	s = norm.NFC.String(width.Fold.String(s))
 	if s == "" {
-		return "", withHint(lang.New("A name cannot be empty."))
+		return "", errWithSyntaxHint(lang.New("A name cannot be empty."))
 	}
-	letters, before, err := checkLetters(s)
+	letters, prev, err := checkLetters(s)
 	if err != nil {
 		return "", err
 	}
@@ -109,36 +108,36 @@ func normalize(s string) (string, error) {
 		return "", errTooLong(s)
 	case isSeparator(first):
 		return "", errAtEdge(first)
-	case isSeparator(before):
-		return "", errAtEdge(before)
-	case onlyStrokes(s):
-		return "", withHint(lang.New("A name cannot consist only of strokes such as %q.", string(first)))
+	case isSeparator(prev):
+		return "", errAtEdge(prev)
+	case hasOnlyStrokes(s):
+		return "", errWithSyntaxHint(lang.New("A name cannot consist only of strokes such as %q.", string(first)))
 	}
 	return s, nil
 }
 
 // checkLetters checks each character of s. It returns the number of letters and the last one.
-func checkLetters(s string) (letters int, before rune, err error) {
+func checkLetters(s string) (letters int, prev rune, err error) {
 	assigned := rangetable.Assigned(unicodeVersion)
-	var of *unicode.RangeTable // script of the previous letter
+	var prevScript *unicode.RangeTable // script of the previous letter
 	marks := 0
 	for _, r := range s {
 		mark := unicode.Is(unicode.M, r)
 		switch {
-		case !unicode.Is(assigned, r) || !allowed(r):
+		case !unicode.Is(assigned, r) || !isAllowedRune(r):
 			return 0, 0, errNotAllowed(r)
 		case mark || isRepeatOrVowelSign(r):
-			if !mayFollow(r, of) {
-				return 0, 0, errCannotFollow(r, before)
+			if !canFollowScript(r, prevScript) {
+				return 0, 0, errCannotFollow(r, prev)
 			}
 		case unicode.Is(unicode.L, r):
-			of = script(r)
+			prevScript = recommendedScript(r)
 		default:
-			of = nil
+			prevScript = nil
 		}
 		if !mark {
 			letters++
-			marks, before = 0, r
+			marks, prev = 0, r
 		} else {
 			marks++
 			if marks > maxMarks {
@@ -146,27 +145,28 @@ func checkLetters(s string) (letters int, before rune, err error) {
 			}
 		}
 	}
-	return letters, before, nil
+	return letters, prev, nil
 }
 
-// skeleton returns a form of s that is equal for names that look the same, or that readers of
-// Chinese take for the same. It is safe for concurrent use, because the library only reads tables
-// and each call has its own Caser.
+// skeleton returns a form of s that is equal for nicknames that look alike or that Chinese readers consider the same.
+// It is safe for concurrent use, because the confusables library only reads its tables and each call has its own
+// Caser.
 func skeleton(s string) string { return strings.Map(commonVariant, unfoldedSkeleton(s)) }
 
-func skeletonsOf(display, key string, skeleton func(string) string) [2]string {
+func computeSkeletons(display, key string, skeleton func(string) string) [2]string {
 	return [2]string{skeleton(display), skeleton(cases.Fold().String(key))}
 }
 
-// unfoldedSkeleton is skeleton, except that variants of a Chinese character still differ.
+// unfoldedSkeleton returns the look-alike form of s without folding variant Chinese characters, as release 0.2.0
+// computes it.
 func unfoldedSkeleton(s string) string {
-	return strings.Map(simplify, dropHiddenMarks(strings.Map(lookAlike, cases.Fold().String(confusables.SkeletonTweaked(s)))))
+	return strings.Map(toSimplified, dropHiddenMarks(strings.Map(foldLookAlike, cases.Fold().String(confusables.SkeletonTweaked(s)))))
 }
 
-// lookAlike returns the character that r looks like in a terminal, where Unicode's table
-// treats two characters as different: ȷ and j, or Yoruba's e̩ and ẹ. The table also maps small
-// capitals to Cyrillic letters, so that м and т would differ from m and t.
-func lookAlike(r rune) rune {
+// foldLookAlike folds characters that look the same in a terminal but are distinct in Unicode's confusables table,
+// such as ȷ and j, or Yoruba e̩ and ẹ. It also folds small capitals to Latin letters. The table equates Cyrillic
+// м and т only with small capitals, so they would otherwise differ from m and t.
+func foldLookAlike(r rune) rune {
 	const small, letters = "ᴀʙᴄᴅᴇꜰɢʜɪᴊᴋʟᴍɴᴏᴘʀꜱᴛᴜᴠᴡʏᴢĸʍȷ", "abcdefghijklmnoprstuvwyzkmj"
 	if r == '\u0329' {
 		return '\u0323'
@@ -184,16 +184,16 @@ func lookAlike(r rune) rune {
 // dropHiddenMarks removes marks that cannot be seen: a dot above i and j, which already have
 // one, and a repeated mark. The lower case of İ also has such a dot.
 func dropHiddenMarks(s string) string {
-	var before rune
+	var prev rune
 	dotted := false
 	return strings.Map(func(r rune) rune {
 		switch {
-		case r == '\u0307' && dotted, r == before && unicode.Is(unicode.Mn, r):
+		case r == '\u0307' && dotted, r == prev && unicode.Is(unicode.Mn, r):
 			return -1
 		case !unicode.Is(unicode.M, r):
 			dotted = unicode.Is(unicode.Soft_Dotted, r)
 		}
-		before = r
+		prev = r
 		return r
 	}, s)
 }
@@ -203,31 +203,30 @@ func errNotAllowed(r rune) error {
 	return &Error{"%s cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.", quoteRune(r)}
 }
 
-// Error is an error of Parse with a text that can be translated: the English sentence, with a
-// placeholder for About.
+// Error is a translatable error returned by Parse. Format is the English format string, and About is its argument.
 type Error struct{ Format, About string }
 
 func (e *Error) Error() string { return fmt.Sprintf(e.Format, e.About) }
 
-// In returns the error in a language.
+// In returns the error message translated into l.
 func (e *Error) In(l lang.Lang) string { return l.Text(e.Format, e.About) }
 
-// withHint adds to what is wrong with a name how names are made.
-func withHint(wrong *lang.Phrase) error {
-	return lang.New("%s Use 1 to 24 letters or digits, and - _ . between them.", wrong)
+// errWithSyntaxHint returns an error that states the problem, followed by a summary of the nickname rules.
+func errWithSyntaxHint(problem *lang.Phrase) error {
+	return lang.New("%s Use 1 to 24 letters or digits, and - _ . between them.", problem)
 }
 
-// errCannotFollow returns the error for a mark or sign that does not belong to the character
-// before it, or is at the start (before is 0).
-func errCannotFollow(r, before rune) error {
-	if before == 0 {
-		return withHint(lang.New("%s cannot be first in a name.", quoteRune(r)))
+// errCannotFollow returns the error for a combining mark or modifier r that may not follow the character prev. prev
+// is 0 if r starts the nickname.
+func errCannotFollow(r, prev rune) error {
+	if prev == 0 {
+		return errWithSyntaxHint(lang.New("%s cannot be first in a name.", quoteRune(r)))
 	}
-	return withHint(lang.New("%s cannot follow %s in a name.", quoteRune(r), quoteRune(before)))
+	return errWithSyntaxHint(lang.New("%s cannot follow %s in a name.", quoteRune(r), quoteRune(prev)))
 }
 
-// quoteRune returns a character in quotes. A character that is invisible or changes how the
-// line is read is returned as its number.
+// quoteRune quotes r for an error message. A character that is invisible or affects the surrounding text is written
+// as U+XXXX instead.
 func quoteRune(r rune) string {
 	switch {
 	case r == '"':
@@ -241,7 +240,7 @@ func quoteRune(r rune) string {
 }
 
 func errAtEdge(r rune) error {
-	return withHint(lang.New("%q cannot be first or last in a name.", string(r)))
+	return errWithSyntaxHint(lang.New("%q cannot be first or last in a name.", string(r)))
 }
 
 func errTooLong(s string) error {
@@ -252,22 +251,22 @@ func errTooLong(s string) error {
 		}
 	}
 	if n <= MaxLetters {
-		return withHint(lang.New("That name is too long."))
+		return errWithSyntaxHint(lang.New("That name is too long."))
 	}
-	return withHint(lang.New("That name has %d letters.", n))
+	return errWithSyntaxHint(lang.New("That name has %d letters.", n))
 }
 
-// explainPRECIS returns the error for a name that PRECIS rejects and that passed all other
+// explainPRECISFailure returns the error for a name that PRECIS rejects and that passed all other
 // rules.
-func explainPRECIS(s string) error {
+func explainPRECISFailure(s string) error {
 	var left, right bool
 	for _, r := range s {
-		if _, err := precis.UsernameCaseMapped.String(string(r)); err != nil && !unicode.Is(unicode.M, r) && !rightToLeft(r) && !isSeparator(r) && !unicode.IsDigit(r) {
+		if _, err := precis.UsernameCaseMapped.String(string(r)); err != nil && !unicode.Is(unicode.M, r) && !isRightToLeft(r) && !isSeparator(r) && !unicode.IsDigit(r) {
 			return errNotAllowed(r)
 		}
 		p, _ := bidi.LookupRune(r)
 		left = left || p.Class() == bidi.L
-		right = right || rightToLeft(r)
+		right = right || isRightToLeft(r)
 	}
 	switch {
 	case left && right:
@@ -280,16 +279,16 @@ func explainPRECIS(s string) error {
 			return errNotAllowed(r)
 		}
 	}
-	return withHint(lang.New("That name is not allowed."))
+	return errWithSyntaxHint(lang.New("That name is not allowed."))
 }
 
-func rightToLeft(r rune) bool {
+func isRightToLeft(r rune) bool {
 	p, _ := bidi.LookupRune(r)
 	return p.Class() == bidi.R || p.Class() == bidi.AL || p.Class() == bidi.AN
 }
 
-// Reserved reports whether n is a name that could be mistaken for the service, or looks like
-// one.
+// Reserved reports whether n is, or looks like, a reserved nickname such as "admin" that could be used to impersonate
+// the service.
 func Reserved(n Name) bool {
 	return isReservedSkeleton(n.Skeletons[0]) || isReservedSkeleton(n.Skeletons[1])
 }
@@ -305,16 +304,16 @@ func isReservedSkeleton(skeleton string) bool {
 	return false
 }
 
-const maxSuggestions = 98 // maximum numbers to try
+const maxSuggestions = 98 // maximum number of numeric suffixes to try
 
 // Suggest returns the first of name2, name3, ... that is valid, not reserved, not taken, and
 // does not look like name. If name ends in a small number, the count continues from there. A
 // name that is too long for the number is shortened. Suggest returns false if all are taken.
 func Suggest(name Name, taken func(Name) bool) (Name, bool) {
-	base, from := splitNumber(name.Display)
+	base, from := splitNumericSuffix(name.Display)
 	for i := from; i < from+maxSuggestions; i++ {
 		suffix := fmt.Sprint(i)
-		n, err := Parse(shorten(base, len(suffix)) + suffix)
+		n, err := Parse(truncateForSuffix(base, len(suffix)) + suffix)
 		if err == nil && !Alike(n, name) && !Reserved(n) && !taken(n) {
 			return n, true
 		}
@@ -322,9 +321,9 @@ func Suggest(name Name, taken func(Name) bool) (Name, bool) {
 	return Name{}, false
 }
 
-// splitNumber removes a number from 2 to 99 from the end of s and returns the next number to
+// splitNumericSuffix removes a number from 2 to 99 from the end of s and returns the next number to
 // try.
-func splitNumber(s string) (base string, next int) {
+func splitNumericSuffix(s string) (base string, next int) {
 	base = strings.TrimRight(s, "0123456789")
 	tail := s[len(base):]
 	if base == "" || len(tail) == 0 || len(tail) > 2 || tail[0] == '0' || tail == "1" {
@@ -336,14 +335,15 @@ func splitNumber(s string) (base string, next int) {
 	return base, next + 1
 }
 
-// shorten cuts s after a whole letter, so that room more digits fit.
-func shorten(s string, room int) string {
+// truncateForSuffix truncates s at a character boundary, so that appending suffixLen digits stays within the nickname
+// limits.
+func truncateForSuffix(s string, suffixLen int) string {
 	letters := 0
 	for i, r := range s {
 		if !unicode.Is(unicode.M, r) {
 			letters++
 		}
-		if letters > MaxLetters-room || i+utf8.RuneLen(r) > MaxBytes-room {
+		if letters > MaxLetters-suffixLen || i+utf8.RuneLen(r) > MaxBytes-suffixLen {
 			s = s[:i]
 			break
 		}

@@ -18,11 +18,11 @@ func mustParse(t testing.TB, s string) Name {
 	return n
 }
 
-func TestLookAlikesAreAlike(t *testing.T) {
+func TestAlikeMatchesConfusableNicknames(t *testing.T) {
 	for base, alike := range map[string][]string{
 		"alice":   {"alice", "ALICE", "Alice", "аlice", "аLICE", "АLICE", "ａｌｉｃｅ", "ＡＬＩＣＥ", "a1ice", "aIice", "alicе", "аliсе"},
 		"Bob":     {"bob", "BOB", "b0b", "Воb", "воb"},
-		"mallory": {"мallory", "Мallory"}, // Cyrillic letters that are small capitals of Latin ones
+		"mallory": {"мallory", "Мallory"}, // Cyrillic letters that look like Latin small capitals
 		"kath":    {"кath", "каth", "kатh", "katн", "катн"},
 		"müller":  {"mu\u0308ller", "MÜLLER"},
 		"σίσυφος": {"ΣΊΣΥΦΟΣ"},
@@ -60,7 +60,7 @@ func TestDisplayKeepsCaseAndIsComposed(t *testing.T) {
 	}
 }
 
-func TestParseErrorsNameTheProblem(t *testing.T) {
+func TestParseErrorsDescribeProblem(t *testing.T) {
 	const hint = " Use 1 to 24 letters or digits, and - _ . between them."
 	for in, want := range map[string]string{
 		":":                          `":" cannot be in a name.` + hint,
@@ -123,12 +123,12 @@ func TestReservedNames(t *testing.T) {
 	}
 }
 
-func TestSuggestCountsUp(t *testing.T) {
+func TestSuggestIncrementsNumericSuffix(t *testing.T) {
 	long := strings.Repeat("a", MaxLetters-2) + "-b"
 	for _, c := range []struct{ name, want string }{
 		{"alice", "alice2"}, {"Alice2", "Alice3"}, {"alice9", "alice10"}, {"bob1999", "bob19992"}, {"7", "72"},
 		{long, strings.Repeat("a", MaxLetters-2) + "2"}, {strings.Repeat("界", MaxLetters), strings.Repeat("界", MaxLetters-1) + "2"}, {"אלון", "אלון2"},
-		{strings.Repeat("0", MaxLetters-1) + "2", strings.Repeat("0", MaxLetters-1) + "3"}, // cut, it would be itself
+		{strings.Repeat("0", MaxLetters-1) + "2", strings.Repeat("0", MaxLetters-1) + "3"}, // truncating and appending 2 would give the original nickname
 	} {
 		n, ok := Suggest(mustParse(t, c.name), func(Name) bool { return false })
 		if !ok || n.Display != c.want {
@@ -160,7 +160,7 @@ func TestParseIsSafeForConcurrentUse(t *testing.T) {
 	wg.Wait()
 }
 
-func checkParse(t interface{ Fatalf(string, ...any) }, s string) {
+func checkParseInvariants(t interface{ Fatalf(string, ...any) }, s string) {
 	n, err := Parse(s)
 	if err != nil {
 		if n != (Name{}) || !utf8.ValidString(err.Error()) || len(err.Error()) > 200 {
@@ -184,9 +184,9 @@ func checkParse(t interface{ Fatalf(string, ...any) }, s string) {
 
 func TestParseIsIdempotentAndBounded(t *testing.T) {
 	letter := rapid.OneOf(rapid.Rune(), rapid.RuneFrom([]rune("aAzİıſßẞΣςσǅŉΐЖжאבם١٢3ｶﾞ가각가界-_.\u0301\u0327\u0345")))
-	rapid.Check(t, func(t *rapid.T) { checkParse(t, string(rapid.SliceOfN(letter, 0, 30).Draw(t, "name"))) })
+	rapid.Check(t, func(t *rapid.T) { checkParseInvariants(t, string(rapid.SliceOfN(letter, 0, 30).Draw(t, "name"))) })
 	rapid.Check(t, func(t *rapid.T) {
-		checkParse(t, rapid.StringMatching(`[\p{L}\p{Nd}][\p{L}\p{Mn}\p{Nd}._-]{0,5}\p{L}`).Draw(t, "name"))
+		checkParseInvariants(t, rapid.StringMatching(`[\p{L}\p{Nd}][\p{L}\p{Mn}\p{Nd}._-]{0,5}\p{L}`).Draw(t, "name"))
 	})
 }
 
@@ -194,7 +194,7 @@ func FuzzParse(f *testing.F) {
 	for _, s := range []string{"alice", "аLICE", "ａ", "İ", "ΣΑΣ", "אב1", "a\u202e", "ﾞ", "ẞ", "क्षि", "i\u0307x", "ラーー", "น้ำ", "ก\u0e49\u0e49\u0e4dา", "一", "a\u05b0", "000000000000000000000002"} {
 		f.Add(s)
 	}
-	f.Fuzz(func(t *testing.T, s string) { checkParse(t, s) })
+	f.Fuzz(func(t *testing.T, s string) { checkParseInvariants(t, s) })
 }
 
 func BenchmarkParse(b *testing.B) {

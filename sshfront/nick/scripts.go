@@ -7,37 +7,36 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// CheckScripts returns an error if n mixes scripts in a way in which no language is written, so that
-// a letter could be taken for one of another alphabet. The mixtures that remain are those that
-// UTS 39 calls highly restrictive: Latin with Japanese, Chinese or Korean. Parse accepts names that
-// break this rule, because some were taken before it.
+// CheckScripts returns an error if n mixes scripts that no language uses together, because their letters could be
+// confused. It allows the combinations that UTS 39 calls highly restrictive: Latin with Japanese, Chinese or Korean.
+// Parse does not enforce this rule, because existing nicknames may predate it.
 func CheckScripts(n Name) error {
-	first := map[*unicode.RangeTable]rune{} // letter of each script
+	first := map[*unicode.RangeTable]rune{} // first letter seen of each script
 	for _, r := range n.Display {
-		of := script(r)
-		if of == nil || !unicode.IsLetter(r) || isRepeatOrVowelSign(r) {
+		runeScript := recommendedScript(r)
+		if runeScript == nil || !unicode.IsLetter(r) || isRepeatOrVowelSign(r) {
 			continue
 		}
 		for other, before := range first {
-			if !writtenTogether(of, other) {
-				return errMixed(max(r, before), min(r, before))
+			if !canMixScripts(runeScript, other) {
+				return errMixedScripts(max(r, before), min(r, before))
 			}
 		}
-		if first[of] == 0 {
-			first[of] = r
+		if first[runeScript] == 0 {
+			first[runeScript] = r
 		}
 	}
 	return nil
 }
 
-// errMixed returns the error for two letters that no language has. The number tells a foreign one
-// from the usual one that it may look like.
-func errMixed(foreign, usual rune) error {
+// errMixedScripts returns the error for two letters from incompatible scripts. It includes the code point of the
+// foreign letter, which may look identical to a familiar one.
+func errMixedScripts(foreign, usual rune) error {
 	return lang.New("%s (U+%04X) and %s are letters of different alphabets. Use one alphabet for a name.", quoteRune(foreign), foreign, quoteRune(usual))
 }
 
-// writtenTogether reports whether there is a language that is written in both scripts.
-func writtenTogether(a, b *unicode.RangeTable) bool {
+// canMixScripts reports whether there is a language that is written in both scripts.
+func canMixScripts(a, b *unicode.RangeTable) bool {
 	for _, language := range [][]*unicode.RangeTable{
 		{unicode.Latin, unicode.Han, unicode.Hiragana, unicode.Katakana},
 		{unicode.Latin, unicode.Han, unicode.Bopomofo},

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-func TestNamesHaveOneAlphabet(t *testing.T) {
+func TestCheckScriptsRejectsMixedAlphabets(t *testing.T) {
 	for _, s := range []string{
 		"pаypal", "paypaӏ", "алиce", "ανna", "αлфа", "김ゆき", "ㄇゆ", "שλ", "анна-dev", "Ꭺnna", "गa",
 	} {
@@ -60,7 +60,7 @@ func TestVariantsOfOneCharacterAreAlike(t *testing.T) {
 			t.Errorf("%+v and %+v differ", a, b)
 		}
 	}
-	for _, pair := range strings.Fields("青清 青晴 玟玫 水氵 沈沉 管筦 未末 己已") { // other characters, or other shapes
+	for _, pair := range strings.Fields("青清 青晴 玟玫 水氵 沈沉 管筦 未末 己已") { // distinct characters, or variants with clearly different shapes
 		if a, b := mustParse(t, "小"+string([]rune(pair)[0])), mustParse(t, "小"+string([]rune(pair)[1])); Alike(a, b) {
 			t.Errorf("%s and %s are alike", a.Display, b.Display)
 		}
@@ -72,7 +72,7 @@ func TestVariantsOfOneCharacterAreAlike(t *testing.T) {
 	}
 }
 
-func TestVariantsOfANameAreBounded(t *testing.T) {
+func TestVariantCountIsBounded(t *testing.T) {
 	for name, want := range map[string]int{"alice": 1, "小红": 1, "小青": 2, "清青": 4, strings.Repeat("青", MaxLetters): maxVariants} {
 		if got := len(slices.Collect(Variants(mustParse(t, name)))); got != want {
 			t.Errorf("%s has %d variants, want %d", name, got, want)
@@ -80,7 +80,7 @@ func TestVariantsOfANameAreBounded(t *testing.T) {
 	}
 }
 
-func TestEachPairOfTheTableIsFound(t *testing.T) {
+func TestSimplifiedTableIsSortedAndEveryEntryResolves(t *testing.T) {
 	pairs := simplifiedForms()
 	if len(pairs) < 6000 {
 		t.Fatalf("only %d pairs", len(pairs))
@@ -88,19 +88,19 @@ func TestEachPairOfTheTableIsFound(t *testing.T) {
 	before := rune(0)
 	for _, pair := range pairs {
 		from, to := pair.from, pair.to
-		if simplify(from) != to || simplify(to) != to || from <= before {
-			t.Errorf("%c: %c, then %c; after %c", pair, simplify(from), simplify(to), before)
+		if toSimplified(from) != to || toSimplified(to) != to || from <= before {
+			t.Errorf("%c: %c, then %c; after %c", pair, toSimplified(from), toSimplified(to), before)
 		}
 		before = from
 	}
 	for _, r := range "aя一丁〆㐀\U0003FFFF" {
-		if simplify(r) != r {
-			t.Errorf("%c becomes %c", r, simplify(r))
+		if toSimplified(r) != r {
+			t.Errorf("%c becomes %c", r, toSimplified(r))
 		}
 	}
 }
 
-func TestNamesOfTheServiceAreReservedInChinese(t *testing.T) {
+func TestChineseServiceNamesAreReserved(t *testing.T) {
 	for _, s := range []string{"管理员", "管理員", "系统", "系統", "服务器", "服務器", "伺服器", "客服", "官方", "工作人员", "工作人員", norm.NFD.String("管理员")} {
 		if !Reserved(mustParse(t, s)) {
 			t.Errorf("%s is not reserved", s)

@@ -1,13 +1,13 @@
-// Package plain reads the text of programs and files as a terminal would show it. It is the only
-// place with these rules, for `send`, bots and the files of operators.
+// Package plain converts program output and file contents to the plain text that a terminal would display. The `send`
+// command, bots and operators' files all go through this one implementation.
 //
 //   - The text may be UTF-8 or UTF-16 (package charset). Byte-order marks are removed.
-//   - Escape sequences are removed whole, and so are control characters other than the tab.
-//   - A line ends in \n. A carriage return, a backspace and the sequences that move or erase within
-//     a line redraw it, so that only the last state of a progress bar is left. A single carriage
-//     return before a separator, as a value from a file with CR LF brings it, is only removed.
-//   - In a text without any line feed, a carriage return ends a line. A long text that begins with
-//     one is a progress bar, though.
+//   - Escape sequences and control characters other than tab are removed.
+//   - A line ends in \n. Carriage returns, backspaces and sequences that move or erase within a line overwrite it, so
+//     that only the final state of a progress bar remains. As an exception, a single carriage return before a
+//     separator is just removed, because it typically comes from a value read from a CRLF file.
+//   - If the input has no line feed, carriage returns end lines. However, long input that starts with a carriage
+//     return is treated as a progress bar.
 //
 // The package does not decide what may be shown to other users. Package safe does that.
 package plain
@@ -24,52 +24,53 @@ import (
 )
 
 const (
-	// Unreadable stands in a Decoder's result for each byte that is no text. It never occurs in UTF-8.
+	// Unreadable replaces each undecodable byte in a Decoder's output. It never occurs in valid UTF-8.
 	Unreadable = 0xff
 
-	// maxUndecided is how many bytes without a line feed show that carriage returns end the lines.
+	// maxUndecided is the number of bytes that a Decoder buffers while waiting for the first line feed, before it
+	// decides whether carriage returns end lines.
 	maxUndecided = 64 << 10
 )
 
-// Decoder reads a stream. Its result does not depend on how the stream is cut into pieces. The zero
-// Decoder is ready for use.
+// Decoder converts a byte stream to plain text. Its output does not depend on how the stream is split into chunks.
+// The zero Decoder is ready for use.
 type Decoder struct {
-	charset   charset.Decoder
-	decided   bool   // it is known what a carriage return means
-	undecided []byte // the text until then
-	terminal  terminal
+	charset     charset.Decoder
+	crModeKnown bool   // it has been decided whether a carriage return ends a line
+	undecided   []byte // input buffered until crModeKnown is set
+	terminal    terminal
 }
 
-// Decode takes the next piece of the stream, and returns the lines that are complete. A very long
-// line is returned in parts. The result is UTF-8, except for the byte Unreadable.
+// Decode consumes the next chunk of the stream and returns the lines that it completes. A very long line is returned
+// in parts. The result is valid UTF-8, except for Unreadable bytes.
 func (d *Decoder) Decode(piece []byte) []byte { return d.decode(d.charset.Decode(piece), false) }
 
-// End returns the rest of the stream.
+// End flushes the decoder at the end of the stream and returns any text that was still buffered.
 func (d *Decoder) End() []byte { return d.decode(d.charset.End(), true) }
 
 func (d *Decoder) decode(text []byte, last bool) []byte {
-	if !d.decided {
+	if !d.crModeKnown {
 		hasLF := bytes.IndexByte(text[:min(len(text), maxUndecided-len(d.undecided))], '\n') >= 0
 		d.undecided = append(d.undecided, text...)
 		if !hasLF && !last && len(d.undecided) < maxUndecided {
 			return nil
 		}
-		isBar := len(d.undecided) >= maxUndecided && beginsWithCR(d.undecided)
+		isProgressBar := len(d.undecided) >= maxUndecided && beginsWithCR(d.undecided)
 		text = d.undecided
 		d.undecided = nil
-		d.decided = true
-		d.terminal.crEndsLine = !hasLF && !isBar
+		d.crModeKnown = true
+		d.terminal.crEndsLine = !hasLF && !isProgressBar
 	}
 	return d.terminal.write(text, last)
 }
 
-// beginsWithCR reports whether a carriage return comes before all that a text shows.
+// beginsWithCR reports whether text has a carriage return before its first visible character.
 func beginsWithCR(text []byte) bool {
 	before, _, found := bytes.Cut(text[:maxUndecided], []byte("\r"))
 	return found && Text(string(before)) == ""
 }
 
-// Text returns what a terminal would show of s. A byte that is no text becomes U+FFFD.
+// Text returns s as a terminal would display it. Undecodable bytes become U+FFFD.
 func Text(s string) string {
 	t := terminal{crEndsLine: !strings.Contains(s, "\n")}
 	return strings.ToValidUTF8(string(t.write([]byte(s), true)), "\ufffd")
@@ -78,44 +79,45 @@ func Text(s string) string {
 // SafeLine converts input to a single line that is safe to show, without surrounding spaces.
 func SafeLine(input string) string { return strings.TrimSpace(safe.Line(Text(input))) }
 
-// Read returns what a terminal would show of all that r has. It fails if that is more than limit
-// bytes, and with an UnreadableError if it is no text.
+// Read reads all of r and returns it as a terminal would display it. It fails if the input exceeds limit bytes. It
+// returns an UnreadableError if the input is not valid text.
 func Read(r io.Reader, limit int) (string, error) { return read(r, limit, Decoder{}) }
 
-// ReadList is Read for a list, in which each carriage return ends a line, so that it hides no entry.
+// ReadList reads a list with one entry per line from r as plain text. Unlike Read, it treats every carriage return as
+// a line ending, so that no entry can overwrite another.
 func ReadList(r io.Reader, limit int) (string, error) {
-	return read(r, limit, Decoder{decided: true, terminal: terminal{crEndsLine: true}})
+	return read(r, limit, Decoder{crModeKnown: true, terminal: terminal{crEndsLine: true}})
 }
 
 func read(r io.Reader, limit int, d Decoder) (string, error) {
-	saved, err := io.ReadAll(io.LimitReader(r, int64(limit)+1))
+	data, err := io.ReadAll(io.LimitReader(r, int64(limit)+1))
 	if err != nil {
 		return "", err
 	}
-	if len(saved) > limit {
+	if len(data) > limit {
 		return "", fmt.Errorf("it has more than %d bytes", limit)
 	}
-	text := append(d.Decode(saved), d.End()...)
+	text := append(d.Decode(data), d.End()...)
 	if bad, found := FirstUnreadable(text); found {
 		return "", bad
 	}
 	return string(text), nil
 }
 
-// UnreadableError names a line that has bytes that are no text.
+// UnreadableError identifies a line that contains undecodable bytes.
 type UnreadableError struct {
 	Line int    // counts from 1
-	Text string // with U+FFFD for these bytes
+	Text string // the line, with undecodable bytes replaced by U+FFFD
 }
 
 func (e UnreadableError) Error() string { return e.In(lang.English) }
 
-// In returns the error in a language.
+// In returns the error message translated into l.
 func (e UnreadableError) In(l lang.Lang) string {
 	return l.Text("line %d is neither UTF-8 nor UTF-16 text: %.60q. To convert a file: iconv -f CHARSET -t UTF-8 FILE", e.Line, e.Text)
 }
 
-// FirstUnreadable finds the first line with the byte Unreadable in the result of a Decoder.
+// FirstUnreadable returns an error for the first line in a Decoder's output that contains an Unreadable byte.
 func FirstUnreadable(text []byte) (bad UnreadableError, found bool) {
 	at := bytes.IndexByte(text, Unreadable)
 	if at < 0 {

@@ -13,17 +13,17 @@ import (
 	"pgregory.net/rapid"
 )
 
-// decoded returns the result for a stream that comes in pieces of size bytes.
-func decoded(saved []byte, size int) string {
+// decodeInChunks feeds data to a Decoder in chunks of the given size and returns the output.
+func decodeInChunks(data []byte, size int) string {
 	var d Decoder
 	var text []byte
-	for piece := range slices.Chunk(saved, size) {
+	for piece := range slices.Chunk(data, size) {
 		text = append(text, d.Decode(piece)...)
 	}
 	return string(append(text, d.End()...))
 }
 
-func TestTextIsWhatATerminalShows(t *testing.T) {
+func TestTextMatchesTerminalDisplay(t *testing.T) {
 	for _, c := range []struct{ what, in, want string }{
 		{"grep", "disk \x1b[01;31m\x1b[KERROR\x1b[m\x1b[K\n", "disk ERROR\n"},
 		{"tput", "\x1b[1mbold\x1b(B\x1b[m \x1b[38:2::1:2:3mrgb\x1b[?25h\x1b7", "bold rgb"},
@@ -53,7 +53,7 @@ func TestTextIsWhatATerminalShows(t *testing.T) {
 	}
 }
 
-func TestResultIsUnchangedByHowTheTextWasSaved(t *testing.T) {
+func TestOutputIsIndependentOfEncodingAndLineEndings(t *testing.T) {
 	word := rapid.SampledFrom([]string{"", " ", "\t", "ok", "café", "привет", "日本語", "🎉", "[0m", "*a*"})
 	colour := rapid.SampledFrom([]string{"", "", "\x1b[31m", "\x1b[m\x1b[K", "\x1b(B", "\x1b]8;;https://example.org\x1b\\"})
 	rapid.Check(t, func(t *rapid.T) {
@@ -68,23 +68,23 @@ func TestResultIsUnchangedByHowTheTextWasSaved(t *testing.T) {
 		if got := Text(text); got != want {
 			t.Fatalf("Text(%q) = %q", text, got)
 		}
-		saved := []byte(rapid.SampledFrom([]string{"", "\ufeff"}).Draw(t, "mark") + text)
+		data := []byte(rapid.SampledFrom([]string{"", "\ufeff"}).Draw(t, "mark") + text)
 		if order := rapid.SampledFrom([]binary.AppendByteOrder{nil, binary.LittleEndian, binary.BigEndian}).Draw(t, "UTF-16"); order != nil {
-			saved = nil
+			data = nil
 			for _, u := range utf16.Encode([]rune("\ufeff" + text)) {
-				saved = order.AppendUint16(saved, u)
+				data = order.AppendUint16(data, u)
 			}
 		}
-		if got := decoded(saved, rapid.IntRange(1, 300).Draw(t, "size")); got != want {
-			t.Fatalf("%q becomes %q", saved, got)
+		if got := decodeInChunks(data, rapid.IntRange(1, 300).Draw(t, "size")); got != want {
+			t.Fatalf("%q becomes %q", data, got)
 		}
-		if got, err := Read(bytes.NewReader(saved), len(saved)); got != want || err != nil {
-			t.Fatalf("Read(%q) = %q, %v", saved, got, err)
+		if got, err := Read(bytes.NewReader(data), len(data)); got != want || err != nil {
+			t.Fatalf("Read(%q) = %q, %v", data, got, err)
 		}
 	})
 }
 
-func TestRedrawnLineIsHeldUntilItEnds(t *testing.T) {
+func TestOverwrittenLineIsBufferedUntilNewline(t *testing.T) {
 	var d Decoder
 	got := d.Decode([]byte("start\n"))
 	for range maxUndecided {
@@ -96,31 +96,31 @@ func TestRedrawnLineIsHeldUntilItEnds(t *testing.T) {
 	}
 }
 
-func TestLongProgressBarInTheFirstLineIsOneLine(t *testing.T) {
+func TestLongLeadingProgressBarCollapsesToOneLine(t *testing.T) {
 	bar := "\x1b[?25l" + strings.Repeat("\r###    50.0%", maxUndecided/4) + "\r###### 100.0%\n"
 	for _, size := range []int{13, len(bar)} {
-		if got := decoded([]byte(bar), size); got != "###### 100.0%\n" {
+		if got := decodeInChunks([]byte(bar), size); got != "###### 100.0%\n" {
 			t.Errorf("%.100q", got)
 		}
 	}
 }
 
-func TestLongTextIsWhole(t *testing.T) {
+func TestLongInputIsNotTruncated(t *testing.T) {
 	for _, text := range []string{strings.Repeat("é word ", maxLine), strings.Repeat("an old Mac\r", maxUndecided/4) + "\n"} {
 		want := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
 		for _, size := range []int{999, len(text)} {
-			if got := decoded([]byte(text), size); got != want {
+			if got := decodeInChunks([]byte(text), size); got != want {
 				t.Errorf("%.20q in pieces of %d: %d bytes, want %d", text, size, len(got), len(want))
 			}
 		}
 	}
 }
 
-func TestReadNamesWhatItRefuses(t *testing.T) {
-	for saved, line := range map[string]int{"a\r\ncaf\xe9\n": 2, "a\x00b\n": 1, "ok\n\n\x1b$B%S%k%I@.8y\x1b(B\n": 3, "\xe6\x97": 1} {
+func TestReadErrorsIdentifyBadLineOrSizeLimit(t *testing.T) {
+	for data, line := range map[string]int{"a\r\ncaf\xe9\n": 2, "a\x00b\n": 1, "ok\n\n\x1b$B%S%k%I@.8y\x1b(B\n": 3, "\xe6\x97": 1} {
 		var bad UnreadableError
-		if _, err := Read(strings.NewReader(saved), 100); !errors.As(err, &bad) || bad.Line != line || !strings.Contains(err.Error(), "iconv") {
-			t.Errorf("%q: %v", saved, err)
+		if _, err := Read(strings.NewReader(data), 100); !errors.As(err, &bad) || bad.Line != line || !strings.Contains(err.Error(), "iconv") {
+			t.Errorf("%q: %v", data, err)
 		}
 	}
 	if _, err := Read(strings.NewReader("abc"), 2); err == nil || err.Error() != "it has more than 2 bytes" {
@@ -131,9 +131,9 @@ func TestReadNamesWhatItRefuses(t *testing.T) {
 func FuzzDecoder(f *testing.F) {
 	f.Add([]byte("a\n\x1b]0;b\x1b\\c\r\x1b[2K\x1b[9Cé\b\xff\x1b$B"), uint8(1))
 	f.Fuzz(func(t *testing.T, stream []byte, size uint8) {
-		saved := append([]byte(strings.Repeat("a", 256)), stream...) // the beginning decides the encoding
-		got := decoded(saved, 1+int(size))
-		if whole := decoded(saved, len(saved)); got != whole || len(got) > len(saved) {
+		data := append([]byte(strings.Repeat("a", 256)), stream...) // the ASCII prefix forces the encoding to be detected as UTF-8
+		got := decodeInChunks(data, 1+int(size))
+		if whole := decodeInChunks(data, len(data)); got != whole || len(got) > len(data) {
 			t.Fatalf("%q in pieces, and %q at once", got, whole)
 		}
 		got = strings.ReplaceAll(got, "\xff", "")

@@ -9,49 +9,50 @@ import (
 const (
 	esc           = 0x1b
 	byteOrderMark = 0xfeff
-	badByte       = -1 // in a line, for a byte that is no text
+	badByte       = -1 // represents an undecodable byte in the line buffer
 
-	// maxLine is how many characters of a line can be redrawn. A longer line continues as in the next
-	// row of a terminal.
+	// maxLine is the size of the line buffer in characters. A longer line is flushed in parts, as if it had wrapped,
+	// and the flushed parts cannot be overwritten.
 	maxLine = 16 << 10
 )
 
-// state is the position in an escape sequence of ECMA-48.
-type state uint8
+// parserState is the state of the ECMA-48 escape sequence parser.
+type parserState uint8
 
 const (
-	ground       state = iota
-	escape             // after ESC
-	intermediate       // after ESC and a sign, as in ESC ( B
-	csi                // after ESC [
-	command            // in a control string, such as a title or the target of a link
+	ground        parserState = iota
+	escape                    // after ESC
+	intermediate              // after ESC and an intermediate byte, as in ESC ( B
+	csi                       // after ESC [
+	controlString             // in a control string, such as a title or the target of a link
 )
 
-// terminal is a terminal with one row and no colours. It counts characters, not cells.
+// terminal emulates a terminal with a single row and no colours. It counts characters, not cells.
 type terminal struct {
 	crEndsLine bool
 
-	partial []byte // the beginning of a character
-	state   state
-	number  int  // the parameter of the control sequence
-	afterCR bool // a carriage return has just ended a line, so that a line feed belongs to it
+	partial []byte // incomplete UTF-8 sequence left over from the last write
+	state   parserState
+	param   int  // the parameter of the control sequence
+	afterCR bool // a CR just ended a line, so a following LF is ignored
 
 	line    []rune
 	cursor  int  // at most len(line)
-	redrawn bool // blanks at the end of the line only cover older text
-	// erased delays the erasing of the whole line until more is written. A coloured grep erases after the
-	// carriage return of a line that ends in CR LF, and that line must not be lost.
-	erased   bool
-	coloured bool // a colour was set since the last carriage return
+	redrawn bool // the line was overwritten, so trailing spaces are only padding
+	// erasePending defers erasing the line until more text is written. With colour enabled, grep emits an erase
+	// between the CR and the LF of a CRLF line, and that line must not be lost.
+	erasePending bool
+	coloured     bool // a colour was set since the last carriage return
 
-	// A value from a file with CR LF brings a stray carriage return into a line. If a separator follows
-	// that, and nothing else redraws the line, both parts are kept.
-	redraws int    // from the first column
-	joined  []rune // the line without its first carriage return; nil if that is no stray one
+	// A value read from a CRLF file can put a stray carriage return in the middle of a line. If a separator follows
+	// the carriage return and nothing else overwrites the line, the text on both sides is retained.
+	redraws int    // number of times that the line was overwritten from the first column
+	joined  []rune // the line with the stray carriage return removed, or nil if there is none
 	out     []byte
 }
 
-// write returns the lines that text completes. If last is set, it returns the unfinished one too.
+// write processes text and returns the lines that it completes. If last is true, it also returns the unfinished final
+// line.
 func (t *terminal) write(text []byte, last bool) []byte {
 	if len(t.partial) > 0 {
 		text = append(t.partial, text...)
@@ -61,120 +62,120 @@ func (t *terminal) write(text []byte, last bool) []byte {
 		if r == 0 || (r == utf8.RuneError && size == 1) {
 			r = badByte
 		}
-		t.step(r)
+		t.handleRune(r)
 		text = text[size:]
 	}
 	t.partial = append([]byte(nil), text...)
 	if last {
-		t.flush()
+		t.flushLine()
 	}
 	out := t.out
 	t.out = nil
 	return out
 }
 
-// step handles a character. A line's end also ends a sequence, so that a sequence that was cut off
-// swallows no later lines.
-func (t *terminal) step(r rune) {
-	was := t.state
+// handleRune feeds one character to the parser. A line break aborts any escape sequence, so that a truncated sequence
+// cannot swallow later lines.
+func (t *terminal) handleRune(r rune) {
+	prevState := t.state
 	t.state = ground
-	switch sign, final := r >= ' ' && r <= '/', r >= '0' && r <= '~'; {
+	switch isIntermediate, final := r >= ' ' && r <= '/', r >= '0' && r <= '~'; {
 	case r == esc:
-		t.state, t.number = escape, 0
-	case was == command && r != '\n' && r != '\r':
+		t.state, t.param = escape, 0
+	case prevState == controlString && r != '\n' && r != '\r':
 		if r != '\a' {
-			t.state = command
+			t.state = controlString
 		}
-	case was == ground || was == command || (!sign && !final):
-		t.print(r)
-	case was == csi && r < '@':
+	case prevState == ground || prevState == controlString || (!isIntermediate && !final):
+		t.handleGroundRune(r)
+	case prevState == csi && r < '@':
 		t.state = csi
 		if r >= '0' && r <= '9' {
-			t.number = min(10*t.number+int(r-'0'), maxLine)
+			t.param = min(10*t.param+int(r-'0'), maxLine)
 		}
-	case was == csi:
-		t.control(r)
-	case sign:
+	case prevState == csi:
+		t.handleCSI(r)
+	case isIntermediate:
 		t.state = intermediate
-		if was == escape && r == '$' { // ISO 2022 switches to two bytes a character
-			t.put(badByte)
+		if prevState == escape && r == '$' { // ISO 2022 switch to a double-byte character set
+			t.putRune(badByte)
 		}
-	case was == escape && r == '[':
+	case prevState == escape && r == '[':
 		t.state = csi
-	case was == escape && (r == ']' || r == 'P' || r == 'X' || r == '^' || r == '_'):
-		t.state = command
+	case prevState == escape && (r == ']' || r == 'P' || r == 'X' || r == '^' || r == '_'):
+		t.state = controlString
 	}
 }
 
-// print handles a character outside of a sequence.
-func (t *terminal) print(r rune) {
+// handleGroundRune handles a character that is not part of an escape sequence.
+func (t *terminal) handleGroundRune(r rune) {
 	afterCR := t.afterCR
 	t.afterCR = r == '\r' && t.crEndsLine
 	switch {
 	case r == '\n' && afterCR, r == byteOrderMark:
 	case r == '\n', t.afterCR, r == '\v', r == '\f', r == 0x85, r == 0x2028, r == 0x2029:
-		t.flush()
+		t.flushLine()
 		t.out = append(t.out, '\n')
 	case r == '\r':
 		t.cursor, t.coloured = 0, false
 	case r == '\b':
 		t.cursor = max(0, t.cursor-1)
 	case r == '\t', r == badByte, r >= ' ' && r != 0x7f:
-		t.put(r)
+		t.putRune(r)
 	}
 }
 
-// control handles the control sequences that act within a line.
-func (t *terminal) control(final rune) {
-	steps := max(t.number, 1)
+// handleCSI handles the control sequences that act within a line.
+func (t *terminal) handleCSI(final rune) {
+	steps := max(t.param, 1)
 	switch final {
 	case 'm':
 		t.coloured = true
 	case 'K', 'J':
 		t.erase(final == 'K')
-	case 'G': // to a column
-		t.moveTo(steps - 1)
-	case 'C': // right
-		t.moveTo(t.cursor + steps)
-	case 'D': // left
-		t.moveTo(t.cursor - steps)
+	case 'G': // move to an absolute column
+		t.moveCursor(steps - 1)
+	case 'C': // move right
+		t.moveCursor(t.cursor + steps)
+	case 'D': // move left
+		t.moveCursor(t.cursor - steps)
 	}
 }
 
-// erase handles the sequence that erases in the line, or else the one that erases in the display.
+// erase handles Erase in Line (CSI K) if inLine is true, and Erase in Display (CSI J) otherwise.
 func (t *terminal) erase(inLine bool) {
-	switch toEnd := t.number == 0; {
-	case toEnd && t.cursor > 0 && t.cursor == len(t.line): // nothing is there
+	switch toEnd := t.param == 0; {
+	case toEnd && t.cursor > 0 && t.cursor == len(t.line): // nothing to erase
 	case toEnd && t.cursor > 0:
-		t.cut(t.cursor)
+		t.truncateLine(t.cursor)
 	case toEnd && t.coloured:
-		t.erased = true
-	case toEnd, inLine && (t.number == 2 || t.cursor == len(t.line)):
-		t.cut(0)
+		t.erasePending = true
+	case toEnd, inLine && (t.param == 2 || t.cursor == len(t.line)):
+		t.truncateLine(0)
 	}
 }
 
-// cut shortens the line to n characters, and puts the cursor after them.
-func (t *terminal) cut(n int) {
+// truncateLine shortens the line to n characters, and puts the cursor after them.
+func (t *terminal) truncateLine(n int) {
 	t.line = t.line[:n]
 	t.cursor = n
 	t.joined = nil
 }
 
-// moveTo moves the cursor. A gap after the end of the line becomes one blank, so that a short
-// sequence cannot make much text.
-func (t *terminal) moveTo(column int) {
+// moveCursor moves the cursor to column. Moving past the end of the line adds only one space, so that a short
+// sequence cannot produce a large output.
+func (t *terminal) moveCursor(column int) {
 	t.cursor = min(max(column, 0), len(t.line))
 	if column > len(t.line) {
-		t.put(' ')
+		t.putRune(' ')
 	}
 }
 
-// put writes a character at the cursor.
-func (t *terminal) put(r rune) {
-	if t.erased {
-		t.erased = false
-		t.cut(0)
+// putRune writes a character at the cursor.
+func (t *terminal) putRune(r rune) {
+	if t.erasePending {
+		t.erasePending = false
+		t.truncateLine(0)
 	}
 	if t.cursor == 0 && len(t.line) > 0 {
 		t.redraws++
@@ -197,12 +198,12 @@ func (t *terminal) put(r rune) {
 	t.cursor++
 	if t.cursor == maxLine {
 		t.redrawn = false
-		t.flush()
+		t.flushLine()
 	}
 }
 
-// flush moves the line to the result.
-func (t *terminal) flush() {
+// flushLine appends the current line to the output and resets the line buffer.
+func (t *terminal) flushLine() {
 	if t.joined != nil {
 		t.line = t.joined
 	}
@@ -220,5 +221,5 @@ func (t *terminal) flush() {
 	t.line = t.line[:0]
 	t.cursor = 0
 	t.redrawn = false
-	t.erased = false
+	t.erasePending = false
 }

@@ -5,17 +5,17 @@ import (
 	"unicode"
 )
 
-// NamedKey is a key with the word that stands before it.
+// NamedKey is a key together with the name that precedes it on its line.
 type NamedKey struct {
 	Key
 	Name string
-	Line int // of the input; counts from 1
+	Line int // 1-based line number in the input
 }
 
-const namedForm = "Each line has a name of one word and then a key: alice ssh-ed25519 AAAA... laptop"
+const namedKeyFormatHint = "Each line has a name of one word and then a key: alice ssh-ed25519 AAAA... laptop"
 
-// ParseNamed returns the keys in a text whose lines have the form NAME KEY. It takes the forms of keys that Parse
-// takes, and skips the same lines. A colon, comma or semicolon may follow the name.
+// ParseNamed parses lines of the form NAME KEY. It accepts the same key formats as Parse, and skips empty lines and
+// comments. A colon, comma or semicolon may follow the name.
 func ParseNamed(text string) ([]NamedKey, error) {
 	lines, err := splitLines(text)
 	if err != nil {
@@ -23,7 +23,7 @@ func ParseNamed(text string) ([]NamedKey, error) {
 	}
 	var all []NamedKey
 	for at := 0; at < len(lines); {
-		name, keys, used, err := nextNamed(lines[at:])
+		name, keys, used, err := parseNamedEntry(lines[at:])
 		if err != nil {
 			err.Line = at + 1
 			return nil, err
@@ -36,33 +36,34 @@ func ParseNamed(text string) ([]NamedKey, error) {
 	return all, nil
 }
 
-// nextNamed cuts the name off the first line. It returns the name, its keys, and how many lines they take.
-func nextNamed(lines []string) (name string, keys []Key, used int, err *Error) {
+// parseNamedEntry parses the NAME KEY entry that starts at lines[0]. It returns the name, its keys and the number of
+// lines consumed. It modifies lines[0] by removing the name.
+func parseNamedEntry(lines []string) (name string, keys []Key, used int, err *Error) {
 	line := strings.TrimSpace(lines[0])
 	if line == "" || line[0] == '#' {
 		return "", nil, 1, nil
 	}
 	name = firstWord(line)
-	if name == "" || beginsKey(line) {
-		return "", nil, 0, &Error{What: "this line does not begin with a name", Do: namedForm}
+	if name == "" || startsWithKey(line) {
+		return "", nil, 0, &Error{What: "this line does not begin with a name", Do: namedKeyFormatHint}
 	}
-	lines[0] = strings.TrimLeftFunc(line[len(name):], endsName)
-	keys, used, err = next(lines)
+	lines[0] = strings.TrimLeftFunc(line[len(name):], isNameTerminator)
+	keys, used, err = parseEntry(lines)
 	switch {
 	case err == nil && len(keys) == 0:
-		err = &Error{What: "this line has no key", Do: namedForm}
-	case err != nil && !beginsKey(lines[0]): // such as the second word of a name
-		err.Do = namedForm
+		err = &Error{What: "this line has no key", Do: namedKeyFormatHint}
+	case err != nil && !startsWithKey(lines[0]): // no key follows the name, perhaps because the name has two words
+		err.Do = namedKeyFormatHint
 	}
 	return name, keys, used, err
 }
 
-func endsName(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(":,;", r) }
+func isNameTerminator(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(":,;", r) }
 
-// beginsKey reports whether a text begins with a key or with its options.
-func beginsKey(text string) bool {
+// startsWithKey reports whether a text begins with a key or with its options.
+func startsWithKey(text string) bool {
 	word := firstWord(text)
-	return word != "" && (keyType.MatchString(word) || mayLimit(word) || printLine.MatchString(text) || strings.HasPrefix(text, beginBlock))
+	return word != "" && (keyType.MatchString(word) || isPossibleRestriction(word) || fingerprintLine.MatchString(text) || strings.HasPrefix(text, beginBlock))
 }
 
-func firstWord(text string) string { return text[:strings.IndexFunc(text+" ", endsName)] }
+func firstWord(text string) string { return text[:strings.IndexFunc(text+" ", isNameTerminator)] }

@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// MaxInput is how many bytes of keys a caller should read: 20,000 RSA keys of 4,096 bits fit.
+	// MaxInput is the maximum number of bytes of key input that a caller should read. It is enough for 20,000
+	// 4,096-bit RSA keys.
 	MaxInput = 16 << 20
 	// maxRows is how many rows a wrapped key may have.
 	maxRows = 256
@@ -26,39 +27,40 @@ const (
 
 var (
 	keyType = regexp.MustCompile(`^(ssh-(rsa|dss|ed25519)|(sk-)?ecdsa-sha2-nistp\d+|sk-ssh-ed25519)(-cert-v01)?(@openssh\.com)?$`)
-	// printLine is a fingerprint with what ssh-keygen -l writes around it: bits, digest, comment, kind.
-	printLine = regexp.MustCompile(`^(?:(\d+) )?(?i:SHA256):([A-Za-z0-9+/]{43})=?(?: (.*?))??(?: \(([A-Z0-9]+)(?:-SK)?(?:-CERT)?\))?$`)
-	// keyPart is the beginning of a fingerprint or of a key's data, even of a damaged one.
-	keyPart       = regexp.MustCompile(`(?i:SHA256|MD5):|\bAAAA[A-Z][A-Za-z0-9+/]{3}|-- ?BEGIN `)
+	// fingerprintLine matches a SHA256 fingerprint, optionally in the format of ssh-keygen -l. The submatches are the
+	// bit size, digest, comment and key type.
+	fingerprintLine = regexp.MustCompile(`^(?:(\d+) )?(?i:SHA256):([A-Za-z0-9+/]{43})=?(?: (.*?))??(?: \(([A-Z0-9]+)(?:-SK)?(?:-CERT)?\))?$`)
+	// keyFragment matches the start of a fingerprint or of key data, even if the rest is damaged.
+	keyFragment   = regexp.MustCompile(`(?i:SHA256|MD5):|\bAAAA[A-Z][A-Za-z0-9+/]{3}|-- ?BEGIN `)
 	commentHeader = regexp.MustCompile(`(?i)(?:^|\s)Comment: ?(.*)`)
 )
 
-// Resembles reports whether text is meant as a key, and not as a name or a file. Parse may still
-// refuse it.
+// Resembles reports whether text looks like a key instead of a nickname or a file name. Parse may still reject it.
 func Resembles(text string) bool {
-	words := strings.Fields(clean(text))
+	words := strings.Fields(sanitizeInput(text))
 	if len(words) == 1 {
 		return strings.Contains(strings.ToUpper(words[0]), "SHA256:") || strings.HasPrefix(words[0], "MD5:")
 	}
-	return HasPrivate(text) || keyPart.MatchString(text) || slices.ContainsFunc(words, keyType.MatchString)
+	return HasPrivate(text) || keyFragment.MatchString(text) || slices.ContainsFunc(words, keyType.MatchString)
 }
 
-// carriageReturns matches the line ends that are not a line feed alone.
+// carriageReturns matches line endings that contain a carriage return.
 var carriageReturns = regexp.MustCompile(`\r+\n|\r`)
 
-// clean returns text as it is shown, except that a carriage return ends a line and so hides no key.
-func clean(text string) string {
+// sanitizeInput strips escape sequences and invisible characters, and converts tabs to spaces. It turns carriage
+// returns into line breaks, so that they cannot hide a key.
+func sanitizeInput(text string) string {
 	return strings.ReplaceAll(safe.Text(plain.Text(carriageReturns.ReplaceAllString(text, "\n"))), "\t", " ")
 }
 
-// Parse returns the keys in text, in their order. It takes, one on a line:
+// Parse returns the keys in text, in order. It accepts these formats, one key per line:
 //
 //   - fingerprints, alone, with a comment, or as ssh-keygen -l writes them
-//   - lines of .pub files, of certificates and of authorized_keys, also if they were wrapped
-//   - the form of RFC 4716, in which PuTTY saves a public key
+//   - lines of .pub files, certificates and authorized_keys, even if they are wrapped
+//   - the RFC 4716 format, in which PuTTY saves public keys
 //
-// It skips empty lines and those that begin with #. Everything else is an *Error, so that no key is
-// passed over. Text without a key is no error.
+// Parse skips empty lines and lines that begin with #. Anything else results in an *Error, so that no key is silently
+// ignored. It is not an error for text to contain no keys.
 func Parse(text string) ([]Key, error) {
 	all, err := splitLines(text)
 	if err != nil {
@@ -66,7 +68,7 @@ func Parse(text string) ([]Key, error) {
 	}
 	var keys []Key
 	for at := 0; at < len(all); {
-		found, used, err := next(all[at:])
+		found, used, err := parseEntry(all[at:])
 		if err != nil {
 			if len(all) > 1 {
 				err.Line = at + 1
@@ -78,105 +80,106 @@ func Parse(text string) ([]Key, error) {
 	return keys, nil
 }
 
-// splitLines returns the lines of a text as they are shown, or an *Error if it has a private key.
+// splitLines sanitizes text and splits it into lines. It returns an *Error if text contains a private key.
 func splitLines(text string) ([]string, error) {
-	text = clean(text)
+	text = sanitizeInput(text)
 	if HasPrivate(text) {
 		return nil, &Error{What: "this is a private key, which must stay secret", Do: "Give the public key, which is in the .pub file. To print it: ssh-keygen -yf FILE"}
 	}
 	return strings.Split(strings.TrimRight(text, " \n"), "\n"), nil
 }
 
-// ParseWords is Parse for the arguments of a command, of which a shell or ssh may have lost the line
-// ends. An argument that begins another key begins a line, unless the words before it may be
-// that key's options or may comment it out, or it is a fingerprint that may be part of a comment.
-// Parse refuses these lines.
+// ParseWords parses keys from command arguments, in which a shell or ssh may have discarded the line breaks. It
+// assumes that a new line starts at each argument that begins another key. It returns an error if that split is
+// ambiguous, which happens in two cases. The preceding words may be options for the key or may comment it out. Or the
+// argument is a fingerprint that may belong to the previous key's comment.
 func ParseWords(args []string) ([]Key, error) {
 	var text strings.Builder
 	hasKey := false
-	doubtful := false
-	split := false // the line is that of a .pub file, without quotes
+	ambiguous := false
+	split := false // the current line is an unquoted .pub line that was split into words
 	for i, arg := range args {
-		arg = clean(arg)
+		arg = sanitizeInput(arg)
 		words := strings.Fields(arg)
 		if len(words) == 0 {
 			continue
 		}
-		whole := len(words) > 1 && Resembles(arg) // it was in quotes, so a line begins and ends with it
-		print := printLine.MatchString(words[0]) || (i+1 < len(args) && printLine.MatchString(arg+" "+clean(args[i+1])))
-		if hasKey && !doubtful && (whole || keyType.MatchString(words[0]) || (print && !split)) {
+		quoted := len(words) > 1 && Resembles(arg) // a quoted argument is a complete line
+		isFingerprint := fingerprintLine.MatchString(words[0]) || (i+1 < len(args) && fingerprintLine.MatchString(arg+" "+sanitizeInput(args[i+1])))
+		if hasKey && !ambiguous && (quoted || keyType.MatchString(words[0]) || (isFingerprint && !split)) {
 			text.WriteString("\n")
 			hasKey = false
 		}
 		text.WriteString(arg + " ")
-		doubtful = !whole && (doubtful || (hasKey && !print && mayLimit(arg)))
-		split = !whole && (split || keyType.MatchString(words[0]))
-		hasKey = hasKey || keyPart.MatchString(arg)
-		if strings.Contains(arg, "\n") { // it is a file's text, whose last line has ended
+		ambiguous = !quoted && (ambiguous || (hasKey && !isFingerprint && isPossibleRestriction(arg)))
+		split = !quoted && (split || keyType.MatchString(words[0]))
+		hasKey = hasKey || keyFragment.MatchString(arg)
+		if strings.Contains(arg, "\n") { // a multi-line argument is a whole file, so its last line ends here
 			text.WriteString("\n")
 			hasKey = false
-			doubtful = false
+			ambiguous = false
 			split = false
 		}
 	}
 	joined := text.String()
 	if len(args) > 1 && strings.HasPrefix(joined, "#") && !strings.Contains(args[0], "\n") {
-		return nil, &Error{What: "the arguments have a comment, and its end is not known", Do: oneALine}
+		return nil, &Error{What: "the arguments have a comment, and its end is not known", Do: oneKeyPerLineHint}
 	}
 	return Parse(joined)
 }
 
-// mayLimit reports whether a word may begin a comment line, be options, or be a mark such as @revoked.
-func mayLimit(word string) bool {
+// isPossibleRestriction reports whether word could restrict or disable a key that follows it. This applies to comment
+// markers, authorized_keys options and markers such as @revoked.
+func isPossibleRestriction(word string) bool {
 	first, _, _ := strings.Cut(strings.ToLower(word), ",")
 	return strings.ContainsAny(word, `#=";`) || word[0] == '@' || strings.HasPrefix(word, "//") || first == "revoked" ||
-		slices.Contains(limiting, first) || slices.Contains(harmless, first)
+		slices.Contains(restrictingOptions, first) || slices.Contains(harmlessOptions, first)
 }
 
-const oneALine = "Give one key on each line, in a file or on standard input."
+const oneKeyPerLineHint = "Give one key on each line, in a file or on standard input."
 
-// next returns the keys that begin in the first line, and how many lines they take.
-func next(lines []string) (keys []Key, used int, err *Error) {
+// parseEntry parses the entry that starts at lines[0]. It returns the entry's keys and the number of lines consumed.
+func parseEntry(lines []string) (keys []Key, used int, err *Error) {
 	words := strings.Fields(lines[0])
 	if len(words) == 0 || words[0][0] == '#' {
 		return nil, 1, nil
 	}
-	keys = prints(words)
+	keys = parseFingerprintList(words)
 	if keys != nil {
 		return keys, 1, nil
 	}
 	var k Key
 	line := strings.Join(words, " ")
-	if m := printLine.FindStringSubmatch(line); m != nil {
-		k, used = listed(m), 1
+	if m := fingerprintLine.FindStringSubmatch(line); m != nil {
+		k, used = keyFromFingerprintMatch(m), 1
 	} else if strings.HasPrefix(line, beginBlock) {
-		k, used, err = block(lines)
+		k, used, err = parseRFC4716Block(lines)
 	} else {
-		k, used, err = authorized(lines)
+		k, used, err = parseAuthorizedKey(lines)
 	}
-	if err == nil && keyPart.MatchString(strings.ReplaceAll(k.Comment, string(k.Print), "")) {
-		err = &Error{What: "the comment of " + string(k.Print) + " has another key, or a part of one", Do: oneALine}
+	if err == nil && keyFragment.MatchString(strings.ReplaceAll(k.Comment, string(k.Print), "")) {
+		err = &Error{What: "the comment of " + string(k.Print) + " has another key, or a part of one", Do: oneKeyPerLineHint}
 	}
 	return []Key{k}, used, err
 }
 
-// prints returns the keys of a line that has nothing but fingerprints, or nil.
-func prints(words []string) (keys []Key) {
+// parseFingerprintList returns one key per word if every word is a fingerprint, and nil otherwise.
+func parseFingerprintList(words []string) (keys []Key) {
 	for _, word := range words {
-		m := printLine.FindStringSubmatch(word)
+		m := fingerprintLine.FindStringSubmatch(word)
 		if m == nil {
 			return nil
 		}
-		keys = append(keys, listed(m))
+		keys = append(keys, keyFromFingerprintMatch(m))
 	}
 	return keys
 }
 
-// listed returns the key of a match of printLine.
-func listed(m []string) Key {
+// keyFromFingerprintMatch builds a Key from the submatches of fingerprintLine.
+func keyFromFingerprintMatch(m []string) Key {
 	k := Key{Print: id.Fingerprint("SHA256:" + m[2]), Comment: m[3]}
 	if bits, err := strconv.Atoi(m[1]); err == nil {
-		k.weak = weakness(m[4], bits)
+		k.weakReason = describeWeakKey(m[4], bits)
 	}
 	if k.Comment == "no comment" {
 		k.Comment = ""
@@ -184,9 +187,10 @@ func listed(m []string) Key {
 	return k
 }
 
-// block reads a key in the form of RFC 4716. It also takes one that has lost its line ends.
-func block(lines []string) (Key, int, *Error) {
-	damaged := &Error{What: "this key in PuTTY's form (RFC 4716) is damaged or not complete", Do: oneALine}
+// parseRFC4716Block parses a key in RFC 4716 format, even if its line breaks were lost. It also returns the number of
+// lines consumed.
+func parseRFC4716Block(lines []string) (Key, int, *Error) {
+	damaged := &Error{What: "this key in PuTTY's form (RFC 4716) is damaged or not complete", Do: oneKeyPerLineHint}
 	last := slices.IndexFunc(lines[:min(len(lines), maxRows)], func(l string) bool { return strings.Contains(l, endBlock) })
 	text := strings.TrimSpace(strings.Join(lines[:last+1], "\n"))
 	text, ends := strings.CutSuffix(strings.TrimPrefix(text, beginBlock), endBlock)
@@ -197,7 +201,7 @@ func block(lines []string) (Key, int, *Error) {
 		if !strings.HasPrefix(text[at:], "AAAA") {
 			continue
 		}
-		if pub := decode(strings.Fields(text[at:])); pub != nil {
+		if pub := decodeBase64Key(strings.Fields(text[at:])); pub != nil {
 			k := Of(pub)
 			if m := commentHeader.FindStringSubmatch(strings.ReplaceAll(text[:at], "\\\n", "")); m != nil {
 				k.Comment = strings.Trim(m[1], `" `)
@@ -208,8 +212,9 @@ func block(lines []string) (Key, int, *Error) {
 	return Key{}, 0, damaged
 }
 
-// decode returns the key whose data the rows are, or nil.
-func decode(rows []string) ssh.PublicKey {
+// decodeBase64Key concatenates rows and decodes them as a base64 public key. It returns nil if they are not a valid
+// key.
+func decodeBase64Key(rows []string) ssh.PublicKey {
 	data, err := base64.StdEncoding.DecodeString(strings.Join(rows, ""))
 	if err != nil {
 		return nil
@@ -221,15 +226,15 @@ func decode(rows []string) ssh.PublicKey {
 	return pub
 }
 
-// authorized reads a line of a .pub file or of authorized_keys.
-func authorized(lines []string) (Key, int, *Error) {
+// parseAuthorizedKey parses a key in .pub or authorized_keys format. It also returns the number of lines consumed.
+func parseAuthorizedKey(lines []string) (Key, int, *Error) {
 	used := 1
 	pub, comment, options, _, err := ssh.ParseAuthorizedKey([]byte(lines[0]))
 	if err != nil {
 		var line string
-		line, used = unwrap(lines)
+		line, used = joinWrappedKey(lines)
 		if pub, comment, options, _, err = ssh.ParseAuthorizedKey([]byte(line)); err != nil {
-			return Key{}, 0, notAKey(lines[0], line != "")
+			return Key{}, 0, explainInvalidKey(lines[0], line != "")
 		}
 	}
 	if comment == "" && used < len(lines) && isWrappedComment(lines[used]) {
@@ -242,8 +247,8 @@ func authorized(lines []string) (Key, int, *Error) {
 		switch {
 		case name == "cert-authority":
 			return Key{}, 0, &Error{What: "this is the key of a certificate authority, and moniker does not check who issued a certificate", Do: "Give the users' own keys."}
-		case !slices.Contains(harmless, name) && !slices.Contains(limiting, name):
-			return Key{}, 0, notAKey(lines[0], true)
+		case !slices.Contains(harmlessOptions, name) && !slices.Contains(restrictingOptions, name):
+			return Key{}, 0, explainInvalidKey(lines[0], true)
 		}
 		k.options = append(k.options, name)
 	}
@@ -256,9 +261,9 @@ func isWrappedComment(line string) bool {
 	return len(words) == 1 && strings.Index(words[0], "@") > 0 && words[0][0] != '#' && !keyType.MatchString(words[0])
 }
 
-// unwrap joins the rows of a key whose type is in the first line. It returns them as one line, and
-// their number. The line is empty if they are no key.
-func unwrap(lines []string) (line string, used int) {
+// joinWrappedKey reassembles a key that was wrapped over several lines, the first of which contains the key type. It
+// returns the joined line and the number of lines consumed, or "" if the lines do not form a key.
+func joinWrappedKey(lines []string) (line string, used int) {
 	words := strings.Fields(lines[0])
 	data := slices.IndexFunc(words, keyType.MatchString) + 1
 	if data == 0 {
@@ -272,24 +277,25 @@ func unwrap(lines []string) (line string, used int) {
 		if end > len(words) {
 			break
 		}
-		if decode(words[data:end]) != nil {
+		if decodeBase64Key(words[data:end]) != nil {
 			return strings.Join(slices.Concat(words[:data], []string{strings.Join(words[data:end], "")}, words[end:]), " "), used
 		}
 	}
 	return "", 0
 }
 
-// notAKey says what a line is instead of a key. whole is set if it has the data of a key.
-func notAKey(line string, whole bool) *Error {
+// explainInvalidKey returns an error that explains why line is not an acceptable key. hasKeyData indicates that the
+// line contains valid key data.
+func explainInvalidKey(line string, hasKeyData bool) *Error {
 	const list = "To see a complete one: ssh-keygen -lf FILE.pub"
 	words := strings.Fields(line)
-	switch typed := slices.IndexFunc(words, keyType.MatchString); {
-	case whole && typed > 0:
+	switch typeIndex := slices.IndexFunc(words, keyType.MatchString); {
+	case hasKeyData && typeIndex > 0:
 		return &Error{What: "the text before the key is not options of authorized_keys", Do: "Delete it. A line of known_hosts has a host's key, and not a user's."}
-	case typed >= 0:
+	case typeIndex >= 0:
 		return &Error{What: "this key is damaged or not complete", Do: "Copy the whole line of the .pub file."}
-	case slices.ContainsFunc(words, printLine.MatchString):
-		return &Error{What: "there is text before the fingerprint", Do: oneALine}
+	case slices.ContainsFunc(words, fingerprintLine.MatchString):
+		return &Error{What: "there is text before the fingerprint", Do: oneKeyPerLineHint}
 	case strings.Contains(strings.ToUpper(line), "SHA256:"):
 		return &Error{What: "this fingerprint is not complete", Do: list}
 	case strings.Contains(line, "MD5:"):

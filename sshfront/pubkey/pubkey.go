@@ -1,8 +1,7 @@
-// Package pubkey reads users' public keys in the forms in which people have them, and decides
-// which keys can log in. Logins and all commands that take a key use it, so that they mean the
-// same key.
+// Package pubkey parses users' public keys in all common formats and decides which keys may log in. Logins and all
+// commands that take a key use it, so that they identify keys consistently.
 //
-// Its errors are sentences for the user. They do not repeat input that is no key, because it may be a secret.
+// Errors are user-facing sentences. They never quote input that is not a key, because it may be a secret.
 package pubkey
 
 import (
@@ -22,18 +21,18 @@ const minRSABits = 2048
 
 // Key is a public key, or only its fingerprint.
 type Key struct {
-	Print       id.Fingerprint // of a certificate: that of the key in it
-	Certificate id.Fingerprint // of the whole certificate; empty for a plain key
+	Print       id.Fingerprint // fingerprint of the key; for a certificate, of the key that it contains
+	Certificate id.Fingerprint // fingerprint of the whole certificate; empty for a plain key
 	Comment     string
 
-	weak    string   // what kind of key it is, if logins refuse that kind
-	options []string // the names of those on its line of authorized_keys, in lower case
+	weakReason string   // why the key is too weak to log in; empty if it is acceptable
+	options    []string // lower-case names of the key's authorized_keys options
 }
 
-// Error says why input is refused.
+// Error describes why key input was rejected.
 type Error struct {
-	Line int    // of the input; 0 if it has only one, or if the error is not about a line
-	What string // without a full stop
+	Line int    // input line number; 0 for single-line input or if no particular line is at fault
+	What string // description of the problem, without a full stop
 	Do   string // what the user can do about it; may be empty
 }
 
@@ -52,17 +51,17 @@ func Of(key ssh.PublicKey) Key {
 	}
 	k.Print = id.Fingerprint(ssh.FingerprintSHA256(key))
 	if key.Type() == "ssh-dss" {
-		k.weak = weakness("DSA", 0)
+		k.weakReason = describeWeakKey("DSA", 0)
 	} else if c, ok := key.(ssh.CryptoPublicKey); ok {
 		if r, ok := c.CryptoPublicKey().(*rsa.PublicKey); ok {
-			k.weak = weakness("RSA", r.N.BitLen())
+			k.weakReason = describeWeakKey("RSA", r.N.BitLen())
 		}
 	}
 	return k
 }
 
-// weakness describes a kind of key that logins refuse. It returns "" for all others.
-func weakness(kind string, bits int) string {
+// describeWeakKey explains why a key of this type and size may not log in. It returns "" if the key is acceptable.
+func describeWeakKey(kind string, bits int) string {
 	switch {
 	case kind == "DSA":
 		return "a DSA key, which cannot log in"
@@ -72,31 +71,33 @@ func weakness(kind string, bits int) string {
 	return ""
 }
 
-// harmless lists the options of authorized_keys (sshd(8)) that limit nothing which a node offers. A
-// node forwards nothing and runs no files of a user.
-var harmless = []string{
+// harmlessOptions lists the authorized_keys options (see sshd(8)) that are safe to ignore, because they restrict
+// nothing that a node offers. A node does no forwarding and runs no user files.
+var harmlessOptions = []string{
 	"no-agent-forwarding", "no-port-forwarding", "no-x11-forwarding", "no-user-rc", "permitlisten", "permitopen", "tunnel",
 	"agent-forwarding", "port-forwarding", "x11-forwarding", "user-rc", "pty", "no-touch-required",
 }
 
-// limiting lists the other options.
-var limiting = []string{"cert-authority", "command", "environment", "expiry-time", "from", "no-pty", "principals", "restrict", "verify-required"}
+// restrictingOptions lists the authorized_keys options that impose a restriction that moniker does not enforce.
+var restrictingOptions = []string{"cert-authority", "command", "environment", "expiry-time", "from", "no-pty", "principals", "restrict", "verify-required"}
 
-// Check returns an *Error if the key must not be given a right, because it cannot log in or
-// because its line has a limit that would not be enforced. Such a key can still lose a right.
+// Check returns an *Error if the key must not be granted a permission, either because it is too weak to log in or
+// because it has an authorized_keys restriction that would not be enforced. Permissions can still be revoked from
+// such a key.
 func (k Key) Check() error {
-	which := string(k.Print)
+	label := string(k.Print)
 	if k.Comment != "" {
-		which += fmt.Sprintf(" (%.60s)", k.Comment)
+		label += fmt.Sprintf(" (%.60s)", k.Comment)
 	}
-	if k.weak != "" {
-		return &Error{What: fmt.Sprintf("%s is %s", which, k.weak), Do: "To make a new key: ssh-keygen -t ed25519"}
+	if k.weakReason != "" {
+		return &Error{What: fmt.Sprintf("%s is %s", label, k.weakReason), Do: "To make a new key: ssh-keygen -t ed25519"}
 	}
 	for i, name := range k.options {
-		// Of the limits that restrict stands for, only no-pty does not hold anyway.
-		if !slices.Contains(harmless, name) && (name != "restrict" || !slices.Contains(k.options[i:], "pty")) {
+		// "restrict" followed by "pty" is acceptable, because no-pty is the only implied restriction that a node does
+		// not already satisfy.
+		if !slices.Contains(harmlessOptions, name) && (name != "restrict" || !slices.Contains(k.options[i:], "pty")) {
 			return &Error{
-				What: fmt.Sprintf("%s has the option %s, which moniker does not enforce", which, name),
+				What: fmt.Sprintf("%s has the option %s, which moniker does not enforce", label, name),
 				Do:   "To use the key without this limit, delete the option from its line.",
 			}
 		}
@@ -104,26 +105,27 @@ func (k Key) Check() error {
 	return nil
 }
 
-// In returns the fingerprint by which a cluster knows a login with the key. That is Print, unless
-// the cluster knows a user by this very certificate, and not yet by the key in it.
+// In returns the fingerprint that identifies a login with this key in the cluster state st. This is normally k.Print.
+// It is k.Certificate if the cluster already knows the user by this exact certificate, but not by the key that the
+// certificate contains.
 func (k Key) In(st *fsm.State) id.Fingerprint {
 	if k.Certificate == "" {
 		return k.Print
 	}
 	known := func(key id.Fingerprint) bool {
-		_, person := st.People().Get(key.Own())
+		_, isUser := st.People().Get(key.Own())
 		_, row := st.Keys().Key(key)
-		return person || row
+		return isUser || row
 	}
-	_, barred := st.Barred("", ban.Out, k.Print.Own())
-	if known(k.Certificate) && !known(k.Print) && !barred && !st.UnlistedKey(k.Certificate) {
+	_, banned := st.Barred("", ban.Out, k.Print.Own())
+	if known(k.Certificate) && !known(k.Print) && !banned && !st.UnlistedKey(k.Certificate) {
 		return k.Certificate
 	}
 	return k.Print
 }
 
-// HasPrivate reports whether text has a private key as PEM, of PuTTY or of OpenSSH, or the
-// beginning of one of OpenSSH without its first line.
+// HasPrivate reports whether text contains a private key in PEM, PuTTY or OpenSSH format. It also recognizes an
+// OpenSSH private key whose header line is missing.
 func HasPrivate(text string) bool {
 	marks := []string{"PRIVATE KEY--", "PRIVATE KEY --", "PuTTY-User-Key-File", "Private-Lines", "b3BlbnNzaC1rZXkt"}
 	return slices.ContainsFunc(marks, func(mark string) bool { return strings.Contains(text, mark) })

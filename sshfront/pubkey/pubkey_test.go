@@ -18,65 +18,65 @@ import (
 	"pgregory.net/rapid"
 )
 
-// sample is a generated key in several forms.
-type sample struct {
+// testKey is a generated key in several forms.
+type testKey struct {
 	pub               ssh.PublicKey
-	line, data, print string // line has no comment
+	line, data, print string // the .pub line without a comment, the base64 data, and the fingerprint
 }
 
-func sampleOf(pub ssh.PublicKey) sample {
+func newTestKey(pub ssh.PublicKey) testKey {
 	data := base64.StdEncoding.EncodeToString(pub.Marshal())
-	return sample{pub, pub.Type() + " " + data, data, ssh.FingerprintSHA256(pub)}
+	return testKey{pub, pub.Type() + " " + data, data, ssh.FingerprintSHA256(pub)}
 }
 
-func private(seed byte) ed25519.PrivateKey {
+func privateKeyFromSeed(seed byte) ed25519.PrivateKey {
 	return ed25519.NewKeyFromSeed(bytes.Repeat([]byte{seed}, ed25519.SeedSize))
 }
 
-func generate(seed byte) sample {
-	pub, _ := ssh.NewPublicKey(private(seed).Public())
-	return sampleOf(pub)
+func newEd25519TestKey(seed byte) testKey {
+	pub, _ := ssh.NewPublicKey(privateKeyFromSeed(seed).Public())
+	return newTestKey(pub)
 }
 
-func rsaOf(bits uint) sample {
+func newRSATestKey(bits uint) testKey {
 	n := new(big.Int).Lsh(big.NewInt(1), bits)
 	pub, _ := ssh.NewPublicKey(&rsa.PublicKey{N: n.Sub(n, big.NewInt(1)), E: 65537})
-	return sampleOf(pub)
+	return newTestKey(pub)
 }
 
-func (s sample) certificate() sample {
-	ca, _ := ssh.NewSignerFromKey(private(99))
-	cert := &ssh.Certificate{Key: s.pub, CertType: ssh.UserCert}
+func (k testKey) certificate() testKey {
+	ca, _ := ssh.NewSignerFromKey(privateKeyFromSeed(99))
+	cert := &ssh.Certificate{Key: k.pub, CertType: ssh.UserCert}
 	_ = cert.SignCert(rand.Reader, ca)
-	return sampleOf(cert)
+	return newTestKey(cert)
 }
 
-func (s sample) rows(width int) string {
-	return string(bytes.Join(slices.Collect(slices.Chunk([]byte(s.data), width)), []byte("\n")))
+func (k testKey) wrappedBase64(width int) string {
+	return string(bytes.Join(slices.Collect(slices.Chunk([]byte(k.data), width)), []byte("\n")))
 }
 
-func (s sample) putty(comment string) string {
-	return beginBlock + "\nComment: \"" + comment + "\"\n" + s.rows(64) + "\n" + endBlock
+func (k testKey) puttyFormat(comment string) string {
+	return beginBlock + "\nComment: \"" + comment + "\"\n" + k.wrappedBase64(64) + "\n" + endBlock
 }
 
-// forms returns the ways to write a key with a comment.
-func (s sample) forms(comment string) []string {
+// allFormats returns the key with the given comment in every supported format.
+func (k testKey) allFormats(comment string) []string {
 	return []string{
-		s.line + " " + comment,
-		s.certificate().line + " " + comment,
-		"no-port-forwarding,permitopen=\"a:1\" " + s.line + " " + comment,
-		s.print + " " + comment,
-		s.print + "= " + comment,
-		"2048 " + s.print + " " + comment + " (RSA)",
-		"256 " + s.print + " " + comment + " (ED25519-SK-CERT)",
-		s.pub.Type() + " " + s.rows(30) + " " + comment,
-		s.pub.Type() + "\n" + s.rows(72) + "\n" + comment,
-		s.putty(comment),
-		s.putty(comment[:2] + "\\\n" + comment[2:]),
+		k.line + " " + comment,
+		k.certificate().line + " " + comment,
+		"no-port-forwarding,permitopen=\"a:1\" " + k.line + " " + comment,
+		k.print + " " + comment,
+		k.print + "= " + comment,
+		"2048 " + k.print + " " + comment + " (RSA)",
+		"256 " + k.print + " " + comment + " (ED25519-SK-CERT)",
+		k.pub.Type() + " " + k.wrappedBase64(30) + " " + comment,
+		k.pub.Type() + "\n" + k.wrappedBase64(72) + "\n" + comment,
+		k.puttyFormat(comment),
+		k.puttyFormat(comment[:2] + "\\\n" + comment[2:]),
 	}
 }
 
-func summary(keys []Key, err error) string {
+func summarizeParseResult(keys []Key, err error) string {
 	if err != nil {
 		return err.Error()
 	}
@@ -87,25 +87,25 @@ func summary(keys []Key, err error) string {
 	return strings.Join(all, "; ")
 }
 
-func TestEveryFormGivesTheSameKey(t *testing.T) {
-	for _, s := range []sample{generate(1), rsaOf(3072)} {
-		for _, text := range s.forms("ann@laptop") {
+func TestAllFormatsParseToSameKey(t *testing.T) {
+	for _, s := range []testKey{newEd25519TestKey(1), newRSATestKey(3072)} {
+		for _, text := range s.allFormats("ann@laptop") {
 			keys, err := Parse(text)
-			if got := summary(keys, err); got != s.print+" ann@laptop" || keys[0].Check() != nil || !Resembles(text) {
+			if got := summarizeParseResult(keys, err); got != s.print+" ann@laptop" || keys[0].Check() != nil || !Resembles(text) {
 				t.Errorf("%s\nis %s", text, got)
 			}
 		}
 	}
 }
 
-func TestKeysAreUnchangedByLineEndsMarksColoursAndBlanks(t *testing.T) {
+func TestParseIgnoresLineEndingsBOMsColoursAndWhitespace(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var text string
 		var want []string
 		for _, seed := range rapid.SliceOfN(rapid.Byte(), 1, 4).Draw(t, "keys") {
-			s := generate(seed)
-			text += rapid.SampledFrom([]string{"", "\n", "# a comment\n", "#" + generate(seed+1).line + "\n"}).Draw(t, "before")
-			text += rapid.SampledFrom([]string{"", " ", "\ufeff", "\x1b[1;31m"}).Draw(t, "start") + rapid.SampledFrom(s.forms("a@b.c")).Draw(t, "form")
+			s := newEd25519TestKey(seed)
+			text += rapid.SampledFrom([]string{"", "\n", "# a comment\n", "#" + newEd25519TestKey(seed+1).line + "\n"}).Draw(t, "before")
+			text += rapid.SampledFrom([]string{"", " ", "\ufeff", "\x1b[1;31m"}).Draw(t, "start") + rapid.SampledFrom(s.allFormats("a@b.c")).Draw(t, "form")
 			text += rapid.SampledFrom([]string{"", " ", "\x1b[m"}).Draw(t, "end") + "\n"
 			want = append(want, s.print+" a@b.c")
 		}
@@ -113,20 +113,21 @@ func TestKeysAreUnchangedByLineEndsMarksColoursAndBlanks(t *testing.T) {
 			text = strings.ReplaceAll(text, " ", rapid.SampledFrom([]string{" ", "  ", "\t", "\u00a0", "\u3000"}).Draw(t, "blank"))
 		}
 		text = strings.ReplaceAll(text, "\n", rapid.SampledFrom([]string{"\n", "\r\n", "\r", "\r\r\n"}).Draw(t, "line end"))
-		if got := summary(Parse(text)); got != strings.Join(want, "; ") {
+		if got := summarizeParseResult(Parse(text)); got != strings.Join(want, "; ") {
 			t.Fatalf("%q\nis %s", text, got)
 		}
 	})
 }
 
-// A shell without quotes, xargs and ssh split a file into words.
-func TestWordsGiveTheKeysOfTheLinesOrAnError(t *testing.T) {
+// Unquoted shell expansion, xargs and ssh all split a key file into words. ParseWords must then either return the
+// same keys as Parse or fail.
+func TestParseWordsAgreesWithParseOrFails(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var lines []string
 		seeds := rapid.SliceOfN(rapid.Byte(), 1, 3).Draw(t, "keys")
 		for i, seed := range seeds {
-			s := generate(seed)
-			forms := append(s.forms("a@b.c"), s.line, s.print, "# "+s.line, "#"+s.line, "from=\"a\" "+s.line, "no-pty "+s.line, "command=\"a b\" "+s.line)
+			s := newEd25519TestKey(seed)
+			forms := append(s.allFormats("a@b.c"), s.line, s.print, "# "+s.line, "#"+s.line, "from=\"a\" "+s.line, "no-pty "+s.line, "command=\"a b\" "+s.line)
 			if slices.Contains(seeds[:i], seed) { // a key's own fingerprint is a valid part of its comment
 				forms = slices.DeleteFunc(forms, func(form string) bool { return strings.Contains(form, s.print) })
 			}
@@ -137,13 +138,13 @@ func TestWordsGiveTheKeysOfTheLinesOrAnError(t *testing.T) {
 		got, err := ParseWords(strings.Fields(text))
 		same := func(a, b Key) bool { return a.Print == b.Print && (a.Check() == nil) == (b.Check() == nil) }
 		if err == nil && !slices.EqualFunc(got, want, same) {
-			t.Fatalf("%s\nis %s", text, summary(got, nil))
+			t.Fatalf("%s\nis %s", text, summarizeParseResult(got, nil))
 		}
 	})
 }
 
 func TestSeveralKeysAsArguments(t *testing.T) {
-	a, b := generate(1), generate(2)
+	a, b := newEd25519TestKey(1), newEd25519TestKey(2)
 	for _, c := range []struct {
 		args []string
 		want string
@@ -153,44 +154,44 @@ func TestSeveralKeysAsArguments(t *testing.T) {
 		{[]string{a.line + " ann", b.line + " ben", a.print}, a.print + " ann; " + b.print + " ben; " + a.print},
 		{strings.Fields(a.line + " ann at home " + b.line), a.print + " ann at home; " + b.print},
 		{strings.Fields("256 " + a.print + " no comment (ED25519) 256 " + b.print + " ben (ED25519)"), a.print + "; " + b.print + " ben"},
-		{strings.Fields(a.putty("ann")), a.print + " ann"},
+		{strings.Fields(a.puttyFormat("ann")), a.print + " ann"},
 		{strings.Fields(a.line + " replaces " + b.print), "the comment of " + a.print + " has another key, or a part of one"},
 	} {
-		if got := summary(ParseWords(c.args)); got != c.want {
+		if got := summarizeParseResult(ParseWords(c.args)); got != c.want {
 			t.Errorf("%q\nis %s", c.args, got)
 		}
 	}
 }
 
-func TestErrorNamesTheCause(t *testing.T) {
-	a, b := generate(1), generate(2)
-	secret, _ := ssh.MarshalPrivateKey(private(1), "")
+func TestParseErrorsIncludeCause(t *testing.T) {
+	a, b := newEd25519TestKey(1), newEd25519TestKey(2)
+	secret, _ := ssh.MarshalPrivateKey(privateKeyFromSeed(1), "")
 	for text, want := range map[string]string{
-		string(pem.EncodeToMemory(secret)):               "private key",
-		"PuTTY-User-Key-File-3: ssh-ed25519":             "private key",
-		"-----BEGIN PUBLIC KEY-----\nMCow":               "line 1: this is a key in the form PEM",
-		"256 MD5:00:11 ann (ED25519)":                    "MD5",
-		a.print[:30]:                                     "not complete",
-		a.print + " " + b.print[:30]:                     "another key",
-		a.line + " ann" + b.line + " ben":                "another key",
-		a.line + " ann " + b.line[:40]:                   "another key",
-		a.line + "\n\n" + b.line[:40]:                    "line 3: this key is damaged",
-		b.line[:40] + "\n" + a.line:                      "line 1: this key is damaged",
-		a.line + "\nben":                                 "line 2: this is not a key",
-		"<html>\n<h1>404</h1>":                           "line 1: this is not a key",
-		"cert-authority " + a.line:                       "certificate authority",
-		"host.example " + a.line:                         "not options",
-		strings.TrimSuffix(a.putty("a"), endBlock):       "PuTTY",
-		beginBlock + "\n" + a.data + "\n" + b.putty("b"): "PuTTY",
+		string(pem.EncodeToMemory(secret)):                     "private key",
+		"PuTTY-User-Key-File-3: ssh-ed25519":                   "private key",
+		"-----BEGIN PUBLIC KEY-----\nMCow":                     "line 1: this is a key in the form PEM",
+		"256 MD5:00:11 ann (ED25519)":                          "MD5",
+		a.print[:30]:                                           "not complete",
+		a.print + " " + b.print[:30]:                           "another key",
+		a.line + " ann" + b.line + " ben":                      "another key",
+		a.line + " ann " + b.line[:40]:                         "another key",
+		a.line + "\n\n" + b.line[:40]:                          "line 3: this key is damaged",
+		b.line[:40] + "\n" + a.line:                            "line 1: this key is damaged",
+		a.line + "\nben":                                       "line 2: this is not a key",
+		"<html>\n<h1>404</h1>":                                 "line 1: this is not a key",
+		"cert-authority " + a.line:                             "certificate authority",
+		"host.example " + a.line:                               "not options",
+		strings.TrimSuffix(a.puttyFormat("a"), endBlock):       "PuTTY",
+		beginBlock + "\n" + a.data + "\n" + b.puttyFormat("b"): "PuTTY",
 	} {
 		if keys, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s\nis %s, want %s", text, summary(keys, err), want)
+			t.Errorf("%s\nis %s, want %s", text, summarizeParseResult(keys, err), want)
 		}
 	}
 }
 
-func TestCheckRefusesWhatWouldNotHold(t *testing.T) {
-	a := generate(1)
+func TestCheckRejectsWeakKeysAndUnenforcedOptions(t *testing.T) {
+	a := newEd25519TestKey(1)
 	for text, want := range map[string]string{
 		`from="192.0.2.1",expiry-time="20200101" ` + a.line: "option from",
 		`no-user-rc,command="echo a, b" ` + a.line:          "option command",
@@ -198,12 +199,12 @@ func TestCheckRefusesWhatWouldNotHold(t *testing.T) {
 		"restrict " + a.line:                            "option restrict",
 		"pty,restrict " + a.line:                        "option restrict",
 		"verify-required " + a.line:                     "option verify-required",
-		rsaOf(1024).line:                                "1024 bits",
-		rsaOf(2047).certificate().line:                  "2047 bits",
+		newRSATestKey(1024).line:                        "1024 bits",
+		newRSATestKey(2047).certificate().line:          "2047 bits",
 		"1024 " + a.print + " old (DSA)":                "DSA",
 		"restrict,pty " + a.line:                        "<nil>",
 		"no-X11-forwarding,no-touch-required " + a.line: "<nil>",
-		rsaOf(2048).line:                                "<nil>",
+		newRSATestKey(2048).line:                        "<nil>",
 	} {
 		keys, err := Parse(text)
 		if err != nil || !strings.Contains(fmt.Sprint(keys[0].Check()), want) {
@@ -212,10 +213,10 @@ func TestCheckRefusesWhatWouldNotHold(t *testing.T) {
 	}
 }
 
-func TestLineAndLoginAgreeOnACertificate(t *testing.T) {
-	cert := generate(1).certificate()
+func TestParsedCertificateMatchesLoginKey(t *testing.T) {
+	cert := newEd25519TestKey(1).certificate()
 	keys, err := Parse(cert.line)
-	if want := Of(cert.pub); err != nil || !reflect.DeepEqual(keys, []Key{want}) || string(want.Print) != generate(1).print || string(want.Certificate) != cert.print {
+	if want := Of(cert.pub); err != nil || !reflect.DeepEqual(keys, []Key{want}) || string(want.Print) != newEd25519TestKey(1).print || string(want.Certificate) != cert.print {
 		t.Errorf("the line is %+v, %v, and the login %+v", keys, err, want)
 	}
 }

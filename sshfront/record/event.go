@@ -7,89 +7,89 @@ import (
 	"moniker/fsm/turn"
 )
 
-// Names of events.
+// These are the values of the Event field. Their comments refer to the other fields of the Event type.
 const (
-	Message      = "message"         // in a room, or in private if To is set; in a history it may be edited or deleted
-	Edited       = "edited"          // message Of is Text now
-	Deleted      = "deleted"         // message Of was deleted, by By if not by its author
-	Cleared      = "cleared"         // Text messages of the user in Room were deleted, by By: the newest, and from level 3 on all
+	Message      = "message"         // a room message, or a direct message if To is set; in history it may be edited or deleted
+	Edited       = "edited"          // the message with ID Of was changed to Text
+	Deleted      = "deleted"         // the message with ID Of was deleted; By is set unless its author deleted it
+	Cleared      = "cleared"         // By deleted the user's newest messages in Room (all of them from feature level 3); Text is the count
 	Forgotten    = "forgotten"       // the user was erased, with their messages, conversations and reactions
-	RoomDeleted  = "room deleted"    // all messages of Room were erased, by By
-	Reacted      = "reacted"         // with Text, to message Of by To
-	Unreacted    = "unreacted"       // that reaction was removed
-	Joined       = "joined"          // Room
-	Left         = "left"            // Room; Why is set if it was not their own wish
+	RoomDeleted  = "room deleted"    // the operator By erased all messages in Room
+	Reacted      = "reacted"         // the user added the reaction Text to message Of, whose author is To
+	Unreacted    = "unreacted"       // the user removed a reaction
+	Joined       = "joined"          // the user joined Room
+	Left         = "left"            // the user left Room; Why is set if they were removed
 	Connected    = "connected"       // a session of the user began
 	Disconnected = "disconnected"    // a session of the user ended
-	Renamed      = "renamed"         // from Old to Nick; the old name was disconnected and the new one connected before
-	Topic        = "topic"           // of Room is Text now; no text: it was removed
+	Renamed      = "renamed"         // Old was renamed to Nick; follows "disconnected" for Old and "connected" for Nick
+	Topic        = "topic"           // the topic of Room was set to Text, or removed if Text is empty
 	Private      = "private"         // Room is for members and invited users only
 	Public       = "public"          // Room is open to everybody
 	Registered   = "registered only" // only registered users may enter Room and write there
 	ForAll       = "for all"         // Room is not limited to registered users
 	ReadOnly     = "read-only"       // only the operators of Room may write there
 	Writable     = "writable"        // Room is not read-only
-	Slow         = "slow"            // the interval in Room is For now; none: slow mode is off
-	Retention    = "retention"       // Room keeps messages for For now, or not at all if Text is "nothing"; neither: as the cluster does
-	RoomGiven    = "room given"      // the user runs Room
-	RoomTaken    = "room taken"      // the user does not run Room any more
-	Invited      = "invited"         // To, to Room
-	Uninvited    = "uninvited"       // that invitation was withdrawn
-	Muted        = "muted"           // the reader, in Room or everywhere
-	Unmuted      = "unmuted"         // the reader
-	Banned       = "banned"          // the reader, from Room, for For; "left" follows if they were in it
-	Unbanned     = "unbanned"        // the reader, who can join Room again
-	Motd         = "motd"            // the message of the day is Text now
-	Called       = "called"          // the slash command Command was typed in Room, with the arguments Text; only the bot To gets it
-	Skipped      = "skipped"         // events were lost: the reader or its node was too slow
+	Slow         = "slow"            // the slow mode interval of Room was set to For; zero turns slow mode off
+	Retention    = "retention"       // Room's retention period is For, or none if Text is "nothing"; otherwise the cluster default
+	RoomGiven    = "room given"      // the user became an operator of Room
+	RoomTaken    = "room taken"      // the user is no longer an operator of Room
+	Invited      = "invited"         // the user named in To was invited to Room
+	Uninvited    = "uninvited"       // an invitation to Room was withdrawn
+	Muted        = "muted"           // the reader was muted, in Room or cluster-wide
+	Unmuted      = "unmuted"         // the reader was unmuted
+	Banned       = "banned"          // the reader was banned from Room (duration in For); "left" follows if they were a member
+	Unbanned     = "unbanned"        // the reader may join Room again
+	Motd         = "motd"            // the message of the day was set to Text
+	Called       = "called"          // a user ran Command in Room with the arguments Text; sent only to the bot named in To
+	Skipped      = "skipped"         // events were lost because the reader or its node was too slow
 )
 
-// Event is something that happened where the reader may read. Nick and Owner are who did it, or
-// whom it happened to if By is set.
+// Event is the JSON form of an event that the reader may see. Nick and Owner identify the user who acted or, if By is
+// set, the user who was affected.
 type Event struct {
 	Event     string      `json:"event"`
 	ID        ID          `json:"id,omitzero"`
 	Time      Time        `json:"time,omitzero"`
-	Room      string      `json:"room,omitempty"` // absent in private and if the event has no room
+	Room      string      `json:"room,omitempty"` // absent for direct conversations and events without a room
 	Nick      string      `json:"nick,omitempty"`
-	Owner     id.Identity `json:"owner,omitempty"` // the key that the user is known by
-	To        string      `json:"to,omitempty"`    // the other user, as it was called
+	Owner     id.Identity `json:"owner,omitempty"` // the user's identity
+	To        string      `json:"to,omitempty"`    // the other user's nickname at the time
 	ToOwner   id.Identity `json:"to_owner,omitempty"`
-	Private   bool        `json:"private,omitempty"` // it happened between two users
+	Private   bool        `json:"private,omitempty"` // the event is in a direct conversation
 	Text      string      `json:"text,omitempty"`
 	Emote     bool        `json:"emote,omitempty"` // sent with /me
-	Here      bool        `json:"here,omitempty"`  // its @here has alerted the room
+	Here      bool        `json:"here,omitempty"`  // an @here in the message alerted the room
 	Edited    bool        `json:"edited,omitempty"`
 	Deleted   bool        `json:"deleted,omitempty"`
 	Reactions []Reaction  `json:"reactions,omitempty"`
-	Of        ID          `json:"of,omitzero"` // the message that it is about
+	Of        ID          `json:"of,omitzero"` // the message that the event refers to
 	Command   string      `json:"command,omitempty"`
 	Old       string      `json:"old,omitempty"`
-	By        id.Identity `json:"by,omitempty"` // the operator who did it
+	By        id.Identity `json:"by,omitempty"` // the operator who performed the action
 	ByNick    string      `json:"by_nick,omitempty"`
 	Why       string      `json:"why,omitempty"`
-	Reason    string      `json:"reason,omitempty"` // as the operator gave it
-	For       int64       `json:"for_ms,omitempty"` // the duration; absent: unlimited
-	Events    int         `json:"events,omitempty"` // how many were skipped
+	Reason    string      `json:"reason,omitempty"` // the reason that the operator gave
+	For       int64       `json:"for_ms,omitempty"` // duration in milliseconds; absent means unlimited
+	Events    int         `json:"events,omitempty"` // number of skipped events
 
-	ReplyTo      ID          `json:"reply_to,omitzero"`        // the message that this one answers
-	ReplyToOwner id.Identity `json:"reply_to_owner,omitempty"` // its author
-	Quote        Quote       `json:"quote,omitzero"`           // its beginning; it depends on the reader, so the caller sets it
+	ReplyTo      ID          `json:"reply_to,omitzero"`        // the message that this message replies to
+	ReplyToOwner id.Identity `json:"reply_to_owner,omitempty"` // author of the ReplyTo message
+	Quote        Quote       `json:"quote,omitzero"`           // excerpt of the ReplyTo message; set by the caller, because it depends on the reader
 }
 
-// Quote is the beginning of the message that a reply answers, as it is now.
+// Quote holds the beginning of the current text of a message that was replied to.
 type Quote struct {
 	Nick    string `json:"nick,omitempty"`
 	Text    string `json:"text,omitempty"`
 	Emote   bool   `json:"emote,omitempty"`
-	Cut     bool   `json:"cut,omitempty"`     // the message is longer
+	Cut     bool   `json:"cut,omitempty"`     // Text was truncated
 	Missing string `json:"missing,omitempty"` // why there is no text: Deleted, Ignored or NotKept
 }
 
-// Reasons for a quote without text, beside Deleted.
+// These are the values of Quote.Missing, in addition to Deleted.
 const (
-	Ignored = "ignored"  // the reader ignores its author
-	NotKept = "not kept" // the history has dropped it
+	Ignored = "ignored"  // the reader ignores the author of the quoted message
+	NotKept = "not kept" // the quoted message is no longer retained
 )
 
 // Reaction is a reaction to a message, and who reacted with it.
@@ -98,13 +98,13 @@ type Reaction struct {
 	Owners []id.Identity `json:"owners"`
 }
 
-// OfMessage returns a message that is kept of a place, as it is now.
+// OfMessage converts a message from the history of a place into an Event.
 func OfMessage(place string, m history.Message) Event {
 	e := Event{
 		Event: Message, ID: ID(m.ID), Time: Time(m.Wall), Nick: m.Nick, Owner: m.From, To: m.ToNick, ToOwner: m.To,
 		Text: m.Text, Emote: m.Emote, Here: m.Here, Edited: m.Edited && !m.Deleted(), Deleted: m.Deleted(),
 	}
-	e.in(place)
+	e.setPlace(place)
 	if !m.Deleted() {
 		e.ReplyTo, e.ReplyToOwner = ID(m.ReplyTo), m.Answers
 	}
@@ -114,11 +114,11 @@ func OfMessage(place string, m history.Message) Event {
 	return e
 }
 
-// OfEvent returns an event as reader gets it. It reports false if the event is not for
-// readers. The caller has made sure that reader may read the place of the event, or that
-// the event is about reader and is no message.
+// OfEvent converts a state machine event into the Event that the given reader receives. It returns false if the event
+// is not exposed to the reader. The caller must have checked that the reader may read the event's place, or that the
+// event is about the reader and is not a message.
 func OfEvent(e *turn.Event, reader id.Identity) (Event, bool) {
-	name := nameOf(e, reader)
+	name := eventName(e, reader)
 	if name == "" {
 		return Event{}, false
 	}
@@ -126,7 +126,7 @@ func OfEvent(e *turn.Event, reader id.Identity) (Event, bool) {
 		Event: name, ID: ID(e.ID), Time: Time(e.Wall), Nick: e.Nick, Owner: e.Identity, To: e.ToNick, ToOwner: e.To,
 		Text: e.Text, Emote: e.Emote, Here: e.Here, Of: ID(e.Of), By: e.By, ByNick: e.ByNick, Why: Cause(e.Why), For: e.For.Milliseconds(),
 	}
-	r.in(e.Place)
+	r.setPlace(e.Place)
 	switch e.Kind {
 	case turn.Said:
 		r.ReplyTo = r.Of
@@ -148,8 +148,8 @@ func OfEvent(e *turn.Event, reader id.Identity) (Event, bool) {
 	return r, true
 }
 
-// in sets where the event happened.
-func (e *Event) in(place string) {
+// setPlace sets Room, or sets Private if the place is a direct conversation.
+func (e *Event) setPlace(place string) {
 	if _, _, private := room.Partners(place); private {
 		e.Private = true
 	} else {
@@ -157,8 +157,8 @@ func (e *Event) in(place string) {
 	}
 }
 
-// nameOf returns the name of an event that reader gets, or "".
-func nameOf(e *turn.Event, reader id.Identity) string {
+// eventName returns the JSON name of an event, or "" if the event is not exposed to the reader.
+func eventName(e *turn.Event, reader id.Identity) string {
 	mine := e.Identity == reader
 	switch {
 	case e.Kind == turn.Amended && e.Text == "":
@@ -169,7 +169,7 @@ func nameOf(e *turn.Event, reader id.Identity) string {
 		return Muted
 	case e.Kind == turn.Unmuted && mine:
 		return Unmuted
-	case e.Kind == turn.Banned && mine && e.Place != "": // a ban from the cluster ends the session
+	case e.Kind == turn.Banned && mine && e.Place != "": // a cluster-wide ban ends the session instead
 		return Banned
 	case e.Kind == turn.Unbanned && mine:
 		return Unbanned
@@ -208,7 +208,8 @@ var eventNames = map[turn.Kind]string{
 	turn.MotdSet:           Motd,
 }
 
-// Cause returns the reason for an event, or "" if there is none. Programs compare these texts.
+// Cause returns the text for the reason of an event, or "" if there is none. The texts must not change, because
+// programs compare them.
 func Cause(w turn.Why) string { return causes[w] }
 
 var causes = map[turn.Why]string{

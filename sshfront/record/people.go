@@ -11,22 +11,22 @@ import (
 	"moniker/sshfront/internal/online"
 )
 
-// User is a name and its owner.
+// User is the JSON form of a nickname and its owner.
 type User struct {
 	Nick     string      `json:"nick"`
 	Owner    id.Identity `json:"owner"`
 	Sessions []Session   `json:"sessions"`
 	Bot      bool        `json:"bot,omitempty"`
-	Away     *int64      `json:"away_ms"` // how long its owner has been away; null: they are not
+	Away     *int64      `json:"away_ms"` // how long the owner has been away; null if not away
 }
 
-// Session is a session of a user, other than a command.
+// Session describes one of a user's sessions. Sessions of exec commands are not listed.
 type Session struct {
 	Node  string `json:"node"`
 	Since Time   `json:"since"`
 }
 
-// OfName returns the owner of a name. It copies what it needs of the state.
+// OfName returns the User record for a nickname. The result does not reference the state.
 func OfName(st *fsm.State, n lease.Status) User {
 	u := User{Nick: n.Display, Owner: n.Owner, Sessions: []Session{}}
 	_, u.Bot = st.Bots().Get(n.Owner)
@@ -40,26 +40,26 @@ func OfName(st *fsm.State, n lease.Status) User {
 	return u
 }
 
-// Person is a name with what others may know of its owner.
+// Person is the whois record of a nickname, with the details that other users may see about its owner.
 type Person struct {
 	User
 	State      string   `json:"state"` // "held", "grace" or "reserved"
 	Registered bool     `json:"registered"`
-	Token      string   `json:"token"` // the fencing token of the name
+	Token      string   `json:"token"` // the nickname's fencing token
 	Expires    int64    `json:"expires_in_ms"`
 	AwayText   string   `json:"away,omitempty"`
 	Pronouns   string   `json:"pronouns,omitempty"`
 	Bio        string   `json:"bio,omitempty"`
 	Zone       string   `json:"tz,omitempty"`
-	Rooms      []string `json:"rooms"` // that the reader may know of
+	Rooms      []string `json:"rooms"` // the owner's rooms that the reader can see
 
-	Key      id.Fingerprint `json:"key,omitempty"`       // one that the owner has now; empty for a guest
-	Team     bool           `json:"team,omitempty"`      // the name belongs to the team, and does not expire
-	NoAccess bool           `json:"no_access,omitempty"` // the allowlist keeps the owner out
+	Key      id.Fingerprint `json:"key,omitempty"`       // one of the owner's current keys; empty for a guest
+	Team     bool           `json:"team,omitempty"`      // a team nickname, which does not expire
+	NoAccess bool           `json:"no_access,omitempty"` // the allowlist locks the owner out
 }
 
-// ExpiresInMS returns for how many milliseconds a name stays in its state at least. The reservation of a name of the
-// team begins to run only when the name leaves the team.
+// ExpiresInMS returns the minimum number of milliseconds until a nickname's current state expires. The reservation of
+// a team nickname starts counting down only when the nickname is removed from the team.
 func ExpiresInMS(st *fsm.State, n lease.Status) int64 {
 	if n.Team && n.State == lease.Reserved {
 		return st.Settings().Span(setting.RegistrationTTL).Milliseconds()
@@ -67,14 +67,14 @@ func ExpiresInMS(st *fsm.State, n lease.Status) int64 {
 	return max(0, n.Until.Sub(st.Time()).Milliseconds())
 }
 
-// OfPerson returns a name that has an owner, as reader may see it.
+// OfPerson returns the whois record of an owned nickname, limited to what the reader may see.
 func OfPerson(st *fsm.State, n lease.Status, reader id.Identity) Person {
 	p := Person{
 		User: OfName(st, n), State: StateName(n.State), Registered: n.Registered, Token: n.Token.String(),
-		Expires: ExpiresInMS(st, n), Rooms: []string{}, Team: n.Team, NoAccess: online.NoAccess(st, n.Owner),
+		Expires: ExpiresInMS(st, n), Rooms: []string{}, Team: n.Team, NoAccess: online.IsLockedOut(st, n.Owner),
 	}
 	if !n.Owner.Guest() {
-		p.Key = lookup.Key(st, n.Owner)
+		p.Key = lookup.DisplayKey(st, n.Owner)
 	}
 	own := st.Profiles().Of(n.Owner)
 	if !st.Hushed("", n.Owner, reader) {
@@ -92,7 +92,8 @@ func OfPerson(st *fsm.State, n lease.Status, reader id.Identity) Person {
 	return p
 }
 
-// StateName returns the state of a name. Programs compare these texts.
+// StateName returns the text for the lease state of a nickname. The texts must not change, because programs compare
+// them.
 func StateName(s lease.State) string {
 	switch s {
 	case lease.Held:
@@ -105,23 +106,23 @@ func StateName(s lease.State) string {
 	return "free"
 }
 
-// Room is a room that the reader may know of.
+// Room is the JSON form of a room that the reader can see.
 type Room struct {
 	Room      string `json:"room"`
 	Topic     string `json:"topic,omitempty"`
 	Members   int    `json:"members"`
-	Connected int    `json:"connected"` // members who are connected; the caller counts them
+	Connected int    `json:"connected"` // number of connected members; set by the caller
 	Private   bool   `json:"private,omitempty"`
-	ReadOnly  bool   `json:"read_only,omitempty"` // only its operators write
-	Keeps     *int64 `json:"keeps_ms,omitempty"`  // see KeepsOf
+	ReadOnly  bool   `json:"read_only,omitempty"` // only room operators may post
+	Keeps     *int64 `json:"keeps_ms,omitempty"`  // retention period, see KeepsOf
 	Joined    bool   `json:"joined"`              // the reader is a member
-	Unread    int    `json:"unread,omitempty"`    // messages that the reader has not read; the caller counts them
-	Mentions  int    `json:"mentions,omitempty"`  // how many of those are meant for the reader
-	More      bool   `json:"more,omitempty"`      // there are unread messages, or may be, that are not counted
+	Unread    int    `json:"unread,omitempty"`    // number of unread messages; set by the caller
+	Mentions  int    `json:"mentions,omitempty"`  // number of unread messages that mention the reader
+	More      bool   `json:"more,omitempty"`      // there may be more unread messages than were counted
 }
 
-// OfRoom returns a room. It reports false if there is none that reader may know of. Connected is
-// zero, because rooms may be large, and the state should not be locked for long.
+// OfRoom returns the record of a room. It returns false if the room does not exist or the reader cannot see it.
+// Connected is left zero, because counting in a large room would hold the state's lock for too long.
 func OfRoom(st *fsm.State, name string, reader id.Identity) (Room, bool) {
 	r, _ := st.Rooms().Room(name)
 	if !st.Sees(name, reader) {
@@ -133,8 +134,8 @@ func OfRoom(st *fsm.State, name string, reader id.Identity) (Room, bool) {
 	}, true
 }
 
-// KeepsOf returns how many milliseconds a room keeps its messages. It is 0 if it keeps nothing, and nil if it
-// has no age of its own.
+// KeepsOf returns a room's retention period in milliseconds. It is 0 if the room retains nothing, and nil if the room
+// uses the cluster default.
 func KeepsOf(r room.Room) *int64 {
 	if r.Keeps == 0 {
 		return nil

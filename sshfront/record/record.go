@@ -1,12 +1,12 @@
-// Package record turns what people may read into JSON objects for programs: messages and
-// other events, rooms and users. Commands without a terminal and bots show the same objects.
+// Package record defines the JSON objects that programs receive for messages, other events, rooms and users. Exec
+// commands and bots use the same objects.
 //
-// The names of fields and events are an interface. They may be added to, and never change. A
-// field that means the same as in `admin watch --json` has the same name. Fields that an object
-// does not have are left out.
+// The names of fields and events are a stable API. New names may be added, but existing names never change. A field
+// with the same meaning as in `admin watch --json` has the same name. Fields that do not apply to an object are
+// omitted.
 //
-// The package does not decide who may read a place. Callers ask the state before they show an
-// event of it.
+// The package does not check who may read a place. Callers must check access against the state before they output an
+// event.
 package record
 
 import (
@@ -47,14 +47,15 @@ func (i *ID) UnmarshalText(text []byte) error {
 	entry, number, _ := strings.Cut(string(text), "-")
 	index, err := strconv.ParseUint(entry, 10, 64)
 	sub, err2 := strconv.ParseUint(number, 10, 32)
-	if err != nil || err2 != nil || (sub > 0 && number[0] == '0') { // 2026-01 is a month
+	if err != nil || err2 != nil || (sub > 0 && number[0] == '0') { // reject a leading zero, because 2026-01 is a month
 		return lang.New("an ID of an event is two numbers, such as 1042-1")
 	}
 	*i = ID{Index: id.Index(index), Sub: uint32(sub)}
 	return nil
 }
 
-// Time is the wall clock of the leader. Programs see it in RFC 3339, in UTC and to the second.
+// Time is a timestamp from the leader's wall clock. It is encoded in RFC 3339 format, in UTC and with second
+// precision.
 type Time id.Wall
 
 // MarshalText implements encoding.TextMarshaler.

@@ -19,23 +19,24 @@ const (
 	carol = id.Identity("SHA256:carol")
 )
 
-// The JSON of events is an interface: these lines may grow, and never change.
+// The JSON encoding of events is a stable API. Fields may be added to these expectations, but existing fields must
+// not change.
 func TestEventsAsJSON(t *testing.T) {
-	said := id.Event{Index: 1041, Sub: 2}
+	posted := id.Event{Index: 1041, Sub: 2}
 	private := room.Conversation(alice, bob)
 	for _, c := range []struct {
 		event turn.Event
-		want  string // "": bob is told nothing
+		want  string // empty if bob does not receive the event
 	}{
 		{turn.Event{Kind: turn.Said, Place: "#lobby", Text: "hi\n<b>"}, `"event":"message",ID,"room":"#lobby",WHO,"text":"hi\n\u003cb\u003e"`},
 		{turn.Event{Kind: turn.Said, Place: private, To: bob, ToNick: "Bob", Text: "psst", Emote: true},
 			`"event":"message",ID,WHO,"to":"Bob","to_owner":"SHA256:bob","private":true,"text":"psst","emote":true`},
-		{turn.Event{Kind: turn.Amended, Place: "#lobby", Of: said, Text: "ho"}, `"event":"edited",ID,"room":"#lobby",WHO,"text":"ho","of":"1041-2"`},
-		{turn.Event{Kind: turn.Amended, Place: "#lobby", Of: said, By: carol, Old: "carol"},
+		{turn.Event{Kind: turn.Amended, Place: "#lobby", Of: posted, Text: "ho"}, `"event":"edited",ID,"room":"#lobby",WHO,"text":"ho","of":"1041-2"`},
+		{turn.Event{Kind: turn.Amended, Place: "#lobby", Of: posted, By: carol, Old: "carol"},
 			`"event":"deleted",ID,"room":"#lobby",WHO,"of":"1041-2","by":"SHA256:carol","by_nick":"carol"`},
-		{turn.Event{Kind: turn.Reacted, Place: "#lobby", Of: said, To: bob, ToNick: "Bob", Text: "+1"},
+		{turn.Event{Kind: turn.Reacted, Place: "#lobby", Of: posted, To: bob, ToNick: "Bob", Text: "+1"},
 			`"event":"reacted",ID,"room":"#lobby",WHO,"to":"Bob","to_owner":"SHA256:bob","text":"+1","of":"1041-2"`},
-		{turn.Event{Kind: turn.Unreacted, Place: "#lobby", Of: said, To: bob, ToNick: "Bob", Text: "+1"},
+		{turn.Event{Kind: turn.Unreacted, Place: "#lobby", Of: posted, To: bob, ToNick: "Bob", Text: "+1"},
 			`"event":"unreacted",ID,"room":"#lobby",WHO,"to":"Bob","to_owner":"SHA256:bob","text":"+1","of":"1041-2"`},
 		{turn.Event{Kind: turn.RoomJoined, Place: "#ops"}, `"event":"joined",ID,"room":"#ops",WHO`},
 		{turn.Event{Kind: turn.RoomParted, Place: "#ops"}, `"event":"left",ID,"room":"#ops",WHO`},
@@ -73,19 +74,19 @@ func TestEventsAsJSON(t *testing.T) {
 	checkEvent(t, &own, `"event":"muted","room":"#ops","nick":"Bob","owner":"SHA256:bob","reason":"hush","for_ms":60000`)
 }
 
-// checkEvent checks what bob is told of an event.
+// checkEvent checks the JSON that bob receives for an event.
 func checkEvent(t *testing.T, e *turn.Event, want string) {
 	t.Helper()
-	got, told := OfEvent(e, bob)
-	if told != (want != "") {
-		t.Errorf("%+v: told is %v", e, told)
+	got, delivered := OfEvent(e, bob)
+	if delivered != (want != "") {
+		t.Errorf("%+v: told is %v", e, delivered)
 	}
-	if told {
+	if delivered {
 		checkJSON(t, got, want)
 	}
 }
 
-func TestKeptMessagesAsJSON(t *testing.T) {
+func TestHistoryMessagesAsJSON(t *testing.T) {
 	m := history.Message{ID: id.Event{Index: 1042, Sub: 1}, Wall: 1_790_000_000_000_000, From: alice, Nick: "alice", Text: "hi", Edited: true}
 	m.Reactions = []history.Reaction{{Text: "+1", Who: []id.Identity{bob}}}
 	checkJSON(t, OfMessage("#lobby", m),
@@ -95,14 +96,14 @@ func TestKeptMessagesAsJSON(t *testing.T) {
 		`"event":"message",ID,WHO,"to":"Bob","to_owner":"SHA256:bob","private":true,"deleted":true`)
 }
 
-// checkJSON checks that an event is written as want, and is the same when it is read again.
+// checkJSON checks that an event encodes to the expected JSON and survives a round trip.
 func checkJSON(t *testing.T, e Event, want string) {
 	t.Helper()
 	got, err := json.Marshal(e)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := "{" + expand(want) + "}"; string(got) != want {
+	if want := "{" + expandPlaceholders(want) + "}"; string(got) != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 	var back Event
@@ -114,7 +115,7 @@ func checkJSON(t *testing.T, e Event, want string) {
 	}
 }
 
-func TestIDs(t *testing.T) {
+func TestIDParsing(t *testing.T) {
 	for _, bad := range []string{"1", "-", "1-", "-1", "1-2-3", "a-1", "1-4294967296", " 1-1", "+1-1"} {
 		var i ID
 		if i.UnmarshalText([]byte(bad)) == nil {
@@ -127,15 +128,15 @@ func TestIDs(t *testing.T) {
 	}
 }
 
-// expand puts in what all events of these tests have.
-func expand(want string) string {
+// expandPlaceholders replaces ID and WHO with the JSON fields that the test events share.
+func expandPlaceholders(want string) string {
 	return strings.NewReplacer(
 		",ID", `,"id":"1042-1","time":"2026-09-21T14:13:20Z"`,
 		"WHO", `"nick":"alice","owner":"SHA256:alice"`,
 	).Replace(want)
 }
 
-func TestEveryEventIsShownOrLeftOutOnPurpose(t *testing.T) {
+func TestEveryEventKindIsExposedOrExplicitlyExcluded(t *testing.T) {
 	notShown := []turn.Kind{
 		turn.LeaderStarted, turn.NodeUp, turn.NodeDown, turn.SettingSet, turn.MemberAdded, turn.MemberChanged, turn.MemberRemoved,
 		turn.OperatorAdded, turn.OperatorRemoved, turn.TokenMade, turn.TokenSpent, turn.TokenRevoked, turn.LevelRaised, turn.ActBegun,

@@ -10,15 +10,14 @@ import (
 
 const (
 	cacheSets      = 64
-	slotsPerSet    = 4       // entries of one set
-	maxCachedBytes = 4 << 10 // maximum bytes of a cached message, both text and drawing
+	slotsPerSet    = 4       // number of entries in each cache set
+	maxCachedBytes = 4 << 10 // maximum combined size of a cached message's text and rendered output
 )
 
-// Cache keeps recently drawn messages, so that a message is drawn once for all readers on a
-// node who see it the same way. It does not keep messages that only one reader sees that way:
-// the reader's own, those that mention the reader, and those with search words. A Cache is
-// safe for concurrent use and never blocks. It holds at most 1 MiB. Create one for each node
-// with NewCache.
+// Cache holds recently rendered messages, so that a message is rendered once for all users on a node who have the
+// same display settings. It does not cache output that is specific to one user: the user's own messages, messages
+// that mention the user, and messages with highlighted search words. A Cache is safe for concurrent use and never
+// blocks. It holds at most 1 MiB. Create one per node with NewCache.
 type Cache struct {
 	drawn  cacheTable[cacheKey, []byte]
 	stamps cacheTable[stampKey, cachedStamp]
@@ -38,10 +37,10 @@ type Said struct {
 	By    string // the author's identity, which determines the colour of the name
 	Bare  bool   // the name is shown without colour
 	Text  string
-	Note  string // a remark of the server after the text
+	Note  string // a server annotation shown after the text
 
-	// A reply has the text of the message that it answers, and the name of its author. Without a name,
-	// Quote says why there is no text.
+	// For a reply, Quote is the text of the original message and QuoteBy is its author's nickname. If QuoteBy is
+	// empty, Quote instead explains why the original is unavailable.
 	Quote, QuoteBy string
 
 	Verbatim bool // the text is shown without markup and emoji, whatever the reader's settings
@@ -49,8 +48,8 @@ type Said struct {
 
 // cacheKey holds everything that the drawing of a cached message depends on.
 type cacheKey struct {
-	line Said
-	look styleKey
+	line  Said
+	style styleKey
 }
 
 // styleKey holds the fields of Style that change how a cached message is drawn. Cached
@@ -71,15 +70,14 @@ func (st *Style) key() styleKey {
 	}
 }
 
-// Message is like the function Message, but draws only once for all readers with the same
-// view. mark is ' ', or '>' if the message mentions the reader. own reports that the reader is
-// the author.
+// Message appends the rendered message to dst, reusing cached output for users with the same style. mark is '>' if
+// the message mentions the viewing user, and ' ' otherwise. own is true if the viewing user is the author.
 func (c *Cache) Message(dst []byte, st *Style, s Said, mark byte, own bool) []byte {
 	if own || mark != ' ' || len(st.Words) > 0 || len(s.Text)+len(s.Note) > maxCachedBytes {
 		return s.draw(dst, st, mark, own)
 	}
 	d := cacheKey{s, st.key()}
-	set := c.drawn.set(d)
+	set := c.drawn.setForKey(d)
 	if bytes, ok := set.get(d); ok {
 		return append(dst, bytes...)
 	}
@@ -101,14 +99,14 @@ func (s *Said) draw(dst []byte, st *Style, mark byte, own bool) []byte {
 		style.NoMarkdown, style.NoEmoji = true, true
 	}
 	if s.QuoteBy != "" {
-		dst = quoteRow(dst, style, s.Clock, s.QuoteBy+": "+s.Quote)
+		dst = appendQuoteRow(dst, style, s.Clock, s.QuoteBy+": "+s.Quote)
 	} else if s.Quote != "" {
-		dst = quoteRow(dst, style, s.Clock, s.Quote)
+		dst = appendQuoteRow(dst, style, s.Clock, s.Quote)
 	}
 	return Message(dst, style, s.Clock, mark, s.Name, color, s.Text, s.Note, own)
 }
 
-// stampKey holds everything that a stamp depends on. Fractions of a second are never shown.
+// stampKey holds every input that affects a formatted timestamp. Fractions of a second are never shown.
 type stampKey struct {
 	second int64
 	zone   *time.Location
@@ -120,10 +118,11 @@ type cachedStamp struct {
 	day  int64
 }
 
-// Stamp returns st.Stamp for t, as seen on the same day, and st.Day.
+// Stamp returns the formatted timestamp and the day number of t. It caches the results of st.Stamp(t, t) and
+// st.Day(t).
 func (c *Cache) Stamp(st *Style, t time.Time) (text string, day int64) {
 	m := stampKey{t.Unix(), st.Zone, st.Stamps}
-	set := c.stamps.set(m)
+	set := c.stamps.setForKey(m)
 	s, ok := set.get(m)
 	if !ok {
 		s = cachedStamp{st.Stamp(t, t), st.Day(t)}
@@ -132,8 +131,8 @@ func (c *Cache) Stamp(st *Style, t time.Time) (text string, day int64) {
 	return s.text, s.day
 }
 
-// cacheTable is a table of fixed size, in which new values replace old ones. A value is found
-// only under its complete key.
+// cacheTable is a fixed-size, set-associative cache in which new values evict old ones. Lookups compare the full key,
+// so a hash collision cannot return a wrong value.
 type cacheTable[K comparable, V any] struct {
 	seed maphash.Seed
 	sets [cacheSets]cacheSet[K, V]
@@ -141,15 +140,15 @@ type cacheTable[K comparable, V any] struct {
 
 type cacheSet[K comparable, V any] struct {
 	next  atomic.Uint32
-	slots [slotsPerSet]atomic.Pointer[entry[K, V]]
+	slots [slotsPerSet]atomic.Pointer[cacheEntry[K, V]]
 }
 
-type entry[K comparable, V any] struct {
+type cacheEntry[K comparable, V any] struct {
 	key   K
 	value V // must not be changed
 }
 
-func (t *cacheTable[K, V]) set(k K) *cacheSet[K, V] {
+func (t *cacheTable[K, V]) setForKey(k K) *cacheSet[K, V] {
 	return &t.sets[maphash.Comparable(t.seed, k)%cacheSets]
 }
 
@@ -163,5 +162,5 @@ func (s *cacheSet[K, V]) get(k K) (v V, ok bool) {
 }
 
 func (s *cacheSet[K, V]) put(k K, v V) {
-	s.slots[s.next.Add(1)%slotsPerSet].Store(&entry[K, V]{k, v})
+	s.slots[s.next.Add(1)%slotsPerSet].Store(&cacheEntry[K, V]{k, v})
 }

@@ -37,7 +37,7 @@ func randomField(r *rand.Rand, name string) any {
 	case "Words":
 		return [][]string{nil, nil, {"disk"}, {"so", "DISK"}}[r.IntN(4)]
 	case "Reader":
-		return []*markup.Reader{nil, reader, other}[r.IntN(3)]
+		return []*markup.Reader{nil, reader, otherReader}[r.IntN(3)]
 	case "Lang":
 		return []lang.Lang{"", lang.English, lang.Chinese}[r.IntN(3)]
 	case "Zone":
@@ -47,8 +47,8 @@ func randomField(r *rand.Rand, name string) any {
 }
 
 var (
-	reader = markup.NewReader(time.Now)
-	other  = markup.NewReader(time.Now)
+	reader      = markup.NewReader(time.Now)
+	otherReader = markup.NewReader(time.Now)
 )
 
 func randomStyle(t *testing.T, r *rand.Rand) (st Style) {
@@ -65,7 +65,7 @@ func randomStyle(t *testing.T, r *rand.Rand) (st Style) {
 	return st
 }
 
-func randomLine(r *rand.Rand) Said {
+func randomMessage(r *rand.Rand) Said {
 	pick := func(of ...string) string { return of[r.IntN(len(of))] }
 	return Said{
 		Clock: pick("", "10:33", "10:33:07", "Tue 10:33"), Name: pick("bob", "#ops bob", "[bob]", "爱丽丝", "*"), By: pick("", "SHA256:a", "SHA256:b"), Bare: r.IntN(3) == 0,
@@ -74,31 +74,31 @@ func randomLine(r *rand.Rand) Said {
 	}
 }
 
-// oneFieldFrom returns usual with at most one field taken from x, so that the tests often ask
-// for nearly equal values.
-func oneFieldFrom[T any](r *rand.Rand, usual, x T) T {
-	v := reflect.ValueOf(&usual).Elem()
+// mutateOneField returns base with at most one field copied from x, so that the tests often look up nearly identical
+// cache keys.
+func mutateOneField[T any](r *rand.Rand, base, x T) T {
+	v := reflect.ValueOf(&base).Elem()
 	if i := r.IntN(v.NumField() + 1); i < v.NumField() {
 		v.Field(i).Set(reflect.ValueOf(x).Field(i))
 	}
-	return usual
+	return base
 }
 
-// A cached message must look as if it were drawn for each reader, whether it mentions them,
-// was written by them, or contains their search words.
-func TestCacheReturnsWhatMessageDraws(t *testing.T) {
+// Cached output must equal uncached output for every user, including when the message mentions the user, was written
+// by the user, or contains the user's search words.
+func TestCachedOutputMatchesUncachedRendering(t *testing.T) {
 	long.SkipIfShort(t, "it draws many messages")
 	for seed := range uint64(10) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			c, r := NewCache(), rand.New(rand.NewPCG(seed, 0))
-			usual, hello := randomStyle(t, r), randomLine(r)
+			base, hello := randomStyle(t, r), randomMessage(r)
 			var wg sync.WaitGroup
-			for person := range uint64(3) {
+			for user := range uint64(3) {
 				wg.Go(func() {
-					r := rand.New(rand.NewPCG(seed, person))
+					r := rand.New(rand.NewPCG(seed, user))
 					for range 1_000 {
-						st, s := oneFieldFrom(r, usual, randomStyle(t, r)), oneFieldFrom(r, hello, randomLine(r))
+						st, s := mutateOneField(r, base, randomStyle(t, r)), mutateOneField(r, hello, randomMessage(r))
 						mark, own := byte(' '), r.IntN(4) == 0
 						if r.IntN(4) == 0 {
 							mark = '>'
@@ -123,7 +123,7 @@ func TestCacheReturnsWhatMessageDraws(t *testing.T) {
 	}
 }
 
-// Each part of what a message is, and of how it looks, makes it another one.
+// Every Style field that affects rendering must have a field of the same name in styleKey.
 func TestStyleKeyHasAllFieldsOfStyle(t *testing.T) {
 	typ := reflect.TypeFor[styleKey]()
 	var names []string
@@ -161,9 +161,9 @@ func TestCacheIsBounded(t *testing.T) {
 	}
 	c.Message(nil, &st, Said{Text: "alice: mine"}, '>', false)
 	c.Message(nil, &st, Said{Text: "my own"}, ' ', true)
-	loud := st
-	loud.Words = []string{"mine"}
-	c.Message(nil, &loud, Said{Text: "mine"}, ' ', false)
+	searchStyle := st
+	searchStyle.Words = []string{"mine"}
+	c.Message(nil, &searchStyle, Said{Text: "mine"}, ' ', false)
 	c.Message(nil, &st, Said{Text: strings.Repeat("x", maxCachedBytes-10)}, ' ', false)
 	if n, _ := kept(); n > 0 {
 		t.Errorf("%d messages are kept that only one reader sees, or that are too long", n)
@@ -193,8 +193,8 @@ func TestCachedMessageAllocatesNothing(t *testing.T) {
 	}
 }
 
-// find looks at few letters. The test compares it with a search that looks at all of them.
-func TestFindMatchesSimpleSearch(t *testing.T) {
+// findFolded skips most offsets as an optimization. The test compares it with a naive search that tries every offset.
+func TestFindFoldedMatchesNaiveSearch(t *testing.T) {
 	letters := []string{"k", "K", "\u212a", "i", "I", "\u0130", "ı", "é", "É", " ", ".", "_", "1", "你", "伱", "ｋ", "\xff", "\u0301"}
 	r := rand.New(rand.NewPCG(1, 1))
 	some := func(n int) string {
@@ -207,10 +207,10 @@ func TestFindMatchesSimpleSearch(t *testing.T) {
 	found := 0
 	for range 200_000 {
 		text, word := some(r.IntN(12)), some(r.IntN(3))
-		from, to := find(text, word, 0)
+		from, to := findFolded(text, word, 0)
 		wantFrom, wantTo := -1, -1
 		for i := range len(text) {
-			if n := foldings().prefixLen(text[i:], word); n > 0 && (i == 0 || startsRune(text, i)) {
+			if n := loadFoldTable().matchPrefixLen(text[i:], word); n > 0 && (i == 0 || isRuneStart(text, i)) {
 				wantFrom, wantTo = i, i+n
 				break
 			}
@@ -227,8 +227,8 @@ func TestFindMatchesSimpleSearch(t *testing.T) {
 	}
 }
 
-// startsRune reports whether a rune of text starts at i.
-func startsRune(text string, i int) bool {
+// isRuneStart reports whether a rune of text starts at i.
+func isRuneStart(text string, i int) bool {
 	for at := range text {
 		if at == i {
 			return true

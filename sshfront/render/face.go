@@ -6,8 +6,8 @@ import (
 	"moniker/sshfront/markup"
 )
 
-// appendFace appends the sequences that switch on a face. Code uses the colours of names,
-// which are readable on the background. Without colours, only bold and dim remain.
+// appendFace appends the SGR sequences that enable face f. Syntax highlighting reuses the nickname colours, because
+// they are readable on the background. The Mono theme uses only bold, dim and underline.
 func (st Style) appendFace(dst []byte, f markup.Face) []byte {
 	if !st.Color || f == 0 {
 		return dst
@@ -20,7 +20,7 @@ func (st Style) appendFace(dst []byte, f markup.Face) []byte {
 		dst = st.appendSGR(dst, 2)
 	}
 	if f&markup.Italic != 0 {
-		if mono || st.Few { // old terminals do not know italics, or show them inverted
+		if mono || st.Few { // use underline, because old terminals ignore italics or show them as inverse video
 			dst = st.appendSGR(dst, 4)
 		} else {
 			dst = st.appendSGR(dst, 3)
@@ -41,10 +41,10 @@ func (st Style) appendFace(dst []byte, f markup.Face) []byte {
 	return dst
 }
 
-// boldLines returns lines in which the mentions that search finds are bold, and words are bold
-// everywhere. It does not change the given lines, because other readers share them. The work
-// depends on the length of the lines, not on the number of matches.
-func boldLines(lines []markup.Line, search MentionSearch, words []string) []markup.Line {
+// highlightMatches returns a copy of lines in which the mentions found by search and all occurrences of words are
+// bold. It does not modify its input, which is shared between users. The cost depends on the length of the lines, not
+// on the number of matches.
+func highlightMatches(lines []markup.Line, search MentionSearch, words []string) []markup.Line {
 	lines = slices.Clone(lines)
 	for i := range lines {
 		l := &lines[i]
@@ -53,30 +53,30 @@ func boldLines(lines []markup.Line, search MentionSearch, words []string) []mark
 		if l.Indent > 0 { // a line of a code block
 			inLine.Name = ""
 		}
-		for from, to := range inLine.all(l.Text, false, nil) {
-			setAll(bold[from:to])
+		for from, to := range inLine.allMentions(l.Text, false, nil) {
+			fillTrue(bold[from:to])
 		}
 		if len(words) > 0 {
 			folded := newFoldedText(l.Text)
 			for _, w := range words {
-				folded.markWord(bold, Fold(w))
+				folded.markMatches(bold, Fold(w))
 			}
 		}
 		if slices.Contains(bold, true) {
-			l.Runs = boldRuns(l.Runs, bold)
+			l.Runs = applyBoldToRuns(l.Runs, bold)
 		}
 	}
 	return lines
 }
 
-func setAll(b []bool) {
+func fillTrue(b []bool) {
 	for i := range b {
 		b[i] = true
 	}
 }
 
-// boldRuns returns runs with the marked bytes in bold. bold has one element for each byte.
-func boldRuns(runs []markup.Run, bold []bool) []markup.Run {
+// applyBoldToRuns returns a copy of runs, split as needed so that byte i is bold wherever bold[i] is true.
+func applyBoldToRuns(runs []markup.Run, bold []bool) []markup.Run {
 	if len(runs) == 0 {
 		runs = []markup.Run{{End: len(bold)}}
 	}

@@ -7,21 +7,22 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// Fold returns the form in which searches, mentions and keywords compare a text. It ignores case, width, ligatures,
-// invisible characters, the marks of Latin, Greek, Cyrillic, Arabic and Hebrew, the kinds of quotes and dashes, and
-// the variants of Chinese characters. The marks of other scripts stay, because they make other words.
+// Fold normalizes s for matching searches, mentions and keywords. It removes differences in case, width, ligatures,
+// invisible characters, styles of quotes and dashes, and Chinese character variants. It also removes diacritics in
+// Latin, Greek, Cyrillic, Arabic and Hebrew. Combining marks in other scripts are retained, because they distinguish
+// words.
 //
-// All spellings of a name have one form, but so have some names of different users, such as José and Jose. The form
-// of a text that has only ignored characters is empty.
+// All spellings of a nickname fold to the same string. Nicknames of different users, such as José and Jose, may also
+// fold to the same string. Text that consists only of ignored characters folds to "".
 func Fold(s string) string {
 	if isASCII(s) {
 		return strings.ToLower(s)
 	}
 	var b strings.Builder
-	table := foldings()
+	table := loadFoldTable()
 	copied, compose := 0, false
 	for i, r := range s {
-		f := table.of(r)
+		f := table.lookup(r)
 		compose = compose || f.composes
 		if !f.changes {
 			continue
@@ -44,18 +45,19 @@ func Fold(s string) string {
 	return s
 }
 
-// joins reports whether a character belongs to the letter before it.
-func (f folding) joins() bool { return f.composes || (f.changes && f.text == "") }
+// attachesToPrevious reports whether a character belongs to the letter before it.
+func (f foldRule) attachesToPrevious() bool { return f.composes || (f.changes && f.text == "") }
 
-// foldedText is a folded text. Folding changes the length of letters. Therefore offsets has the
-// offset of the letter in the original text for each byte, and the length of that text for the end.
+// foldedText is the result of Fold with a mapping back to the original text, which is needed because folding changes
+// byte lengths. offsets[i] is the original offset of the letter that produced folded byte i. The final element is the
+// length of the original text.
 type foldedText struct {
 	text    string
 	offsets []int
 }
 
 func newFoldedText(text string) foldedText {
-	table := foldings()
+	table := loadFoldTable()
 	offsets := make([]int, 0, len(text)+1)
 	b := make([]byte, 0, len(text))
 	letter, compose := 0, false
@@ -69,8 +71,8 @@ func newFoldedText(text string) foldedText {
 		letter, compose = next, false
 	}
 	for i, r := range text {
-		f := table.of(r)
-		if !f.joins() {
+		f := table.lookup(r)
+		if !f.attachesToPrevious() {
 			endLetter(i)
 		}
 		compose = compose || f.composes
@@ -84,17 +86,18 @@ func newFoldedText(text string) foldedText {
 	return foldedText{string(b), append(offsets, len(text))}
 }
 
-// original returns the range of the original text that has the bytes text[from:to], of which there must be some. The
-// range has whole letters with their marks, such as ß for one s.
-func (s *foldedText) original(from, to int) (start, end int) {
+// originalRange maps the non-empty range [from, to) of the folded text to a range of the original text. The result is
+// widened to whole letters with their marks. For example, either s of a folded ß maps to the entire ß.
+func (s *foldedText) originalRange(from, to int) (start, end int) {
 	for s.offsets[to] == s.offsets[to-1] {
 		to++
 	}
 	return s.offsets[from], s.offsets[to]
 }
 
-// markWord sets bold for the bytes of the original text that match word, which must be folded.
-func (s *foldedText) markWord(bold []bool, word string) {
+// markMatches sets bold[i] for each byte i of the original text that is part of a match of word. word must already be
+// folded.
+func (s *foldedText) markMatches(bold []bool, word string) {
 	for i := 0; word != ""; {
 		n := strings.Index(s.text[i:], word)
 		if n < 0 {
@@ -102,9 +105,9 @@ func (s *foldedText) markWord(bold []bool, word string) {
 		}
 		from := i + n
 		i = from + len(word)
-		if !bold[s.offsets[from]] || s.offsets[from] != s.offsets[i-1] { // a letter with many marks is set once
-			start, end := s.original(from, i)
-			setAll(bold[start:end])
+		if !bold[s.offsets[from]] || s.offsets[from] != s.offsets[i-1] { // skip a letter that is already marked, because it may be long and match many times
+			start, end := s.originalRange(from, i)
+			fillTrue(bold[start:end])
 		}
 	}
 }

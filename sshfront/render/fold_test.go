@@ -11,7 +11,7 @@ import (
 	"moniker/sshfront/nick"
 )
 
-func TestFoldUnitesSpellings(t *testing.T) {
+func TestEquivalentSpellingsFoldToSameString(t *testing.T) {
 	for _, spellings := range []string{
 		"cafe|café|CAFE\u0301|ｃａｆé", "reunion|reunión", "lodzi|Łodzi", "isik|Işık|ışık|IŞIK", "istanbul|İSTANBUL",
 		"strasse|Straße|STRAẞE", "soren|Søren", "coeur|CŒUR", "da nang|Đà\u00a0Nẵng", "file|ﬁle|fi\u00adle|𝐟𝐢𝐥𝐞",
@@ -29,7 +29,7 @@ func TestFoldUnitesSpellings(t *testing.T) {
 	}
 }
 
-func TestFoldKeepsOtherWordsApart(t *testing.T) {
+func TestFoldDoesNotConflateDistinctWords(t *testing.T) {
 	for text, word := range map[string]string{
 		"ข้าว": "ขาว", "นำ": "นา", "कुल": "कल", "ज़रा": "जरा", "கொடி": "கெ", "かぎ": "かき", "パン": "ハ", "カー": "-",
 		"각": "가", "ㅋㅠ": "큐", "≠": "=", "a¨b": " ", "сор": "cop", "corn": "com",
@@ -40,7 +40,7 @@ func TestFoldKeepsOtherWordsApart(t *testing.T) {
 	}
 }
 
-func TestFoldUnitesSpellingsOfEachCharacter(t *testing.T) {
+func TestFoldIgnoresCaseAndNormalizationForEveryRune(t *testing.T) {
 	for r := range rune(0x32400) {
 		s := string(r)
 		want := Fold(s)
@@ -56,7 +56,7 @@ func TestFoldUnitesSpellingsOfEachCharacter(t *testing.T) {
 	}
 }
 
-func TestFoldUnitesSpellingsOfName(t *testing.T) {
+func TestNicknameAndItsKeyFoldToSameString(t *testing.T) {
 	names := []string{"น้ำ", "น\u0e4d\u0e49า", "ນ້ຳ", "ໜອງ", "İpek", "ΣΟΦΟΣ", "ｶﾞｽ"}
 	for r := range rune(0x3400) {
 		names = append(names, string(r), string(r+0xcc00))
@@ -80,7 +80,7 @@ func TestFoldedTextMapsEachLetterToOriginal(t *testing.T) {
 		f, letters := newFoldedText(text), ""
 		for i := range len(f.text) {
 			if i == 0 || f.offsets[i] != f.offsets[i-1] {
-				from, to := f.original(i, i+1)
+				from, to := f.originalRange(i, i+1)
 				letters += Fold(text[from:to])
 			}
 		}

@@ -16,24 +16,25 @@ import (
 //go:embed plainforms.txt
 var plainForms string
 
-var foldings = sync.OnceValue(newFoldTable)
+var loadFoldTable = sync.OnceValue(newFoldTable)
 
-// folding says how Fold treats one character.
-type folding struct {
+// foldRule describes how Fold treats one character.
+type foldRule struct {
 	text     string // replaces the character if changes is set
 	changes  bool
-	composes bool // the result may form one character with the letter before it, or change places with a mark
+	composes bool // NFC may compose the result with the preceding letter or reorder it with another mark
 }
 
-// foldTable has the foldings of Unicode's first two planes. Those of the other planes are rare and simple.
+// foldTable holds precomputed fold rules for the first two Unicode planes. Rules for the other planes are rarely
+// needed and are computed on demand.
 type foldTable struct {
-	index [0x20000]uint16 // into list
-	list  []folding
-	plain map[rune]string // see plainforms.txt
+	index [0x20000]uint16 // maps each rune to its index in list
+	list  []foldRule
+	plain map[rune]string // explicit replacements from plainforms.txt
 }
 
 func newFoldTable() *foldTable {
-	t := &foldTable{list: []folding{{}}, plain: map[rune]string{}}
+	t := &foldTable{list: []foldRule{{}}, plain: map[rune]string{}}
 	for line := range strings.Lines(plainForms) {
 		if fields := strings.Fields(line); len(fields) == 2 && fields[0] != "#" {
 			for _, r := range fields[0] {
@@ -42,7 +43,7 @@ func newFoldTable() *foldTable {
 		}
 	}
 	for r := range rune(len(t.index)) {
-		if f := t.compute(r); f != (folding{}) {
+		if f := t.computeRule(r); f != (foldRule{}) {
 			t.index[r] = uint16(len(t.list))
 			t.list = append(t.list, f)
 		}
@@ -50,36 +51,36 @@ func newFoldTable() *foldTable {
 	return t
 }
 
-func (t *foldTable) of(r rune) folding {
+func (t *foldTable) lookup(r rune) foldRule {
 	if int(r) < len(t.index) {
 		return t.list[t.index[r]]
 	}
-	return t.compute(r)
+	return t.computeRule(r)
 }
 
-func (t *foldTable) compute(r rune) (f folding) {
+func (t *foldTable) computeRule(r rune) (f foldRule) {
 	own := string(r)
-	text := t.plainForm(r)
-	if norm.NFKD.PropertiesString(own).Decomposition() != nil { // a syllable of Hangul has none, and stays
+	text := t.foldBaseRune(r)
+	if norm.NFKD.PropertiesString(own).Decomposition() != nil { // Hangul syllables report no decomposition and stay composed
 		text = ""
 		for _, part := range decompose(r) {
-			text += t.plainForm(part)
+			text += t.foldBaseRune(part)
 		}
 		text = norm.NFC.String(text)
 	}
-	if text != own || r == utf8.RuneError { // which also stands for an invalid byte
+	if text != own || r == utf8.RuneError { // RuneError may represent an invalid byte, which must be replaced
 		f.text, f.changes = text, true
 	}
 	f.composes = text != "" && !norm.NFC.PropertiesString(text).BoundaryBefore()
 	return f
 }
 
-// plainForm folds a character that has no parts.
-func (t *foldTable) plainForm(r rune) string {
-	if isIgnored(r) {
+// foldBaseRune folds a single, already decomposed character.
+func (t *foldTable) foldBaseRune(r rune) string {
+	if isIgnoredByFold(r) {
 		return ""
 	}
-	r = unicode.ToLower(unicode.ToUpper(r)) // the upper case unites ı with i, and ς with σ
+	r = unicode.ToLower(unicode.ToUpper(r)) // going through upper case maps ı to i and ς to σ
 	if text, listed := t.plain[r]; listed {
 		return text
 	}
@@ -91,24 +92,24 @@ func decompose(r rune) string {
 	canonical := norm.NFD.String(width.Fold.String(string(r)))
 	parts := norm.NFKD.String(canonical)
 	switch {
-	case unicode.Is(unicode.Hangul, r): // NFKD would make one syllable of ㅋㅠ
+	case unicode.Is(unicode.Hangul, r): // with NFKD, ㅋㅠ would later compose into one syllable
 		return canonical
-	case parts != " " && strings.Contains(parts, " "): // a sign such as ´ must not split a word
+	case parts != " " && strings.Contains(parts, " "): // a symbol such as ´ must not decompose to a space, which would split a word
 		return canonical
 	}
 	return parts
 }
 
-// isIgnored reports whether a word is the same without a character.
-func isIgnored(r rune) bool {
+// isIgnoredByFold reports whether Fold removes r, as it does for accents and invisible formatting characters.
+func isIgnoredByFold(r rune) bool {
 	switch {
 	case r == '\u0338': // the stroke of ≠
 		return false
 	case r >= '\u0300' && r <= '\u036f', r >= '\u1ab0' && r <= '\u1aff', r >= '\u1dc0' && r <= '\u1dff': // accents
 		return true
-	case r == '\u0640', r >= '\u064b' && r <= '\u0655', r == '\u0670': // Arabic shares its tatweel and vowels with other scripts
+	case r == '\u0640', r >= '\u064b' && r <= '\u0655', r == '\u0670': // tatweel and vowel marks, which Unicode does not assign to the Arabic script alone
 		return true
-	case r == '\u00ad', r == '\u200b', r == '\u2060', r == '\ufeff': // they allow or forbid a line break
+	case r == '\u00ad', r == '\u200b', r == '\u2060', r == '\ufeff': // invisible characters that allow or forbid a line break
 		return true
 	case unicode.Is(unicode.Mn, r):
 		return unicode.In(r, unicode.Cyrillic, unicode.Arabic, unicode.Hebrew, unicode.Variation_Selector)

@@ -11,32 +11,32 @@ import (
 	"moniker/sshfront/nick"
 )
 
-// Bounds of one MentionSearch.
+// Work limits for one MentionSearch.
 const (
-	maxLookups  = 1_000   // calls of present, each of which takes the lock of the state
-	maxExamined = 1 << 20 // bytes of texts that have the letters of the name
+	maxLookups       = 1_000   // nickname lookups, each of which locks the state machine
+	maxExaminedBytes = 1 << 20 // total size of the texts that contain a candidate match
 )
 
-// MentionSearch looks for a name in many texts, with bounds on the work for all of them. Past maxLookups
-// no other name counts as present. Past maxExamined the letters of the name count unless they are inside a
-// Latin word, so that no mention is missed.
+// MentionSearch finds mentions of one user in many texts, within a shared work budget. Once the budget is exhausted,
+// it prefers false positives to missed mentions. After maxLookups lookups, it assumes that no other nicknames exist.
+// After maxExaminedBytes bytes, every match counts unless it is inside a Latin word.
 type MentionSearch struct {
 	Name       string
-	OtherNames string // of the same user, separated by blanks
-	Keywords   string // words that count wherever no letter or digit touches them, separated by blanks
-	NeedsSign  bool   // only @name counts, and not in code
+	OtherNames string // the user's other nicknames, separated by spaces
+	Keywords   string // space-separated keywords, which match anywhere as whole words
+	NeedsSign  bool   // match only @nickname, and only outside code
 	Rivals     Rivals // may be nil
 
 	lookups, examined int
 }
 
-// Rivals tells apart users whose names have the same folded form, such as José and Jose.
+// Rivals distinguishes users whose nicknames conflict after folding, such as José and Jose.
 type Rivals interface {
-	// Own reports whether a name belongs to another user than the one who is looked for.
+	// Own reports whether name belongs to a user other than the one being searched for.
 	Own(name string) bool
 }
 
-// Reset renews the bounds.
+// Reset restores the full work budget.
 func (s *MentionSearch) Reset() { s.lookups, s.examined = 0, 0 }
 
 // In reports whether text mentions the nickname. The nickname must be a word of its own, in any spelling that Fold makes
@@ -45,44 +45,46 @@ func (s *MentionSearch) Reset() { s.lookups, s.examined = 0, 0 }
 //
 // Chinese and Japanese have no spaces around a nickname, and Korean appends particles. In these scripts the nickname
 // counts unless it is part of a longer nickname for which present returns true. present may be nil.
-func (s *MentionSearch) In(text string, verbatim bool, present func(longer string) bool) bool {
-	for range s.all(text, verbatim, present) {
+func (s *MentionSearch) In(text string, verbatim bool, isPresent func(longer string) bool) bool {
+	for range s.allMentions(text, verbatim, isPresent) {
 		return true
 	}
 	return false
 }
 
-func (s *MentionSearch) spent() bool { return s.examined > maxExamined }
+func (s *MentionSearch) isOverBudget() bool { return s.examined > maxExaminedBytes }
 
-// all yields the start and end of each mention in text, first those of the names and then those of each
-// keyword. Its work for each is linear in the text.
-func (s *MentionSearch) all(text string, verbatim bool, present func(string) bool) iter.Seq2[int, int] {
+// allMentions yields the byte range of each mention in text, first for the nicknames and then for the keywords. The
+// search for each one takes time linear in the length of text.
+func (s *MentionSearch) allMentions(text string, verbatim bool, isPresent func(string) bool) iter.Seq2[int, int] {
 	return func(yield func(from, to int) bool) {
-		more := s.each(s.Name, text, verbatim, present, yield)
+		more := s.yieldNicknameMentions(s.Name, text, verbatim, isPresent, yield)
 		for name, rest := "", s.OtherNames; more && rest != ""; {
 			name, rest, _ = strings.Cut(rest, " ")
-			more = s.each(name, text, verbatim, present, yield)
+			more = s.yieldNicknameMentions(name, text, verbatim, isPresent, yield)
 		}
 		for word, rest := "", s.Keywords; more && rest != ""; {
 			word, rest, _ = strings.Cut(rest, " ")
-			more = eachKeyword(word, text, yield)
+			more = yieldKeywordMatches(word, text, yield)
 		}
 	}
 }
 
-// eachKeyword yields the occurrences of one keyword. It reports false if yield has.
-func eachKeyword(word, text string, yield func(from, to int) bool) bool {
-	for from, to := findWord(text, word, 0); from >= 0; from, to = findWord(text, word, to) {
+// yieldKeywordMatches calls yield for each whole-word match of a keyword in text. It returns false if yield stopped
+// the iteration.
+func yieldKeywordMatches(word, text string, yield func(from, to int) bool) bool {
+	for from, to := findMentionCandidate(text, word, 0); from >= 0; from, to = findMentionCandidate(text, word, to) {
 		o := occurrence{text[:from], text[from:to], text[to:]}
-		if o.isWord() && !yield(from, to) {
+		if o.isWholeWord() && !yield(from, to) {
 			return false
 		}
 	}
 	return true
 }
 
-// isRival reports whether a spelling of a name is the name of another user.
-func (s *MentionSearch) isRival(spelling, name string) bool {
+// isOtherUsersNickname reports whether spelling, which matches name after folding, is actually another user's
+// nickname.
+func (s *MentionSearch) isOtherUsersNickname(spelling, name string) bool {
 	if s.Rivals == nil || strings.EqualFold(spelling, name) {
 		return false
 	}
@@ -90,135 +92,139 @@ func (s *MentionSearch) isRival(spelling, name string) bool {
 	return s.lookups <= maxLookups && s.Rivals.Own(spelling)
 }
 
-// each yields the mentions of one name. It reports false if yield has.
-func (s *MentionSearch) each(name, text string, verbatim bool, present func(string) bool, yield func(from, to int) bool) bool {
-	from, to := findWord(text, name, 0)
-	if from < 0 { // so it is with nearly all texts
+// yieldNicknameMentions calls yield for each mention of name in text. It returns false if yield stopped the
+// iteration.
+func (s *MentionSearch) yieldNicknameMentions(name, text string, verbatim bool, isPresent func(string) bool, yield func(from, to int) bool) bool {
+	from, to := findMentionCandidate(text, name, 0)
+	if from < 0 { // fast path: nearly all texts have no match
 		return true
 	}
-	known := func(name string) bool {
-		if present == nil {
+	isNickname := func(name string) bool {
+		if isPresent == nil {
 			return false
 		}
 		s.lookups++
-		return s.lookups <= maxLookups && present(name)
+		return s.lookups <= maxLookups && isPresent(name)
 	}
 	var code, links, addresses []markup.Span
 	s.examined += len(text)
-	if !s.spent() {
-		links, addresses = addressSpans(text, known)
+	if !s.isOverBudget() {
+		links, addresses = addressSpans(text, isNickname)
 		if !verbatim {
 			code = markup.CodeSpans(text)
 		}
 	}
-	counts := func(o occurrence) bool {
+	isMention := func(o occurrence) bool {
 		at := len(o.before)
-		if s.NeedsSign && (!o.hasSign() || covers(&code, at)) {
+		if s.NeedsSign && (!o.hasAtSign() || spansContain(&code, at)) {
 			return false
 		}
-		if s.isRival(o.name, name) {
+		if s.isOtherUsersNickname(o.name, name) {
 			return false
 		}
-		if o.hasSign() {
-			return !covers(&links, at) && !o.signIsOfAddress(known) && o.isName(known)
+		if o.hasAtSign() {
+			return !spansContain(&links, at) && !o.isAtSignPartOfAddress(isNickname) && o.isWholeNickname(isNickname)
 		}
-		return !covers(&links, at) && !covers(&code, at) && !covers(&addresses, at) && o.isName(known)
+		return !spansContain(&links, at) && !spansContain(&code, at) && !spansContain(&addresses, at) && o.isWholeNickname(isNickname)
 	}
-	for ; from >= 0; from, to = findWord(text, name, to) {
-		if (s.spent() || counts(occurrence{text[:from], text[from:to], text[to:]})) && !yield(from, to) {
+	for ; from >= 0; from, to = findMentionCandidate(text, name, to) {
+		if (s.isOverBudget() || isMention(occurrence{text[:from], text[from:to], text[to:]})) && !yield(from, to) {
 			return false
 		}
 	}
 	return true
 }
 
-// covers reports whether one of some spans has an offset. It drops those that end before.
-func covers(spans *[]markup.Span, at int) bool {
+// spansContain reports whether any of the sorted spans contains the given offset. It discards the spans that end
+// before the offset, so offsets must be checked in increasing order.
+func spansContain(spans *[]markup.Span, at int) bool {
 	for len(*spans) > 0 && (*spans)[0].To <= at {
 		*spans = (*spans)[1:]
 	}
 	return len(*spans) > 0 && (*spans)[0].From <= at
 }
 
-// findWord returns the next spelling of a name that may be a mention, or -1. It passes over the letters inside a
-// Latin word, and over other words without an @, because both are frequent.
-func findWord(text, name string, at int) (from, to int) {
-	for from, to = find(text, name, at); from >= 0; from, to = find(text, name, to) {
+// findMentionCandidate returns the byte range of the next match of name that could be a mention, or -1, -1. It skips
+// two common false positives: matches inside a Latin word, and short words that have different accents and no leading
+// @.
+func findMentionCandidate(text, name string, at int) (from, to int) {
+	for from, to = findFolded(text, name, at); from >= 0; from, to = findFolded(text, name, to) {
 		o := occurrence{text[:from], text[from:to], text[to:]}
-		if !splitsWord(text, from) && !splitsWord(text, to) && (o.hasSign() || !isOtherWord(o.name, name)) {
+		if !isInsideASCIIWord(text, from) && !isInsideASCIIWord(text, to) && (o.hasAtSign() || !isShortWordWithOtherAccents(o.name, name)) {
 			break
 		}
 	}
 	return from, to
 }
 
-// splitsWord reports whether an offset is between two letters or digits of ASCII.
-func splitsWord(text string, at int) bool {
-	return at > 0 && at < len(text) && text[at-1]|text[at] < utf8.RuneSelf && inWord(rune(text[at-1])) && inWord(rune(text[at]))
+// isInsideASCIIWord reports whether the offset lies between two ASCII letters or digits.
+func isInsideASCIIWord(text string, at int) bool {
+	return at > 0 && at < len(text) && text[at-1]|text[at] < utf8.RuneSelf && isWordRune(rune(text[at-1])) && isWordRune(rune(text[at]))
 }
 
-// occurrence is a text, cut around the letters of a name.
+// occurrence is a match of a nickname or keyword, together with the text before and after it.
 type occurrence struct{ before, name, after string }
 
-// hasSign reports whether the letters follow an @.
-func (o occurrence) hasSign() bool { return lastRune(o.before) == '@' || lastRune(o.before) == '＠' }
+// hasAtSign reports whether the match is preceded by an @.
+func (o occurrence) hasAtSign() bool { return lastRune(o.before) == '@' || lastRune(o.before) == '＠' }
 
-// isWord reports whether the letters are no part of a longer word.
-func (o occurrence) isWord() bool {
+// isWholeWord reports whether the match is not part of a longer word.
+func (o occurrence) isWholeWord() bool {
 	right := firstRune(o.after)
-	return o.mayStartAfter(lastRune(o.before)) && o.mayEndBefore(right) && !unicode.Is(unicode.M, right) && !o.inContraction()
+	return o.mayStartAfter(lastRune(o.before)) && o.mayEndBefore(right) && !unicode.Is(unicode.M, right) && !o.isInContraction()
 }
 
-// isName reports whether the letters are the name, and not part of a word or of a longer name.
-func (o occurrence) isName(known func(string) bool) bool {
-	left, right := lastRune(trimJoinerRight(o.before)), firstRune(trimJoinerLeft(o.after))
+// isWholeNickname reports whether the match stands alone as a nickname, instead of being part of a word or of a
+// longer nickname.
+func (o occurrence) isWholeNickname(isNickname func(string) bool) bool {
+	left, right := lastRune(trimTrailingSeparator(o.before)), firstRune(trimLeadingSeparator(o.after))
 	switch sign := lastRune(o.before); {
-	case sign == '#' || sign == '＃' || sign == '$', sign == ':' && firstRune(o.after) == ':': // a room, a variable, an emoji
+	case sign == '#' || sign == '＃' || sign == '$', sign == ':' && firstRune(o.after) == ':': // a #room, $variable or :emoji:
 		return false
-	case o.inContraction(), unicode.Is(unicode.M, right):
+	case o.isInContraction(), unicode.Is(unicode.M, right):
 		return false
-	case !inWord(left) && !inWord(right):
+	case !isWordRune(left) && !isWordRune(right):
 		return true
 	}
-	return o.mayStartAfter(left) && o.mayEndBefore(right) && !o.inLongerName(known)
+	return o.mayStartAfter(left) && o.mayEndBefore(right) && !o.isPartOfLongerNickname(isNickname)
 }
 
-// inContraction reports whether the letters are the don of don't, or the ll of we'll.
-func (o occurrence) inContraction() bool {
+// isInContraction reports whether the match is part of a contraction, such as "don" in "don't" or "ll" in "we'll".
+func (o occurrence) isInContraction() bool {
 	for _, apostrophe := range [...]string{"'", "’"} {
 		if rest, is := strings.CutPrefix(o.after, apostrophe); is && strings.EqualFold(firstWord(rest), "t") {
 			return true
 		}
-		if word, is := strings.CutSuffix(o.before, apostrophe); is && inWord(lastRune(word)) && len(o.name) <= 2 {
+		if word, is := strings.CutSuffix(o.before, apostrophe); is && isWordRune(lastRune(word)) && len(o.name) <= 2 {
 			return true
 		}
 	}
 	return false
 }
 
-// mayStartAfter reports whether the name can begin a word after the character r.
+// mayStartAfter reports whether there can be a word boundary between the preceding character r and the match.
 func (o occurrence) mayStartAfter(r rune) bool {
-	own, other := scriptOf(firstRune(o.name)), scriptOf(r)
+	own, other := classifyScript(firstRune(o.name)), classifyScript(r)
 	switch {
-	case !inWord(r):
+	case !isWordRune(r):
 		return true
 	case own != other:
 		return !o.isShort() || o.hasHonorific()
 	case own == hiragana:
 		return o.hasHonorific() || (!o.isShort() && strings.ContainsRune(kanaParticles, r))
 	}
-	return o.standsOut(own)
+	return o.isLongEnoughForScript(own)
 }
 
-// mayEndBefore reports whether the name can end a word before the character r.
+// mayEndBefore reports whether there can be a word boundary between the match and the following character r.
 func (o occurrence) mayEndBefore(r rune) bool {
-	own, other := scriptOf(lastRune(o.name)), scriptOf(r)
+	own, other := classifyScript(lastRune(o.name)), classifyScript(r)
 	switch {
-	case !inWord(r):
+	case !isWordRune(r):
 		return true
 	case own == spaced && other == spaced:
 		return false
-	case o.hasSign() || o.hasHonorific():
+	case o.hasAtSign() || o.hasHonorific():
 		return true
 	case o.isShort():
 		return false
@@ -229,10 +235,10 @@ func (o occurrence) mayEndBefore(r rune) bool {
 	case own == hangul:
 		return slices.Contains(strings.Fields(hangulParticles), firstWord(o.after))
 	}
-	return o.standsOut(own)
+	return o.isLongEnoughForScript(own)
 }
 
-// What follows a name in Japanese and Korean.
+// Particles and honorifics that can directly follow a name in Japanese and Korean.
 const (
 	kanaParticles   = "はがをにへとのもでかねよ"
 	hangulParticles = "이 가 은 는 을 를 의 도 만 와 과 랑 이랑 하고 에게 에게는 에게도 에게서 한테 한테는 한테도 한테서 께 께서 아 야 이가 이는 이를 이도 이한테 이야 보다 처럼 입니다 예요 이에요"
@@ -248,40 +254,42 @@ func (o occurrence) hasHonorific() bool {
 	return false
 }
 
-// isShort reports whether the name is one character or a number, which many words and dates contain.
+// isShort reports whether the match is a single character or a number. Such matches often occur by chance in words
+// and dates.
 func (o occurrence) isShort() bool {
 	return utf8.RuneCountInString(o.name) == 1 || !strings.ContainsFunc(o.name, unicode.IsLetter)
 }
 
-// standsOut reports whether the name is long enough to be recognised between letters of its own script.
-func (o occurrence) standsOut(s script) bool {
-	const syllables = 5 // letters of Thai and its neighbours that make two
-	return (s == han && !o.isShort()) || (s == unspaced && utf8.RuneCountInString(o.name) >= syllables)
+// isLongEnoughForScript reports whether the match is long enough to count as a nickname even when it directly touches
+// other letters of script s.
+func (o occurrence) isLongEnoughForScript(s scriptClass) bool {
+	const minLetters = 5 // about two syllables in Thai and related scripts
+	return (s == han && !o.isShort()) || (s == unspaced && utf8.RuneCountInString(o.name) >= minLetters)
 }
 
-// inLongerName reports whether the name and some letters next to it are the name of another user.
-func (o occurrence) inLongerName(known func(string) bool) bool {
-	const around = 3 // letters on each side that are tried together
+// isPartOfLongerNickname reports whether the match and some adjacent letters form another user's nickname.
+func (o occurrence) isPartOfLongerNickname(isNickname func(string) bool) bool {
+	const around = 3 // max letters per side when extending the match in both directions
 	left, right := "", ""
 	var lefts []string
 	for range nick.MaxLetters {
 		r, size := utf8.DecodeLastRuneInString(o.before[:len(o.before)-len(left)])
-		if !inWord(r) && !joinsName(r) {
+		if !isWordRune(r) && !isNicknameSeparator(r) {
 			break
 		}
 		left = o.before[len(o.before)-len(left)-size:]
 		lefts = append(lefts, left)
-		if known(left + o.name) {
+		if isNickname(left + o.name) {
 			return true
 		}
 	}
 	for i := range nick.MaxLetters {
 		r, size := utf8.DecodeRuneInString(o.after[len(right):])
-		if !inWord(r) && !joinsName(r) {
+		if !isWordRune(r) && !isNicknameSeparator(r) {
 			break
 		}
 		right = o.after[:len(right)+size]
-		both := func(left string) bool { return known(left + o.name + right) }
+		both := func(left string) bool { return isNickname(left + o.name + right) }
 		if both("") || (i < around && slices.ContainsFunc(lefts[:min(len(lefts), around)], both)) {
 			return true
 		}
@@ -289,19 +297,19 @@ func (o occurrence) inLongerName(known func(string) bool) bool {
 	return false
 }
 
-// script is a group of letters in which words end in the same way.
-type script int
+// scriptClass is a group of writing systems that share the same word boundary rules.
+type scriptClass int
 
 const (
-	spaced script = iota // Latin and most others, and digits
+	spaced scriptClass = iota // digits, and scripts such as Latin that separate words with spaces
 	han
 	hiragana
 	katakana
 	hangul
-	unspaced // Thai and its neighbours
+	unspaced // Thai, Lao, Khmer, Myanmar and Tibetan
 )
 
-func scriptOf(r rune) script {
+func classifyScript(r rune) scriptClass {
 	switch {
 	case r < utf8.RuneSelf:
 		return spaced
@@ -319,34 +327,35 @@ func scriptOf(r rune) script {
 	return spaced
 }
 
-func inWord(r rune) bool {
+func isWordRune(r rune) bool {
 	if r < utf8.RuneSelf {
 		return (r|0x20 >= 'a' && r|0x20 <= 'z') || (r >= '0' && r <= '9')
 	}
 	return unicode.In(r, unicode.L, unicode.N, unicode.M)
 }
 
-// joinsName reports whether r may occur between the letters of a name: bob is not in bob-at-home.
-func joinsName(r rune) bool { return r == '-' || r == '.' || r == '_' }
+// isNicknameSeparator reports whether r is punctuation that may occur inside a nickname. It prevents "bob" from
+// matching in "bob-at-home".
+func isNicknameSeparator(r rune) bool { return r == '-' || r == '.' || r == '_' }
 
-func trimJoinerLeft(s string) string {
-	if joinsName(firstRune(s)) {
+func trimLeadingSeparator(s string) string {
+	if isNicknameSeparator(firstRune(s)) {
 		return s[1:]
 	}
 	return s
 }
 
-func trimJoinerRight(s string) string {
-	if joinsName(lastRune(s)) {
+func trimTrailingSeparator(s string) string {
+	if isNicknameSeparator(lastRune(s)) {
 		return s[:len(s)-1]
 	}
 	return s
 }
 
-// firstWord returns the word at the start of s, but no more of it than a name can hold.
+// firstWord returns the word at the start of s, truncated to the maximum length of a nickname.
 func firstWord(s string) string {
 	s = s[:min(len(s), nick.MaxBytes)]
-	return s[:len(s)-len(strings.TrimLeftFunc(s, inWord))]
+	return s[:len(s)-len(strings.TrimLeftFunc(s, isWordRune))]
 }
 
 func firstRune(s string) rune {

@@ -8,11 +8,11 @@ import (
 	"pgregory.net/rapid"
 )
 
-func present(name string) bool {
+func isTestNickname(name string) bool {
 	return slices.Contains(strings.Fields("bob john.doe alice alice2 小红 小红帽 王小红 大小红花 小青 林 민수"), strings.ToLower(name))
 }
 
-func TestMentionIsWhereAReaderSeesOne(t *testing.T) {
+func TestMentionDetectionAcrossScriptsAndContexts(t *testing.T) {
 	for name, c := range map[string]struct{ yes, no []string }{
 		"bob": {
 			yes: []string{
@@ -68,14 +68,14 @@ func TestMentionIsWhereAReaderSeesOne(t *testing.T) {
 		"":      {no: []string{"", "bob"}},
 	} {
 		for _, text := range slices.Concat(c.yes, c.no) {
-			if got := Mentions(text, name, present); got != slices.Contains(c.yes, text) {
+			if got := Mentions(text, name, isTestNickname); got != slices.Contains(c.yes, text) {
 				t.Errorf("%s in %q: %v", name, text, got)
 			}
 		}
 	}
 }
 
-// Words that stand between blanks do not change each other's meaning.
+// Whether a whitespace-delimited word is a mention must not depend on the words around it.
 func TestMentionDoesNotDependOnOtherWords(t *testing.T) {
 	other := rapid.SliceOf(rapid.SampledFrom(strings.Fields("the 你好 。 https://x.example/a?b a@b.example /tmp `code` (x) 12:30 ね 가 \xff")))
 	mentions := strings.Fields("N @N ＠N N: N's (N) N，你好 请N看一下 Nさん N님")
@@ -86,17 +86,17 @@ func TestMentionDoesNotDependOnOtherWords(t *testing.T) {
 		written := rapid.SampledFrom([]string{name, strings.ToUpper(name), strings.ToLower(name)}).Draw(t, "written")
 		words := slices.Concat(other.Draw(t, "before"), []string{strings.Replace(form, "N", written, 1)}, other.Draw(t, "after"))
 		text := strings.Join(words, rapid.SampledFrom([]string{" ", "\t", "\n", "\u3000", "\u00a0"}).Draw(t, "blank"))
-		if got := Mentions(text, name, present); got != slices.Contains(mentions, form) {
+		if got := Mentions(text, name, isTestNickname); got != slices.Contains(mentions, form) {
 			t.Fatalf("%s in %q: %v", name, text, got)
 		}
 	})
 }
 
-func TestMentionsAreTheNameAndInOrder(t *testing.T) {
+func TestMentionRangesMatchNicknameAndAreOrdered(t *testing.T) {
 	pieces := rapid.SliceOf(rapid.SampledFrom(strings.Split("bob|小红|帽|王|@|/|\\|:|//|www.|.|_|`|```|\n| |(|)|80|'|\xff", "|")))
 	rapid.Check(t, func(t *rapid.T) {
 		text, name, end := strings.Join(pieces.Draw(t, "text"), ""), rapid.SampledFrom([]string{"bob", "小红"}).Draw(t, "name"), 0
-		for from, to := range (&MentionSearch{Name: name}).all(text, false, present) {
+		for from, to := range (&MentionSearch{Name: name}).allMentions(text, false, isTestNickname) {
 			if from < end || text[from:to] != name {
 				t.Fatalf("%d to %d of %q, after %d", from, to, text, end)
 			}
@@ -105,21 +105,21 @@ func TestMentionsAreTheNameAndInOrder(t *testing.T) {
 	})
 }
 
-func TestMentionsAskForFewNames(t *testing.T) {
+func TestMentionNicknameLookupsAreBounded(t *testing.T) {
 	for _, text := range []string{strings.Repeat("小红帽", 1_300), strings.Repeat("bob/", 2_000) + "小红"} {
-		asked := 0
-		Mentions(text, "小红", func(name string) bool { asked++; return present(name) })
-		if asked == 0 || asked > maxLookups {
-			t.Errorf("%d names were asked for", asked)
+		lookups := 0
+		Mentions(text, "小红", func(name string) bool { lookups++; return isTestNickname(name) })
+		if lookups == 0 || lookups > maxLookups {
+			t.Errorf("%d names were asked for", lookups)
 		}
 	}
 }
 
-func TestSearchOfManyTextsHasOneBoundAndMissesNoMention(t *testing.T) {
+func TestMentionSearchMissesNothingAfterBudgetIsExhausted(t *testing.T) {
 	for _, text := range []string{"小红帽你好", strings.Repeat("`小红` ", 1_000)} {
-		s, asked := MentionSearch{Name: "小红"}, 0
+		s, lookups := MentionSearch{Name: "小红"}, 0
 		in := func(text string) bool {
-			return s.In(text, false, func(name string) bool { asked++; return present(name) })
+			return s.In(text, false, func(name string) bool { lookups++; return isTestNickname(name) })
 		}
 		if in(text) {
 			t.Errorf("%.20q is a mention", text)
@@ -127,13 +127,13 @@ func TestSearchOfManyTextsHasOneBoundAndMissesNoMention(t *testing.T) {
 		for range 2 * maxLookups {
 			in(text)
 		}
-		if asked > maxLookups || !in(text) || !in("@小红") || in("你好") {
-			t.Errorf("%.20q: %d names were asked for, or a result past the bound is wrong", text, asked)
+		if lookups > maxLookups || !in(text) || !in("@小红") || in("你好") {
+			t.Errorf("%.20q: %d names were asked for, or a result past the bound is wrong", text, lookups)
 		}
 	}
 }
 
-func TestVerbatimTextHasNoCodeThatHidesAMention(t *testing.T) {
+func TestBackticksDoNotHideMentionInVerbatimText(t *testing.T) {
 	for _, verbatim := range []bool{false, true} {
 		if got := (&MentionSearch{Name: "bob"}).In("no target `all'. bob, check `Makefile'", verbatim, nil); got != verbatim {
 			t.Errorf("verbatim %v: %v", verbatim, got)
@@ -149,7 +149,7 @@ func TestOnlyMentionsAreBold(t *testing.T) {
 	}
 }
 
-func TestKeywordsCountWhereNoLetterTouchesThem(t *testing.T) {
+func TestKeywordsMatchOnlyWholeWords(t *testing.T) {
 	for text, want := range map[string]bool{
 		"bob?": true, "the Deploy failed": true, "今天發佈吗": true, "СБОЙ!": true, "c++ again": true, "rob?": true,
 		"`deploy`": true, "https://x.example/deploy": true, "job=deploy:9100": true, "pre-deploy_x": true, "#déploy": true,
@@ -161,16 +161,16 @@ func TestKeywordsCountWhereNoLetterTouchesThem(t *testing.T) {
 	}
 }
 
-func TestShortKeywordInsideWordsDoesNotSpendTheBound(t *testing.T) {
+func TestKeywordInsideLongerWordsDoesNotConsumeBudget(t *testing.T) {
 	s, text := MentionSearch{Name: "bob", Keywords: "ci"}, strings.Repeat("a special decision ", 200)
-	for range 2 * maxExamined / len(text) {
+	for range 2 * maxExaminedBytes / len(text) {
 		if s.In(text, false, nil) {
 			t.Fatal("it counts")
 		}
 	}
 }
 
-func TestFindAgreesWithFold(t *testing.T) {
+func TestFindFoldedAgreesWithFold(t *testing.T) {
 	letters := rapid.SampledFrom([][]string{
 		{"e", "É", "e\u0301", "ｅ"}, {"ss", "ß", "SS"}, {"ı", "I", "İ"}, {"ガ", "ｶﾞ", "カ\u3099"}, {"カ"}, {"민", "\u1106\u1175\u11ab"},
 		{"会", "會"}, {"ς", "Σ"}, {"น้"}, {"น"}, {"أ", "ا"}, {"-", "–"},
@@ -185,7 +185,7 @@ func TestFindAgreesWithFold(t *testing.T) {
 		words := rapid.SliceOfN(letters, 1, 4)
 		word := words.Draw(t, "word")
 		text, name := spell(slices.Concat(words.Draw(t, "before"), word, words.Draw(t, "after"))), spell(word)
-		if from, to := find(text, name, 0); from < 0 || Fold(text[from:to]) != Fold(name) {
+		if from, to := findFolded(text, name, 0); from < 0 || Fold(text[from:to]) != Fold(name) {
 			t.Fatalf("%q in %q: %d to %d", name, text, from, to)
 		}
 	})

@@ -8,12 +8,12 @@ import (
 
 func TestQuoteTakesOneRowAtEveryWidth(t *testing.T) {
 	for _, name := range []string{"alice", "#a-room-with-a-long-name a-long-name"} {
-		said := Said{Clock: "10:40", Name: name, Text: "yes", QuoteBy: "carol", Quote: "\x1b[2J发布\n10:41 -- " + strings.Repeat("on Friday ", 20)}
+		msg := Said{Clock: "10:40", Name: name, Text: "yes", QuoteBy: "carol", Quote: "\x1b[2J发布\n10:41 -- " + strings.Repeat("on Friday ", 20)}
 		for width := 2; width <= 120; width++ {
 			st := Style{Width: width}
-			out := string(NewCache().Message(nil, &st, said, ' ', false))
+			out := string(NewCache().Message(nil, &st, msg, ' ', false))
 			row, rest, _ := strings.Cut(out, "\n")
-			if width >= 8 && st.cells(row) > width || strings.Contains(row, "\x1b") || rest != string(Message(nil, st, said.Clock, ' ', name, -1, "yes", "", false)) {
+			if width >= 8 && st.maxDisplayWidth(row) > width || strings.Contains(row, "\x1b") || rest != string(Message(nil, st, msg.Clock, ' ', name, -1, "yes", "", false)) {
 				t.Fatalf("at %d columns: %q", width, out)
 			}
 		}
@@ -33,14 +33,14 @@ func TestTextCannotImitateAQuoteWithoutColours(t *testing.T) {
 	}
 }
 
-func TestReadersWithOtherQuotesShareNoDrawing(t *testing.T) {
+func TestCacheDistinguishesRepliesByQuote(t *testing.T) {
 	c, st := NewCache(), Style{Width: 80}
-	said := Said{Clock: "10:40", Name: "alice", Text: "yes", QuoteBy: "carol", Quote: "Friday?"}
-	if got, want := string(c.Message(nil, &st, said, ' ', false)), "10:40        ↳  carol: Friday?\n10:40    alice  yes\n"; got != want {
+	msg := Said{Clock: "10:40", Name: "alice", Text: "yes", QuoteBy: "carol", Quote: "Friday?"}
+	if got, want := string(c.Message(nil, &st, msg, ' ', false)), "10:40        ↳  carol: Friday?\n10:40    alice  yes\n"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
-	said.QuoteBy, said.Quote = "", "(deleted)"
-	if got := string(c.Message(nil, &st, said, ' ', false)); strings.Contains(got, "Friday") {
+	msg.QuoteBy, msg.Quote = "", "(deleted)"
+	if got := string(c.Message(nil, &st, msg, ' ', false)); strings.Contains(got, "Friday") {
 		t.Errorf("%q", got)
 	}
 }

@@ -1,6 +1,5 @@
-// Package render converts the lines of a chat into the bytes that show them at a given width.
-// It knows nothing of SSH, connections or the state machine. Each function appends to the
-// caller's buffer, and only a Cache keeps state.
+// Package render formats chat lines as terminal output for a given width. It does not depend on SSH, connections or
+// the state machine. Each function appends to the caller's buffer, and only Cache has state.
 //
 // All text passes through package safe, and no row is wider than the terminal, except a long
 // address or path, which the terminal wraps. The text of one user can therefore not move another
@@ -21,19 +20,19 @@ import (
 )
 
 const (
-	nameCells    = 8  // width of the name column
-	narrowWidth  = 60 // on narrower terminals, text starts in a new row
-	narrowIndent = 2  // indent of the text there
-	ruleCells    = 80 // maximum width of a marker
-	tabCells     = 8  // distance of tab stops
-	quoteCells   = 64 // maximum width of the quote above a reply
-	maxLabel     = 12 // maximum bytes of the word at the start of an entry
+	nameCells      = 8  // width of the name column
+	narrowWidth    = 60 // below this terminal width, message text starts in a new row
+	narrowIndent   = 2  // indent of message text on a narrow terminal
+	maxMarkerCells = 80 // maximum width of a separator line
+	tabCells       = 8  // distance of tab stops
+	quoteCells     = 64 // maximum width of the quote above a reply
+	maxLabel       = 12 // maximum length in bytes of the label in a "label  text" line
 )
 
-// QuoteSign stands before the message that a reply answers.
+// QuoteSign is the prefix of the quoted message that is shown above a reply.
 const QuoteSign = "↳ "
 
-// Style describes a reader's terminal and settings.
+// Style describes the viewing user's terminal and display settings.
 type Style struct {
 	Width      int            // in cells; 0 means no terminal, and no wrapping
 	Color      bool           // if false, no escape sequences are used
@@ -44,33 +43,33 @@ type Style struct {
 	Stamps     Stamps         // zero is StampsOn
 	NoMarkdown bool           // messages are shown as typed
 	NoEmoji    bool           // short codes of emoji are shown as typed
-	Name       string         // the reader's name; it is bold in messages
-	Keywords   string         // the reader's, as in MentionSearch; they are bold, too
-	Words      []string       // these are bold in messages, also inside longer words
-	Reader     *markup.Reader // reads the markup of messages; if nil, they are shown as typed
+	Name       string         // the user's nickname, shown in bold where it is mentioned
+	Keywords   string         // the user's space-separated keywords, shown in bold
+	Words      []string       // search words, shown in bold even inside longer words
+	Reader     *markup.Reader // parses message markup; if nil, messages are shown as typed
 	CRLF       bool           // lines end in \r\n instead of \n
-	Zone       *time.Location // the reader's time zone; nil is UTC
-	Lang       lang.Lang      // of the names of days
+	Zone       *time.Location // the user's time zone; nil means UTC
+	Lang       lang.Lang      // language for dates and weekday names
 }
 
-// textCol returns the column in which text starts: after clock, mark, name and two blanks.
-func (st Style) textCol() int { return st.Stamps.cells() + 1 + nameCells + 2 }
+// textCol returns the column where message text starts, after the timestamp, mention mark, nickname and two spaces.
+func (st Style) textCol() int { return st.Stamps.columnWidth() + 1 + nameCells + 2 }
 
-// Message appends one chat message: clock, mark (' ', or '>' if it mentions the reader), name
-// and text. The name is right-aligned in its column. A longer name moves only the first row of
-// text to the right. Text wraps between words, and further rows are aligned with its first
-// row. If a line of text starts with blanks, all its rows are indented by them.
+// Message appends one chat message, which consists of the timestamp, mark, nickname and text. mark is '>' if the
+// message mentions the viewing user, and ' ' otherwise. The nickname is right-aligned in its column, and an overlong
+// one shifts only the first row of text. Text wraps between words, and continuation rows start in the text column.
+// Leading spaces in a line indent all rows of that line.
 //
-// note is a remark of the server after the text, or empty. It is drawn so that text cannot
-// imitate it, and in a row of its own if text has several lines. color is the result of
-// ColorOf for the author, or negative for none. own reports that the reader is the author.
+// note is an optional server annotation, such as "(edited)", that follows the text. It is styled so that message text
+// cannot imitate it, and gets its own row if the text has several lines. color is the result of ColorOf for the
+// author, or negative for no colour. own is true if the viewing user is the author.
 func Message(dst []byte, st Style, clock string, mark byte, name string, color int, text, note string, own bool) []byte {
 	name = safe.Line(name)
 	text = ExpandTabs(safe.Text(text))
 	note = safe.Line(note)
 	bold := own || mark == '>'
 	dst = st.appendSGR(dst, 2)
-	dst, used := head(dst, st, clock)
+	dst, used := appendTimestamp(dst, st, clock)
 	dst = st.resetSGR(dst)
 	if mark == '>' {
 		dst = st.appendSGR(dst, 1)
@@ -79,9 +78,9 @@ func Message(dst []byte, st Style, clock string, mark byte, name string, color i
 	} else {
 		dst = append(dst, mark)
 	}
-	cells := st.cells(name)
+	cells := st.maxDisplayWidth(name)
 	pad := max(0, nameCells-cells)
-	w := wrapper{st: st, dst: blanks(dst, pad), col: used + 1 + pad, hang: st.textIndent()}
+	w := lineWrapper{st: st, dst: appendSpaces(dst, pad), col: used + 1 + pad, hang: st.textIndent()}
 	plain := len(w.dst)
 	if bold {
 		w.dst = st.appendSGR(w.dst, 1)
@@ -90,10 +89,10 @@ func Message(dst []byte, st Style, clock string, mark byte, name string, color i
 	styled := len(w.dst) > plain
 	w.src = name
 	if w.fits(cells) {
-		w.add(0, len(name))
+		w.writeStyledRange(0, len(name))
 		w.col += cells
 	} else {
-		w.cutWord(0, len(name), w.hang)
+		w.hardWrapWord(0, len(name), w.hang)
 	}
 	if styled {
 		w.dst = st.resetSGR(w.dst)
@@ -102,76 +101,76 @@ func Message(dst []byte, st Style, clock string, mark byte, name string, color i
 	switch lines, ok := st.markupLines(text, mark == '>'); {
 	case note != "":
 		if !ok {
-			lines = plainLines(text)
+			lines = splitPlainLines(text)
 		}
-		w.lines(withNote(lines, note))
+		w.writeLines(withNote(lines, note))
 	case ok:
-		w.lines(lines)
+		w.writeLines(lines)
 	default:
-		w.plainLines(text)
+		w.writePlainLines(text)
 	}
 	return st.endRow(w.dst)
 }
 
-// quoteRow appends the row above a reply, with the beginning of the text that it answers. The sign
-// stands where the name does, so that no text can imitate the row, with or without colours.
-func quoteRow(dst []byte, st Style, clock, text string) []byte {
-	dst, used := head(st.appendSGR(dst, 2), st, clock)
+// appendQuoteRow appends the row above a reply, which shows the start of the original message. QuoteSign goes in the
+// nickname column, so that message text cannot imitate the row even without colours.
+func appendQuoteRow(dst []byte, st Style, clock, text string) []byte {
+	dst, used := appendTimestamp(st.appendSGR(dst, 2), st, clock)
 	pad, gap := nameCells, 1
 	if st.Width > 0 && st.Width < narrowWidth {
 		pad, gap = min(used, 1), 0
 	}
-	dst = blanks(append(blanks(dst, pad), QuoteSign...), gap)
-	room := quoteCells
+	dst = appendSpaces(append(appendSpaces(dst, pad), QuoteSign...), gap)
+	available := quoteCells
 	if st.Width > 0 {
-		room = min(room, st.Width-used-pad-st.cells(QuoteSign)-gap)
+		available = min(available, st.Width-used-pad-st.maxDisplayWidth(QuoteSign)-gap)
 	}
-	return st.endRow(st.resetSGR(append(dst, st.Excerpt(text, room)...)))
+	return st.endRow(st.resetSGR(append(dst, st.Excerpt(text, available)...)))
 }
 
-// Excerpt returns as much of a text as fits into a number of cells, in one row and with single blanks.
-// It ends in " ..." if there is more.
+// Excerpt collapses text to one line and truncates it to the given number of cells. A truncated result ends in "
+// ...".
 func (st Style) Excerpt(text string, cells int) string {
 	const more = " ..."
 	head := text[:min(len(text), 8*max(cells, 0))]
 	short := strings.Join(strings.Fields(safe.Line(head)), " ")
-	st.Width = 1 // fit has no limit without a terminal
-	if n, _ := st.fit(short, cells); n == len(short) && head == text {
+	st.Width = 1 // fitPrefix would ignore the limit if Width were 0
+	if n, _ := st.fitPrefix(short, cells); n == len(short) && head == text {
 		return short
 	}
 	if cells <= len(more) {
 		return more[:max(cells, 0)]
 	}
-	n, _ := st.fit(short, cells-len(more))
+	n, _ := st.fitPrefix(short, cells-len(more))
 	return strings.TrimRight(short[:n], " ") + more
 }
 
-// markupLines returns the lines of text with their markup and with bold words. It returns
-// false if text is to be shown as it is.
-func (st Style) markupLines(text string, named bool) ([]markup.Line, bool) {
+// markupLines parses the markup in text and makes mentions and search words bold. It returns false if text needs no
+// styling.
+func (st Style) markupLines(text string, mentioned bool) ([]markup.Line, bool) {
 	mode := markup.Mode{AsTyped: st.NoMarkdown, Emoji: !st.NoEmoji, Marks: !st.Color}
-	loud := st.Color && ((named && st.Name != "") || len(st.Words) > 0)
+	highlight := st.Color && ((mentioned && st.Name != "") || len(st.Words) > 0)
 	var lines []markup.Line
 	switch {
 	case st.Width > 0 && st.Reader != nil && markup.May(text, mode):
 		lines = st.Reader.Lines(text, mode)
-		if !loud {
+		if !highlight {
 			return lines, true
 		}
-	case !loud:
+	case !highlight:
 		return nil, false
 	default:
-		lines = plainLines(text)
+		lines = splitPlainLines(text)
 	}
 	var search MentionSearch
-	if named {
+	if mentioned {
 		search.Name, search.Keywords = st.Name, st.Keywords
 	}
-	return boldLines(lines, search, st.Words), true
+	return highlightMatches(lines, search, st.Words), true
 }
 
-// plainLines returns the lines of text without any markup.
-func plainLines(text string) (lines []markup.Line) {
+// splitPlainLines splits text into unstyled lines without parsing markup.
+func splitPlainLines(text string) (lines []markup.Line) {
 	for l := range strings.SplitSeq(text, "\n") {
 		lines = append(lines, markup.Line{Text: l})
 	}
@@ -193,20 +192,20 @@ func withNote(lines []markup.Line, note string) []markup.Line {
 	return []markup.Line{l}
 }
 
-// System appends a message of the server, with -- in the name column. It is dim, or bold if
-// trouble is set.
-func System(dst []byte, st Style, clock, text string, trouble bool) []byte {
+// System appends a server notice, with "--" in the nickname column. The notice is bold if isError is true, and dim
+// otherwise.
+func System(dst []byte, st Style, clock, text string, isError bool) []byte {
 	sgr := 2
-	if trouble {
+	if isError {
 		sgr = 1
 	}
 	dst = st.appendSGR(dst, sgr)
-	dst, used := head(dst, st, clock)
-	dst = blanks(dst, 1+nameCells-2)
-	w := wrapper{st: st, dst: append(dst, "--"...), col: used + 1 + nameCells}
+	dst, used := appendTimestamp(dst, st, clock)
+	dst = appendSpaces(dst, 1+nameCells-2)
+	w := lineWrapper{st: st, dst: append(dst, "--"...), col: used + 1 + nameCells}
 	text = ExpandTabs(safe.Text(text))
 	w.startText(text)
-	w.systemLines(text)
+	w.writeSystemLines(text)
 	return st.endRow(st.resetSGR(w.dst))
 }
 
@@ -214,36 +213,36 @@ func System(dst []byte, st Style, clock, text string, trouble bool) []byte {
 // to the width of the terminal, at most 80 cells. Longer text wraps.
 func Marker(dst []byte, st Style, text string) []byte {
 	text = safe.Line(text)
-	width := min(st.Width, ruleCells)
+	width := min(st.Width, maxMarkerCells)
 	if st.Width <= 0 {
-		width = ruleCells
+		width = maxMarkerCells
 	}
 	dst = st.appendSGR(dst, 2)
-	if used := 3 + st.cells(text); used+2 <= width {
+	if used := 3 + st.maxDisplayWidth(text); used+2 <= width {
 		dst = append(dst, "-- "...)
 		dst = append(append(dst, text...), ' ')
 		for range width - used - 1 {
 			dst = append(dst, '-')
 		}
 	} else {
-		w := wrapper{st: st, dst: append(dst, "-- "...), col: 3, hang: 3}
-		w.plainLines(text)
+		w := lineWrapper{st: st, dst: append(dst, "-- "...), col: 3, hang: 3}
+		w.writePlainLines(text)
 		dst = w.dst
 	}
 	dst = st.resetSGR(dst)
 	return st.endRow(dst)
 }
 
-// Text appends text from column 1, such as the answer to a command. If a line starts with a
-// word and at least two blanks, further rows are aligned with the text after these blanks.
+// Text appends wrapped text that starts in the first column, such as a command's output. If a line starts with a
+// one-word label and at least two spaces, its continuation rows are aligned with the text after the label.
 func Text(dst []byte, st Style, text string) []byte {
-	w := wrapper{st: st, dst: dst}
-	w.systemLines(ExpandTabs(safe.Text(text)))
+	w := lineWrapper{st: st, dst: dst}
+	w.writeSystemLines(ExpandTabs(safe.Text(text)))
 	return st.endRow(w.dst)
 }
 
-// Raw appends text as it was typed: from column 1, with its tabs, and left to the terminal to wrap.
-// Such text can look like any other line, so the caller shows where it begins and ends.
+// Raw appends text as it was typed. The text starts in the first column, retains its tabs, and is left for the
+// terminal to wrap. It can therefore imitate any other line, so the caller must show where it begins and ends.
 func Raw(dst []byte, st Style, text string) []byte {
 	for line := range strings.SplitSeq(safe.Text(text), "\n") {
 		dst = st.endRow(append(dst, line...))
@@ -251,7 +250,7 @@ func Raw(dst []byte, st Style, text string) []byte {
 	return dst
 }
 
-// ExpandTabs replaces each tab by blanks up to the next tab stop of its line, as a terminal does.
+// ExpandTabs replaces each tab with spaces up to the next tab stop, as a terminal does.
 func ExpandTabs(text string) string {
 	if strings.IndexByte(text, '\t') < 0 {
 		return text
@@ -264,33 +263,33 @@ func ExpandTabs(text string) string {
 			return string(out)
 		}
 		cells := displaywidth.String(field[strings.LastIndexByte(field, '\n')+1:])
-		out = blanks(out, tabCells-cells%tabCells)
+		out = appendSpaces(out, tabCells-cells%tabCells)
 	}
 }
 
-// entryIndent returns how many cells the text of an entry is indented, not counting blanks at
-// the start of the line. It returns zero if line is not an entry. See Text.
-func (st Style) entryIndent(line string) int {
+// labelIndent returns the hanging indent for a line that starts with a one-word label and at least two spaces. The
+// indent is the width of the label and those spaces, excluding any leading spaces. It is 0 for other lines.
+func (st Style) labelIndent(line string) int {
 	line = strings.TrimLeft(line, " ")
 	word := strings.Index(line, "  ")
 	if word < 1 || word > maxLabel || strings.IndexByte(line[:word], ' ') >= 0 {
 		return 0
 	}
-	return st.cells(line[:word]) + len(line[word:]) - len(strings.TrimLeft(line[word:], " "))
+	return st.maxDisplayWidth(line[:word]) + len(line[word:]) - len(strings.TrimLeft(line[word:], " "))
 }
 
-// head appends the clock, padded to the width of its column, and returns the used cells.
-func head(dst []byte, st Style, clock string) ([]byte, int) {
-	column := st.Stamps.cells()
+// appendTimestamp appends the timestamp, padded to the width of its column, and returns the number of cells used.
+func appendTimestamp(dst []byte, st Style, clock string) ([]byte, int) {
+	column := st.Stamps.columnWidth()
 	dst = append(dst, clock...)
 	used := displaywidth.String(clock)
-	dst = blanks(dst, column-used)
+	dst = appendSpaces(dst, column-used)
 	return dst, max(used, column)
 }
 
 // startText moves to the position where text starts: after the name, or in a new row on a
 // narrow terminal.
-func (w *wrapper) startText(text string) {
+func (w *lineWrapper) startText(text string) {
 	w.src = ""
 	w.runs = nil
 	w.hang = w.st.textCol()
@@ -298,9 +297,9 @@ func (w *wrapper) startText(text string) {
 	case text == "":
 	case w.st.Width > 0 && w.st.Width < narrowWidth:
 		w.hang = w.st.textIndent()
-		w.nextRow(w.hang)
+		w.startRow(w.hang)
 	case w.st.Width > 0 && w.st.NoMarkdown && w.col+2 > w.hang && strings.Contains(text, "\n"):
-		w.nextRow(w.hang) // a long name would shift the first row of a table
+		w.startRow(w.hang) // a long name would shift the first row of a table
 	default:
 		w.dst = append(w.dst, "  "...)
 		w.col += 2
@@ -333,13 +332,13 @@ func (st Style) resetSGR(dst []byte) []byte {
 	return append(dst, "\x1b[m"...)
 }
 
-// append256 appends the sequence for one of the 256 colours.
-func (st Style) append256(dst []byte, n int) []byte {
+// appendColor256 appends the sequence for one of the 256 colours.
+func (st Style) appendColor256(dst []byte, n int) []byte {
 	dst = append(dst, "\x1b[38;5;"...)
 	return append(strconv.AppendInt(dst, int64(n), 10), 'm')
 }
 
-func blanks(dst []byte, n int) []byte {
+func appendSpaces(dst []byte, n int) []byte {
 	for range n {
 		dst = append(dst, ' ')
 	}

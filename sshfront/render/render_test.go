@@ -12,7 +12,7 @@ import (
 	"moniker/sshfront/markup"
 )
 
-// shortConversation draws the same conversation at any width.
+// shortConversation renders a fixed sample conversation at the given width.
 func shortConversation(width int) string {
 	st := Style{Width: width}
 	var d []byte
@@ -30,7 +30,7 @@ func shortConversation(width int) string {
 }
 
 func TestConversationAt80Columns(t *testing.T) {
-	golden(t, shortConversation(80), `
+	checkOutput(t, shortConversation(80), `
 10:30    carol  then I will sleep
 -- 2 messages since you left at 10:31 ------------------------------------------
 10:33>     bob  @alice the disk on n3 is at 80 %
@@ -51,7 +51,7 @@ alice   held, token 71; 8.8 s left, renewed 1.2 s ago; then 10 min of grace
 }
 
 func TestConversationAt60Columns(t *testing.T) {
-	golden(t, shortConversation(60), `
+	checkOutput(t, shortConversation(60), `
 10:30    carol  then I will sleep
 -- 2 messages since you left at 10:31 ----------------------
 10:33>     bob  @alice the disk on n3 is at 80 %
@@ -75,7 +75,7 @@ alice   held, token 71; 8.8 s left, renewed 1.2 s ago; then
 }
 
 func TestConversationAt40Columns(t *testing.T) {
-	golden(t, shortConversation(40), `
+	checkOutput(t, shortConversation(40), `
 10:30    carol
   then I will sleep
 -- 2 messages since you left at 10:31 --
@@ -109,7 +109,7 @@ alice   held, token 71; 8.8 s left,
 `)
 }
 
-func golden(t *testing.T, got, want string) {
+func checkOutput(t *testing.T, got, want string) {
 	t.Helper()
 	want = strings.TrimPrefix(want, "\n")
 	if got != want {
@@ -168,7 +168,7 @@ func TestControlCharactersAreRemoved(t *testing.T) {
 	}
 }
 
-func TestRowsFitWidthUnlessTheyEndInAWholeWord(t *testing.T) {
+func TestRowsFitWidthExceptForSoftWrappedWords(t *testing.T) {
 	word := rapid.SampledFrom([]string{"a", "word", "世界", "👨‍👩‍👧", strings.Repeat("x", 50), strings.Repeat("界", 45), "e\u0301e\u0301", "  ", "-"})
 	rapid.Check(t, func(t *rapid.T) {
 		st := Style{Width: rapid.IntRange(4, 100).Draw(t, "width")}
@@ -179,7 +179,7 @@ func TestRowsFitWidthUnlessTheyEndInAWholeWord(t *testing.T) {
 		}
 		for row := range strings.SplitSeq(rows, "\n") {
 			word := row[strings.LastIndexByte(row, ' ')+1:]
-			if w := displaywidth.String(row); w > st.Width && (!isWhole(word) || w-len(word) > st.Width) {
+			if w := displaywidth.String(row); w > st.Width && (!canSoftWrap(word) || w-len(word) > st.Width) {
 				t.Fatalf("%d cells at width %d: %q", w, st.Width, row)
 			}
 		}
@@ -190,13 +190,13 @@ func TestRowsFitWidthUnlessTheyEndInAWholeWord(t *testing.T) {
 	})
 }
 
-func TestColorOfIdentityIsPinned(t *testing.T) {
+func TestIdentityColorIsStable(t *testing.T) {
 	if a, b := ColorOf("SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg"), ColorOf(""); a != 0 || b != 1 {
 		t.Errorf("colours %d and %d", a, b)
 	}
 }
 
-func TestAgoAndThousands(t *testing.T) {
+func TestDurationAndNumberFormatting(t *testing.T) {
 	for d, want := range map[time.Duration]string{
 		-time.Second: "0 s", 3900 * time.Millisecond: "3 s", 9*time.Minute + 59*time.Second: "9 min", 72 * time.Minute: "1 h 12 min",
 		2 * time.Hour: "2 h", 51 * time.Hour: "2 d 3 h", 48 * time.Hour: "2 d", 3650 * 24 * time.Hour: "3,650 d",
@@ -212,7 +212,7 @@ func TestAgoAndThousands(t *testing.T) {
 	}
 }
 
-func TestLeftRoundsUp(t *testing.T) {
+func TestRemainingTimeRoundsUp(t *testing.T) {
 	const day = 24 * time.Hour
 	for d, want := range map[time.Duration]string{
 		-time.Second: "0 s", 0: "0 s", time.Millisecond: "1 s", 2 * time.Second: "2 s", time.Minute - 1: "1 min", time.Minute: "1 min",
@@ -318,7 +318,7 @@ func TestSearchWordsAreBoldInsideLongerWordsButNamesAreNot(t *testing.T) {
 	}
 }
 
-func TestNoteIsSeparateFromMarkup(t *testing.T) {
+func TestServerNoteIsUnaffectedByMessageMarkup(t *testing.T) {
 	st := Style{Width: 80, Color: true, Reader: markup.NewReader(time.Now)}
 	const note, faint = "(edited; `)", "\x1b[2m(edited; `)\x1b[m\n"
 	for text, want := range map[string]string{
@@ -329,7 +329,7 @@ func TestNoteIsSeparateFromMarkup(t *testing.T) {
 		"a\n```\nx\n```": "\n                    x\n                " + faint,
 		"plain":          "  plain" + "\x1b[2m (edited; `)\x1b[m\n",
 	} {
-		for range 2 { // the second time uses the same lines, which must not have changed
+		for range 2 { // the second pass reuses the cached lines, which the first pass must not have modified
 			if got := string(Message(nil, st, "", ' ', "bob", -1, text, note, false)); !strings.HasSuffix(got, want) {
 				t.Errorf("%q: %q", text, got)
 			}
@@ -340,7 +340,7 @@ func TestNoteIsSeparateFromMarkup(t *testing.T) {
 	}
 }
 
-func TestNumberStaysWithItsUnit(t *testing.T) {
+func TestWrappingKeepsNumberWithItsUnit(t *testing.T) {
 	for text, want := range map[string][]string{
 		"for 10 min. Then (3 s) and 80 %": {"for", "10 min.", "Then", "(3 s)", "and", "80 %"},
 		"  1 h 12 min  2,000 KiB, 1.5 s":  {"1 h", "12 min", "2,000 KiB,", "1.5 s"},
@@ -365,7 +365,8 @@ func TestNumberStaysWithItsUnit(t *testing.T) {
 	}
 }
 
-// A command that the reader is to copy must not be broken. If no row has room for it, the terminal wraps it.
+// A command that the user should copy must not contain an inserted line break. If it is too long for a row, the
+// terminal wraps it.
 func TestIndentedCommandStaysOnOneRow(t *testing.T) {
 	const command = "ssh -F moniker-demo/ssh_config alice@n2"
 	for _, width := range []int{0, 39, 40, 41, 59, 60, 80} {
@@ -391,8 +392,8 @@ func TestIndentedCommandStaysOnOneRow(t *testing.T) {
 	}
 }
 
-// A message of one repeated letter has thousands of matches. If each copied all runs of the
-// line, a search for 8 words would take seconds.
+// A message of one repeated letter has thousands of matches. If each match copied all style runs of the line, a
+// search for 8 words would take seconds.
 func TestBoldWordsAllocateNothingPerMatch(t *testing.T) {
 	st := Style{Width: 80, Color: true, Words: []string{"a", "a", "b", "ab", "界", "a", "a", "a"}}
 	for _, text := range []string{"a", "a ", "ab", "b a", "界"} {
@@ -401,7 +402,7 @@ func TestBoldWordsAllocateNothingPerMatch(t *testing.T) {
 			dst := make([]byte, 0, 1<<20)
 			return testing.AllocsPerRun(3, func() { Message(dst, st, "10:30", ' ', "bob", 1, text, "", false) })
 		}
-		if few, many := allocations(10), allocations(1_000); many > few+20 { // growing slices
+		if few, many := allocations(10), allocations(1_000); many > few+20 { // allow for slice growth
 			t.Errorf("%q: %v allocations for 10 matches, %v for 1,000", text, few, many)
 		}
 	}

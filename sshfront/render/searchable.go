@@ -2,9 +2,9 @@ package render
 
 import "moniker/sshfront/markup"
 
-// Searchable returns the folded text in which a search looks for its terms: the text as it was typed, and each form in
-// which screens show it. A NUL stands between them, so that no phrase runs from one into the next. The archive
-// builds its index with such a function.
+// Searchable converts a message to the folded text that search terms are matched against. The result contains the raw
+// message and each of its rendered forms, separated by NUL so that a phrase cannot match across two forms. The
+// archive builds its index with a Searchable.
 type Searchable func(text string) string
 
 // NewSearchable returns a Searchable that is safe for concurrent use.

@@ -11,8 +11,8 @@ import (
 // ColumnGap separates two columns of a table.
 const ColumnGap = "  "
 
-// minCut is the minimum width of a cut cell. Shorter text would not be useful.
-const minCut = 12
+// minTruncatedWidth is the minimum width of a truncated column. Anything narrower would not be useful.
+const minTruncatedWidth = 12
 
 // Table is a table with a header.
 type Table struct {
@@ -27,13 +27,12 @@ type Table struct {
 type Column struct {
 	Title string
 	Right bool // cells are aligned right, as is usual for numbers
-	Cut   bool // cells may be cut if there is no room for them
+	Cut   bool // cells may be truncated if they do not fit
 }
 
-// Text returns the table as lines that each end in '\n'. It shows as many columns as fit into
-// width, from the left, and at least one. Lines can be wider only if the first column may not
-// be cut. If width is 0, all columns are shown. Cells pass through package safe. Bold cells
-// need color.
+// Text formats the table as lines that each end in '\n'. It shows as many of the leftmost columns as fit into width,
+// and always at least one. Lines exceed width only if the first column cannot be truncated. If width is 0, all
+// columns are shown. Cells are sanitized by package safe. Bold is applied only if color is true.
 func (t Table) Text(width int, color bool) string {
 	titles := make([]string, len(t.Columns))
 	for i, col := range t.Columns {
@@ -47,18 +46,18 @@ func (t Table) Text(width int, color bool) string {
 		}
 		lines = append(lines, safeRow)
 	}
-	sizes := t.fit(width, lines)
+	sizes := t.columnWidths(width, lines)
 	var b strings.Builder
 	for n, cells := range lines {
-		t.line(&b, cells, sizes, func(col int) bool {
+		t.writeRow(&b, cells, sizes, func(col int) bool {
 			return color && n > 0 && t.Bold != nil && t.Bold(n-1, col)
 		})
 	}
 	return b.String()
 }
 
-// fit returns the widths of the columns that are shown.
-func (t Table) fit(width int, lines [][]string) []int {
+// columnWidths returns the widths of the columns that are shown.
+func (t Table) columnWidths(width int, lines [][]string) []int {
 	var sizes []int
 	used := 0
 	for i, col := range t.Columns {
@@ -69,12 +68,12 @@ func (t Table) fit(width int, lines [][]string) []int {
 		if i > 0 {
 			used += len(ColumnGap)
 		}
-		if room := width - used; width > 0 && size > room {
-			if i > 0 && (!col.Cut || room < minCut) {
+		if available := width - used; width > 0 && size > available {
+			if i > 0 && (!col.Cut || available < minTruncatedWidth) {
 				break
 			}
 			if col.Cut {
-				size = room
+				size = available
 			}
 		}
 		used += size
@@ -83,9 +82,9 @@ func (t Table) fit(width int, lines [][]string) []int {
 	return sizes
 }
 
-// line appends the cells of the visible columns without blanks at the end.
-func (t Table) line(b *strings.Builder, cells []string, sizes []int, bold func(col int) bool) {
-	blanks := 0 // not written yet
+// writeRow writes the visible columns of one row to b, without trailing spaces.
+func (t Table) writeRow(b *strings.Builder, cells []string, sizes []int, bold func(col int) bool) {
+	pendingSpaces := 0 // padding that is written only if a non-empty cell follows
 	for i, size := range sizes {
 		cell := cells[i]
 		if t.Columns[i].Cut {
@@ -93,22 +92,22 @@ func (t Table) line(b *strings.Builder, cells []string, sizes []int, bold func(c
 		}
 		pad := size - displaywidth.String(cell)
 		if i > 0 {
-			blanks += len(ColumnGap)
+			pendingSpaces += len(ColumnGap)
 		}
 		if t.Columns[i].Right {
-			blanks += pad
+			pendingSpaces += pad
 			pad = 0
 		}
 		if cell == "" {
-			blanks += pad
+			pendingSpaces += pad
 			continue
 		}
-		b.WriteString(strings.Repeat(" ", blanks))
+		b.WriteString(strings.Repeat(" ", pendingSpaces))
 		if bold(i) {
 			cell = Bold(cell)
 		}
 		b.WriteString(cell)
-		blanks = pad
+		pendingSpaces = pad
 	}
 	b.WriteByte('\n')
 }

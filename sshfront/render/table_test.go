@@ -30,7 +30,7 @@ func TestTableDropsColumnsAndNeverWraps(t *testing.T) {
 	}
 }
 
-func TestLongCellIsCutOnlyIfEnoughOfItIsLeft(t *testing.T) {
+func TestWideColumnIsTruncatedOrDroppedBelowMinWidth(t *testing.T) {
 	table := Table{
 		Columns: []Column{{Title: "KEY"}, {Title: "NOTE", Cut: true}, {Title: "BY"}},
 		Rows:    [][]string{{"1234567890", "a note of 23 characters", "bob"}},
@@ -40,7 +40,7 @@ func TestLongCellIsCutOnlyIfEnoughOfItIsLeft(t *testing.T) {
 		39: "KEY         NOTE\n1234567890  a note of 23 characters\n",
 		24: "KEY         NOTE\n1234567890  a note of...\n",
 		23: "KEY\n1234567890\n",
-		9:  "KEY\n1234567890\n", // may not be cut
+		9:  "KEY\n1234567890\n", // the KEY column does not allow truncation
 	} {
 		if got := table.Text(width, false); got != want {
 			t.Errorf("%d: %q", width, got)
@@ -48,7 +48,7 @@ func TestLongCellIsCutOnlyIfEnoughOfItIsLeft(t *testing.T) {
 	}
 }
 
-func TestTableCellsAreSafeToShow(t *testing.T) {
+func TestTableCellsAreSanitized(t *testing.T) {
 	table := Table{
 		Columns: []Column{{Title: "NAME"}, {Title: "STATE"}},
 		Rows:    [][]string{{"\x1b[31m👩‍👧\u202e", "up\ndown"}},

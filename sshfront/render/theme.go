@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// Theme is the reader's choice of colours.
+// Theme is a user's colour scheme.
 type Theme uint8
 
 // The themes. The zero value is Auto.
 const (
-	Auto  Theme = iota // chosen for the terminal's background, or readable on any
+	Auto  Theme = iota // adapts to the terminal's background if known; otherwise readable on any background
 	Light              // for a light background
 	Dark               // for a dark background
 	Mono               // bold, dim and underlined text without colours
@@ -28,7 +28,7 @@ func ThemeNamed(name string) (Theme, bool) {
 
 func (t Theme) String() string { return Themes()[t] }
 
-// Stamps is the format of the time before each line.
+// Stamps selects the format of the timestamp at the start of each line.
 type Stamps uint8
 
 // The clock styles. The zero value is StampsOn.
@@ -49,8 +49,8 @@ func ClockStyleNamed(name string) (Stamps, bool) {
 
 func (s Stamps) String() string { return ClockStyles()[s] }
 
-// cells returns the width of the clock column.
-func (s Stamps) cells() int { return [...]int{5, 8, 0}[s] }
+// columnWidth returns the width of the clock column.
+func (s Stamps) columnWidth() int { return [...]int{5, 8, 0}[s] }
 
 // Ground is the brightness of a terminal's background.
 type Ground uint8
@@ -70,7 +70,7 @@ func GroundOf(color string) Ground {
 	if len(parts) < 3 {
 		return Unknown
 	}
-	light := 0.0 // approximate, which is enough away from medium brightness
+	light := 0.0 // approximate luminance; mid-range values are treated as Unknown anyway
 	for i, weight := range [...]float64{0.2126, 0.7152, 0.0722} {
 		v, err := strconv.ParseUint(parts[i], 16, 16)
 		if err != nil {
@@ -114,7 +114,7 @@ func (st Style) appendColor(dst []byte, i int) []byte {
 		}
 		return dst
 	}
-	return st.append256(dst, st.background().colors256()[i%Colors])
+	return st.appendColor256(dst, st.background().colors256()[i%Colors])
 }
 
 // colors256 returns the name colours as numbers of the 256-colour palette. Each index has a
@@ -130,9 +130,8 @@ func (g Ground) colors256() [Colors]int {
 	return [Colors]int{28, 30, 33, 63, 64, 67, 99, 133, 136, 161, 166, 170}
 }
 
-// colors16 returns those of the 16 basic colours that are readable with the default settings
-// of terminals: at least 3:1 with the colours of xterm and of a PC. For an unknown background,
-// it returns none, because names must stay readable.
+// colors16 returns the subset of the 16 basic colours that has at least 3:1 contrast on this background in the
+// default xterm and VGA palettes. It returns nil for an unknown background, because nicknames must stay readable.
 func (g Ground) colors16() []int {
 	switch g {
 	case OnLight:

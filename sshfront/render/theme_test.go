@@ -7,7 +7,7 @@ import (
 )
 
 func TestNameColorsHaveEnoughContrast(t *testing.T) {
-	for g, least := range map[Ground][2]float64{Unknown: {3, 3}, OnDark: {4.5, 0}, OnLight: {0, 4.5}} {
+	for g, minContrast := range map[Ground][2]float64{Unknown: {3, 3}, OnDark: {4.5, 0}, OnLight: {0, 4.5}} {
 		seen := map[int]bool{}
 		for i, n := range g.colors256() {
 			if seen[n] || n < 16 || n > 231 {
@@ -15,8 +15,8 @@ func TestNameColorsHaveEnoughContrast(t *testing.T) {
 			}
 			seen[n] = true
 			steps := []int{0, 95, 135, 175, 215, 255}
-			black, white := contrasts([3]int{steps[(n-16)/36], steps[(n-16)/6%6], steps[(n-16)%6]})
-			if black < least[0] || white < least[1] {
+			black, white := contrastRatios([3]int{steps[(n-16)/36], steps[(n-16)/6%6], steps[(n-16)%6]})
+			if black < minContrast[0] || white < minContrast[1] {
 				t.Errorf("ground %d, colour %d (%d): %.2f on black, %.2f on white", g, i, n, black, white)
 			}
 		}
@@ -24,11 +24,11 @@ func TestNameColorsHaveEnoughContrast(t *testing.T) {
 }
 
 func TestBasicColorsAreReadable(t *testing.T) {
-	for _, colors := range []map[int][3]int{xterm(), pc()} {
-		for g, least := range map[Ground][2]float64{Unknown: {3, 3}, OnDark: {3, 0}, OnLight: {0, 3}} {
+	for _, colors := range []map[int][3]int{xtermPalette(), vgaPalette()} {
+		for g, minContrast := range map[Ground][2]float64{Unknown: {3, 3}, OnDark: {3, 0}, OnLight: {0, 3}} {
 			for _, n := range g.colors16() {
 				rgb, ok := colors[n]
-				if black, white := contrasts(rgb); !ok || black < least[0] || white < least[1] {
+				if black, white := contrastRatios(rgb); !ok || black < minContrast[0] || white < minContrast[1] {
 					t.Errorf("ground %d, colour %d: %.2f on black, %.2f on white", g, n, black, white)
 				}
 			}
@@ -36,28 +36,28 @@ func TestBasicColorsAreReadable(t *testing.T) {
 	}
 }
 
-// xterm and pc return the 16 basic colours of these terminals.
-func xterm() map[int][3]int {
+// xtermPalette returns xterm's default RGB values for the basic colours, keyed by SGR code.
+func xtermPalette() map[int][3]int {
 	return map[int][3]int{
 		31: {205, 0, 0}, 32: {0, 205, 0}, 33: {205, 205, 0}, 34: {0, 0, 238}, 35: {205, 0, 205}, 36: {0, 205, 205},
 		91: {255, 0, 0}, 92: {0, 255, 0}, 93: {255, 255, 0}, 94: {92, 92, 255}, 95: {255, 0, 255}, 96: {0, 255, 255},
 	}
 }
 
-func pc() map[int][3]int {
+func vgaPalette() map[int][3]int {
 	return map[int][3]int{
 		31: {170, 0, 0}, 32: {0, 170, 0}, 33: {170, 85, 0}, 34: {0, 0, 170}, 35: {170, 0, 170}, 36: {0, 170, 170},
 		91: {255, 85, 85}, 92: {85, 255, 85}, 93: {255, 255, 85}, 94: {85, 85, 255}, 95: {255, 85, 255}, 96: {85, 255, 255},
 	}
 }
 
-// contrasts returns the WCAG 2 contrast on black and on white.
-func contrasts(rgb [3]int) (black, white float64) {
-	l := 0.2126*linear(rgb[0]) + 0.7152*linear(rgb[1]) + 0.0722*linear(rgb[2])
+// contrastRatios returns the WCAG 2 contrast on black and on white.
+func contrastRatios(rgb [3]int) (black, white float64) {
+	l := 0.2126*srgbToLinear(rgb[0]) + 0.7152*srgbToLinear(rgb[1]) + 0.0722*srgbToLinear(rgb[2])
 	return (l + 0.05) / 0.05, 1.05 / (l + 0.05)
 }
 
-func linear(v int) float64 {
+func srgbToLinear(v int) float64 {
 	c := float64(v) / 255
 	if c <= 0.04045 {
 		return c / 12.92
@@ -109,7 +109,7 @@ func TestClockColumnFitsClockStyle(t *testing.T) {
 	}
 }
 
-func TestGroundOf(t *testing.T) {
+func TestBackgroundIsClassifiedAsLightOrDark(t *testing.T) {
 	for color, want := range map[string]Ground{
 		"rgb:0000/0000/0000": OnDark, "rgb:ffff/ffff/ffff": OnLight, "rgb:ff/ff/dd": OnLight, "rgb:0/2/3": OnDark, "rgba:fdfd/f6f6/e3e3/ffff": OnLight,
 		"rgb:0000/2b2b/3636": OnDark, "rgb:8080/8080/8080": Unknown, "": Unknown, "rgb:": Unknown, "rgb://": Unknown, "rgb:x/y/z": Unknown, "rgb:00000/0/0": OnDark, "rgb:-1/0/0": Unknown,

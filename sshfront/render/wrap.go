@@ -12,23 +12,23 @@ import (
 
 const (
 	minTextCells = 8 // minimum width that an indent leaves for text, if possible
-	codeIndent   = 4 // blanks before a command or key that the reader can copy
+	codeIndent   = 4 // indent that marks a line as a command or key for the user to copy
 )
 
-// wrapper appends text and breaks it into rows, with an indent for all but the first.
-type wrapper struct {
+// lineWrapper appends text and breaks it into rows, with an indent for all but the first.
+type lineWrapper struct {
 	st   Style
 	dst  []byte
 	col  int // used cells of the current row
-	hang int // column in which further rows start
+	hang int // column in which continuation rows start
 
 	src  string       // the current line
-	runs []markup.Run // its remaining runs
+	runs []markup.Run // style runs of src that are not written yet
 	face markup.Face  // the current face
 }
 
-// plainLines appends all lines of s. The first one continues the current row.
-func (w *wrapper) plainLines(s string) {
+// writePlainLines appends all lines of s. The first one continues the current row.
+func (w *lineWrapper) writePlainLines(s string) {
 	for first := true; ; first = false {
 		i := strings.IndexByte(s, '\n')
 		line := s
@@ -36,9 +36,9 @@ func (w *wrapper) plainLines(s string) {
 			line = s[:i]
 		}
 		if !first {
-			w.nextRow(w.hang)
+			w.startRow(w.hang)
 		}
-		w.line(markup.Line{Text: line})
+		w.writeLine(markup.Line{Text: line})
 		if i < 0 {
 			return
 		}
@@ -46,56 +46,56 @@ func (w *wrapper) plainLines(s string) {
 	}
 }
 
-// systemLines appends all lines of a text by the server.
-func (w *wrapper) systemLines(text string) {
+// writeSystemLines appends all lines of a server-generated text.
+func (w *lineWrapper) writeSystemLines(text string) {
 	first, rest, more := strings.Cut(text, "\n")
-	w.line(markup.Line{Text: first, Hang: w.st.entryIndent(first)})
+	w.writeLine(markup.Line{Text: first, Hang: w.st.labelIndent(first)})
 	for more {
 		first, rest, more = strings.Cut(rest, "\n")
-		w.nextSystemLine(first)
+		w.writeNextSystemLine(first)
 	}
 }
 
-// nextSystemLine appends a further line by the server. A line that is indented like code is a command
-// or a key to copy. If it would not fit into one row, it starts further to the left. A command that fits into
-// no row is left to the terminal to wrap, because a shell would take a break for the end of the command.
-func (w *wrapper) nextSystemLine(line string) {
+// writeNextSystemLine appends a line of server-generated text in a new row. A line that is indented like code is a
+// command or key for the user to copy, and is shifted left if necessary to fit in one row. If it is still too long,
+// it is left for the terminal to wrap, because a shell would treat an inserted line break as the end of the command.
+func (w *lineWrapper) writeNextSystemLine(line string) {
 	code := strings.TrimLeft(line, " ")
-	indent, room := len(line)-len(code), w.st.Width-w.st.cells(code)
-	if w.st.Width <= 0 || indent < codeIndent || room >= w.hang+indent {
-		w.nextRow(w.hang)
-		w.line(markup.Line{Text: line, Hang: w.st.entryIndent(line)})
+	indent, spare := len(line)-len(code), w.st.Width-w.st.maxDisplayWidth(code)
+	if w.st.Width <= 0 || indent < codeIndent || spare >= w.hang+indent {
+		w.startRow(w.hang)
+		w.writeLine(markup.Line{Text: line, Hang: w.st.labelIndent(line)})
 		return
 	}
-	w.nextRow(max(0, room))
-	if isASCII(code) { // other text may be a user's, with signs that look like blanks
+	w.startRow(max(0, spare))
+	if isASCII(code) { // non-ASCII text may come from a user and contain characters that look like spaces
 		w.dst, w.col = append(w.dst, code...), w.st.Width
 		return
 	}
-	w.line(markup.Line{Text: code, Hang: w.st.textIndent() - w.hang})
+	w.writeLine(markup.Line{Text: code, Hang: w.st.textIndent() - w.hang})
 }
 
-// lines appends lines with their markup.
-func (w *wrapper) lines(lines []markup.Line) {
+// writeLines appends lines with their markup.
+func (w *lineWrapper) writeLines(lines []markup.Line) {
 	for i, l := range lines {
 		if i > 0 {
-			w.nextRow(w.hang)
+			w.startRow(w.hang)
 		}
-		w.line(l)
+		w.writeLine(l)
 	}
 }
 
-// line appends one line and wraps it between words. Blanks at the start of the line indent all
-// its rows. Blanks at a row break are dropped.
-func (w *wrapper) line(l markup.Line) {
+// writeLine appends one line, wrapping it between words. Leading spaces indent all rows of the line. Spaces at a row
+// break are dropped.
+func (w *lineWrapper) writeLine(l markup.Line) {
 	w.src, w.runs = l.Text, l.Runs
 	from := len(l.Text) - len(strings.TrimLeft(l.Text, " "))
-	indent, left := l.Indent+from, w.hang+l.Indent+from+l.Hang
+	indent, margin := l.Indent+from, w.hang+l.Indent+from+l.Hang
 	if w.st.Width > 0 {
 		limit := max(0, w.st.Width-w.hang-minTextCells)
-		indent, left = min(indent, limit), w.hang+min(left-w.hang, limit)
+		indent, margin = min(indent, limit), w.hang+min(margin-w.hang, limit)
 	}
-	w.dst = blanks(w.dst, indent)
+	w.dst = appendSpaces(w.dst, indent)
 	w.col += indent
 	for from < len(l.Text) {
 		word := from
@@ -106,13 +106,13 @@ func (w *wrapper) line(l markup.Line) {
 			break
 		}
 		to := wordEnd(l.Text, word)
-		w.word(from, word, to, left)
+		w.writeWord(from, word, to, margin)
 		from = to
 	}
 	w.setFace(0)
 }
 
-// Words splits text where rows may end. A number and its unit stay together.
+// Words splits text into words for wrapping. A number and its unit, such as "10 min", count as one word.
 func Words(text string) (all []string) {
 	for text = strings.TrimLeft(text, " "); text != ""; text = strings.TrimLeft(text, " ") {
 		to := wordEnd(text, 0)
@@ -121,8 +121,8 @@ func Words(text string) (all []string) {
 	return all
 }
 
-// wordEnd returns the end of the word at from: the next blank that does not separate a number
-// and its unit.
+// wordEnd returns the end offset of the word that starts at s[from]. The space between a number and its unit does not
+// end a word.
 func wordEnd(s string, from int) int {
 	for i := from; ; {
 		n := strings.IndexByte(s[i:], ' ')
@@ -130,24 +130,24 @@ func wordEnd(s string, from int) int {
 			return len(s)
 		}
 		i += n
-		if !unitFollows(s[from:i], s[i+1:]) {
+		if !isNumberBeforeUnit(s[from:i], s[i+1:]) {
 			return i
 		}
 		i++
 	}
 }
 
-// unitFollows reports whether word is a number, possibly after an opening bracket, and rest,
-// the text after the blank, starts with a unit.
-func unitFollows(word, rest string) bool {
-	if word == "" || !digit(word[len(word)-1]) || strings.Trim(strings.TrimLeft(word, "("), "0123456789.,") != "" {
+// isNumberBeforeUnit reports whether word is a number and rest starts with a unit. The number may have an opening
+// parenthesis before it.
+func isNumberBeforeUnit(word, rest string) bool {
+	if word == "" || !isDigit(word[len(word)-1]) || strings.Trim(strings.TrimLeft(word, "("), "0123456789.,") != "" {
 		return false
 	}
 	n := 0
 	for n < len(rest) && (rest[n] == '%' || (rest[n]|0x20 >= 'a' && rest[n]|0x20 <= 'z')) {
 		n++
 	}
-	if n < len(rest) && (digit(rest[n]) || rest[n] >= utf8.RuneSelf) {
+	if n < len(rest) && (isDigit(rest[n]) || rest[n] >= utf8.RuneSelf) {
 		return false
 	}
 	switch rest[:n] {
@@ -157,75 +157,75 @@ func unitFollows(word, rest string) bool {
 	return false
 }
 
-func digit(b byte) bool { return b >= '0' && b <= '9' }
+func isDigit(b byte) bool { return b >= '0' && b <= '9' }
 
-// word appends src[from:to] after the blanks that start at gap. If the row has no room for it, it
-// is appended in pieces.
-func (w *wrapper) word(gap, from, to, left int) {
+// writeWord appends the spaces src[gap:from] and the word src[from:to]. A word that does not fit in the row is split
+// at its line break opportunities.
+func (w *lineWrapper) writeWord(gap, from, to, margin int) {
 	if isASCII(w.src[from:to]) {
-		w.piece(gap, from, to, left)
+		w.writeSegment(gap, from, to, margin)
 		return
 	}
 	for from < to {
-		n, cells := w.st.fit(w.src[from:to], w.st.Width-w.col-(from-gap))
+		n, cells := w.st.fitPrefix(w.src[from:to], w.st.Width-w.col-(from-gap))
 		if from+n == to {
-			w.add(gap, to)
+			w.writeStyledRange(gap, to)
 			w.col += from - gap + cells
 			return
 		}
-		n = lastBreak(w.src[from:to], n)
+		n = lastLineBreakOffset(w.src[from:to], n)
 		if n > 0 {
-			w.add(gap, from+n)
-			w.nextRow(left)
+			w.writeStyledRange(gap, from+n)
+			w.startRow(margin)
 		} else {
-			n = firstBreak(w.src[from:to])
-			w.piece(gap, from, from+n, left)
+			n = firstLineBreakOffset(w.src[from:to])
+			w.writeSegment(gap, from, from+n, margin)
 		}
 		from += n
 		gap = from
 	}
 }
 
-// piece appends src[from:to] after the blanks that start at gap, or at column left of the next
-// row. A piece that does not fit into any row starts in the current one if there is room. See
-// isWhole for what happens to it.
-func (w *wrapper) piece(gap, from, to, left int) {
-	cells := w.st.cells(w.src[from:to])
+// writeSegment appends the spaces src[gap:from] and the unbreakable segment src[from:to]. If they do not fit, the
+// segment starts at the margin of the next row. A segment that is too long for any row starts in the current row if
+// enough space is left. It is then hard-wrapped, or left for the terminal to wrap if canSoftWrap allows that.
+func (w *lineWrapper) writeSegment(gap, from, to, margin int) {
+	cells := w.st.maxDisplayWidth(w.src[from:to])
 	switch n := from - gap; {
-	case w.fits(n + cells), n == 0 && w.col <= left: // it begins here, if it fits or not
-	case left+cells <= w.st.Width, !w.fits(n + minTextCells):
-		w.nextRow(left)
+	case w.fits(n + cells), n == 0 && w.col <= margin: // stay in this row if the segment fits or the row is still empty
+	case margin+cells <= w.st.Width, !w.fits(n + minTextCells):
+		w.startRow(margin)
 		gap = from
 	}
-	w.add(gap, from)
+	w.writeStyledRange(gap, from)
 	w.col += from - gap
 	switch {
 	case w.fits(cells):
-		w.add(from, to)
+		w.writeStyledRange(from, to)
 		w.col += cells
-	case isWhole(w.src[from:to]):
-		w.add(from, to)
-		w.col = w.st.Width // what follows starts in a new row
+	case canSoftWrap(w.src[from:to]):
+		w.writeStyledRange(from, to)
+		w.col = w.st.Width // force the following text into a new row
 	default:
-		w.cutWord(from, to, left)
+		w.hardWrapWord(from, to, margin)
 	}
 }
 
-// cutWord appends one word and breaks it between grapheme clusters where a row ends.
-func (w *wrapper) cutWord(from, to, left int) {
+// hardWrapWord appends one word and breaks it between grapheme clusters where a row ends.
+func (w *lineWrapper) hardWrapWord(from, to, margin int) {
 	for g := displaywidth.StringGraphemes(w.src[from:to]); g.Next(); {
-		n := w.st.cells(g.Value())
-		if !w.fits(n) && w.col > left {
-			w.nextRow(left)
+		n := w.st.maxDisplayWidth(g.Value())
+		if !w.fits(n) && w.col > margin {
+			w.startRow(margin)
 		}
 		w.col += n
-		w.add(from, from+len(g.Value()))
+		w.writeStyledRange(from, from+len(g.Value()))
 		from += len(g.Value())
 	}
 }
 
-// add appends src[from:to] with its faces. It must be called in the order of the text.
-func (w *wrapper) add(from, to int) {
+// writeStyledRange appends src[from:to] with its faces. It must be called in the order of the text.
+func (w *lineWrapper) writeStyledRange(from, to int) {
 	for len(w.runs) > 0 && from < to {
 		r := w.runs[0]
 		if r.End <= from {
@@ -241,7 +241,7 @@ func (w *wrapper) add(from, to int) {
 }
 
 // setFace switches to face f.
-func (w *wrapper) setFace(f markup.Face) {
+func (w *lineWrapper) setFace(f markup.Face) {
 	if f == w.face {
 		return
 	}
@@ -253,30 +253,29 @@ func (w *wrapper) setFace(f markup.Face) {
 }
 
 // fits reports whether the row has room for n more cells.
-func (w *wrapper) fits(n int) bool { return w.st.Width <= 0 || w.col+n <= w.st.Width }
+func (w *lineWrapper) fits(n int) bool { return w.st.Width <= 0 || w.col+n <= w.st.Width }
 
-// nextRow starts a new row. Faces are switched off, so that the indent has none.
-func (w *wrapper) nextRow(indent int) {
+// startRow starts a new row. Faces are switched off, so that the indent has none.
+func (w *lineWrapper) startRow(indent int) {
 	w.setFace(0)
-	w.dst = blanks(w.st.endRow(w.dst), indent)
+	w.dst = appendSpaces(w.st.endRow(w.dst), indent)
 	w.col = indent
 }
 
-// cells returns the maximum number of cells that s can take. Some terminals do not combine the
-// parts of a character and draw them side by side. A row that is short enough for them never
-// continues in the next row, where only the server's text may start in the first column. See
-// isWhole for the exception.
-func (st Style) cells(s string) int {
+// maxDisplayWidth returns the worst-case width of s in cells. Some terminals draw the parts of a grapheme cluster
+// side by side instead of combining them. Assuming the worst case keeps a row from overflowing into the first column
+// of the next row, where only server text may start. See canSoftWrap for the one exception.
+func (st Style) maxDisplayWidth(s string) int {
 	if isASCII(s) {
 		return len(s)
 	}
-	_, cells := st.fit(s, math.MaxInt)
+	_, cells := st.fitPrefix(s, math.MaxInt)
 	return cells
 }
 
-// fit returns how many bytes of s fit into a number of cells, and how many cells they take. Without
-// a terminal, all of s fits.
-func (st Style) fit(s string, limit int) (n, cells int) {
+// fitPrefix returns the byte length and the width of the longest prefix of s that fits in limit cells. If st.Width is
+// 0 (no terminal), the limit is ignored.
+func (st Style) fitPrefix(s string, limit int) (n, cells int) {
 	o := displaywidth.Options{EastAsianWidth: st.Wide}
 	for g := o.StringGraphemes(s); g.Next(); {
 		v, sum := g.Value(), 0

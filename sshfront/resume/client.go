@@ -17,14 +17,14 @@ import (
 )
 
 const (
-	tick     = 250 * time.Millisecond
-	escPause = 50 * time.Millisecond // after which a lone Esc is a key
-	patience = 12                    // ticks that a node may be silent
-	askEvery = 12                    // ticks between two questions whether the node is there, while nothing is typed
-	maxTyped = 64 << 10              // bytes that no node has taken in yet; then the terminal waits
+	tickInterval        = 250 * time.Millisecond
+	escPause            = 50 * time.Millisecond // delay after which a lone Esc counts as a key
+	defaultTimeoutTicks = 12                    // ticks to wait for a keepalive reply
+	keepaliveTicks      = 12                    // ticks between keepalives while no input is pending
+	maxTyped            = 64 << 10              // max unacknowledged input bytes before the client stops reading keys
 )
 
-// Exit statuses of Run, beside those of a session.
+// Run returns these exit statuses in addition to those of a session.
 const (
 	exitFailed = 1
 	exitNoNode = 3
@@ -32,31 +32,32 @@ const (
 
 // Terminal is the user's terminal. It is in raw mode.
 type Terminal struct {
-	Keys    <-chan []byte   // what is typed; closed when the terminal is gone
-	Resized <-chan struct{} // has a value when Size may have changed
+	Keys    <-chan []byte   // keyboard input; closed when the terminal is gone
+	Resized <-chan struct{} // receives a value when Size may have changed
 	Size    func() (width, height int)
 	Screen  io.Writer
-	Term    string // its type, as TERM has it
+	Term    string // the terminal type, as in $TERM
 	Env     map[string]string
 }
 
-func (t *Terminal) dumb() bool { return t.Term == "" || t.Term == "dumb" }
+func (t *Terminal) isDumb() bool { return t.Term == "" || t.Term == "dumb" }
 
 func (t *Terminal) lang() lang.Lang { return lang.Choose("", t.Env) }
 
-// Config is what Run needs.
+// Config configures Run.
 type Config struct {
-	Nodes []string // their addresses, in the order in which they are tried at the start
-	// Learned returns the addresses of further nodes, which are tried when the terminal needs another
-	// one. They may be out of the client's reach, so errors of the network are not shown. It may be nil.
+	Nodes []string // node addresses, in the order in which they are tried at startup
+	// Learned returns the addresses of additional nodes to try during a failover. The client may be unable to reach
+	// them, so their network errors are not shown. Learned may be nil.
 	Learned func() []string
 	// Dial connects to a node and authenticates. Several nodes may be dialled at a time.
 	Dial func(ctx context.Context, address string) (*ssh.Client, error)
-	// Open takes the terminal, once a node has let the user in.
+	// Open sets up the user's terminal. It is called once a node has admitted the user.
 	Open func() (Terminal, error)
 }
 
-// client carries the terminal. The goroutine that calls Run owns it, and others reach it by post.
+// client moves the terminal between nodes. It is owned by the goroutine that calls Run, and other goroutines access
+// it through the post method.
 type client struct {
 	Config
 	ctx      context.Context
@@ -65,37 +66,37 @@ type client struct {
 	terminal Terminal
 	size     size
 
-	state   held      // as the last node sent it
-	typed   []byte    // what no node has in its state yet
-	typedAt time.Time // when it last grew
-	from    int64     // how many bytes were typed before that
-	sent    int       // how many bytes of typed were sent to the present node
-	drawn   []byte    // output whose state has not come yet
-	ending  *Ending
+	state         rawState  // the latest State received from a node
+	typed         []byte    // input that no node has acknowledged in a State yet
+	typedAt       time.Time // when input last arrived
+	typedOffset   int64     // offset of typed[0] in the whole input stream
+	sent          int       // length of the prefix of typed that was sent to the current node
+	pendingOutput []byte    // output whose State has not arrived yet
+	ending        *Ending
 
-	link       *link              // nil while there is no node
-	next       *node              // that is to take the terminal from link
-	stopSearch context.CancelFunc // nil unless there is a search
-	refusal    error              // of this search, once all of Nodes refuse this client for good
-	hopeful    bool               // a learned node may still take the terminal in this search
-	learnedErr error              // of this search, without the errors of the network
-	patience   int
-	local      *local // draws while there is no node
-	over       bool
-	status     int
-	err        error
+	link             *nodeSession       // nil while there is no node
+	next             *node              // the node to switch to once the current session ends
+	stopSearch       context.CancelFunc // nil unless there is a search
+	refusal          error              // set once all configured nodes permanently refuse the client in the current search
+	learnedMayAccept bool               // a learned node may still accept the terminal in the current search
+	learnedErr       error              // non-network errors from learned nodes in the current search
+	timeoutTicks     int
+	local            *offlineEditor // echoes input while there is no node
+	finished         bool
+	status           int
+	err              error
 }
 
-// Run connects the terminal to a node, and to the next one when that fails, until the user leaves.
-// It returns the exit status. An error has not been shown to the user yet.
+// Run connects the terminal to a node, and fails over to other nodes until the user leaves. It returns the exit
+// status. The caller is responsible for showing a returned error to the user.
 func Run(ctx context.Context, cfg Config) (status int, err error) {
 	ctx, cancel := context.WithCancel(ctx)
-	c := &client{Config: cfg, ctx: ctx, events: make(chan func()), state: held{}, patience: patience}
+	c := &client{Config: cfg, ctx: ctx, events: make(chan func()), state: rawState{}, timeoutTicks: defaultTimeoutTicks}
 	defer c.running.Wait()
 	defer cancel()
-	n, err := c.round(ctx, cfg.Nodes, inTurn)
+	n, err := c.dialFirstReady(ctx, cfg.Nodes, sequentialStagger)
 	if err != nil {
-		if refused(err) {
+		if isRefusedByAll(err) {
 			return exitFailed, err
 		}
 		return exitNoNode, err
@@ -104,8 +105,8 @@ func Run(ctx context.Context, cfg Config) (status int, err error) {
 		n.conn.Close()
 		return exitFailed, err
 	}
-	c.measure()
-	c.takeTo(n)
+	c.updateSize()
+	c.resumeOnNode(n)
 	c.loop()
 	if c.link != nil {
 		c.link.conn.Close()
@@ -116,7 +117,7 @@ func Run(ctx context.Context, cfg Config) (status int, err error) {
 		c.next.conn.Close()
 	}
 	var title Title
-	if c.state.field("title", &title) == nil && title.Saved { // no node has ended the session
+	if c.state.decodeField("title", &title) == nil && title.Saved { // no node ended the session cleanly, so the title has not been restored
 		_, _ = io.WriteString(c.terminal.Screen, line.RestoreTitle)
 	}
 	_, _ = io.WriteString(c.terminal.Screen, line.End)
@@ -124,9 +125,9 @@ func Run(ctx context.Context, cfg Config) (status int, err error) {
 }
 
 func (c *client) loop() {
-	ticks := time.NewTicker(tick)
+	ticks := time.NewTicker(tickInterval)
 	defer ticks.Stop()
-	for !c.over {
+	for !c.finished {
 		var frames chan frame
 		if c.link != nil {
 			frames = c.link.frames
@@ -141,17 +142,17 @@ func (c *client) loop() {
 				c.finish(exitFailed, nil)
 				return
 			}
-			c.types(p)
+			c.handleInput(p)
 		case f, ok := <-frames:
 			if !ok {
-				c.lost()
+				c.handleSessionEnd()
 				continue
 			}
-			c.takes(f)
+			c.handleFrame(f)
 		case f := <-c.events:
 			f()
 		case <-c.terminal.Resized:
-			c.measure()
+			c.updateSize()
 		case <-ticks.C:
 			c.tick()
 		case <-c.ctx.Done():
@@ -160,7 +161,7 @@ func (c *client) loop() {
 	}
 }
 
-// post has the loop call f. It reports false if ctx has ended before.
+// post runs f on the event loop. It returns false if ctx ends first.
 func (c *client) post(ctx context.Context, f func()) bool {
 	select {
 	case c.events <- f:
@@ -171,28 +172,28 @@ func (c *client) post(ctx context.Context, f func()) bool {
 }
 
 func (c *client) finish(status int, err error) {
-	c.over = true
+	c.finished = true
 	c.status = status
 	c.err = err
 }
 
-// leave ends the program while there is no node, and shows what was not sent.
-func (c *client) leave(status int, err error) {
+// exitOffline ends the client while it has no node, and prints the unsent text.
+func (c *client) exitOffline(status int, err error) {
 	var typed Typed
-	_ = c.state.field("typed", &typed)
+	_ = c.state.decodeField("typed", &typed)
 	var drafts []Draft
-	_ = c.state.field("drafts", &drafts)
+	_ = c.state.decodeField("drafts", &drafts)
 	for _, d := range drafts {
 		typed.Back = append(typed.Back, d.Lines...)
 	}
-	c.local.leave(typed)
+	c.local.clearAndPrintUnsent(typed)
 	c.finish(status, err)
 }
 
-// types takes in what the user has typed.
-func (c *client) types(p []byte) {
-	if c.local != nil && c.local.mayLeave(time.Now()) && bytes.IndexByte(p, 0x03) >= 0 {
-		c.leave(exitNoNode, nil)
+// handleInput buffers keyboard input, and sends it to the node or echoes it locally.
+func (c *client) handleInput(p []byte) {
+	if c.local != nil && c.local.canExit(time.Now()) && bytes.IndexByte(p, 0x03) >= 0 {
+		c.exitOffline(exitNoNode, nil)
 		return
 	}
 	if string(p) == "\r" {
@@ -203,13 +204,13 @@ func (c *client) types(p []byte) {
 	}
 	c.typed, c.typedAt = append(c.typed, p...), time.Now()
 	if c.local != nil {
-		c.local.types(p)
+		c.local.handleInput(p)
 	}
 	c.sendTyped()
 }
 
-// sendTyped sends what was typed and not sent to the present node. It waits for the first state,
-// because without one the next node could not know what the first one has done.
+// sendTyped sends the input that the current node has not received yet. It sends nothing before the first State
+// arrives, because without a State the next node could not tell what the first node had processed.
 func (c *client) sendTyped() {
 	if c.link != nil && len(c.state) > 0 && c.sent < len(c.typed) {
 		c.link.write(bytes.Clone(c.typed[c.sent:]))
@@ -217,8 +218,8 @@ func (c *client) sendTyped() {
 	}
 }
 
-// measure follows the size of the terminal.
-func (c *client) measure() {
+// updateSize reads the terminal's size, and passes any change to the node or the offline editor.
+func (c *client) updateSize() {
 	width, height := c.terminal.Size()
 	if now := (size{width, height}); now != c.size {
 		c.size = now
@@ -232,28 +233,28 @@ func (c *client) measure() {
 	}
 }
 
-// takes acts on a frame of the node.
-func (c *client) takes(f frame) {
-	c.link.silent = 0
+// handleFrame processes a frame from the node.
+func (c *client) handleFrame(f frame) {
+	c.link.silentTicks = 0
 	switch f.kind {
 	case Output:
-		c.drawn = append(c.drawn, f.payload...)
+		c.pendingOutput = append(c.pendingOutput, f.payload...)
 	case Fields:
 		if c.state.merge(f.payload) != nil {
-			c.link.conn.Close() // it is not the protocol
+			c.link.conn.Close() // protocol violation
 			return
 		}
-		_, _ = c.terminal.Screen.Write(c.drawn)
-		c.drawn = c.drawn[:0]
+		_, _ = c.terminal.Screen.Write(c.pendingOutput)
+		c.pendingOutput = c.pendingOutput[:0]
 		var typed Typed
-		_ = c.state.field("typed", &typed)
-		if n := int(typed.Taken - c.from); n > 0 && n <= c.sent {
+		_ = c.state.decodeField("typed", &typed)
+		if n := int(typed.Taken - c.typedOffset); n > 0 && n <= c.sent {
 			c.typed = c.typed[n:]
 			c.sent = c.sent - n
-			c.from = typed.Taken
+			c.typedOffset = typed.Taken
 		}
 		c.sendTyped()
-		c.heedTrouble()
+		c.searchIfNodeUnhealthy()
 	case End:
 		var e Ending
 		if json.Unmarshal(f.payload, &e) == nil {
@@ -263,47 +264,48 @@ func (c *client) takes(f frame) {
 	}
 }
 
-// heedTrouble looks for another node while the present one is in trouble.
-func (c *client) heedTrouble() {
+// searchIfNodeUnhealthy starts a search for another node if the current node reports a problem, and stops the search
+// when it recovers.
+func (c *client) searchIfNodeUnhealthy() {
 	trouble := ""
-	_ = c.state.field("trouble", &trouble)
+	_ = c.state.decodeField("trouble", &trouble)
 	switch {
-	case trouble != "" && c.stopSearch == nil && c.next == nil && len(c.Nodes)+len(c.learned()) > 1:
+	case trouble != "" && c.stopSearch == nil && c.next == nil && len(c.Nodes)+len(c.learnedNodes()) > 1:
 		c.beginSearch(c.link.address)
 	case trouble == "" && c.stopSearch != nil:
 		c.endSearch()
 	}
 }
 
-func (c *client) learned() []string {
+func (c *client) learnedNodes() []string {
 	if c.Learned == nil {
 		return nil
 	}
 	return c.Learned()
 }
 
-// beginSearch looks for a node other than last, which is tried at the end. The learned ones have a search
-// of their own, so that addresses that do not answer never delay those of Nodes. It begins when those have
-// failed once, or after stagger.
+// beginSearch starts looking for a new node. The previous node, given by last, is tried after the others. Learned
+// nodes are searched separately, so that unreachable addresses never delay the configured nodes. Their search starts
+// when all configured nodes have failed once, or after dialStagger.
 func (c *client) beginSearch(last string) {
 	ctx, cancel := context.WithCancel(c.ctx)
 	c.stopSearch = cancel
-	learned := reconnect.Order(c.learned(), last)
+	learned := reconnect.Order(c.learnedNodes(), last)
 	c.refusal = nil
 	c.learnedErr = nil
-	c.hopeful = len(learned) > 0
-	headStart, endHeadStart := context.WithTimeout(ctx, stagger)
+	c.learnedMayAccept = len(learned) > 0
+	headStart, endHeadStart := context.WithTimeout(ctx, dialStagger)
 	c.running.Go(func() {
 		defer endHeadStart()
 		c.search(ctx, reconnect.Order(c.Nodes, last), func(err error) {
 			endHeadStart()
-			c.notFound(err)
+			c.handleConfiguredNodesFailed(err)
 		})
 	})
 	if len(learned) > 0 {
 		c.running.Go(func() {
 			<-headStart.Done()
-			c.search(ctx, learned, c.noneLearned)
+			c.search(ctx, learned, c.handleLearnedNodesFailed)
 		})
 	}
 }
@@ -315,69 +317,71 @@ func (c *client) endSearch() {
 	}
 }
 
-// lost continues after a session has ended. All that the node has written was taken in before.
-func (c *client) lost() {
+// handleSessionEnd exits or fails over after a session has ended. All of the node's frames have been processed by
+// then.
+func (c *client) handleSessionEnd() {
 	was := c.link
 	if e := c.ending; e != nil && !e.MoveOn {
 		c.finish(e.Status, nil)
 		return
 	}
-	c.drawn = c.drawn[:0]
+	c.pendingOutput = c.pendingOutput[:0]
 	c.sent = 0
 	c.ending = nil
 	if c.next == nil && c.stopSearch == nil {
 		c.beginSearch(was.address)
 	}
 	c.link = nil
-	c.drawLocally(c.terminal.lang().Text("%s does not answer", was.address))
+	c.startOfflineEditor(c.terminal.lang().Text("%s does not answer", was.address))
 	if n := c.next; n != nil {
 		c.next = nil
-		c.takeTo(n)
+		c.resumeOnNode(n)
 	}
 }
 
-// found goes to a node that can take the terminal.
-func (c *client) found(n *node) {
+// handleNodeFound switches to a node that is ready to serve the terminal.
+func (c *client) handleNodeFound(n *node) {
 	c.endSearch()
-	if c.link != nil { // it is in trouble, and must not do anything more
+	if c.link != nil { // close the unhealthy node's session first, so that it processes no more input
 		c.next = n
 		c.link.conn.Close()
 		return
 	}
-	c.takeTo(n)
+	c.resumeOnNode(n)
 }
 
-// notFound records why none of Nodes takes the terminal.
-func (c *client) notFound(err error) {
-	if refused(err) {
+// handleConfiguredNodesFailed records why no configured node accepted the terminal.
+func (c *client) handleConfiguredNodesFailed(err error) {
+	if isRefusedByAll(err) {
 		c.refusal = err
 	}
 	if c.local != nil {
-		c.local.why = reasons(c.local.lang, err)
+		c.local.reason = formatReasons(c.local.lang, err)
 	}
 	c.giveUpIfRefused()
 }
 
-// noneLearned records that no learned node takes the terminal. Only one that has let the user in is waited for.
-func (c *client) noneLearned(err error) {
-	var trouble troubleError
-	c.hopeful, c.learnedErr = errors.As(err, &trouble), notOfNetwork(err)
+// handleLearnedNodesFailed records that no learned node accepted the terminal. A learned node is worth waiting for
+// only if it authenticated the user and reported a temporary problem.
+func (c *client) handleLearnedNodesFailed(err error) {
+	var trouble notReadyError
+	c.learnedMayAccept, c.learnedErr = errors.As(err, &trouble), dropNetworkErrors(err)
 	c.giveUpIfRefused()
 }
 
 func (c *client) giveUpIfRefused() {
-	if c.refusal == nil || c.hopeful {
+	if c.refusal == nil || c.learnedMayAccept {
 		return
 	}
 	c.endSearch()
 	if c.link == nil {
-		c.leave(exitFailed, c.refusal)
+		c.exitOffline(exitFailed, c.refusal)
 	}
 }
 
-// takeTo opens a session on a node.
-func (c *client) takeTo(n *node) {
-	state := held{}
+// resumeOnNode opens a session on a node with the current State, in the background.
+func (c *client) resumeOnNode(n *node) {
+	state := rawState{}
 	for name, value := range c.state {
 		state[name] = value
 	}
@@ -387,13 +391,13 @@ func (c *client) takeTo(n *node) {
 	data, err := state.encode()
 	if err != nil {
 		n.conn.Close()
-		c.leave(exitFailed, lang.New("the terminal cannot move to another node: %s", err))
+		c.exitOffline(exitFailed, lang.New("the terminal cannot move to another node: %s", err))
 		return
 	}
 	at := c.size
 	c.running.Go(func() {
 		l, err := c.open(n, data, at)
-		if !c.post(c.ctx, func() { c.opened(n, l, at, err) }) && l != nil {
+		if !c.post(c.ctx, func() { c.handleOpenResult(n, l, at, err) }) && l != nil {
 			l.conn.Close()
 			for range l.frames {
 			}
@@ -401,16 +405,16 @@ func (c *client) takeTo(n *node) {
 	})
 }
 
-func (c *client) opened(n *node, l *link, at size, err error) {
+func (c *client) handleOpenResult(n *node, l *nodeSession, at size, err error) {
 	if err != nil {
 		if c.local == nil {
-			c.drawLocally(c.terminal.lang().Text("%s does not answer", n.address))
+			c.startOfflineEditor(c.terminal.lang().Text("%s does not answer", n.address))
 		}
 		c.beginSearch(n.address)
 		return
 	}
 	if c.local != nil {
-		c.local.end()
+		c.local.clear()
 		c.local = nil
 	}
 	c.link = l
@@ -420,9 +424,9 @@ func (c *client) opened(n *node, l *link, at size, err error) {
 	c.sendTyped()
 }
 
-// tick asks whether the node is there, and gives it up after a silence. It counts ticks and no
-// time, because none passes for a program that was suspended. It asks at once if the node has not taken
-// in what was typed, and otherwise seldom, because a node answers for all its idle users.
+// tick sends keepalives, and closes the connection if the node does not reply in time. It counts ticks instead of
+// elapsed time, so that time spent suspended does not count. It sends a keepalive immediately if input is
+// unacknowledged, and otherwise rarely, because a node has to reply to all its idle users.
 func (c *client) tick() {
 	if c.local != nil {
 		c.local.tick(time.Now(), c.learnedErr)
@@ -431,24 +435,24 @@ func (c *client) tick() {
 	if l == nil {
 		return
 	}
-	if !l.asked {
-		l.rested++
-		if l.rested < askEvery && len(c.typed) == 0 {
+	if !l.keepalivePending {
+		l.idleTicks++
+		if l.idleTicks < keepaliveTicks && len(c.typed) == 0 {
 			return
 		}
-		l.asked = true
-		l.silent = 0
-		l.rested = 0
+		l.keepalivePending = true
+		l.silentTicks = 0
+		l.idleTicks = 0
 		c.running.Go(func() {
 			if _, _, err := l.conn.SendRequest("keepalive@openssh.com", true, nil); err == nil {
-				c.post(c.ctx, func() { l.asked, c.patience = false, patience })
+				c.post(c.ctx, func() { l.keepalivePending, c.timeoutTicks = false, defaultTimeoutTicks })
 			}
 		})
 		return
 	}
-	l.silent++
-	if l.silent == c.patience {
-		c.patience = min(2*c.patience, 8*patience) // the way may be slow, and not the node dead
+	l.silentTicks++
+	if l.silentTicks == c.timeoutTicks {
+		c.timeoutTicks = min(2*c.timeoutTicks, 8*defaultTimeoutTicks) // back off, because the network may just be slow
 		l.conn.Close()
 	}
 }

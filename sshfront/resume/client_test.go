@@ -17,9 +17,9 @@ import (
 	"moniker/test/long"
 )
 
-// scriptedNode returns the address of a node that accepts one terminal, writes frames to it, and
+// startScriptedNode returns the address of a node that accepts one terminal, writes frames to it, and
 // closes the session.
-func scriptedNode(t *testing.T, frames []byte) string {
+func startScriptedNode(t *testing.T, frames []byte) string {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -40,7 +40,7 @@ func scriptedNode(t *testing.T, frames []byte) string {
 		if err != nil {
 			return
 		}
-		go func() { // it ends with the connection
+		go func() { // exits when the connection ends
 			for r := range requests {
 				_ = r.Reply(true, ssh.Marshal(Ready{Node: "n"}))
 			}
@@ -62,12 +62,13 @@ func scriptedNode(t *testing.T, frames []byte) string {
 	return ln.Addr().String()
 }
 
-// The next node continues from the last state, and writes again what came after it.
-func TestOutputWithoutItsStateIsDroppedWithItsNode(t *testing.T) {
+// A node dies after sending output but before sending the matching state. The next node writes that output again, and
+// it must appear only once.
+func TestOutputAfterLastStateIsDiscardedOnFailover(t *testing.T) {
 	output := func(dst []byte, text string) []byte { return AppendFrame(dst, Output, []byte(text)) }
 	state := func(dst []byte) []byte { return AppendJSON(dst, Fields, State{Typed: &Typed{}}) }
-	dies := scriptedNode(t, output(state(output(nil, "first line")), "second line"))
-	next := scriptedNode(t, AppendJSON(state(output(nil, "second line")), End, Ending{}))
+	dies := startScriptedNode(t, output(state(output(nil, "first line")), "second line"))
+	next := startScriptedNode(t, AppendJSON(state(output(nil, "second line")), End, Ending{}))
 	ctx, cancel := context.WithTimeout(t.Context(), fake.Patience)
 	defer cancel()
 	var screen fake.Tape
@@ -90,13 +91,13 @@ func TestOutputWithoutItsStateIsDroppedWithItsNode(t *testing.T) {
 	}
 }
 
-// The first node dies, and what its address does then depends on the case.
-func TestLearnedNodesHelpAndNeverHinder(t *testing.T) {
+// The configured node dies. Each case sets the results of redialling it and of dialling a learned node.
+func TestFailoverUsesLearnedNodesWithoutBlockingOnThem(t *testing.T) {
 	long.SkipIfShort(t, "it waits between real attempts to connect")
 	down, refusal := errors.New("down"), &RefusedError{errors.New("another host key")}
 	for name, c := range map[string]struct {
-		named   []error // of each later Dial, of which the last one repeats; nil: a node takes the terminal
-		learned error   // nil: it takes the terminal; context.Canceled: it never answers
+		named   []error // results of redialling the configured node, with the last one repeating; nil means success
+		learned error   // result of dialling the learned node; nil means success, context.Canceled means that it hangs
 		status  int
 	}{
 		"the terminal continues at a learned node":                {[]error{down}, nil, 0},
@@ -108,7 +109,7 @@ func TestLearnedNodesHelpAndNeverHinder(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			state := AppendJSON(nil, Fields, State{Typed: &Typed{}})
-			dies, next := scriptedNode(t, state), scriptedNode(t, AppendJSON(nil, End, Ending{}))
+			dies, next := startScriptedNode(t, state), startScriptedNode(t, AppendJSON(nil, End, Ending{}))
 			ctx, cancel := context.WithTimeout(t.Context(), fake.Patience)
 			defer cancel()
 			var dials atomic.Int64
@@ -142,7 +143,7 @@ func TestLearnedNodesHelpAndNeverHinder(t *testing.T) {
 	}
 }
 
-func TestRefusedClientPrintsAllThatWasNotSent(t *testing.T) {
+func TestRefusedClientPrintsAllUnsentText(t *testing.T) {
 	state := AppendJSON(nil, Fields, State{
 		Typed:  &Typed{Lines: []Line{{Text: "in flight"}, {Text: KeyText, Key: "a", Drafted: true}}, Back: []string{"returned"}},
 		Drafts: &[]Draft{{Place: "#ops", Lines: []string{"parked"}}},
@@ -151,7 +152,7 @@ func TestRefusedClientPrintsAllThatWasNotSent(t *testing.T) {
 	want := "It is not known whether this was sent: in flight\r\nNot sent: returned\r\nNot sent: parked\r\n" +
 		"Not sent: begun\r\nNot sent: left behind\r\nNot sent: two\r\nrows\r\n"
 	for _, term := range []string{"xterm", "dumb"} {
-		dies, keys, refusal := scriptedNode(t, state), make(chan []byte), &RefusedError{errors.New("no")}
+		dies, keys, refusal := startScriptedNode(t, state), make(chan []byte), &RefusedError{errors.New("no")}
 		var screen fake.Tape
 		var dials atomic.Int64
 		status, err := Run(t.Context(), Config{
@@ -173,11 +174,11 @@ func TestRefusedClientPrintsAllThatWasNotSent(t *testing.T) {
 	}
 }
 
-func TestErrorsOfLearnedNodesAreShownUnlessTheyAreTheNetworks(t *testing.T) {
+func TestLearnedNodeErrorsAreShownExceptNetworkErrors(t *testing.T) {
 	long.SkipIfShort(t, "it waits between real attempts to connect")
 	t.Parallel()
-	dies := scriptedNode(t, AppendJSON(nil, Fields, State{Typed: &Typed{}, Live: &line.Live{Width: 200, Height: 24}}))
-	errs := map[string]error{"n2": &RefusedError{errors.New("another host key")}, "n3": ErrKey, "n4": troubleError("no majority"), "n5": DisconnectError("full"), "far": errors.New("down")}
+	dies := startScriptedNode(t, AppendJSON(nil, Fields, State{Typed: &Typed{}, Live: &line.Live{Width: 200, Height: 24}}))
+	errs := map[string]error{"n2": &RefusedError{errors.New("another host key")}, "n3": ErrKey, "n4": notReadyError("no majority"), "n5": DisconnectError("full"), "far": errors.New("down")}
 	ctx, cancel := context.WithCancel(t.Context())
 	var screen fake.Tape
 	done := make(chan struct{})
@@ -205,8 +206,9 @@ func TestErrorsOfLearnedNodesAreShownUnlessTheyAreTheNetworks(t *testing.T) {
 	}
 }
 
-// lostNode returns what a client dials after the end of the first of nodes, while all are down.
-func lostNode(t *testing.T, nodes, learned []string) (dialled <-chan string) {
+// recordDialsAfterNodeLoss simulates the loss of nodes[0] while all nodes are down, and returns the addresses that
+// the client dials.
+func recordDialsAfterNodeLoss(t *testing.T, nodes, learned []string) (dialled <-chan string) {
 	ctx, cancel := context.WithCancel(t.Context())
 	dials := make(chan string, 100)
 	c := &client{ctx: ctx, events: make(chan func()), Config: Config{
@@ -222,40 +224,40 @@ func lostNode(t *testing.T, nodes, learned []string) (dialled <-chan string) {
 	return dials
 }
 
-func TestUsersOfALostNodeSpreadOverTheOthers(t *testing.T) {
+func TestFailoverSpreadsClientsAcrossRemainingNodes(t *testing.T) {
 	first := map[string]int{}
 	for range 100 {
-		first[<-lostNode(t, []string{"n1", "n2", "n3"}, nil)]++
+		first[<-recordDialsAfterNodeLoss(t, []string{"n1", "n2", "n3"}, nil)]++
 	}
 	if first["n1"] > 0 || first["n2"] == 0 || first["n3"] == 0 {
 		t.Errorf("tried first: %v", first)
 	}
 }
 
-func TestLearnedNodeIsTriedAsSoonAsTheNamedOneHasFailed(t *testing.T) {
+func TestLearnedNodeIsTriedImmediatelyAfterConfiguredNodeFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
-		dialled := lostNode(t, []string{"named"}, []string{"learned"})
+		dialled := recordDialsAfterNodeLoss(t, []string{"named"}, []string{"learned"})
 		if got := <-dialled + " " + <-dialled; got != "named learned" || time.Since(began) > 0 {
 			t.Errorf("%s, after %v", got, time.Since(began))
 		}
 	})
 }
 
-func TestNodeIsAskedSeldomUnlessKeysWaitForIt(t *testing.T) {
-	conn, err := ssh.Dial("tcp", scriptedNode(t, nil), &ssh.ClientConfig{HostKeyCallback: ssh.FixedHostKey(fake.Key("host").PublicKey())})
+func TestKeepalivesAreInfrequentUnlessInputIsPending(t *testing.T) {
+	conn, err := ssh.Dial("tcp", startScriptedNode(t, nil), &ssh.ClientConfig{HostKeyCallback: ssh.FixedHostKey(fake.Key("host").PublicKey())})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	for typed, want := range map[string]int{"": 2, "a": 2 * askEvery} {
-		c := &client{ctx: t.Context(), events: make(chan func()), link: &link{node: &node{conn: conn}}, typed: []byte(typed)}
+	for typed, want := range map[string]int{"": 2, "a": 2 * keepaliveTicks} {
+		c := &client{ctx: t.Context(), events: make(chan func()), link: &nodeSession{node: &node{conn: conn}}, typed: []byte(typed)}
 		questions := 0
-		for range 2 * askEvery {
+		for range 2 * keepaliveTicks {
 			c.tick()
-			if c.link.asked {
+			if c.link.keepalivePending {
 				questions++
-				(<-c.events)() // the answer
+				(<-c.events)() // handle the keepalive reply
 			}
 		}
 		if questions != want {

@@ -17,14 +17,14 @@ import (
 	"moniker/sshfront/line"
 )
 
-// fullState returns a state with all that a session of 0.2.0 keeps, at its limits.
+// fullState returns the largest state that a 0.2.0 session can produce.
 func fullState() State {
 	long := strings.Repeat("🎉", 4000)
 	history := slices.Repeat([]string{strings.Repeat("<", 327)}, 100)
 	return State{
 		Who:   &Who{Name: "alice", Stream: "stream", Sessions: make([]id.Session, 8)},
 		Where: &Where{Place: "#lobby", Room: "#lobby"},
-		Shown: &Shown{Reads: reads(1000)},
+		Shown: &Shown{Reads: makeReads(1000)},
 		Typed: &Typed{Lines: slices.Repeat([]Line{{ID: "a", Text: long}}, 21), Back: slices.Repeat([]string{"a, [b]"}, 52)},
 		Live: &line.Live{
 			Draft: strings.Repeat(`",`, line.DefaultLimit/2), Latest: make([]string, 400), Pending: slices.Repeat([]string{long[:1024]}, 64),
@@ -33,7 +33,7 @@ func fullState() State {
 	}
 }
 
-func reads(n int) (all []Read) {
+func makeReads(n int) (all []Read) {
 	for i := range n {
 		all = append(all, Read{Place: fmt.Sprintf("@%050d|%050d", i, i)})
 	}
@@ -48,8 +48,8 @@ func marshal(v any) []byte {
 	return data
 }
 
-// list returns a JSON list of n items.
-func list(item string, n int) string { return "[" + strings.Repeat(item+",", n-1) + item + "]" }
+// jsonArray returns a JSON list of n items.
+func jsonArray(item string, n int) string { return "[" + strings.Repeat(item+",", n-1) + item + "]" }
 
 func TestFullStateIsDecoded(t *testing.T) {
 	want := fullState()
@@ -62,19 +62,19 @@ func TestFullStateIsDecoded(t *testing.T) {
 func oversizedStates() []string {
 	name, text := `"`+strings.Repeat("a", maxName+1)+`"`, `"`+strings.Repeat("a", maxText+1)+`"`
 	return []string{
-		`{"typed":{"lines":` + list("{}", 340_000) + `}}`,
-		`{"trouble":"\\","typed":{"lines":` + list("{}", 340_000) + `,"lines":[]}}`,
-		`{"typed":{"lines":` + list("{}", maxValues-10) + `}}`,
-		`{"typed":{"back":` + list(`""`, maxLines+1) + `}}`,
+		`{"typed":{"lines":` + jsonArray("{}", 340_000) + `}}`,
+		`{"trouble":"\\","typed":{"lines":` + jsonArray("{}", 340_000) + `,"lines":[]}}`,
+		`{"typed":{"lines":` + jsonArray("{}", maxValues-10) + `}}`,
+		`{"typed":{"back":` + jsonArray(`""`, maxLines+1) + `}}`,
 		`{"typed":{"lines":[{"text":` + text + `}]}}`,
-		`{"who":{"sessions":` + list("{}", maxLines+1) + `}}`,
+		`{"who":{"sessions":` + jsonArray("{}", maxLines+1) + `}}`,
 		`{"who":{"name":` + name + `}}`,
 		`{"where":{"place":` + name + `}}`,
-		`{"shown":{"reads":` + list("{}", maxReads+1) + `}}`,
+		`{"shown":{"reads":` + jsonArray("{}", maxReads+1) + `}}`,
 		`{"shown":{"reads":[{"place":` + name + `}]}}`,
 		`{"live":{"draft":` + text + `}}`,
-		`{"live":{"latest":` + list(`""`, maxRows+1) + `}}`,
-		`{"history":` + list(`""`, maxRows+1) + `}`,
+		`{"live":{"latest":` + jsonArray(`""`, maxRows+1) + `}}`,
+		`{"history":` + jsonArray(`""`, maxRows+1) + `}`,
 		`{"trouble":` + name + `}`,
 		`{"later":"` + strings.Repeat("a", MostState) + `"}`,
 	}
@@ -88,7 +88,7 @@ func TestOversizedStateIsRefused(t *testing.T) {
 	}
 }
 
-// Decode allocates in proportion to its input, and for lists no more than a fixed amount.
+// FuzzDecodeState checks that Decode allocates in proportion to its input, with a fixed cap on allocations for lists.
 func FuzzDecodeState(f *testing.F) {
 	f.Add([]byte(`{"who":{"name":"a","sessions":[{}]},"shown":{"reads":[{}]},"typed":{"lines":[{}],"back":[""]},"history":[""]}`), []byte{}, uint16(0), uint32(0))
 	f.Add([]byte(`{"typed":{"lines":[{}]}}`), []byte(`{},`), uint16(19), uint32(340_000))
@@ -107,18 +107,18 @@ func FuzzDecodeState(f *testing.F) {
 		if spent := after.TotalAlloc - before.TotalAlloc; spent > uint64(limit) {
 			t.Fatalf("%d bytes of input took %d of memory", len(data), spent)
 		}
-		if field := state.oversized(); field != "" || err != nil && state != (State{}) {
+		if field := state.oversizedField(); field != "" || err != nil && state != (State{}) {
 			t.Fatalf("Decode returns a state with too much in %q, or beside the error %v", field, err)
 		}
 	})
 }
 
-func TestClientLeavesOutWhatItsUserCanDoWithout(t *testing.T) {
+func TestEncodeDropsNonessentialDataFromOversizedState(t *testing.T) {
 	manyPlaces, longHistory := fullState(), fullState()
-	manyPlaces.Shown.Reads = reads(maxReads + 1)
+	manyPlaces.Shown.Reads = makeReads(maxReads + 1)
 	*longHistory.History = slices.Repeat([]string{strings.Repeat("a", 10_000)}, 100)
 	for state, hasHistory := range map[*State]bool{&manyPlaces: true, &longHistory: false} {
-		h := held{}
+		h := rawState{}
 		if err := h.merge(marshal(state)); err != nil {
 			t.Fatal(err)
 		}
@@ -130,9 +130,9 @@ func TestClientLeavesOutWhatItsUserCanDoWithout(t *testing.T) {
 	}
 }
 
-func TestStateThatCannotMoveEndsWithTheUnsentText(t *testing.T) {
+func TestClientExitsAndPrintsUnsentTextIfStateIsTooLarge(t *testing.T) {
 	typed := Typed{Back: append(slices.Repeat([]string{strings.Repeat("<", 4000)}, 50), "my last line")}
-	dies, next := scriptedNode(t, AppendJSON(nil, Fields, State{Typed: &typed})), scriptedNode(t, AppendJSON(nil, End, Ending{}))
+	dies, next := startScriptedNode(t, AppendJSON(nil, Fields, State{Typed: &typed})), startScriptedNode(t, AppendJSON(nil, End, Ending{}))
 	ctx, cancel := context.WithTimeout(t.Context(), fake.Patience)
 	defer cancel()
 	var screen fake.Tape

@@ -1,29 +1,29 @@
-// Package resume carries a terminal from node to node, so that it outlives them. It has the
-// client's side, which `moniker chat` runs, and the protocol. Package session has the node's side.
+// Package resume moves a terminal from node to node, so that it survives node failures. It contains the protocol and
+// the client side, which `moniker chat` runs. The node side is in package session.
 //
 // # How a terminal moves
 //
-// Lines are edited by the node, as with any SSH client. But the node also sends the client its
-// State: the drafts, the place, the last event shown, the lines that wait. When the node dies, the
-// client opens a session on another one with the State that it received last, and sends again what
-// was typed since. The next node continues as if it had been there all the time.
+// The node does the line editing, as for any SSH client. In addition, it sends the client the terminal's State: the
+// drafts, the current place, the last event shown and the queued lines. When the node dies, the client opens a
+// session on another node with the last State it received, and resends everything typed since. The new node continues
+// where the old one stopped.
 //
-// Nothing is shown twice and nothing is missing, because the client writes to the terminal only
-// what comes with a State. Nothing is sent twice, because a line is known by how many bytes were
-// typed before its end, and the cluster remembers the ids of a user's last lines. A command that
-// changes something has no id. So it runs only once the client knows that it is about to. If the
-// node dies then, the client reports that it is not known whether it was done.
+// No output is duplicated or lost, because the client writes output to the terminal only once the matching State has
+// arrived. No line is posted twice, because each line's idempotency key is derived from its end offset in the input,
+// and the cluster remembers a user's recent keys. A state-changing command has no idempotency key, so the node runs
+// it only after the client knows that it is about to run. If the node dies at that point, the client reports that the
+// command's outcome is unknown.
 //
 // # The protocol
 //
-// The client asks with ReadyRequest whether the node can take a terminal. In a session channel, it
-// sends its State with StateRequests and then ResumeRequest in place of "shell". What is typed goes
-// to the node as it is, but for Pause. The node sends frames: Output, then the fields of the State that have
-// changed, and End when the session is over. A node refuses ResumeRequest if it has refused a piece
-// of the State, or if Decode does. The client ends with what was not sent if its State is too large.
+// The client sends ReadyRequest to ask whether the node can serve a terminal. In a session channel, it sends its
+// State in StateRequests and then sends ResumeRequest instead of "shell". Input goes to the node unchanged, except
+// for inserted Pause bytes. The node sends frames: Output, then the changed fields of the State, and End when the
+// session is over. A node refuses ResumeRequest if it has refused a chunk of the State or if Decode fails. If the
+// State is too large, the client prints the unsent text and exits.
 //
-// A client that is admitted can ask for the addresses of all nodes with NodesRequest. Nodes of 0.2.0
-// refuse it.
+// An admitted client can request the addresses of all nodes with NodesRequest. Nodes running 0.2.0 refuse this
+// request.
 //
-// The client hands fields back that it does not know, so that nodes of later releases can add some.
+// The client passes unknown State fields back unchanged, so that later node releases can add fields.
 package resume

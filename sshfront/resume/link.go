@@ -9,25 +9,25 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// link is the session on a node.
-type link struct {
+// nodeSession is the client's session on one node.
+type nodeSession struct {
 	*node
-	ch     ssh.Channel
-	frames chan frame // closed when the session is over
-	asked  bool       // whether the node is there
-	silent int        // ticks since then
-	rested int        // ticks since it has answered
+	ch               ssh.Channel
+	frames           chan frame // closed when the session is over
+	keepalivePending bool       // a keepalive is awaiting its reply
+	silentTicks      int        // ticks of silence since the keepalive was sent
+	idleTicks        int        // ticks since the last keepalive reply
 
 	mu   sync.Mutex
-	todo []func()      // what is to be sent, because sending can block
-	wake chan struct{} // has a value if there is something to do
+	todo []func()      // send operations, queued because sending can block
+	wake chan struct{} // signals that the queue is not empty
 }
 
-// size is that of the terminal, in cells.
+// size is the size of the terminal, in cells.
 type size struct{ width, height int }
 
-// open opens a session on a node that continues with a state. It closes the connection if it fails.
-func (c *client) open(n *node, state []byte, at size) (*link, error) {
+// open opens a session on a node and resumes it from state. On failure it closes the connection.
+func (c *client) open(n *node, state []byte, at size) (*nodeSession, error) {
 	late := time.AfterFunc(readyTimeout, func() { n.conn.Close() })
 	defer late.Stop()
 	l, err := c.openSession(n, state, at)
@@ -35,18 +35,18 @@ func (c *client) open(n *node, state []byte, at size) (*link, error) {
 		n.conn.Close()
 		return nil, err
 	}
-	c.running.Go(l.read)
-	c.running.Go(l.send)
+	c.running.Go(l.readLoop)
+	c.running.Go(l.sendLoop)
 	return l, nil
 }
 
-func (c *client) openSession(n *node, state []byte, at size) (*link, error) {
+func (c *client) openSession(n *node, state []byte, at size) (*nodeSession, error) {
 	ch, requests, err := n.conn.OpenChannel("session", nil)
 	if err != nil {
 		return nil, err
 	}
 	c.running.Go(func() { ssh.DiscardRequests(requests) })
-	l := &link{node: n, ch: ch, frames: make(chan frame), wake: make(chan struct{}, 1)}
+	l := &nodeSession{node: n, ch: ch, frames: make(chan frame), wake: make(chan struct{}, 1)}
 	ask := func(name string, payload any) {
 		if err == nil {
 			_, err = ch.SendRequest(name, false, ssh.Marshal(payload))
@@ -61,7 +61,7 @@ func (c *client) openSession(n *node, state []byte, at size) (*link, error) {
 		Modes                 string
 	}{c.terminal.Term, uint32(at.width), uint32(at.height), 0, 0, "\x00"})
 	for len(state) > 0 && err == nil {
-		piece := state[:min(len(state), pieceSize)]
+		piece := state[:min(len(state), stateChunkSize)]
 		state = state[len(piece):]
 		_, err = ch.SendRequest(StateRequest, false, piece)
 	}
@@ -74,8 +74,8 @@ func (c *client) openSession(n *node, state []byte, at size) (*link, error) {
 	return l, nil
 }
 
-// read passes on frames until the session is over. The caller reads them all.
-func (l *link) read() {
+// readLoop forwards frames to l.frames until the session ends. The caller must drain that channel.
+func (l *nodeSession) readLoop() {
 	defer close(l.frames)
 	r := bufio.NewReader(l.ch)
 	for {
@@ -88,8 +88,8 @@ func (l *link) read() {
 	}
 }
 
-// do has f called, after all before it. It does not block.
-func (l *link) do(f func()) {
+// enqueue queues f for sendLoop, which runs functions in order. It does not block.
+func (l *nodeSession) enqueue(f func()) {
 	l.mu.Lock()
 	l.todo = append(l.todo, f)
 	l.mu.Unlock()
@@ -99,8 +99,8 @@ func (l *link) do(f func()) {
 	}
 }
 
-// send sends what is to be sent, until the connection is closed.
-func (l *link) send() {
+// sendLoop runs the queued send operations until the connection is closed.
+func (l *nodeSession) sendLoop() {
 	over := make(chan struct{})
 	go func() {
 		l.conn.Wait()
@@ -122,12 +122,12 @@ func (l *link) send() {
 	}
 }
 
-func (l *link) write(p []byte) {
-	l.do(func() { _, _ = l.ch.Write(p) }) // an error means that the connection is over
+func (l *nodeSession) write(p []byte) {
+	l.enqueue(func() { _, _ = l.ch.Write(p) }) // an error means that the connection is over
 }
 
-func (l *link) resize(to size) {
-	l.do(func() {
+func (l *nodeSession) resize(to size) {
+	l.enqueue(func() {
 		_, _ = l.ch.SendRequest("window-change", false, ssh.Marshal(struct{ Width, Height, PW, PH uint32 }{
 			uint32(to.width), uint32(to.height), 0, 0,
 		}))

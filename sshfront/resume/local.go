@@ -11,109 +11,109 @@ import (
 )
 
 const (
-	quietTime = time.Second     // without a node, before the user sees a notice
-	stuckTime = 3 * time.Second // before the notice says how to leave
+	reconnectNoticeDelay = time.Second     // time without a node before the user sees a notice
+	exitHintDelay        = 3 * time.Second // time without a node before the notice explains how to exit
 )
 
-// local draws what is typed while no node does. It knows only how lines are edited. The next node
-// gets the same bytes, and does what they ask for.
-type local struct {
+// offlineEditor echoes input while the client has no node. It only does line editing. The next node receives the same
+// bytes and acts on them.
+type offlineEditor struct {
 	ed      *line.Editor
 	screen  io.Writer
-	canvas  io.Writer // for what ed draws; it discards that if the terminal has no screen to draw on
+	canvas  io.Writer // receives the editor's output; io.Discard if the terminal cannot be drawn on
 	lang    lang.Lang
 	since   time.Time
-	shown   line.Live // by the last node
-	entered []string  // lines, and keys that go to another place
-	unsent  []string  // lines, and the drafts that those keys have taken
-	why     string    // there is no node
+	shown   line.Live // what the last node had drawn
+	entered []string  // entered lines and place-switching keys, shown as pending
+	unsent  []string  // entered lines, and the drafts that place-switching keys set aside
+	reason  string    // why there is no node
 }
 
-func (c *client) drawLocally(why string) {
-	l := &local{screen: c.terminal.Screen, canvas: c.terminal.Screen, lang: c.terminal.lang(), since: time.Now(), why: why}
+func (c *client) startOfflineEditor(reason string) {
+	l := &offlineEditor{screen: c.terminal.Screen, canvas: c.terminal.Screen, lang: c.terminal.lang(), since: time.Now(), reason: reason}
 	c.local = l
-	if err := c.state.field("live", &l.shown); err != nil || l.shown.Width == 0 || c.terminal.dumb() {
+	if err := c.state.decodeField("live", &l.shown); err != nil || l.shown.Width == 0 || c.terminal.isDumb() {
 		l.canvas = io.Discard
 	}
 	l.ed = line.Follow(l.shown)
 	l.ed.SetLang(l.lang)
 	l.ed.Resize(c.size.width, c.size.height)
-	l.types(c.typed)
+	l.handleInput(c.typed)
 }
 
-// types draws what was typed.
-func (l *local) types(p []byte) {
-	l.ed.Feed(p, func(a line.Action) {
+// handleInput feeds input to the line editor and redraws.
+func (e *offlineEditor) handleInput(p []byte) {
+	e.ed.Feed(p, func(a line.Action) {
 		text, row := a.Text, a.Text
 		if a.Kind == line.Go {
-			text, row = l.ed.Typed(), "Alt-"+strings.ToUpper(a.Text)
-			l.ed.SetDraft("")
+			text, row = e.ed.Typed(), "Alt-"+strings.ToUpper(a.Text)
+			e.ed.SetDraft("")
 		} else if a.Kind != line.Enter {
 			return
 		}
 		if strings.TrimSpace(row) != "" {
-			l.entered = append(l.entered, row)
+			e.entered = append(e.entered, row)
 		}
 		if strings.TrimSpace(text) != "" {
-			l.unsent = append(l.unsent, text)
+			e.unsent = append(e.unsent, text)
 		}
 	})
-	rows := slices.Clone(l.shown.Pending)
-	for _, text := range l.entered {
-		rows = append(rows, " "+l.lang.Text("unsent")+"  "+text)
+	rows := slices.Clone(e.shown.Pending)
+	for _, text := range e.entered {
+		rows = append(rows, " "+e.lang.Text("unsent")+"  "+text)
 	}
-	l.ed.SetPending(rows)
-	l.draw(nil)
+	e.ed.SetPending(rows)
+	e.draw(nil)
 }
 
-func (l *local) draw(above []byte) { _, _ = l.canvas.Write(l.ed.AppendRedraw(nil, above)) }
+func (e *offlineEditor) draw(above []byte) { _, _ = e.canvas.Write(e.ed.AppendRedraw(nil, above)) }
 
-// tick shows the user, after a while, that there is no node. learnedErr, which may be nil, comes first
-// because the row is short.
-func (l *local) tick(now time.Time, learnedErr error) {
-	if now.Sub(l.since) < quietTime {
+// tick shows the reconnect notice once reconnectNoticeDelay has passed. A non-nil learnedErr is shown first, because
+// the status row may be truncated.
+func (e *offlineEditor) tick(now time.Time, learnedErr error) {
+	if now.Sub(e.since) < reconnectNoticeDelay {
 		return
 	}
-	items := []string{l.lang.Text("reconnecting: %s", l.why)}
+	items := []string{e.lang.Text("reconnecting: %s", e.reason)}
 	if learnedErr != nil {
-		items[0] = l.lang.Text("reconnecting: %s", reasons(l.lang, learnedErr)+"; "+l.why)
+		items[0] = e.lang.Text("reconnecting: %s", formatReasons(e.lang, learnedErr)+"; "+e.reason)
 	}
-	if l.mayLeave(now) {
-		items = append(items, l.lang.Text("Ctrl-C leaves"))
+	if e.canExit(now) {
+		items = append(items, e.lang.Text("Ctrl-C leaves"))
 	}
-	l.ed.SetStatusItems(items, 0)
-	l.draw(nil)
+	e.ed.SetStatusItems(items, 0)
+	e.draw(nil)
 }
 
-// mayLeave reports whether Ctrl-C ends the program. Before, it is for the prompt.
-func (l *local) mayLeave(now time.Time) bool { return now.Sub(l.since) >= stuckTime }
+// canExit reports whether Ctrl-C exits the program. Until exitHintDelay has passed, Ctrl-C goes to the line editor.
+func (e *offlineEditor) canExit(now time.Time) bool { return now.Sub(e.since) >= exitHintDelay }
 
-// end clears what was drawn, for the next node.
-func (l *local) end() {
+// clear erases the editor's rows, so that the next node can draw its own.
+func (e *offlineEditor) clear() {
 	var above []byte
-	for _, row := range l.shown.Latest { // it was a finished line, but for more joins
+	for _, row := range e.shown.Latest { // these rows were only kept live to merge further joins, so print them permanently
 		above = append(append(above, row...), "\r\n"...)
 	}
-	l.ed.SetLatest(nil)
-	_, _ = l.canvas.Write(l.ed.AppendClear(l.ed.AppendRedraw(nil, above)))
+	e.ed.SetLatest(nil)
+	_, _ = e.canvas.Write(e.ed.AppendClear(e.ed.AppendRedraw(nil, above)))
 }
 
-// leave ends the drawing for good, and shows what was not sent.
-func (l *local) leave(typed Typed) {
-	l.end()
+// clearAndPrintUnsent erases the editor's rows before exit, and prints the text that was not sent.
+func (e *offlineEditor) clearAndPrintUnsent(typed Typed) {
+	e.clear()
 	show := func(text string) {
-		_, _ = io.WriteString(l.screen, strings.ReplaceAll(line.Sanitize(text), "\n", "\r\n")+"\r\n")
+		_, _ = io.WriteString(e.screen, strings.ReplaceAll(line.Sanitize(text), "\n", "\r\n")+"\r\n")
 	}
 	for _, unsent := range typed.Lines {
 		if unsent.Key == "" {
-			show(l.lang.Text("It is not known whether this was sent: %s", unsent.Text))
+			show(e.lang.Text("It is not known whether this was sent: %s", unsent.Text))
 		}
 	}
-	unsent := slices.Concat(typed.Back, l.unsent)
-	if strings.TrimSpace(l.ed.Typed()) != "" {
-		unsent = append(unsent, l.ed.Typed())
+	unsent := slices.Concat(typed.Back, e.unsent)
+	if strings.TrimSpace(e.ed.Typed()) != "" {
+		unsent = append(unsent, e.ed.Typed())
 	}
 	for _, text := range unsent {
-		show(l.lang.Text("Not sent: %s", text))
+		show(e.lang.Text("Not sent: %s", text))
 	}
 }

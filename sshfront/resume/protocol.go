@@ -9,49 +9,49 @@ import (
 	"maps"
 )
 
-// Requests that only this client sends.
+// These are the SSH requests that only moniker chat sends.
 const (
-	ReadyRequest  = "ready@moniker"  // of a connection; the answer is a Ready
-	NodesRequest  = "nodes@moniker"  // of a connection; the answer is a Nodes
-	StateRequest  = "state@moniker"  // of a channel, with a piece of the State in JSON
-	ResumeRequest = "resume@moniker" // of a channel, in place of "shell"
+	ReadyRequest  = "ready@moniker"  // global request; the reply is a Ready
+	NodesRequest  = "nodes@moniker"  // global request; the reply is a Nodes
+	StateRequest  = "state@moniker"  // channel request that carries a chunk of the State as JSON
+	ResumeRequest = "resume@moniker" // channel request that replaces "shell"
 )
 
 const (
-	// MostState is the size of a State in JSON, at most. A node takes so much from a connection at a
-	// time.
+	// MostState is the maximum size of a JSON-encoded State. It is also the maximum amount of state that a node
+	// buffers per connection.
 	MostState = 1 << 20
 
-	pieceSize = 16 << 10 // of a State in one request
-	maxFrame  = 8 << 20
+	stateChunkSize = 16 << 10 // max bytes of State per request
+	maxFrame       = 8 << 20
 )
 
-// Ready says whether a node can take a terminal.
+// Ready is the reply to ReadyRequest. It says whether the node can serve a terminal.
 type Ready struct {
-	Node    string // its name
-	Trouble string // why it cannot; "" if it can
+	Node    string // the node's name
+	Trouble string // why the node cannot serve a terminal; "" if it can
 }
 
-// MaxNodes is how many addresses a Nodes has at most.
+// MaxNodes is the maximum number of addresses in a Nodes reply.
 const MaxNodes = 32
 
-// Nodes has the addresses at which the nodes of a cluster say that users reach them, as HOST:PORT.
+// Nodes is the reply to NodesRequest. It lists the advertised SSH addresses of the cluster's nodes, as HOST:PORT.
 type Nodes struct{ Addresses []string }
 
-// Kind is what a frame has.
+// Kind is the type of a frame.
 type Kind byte
 
 // Kinds of frames.
 const (
-	Output Kind = 'o' // bytes for the terminal; they count once the next Fields have come
+	Output Kind = 'o' // bytes for the terminal, which are written once the next Fields frame arrives
 	Fields Kind = 's' // the fields of the State that have changed, in JSON
-	End    Kind = 'e' // the session is over; an Ending in JSON
+	End    Kind = 'e' // the session has ended; the payload is an Ending as JSON
 )
 
 // Ending says how a session has ended.
 type Ending struct {
 	Status int  `json:"status"`  // exit status
-	MoveOn bool `json:"move_on"` // the node cannot continue, and another one may
+	MoveOn bool `json:"move_on"` // the node cannot continue, and the client should try another node
 }
 
 // AppendFrame appends a frame to dst.
@@ -65,7 +65,7 @@ func AppendFrame(dst []byte, k Kind, payload []byte) []byte {
 func AppendJSON(dst []byte, k Kind, v any) []byte {
 	payload, err := json.Marshal(v)
 	if err != nil {
-		panic(err) // the types of this package can be marshalled
+		panic(err) // marshalling this package's types cannot fail
 	}
 	return AppendFrame(dst, k, payload)
 }
@@ -89,27 +89,29 @@ func readFrame(r *bufio.Reader) (frame, error) {
 	return f, err
 }
 
-// held is a State as the client holds it: it reads few of the fields, and keeps them all.
-type held map[string]json.RawMessage
+// rawState is the client's copy of a State as raw JSON fields. The client decodes only a few fields but preserves all
+// of them.
+type rawState map[string]json.RawMessage
 
-// merge takes over the fields that have changed.
-func (h held) merge(changed []byte) error {
-	var fields held
+// merge overwrites the state's fields with those in a JSON update.
+func (s rawState) merge(changed []byte) error {
+	var fields rawState
 	if err := json.Unmarshal(changed, &fields); err != nil {
 		return err
 	}
-	maps.Copy(h, fields)
+	maps.Copy(s, fields)
 	return nil
 }
 
-// field decodes a field into v, which stays as it is if there is no such field.
-func (h held) field(name string, v any) error {
-	if h[name] == nil {
+// decodeField decodes the named field into v. It leaves v unchanged if the field is absent.
+func (s rawState) decodeField(name string, v any) error {
+	if s[name] == nil {
 		return nil
 	}
-	return json.Unmarshal(h[name], v)
+	return json.Unmarshal(s[name], v)
 }
 
-// Pause stands for the pause after Esc or Enter, which a node cannot see if it gets many keys at once. It would read Esc
-// and A as Alt-A, and typed lines as a paste. No release takes this byte for a key.
+// Pause is a byte that the client inserts to mark a pause after Esc or Enter. A node cannot see timing when it gets
+// many keys at once, and would otherwise read Esc and A as Alt-A, and typed lines as a paste. No release interprets
+// this byte as a key.
 const Pause = 0

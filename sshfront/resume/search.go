@@ -14,67 +14,69 @@ import (
 )
 
 const (
-	stagger      = 500 * time.Millisecond // after which the next node is tried as well
-	inTurn       = time.Hour              // as a stagger: one node after the other, while the user may be asked
-	readyTimeout = 10 * time.Second       // for a node to say whether it can take the terminal
-	firstWait    = 250 * time.Millisecond // between two rounds; it doubles
-	longWait     = 5 * time.Second
+	dialStagger       = 500 * time.Millisecond // delay before the next node is dialled in parallel
+	sequentialStagger = time.Hour              // dials one node at a time, for when the user may be prompted
+	readyTimeout      = 10 * time.Second       // how long a node has to reply to ReadyRequest
+	minBackoff        = 250 * time.Millisecond // initial delay between rounds of dialling; doubles each round
+	maxBackoff        = 5 * time.Second
 )
 
-// RefusedError is an error of Config.Dial that comes again however often it is tried: the user's
-// keys are refused, or the node has another host key.
+// RefusedError is a permanent error from Config.Dial, which a retry cannot fix. Either the user's keys were refused
+// or the node's host key does not match.
 type RefusedError struct{ Err error }
 
 func (e *RefusedError) Error() string { return e.Err.Error() }
 
-// In returns the error in a language.
+// In returns the error message in the given language.
 func (e *RefusedError) In(l lang.Lang) string { return l.Error(e.Err) }
 
 // Unwrap returns Err.
 func (e *RefusedError) Unwrap() error { return e.Err }
 
-// DisconnectError is an error of Config.Dial: the reason with which a node has ended the login, as a full one does.
+// DisconnectError is returned by Config.Dial if a node disconnects during login, for example because it is full. Its
+// value is the node's reason.
 type DisconnectError string
 
 func (e DisconnectError) Error() string { return string(e) }
 
-// ErrKey is in an error of Config.Dial if the user's key does not sign.
+// ErrKey is wrapped in the error from Config.Dial if signing with the user's key fails.
 var ErrKey error = lang.New("your key cannot be used")
 
-// NodeError is why a node cannot take the terminal.
+// NodeError describes why one node cannot serve the terminal.
 type NodeError struct {
-	Node string // as in Config.Nodes
+	Node string // the node's address, as in Config.Nodes
 	Err  error
 }
 
 func (e *NodeError) Error() string { return e.In(lang.English) }
 
-// In returns the error in a language.
+// In returns the error message in the given language.
 func (e *NodeError) In(l lang.Lang) string { return e.Node + ": " + l.Error(e.Err) }
 
 // Unwrap returns Err.
 func (e *NodeError) Unwrap() error { return e.Err }
 
-// troubleError is why a node that has let the user in cannot take the terminal for now.
-type troubleError string
+// notReadyError is the reason why a node that authenticated the user is temporarily unable to serve the terminal.
+type notReadyError string
 
-func (e troubleError) Error() string { return string(e) }
+func (e notReadyError) Error() string { return string(e) }
 
-// In translates the usual trouble, which a node reports before it knows the client's language.
-func (e troubleError) In(l lang.Lang) string {
+// In translates the most common reason, a lost majority. The node cannot translate it, because it does not know the
+// client's language yet.
+func (e notReadyError) In(l lang.Lang) string {
 	if node, is := strings.CutSuffix(string(e), " cannot reach a majority"); is {
 		return l.Text("%s cannot reach a majority", node)
 	}
 	return string(e)
 }
 
-// roundError has an error of each node, and its text has a line for each.
-type roundError []error
+// nodeErrors holds one error per node. Its message has one line per error.
+type nodeErrors []error
 
-func (e roundError) Error() string   { return e.In(lang.English) }
-func (e roundError) Unwrap() []error { return e }
+func (e nodeErrors) Error() string   { return e.In(lang.English) }
+func (e nodeErrors) Unwrap() []error { return e }
 
-func (e roundError) In(l lang.Lang) string {
+func (e nodeErrors) In(l lang.Lang) string {
 	var lines []string
 	for _, err := range e {
 		lines = append(lines, l.Error(err))
@@ -82,23 +84,23 @@ func (e roundError) In(l lang.Lang) string {
 	return strings.Join(lines, "\n")
 }
 
-// join is errors.Join for errors that can be translated.
-func join(errs []error) error {
+// joinErrors combines errors into one error that can still be translated. It returns nil if there are none.
+func joinErrors(errs []error) error {
 	if len(errs) == 0 {
 		return nil
 	}
-	return roundError(errs)
+	return nodeErrors(errs)
 }
 
-// node is a node that can take the terminal.
+// node is a connection to a node that is ready to serve the terminal.
 type node struct {
 	address string // as in Config.Nodes
 	name    string
 	conn    *ssh.Client
 }
 
-// reach connects to a node and asks whether it can take the terminal.
-func (c *client) reach(ctx context.Context, address string) (*node, error) {
+// dialNode connects to a node and checks that it is ready to serve the terminal.
+func (c *client) dialNode(ctx context.Context, address string) (*node, error) {
 	conn, err := c.Dial(ctx, address)
 	if err != nil {
 		return nil, &NodeError{address, err}
@@ -116,7 +118,7 @@ func (c *client) reach(ctx context.Context, address string) (*node, error) {
 	case !ok || ssh.Unmarshal(answer, &is) != nil:
 		err = &RefusedError{lang.New("is no moniker node, or has a release without this command")}
 	case is.Trouble != "":
-		err = troubleError(is.Trouble)
+		err = notReadyError(is.Trouble)
 	default:
 		return &node{address, is.Node, conn}, nil
 	}
@@ -124,9 +126,9 @@ func (c *client) reach(ctx context.Context, address string) (*node, error) {
 	return nil, &NodeError{address, err}
 }
 
-// round tries each node once and returns the first one that can take the terminal, or the errors of
-// all. The next node is tried when one has failed, or has not answered for a time.
-func (c *client) round(ctx context.Context, nodes []string, stagger time.Duration) (*node, error) {
+// dialFirstReady tries each node once, and returns the first ready node or the errors of all nodes. It dials the next
+// node when an attempt fails or after the stagger delay.
+func (c *client) dialFirstReady(ctx context.Context, nodes []string, stagger time.Duration) (*node, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type result struct {
@@ -146,7 +148,7 @@ func (c *client) round(ctx context.Context, nodes []string, stagger time.Duratio
 			address := nodes[begun]
 			begun++
 			c.running.Go(func() {
-				n, err := c.reach(ctx, address)
+				n, err := c.dialNode(ctx, address)
 				results <- result{n, err}
 			})
 			next.Reset(stagger)
@@ -167,14 +169,14 @@ func (c *client) round(ctx context.Context, nodes []string, stagger time.Duratio
 			return r.node, nil
 		}
 	}
-	return nil, join(errs)
+	return nil, joinErrors(errs)
 }
 
-// search tries nodes until one takes the terminal, ctx ends, or all refuse this client
-// for good. It has the loop call failed after each round without a node.
+// search dials the nodes in rounds with backoff until one is ready, ctx ends, or all refuse the client permanently.
+// After each unsuccessful round, it runs the failed callback on the event loop.
 func (c *client) search(ctx context.Context, nodes []string, failed func(error)) {
-	for wait := firstWait; ctx.Err() == nil; wait = min(2*wait, longWait) {
-		n, err := c.round(ctx, nodes, stagger)
+	for wait := minBackoff; ctx.Err() == nil; wait = min(2*wait, maxBackoff) {
+		n, err := c.dialFirstReady(ctx, nodes, dialStagger)
 		drop := func() {
 			if n != nil {
 				n.conn.Close()
@@ -185,25 +187,25 @@ func (c *client) search(ctx context.Context, nodes []string, failed func(error))
 			case ctx.Err() != nil: // the search has ended meanwhile
 				drop()
 			case n != nil:
-				c.found(n)
+				c.handleNodeFound(n)
 			default:
 				failed(err)
 			}
 		}) {
 			drop()
 		}
-		if n != nil || refused(err) {
+		if n != nil || isRefusedByAll(err) {
 			return
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(wait/2 + rand.N(wait)): // so that the users of a node do not try in step
+		case <-time.After(wait/2 + rand.N(wait)): // jitter, so that a failed node's users do not retry in lockstep
 		}
 	}
 }
 
-// refused reports whether each node refuses this client for good.
-func refused(err error) bool {
+// isRefusedByAll reports whether err shows that every node refused the client permanently.
+func isRefusedByAll(err error) bool {
 	all, ok := err.(interface{ Unwrap() []error })
 	if !ok {
 		return false
@@ -212,20 +214,21 @@ func refused(err error) bool {
 	return !slices.ContainsFunc(all.Unwrap(), func(err error) bool { return !errors.As(err, &is) })
 }
 
-// notOfNetwork returns those errors of round that do not only say that a node is out of reach, or nil.
-func notOfNetwork(err error) error {
+// dropNetworkErrors filters an error from dialFirstReady, removing the errors that only say that a node is
+// unreachable. It returns nil if none remain.
+func dropNetworkErrors(err error) error {
 	all, ok := err.(interface{ Unwrap() []error })
 	if !ok {
 		return nil
 	}
-	return join(slices.DeleteFunc(slices.Clone(all.Unwrap()), func(err error) bool {
+	return joinErrors(slices.DeleteFunc(slices.Clone(all.Unwrap()), func(err error) bool {
 		return !errors.Is(err, ErrKey) && !errors.As(err, new(*RefusedError)) &&
-			!errors.As(err, new(troubleError)) && !errors.As(err, new(DisconnectError))
+			!errors.As(err, new(notReadyError)) && !errors.As(err, new(DisconnectError))
 	}))
 }
 
-// reasons returns the reasons of an error of round, for the status row.
-func reasons(l lang.Lang, err error) string {
+// formatReasons joins the distinct lines of an error into one line for the status row.
+func formatReasons(l lang.Lang, err error) string {
 	var all []string
 	for line := range strings.Lines(l.Text("%v", err)) {
 		line = strings.TrimSpace(line)

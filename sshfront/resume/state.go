@@ -7,123 +7,125 @@ import (
 	"moniker/sshfront/line"
 )
 
-// State is what a node sends about a terminal, so that another node can continue with it. A node sends
-// only the fields that have changed since it last did.
+// State is the state of a terminal, which a node sends to the client so that another node can resume it. Each update
+// contains only the fields that have changed.
 type State struct {
 	Who     *Who       `json:"who,omitempty"`
 	Where   *Where     `json:"where,omitempty"`
 	Shown   *Shown     `json:"shown,omitempty"`
 	Printed *Printed   `json:"printed,omitempty"`
 	Typed   *Typed     `json:"typed,omitempty"`
-	Drafts  *[]Draft   `json:"drafts,omitempty"` // that wait in other places; a node of 0.2.0 leaves them as they are
+	Drafts  *[]Draft   `json:"drafts,omitempty"` // drafts for other places; a 0.2.0 node leaves them unchanged
 	Live    *line.Live `json:"live,omitempty"`
-	History *[]string  `json:"history,omitempty"` // of the prompt
+	History *[]string  `json:"history,omitempty"` // the prompt's input history
 	Search  *Search    `json:"search,omitempty"`
-	Trouble *string    `json:"trouble,omitempty"` // why another node would be better; "" if none would
+	Trouble *string    `json:"trouble,omitempty"` // why the client should switch nodes; "" if the node is healthy
 	Title   *Title     `json:"title,omitempty"`
 	Gone    *int64     `json:"gone,omitempty"` // for how many seconds the terminal had no node; the client sets it
 }
 
-// Who is whose terminal it is.
+// Who identifies the user of the terminal.
 type Who struct {
-	Name     string       `json:"name"`     // "" while the user has none
-	Stream   string       `json:"stream"`   // begins the ids of all lines that are typed at this terminal
-	Sessions []id.Session `json:"sessions"` // the newest ones of this terminal
+	Name     string       `json:"name"`     // the nickname; "" while the user has none
+	Stream   string       `json:"stream"`   // prefix of the idempotency keys of all lines typed at this terminal
+	Sessions []id.Session `json:"sessions"` // the terminal's most recent sessions
 
-	Identity id.Identity `json:"identity,omitempty"` // whose reads Shown has; it grants nothing
+	Identity id.Identity `json:"identity,omitempty"` // the owner of the read positions in Shown; grants no access
 }
 
-// Where is the place that the user looks at.
+// Where describes the place that the user is viewing.
 type Where struct {
-	Place string `json:"place"` // a room, or a conversation
+	Place string `json:"place"` // a room or a direct conversation
 	Room  string `json:"room"`
 	With  string `json:"with,omitempty"` // the other user in a conversation
 	Focus bool   `json:"focus,omitempty"`
-	Round string `json:"round,omitempty"` // the place from which /next has begun
+	Round string `json:"round,omitempty"` // the place where the current cycle of /next started
 }
 
-// Shown is how far the terminal shows what has happened.
+// Shown records which events the terminal has displayed.
 type Shown struct {
-	Past  id.Event `json:"past"` // the last event
+	Past  id.Event `json:"past"` // the last event shown
 	Reads []Read   `json:"reads"`
 
-	Keyed id.Event `json:"keyed,omitzero"` // the last event before the user's last key
-	Sight Target   `json:"sight,omitzero"` // of a line that would begin now
+	Keyed id.Event `json:"keyed,omitzero"` // the last event shown before the user's last keystroke
+	Sight Target   `json:"sight,omitzero"` // the messages that a line started now would refer to
 }
 
-// Read is how far a place was read at this terminal.
+// Read is this terminal's read position in one place.
 type Read struct {
 	Place string   `json:"place"`
 	At    id.Event `json:"at"`
 }
 
-// Printed lets another node show what has happened to the terminal's earlier lines.
+// Printed describes lines that the terminal printed earlier, so that another node can report changes to them.
 type Printed struct {
-	Mentions []id.Event `json:"mentions,omitempty"` // the last ones in rooms
-	Hidden   id.Event   `json:"hidden,omitzero"`    // after which a focus may have hidden changes
+	Mentions []id.Event `json:"mentions,omitempty"` // the most recent mentions in rooms
+	Hidden   id.Event   `json:"hidden,omitzero"`    // focus mode may have hidden changes after this event
 	Topic    uint32     `json:"topic,omitempty"`    // CRC-32 of the topic of the place
 }
 
-// Search is the last search, for its next page and for /context.
+// Search records the last search, so that its next page and /context work after a failover.
 type Search struct {
 	Typed string   `json:"typed"`
-	Place string   `json:"place"` // where it was typed
+	Place string   `json:"place"` // the place in which the search was typed
 	At    id.Wall  `json:"at"`
 	Next  id.Event `json:"next"` // the next page is older than this event
 
 	Hits      []id.Event `json:"hits"`
-	Forgotten int        `json:"forgotten,omitempty"` // how many hits were shown before these
+	Forgotten int        `json:"forgotten,omitempty"` // number of hits shown before those in Hits
 }
 
 // Title is the state of the window's title.
 type Title struct {
-	Saved bool `json:"saved,omitempty"` // the terminal has its own title on its stack
-	Shown int  `json:"shown,omitempty"` // messages that the title counts although they were shown
+	Saved bool `json:"saved,omitempty"` // the original title has been pushed onto the terminal's title stack
+	Shown int  `json:"shown,omitempty"` // number of messages that the title counts even though they were shown
 }
 
-// Typed is what was typed.
+// Typed is the state of the user's input.
 type Typed struct {
-	Taken int64    `json:"taken"` // how many bytes are in the State, of all that were ever typed
-	Lines []Line   `json:"lines"` // that are in flight or wait, the oldest first
-	Back  []string `json:"back"`  // that wait for their author's decision
+	Taken int64    `json:"taken"` // total number of input bytes that this State reflects
+	Lines []Line   `json:"lines"` // lines that are in flight or queued, oldest first
+	Back  []string `json:"back"`  // lines returned to the user to resend or discard
 
-	// Pick is a part of Typed, so that a node of 0.2.0 removes it and no later node finds an old one.
+	// Pick is the message selection. It is nested in Typed so that a 0.2.0 node drops it, which prevents a later node
+	// from restoring a stale selection.
 	Pick Pick `json:"pick,omitzero"`
 
 	Ahead Ahead `json:"ahead,omitzero"`
 }
 
-// Ahead selects the next lines that go back to their writer, because they may be meant for another place.
+// Ahead determines which typed-ahead lines are returned to the user instead of being sent, because they may be
+// intended for another place.
 type Ahead struct {
-	Doubt Window `json:"doubt,omitzero"` // lines whose writer may not have seen the place
+	Doubt Window `json:"doubt,omitzero"` // lines typed before the user could see the current place
 	Why   byte   `json:"why,omitempty"`
-	Next  bool   `json:"next,omitempty"` // the next line is in doubt, however late it is begun
+	Next  bool   `json:"next,omitempty"` // the next line is suspect no matter when it is started
 
 	Paste   Window `json:"paste,omitzero"`    // lines that follow private text in a paste
-	Address string `json:"address,omitempty"` // the command of that text
-	Surely  bool   `json:"surely,omitempty"`  // commands belong to the paste, too
+	Address string `json:"address,omitempty"` // the command that addressed the private text
+	Surely  bool   `json:"surely,omitempty"`  // later commands also count as part of the paste
 
-	News  Window `json:"news,omitzero"`   // lines whose writer may not have seen who gets a /reply
-	Reply bool   `json:"reply,omitempty"` // such a /reply has become a /msg
+	News  Window `json:"news,omitzero"`   // lines typed before the user could see who would receive a /reply
+	Reply bool   `json:"reply,omitempty"` // a /reply typed in the News window was rewritten to /msg
 }
 
-// Window is a time in which the user types without having seen the newest output.
+// Window is a period during which the user types without having seen the newest output.
 type Window struct {
 	Open  bool `json:"open,omitempty"`
-	Begun bool `json:"begun,omitempty"` // the draft was begun in it
+	Begun bool `json:"begun,omitempty"` // the current draft was started during the window
 }
 
-// Pick is which messages the draft and the unsent texts are about.
+// Pick records which messages the draft and the unsent texts refer to.
 type Pick struct {
-	Target          // of the draft
-	OfText bool     `json:"of_text,omitempty"` // the pick has come with the text of the draft
+	Target          // the messages that the draft refers to
+	OfText bool     `json:"of_text,omitempty"` // the selection was restored together with the draft's text
 	Sent   id.Event `json:"sent,omitzero"`     // the last message that the terminal has sent
 	Tied   []Tie    `json:"tied,omitempty"`
 
 	Origins []Origin `json:"origins,omitempty"`
 }
 
-// Origin has the parts of a Target that stay with an unsent text.
+// Origin holds the parts of a Target that are saved with an unsent text.
 type Origin struct {
 	In          uint32   `json:"in"`  // CRC-32 of the name of its place
 	Sum         uint32   `json:"sum"` // CRC-32 of the text
@@ -131,7 +133,7 @@ type Origin struct {
 	PrivateRoom id.Event `json:"private_room,omitzero"`
 }
 
-// Target is a chat.Target.
+// Target identifies the messages that a typed line can refer to. It is the wire form of chat.Target.
 type Target struct {
 	Pick  id.Event `json:"pick,omitzero"`
 	Whole bool     `json:"whole,omitempty"`
@@ -143,10 +145,10 @@ type Target struct {
 	PrivateRoom id.Event `json:"private_room,omitzero"`
 }
 
-// Tie is the pick of a text that may come back into the prompt.
+// Tie links a text that may be returned to the prompt with the message that was selected for it.
 type Tie struct {
 	Sum   uint32   `json:"sum"` // CRC-32 of the text
-	In    uint32   `json:"in"`  // and of the name of its place
+	In    uint32   `json:"in"`  // CRC-32 of the name of the text's place
 	Pick  id.Event `json:"pick"`
 	Whole bool     `json:"whole,omitempty"`
 }
@@ -157,31 +159,31 @@ type Line struct {
 	Text   string  `json:"text"`
 	Target *Target `json:"target,omitempty"`
 
-	// Key is set for a key that goes to another place, and for /next. Text is then KeyText.
+	// Key is set if the entry is a place-switching key or /next. Text is then KeyText.
 	Key     string `json:"key,omitempty"`
-	Drafted bool   `json:"drafted,omitempty"` // the key has taken a draft from the prompt; these drafts are the last of Back
+	Drafted bool   `json:"drafted,omitempty"` // the key set aside a draft from the prompt; such drafts are at the end of Typed.Back
 
-	Verbatim bool `json:"verbatim,omitempty"` // it is a message without markup
-	Begun    bool `json:"begun,omitempty"`    // it may have been done, and must not be done twice
+	Verbatim bool `json:"verbatim,omitempty"` // the line is a message without markup
+	Begun    bool `json:"begun,omitempty"`    // the line may already have run, and must not run twice
 
-	// A node of 0.2.0 would take a line with a pick for one about another message. So such a line is
-	// Begun, which that node does not run, and Waits says that it has not begun after all.
+	// Waits means that the line has not run even though Begun is set. A line with a selected message is marked Begun
+	// so that a 0.2.0 node does not run it, because such a node would apply it to the wrong message.
 	Waits bool `json:"waits,omitempty"`
 }
 
-// KeyText is what a node of 0.2.0 reads in place of a key. It refuses that as an attempt to go somewhere,
-// and so gives the lines after it back to their author.
+// KeyText is the text that a 0.2.0 node sees instead of a place-switching key. Such a node treats it as a failed
+// switch, and therefore returns the following lines to the user.
 const KeyText = "/join"
 
-// Draft is what was typed for a place that the user does not look at.
+// Draft is unsent text for a place that the user is not currently viewing.
 type Draft struct {
 	Place  string   `json:"place"`
 	Joined id.Event `json:"joined"` // when the user had joined the room
 	Lines  []string `json:"lines"`
 }
 
-// Since returns the fields that differ from those of before, and reports whether there are any
-// beside Shown.
+// Since returns the fields of s that differ from an earlier state, and reports whether any field other than Shown
+// differs.
 func (s State) Since(before State) (changed State, more bool) {
 	now := reflect.ValueOf(s)
 	was := reflect.ValueOf(before)

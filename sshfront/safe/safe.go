@@ -1,11 +1,10 @@
-// Package safe removes characters from foreign text that must not be shown to other users. It
-// is the only place with these rules. Typed text passes through it before it is proposed, and
-// shown text passes through it again. The package knows nothing of terminals, connections or
-// names.
+// Package safe sanitizes untrusted text by removing characters that must not be shown to other users. It is the only
+// implementation of these rules. Text is sanitized once before it is proposed to the log, and again when it is
+// displayed. The package does not depend on terminals, connections or nicknames.
 //
-// The result has no control characters except '\n' and '\t', no characters that change the text
-// direction or are invisible, no marks that pile up over neighbouring text, and only ordinary
-// blanks. Everything else stays as typed.
+// Sanitized text has no control characters except '\n' and '\t', no bidirectional controls or invisible characters,
+// and no stacks of combining marks that overlap neighbouring text. Unusual spaces become ordinary spaces. Everything
+// else is unchanged.
 package safe
 
 import (
@@ -22,31 +21,31 @@ const (
 	// needs five.
 	maxMarks = 6
 
-	// maxJoiners is the maximum number of joiners in one emoji. A family of four needs three,
-	// and so does a kiss with two skin tones.
+	// maxJoiners is the maximum number of zero-width joiners in one emoji. The emoji for a family of four and for a
+	// kiss with two skin tones each need three.
 	maxJoiners = 3
 )
 
-// Text returns the part of s that may be shown to others. All kinds of line break become '\n',
-// tabs stay, and other blanks of one cell become an ordinary blank. Joiners
-// and variation selectors stay where they shape a letter or an emoji. Marks stay where they
-// have a letter to stand on. Text(Text(s)) equals Text(s).
+// Text returns s without the characters that are unsafe to show to other users. CR and CRLF become '\n', tabs are
+// retained, and other single-cell spaces become ' '. Joiners and variation selectors are retained only if they affect
+// a letter or an emoji, and combining marks only if they have a base character. Text is idempotent.
 func Text(s string) string {
 	if isPlainASCII(s) {
 		return s
 	}
-	var w filter
+	var w sanitizer
 	for i := 0; i < len(s); {
-		out, n := w.next(s[i:])
+		out, n := w.sanitizeRune(s[i:])
 		if out != s[i:i+n] {
-			return w.rewrite(s[:i], s[i:], out, n)
+			return w.rewriteFromFirstChange(s[:i], s[i:], out, n)
 		}
 		i += n
 	}
 	return s
 }
 
-// Line is like Text, but replaces line breaks and tabs by blanks.
+// Line sanitizes s for display on a single line. It removes unsafe characters and replaces line breaks and tabs with
+// spaces.
 func Line(s string) string {
 	s = Text(s)
 	if !strings.ContainsAny(s, "\n\t") {
@@ -65,30 +64,29 @@ func isPlainASCII(s string) bool {
 	return true
 }
 
-// filter holds what the next decision depends on: the end of the text that was accepted so
-// far.
-type filter struct {
-	before  rune // the last rune, or zero at the start
+// sanitizer tracks the most recently accepted characters, which determine whether the next mark or joiner is allowed.
+type sanitizer struct {
+	prev    rune // the last rune, or zero at the start
 	marks   int  // number of marks on the last letter
 	joiners int  // number of joiners in the current emoji
 }
 
-// rewrite returns the whole result, starting with the first change: done is unchanged, and out
-// replaces the first n bytes of s.
-func (w *filter) rewrite(done, s, out string, n int) string {
+// rewriteFromFirstChange builds the sanitized string once a first change has been found. The result consists of the
+// unchanged prefix, out as the replacement for s[:n], and the sanitized remainder of s.
+func (w *sanitizer) rewriteFromFirstChange(prefix, s, out string, n int) string {
 	var b strings.Builder
-	b.Grow(len(done) + len(s))
-	b.WriteString(done)
+	b.Grow(len(prefix) + len(s))
+	b.WriteString(prefix)
 	b.WriteString(out)
 	for i := n; i < len(s); i += n {
-		out, n = w.next(s[i:])
+		out, n = w.sanitizeRune(s[i:])
 		b.WriteString(out)
 	}
 	return b.String()
 }
 
-// next returns the replacement for the first rune of s, and the length of that rune.
-func (w *filter) next(s string) (out string, n int) {
+// sanitizeRune returns the replacement for the first rune of s, and the length of that rune.
+func (w *sanitizer) sanitizeRune(s string) (out string, n int) {
 	r, n := utf8.DecodeRuneInString(s)
 	switch {
 	case r == utf8.RuneError && n == 1:
@@ -96,66 +94,66 @@ func (w *filter) next(s string) (out string, n int) {
 	case r == '\r' && n < len(s) && s[n] == '\n':
 		return "", n
 	case r == '\r':
-		return w.replace('\n', "\n"), n
+		return w.acceptReplacement('\n', "\n"), n
 	case r == '\t':
-		return w.replace(' ', "\t"), n
-	case r != ' ' && r != '\n' && isBlank(r):
-		return w.replace(' ', " "), n
+		return w.acceptReplacement(' ', "\t"), n
+	case r != ' ' && r != '\n' && isSpaceLike(r):
+		return w.acceptReplacement(' ', " "), n
 	case r != '\n' && !Visible(r):
 		return "", n
-	case Joiner(r) && !w.mayJoin(r, s[n:]), !Joiner(r) && unicode.Is(unicode.M, r) && !w.mayMark(r):
+	case Joiner(r) && !w.canAddJoiner(r, s[n:]), !Joiner(r) && unicode.Is(unicode.M, r) && !w.canAddMark(r):
 		return "", n
 	}
-	w.accept(r)
+	w.recordRune(r)
 	return s[:n], n
 }
 
-func (w *filter) replace(r rune, out string) string {
-	w.accept(r)
+func (w *sanitizer) acceptReplacement(r rune, out string) string {
+	w.recordRune(r)
 	return out
 }
 
-// mayJoin reports whether the joiner r has a character to act on before it and, where needed,
+// canAddJoiner reports whether the joiner r has a character to act on before it and, where needed,
 // after it.
-func (w *filter) mayJoin(r rune, after string) bool {
-	if !Joins(w.before, r) {
+func (w *sanitizer) canAddJoiner(r rune, after string) bool {
+	if !Joins(w.prev, r) {
 		return false
 	}
 	switch {
-	case isSelector(r):
+	case isVariationSelector(r):
 		return true
-	case isTag(r):
+	case isTagCharacter(r):
 		return w.marks < maxMarks
 	}
 	next, _ := utf8.DecodeRuneInString(after)
 	return isJoinable(next) && !unicode.Is(unicode.M, next) && w.joiners < maxJoiners
 }
 
-// mayMark reports whether the last letter may have one more mark.
-func (w *filter) mayMark(r rune) bool {
-	return w.before > ' ' && (w.marks < maxMarks || unicode.Is(unicode.Mc, r))
+// canAddMark reports whether the last letter may have one more mark.
+func (w *sanitizer) canAddMark(r rune) bool {
+	return w.prev > ' ' && (w.marks < maxMarks || unicode.Is(unicode.Mc, r))
 }
 
-func (w *filter) accept(r rune) {
+func (w *sanitizer) recordRune(r rune) {
 	switch {
 	case r == zwj:
 		w.joiners++
-	case isTag(r), unicode.Is(unicode.M, r) && !isSelector(r):
+	case isTagCharacter(r), unicode.Is(unicode.M, r) && !isVariationSelector(r):
 		w.marks++
 	case Joiner(r):
 	default:
 		w.marks = 0
-		if w.before != zwj && !isSkinTone(r) {
+		if w.prev != zwj && !isSkinTone(r) {
 			w.joiners = 0
 		}
 	}
-	w.before = r
+	w.prev = r
 }
 
 func isSkinTone(r rune) bool { return r >= 0x1f3fb && r <= 0x1f3ff }
 
-// isBlank reports whether r looks like a blank of about one cell.
-func isBlank(r rune) bool {
+// isSpaceLike reports whether r looks like a space about one cell wide.
+func isSpaceLike(r rune) bool {
 	return r == ' ' || r == 0xa0 || r == 0x1680 || (r >= 0x2000 && r <= 0x200a) || r == 0x202f || r == 0x205f || r == 0x2800
 }
 
@@ -181,23 +179,25 @@ func Visible(r rune) bool {
 }
 
 // Joiner reports whether r has no width of its own but changes a neighbouring character.
-func Joiner(r rune) bool { return r == zwj || r == zwnj || isSelector(r) || isTag(r) }
+func Joiner(r rune) bool { return r == zwj || r == zwnj || isVariationSelector(r) || isTagCharacter(r) }
 
-func isSelector(r rune) bool { return (r >= 0xfe00 && r <= 0xfe0f) || (r >= 0xe0100 && r <= 0xe01ef) }
+func isVariationSelector(r rune) bool {
+	return (r >= 0xfe00 && r <= 0xfe0f) || (r >= 0xe0100 && r <= 0xe01ef)
+}
 
-func isTag(r rune) bool { return r >= 0xe0020 && r <= 0xe007f }
+func isTagCharacter(r rune) bool { return r >= 0xe0020 && r <= 0xe007f }
 
 // Joins reports whether the joiner r can act on the character before it.
 func Joins(before, r rune) bool {
 	switch {
 	case before == utf8.RuneError || before <= ' ':
 		return false
-	case isTag(r):
-		return before == 0x1f3f4 || (isTag(before) && before != 0xe007f)
-	case isSelector(r):
+	case isTagCharacter(r):
+		return before == 0x1f3f4 || (isTagCharacter(before) && before != 0xe007f)
+	case isVariationSelector(r):
 		return !Joiner(before) && hasVariants(before, r)
 	}
-	return isSelector(before) || isJoinable(before)
+	return isVariationSelector(before) || isJoinable(before)
 }
 
 // hasVariants reports whether the selector r can choose a form of base, which must be an
@@ -215,7 +215,7 @@ func hasVariants(base, r rune) bool {
 
 // isJoinable reports whether r is a letter, a mark or an emoji.
 func isJoinable(r rune) bool {
-	if r == utf8.RuneError || !Visible(r) || Joiner(r) || isBlank(r) {
+	if r == utf8.RuneError || !Visible(r) || Joiner(r) || isSpaceLike(r) {
 		return false
 	}
 	return unicode.In(r, unicode.L, unicode.M, unicode.So, unicode.Sk)

@@ -22,37 +22,37 @@ import (
 	"moniker/sshfront/render"
 )
 
-const maxSettle = time.Second // to write what waits, and then to hear from the client
+const drainTimeout = time.Second // timeout for writing pending output, and for the client's final acknowledgement
 
-// maxRoundTrip is how long a session that needs an answer of its client waits before it asks again.
-const maxRoundTrip = 5 * time.Second
+// receiptTimeout is how long a session waits for its client to acknowledge output before it asks again.
+const receiptTimeout = 5 * time.Second
 
-// Conn is the connection under a session.
+// Conn is the SSH connection that carries a session.
 type Conn interface {
-	Heard()                           // records a sign of life
-	Answers(limit time.Duration) bool // asks the client for one, and waits for it; false if it has closed the channel
-	Stuck()                           // closes the connection, because a write does not end
+	Heard()                           // records activity from the client
+	Answers(limit time.Duration) bool // pings the client and reports whether it replied in time; false if the channel is closed
+	Stuck()                           // closes the connection because a write is blocked
 }
 
-// kind is what is at the other end of a session.
-type kind byte
+// clientKind is the type of client that a session serves.
+type clientKind byte
 
 const (
-	terminal  kind = iota // a person with an SSH client
-	pipe                  // a program, which answers no questions and has no prompt
-	resumable             // a person with moniker chat, which continues on another node
+	terminal  clientKind = iota // a user with an ordinary SSH client
+	pipe                        // a program, which answers no questions and has no prompt
+	resumable                   // a user with the "moniker chat" client, which can resume on another node
 )
 
-// base is what all parts of a session work on.
+// base holds the state that all components of a session share.
 type base struct {
-	host   *host.Host
-	client *Client
-	conn   Conn
-	kind   kind
-	ctx    context.Context // ends with the channel
-	tasks  sync.WaitGroup  // goroutines that wait for the cluster or the client
-	inbox  inbox
-	life   life
+	host      *host.Host
+	client    *Client
+	conn      Conn
+	kind      clientKind
+	ctx       context.Context // canceled when the SSH channel closes
+	tasks     sync.WaitGroup  // goroutines that wait for the cluster or the client
+	inbox     inbox
+	lifecycle lifecycle
 
 	hostKeys func() chat.HostKeys // may be nil
 
@@ -60,20 +60,20 @@ type base struct {
 	screen   *screen.Screen
 	queue    *queue.Queue
 	timeline *timeline.Timeline
-	pick     picker
+	selector messageSelector
 
-	id        id.Session  // the session in the cluster for which the waiting lines were typed
-	outage    host.Outage // that the user knows of
-	asked     string      // the name that the cluster was asked for last
-	suggested string      // the name that an empty line takes
-	mayOffer  bool        // a returned line may be put into the prompt once the queue is idle
-	round     string      // the place from which /next has begun to go through the unread ones
-	doomed    string      // what the last line has warned the user of
+	id                  id.Session  // the cluster session under which the queued lines were typed
+	outage              host.Outage // the outage that the user has been notified of
+	requestedNick       string      // the nickname in the most recent claim
+	suggestedNick       string      // the nickname that is claimed if the user enters an empty line
+	restorePending      bool        // a returned line may be put into the prompt once the queue is idle
+	cycleStart          string      // the place where /next started cycling through the unread places
+	pendingConfirmation string      // the warning from the previous line, which the next line may confirm
 }
 
-// ask calls the cluster on another goroutine, for Limits.Commit at most. The loop then calls the
-// function that call returns, unless that is nil.
-func (b *base) ask(call func(context.Context) (then func())) {
+// callAsync runs call on another goroutine with a timeout of Limits.Commit. If call returns a non-nil function, the
+// session loop runs that function.
+func (b *base) callAsync(call func(context.Context) (then func())) {
 	ctx, cancel := context.WithTimeout(b.ctx, b.host.Limits.Commit)
 	b.tasks.Go(func() {
 		defer cancel()
@@ -83,12 +83,12 @@ func (b *base) ask(call func(context.Context) (then func())) {
 	})
 }
 
-// whenReceived makes the loop call f once the client has received all that this turn draws.
-func (b *base) whenReceived(f func()) {
+// afterOutputReceived makes the session loop call f once the client has received all output of the current iteration.
+func (b *base) afterOutputReceived(f func()) {
 	b.inbox.post(func() {
 		b.tasks.Go(func() {
 			for b.ctx.Err() == nil {
-				if b.screen.Out.Settle(maxSettle) && b.conn.Answers(maxRoundTrip) {
+				if b.screen.Out.WaitDrained(drainTimeout) && b.conn.Answers(receiptTimeout) {
 					b.inbox.post(f)
 					return
 				}
@@ -97,17 +97,17 @@ func (b *base) whenReceived(f func()) {
 	})
 }
 
-// requestDone records that the request in flight is answered. The seat is looked at again, because
-// its changes have waited for that.
-func (b *base) requestDone() {
-	b.queue.Done()
-	b.inbox.notify(ofSeat)
-	b.life.lingerFrom(time.Now())
+// finishRequest records that the request in flight has been answered. It also schedules a check of the seat, because
+// seat changes are deferred while a request is in flight.
+func (b *base) finishRequest() {
+	b.queue.FinishRequest()
+	b.inbox.notify(wakeSeatChange)
+	b.lifecycle.extendLinger(time.Now())
 }
 
-// held reports whether what is typed has to wait: because the node is cut off, or has no
-// session for the user, or has a new one of which they do not know yet.
-func (b *base) held() bool {
+// mustHoldInput reports whether entered lines have to stay in the queue. That is the case if the node is cut off, the
+// session is detached, or the session was reattached and the user has not been notified yet.
+func (b *base) mustHoldInput() bool {
 	if b.outage.Level > 0 || !b.user.Named() {
 		return b.outage.Level > 0
 	}
@@ -115,115 +115,116 @@ func (b *base) held() bool {
 	return !h.Attached || h.Session != b.id
 }
 
-// offer puts the oldest returned line into the prompt. It waits until all that was entered is
-// done, because a command may lead to another place, and the line is not for that.
-func (b *base) offer() {
-	b.mayOffer = !b.queue.Idle()
-	if !b.mayOffer && b.life.phase == attached && !b.life.closing() && !b.held() {
-		b.queue.Offer()
+// restoreReturnedLine puts the oldest returned line into the prompt. This is deferred until the queue is idle,
+// because a queued command may switch to a place that the line is not intended for.
+func (b *base) restoreReturnedLine() {
+	b.restorePending = !b.queue.Idle()
+	if !b.restorePending && b.lifecycle.phase == attached && !b.lifecycle.isClosing() && !b.mustHoldInput() {
+		b.queue.RestoreNextReturned()
 	}
 }
 
-// typedAhead reports whether the user has begun another line after the one that runs.
-func (b *base) typedAhead() bool { return len(b.queue.Waiting()) > 0 || !b.screen.Editor.Blank() }
+// hasTypeAhead reports whether the user has started another line after the one being run.
+func (b *base) hasTypeAhead() bool { return len(b.queue.Waiting()) > 0 || !b.screen.Editor.Blank() }
 
-// giveBack returns all lines that wait, so that their author decides about them. Those of moniker
-// chat stay, because its user is here and the lines have ids.
-func (b *base) giveBack() {
+// returnQueuedLines returns all queued lines to the prompt, so that the user can decide whether to resend them. Lines
+// from "moniker chat" stay queued, because its user is still at this terminal and the lines have idempotency keys.
+func (b *base) returnQueuedLines() {
 	if b.kind != resumable {
-		b.queue.ReturnAfterOutage(b.host.NodeName, missedPlace.In(b.screen.Prefs.Lang))
-		b.offer()
+		b.queue.ReturnAfterOutage(b.host.NodeName, unreachedPlaceTitle.In(b.screen.Prefs.Lang))
+		b.restoreReturnedLine()
 	}
 }
 
-// dropName records that the session has no name any more. No events are shown until it has one.
-func (b *base) dropName(because string) {
-	b.user.DropName(because)
+// clearNick records that the session no longer holds a nickname. No events are shown until it claims one again.
+func (b *base) clearNick(cause string) {
+	b.user.DropName(cause)
 	b.timeline.Stop()
 }
 
-// turnAway ends the session because a rule of admission says so, unless it ends already or why is "".
-func (b *base) turnAway(why string) {
-	if why == "" || b.life.phase == ending {
+// denyAccess shows the explanation and ends the session because an admission rule rejects the user. It does nothing
+// if the session is already ending or the explanation is empty.
+func (b *base) denyAccess(explanation string) {
+	if explanation == "" || b.lifecycle.phase == ending {
 		return
 	}
 	b.user.TurnAway()
 	if b.user.Named() {
-		b.screen.System(why, true)
+		b.screen.ShowSystem(explanation, true)
 	} else {
-		b.screen.Refuse(why)
+		b.screen.ShowRefusal(explanation)
 	}
-	b.life.finish(sessionEnded)
+	b.lifecycle.finish(endByCluster)
 }
 
-// nameless says that the other nodes do not answer a user without a name, and returns why the
-// session ends. sent reports that a name or a code was sent, so that it may have been applied.
-func (b *base) nameless(sent bool) reason {
+// reportLoginUnanswered notifies a user who has no nickname that the cluster is not responding, and returns the
+// reason for ending the session. sent is true if a claim or a code was proposed and may have been applied.
+func (b *base) reportLoginUnanswered(sent bool) endReason {
 	node := b.host.NodeName
-	why, text := noAnswer, b.screen.Text("%s has no answer from the other nodes, so it cannot give out names now.", node)
+	cause, text := endClusterUnreachable, b.screen.Text("%s has no answer from the other nodes, so it cannot give out names now.", node)
 	switch {
-	case sent && b.life.asks():
-		why, text = unsure, b.screen.Text("%s has no answer from the other nodes, so nobody knows yet whether you have a name now.", node)
+	case sent && b.lifecycle.isAtLoginPrompt():
+		cause, text = endOutcomeUnknown, b.screen.Text("%s has no answer from the other nodes, so nobody knows yet whether you have a name now.", node)
 	case sent:
-		why, text = unsure, b.screen.Text("%s has no answer from the other nodes, so nobody knows yet whether you are %s now.", node, b.asked)
+		cause, text = endOutcomeUnknown, b.screen.Text("%s has no answer from the other nodes, so nobody knows yet whether you are %s now.", node, b.requestedNick)
 	}
-	b.screen.Refuse(text + b.otherNodes(b.screen.Text(" Through another node:")))
-	return why
+	b.screen.ShowRefusal(text + b.otherNodesHint(b.screen.Text(" Through another node:")))
+	return cause
 }
 
-// otherNodes is Host.OtherNodes for this user.
-func (b *base) otherNodes(introduction string) string {
+// otherNodesHint returns instructions for connecting through the other nodes, prefixed with introduction.
+func (b *base) otherNodesHint(introduction string) string {
 	return b.host.OtherNodes(introduction, cmp.Or(b.user.Name().Display, b.client.User()), b.client.User())
 }
 
-// texts returns the user as the reader of texts, in their language and time zone.
+// texts returns a message formatter for the user's language and time zone.
 func (b *base) texts() texts.User {
 	u, s := b.user.Texts(), b.screen
 	u.Terminal = b.kind != pipe
-	u.Clock = func(at id.Wall) string { return s.Clock(at) + " " + s.Zone() }
+	u.Clock = func(at id.Wall) string { return s.FormatTime(at) + " " + s.Zone() }
 	return u
 }
 
-// call returns what a slash command may know of the session.
-func (b *base) call() chat.Call {
-	c := b.timeline.Call()
-	c.Leader, c.Trouble = b.host.Health().Leader, b.trouble()
+// commandContext returns the information about the session that slash commands need.
+func (b *base) commandContext() chat.Call {
+	c := b.timeline.CommandContext()
+	c.Leader, c.Trouble = b.host.Health().Leader, b.outageText()
 	c.NextUnread = b.timeline.NextUnread
 	c.Drafts = b.draftTitles
-	c.Round = b.round
-	c.Warned = b.doomed
-	c.Sent = b.pick.sent
+	c.Round = b.cycleStart
+	c.Warned = b.pendingConfirmation
+	c.Sent = b.selector.sent
 	if b.hostKeys != nil {
 		c.HostKeys = b.hostKeys()
 	}
 	return c
 }
 
-// title returns a place as the user knows it.
-func (b *base) title(place string) string {
+// placeTitle returns the display name of a place, such as "#ops" or "@bob".
+func (b *base) placeTitle(place string) string {
 	who := b.client.Identity()
-	with := fsm.Query(b.host.View, func(st *fsm.State) string { return ops.With(st, place, who) })
+	with := fsm.Query(b.host.View, func(st *fsm.State) string { return ops.PartnerNick(st, place, who) })
 	switch _, private := ops.Partner(place, who); {
 	case with != "":
 		return "@" + with
 	case private:
 		return b.screen.Text("a private conversation")
-	case place == queue.Unknown:
-		return missedPlace.In(b.screen.Prefs.Lang)
+	case place == queue.UnknownPlace:
+		return unreachedPlaceTitle.In(b.screen.Prefs.Lang)
 	}
 	return place
 }
 
-// draftTitles returns the other places in which a draft waits.
+// draftTitles returns the display names of the other places that have a draft.
 func (b *base) draftTitles() (all []string) {
-	for _, d := range b.queue.Parked() {
-		all = append(all, b.title(d.Place))
+	for _, d := range b.queue.ParkedDrafts() {
+		all = append(all, b.placeTitle(d.Place))
 	}
 	return all
 }
 
-// trouble says for how long the node has been cut off, or "" if it is not.
-func (b *base) trouble() string {
+// outageText describes how long the node has been without a quorum. It returns "" if there is no outage.
+func (b *base) outageText() string {
 	if b.outage.Level == 0 {
 		return ""
 	}
@@ -232,39 +233,40 @@ func (b *base) trouble() string {
 
 // prompt returns the text of the prompt.
 func (b *base) prompt() string {
-	switch p := b.life.reached(); {
+	switch p := b.lifecycle.lastActivePhase(); {
 	case p == needsCode:
 		return b.screen.Text("Code: ")
-	case p == naming && b.suggested != "":
-		return b.screen.Text("Another name [%s]: ", b.suggested)
-	case p == naming:
+	case p == choosingNick && b.suggestedNick != "":
+		return b.screen.Text("Another name [%s]: ", b.suggestedNick)
+	case p == choosingNick:
 		return b.screen.Text("Another name: ")
 	case p != attached:
 		return ""
-	case b.screen.Dumb():
-		return promptFor(b.timeline.Title(), b.user.Name().Display, math.MaxInt)
+	case b.screen.IsDumb():
+		return formatPrompt(b.timeline.Title(), b.user.Name().Display, math.MaxInt)
 	}
-	return promptFor(b.timeline.Title(), b.user.Name().Display, b.screen.Columns())
+	return formatPrompt(b.timeline.Title(), b.user.Name().Display, b.screen.Columns())
 }
 
-// echo leaves a command in the scrollback, because its author sees it nowhere else.
-func (b *base) echo(text string) {
-	if !b.screen.Dumb() {
-		b.screen.Answer(b.prompt() + strings.ReplaceAll(text, "\n", "⏎"))
+// echoCommand prints an entered command, which would otherwise not appear in the scrollback.
+func (b *base) echoCommand(text string) {
+	if !b.screen.IsDumb() {
+		b.screen.ShowResponse(b.prompt() + strings.ReplaceAll(text, "\n", "⏎"))
 	}
 }
 
-// notDone says that the cluster has not answered a request, with the error of a Seat.
-func (b *base) notDone(what string, err error) {
+// reportRequestError notifies the user that the cluster did not answer a request. err is the error returned by the
+// Seat.
+func (b *base) reportRequestError(what string, err error) {
 	switch {
 	case errors.Is(err, ErrUnsent):
-		b.screen.Refuse(b.screen.Text("Not done: %s was not asked for; nothing was changed.", what))
+		b.screen.ShowRefusal(b.screen.Text("Not done: %s was not asked for; nothing was changed.", what))
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded), errors.Is(err, ErrUnknown):
-		b.screen.Refuse(b.screen.Text("Not done: %s was asked for, and nobody has answered yet.", what))
+		b.screen.ShowRefusal(b.screen.Text("Not done: %s was asked for, and nobody has answered yet.", what))
 	default:
-		b.screen.Refuse(b.screen.Text("Not done: %s was not answered.", what))
+		b.screen.ShowRefusal(b.screen.Text("Not done: %s was not answered.", what))
 	}
 }
 
-// due reports whether a time is set and has come.
-func due(at, now time.Time) bool { return !at.IsZero() && !now.Before(at) }
+// isDue reports whether a deadline is set and has been reached.
+func isDue(at, now time.Time) bool { return !at.IsZero() && !now.Before(at) }

@@ -14,34 +14,34 @@ import (
 	"moniker/sshfront/render"
 )
 
-// codes adds the client's key to the user who has made a code with /key add.
-type codes struct {
+// codeRedeemer redeems a code from /key add, which adds the client's key to the user who created the code.
+type codeRedeemer struct {
 	*base
-	login *login
+	login *loginFlow
 }
 
-// answer takes what the user has entered for a name, which may be a code. An empty line takes the
-// suggestion.
-func (c codes) answer(typed string) {
+// handleLoginInput handles a line entered at the nickname prompt, which is either a nickname or a code. An empty line
+// claims the suggested nickname.
+func (c codeRedeemer) handleLoginInput(typed string) {
 	if typed == "" {
-		typed = c.suggested
+		typed = c.suggestedNick
 	}
-	switch code, is := c.find(typed); {
+	switch code, is := c.parseCode(typed); {
 	case is:
-		c.useForLogin(code)
-	case c.life.reached() == needsCode:
-		c.refuse(c.screen.Text("Only a code helps here."))
+		c.redeemAtLogin(code)
+	case c.lifecycle.lastActivePhase() == needsCode:
+		c.refuseAndReprompt(c.screen.Text("Only a code helps here."))
 	default:
-		c.login.tryName(typed)
+		c.login.claimTypedNick(typed)
 	}
 }
 
-// find returns the code in what was typed for a name.
-func (c codes) find(typed string) (keycode.Code, bool) {
-	if code, open := chat.OpenCode(c.call(), typed); open {
+// parseCode extracts a /key add code from the input at the nickname prompt, and reports whether there is one.
+func (c codeRedeemer) parseCode(typed string) (keycode.Code, bool) {
+	if code, open := chat.OpenCode(c.commandContext(), typed); open {
 		return code, true
 	}
-	if code, is := keycode.Parse(typed); is && c.life.reached() == needsCode {
+	if code, is := keycode.Parse(typed); is && c.lifecycle.lastActivePhase() == needsCode {
 		return code, true
 	}
 	if code, is := chat.CodeOf(typed); is {
@@ -50,56 +50,56 @@ func (c codes) find(typed string) (keycode.Code, bool) {
 	return keycode.Looks(typed)
 }
 
-// loggedInWith returns the code that the client logged in with in place of a name. It counts as one
-// only if it is open.
-func (c codes) loggedInWith() (keycode.Code, bool) {
+// codeFromUsername returns the code that the client passed as its SSH user name. The user name counts as a code only
+// if that code can currently be redeemed.
+func (c codeRedeemer) codeFromUsername() (keycode.Code, bool) {
 	if _, is := keycode.Parse(c.client.User()); !is {
 		return "", false
 	}
-	return chat.OpenCode(c.call(), c.client.User())
+	return chat.OpenCode(c.commandContext(), c.client.User())
 }
 
-// useForLogin uses a code that was given in place of a name, if the user consents.
-func (c codes) useForLogin(code keycode.Code) {
+// redeemAtLogin redeems a code that was given instead of a nickname, asking the user for confirmation if necessary.
+func (c codeRedeemer) redeemAtLogin(code keycode.Code) {
 	actor := c.user.Actor()
-	actor.Asked = c.doomed
-	if err := actor.ConsentToCode(code); err != nil && c.life.reached() != needsCode { // a removed key has no account
-		c.doomed = ops.RefusalOf(err).Question
-		c.refuse(actor.Lang.Error(err))
+	actor.Asked = c.pendingConfirmation
+	if err := actor.ConsentToCode(code); err != nil && c.lifecycle.lastActivePhase() != needsCode { // A removed key has no account to lose, so it needs no confirmation.
+		c.pendingConfirmation = ops.AsRefusal(err).Question
+		c.refuseAndReprompt(actor.Lang.Error(err))
 		return
 	}
-	c.use(chat.Line{}, code)
+	c.redeem(chat.Line{}, code)
 }
 
-// use asks the cluster to add the client's key to the identity that made the code. line is the
-// command that has it, if any.
-func (c codes) use(line chat.Line, code keycode.Code) {
+// redeem asks the cluster to add the client's key to the identity that created the code. line is the command that
+// contained the code, if any.
+func (c codeRedeemer) redeem(line chat.Line, code keycode.Code) {
 	if c.client.Identity().Guest() {
-		c.refuse(c.screen.Text("You have no key that the code could add. Make one, connect with it, and type the code there: %s", MakeKey))
+		c.refuseAndReprompt(c.screen.Text("You have no key that the code could add. Make one, connect with it, and type the code there: %s", MakeKey))
 		return
 	}
 	if err := c.client.Actor().CheckMayUseCode(); err != nil {
-		c.refuse(c.screen.Prefs.Lang.Error(err))
+		c.refuseAndReprompt(c.screen.Prefs.Lang.Error(err))
 		return
 	}
 	proof, wait := c.client.TryCode(code, time.Now())
 	if wait > 0 {
-		c.refuse(c.screen.Text("Too many codes were tried. The next can be tried in %s.", lang.Span(render.Left(wait))))
+		c.refuseAndReprompt(c.screen.Text("Too many codes were tried. The next can be tried in %s.", lang.Span(render.Left(wait))))
 		return
 	}
-	c.queue.Start(line, false)
-	c.ask(func(ctx context.Context) func() {
+	c.queue.StartRequest(line, false)
+	c.callAsync(func(ctx context.Context) func() {
 		a, err := c.host.Cluster.Propose(ctx, fsm.AddKey{Key: c.client.Key(), Proof: proof})
-		return func() { c.answered(a, err) }
+		return func() { c.handleResult(a, err) }
 	})
 }
 
-func (c codes) answered(a fsm.Answer, err error) {
-	c.requestDone()
+func (c codeRedeemer) handleResult(a fsm.Answer, err error) {
+	c.finishRequest()
 	switch {
 	case err != nil:
-		c.notDone(c.screen.Text("the code"), err)
-		c.askAgain()
+		c.reportRequestError(c.screen.Text("the code"), err)
+		c.repromptForNick()
 	case a.Code == fsm.OK:
 		c.user.Log("key added", "its own", id.Short(c.client.Key().Own()))
 		c.login.switchIdentity()
@@ -107,18 +107,18 @@ func (c codes) answered(a fsm.Answer, err error) {
 		if a.Code == fsm.NoSuchCode {
 			c.client.WrongCode()
 		}
-		c.refuse(c.texts().CodeRefused(a))
+		c.refuseAndReprompt(c.texts().CodeRefused(a))
 	}
 }
 
-func (c codes) refuse(why string) {
-	c.screen.Refuse(why)
-	c.askAgain()
+func (c codeRedeemer) refuseAndReprompt(explanation string) {
+	c.screen.ShowRefusal(explanation)
+	c.repromptForNick()
 }
 
-// askAgain asks a user who has no name for one.
-func (c codes) askAgain() {
+// repromptForNick shows the nickname prompt again if the user has no nickname.
+func (c codeRedeemer) repromptForNick() {
 	if !c.user.Named() {
-		c.login.askForName(lease.Nick{})
+		c.login.promptForNick(lease.Nick{})
 	}
 }

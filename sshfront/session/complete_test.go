@@ -11,22 +11,22 @@ import (
 	"moniker/fsm/setting"
 )
 
-func TestTabCountsAsAReadAmongManyPeople(t *testing.T) {
-	lagTest(t, func(t *testing.T, r *run, alice *user) {
-		r.do(fsm.SetSetting{Name: setting.RateBurst, Value: 2})
-		r.do(fsm.SetSetting{Name: setting.RateLines, Value: 60})
+func TestTabCompletionIsRateLimitedWithManyUsers(t *testing.T) {
+	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
+		r.apply(fsm.SetSetting{Name: setting.RateBurst, Value: 2})
+		r.apply(fsm.SetSetting{Name: setting.RateLines, Value: 60})
 		synctest.Wait()
-		alice.types("yy" + strings.Repeat("\t", 30) + " bo\t!\r")
+		alice.typeInput("yy" + strings.Repeat("\t", 30) + " bo\t!\r")
 		synctest.Wait()
-		for i := range maxPeopleForFreeTab {
-			r.arrives(fmt.Sprint("p", i), i)
+		for i := range maxUsersForFreeCompletion {
+			r.loginOnLeader(fmt.Sprint("p", i), i)
 		}
 		synctest.Wait()
-		alice.types("zz" + strings.Repeat("\t", 30) + " bo\t\r")
+		alice.typeInput("zz" + strings.Repeat("\t", 30) + " bo\t\r")
 		synctest.Wait()
-		time.Sleep(time.Second) // virtual time
-		alice.types("thanks bo\t!\r")
-		if got := r.texts("#ops"); got != "yy bob!|zz bo|thanks bob!" {
+		time.Sleep(time.Second) // Let the rate limit recover, in virtual time.
+		alice.typeInput("thanks bo\t!\r")
+		if got := r.postedTexts("#ops"); got != "yy bob!|zz bo|thanks bob!" {
 			t.Errorf("said: %q", got)
 		}
 	})

@@ -15,7 +15,7 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// runSlash serves the deprecated Sender.Run.
+// runSlash runs a slash command on behalf of the deprecated Sender.Run.
 func runSlash(actor ops.Actor, line string) (ops.Change, error) {
 	out := chat.Parse(line).Run(chat.CallOf(actor))
 	if out.Refused {
@@ -27,57 +27,59 @@ func runSlash(actor ops.Actor, line string) (ops.Change, error) {
 // NodeOf returns the name of the node that a session is on.
 //
 // Deprecated: It exists only for programs that were written against earlier releases.
-func NodeOf(st *fsm.State, sid id.Session) string { return texts.NodeOf(lang.English, st, sid) }
+func NodeOf(st *fsm.State, sid id.Session) string {
+	return texts.SessionNodeName(lang.English, st, sid)
+}
 
-// Program applies the rules of a session to a seat that its caller has opened, and leaves. It
-// belongs to one goroutine.
+// Program applies a session's rate limits and access rules to a seat. The caller is responsible for opening and
+// leaving the seat. A Program is not safe for concurrent use.
 //
 // Deprecated: It exists only for programs that were written against earlier releases.
 type Program struct{ user *host.Attachment }
 
-// NewProgram returns a program of a client, who is identified. The caller calls Close.
+// NewProgram returns a Program for a client that has already been identified. The caller must call Close.
 //
 // Deprecated: It exists only for programs that were written against earlier releases.
 func NewProgram(c *Client, seat Seat) *Program { return &Program{c.AttachOn(seat)} }
 
-// Close ends the use of the program.
+// Close releases the program's resources. It does not leave the seat.
 func (p *Program) Close() { p.user.StopListening() }
 
-// Wait returns when the program may send its next line. If that is now, it returns zero and counts
-// the line.
-func (p *Program) Wait(now time.Time) time.Time { return p.user.Wait(host.Line, now) }
+// Wait returns the time at which the rate limit allows the next line. If the line is allowed now, Wait charges it to
+// the limit and returns the zero time.
+func (p *Program) Wait(now time.Time) time.Time { return p.user.Wait(host.CostWrite, now) }
 
-// Look takes what the user may read from the newest applied state. It reports false while the
-// state does not have the session, or does not let its user in.
+// Look refreshes the user's read access from the latest applied state. It returns false if the session is not in the
+// state or the user is not admitted.
 func (p *Program) Look() (live bool) {
-	p.user.Look()
+	p.user.RefreshAccess()
 	return p.user.Access.Live
 }
 
-// Reads reports whether the user could read a place at the last Look.
+// Reads reports whether the user may read a place, as of the last call to Look.
 func (p *Program) Reads(place string) bool { return p.user.Access.Reads(place) }
 
-// Hears reports whether the user gets an event, by the last Look.
+// Hears reports whether the user may receive an event, as of the last call to Look.
 func (p *Program) Hears(e *turn.Event) bool { return p.user.Access.Hears(e) }
 
 // Refused says why the state machine refused a command.
-func (p *Program) Refused(a fsm.Answer) string { return p.named().Texts().Refused(a) }
+func (p *Program) Refused(a fsm.Answer) string { return p.attachmentWithNick().Texts().Refused(a) }
 
-// NameRefused says why the user did not get a name.
+// NameRefused explains why a nickname claim was refused.
 func (p *Program) NameRefused(a fsm.Answer, wanted string) string {
-	return p.named().Texts().NameRefused(lease.Nick{Display: wanted}, fsm.Answer{Code: a.Code})
+	return p.attachmentWithNick().Texts().NameRefused(lease.Nick{Display: wanted}, fsm.Answer{Code: a.Code})
 }
 
-// Ended says why the state does not have the session any more. It returns "" if that is not known,
-// and the node may attach it again.
+// Ended explains why the session is no longer in the state. It returns "" if no reason is known, in which case the
+// node may reattach the session.
 func (p *Program) Ended() string {
-	if err := p.named().Check(); err != nil {
+	if err := p.attachmentWithNick().Check(); err != nil {
 		return err.Error()
 	}
 	return ""
 }
 
-func (p *Program) named() *host.Attachment {
+func (p *Program) attachmentWithNick() *host.Attachment {
 	p.user.SetName(p.user.Seat().Holds().Nick)
 	return p.user
 }

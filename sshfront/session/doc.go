@@ -1,8 +1,8 @@
-// Package session runs the session of one user at a terminal, or of a program whose input is
-// piped into `ssh -T`. It logs the user in under a name, sends what they type to the cluster, and
-// shows them what happens there. The rules that hold for every way in are in package host.
+// Package session runs the session of one user at a terminal, or of a program whose input is piped into `ssh -T`. It
+// claims a nickname for the user, sends their input to the cluster, and shows them the cluster's events. The rules
+// that terminals, pipes, exec commands and bots have in common are in package host.
 //
-// # What it guarantees
+// # Guarantees
 //
 //   - A message is shown when it is committed, in the order that all users see. A message that
 //     could not be sent comes back to its author.
@@ -10,36 +10,36 @@
 //     place that it was typed for.
 //   - No session waits for another one. Each has its own goroutines, its own cursor in the feed
 //     of events and a bounded buffer.
-//   - Each Take of a seat is followed by a Leave when the session ends, for whatever reason.
+//   - Every nickname claim (Seat.Take) is followed by Seat.Leave when the session ends, for whatever reason.
 //
-// # The parts
+// # Components
 //
-// One goroutine runs the loop, which wakes up, lets the parts do what has become possible, and draws
-// the screen. A part uses only parts that are below it in this list, and none knows the Session.
+// One goroutine runs the session loop. In each iteration it wakes up, lets the components make progress, and redraws
+// the screen. A component uses only the components below it in this list, and none refers to the Session.
 //
-//	session.go     the loop; deputy.go runs it while a write is stuck
-//	ending.go      the last lines, the draft, and the exit status
-//	status.go      the prompt, and the row above it
-//	resume.go      the state by which moniker chat continues on another node
-//	keyboard.go    bytes become keys and lines; paste.go: a long paste becomes several messages
-//	runner.go      lines are sent or run, one after the other
-//	keeper.go      follows the seat and the state: a new session id, a new name, a lost room, the end
-//	suspension.go  a closed laptop or a suspended ssh leaves the cluster, and comes back
-//	codes.go       a code adds the key to another user
-//	login.go       gets a name; names.go looks up which
-//	places.go      enters a place; draft.go keeps the draft of each, also over a lost connection
-//	pick.go        which message a line is about; origins.go: whom a waiting draft was begun for
-//	idle.go        reports that nothing is typed
-//	health.go      reports that the node has no majority
-//	base.go        what all parts work on; phase.go: how far the session has come; inbox.go: wake-ups
+//	session.go     runs the loop; standby.go runs it while a write is blocked
+//	shutdown.go    detaches, releases the nickname on /release, and sets the exit status
+//	status.go      updates the prompt and the status row
+//	resume.go      saves and restores the state with which "moniker chat" fails over
+//	keyboard.go    turns bytes into keys and lines; paste.go splits a long paste
+//	runner.go      sends messages and runs commands, one at a time
+//	reconciler.go  reacts to a new session ID, a rename, a lost room or a kick
+//	suspension.go  detaches an unresponsive client, and reattaches it later
+//	codes.go       redeems a code that adds the key to another user
+//	login.go       claims a nickname at login and on /nick; names.go has its lookups
+//	places.go      switches places; draft.go stores the draft of each place
+//	selection.go   tracks the selected message; origins.go tracks a draft's audience
+//	idle.go        reports idleness to the cluster
+//	health.go      notifies the user when the node has no quorum
+//	base.go        holds shared state; phase.go has the lifecycle, inbox.go the wake-ups
 //
-// Below them are the packages timeline (events become lines), queue (what was typed and is not
-// done), screen, host and texts. exports.go names what other packages use of these.
+// The components build on the packages timeline (renders events), queue (holds unsent input), screen, host and texts.
+// exports.go re-exports the parts of those packages that callers need.
 //
-// # The way of a typed line
+// # The path of a typed line
 //
-// keyboard.typed feeds the editor, and keyboard.entered puts the line into the queue. runner.advance
-// takes it out when the line before is answered, the user is still in its place and the rate limit
-// allows it. runner.propose sends it through the attachment, and runner.answered gives it back if it
-// was refused. The author sees it as everybody does, when the timeline reads its event.
+// keyboard.handleInput feeds the editor, and keyboard.handleEnter queues the line. lineRunner.runQueuedLines dequeues
+// it once the previous line has been answered, provided that the user is still in its place and the rate limit allows
+// it. lineRunner.propose sends it through the attachment, and lineRunner.handleResult returns it to the prompt if it
+// is refused. The author sees the message like every other user, when the timeline reads its event.
 package session

@@ -14,98 +14,102 @@ import (
 	"moniker/sshfront/resume"
 )
 
-// drafts keeps what a user has typed and not sent in the place that it is for. When their connection is
-// lost, the cluster keeps it until their next login, on any node.
-type drafts struct {
+// draftManager stores a user's unsent text for each place. If the connection is lost, it saves the drafts in the
+// cluster until the next login on any node.
+type draftManager struct {
 	*base
-	brought []string // what was not sent when the terminal was last away
-	newest  string   // line of the prompt's history at that time
+	unsentAtDisconnect []string // the unsent lines when the terminal was last disconnected
+	lastHistoryLine    string   // the newest line in the prompt history at that disconnect
 }
 
-// away records what an earlier session of the terminal can have left in the cluster.
-func (d *drafts) away() {
-	d.brought, d.newest = d.unsent(), ""
+// snapshotUnsent records the unsent lines at a disconnect, so that deleteOwnSavedDrafts can later recognize their
+// saved copies in the cluster.
+func (d *draftManager) snapshotUnsent() {
+	d.unsentAtDisconnect, d.lastHistoryLine = d.unsentLines(), ""
 	if h := d.screen.Editor.History(); len(h) > 0 {
-		d.newest = h[len(h)-1]
+		d.lastHistoryLine = h[len(h)-1]
 	}
 }
 
-// joined returns what tells a room from a later one of the same name. The lobby is never replaced.
-func (d *drafts) joined(place string) id.Event {
+// joinEvent returns the event at which the user joined a room, which distinguishes the room from a later one with the
+// same name. It returns zero for the lobby, which is never recreated.
+func (d *draftManager) joinEvent(place string) id.Event {
 	if place == room.Lobby {
 		return id.Event{}
 	}
 	return d.user.Access.Joined(place)
 }
 
-// leave lets the returned lines wait in the place that the user is leaving.
-func (d *drafts) leave() {
+// parkReturnedLines stores the returned lines as the draft of the place that the user is leaving.
+func (d *draftManager) parkReturnedLines() {
 	place, lines := d.timeline.Place, d.queue.TakeReturned()
 	lines = slices.DeleteFunc(lines, func(text string) bool {
-		_, picked := d.pick.tieOf(place, text)
-		if picked || !amends(text) {
+		_, picked := d.selector.findBinding(place, text)
+		if picked || !isMessageCommand(text) {
 			return false
 		}
-		d.queue.Shelve(d.timeline.Title(), text) // it would later act on another message
+		d.queue.SaveToHistory(d.timeline.Title(), text) // If the command ran later, it would act on a different message.
 		return true
 	})
 	if len(lines) == 0 {
 		return
 	}
-	d.shelve(d.queue.Park(queue.Draft{Place: place, Joined: d.joined(place), Lines: lines})...)
-	d.shelveClosed()
-	if len(d.in(d.queue.Parked(), place)) > 0 {
-		d.screen.Answer(d.screen.Text("Your draft waits in %s.", d.timeline.Title()))
+	d.moveToHistory(d.queue.ParkDraft(queue.Draft{Place: place, Joined: d.joinEvent(place), Lines: lines})...)
+	d.moveInaccessibleToHistory()
+	if len(d.linesForPlace(d.queue.ParkedDrafts(), place)) > 0 {
+		d.screen.ShowResponse(d.screen.Text("Your draft waits in %s.", d.timeline.Title()))
 	}
 }
 
-// follow gives the user the draft of the place that they look at, and takes drafts out of closed places.
-func (d *drafts) follow() {
-	if len(d.queue.Parked()) == 0 || d.life.phase != attached {
+// syncWithCurrentPlace restores the draft of the current place, and moves the drafts of inaccessible places into the
+// prompt history.
+func (d *draftManager) syncWithCurrentPlace() {
+	if len(d.queue.ParkedDrafts()) == 0 || d.lifecycle.phase != attached {
 		return
 	}
 	here := func(p queue.Draft) bool { return p.Place == d.timeline.Place }
-	if slices.ContainsFunc(d.queue.Parked(), here) {
-		d.timeline.Look()
+	if slices.ContainsFunc(d.queue.ParkedDrafts(), here) {
+		d.timeline.RefreshAccess()
 	}
-	d.shelveClosed()
+	d.moveInaccessibleToHistory()
 	if d.user.Access.Live {
-		for _, p := range d.queue.Unpark(here) {
-			d.queue.Return(p.Lines...)
-			d.mayOffer = true
+		for _, p := range d.queue.UnparkDrafts(here) {
+			d.queue.ReturnToPrompt(p.Lines...)
+			d.restorePending = true
 		}
 	}
 }
 
-func (d *drafts) shelveClosed() {
+func (d *draftManager) moveInaccessibleToHistory() {
 	if a := &d.user.Access; a.Live {
-		d.shelve(d.queue.Unpark(func(p queue.Draft) bool {
-			return !a.Reads(p.Place) || d.joined(p.Place) != p.Joined || d.nameless(p.Place)
+		d.moveToHistory(d.queue.UnparkDrafts(func(p queue.Draft) bool {
+			return !a.Reads(p.Place) || d.joinEvent(p.Place) != p.Joined || d.partnerHasNoNick(p.Place)
 		})...)
 	}
 }
 
-// nameless reports whether a place is a conversation that /query cannot reach, because the other user has no name.
-func (d *drafts) nameless(place string) (is bool) {
+// partnerHasNoNick reports whether place is a direct conversation that /query cannot open because the other user has
+// no nickname.
+func (d *draftManager) partnerHasNoNick(place string) (is bool) {
 	who := d.client.Identity()
 	if _, private := ops.Partner(place, who); private {
-		d.host.View(func(st *fsm.State) { is = ops.With(st, place, who) == "" })
+		d.host.View(func(st *fsm.State) { is = ops.PartnerNick(st, place, who) == "" })
 	}
 	return is
 }
 
-// shelve puts drafts into the history of the prompt, from where only the user can fetch them.
-func (d *drafts) shelve(all ...queue.Draft) {
+// moveToHistory puts drafts into the prompt history, from which they are never restored automatically.
+func (d *draftManager) moveToHistory(all ...queue.Draft) {
 	for _, p := range all {
-		d.queue.Shelve(d.title(p.Place), p.Lines...)
+		d.queue.SaveToHistory(d.placeTitle(p.Place), p.Lines...)
 	}
 }
 
-// all returns the drafts of all places. That of the present place is the last.
-func (d *drafts) all() []queue.Draft { return d.queue.Drafts(d.timeline.Place) }
+// all returns the drafts of all places. The draft of the current place comes last.
+func (d *draftManager) all() []queue.Draft { return d.queue.Drafts(d.timeline.Place) }
 
-// in returns the lines that some drafts have for a place.
-func (*drafts) in(all []queue.Draft, place string) (lines []string) {
+// linesForPlace returns the lines of the given drafts that belong to place.
+func (*draftManager) linesForPlace(all []queue.Draft, place string) (lines []string) {
 	for _, p := range all {
 		if p.Place == place {
 			lines = append(lines, p.Lines...)
@@ -114,24 +118,24 @@ func (*drafts) in(all []queue.Draft, place string) (lines []string) {
 	return lines
 }
 
-// unsent returns the lines of all drafts.
-func (d *drafts) unsent() (lines []string) {
+// unsentLines returns the lines of all drafts.
+func (d *draftManager) unsentLines() (lines []string) {
 	for _, p := range d.all() {
 		lines = append(lines, p.Lines...)
 	}
 	return lines
 }
 
-// keep gives drafts to the cluster, which keeps only the last one below feature level 3. It must be called
-// before the seat is left.
-func (d *drafts) keep(all []queue.Draft) {
+// saveToCluster stores drafts in the cluster. Below feature level 3, the cluster retains only the last one. It must
+// be called before the session leaves its seat.
+func (d *draftManager) saveToCluster(all []queue.Draft) {
 	if !d.user.Named() || d.kind == pipe || d.client.Identity().Guest() {
 		return
 	}
 	for _, p := range all {
 		text := draft.Text{Place: p.Place}
 		for _, l := range p.Lines {
-			if picked := d.pick.toKeep(p.Place, l); len(picked) <= draft.MaxBytes {
+			if picked := d.selector.encodeDraftLine(p.Place, l); len(picked) <= draft.MaxBytes {
 				l = picked
 			}
 			text.Lines = append(text.Lines, l)
@@ -145,24 +149,24 @@ func (d *drafts) keep(all []queue.Draft) {
 	}
 }
 
-// kept is a draft that the cluster has kept.
-type kept struct {
+// savedDraft is a draft that is stored in the cluster.
+type savedDraft struct {
 	draft.Draft
-	with string       // the name of the other user, if it is for a conversation
-	fits bool         // the user can go to its place, which is no new room of that name
-	ties []resume.Tie // the picks of its lines
+	with       string       // the partner's nickname, if the draft is for a direct conversation
+	accessible bool         // the user can enter the place, and it has not been recreated since
+	selections []resume.Tie // the selected message of each line
 }
 
-// kept returns the user's drafts, the newest first.
-func (d *drafts) kept() (all []kept) {
+// loadSaved returns the user's drafts that are stored in the cluster, newest first.
+func (d *draftManager) loadSaved() (all []savedDraft) {
 	who := d.client.Identity()
 	d.host.View(func(st *fsm.State) {
 		for _, k := range slices.Backward(st.Drafts().All(who)) {
-			with := ops.With(st, k.Place, who)
-			one := kept{Draft: k, with: with, fits: st.DraftFits(k) && (with != "" || st.Rooms().In(k.Place, who))}
-			one.Lines, one.ties = make([]string, len(k.Lines)), make([]resume.Tie, len(k.Lines))
+			with := ops.PartnerNick(st, k.Place, who)
+			one := savedDraft{Draft: k, with: with, accessible: st.DraftFits(k) && (with != "" || st.Rooms().In(k.Place, who))}
+			one.Lines, one.selections = make([]string, len(k.Lines)), make([]resume.Tie, len(k.Lines))
 			for i, l := range k.Lines {
-				one.Lines[i], one.ties[i] = fromKept(k.Place, l)
+				one.Lines[i], one.selections[i] = decodeDraftLine(k.Place, l)
 			}
 			all = append(all, one)
 		}
@@ -170,75 +174,76 @@ func (d *drafts) kept() (all []kept) {
 	return all
 }
 
-// forget does not wait for the answer. If the cluster does not answer, the user sees the draft once
-// more.
-func (d *drafts) forget(k kept) {
+// deleteSaved asks the cluster to delete a saved draft, without waiting for the result. If the request fails, the
+// user sees the draft one more time.
+func (d *draftManager) deleteSaved(k savedDraft) {
 	d.user.Propose("", fsm.TakeDraft{Kept: k.Kept}.By, func(fsm.Answer, error) {})
 }
 
-// conversation returns the conversation that the newest kept draft is for, unless something else is typed.
-func (d *drafts) conversation() (place, with string) {
-	if all := d.kept(); len(all) > 0 && d.kind != pipe && len(d.all()) == 0 && d.queue.Idle() {
+// newestSavedConversation returns the place of the newest saved draft and, for a direct conversation, the partner's
+// nickname. It returns empty strings if the user has already typed something else.
+func (d *draftManager) newestSavedConversation() (place, with string) {
+	if all := d.loadSaved(); len(all) > 0 && d.kind != pipe && len(d.all()) == 0 && d.queue.Idle() {
 		return all[0].Place, all[0].with
 	}
 	return "", ""
 }
 
-// take puts the kept drafts into their places, for a user who has just logged in. The cluster keeps the drafts
-// that this terminal has no room for.
-func (d *drafts) take() {
+// restoreSaved restores the drafts saved in the cluster to their places after a login. Drafts that exceed this
+// terminal's limits stay in the cluster.
+func (d *draftManager) restoreSaved() {
 	if d.kind == pipe {
 		return
 	}
-	d.timeline.Look() // before the drafts are judged, so that a room that is replaced later has another Joined
+	d.timeline.RefreshAccess() // Refresh before checking the drafts, so that a room recreated afterwards has a different Joined.
 	var here, left bool
 	var elsewhere []string
-	for _, k := range d.kept() {
-		has := d.in(d.all(), k.Place) // the name was lost while the client was suspended, and the draft was not
-		p := queue.Draft{Place: k.Place, Joined: d.joined(k.Place)}
+	for _, k := range d.loadSaved() {
+		has := d.linesForPlace(d.all(), k.Place) // The terminal still has the draft if the nickname was lost while the client was suspended.
+		p := queue.Draft{Place: k.Place, Joined: d.joinEvent(k.Place)}
 		p.Lines = slices.DeleteFunc(slices.Clone(k.Lines), func(l string) bool { return slices.Contains(has, l) })
 		switch {
 		case len(p.Lines) == 0:
-		case !k.fits:
-			d.shelve(p)
-		case len(has) > 0 && len(has)+len(p.Lines) > queue.MaxLines, k.Place != d.timeline.Place && !d.queue.Fits(p):
+		case !k.accessible:
+			d.moveToHistory(p)
+		case len(has) > 0 && len(has)+len(p.Lines) > queue.MaxLines, k.Place != d.timeline.Place && !d.queue.CanPark(p):
 			left = true
 			continue
 		case k.Place == d.timeline.Place:
-			d.queue.Return(p.Lines...)
+			d.queue.ReturnToPrompt(p.Lines...)
 			here = true
 		default:
-			d.queue.Park(p)
+			d.queue.ParkDraft(p)
 			if len(has) == 0 {
-				elsewhere = append(elsewhere, d.title(k.Place))
+				elsewhere = append(elsewhere, d.placeTitle(k.Place))
 			}
 		}
-		for i, t := range k.ties {
+		for i, t := range k.selections {
 			if slices.Contains(p.Lines, k.Lines[i]) {
-				d.pick.tie(t)
-				d.pick.origins.add(k.Place, k.Lines[i], chat.Target{Shown: id.Event{Index: k.Kept}})
+				d.selector.addBinding(t)
+				d.selector.origins.add(k.Place, k.Lines[i], chat.Target{Shown: id.Event{Index: k.Kept}})
 			}
 		}
-		d.forget(k)
+		d.deleteSaved(k)
 	}
 	s := d.screen
 	if here {
-		s.Answer(s.Text("What you had typed for %s when your connection was lost is in your prompt.", d.timeline.Title()))
+		s.ShowResponse(s.Text("What you had typed for %s when your connection was lost is in your prompt.", d.timeline.Title()))
 	}
 	if len(elsewhere) > 0 {
-		s.Answer(s.Text("You have a draft in %s.", strings.Join(elsewhere, s.Text(", "))))
+		s.ShowResponse(s.Text("You have a draft in %s.", strings.Join(elsewhere, s.Text(", "))))
 	}
 	if left {
-		s.Answer(s.Text("You have more drafts than a terminal holds. The others wait for your next login."))
+		s.ShowResponse(s.Text("You have more drafts than a terminal holds. The others wait for your next login."))
 	}
 }
 
-// forgetOwn makes the cluster forget the drafts that earlier sessions of this terminal have left. It
-// knows them by their text, which the terminal still has, perhaps with more keys typed since.
-func (d *drafts) forgetOwn() {
-	own := slices.Concat(d.brought, d.unsent())
+// deleteOwnSavedDrafts deletes the drafts that earlier sessions of this terminal saved in the cluster. It recognizes
+// them by their text, which the terminal still has, possibly with more characters appended.
+func (d *draftManager) deleteOwnSavedDrafts() {
+	own := slices.Concat(d.unsentAtDisconnect, d.unsentLines())
 	for _, text := range slices.Backward(d.screen.Editor.History()) {
-		if text == d.newest {
+		if text == d.lastHistoryLine {
 			break
 		}
 		own = append(own, text)
@@ -246,9 +251,9 @@ func (d *drafts) forgetOwn() {
 	foreign := func(l string) bool {
 		return !slices.ContainsFunc(own, func(text string) bool { return strings.HasPrefix(text, l) })
 	}
-	for _, k := range d.kept() {
+	for _, k := range d.loadSaved() {
 		if !slices.ContainsFunc(k.Lines, foreign) {
-			d.forget(k)
+			d.deleteSaved(k)
 		}
 	}
 }

@@ -15,167 +15,168 @@ import (
 	"moniker/sshfront/internal/testkey"
 )
 
-// bury makes the state drop what was said in #ops so far.
-func bury(s *fronttest.Scene) {
-	s.World.Set(setting.LimitRoomMessages, 20)
+// evictOpsHistory posts filler to #ops until its earlier messages are evicted from memory.
+func evictOpsHistory(s *fronttest.Fixture) {
+	s.Cluster.Set(setting.LimitRoomMessages, 20)
 	for range 20 {
-		s.Says("bob", "ops", "filler")
+		s.Post("bob", "ops", "filler")
 	}
-	s.Settle()
+	s.WaitIdle()
 }
 
-func TestForgetTakesOnlyTheCodeOfTheLineBefore(t *testing.T) {
-	fronttest.AtPrompt(t, func(p *fronttest.Pointing) {
-		p.As("alice", fsm.Post{Room: "#spare", Text: "mine"})
-		p.As("alice", fsm.Part{Room: "#spare"})
+func TestForgetAcceptsConfirmationCodeOnlyOnNextLine(t *testing.T) {
+	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
+		p.ApplyAsUser("alice", fsm.Post{Room: "#spare", Text: "mine"})
+		p.ApplyAsUser("alice", fsm.Part{Room: "#spare"})
 		code := func() string {
-			p.Keys("/forget\n")
-			p.Shows("1 name, 1 message,", "Backups")
+			p.PressKeys("/forget\n")
+			p.AssertShown("1 name, 1 message,", "Backups")
 			return regexp.MustCompile(`/forget \d+`).FindString(p.Text()) + "\n"
 		}
-		p.Keys("/forget\n", "/forget\n", "/forget alice\n")
+		p.PressKeys("/forget\n", "/forget\n", "/forget alice\n")
 		late := code()
-		p.Keys("a line between\n", late)
-		p.Shows("Nothing was erased")
-		p.Keys("/delete\n")
-		p.Keys(code())
-		p.HasEnded(1, "You were erased.*leaves the disks")
-		if p.World.Knows("alice") || p.Archived("mine") {
+		p.PressKeys("a line between\n", late)
+		p.AssertShown("Nothing was erased")
+		p.PressKeys("/delete\n")
+		p.PressKeys(code())
+		p.AssertExited(1, "You were erased.*leaves the disks")
+		if p.Cluster.HasUser("alice") || p.IsArchived("mine") {
 			p.Error("alice is not erased")
 		}
 	})
 }
 
-func TestOldMessagesAreDeleted(t *testing.T) {
-	fronttest.AtPrompt(t, func(p *fronttest.Pointing) {
-		p.Keys("my password\n")
-		bury(p.Scene)
-		p.Keys("/search lunch\n", "/delete [1]\n", "/delete [2]\n")
-		p.Shows("is by carol", `no message with the mark \[2\]`)
-		p.Keys("/search password\n", "/delete [1]\n")
-		p.Shows("An old message of yours is deleted")
-		p.As("bob", fsm.RoomOperator{Room: "#ops", Who: testkey.ID("alice"), On: true})
-		p.Keys("/delete carol all\n", "/delete carol all\n", "/delete carol all\n") // a person is asked first
-		p.Shows("alice deleted 1 message of carol.*carol has no message")
-		if p.Archived("my password") || p.Archived("lunch?") || !p.Archived("Friday?") {
+func TestArchivedMessagesCanBeDeleted(t *testing.T) {
+	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
+		p.PressKeys("my password\n")
+		evictOpsHistory(p.Fixture)
+		p.PressKeys("/search lunch\n", "/delete [1]\n", "/delete [2]\n")
+		p.AssertShown("is by carol", `no message with the mark \[2\]`)
+		p.PressKeys("/search password\n", "/delete [1]\n")
+		p.AssertShown("An old message of yours is deleted")
+		p.ApplyAsUser("bob", fsm.RoomOperator{Room: "#ops", Who: testkey.ID("alice"), On: true})
+		p.PressKeys("/delete carol all\n", "/delete carol all\n", "/delete carol all\n") // The first attempt only asks for confirmation.
+		p.AssertShown("alice deleted 1 message of carol.*carol has no message")
+		if p.IsArchived("my password") || p.IsArchived("lunch?") || !p.IsArchived("Friday?") {
 			p.Error("the archive has other messages than it should")
 		}
 	}, "terminal")
 }
 
-func TestMembersAreToldOfADeletedRoom(t *testing.T) {
-	fronttest.AtPrompt(t, func(p *fronttest.Pointing) {
-		p.Operate(fsm.DeleteRoom{Room: "#ops"})
-		p.Settle()
-		p.Shows("An operator has deleted #ops, with all its messages")
-		p.Hides("kicked")
+func TestMembersAreNotifiedOfRoomDeletion(t *testing.T) {
+	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
+		p.ApplyAdmin(fsm.DeleteRoom{Room: "#ops"})
+		p.WaitIdle()
+		p.AssertShown("An operator has deleted #ops, with all its messages")
+		p.AssertNotShown("kicked")
 	}, "terminal")
 }
 
-// The history does not have these messages, so the later events decide.
-func TestLateReaderGetsNothingOfAnErasedPersonOrRoom(t *testing.T) {
+// The erased messages are no longer in the history, so the reader must use the later erasure events to filter them
+// out.
+func TestLaggingReaderGetsNoTextFromErasedUserOrRoom(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := fronttest.NewScene(t, fronttest.WayNamed("bot"))
-		s.Joins("alice", "lobby")
-		v := s.Open(s.Way, s.Connection(), "ops")
-		s.World.FallBehind()
-		s.As("bob", fsm.Post{Room: room.Lobby, Text: "classified"})
-		s.As("carol", fsm.Post{To: fake.Name("alice").Key, Text: "classified"})
-		s.Operate(fsm.ForgetPerson{Who: testkey.ID("carol")}, fsm.DeleteRoom{Room: room.Lobby})
-		s.World.CatchUp(fakecluster.ByEntries)
-		s.Settle()
-		v.Shows(`"event":"forgotten"`, `"event":"room deleted"`, `"why":"erased"`)
-		v.Hides("classified")
+		s := fronttest.NewFixture(t, fronttest.InterfaceByName("bot"))
+		s.JoinRoom("alice", "lobby")
+		v := s.Open(s.Interface, s.MustDial(), "ops")
+		s.Cluster.FallBehind()
+		s.ApplyAsUser("bob", fsm.Post{Room: room.Lobby, Text: "classified"})
+		s.ApplyAsUser("carol", fsm.Post{To: fake.Name("alice").Key, Text: "classified"})
+		s.ApplyAdmin(fsm.ForgetPerson{Who: testkey.ID("carol")}, fsm.DeleteRoom{Room: room.Lobby})
+		s.Cluster.CatchUp(fakecluster.ByEntries)
+		s.WaitIdle()
+		v.AssertShown(`"event":"forgotten"`, `"event":"room deleted"`, `"why":"erased"`)
+		v.AssertNotShown("classified")
 	})
 }
 
-func TestClientsThatComeBackDoNotMakeAnErasedUserAgain(t *testing.T) {
+func TestReconnectDoesNotRecreateErasedUser(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := fakecluster.New(t)
 		n1, n2 := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
-		alice, b := fronttest.Carry(t, "alice", n1, n2), n1.Bot("echo", "")
-		alice.Sees("#lobby alice> ")
-		b.Sends(`{"do":"say","id":"a","room":"#lobby","text":"first"}`)
-		seen := b.Gets("done").ID
+		alice, b := fronttest.StartChatClient(t, "alice", n1, n2), n1.LogInBot("echo", "")
+		alice.WaitForText("#lobby alice> ")
+		b.Send(`{"do":"say","id":"a","room":"#lobby","text":"first"}`)
+		seen := b.WaitForEvent("done").ID
 		alice.Kill("n2")
 		alice.Kill("n1")
-		alice.Sees("reconnecting: ")
-		w.OK(w.N1.Inc, fsm.ForgetPerson{Who: testkey.ID("alice")})
-		w.OK(w.N1.Inc, fsm.ForgetPerson{Who: testkey.ID("echo")})
-		again := n2.Subsystem("echo", "echo")
-		again.Sends(`{"do":"hello","version":1,"after":"` + seen + `"}`)
-		if first, second := b.Gets("bye"), again.Next(); first.Error != "erased" || second.Error != "erased" {
+		alice.WaitForText("reconnecting: ")
+		w.MustApply(w.N1.Inc, fsm.ForgetPerson{Who: testkey.ID("alice")})
+		w.MustApply(w.N1.Inc, fsm.ForgetPerson{Who: testkey.ID("echo")})
+		again := n2.OpenBotSubsystem("echo", "echo")
+		again.Send(`{"do":"hello","version":1,"after":"` + seen + `"}`)
+		if first, second := b.WaitForEvent("bye"), again.Next(); first.Error != "erased" || second.Error != "erased" {
 			t.Errorf("the bot gets %+v, and then %+v", first, second)
 		}
 		alice.Revive("n2")
-		alice.Sees("You were erased")
-		if exit := alice.Ends(); exit != 1 || w.Knows("alice") || w.Knows("echo") {
-			t.Errorf("the exit status is %d; alice is known: %v, the bot: %v", exit, w.Knows("alice"), w.Knows("echo"))
+		alice.WaitForText("You were erased")
+		if exit := alice.WaitExit(); exit != 1 || w.HasUser("alice") || w.HasUser("echo") {
+			t.Errorf("the exit status is %d; alice is known: %v, the bot: %v", exit, w.HasUser("alice"), w.HasUser("echo"))
 		}
 	})
 }
 
-func TestOthersSeeWhoHasDeletedAnOldMessage(t *testing.T) {
-	fronttest.AtPrompt(t, func(p *fronttest.Pointing) {
-		bury(p.Scene)
-		p.As("carol", fsm.DeleteMessage{Place: "#ops", Of: p.Carol, Wall: 1, From: testkey.ID("carol"), Nick: "carol"})
-		p.Settle()
-		p.Shows("carol deleted an old message of their own")
+func TestOthersSeeWhoDeletedArchivedMessage(t *testing.T) {
+	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
+		evictOpsHistory(p.Fixture)
+		p.ApplyAsUser("carol", fsm.DeleteMessage{Place: "#ops", Of: p.Carol, Wall: 1, From: testkey.ID("carol"), Nick: "carol"})
+		p.WaitIdle()
+		p.AssertShown("carol deleted an old message of their own")
 	}, "terminal")
 }
 
-func TestNumberOfAHitDoesNotChangeAnotherMessage(t *testing.T) {
-	fronttest.AtPrompt(t, func(p *fronttest.Pointing) {
-		p.Keys("my password\n", "precious\n")
-		p.Keys("/search password\n", "/edit 1 other\n", "/edit [1] other\n", "/context 1\n", "/delete 1\n")
-		p.Shows(`not the hit \[1\].*precious.*does not take the mark.*To delete the hit: /delete \[1\]`)
-		if !p.Archived("precious") {
+func TestBareSearchResultNumberDoesNotChangeWrongMessage(t *testing.T) {
+	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
+		p.PressKeys("my password\n", "precious\n")
+		p.PressKeys("/search password\n", "/edit 1 other\n", "/edit [1] other\n", "/context 1\n", "/delete 1\n")
+		p.AssertShown(`not the hit \[1\].*precious.*does not take the mark.*To delete the hit: /delete \[1\]`)
+		if !p.IsArchived("precious") {
 			p.Error("the last message was changed")
 		}
-		p.Keys("/delete 1\n")
-		if p.Archived("precious") || !p.Archived("my password") {
+		p.PressKeys("/delete 1\n")
+		if p.IsArchived("precious") || !p.IsArchived("my password") {
 			p.Error("the repeated line has not deleted the last message")
 		}
 	}, "terminal")
 }
 
-func TestLastMemberLearnsWhetherTheMessagesStay(t *testing.T) {
-	fronttest.AtPrompt(t, func(p *fronttest.Pointing) {
-		p.Keys("/join #diary\n", "mine\n", "/part\n", "/part\n")
-		p.Shows("can export them until.*can still export")
-		p.Keys("/join #diary\n", "/keep 1y\n", "mine\n", "/part\n", "/part\n")
-		p.Shows("leaving erases 1 message.*deleted with its messages")
+func TestLastMemberIsWarnedWhetherPartErasesMessages(t *testing.T) {
+	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
+		p.PressKeys("/join #diary\n", "mine\n", "/part\n", "/part\n")
+		p.AssertShown("can export them until.*can still export")
+		p.PressKeys("/join #diary\n", "/keep 1y\n", "mine\n", "/part\n", "/part\n")
+		p.AssertShown("leaving erases 1 message.*deleted with its messages")
 	}, "terminal")
 }
 
-func TestHitThatCannotBeReadIsNotCalledDeleted(t *testing.T) {
-	fronttest.AtPrompt(t, func(p *fronttest.Pointing) {
-		p.Keys("my password\n")
-		bury(p.Scene)
-		p.Keys("/search password\n")
-		p.World.Log.Archive.Fail(archival.ErrDamaged)
-		p.Keys("/delete [1]\n")
-		p.Shows("Nothing was deleted.*cannot read its archive")
+func TestDeletingSearchResultReportsUnreadableArchive(t *testing.T) {
+	fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
+		p.PressKeys("my password\n")
+		evictOpsHistory(p.Fixture)
+		p.PressKeys("/search password\n")
+		p.Cluster.Log.Archive.Fail(archival.ErrDamaged)
+		p.PressKeys("/delete [1]\n")
+		p.AssertShown("Nothing was deleted.*cannot read its archive")
 	}, "terminal")
 }
 
-func TestFollowerOfARoomLearnsOfAnErasedUser(t *testing.T) {
-	fronttest.InScene(t, func(s *fronttest.Scene) {
-		v := s.Open(fronttest.WayNamed("tail -f --after"), s.Connection(), "ops")
-		s.Operate(fsm.ForgetPerson{Who: testkey.ID("carol")})
-		s.Settle()
-		v.Shows(`"event":"forgotten"`)
+func TestTailFollowReceivesUserErasureEvent(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		v := s.Open(fronttest.InterfaceByName("tail -f --after"), s.MustDial(), "ops")
+		s.ApplyAdmin(fsm.ForgetPerson{Who: testkey.ID("carol")})
+		s.WaitIdle()
+		v.AssertShown(`"event":"forgotten"`)
 	})
 }
 
-func TestErasedMessagesLeaveTheUnreadCount(t *testing.T) {
-	forget := func(p *fronttest.Pointing) { p.Operate(fsm.ForgetPerson{Who: testkey.ID("carol")}) }
-	ignore := func(p *fronttest.Pointing) { p.Keys("/ignore carol\n") }
+func TestErasedMessagesAreRemovedFromUnreadCount(t *testing.T) {
+	forget := func(p *fronttest.SelectionFixture) { p.ApplyAdmin(fsm.ForgetPerson{Who: testkey.ID("carol")}) }
+	ignore := func(p *fronttest.SelectionFixture) { p.PressKeys("/ignore carol\n") }
 	for name, c := range map[string]struct {
 		newer int
-		act   func(*fronttest.Pointing)
+		act   func(*fronttest.SelectionFixture)
 		want  string
 	}{
 		"the only one":      {0, forget, ""},
@@ -184,17 +185,17 @@ func TestErasedMessagesLeaveTheUnreadCount(t *testing.T) {
 		"archived, ignored": {25, ignore, "#spare 25"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			fronttest.AtPrompt(t, func(p *fronttest.Pointing) {
-				p.World.Set(setting.LimitRoomMessages, 20)
-				p.Says("carol", "spare", "hello")
+			fronttest.WithSelectionFixture(t, func(p *fronttest.SelectionFixture) {
+				p.Cluster.Set(setting.LimitRoomMessages, 20)
+				p.Post("carol", "spare", "hello")
 				for range c.newer {
-					p.Says("bob", "spare", "filler")
+					p.Post("bob", "spare", "filler")
 				}
-				p.Settle()
+				p.WaitIdle()
 				c.act(p)
-				p.Settle()
-				p.Keys("\x0c")
-				p.Equal("the count", regexp.MustCompile(`#spare \S+`).FindString(p.Text()), c.want)
+				p.WaitIdle()
+				p.PressKeys("\x0c")
+				p.AssertEqual("the count", regexp.MustCompile(`#spare \S+`).FindString(p.Text()), c.want)
 			}, "terminal")
 		})
 	}

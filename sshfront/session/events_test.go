@@ -15,28 +15,28 @@ import (
 	"moniker/sshfront/internal/texts"
 )
 
-func TestEachKindOfEventIsShownOrKnownNotToBe(t *testing.T) {
+func TestEveryEventKindIsShownOrListedAsHidden(t *testing.T) {
 	notShown := []turn.Kind{
-		turn.LeaderStarted, turn.NodeUp, turn.NodeDown, turn.MemberAdded, turn.MemberChanged, turn.MemberRemoved, // of nodes
-		turn.SettingSet, turn.OperatorAdded, turn.OperatorRemoved, turn.TokenMade, turn.TokenSpent, turn.TokenRevoked, // for operators
+		turn.LeaderStarted, turn.NodeUp, turn.NodeDown, turn.MemberAdded, turn.MemberChanged, turn.MemberRemoved, // events about nodes
+		turn.SettingSet, turn.OperatorAdded, turn.OperatorRemoved, turn.TokenMade, turn.TokenSpent, turn.TokenRevoked, // events for operators
 		turn.Allowed, turn.NotAllowed, turn.LevelRaised, turn.ActBegun, turn.NameRefused, turn.NamePermitted,
-		turn.Registered, turn.NotRegistered, turn.ProfileChanged, turn.IgnoresChanged, turn.PresenceChanged, // their commands answer
-		turn.Banned,        // the user's departure is shown
-		turn.Unreacted,     // the line with the reaction stays
-		turn.BotCalled,     // for the bot
-		turn.Forgotten,     // the user's departure is shown
-		turn.ClosedDeleted, // no user could read them
-		turn.Expired,       // what was shown stays on the screen
+		turn.Registered, turn.NotRegistered, turn.ProfileChanged, turn.IgnoresChanged, turn.PresenceChanged, // the command's own response confirms these
+		turn.Banned,        // the user's departure is shown instead
+		turn.Unreacted,     // the reaction's line stays on the screen
+		turn.BotCalled,     // only the bot receives it
+		turn.Forgotten,     // the user's departure is shown instead
+		turn.ClosedDeleted, // no user could read the deleted messages
+		turn.Expired,       // expired messages stay on the screen
 	}
 	for _, kind := range turn.Kinds() {
-		lagTest(t, func(t *testing.T, r *run, alice *user) {
+		withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 			r.cluster.Apply(0, fsm.RaiseLevel{Level: fsm.Newest})
-			carols := id.Session{Incarnation: leaderNode, Number: 2} // she is in #ops, and has left by /quit
+			carols := id.Session{Incarnation: leaderNode, Number: 2} // Carol is a member of #ops and has logged out with /quit.
 			token := r.cluster.Apply(leaderNode, fsm.Attach{Session: carols, Identity: idOf("carol"), Nick: nameOf("carol")}).Token
-			r.do(fsm.Join{Session: carols, Token: token, Room: "#ops", Skeletons: [2]string{"ops", "ops"}})
-			r.do(fsm.Detach{Session: carols, How: fsm.SaidBye})
-			r.do(fsm.SetTopic{Session: bobs, Token: r.token("bob"), Room: "#ops", Text: "the message"})
-			r.bobSays("the message")
+			r.apply(fsm.Join{Session: carols, Token: token, Room: "#ops", Skeletons: [2]string{"ops", "ops"}})
+			r.apply(fsm.Detach{Session: carols, How: fsm.SaidBye})
+			r.apply(fsm.SetTopic{Session: bobSession, Token: r.token("bob"), Room: "#ops", Text: "the message"})
+			r.postAsBob("the message")
 			index, of := r.cluster.Log.Index, r.cluster.Leader.History().Last("#ops", 1)[0].ID
 			publish := func(e turn.Event) {
 				index++
@@ -64,7 +64,7 @@ func TestEachKindOfEventIsShownOrKnownNotToBe(t *testing.T) {
 	}
 }
 
-func TestEachRefusalHasATextOrIsKnownNotToReachUsers(t *testing.T) {
+func TestEveryUserFacingRefusalCodeHasText(t *testing.T) {
 	forNodesAndOperators := []fsm.Code{
 		fsm.OK, fsm.Superseded, fsm.Denied, fsm.NoSuchNode, fsm.NoSuchToken, fsm.LastVoter, fsm.InUse, fsm.Outdated, fsm.HeldBack,
 	}
@@ -77,26 +77,27 @@ func TestEachRefusalHasATextOrIsKnownNotToReachUsers(t *testing.T) {
 	}
 }
 
-// The feed reaches further back than the history, so the later events decide.
-func TestLateReaderGetsNoDeletedTextThatTheHistoryHasDropped(t *testing.T) {
-	lagTest(t, func(t *testing.T, r *run, alice *user) {
+// The feed still has messages that were evicted from the history, so the reader must apply the later edit and delete
+// events to them.
+func TestLaggingReaderGetsNoDeletedTextAfterEviction(t *testing.T) {
+	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 		r.cluster.Apply(0, fsm.RaiseLevel{Level: fsm.Newest})
-		r.do(fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})
+		r.apply(fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})
 		r.cluster.FallBehind()
 		for text, instead := range map[string]string{"hunter2": "", "tpyo": "corrected"} {
-			r.bobSays(text)
+			r.postAsBob(text)
 			of := r.cluster.Leader.History().Last("#ops", 1)[0].ID
-			r.do(fsm.Amend{Session: bobs, Token: r.token("bob"), Place: "#ops", Of: of, Text: instead})
+			r.apply(fsm.Amend{Session: bobSession, Token: r.token("bob"), Place: "#ops", Of: of, Text: instead})
 		}
-		r.bobSays("untouched")
+		r.postAsBob("untouched")
 		for range 300 {
-			r.bobSays("filler")
+			r.postAsBob("filler")
 		}
 		if n := len(r.cluster.Leader.History().Last("#ops", 1000)); n > 100 {
 			t.Fatalf("the history has %d messages", n)
 		}
 		r.cluster.CatchUp(fakecluster.ByEntries)
-		if alice.shows("hunter2") || alice.shows("tpyo") || !alice.shows("corrected") || !alice.shows("untouched") {
+		if alice.outputContains("hunter2") || alice.outputContains("tpyo") || !alice.outputContains("corrected") || !alice.outputContains("untouched") {
 			t.Errorf("alice was shown\n%.1000s", alice.out.String())
 		}
 	})

@@ -6,8 +6,8 @@ import (
 	"moniker/sshfront/internal/texts"
 )
 
-// What a session needs of its node, and what it shares with commands and bots. Package host
-// documents these types.
+// These aliases describe what a session needs from its node and shares with exec commands and bots. The types are
+// documented in package host.
 type (
 	Config   = host.Config
 	Limits   = host.Limits
@@ -23,10 +23,10 @@ type (
 	Refusal  = host.Refusal
 )
 
-// Terminal is what a client says about its terminal.
+// Terminal describes a client's terminal as the client reports it.
 type Terminal = screen.Terminal
 
-// Standings, from best to worst.
+// The health states of a node, from best to worst.
 const (
 	Serving  = host.Serving
 	Waiting  = host.Waiting
@@ -38,11 +38,11 @@ const (
 const (
 	// MakeKey is the command that makes an SSH key.
 	MakeKey = texts.MakeKey
-	// MostRows is how many rows a message has at most.
+	// MostRows is the maximum number of lines in a message.
 	MostRows = host.MaxRows
 )
 
-// The errors of a Seat and of Propose. Each error that they return is one of these by errors.Is.
+// Errors returned by Seat methods and by Propose. Every error that they return matches one of these with errors.Is.
 var (
 	// ErrUnsent means that the command was not applied and never will be.
 	ErrUnsent = host.ErrUnsent
@@ -50,21 +50,21 @@ var (
 	ErrUnknown = host.ErrUnknown
 )
 
-// The reasons for which a node that is not cut off declines a command. A Seat wraps one together with ErrUnsent.
+// Reasons why a node that has a quorum declines a command. A Seat wraps the reason together with ErrUnsent.
 var (
 	// ErrDiskFull means that the disks have no room for new messages.
 	ErrDiskFull = host.ErrDiskFull
-	// ErrBusy means that the cluster does not keep up with its commands.
+	// ErrBusy means that the cluster is overloaded with commands.
 	ErrBusy = host.ErrBusy
 )
 
-// Host is what all sessions of a node share. Its methods are safe for concurrent use.
+// Host holds the state that all sessions of a node share. Its methods are safe for concurrent use.
 type Host struct {
 	*host.Host
 	screens *screen.Shared
 }
 
-// NewHost returns a host with a valid Config.
+// NewHost returns a new Host. c must be valid.
 func NewHost(c Config) *Host {
 	h := host.New(c)
 	h.RunSlash = runSlash

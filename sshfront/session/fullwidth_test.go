@@ -8,8 +8,8 @@ import (
 	"moniker/sshfront/internal/fronttest"
 )
 
-// fullWidth returns s as an input method types it in full-width mode.
-func fullWidth(s string) string {
+// toFullWidth returns s as an input method types it in full-width mode.
+func toFullWidth(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r == ' ' {
 			return '\u3000'
@@ -18,41 +18,41 @@ func fullWidth(s string) string {
 	}, s)
 }
 
-func TestFullWidthCodeIsNotTakenForAName(t *testing.T) {
+func TestFullWidthKeyCodeIsNotMistakenForNickname(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	alice := h.InLobby("alice")
+	alice := h.LogInToLobby("alice")
 	for key, typed := range map[string]func(code string) string{
-		"phone":  fullWidth,
+		"phone":  toFullWidth,
 		"tablet": func(code string) string { return strings.ReplaceAll(code, " ", "") + "。" },
 		"laptop": func(code string) string { return "、key " + code },
 		"watch":  func(code string) string { return "key: " + code },
 	} {
-		p := h.Come("alice", key, true)
-		p.Sees("If alice is you, type the code")
-		p.Types(typed(codeOf(alice)) + "\r")
-		p.Sees("This key is one of alice's now")
+		p := h.LogInWithKey("alice", key, true)
+		p.WaitForText("If alice is you, type the code")
+		p.Type(typed(requestKeyCode(alice)) + "\r")
+		p.WaitForText("This key is one of alice's now")
 	}
-	p := h.Come(strings.ReplaceAll(codeOf(alice), " ", ""), "car", true)
-	p.Sees("This key is one of alice's now")
+	p := h.LogInWithKey(strings.ReplaceAll(requestKeyCode(alice), " ", ""), "car", true)
+	p.WaitForText("This key is one of alice's now")
 }
 
 // The slash key types 、 or ／ while an input method is in Chinese mode.
-func TestCommandWithAFullWidthSlashIsNotSent(t *testing.T) {
+func TestCommandWithFullWidthSlashIsNotPostedToRoom(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	alice, bob, carol := h.InLobby("alice"), h.InLobby("bob"), h.InLobby("carol")
-	code := codeOf(alice)
-	alice.Types("、msg carol secret one\r／ｍｓｇ　＠carol secret two\r、w carol secret three\r")
-	carol.Sees("[alice]  secret one")
-	carol.Sees("[alice]  secret two")
-	carol.Sees("[alice]  secret three")
-	alice.Types("the code is " + code + "\r")
-	alice.Sees("That has a code of /key add in it")
-	alice.Types("\x15、你好\r")
-	read := bob.Sees("alice  、你好")   // as bob: once he is alice, he reads what she said
-	bob.Types("、key " + code + "\r") // bob has no other key, and his name goes with him
-	bob.Sees("This key is one of alice's now")
+	alice, bob, carol := h.LogInToLobby("alice"), h.LogInToLobby("bob"), h.LogInToLobby("carol")
+	code := requestKeyCode(alice)
+	alice.Type("、msg carol secret one\r／ｍｓｇ　＠carol secret two\r、w carol secret three\r")
+	carol.WaitForText("[alice]  secret one")
+	carol.WaitForText("[alice]  secret two")
+	carol.WaitForText("[alice]  secret three")
+	alice.Type("the code is " + code + "\r")
+	alice.WaitForText("That has a code of /key add in it")
+	alice.Type("\x15、你好\r")
+	read := bob.WaitForText("alice  、你好") // Capture bob's output first, because after becoming alice he can read her messages.
+	bob.Type("、key " + code + "\r")       // This is bob's only key, so his identity and nickname cease to exist.
+	bob.WaitForText("This key is one of alice's now")
 	if s := read + carol.Out.String(); strings.Count(s, "secret") != 3 || strings.Contains(s, "the code is") {
 		t.Errorf("others read %s", s)
 	}

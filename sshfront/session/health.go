@@ -7,45 +7,45 @@ import (
 	"moniker/sshfront/render"
 )
 
-// health shows the user that their node has lost the majority, or has it again.
-type health struct{ *base }
+// outageNotifier notifies the user when their node loses or regains its quorum.
+type outageNotifier struct{ *base }
 
-// check looks at the node's health, and shows what has changed.
-func (h health) check(now time.Time) {
-	if h.life.closing() {
-		h.outage.Next = time.Time{}
+// check polls the node's health and notifies the user of any change.
+func (n outageNotifier) check(now time.Time) {
+	if n.lifecycle.isClosing() {
+		n.outage.Next = time.Time{}
 		return
 	}
-	is := h.host.Health()
-	switch worse, over, lasted := h.outage.Follow(is, now); {
-	case h.outage.Level > 0 && !h.user.Named():
-		h.outage.Level = 0 // there is no prompt whose status could show it
-		h.life.finish(h.nameless(h.queue.Busy()))
+	current := n.host.Health()
+	switch worse, over, lasted := n.outage.Follow(current, now); {
+	case n.outage.Level > 0 && !n.user.Named():
+		n.outage.Level = 0 // Before login there is no status row that could show the outage.
+		n.lifecycle.finish(n.reportLoginUnanswered(n.queue.Busy()))
 	case worse:
-		h.report(is.Removed)
+		n.showOutage(current.Removed)
 	case over:
-		if h.kind != resumable {
-			h.screen.System(h.screen.Text("%s has a majority again after %s.", h.host.NodeName, lang.Span(render.Ago(lasted))), false)
+		if n.kind != resumable {
+			n.screen.ShowSystem(n.screen.Text("%s has a majority again after %s.", n.host.NodeName, lang.Span(render.Ago(lasted))), false)
 		}
-		h.offer()
+		n.restoreReturnedLine()
 	}
 }
 
-// report says what it means for the user that the node is cut off, or was removed from the cluster.
-func (h health) report(removed bool) {
-	node, u := h.host.NodeName, h.texts()
-	switch level := h.outage.Level; {
+// showOutage explains to the user the consequences of the node being cut off or removed from the cluster.
+func (n outageNotifier) showOutage(removed bool) {
+	node, u := n.host.NodeName, n.texts()
+	switch level := n.outage.Level; {
 	case level == Lost:
 		text := u.Lang.Text("%s has been cut off for so long that %s may have another owner now.", node, u.Name.Display)
 		if removed {
 			text = u.Lang.Text("%s was removed from the cluster. %s", node, u.NameKept())
 		}
-		h.screen.System(text+h.otherNodes(u.Lang.Text(" Come back through another node:")), true)
-		h.life.finish(nodeLost)
-	case h.kind == resumable: // its client looks for another node, and the status row says enough
+		n.screen.ShowSystem(text+n.otherNodesHint(u.Lang.Text(" Come back through another node:")), true)
+		n.lifecycle.finish(endNodeLost)
+	case n.kind == resumable: // This client fails over by itself, so the status row is enough.
 	case level == Waiting:
-		h.screen.System(u.Lang.Text("%s cannot reach a majority. What you type waits here, unsent.", node), true)
+		n.screen.ShowSystem(u.Lang.Text("%s cannot reach a majority. What you type waits here, unsent.", node), true)
 	default:
-		h.screen.System(u.Lang.Text("Read-only. %s", u.NameKept())+h.otherNodes(u.Lang.Text(" If another node answers, come back through it:")), true)
+		n.screen.ShowSystem(u.Lang.Text("Read-only. %s", u.NameKept())+n.otherNodesHint(u.Lang.Text(" If another node answers, come back through it:")), true)
 	}
 }

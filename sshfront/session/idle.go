@@ -10,30 +10,29 @@ import (
 	"moniker/sshfront/fsmtime"
 )
 
-// idlePause is how long a session waits before it repeats a report that was not accepted.
-const idlePause = 10 * time.Second
+// idleRetryDelay is how long a session waits before it retries an idle report that was not accepted.
+const idleRetryDelay = 10 * time.Second
 
-// idle follows whether something is typed at the terminal, and reports only changes to the cluster.
-// So a long pause costs two log entries, and a user who types, or who is gone for the night, costs
-// none.
-type idle struct {
+// idleTracker tracks keyboard activity and reports to the cluster only when the session becomes idle or active. An
+// idle period therefore costs two log entries, however long it lasts, and continuous activity costs none.
+type idleTracker struct {
 	*base
-	typed    time.Time // when something was typed last
-	next     time.Time // when to check again
-	reported bool      // the cluster knows that nothing is typed here
-	inFlight bool      // a report is
-	away     string    // for the status row: "away 9 min"
+	lastInput time.Time // time of the last keypress
+	next      time.Time // when to check again
+	reported  bool      // the cluster has recorded the session as idle
+	inFlight  bool      // a report is in flight
+	away      string    // text for the status row, such as "away 9 min"
 }
 
-// begin starts to count the pause of a session that has just got a name.
-func (i *idle) begin(now time.Time) {
-	i.typed, i.reported = now, false
+// start starts the idle timer after the session has claimed a nickname.
+func (i *idleTracker) start(now time.Time) {
+	i.lastInput, i.reported = now, false
 	i.check(now)
 }
 
-// endOldAway ends the /away of a user who left more than a grace period ago. It would have ended with
-// the name, if no command had kept that.
-func (i *idle) endOldAway(left id.Wall) {
+// clearStaleAway clears the /away status of a user who disconnected more than a grace period ago. The status normally
+// expires with the nickname, but exec commands can keep the nickname from expiring.
+func (i *idleTracker) clearStaleAway(left id.Wall) {
 	old := false
 	i.host.View(func(st *fsm.State) {
 		_, marked := st.Presence().Mark(i.client.Identity())
@@ -44,48 +43,47 @@ func (i *idle) endOldAway(left id.Wall) {
 	}
 }
 
-// keyPressed ends the pause.
-func (i *idle) keyPressed(now time.Time) {
-	i.typed = now
+// keyPressed records activity and, if the session was idle, reports that it is active again.
+func (i *idleTracker) keyPressed(now time.Time) {
+	i.lastInput = now
 	if i.reported && !i.inFlight {
-		i.report(now, false)
+		i.reportIdleState(now, false)
 	}
 }
 
-// sessionRenewed records that the session has a new id, of which the cluster knows nothing.
-func (i *idle) sessionRenewed(now time.Time) { i.reported, i.next = false, now }
+// resetAfterReattach is called when the session gets a new ID, for which the cluster has no idle state yet.
+func (i *idleTracker) resetAfterReattach(now time.Time) { i.reported, i.next = false, now }
 
-// check reports to the cluster that the session is idle, or is not any more, if that has changed. It
-// sets when to check again.
-func (i *idle) check(now time.Time) {
-	if i.life.phase != attached || i.life.closing() {
+// check reports to the cluster if the session has become idle or active, and schedules the next check.
+func (i *idleTracker) check(now time.Time) {
+	if i.lifecycle.phase != attached || i.lifecycle.isClosing() {
 		i.next = time.Time{}
 		return
 	}
 	var limit time.Duration
-	var changes id.Duration // after which the text is another
+	var changes id.Duration // time until the away text changes
 	i.host.View(func(st *fsm.State) {
 		limit = fsmtime.ToDuration(st.Settings().Span(setting.IdleAway))
 		i.away, changes = chat.AbsenceIn(i.screen.Prefs.Lang, st, i.client.Identity())
 	})
-	left := limit - now.Sub(i.typed)
+	left := limit - now.Sub(i.lastInput)
 	isIdle := left <= 0
 	i.next = now.Add(left)
 	if isIdle {
-		i.next = now.Add(idlePause)
+		i.next = now.Add(idleRetryDelay)
 	}
 	if next := fsmtime.ToDuration(changes); i.away != "" && (next < left || i.reported) {
 		i.next = now.Add(next)
 	}
-	if !i.inFlight && isIdle != i.reported && !(isIdle && i.held()) {
-		i.report(now, isIdle)
+	if !i.inFlight && isIdle != i.reported && !(isIdle && i.mustHoldInput()) {
+		i.reportIdleState(now, isIdle)
 	}
 }
 
-func (i *idle) report(now time.Time, isIdle bool) {
+func (i *idleTracker) reportIdleState(now time.Time, isIdle bool) {
 	i.inFlight = true
-	long := fsmtime.FromDuration(now.Sub(i.typed))
-	i.user.Propose("", fsm.SetIdle{Idle: isIdle, For: long}.By, func(a fsm.Answer, err error) {
+	idleFor := fsmtime.FromDuration(now.Sub(i.lastInput))
+	i.user.Propose("", fsm.SetIdle{Idle: isIdle, For: idleFor}.By, func(a fsm.Answer, err error) {
 		i.inbox.post(func() {
 			i.inFlight = false
 			if err == nil {

@@ -7,57 +7,57 @@ import (
 	"moniker/sshfront/internal/host"
 )
 
-// news is what a session is woken up for. A wake-up without news means that there may be more
-// to read or to write.
-type news uint32
+// wakeReasons is a bit set of the reasons for waking a session. A wake-up with no bit set means that there may be
+// more to read or write.
+type wakeReasons uint32
 
 const (
-	ofCalls    news = 1 << iota // a function was posted
-	ofInput                     // something was typed, or the input has ended
-	ofSeat                      // the seat, the node's health or the user's read positions have changed
-	ofTime                      // the alarm has rung
-	serverEnds                  // the server stops
-	linkEnds                    // the connection or the channel is gone
+	wakeCallback   wakeReasons = 1 << iota // a function was posted
+	wakeInput                              // something was typed, or the input has ended
+	wakeSeatChange                         // the seat, the node's health or the user's read positions have changed
+	wakeTimer                              // the session's timer has fired
+	wakeServerStop                         // the server stops
+	wakeDisconnect                         // the connection or the channel is gone
 )
 
-// inbox is how other goroutines reach the one that runs a session. No method blocks.
+// inbox delivers wake-ups and callbacks from other goroutines to the session loop. None of its methods blocks.
 type inbox struct {
-	wake   host.Signal   // is raised while there is something to look at
-	news   atomic.Uint32 // since the last call of takeNews
-	urgent func()        // is called after each notify
+	wake     host.Signal   // raised while the session has work to do
+	reasons  atomic.Uint32 // reasons accumulated since the last call to takeReasons
+	onNotify func()        // called after each notify
 
 	mu    sync.Mutex
 	calls []func()
 }
 
-// poke wakes the session up, for something that can wait until a write has ended.
-func (b *inbox) poke() { b.wake.Raise() }
+// wakeUp wakes the session for work that can wait until the current write has finished.
+func (b *inbox) wakeUp() { b.wake.Raise() }
 
-// notify wakes the session up with news. It does not have to wait for a write.
-func (b *inbox) notify(n news) {
-	b.news.Or(uint32(n))
-	b.poke()
-	b.urgent()
+// notify wakes the session for the given reasons, even if it is blocked in a write.
+func (b *inbox) notify(n wakeReasons) {
+	b.reasons.Or(uint32(n))
+	b.wakeUp()
+	b.onNotify()
 }
 
-// post has the session call f.
+// post schedules f to run on the session loop.
 func (b *inbox) post(f func()) {
 	b.mu.Lock()
 	b.calls = append(b.calls, f)
 	b.mu.Unlock()
-	b.notify(ofCalls)
+	b.notify(wakeCallback)
 }
 
-// takeNews returns the news since the last call. Mostly there is none.
-func (b *inbox) takeNews() news {
-	if b.news.Load() == 0 {
+// takeReasons returns and clears the accumulated wake-up reasons. Usually there are none.
+func (b *inbox) takeReasons() wakeReasons {
+	if b.reasons.Load() == 0 {
 		return 0
 	}
-	return news(b.news.Swap(0))
+	return wakeReasons(b.reasons.Swap(0))
 }
 
-// call calls what was posted, in the order in which it was.
-func (b *inbox) call() {
+// runCallbacks runs the posted functions in order.
+func (b *inbox) runCallbacks() {
 	b.mu.Lock()
 	calls := b.calls
 	b.calls = nil

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-func TestKeyLongAfterAPasteIsNotPartOfIt(t *testing.T) {
-	var p paste
+func TestLateControlKeyEndsUnterminatedPaste(t *testing.T) {
+	var p pasteState
 	at := time.Now()
 	for _, c := range []struct {
 		after time.Duration
@@ -20,7 +20,7 @@ func TestKeyLongAfterAPasteIsNotPartOfIt(t *testing.T) {
 		{1500 * time.Millisecond, true, "\rso much is pasted", false}, {1500 * time.Millisecond, true, "\x03", false}, {5 * time.Second, true, "\x03", true},
 		{6 * time.Second, false, "\x03", false},
 	} {
-		if got := p.endLost(c.open, []byte(c.typed), at.Add(c.after), time.Second); got != c.want {
+		if got := p.isEndMarkerLost(c.open, []byte(c.typed), at.Add(c.after), time.Second); got != c.want {
 			t.Errorf("%q after %v: %v", c.typed, c.after, got)
 		}
 	}

@@ -14,126 +14,131 @@ import (
 	"moniker/sshfront/internal/timeline"
 )
 
-// reattachPause is how long a session waits for the cluster before it asks for its name again.
-const reattachPause = time.Second
+// reattachRetryDelay is how long a reattaching session waits before it retries its nickname claim.
+const reattachRetryDelay = time.Second
 
 // inputDelay is how long input that has arrived at the node may take to reach its session.
 const inputDelay = 10 * time.Millisecond
 
-// slowRoundTrip is from when a login expects keys that were typed before its prompt to arrive after it. On a faster
-// link a line is accepted as soon as the prompt is sent, because scripts answer a prompt at once.
+// slowRoundTrip is the round-trip time above which the login assumes that input arriving after the first prompt was
+// typed before it. On a faster link, a line is accepted as soon as the prompt is sent, because scripts respond to a
+// prompt immediately.
 const slowRoundTrip = 500 * time.Millisecond
 
-// login gets the session a name. It reads from top to bottom: begin, tryName, take, and then the
-// answer, which is granted, or refused and followed by a question.
-type login struct {
+// loginFlow claims a nickname for the session, at login and on /nick. A login runs through start, claimTypedNick,
+// claimNick and handleClaimResult. If the claim is refused, the user is prompted for another nickname.
+type loginFlow struct {
 	*base
-	health health
-	idle   *idle
-	places places
+	health outageNotifier
+	idle   *idleTracker
+	places navigator
 
-	deadline    time.Time      // when the session ends unless the user has chosen a name
-	before      timeline.Visit // of the user, before the session asked for its name
-	unsurePlace bool           // see mayMeanOtherPlace
-	keysWait    func() bool    // reports whether input has arrived that the session has not taken in
-	stalled     bool           // keys that were typed during the login may still be on their way
-	absence     absence        // while the phase is suspended or reattaching
+	deadline         time.Time              // the session ends at this time unless the user has chosen a nickname
+	previousLogin    timeline.PreviousLogin // what was known about the user before the claim
+	placeAmbiguous   bool                   // see isLoginPlaceAmbiguous
+	hasBufferedInput func() bool            // reports whether input has arrived that the session has not processed
+	stalled          bool                   // input typed during the login may still be in flight
+	absence          absenceState           // valid while the phase is suspended or reattaching
 }
 
-// absence is what a session keeps while its client is away.
-type absence struct {
-	name    lease.Nick // of before; zero if the user was being asked for one
-	since   time.Time
-	retry   time.Time // when to ask for the name again; zero: not at all
-	resumed bool      // the terminal was on another node
-	unsure  []string  // commands that the other node may have done
+// absenceState holds what a session needs to reattach after its client was suspended or disconnected.
+type absenceState struct {
+	name                lease.Nick // the nickname to reclaim; zero if the user was still choosing one
+	since               time.Time
+	retry               time.Time // when to retry the claim; zero if no retry is scheduled
+	resumed             bool      // the terminal was on another node
+	unconfirmedCommands []string  // commands that the previous node may or may not have run
 }
 
-// begin reports whether the client may ask for a name. If not, the session ends or asks for a code.
-func (l *login) begin() bool {
-	admitted := l.admitted()
+// start checks admission and node health, and reports whether the client may claim a nickname. If it may not, the
+// session ends or prompts for a code.
+func (l *loginFlow) start() bool {
+	admitted := l.checkAdmission()
 	l.health.check(time.Now())
-	if !admitted || l.life.closing() {
+	if !admitted || l.lifecycle.isClosing() {
 		return false
 	}
-	l.screen.Measure()
+	l.screen.ProbeCharWidths()
 	return true
 }
 
-// admitted reports whether the client may log in. If not, the session ends or asks for a code.
-func (l *login) admitted() bool {
-	switch why := l.client.NotAdmitted(); {
-	case why == "":
+// checkAdmission reports whether the client may log in. If not, the session ends or asks for a code.
+func (l *loginFlow) checkAdmission() bool {
+	switch explanation := l.client.NotAdmitted(); {
+	case explanation == "":
 		return true
 	case l.client.Banned() == "" && !l.client.Identify():
 		l.client.LogTurnedAway()
-		l.askForCode()
+		l.promptForCode()
 	default:
-		l.turnAway(why)
+		l.denyAccess(explanation)
 	}
 	return false
 }
 
-// tryName asks the cluster for a name that was typed.
-func (l *login) tryName(typed string) {
+// claimTypedNick validates a nickname supplied by the user and claims it. If the nickname is invalid, it prompts for
+// another.
+func (l *loginFlow) claimTypedNick(typed string) {
 	var n lease.Nick
 	var err error
-	l.host.View(func(st *fsm.State) { n, err = ops.NameFor(st, l.client.Identity(), typed) })
+	l.host.View(func(st *fsm.State) { n, err = ops.ParseNickToClaim(st, l.client.Identity(), typed) })
 	if err != nil {
-		l.screen.Refuse(chat.WhyNot(l.screen.Prefs.Lang, err))
-		l.askForName(lease.Nick{})
+		l.screen.ShowRefusal(chat.WhyNot(l.screen.Prefs.Lang, err))
+		l.promptForNick(lease.Nick{})
 		return
 	}
-	l.take(n)
+	l.claimNick(n)
 }
 
-// retake asks for the name that the session had before its absence. The user's name in the team may have changed since.
-func (l *login) retake() {
-	had := l.absence.name
-	if name := l.client.LoginName(had.Display); name != had.Display {
-		l.tryName(name)
+// reclaimNick claims the nickname that the session held before its absence. If the user's team nickname has changed
+// in the meantime, it claims the new one.
+func (l *loginFlow) reclaimNick() {
+	oldNick := l.absence.name
+	if name := l.client.LoginName(oldNick.Display); name != oldNick.Display {
+		l.claimTypedNick(name)
 		return
 	}
-	l.take(had)
+	l.claimNick(oldNick)
 }
 
-// take asks the cluster for a name. No other command is sent until the answer has come.
-func (l *login) take(n lease.Nick) { l.takeFor(chat.Line{}, n) }
+// claimNick proposes a claim of nickname n. No other command is sent until the result arrives.
+func (l *loginFlow) claimNick(n lease.Nick) { l.claimNickForCommand(chat.Line{}, n) }
 
-// takeFor is take for a line that the user has entered.
-func (l *login) takeFor(line chat.Line, n lease.Nick) {
-	if l.life.reached() == reattaching {
-		if end := l.user.ErasedSince(l.timeline.Past()); end != nil {
-			l.screen.System(end.Text, true)
-			l.life.finish(sessionEnded)
+// claimNickForCommand proposes a claim of nickname n and records line as the command in flight. line is the user's
+// /nick command, or zero at login.
+func (l *loginFlow) claimNickForCommand(line chat.Line, n lease.Nick) {
+	if l.lifecycle.lastActivePhase() == reattaching {
+		if end := l.user.ErasedSince(l.timeline.LastShownEvent()); end != nil {
+			l.screen.ShowSystem(end.Text, true)
+			l.lifecycle.finish(endByCluster)
 			return
 		}
 	}
 	if !l.user.Named() {
 		l.host.View(func(st *fsm.State) {
-			l.before = lastVisit(st, l.client.Identity(), n.Key)
-			l.unsurePlace = l.kind != pipe && mayMeanOtherPlace(st, l.client.Identity(), n.Key)
+			l.previousLogin = lookupPreviousLogin(st, l.client.Identity(), n.Key)
+			l.placeAmbiguous = l.kind != pipe && isLoginPlaceAmbiguous(st, l.client.Identity(), n.Key)
 		})
 	}
-	l.asked = n.Display
-	l.queue.Start(line, false)
-	seat, request := l.user.Seat(), l.user.NameRequest(n)
-	awaitKeys := l.life.phase == connecting && l.unsurePlace
-	l.ask(func(ctx context.Context) func() {
-		stalled := awaitKeys && !l.keysHaveArrived(ctx)
+	l.requestedNick = n.Display
+	l.queue.StartRequest(line, false)
+	seat, request := l.user.Seat(), l.user.PrepareClaim(n)
+	awaitKeys := l.lifecycle.phase == connecting && l.placeAmbiguous
+	l.callAsync(func(ctx context.Context) func() {
+		stalled := awaitKeys && !l.waitForTypeAhead(ctx)
 		a, err := request(ctx)
 		return func() {
-			if seat == l.user.Seat() { // else a code has given the session another identity, which asks anew
+			if seat == l.user.Seat() { // If the seat has changed, a code has switched the identity, and the new identity makes its own claim.
 				l.stalled = stalled
-				l.answered(n, a, err)
+				l.handleClaimResult(n, a, err)
 			}
 		}
 	})
 }
 
-// keysHaveArrived waits for the keys that were typed so far, and reports false if the link is too slow for that.
-func (l *login) keysHaveArrived(ctx context.Context) bool {
-	answers := l.conn.Answers(slowRoundTrip) // the keys arrive before the answer
+// waitForTypeAhead waits until the input typed so far has arrived. It returns false if the link is too slow.
+func (l *loginFlow) waitForTypeAhead(ctx context.Context) bool {
+	answers := l.conn.Answers(slowRoundTrip) // Earlier input arrives before the reply to the ping.
 	select {
 	case <-time.After(inputDelay):
 	case <-ctx.Done():
@@ -141,140 +146,144 @@ func (l *login) keysHaveArrived(ctx context.Context) bool {
 	return answers
 }
 
-// answered acts on the answer to take.
-func (l *login) answered(n lease.Nick, a fsm.Answer, err error) {
-	l.requestDone()
+// handleClaimResult handles the cluster's response to a nickname claim.
+func (l *loginFlow) handleClaimResult(n lease.Nick, a fsm.Answer, err error) {
+	l.finishRequest()
 	if err != nil {
-		l.unanswered(n, err)
+		l.handleClaimError(n, err)
 		return
 	}
 	first := !l.user.Named()
-	l.user.NameAnswered(n, a)
+	l.user.RecordClaim(n, a)
 	switch {
 	case a.Code != fsm.OK:
-		l.refused(n, a)
+		l.handleClaimRefusal(n, a)
 	case first:
-		l.granted()
+		l.completeLogin()
 	}
 }
 
-func (l *login) unanswered(n lease.Nick, err error) {
-	switch p := l.life.reached(); {
+// handleClaimError handles a nickname claim that the cluster did not answer.
+func (l *loginFlow) handleClaimError(n lease.Nick, err error) {
+	switch p := l.lifecycle.lastActivePhase(); {
 	case p == attached:
-		l.notDone(n.Display, err)
+		l.reportRequestError(n.Display, err)
 	case p != reattaching:
-		l.life.finish(l.nameless(!errors.Is(err, ErrUnsent)))
-	case l.absence.resumed: // its client tries another node
-		l.life.finish(unsure)
+		l.lifecycle.finish(l.reportLoginUnanswered(!errors.Is(err, ErrUnsent)))
+	case l.absence.resumed: // The client will fail over to another node.
+		l.lifecycle.finish(endOutcomeUnknown)
 	default:
-		l.absence.retry = time.Now().Add(reattachPause)
+		l.absence.retry = time.Now().Add(reattachRetryDelay)
 	}
 }
 
-// granted begins the chat for a session that has got its first name.
-func (l *login) granted() {
-	was, away := l.life.reached(), l.absence
-	l.life.enter(attached)
+// completeLogin starts the chat after the state machine has granted the claim of a session that had no nickname.
+func (l *loginFlow) completeLogin() {
+	was, away := l.lifecycle.lastActivePhase(), l.absence
+	l.lifecycle.enterPhase(attached)
 	l.id = l.user.Seat().Holds().Session
 	l.deadline = time.Time{}
-	l.absence = absence{}
-	if why := l.client.Banned(); why != "" { // the node has applied a ban together with the login
-		l.turnAway(why)
+	l.absence = absenceState{}
+	if explanation := l.client.Banned(); explanation != "" { // the node has applied a ban together with the login
+		l.denyAccess(explanation)
 		return
 	}
-	l.adoptBareKey()
+	l.registerCertificateKey()
 	if was == reattaching {
-		l.places.comeBack(time.Since(away.since), away.resumed)
+		l.places.resumePlace(time.Since(away.since), away.resumed)
 	} else {
-		l.places.welcome(l.before)
-		l.returnEarlyLines()
+		l.places.enterInitialPlace(l.previousLogin)
+		l.returnLoginTypeAhead()
 	}
-	for _, text := range away.unsure {
-		l.screen.Refuse(l.screen.Text("It is not known whether this was done: %s", text))
+	for _, text := range away.unconfirmedCommands {
+		l.screen.ShowRefusal(l.screen.Text("It is not known whether this was done: %s", text))
 	}
-	l.idle.endOldAway(l.before.Left)
-	l.idle.begin(time.Now())
-	l.offer()
+	l.idle.clearStaleAway(l.previousLogin.Left)
+	l.idle.start(time.Now())
+	l.restoreReturnedLine()
 }
 
-// returnEarlyLines gives back the lines that were begun during the login, if they may be meant for another place.
-func (l *login) returnEarlyLines() {
-	if !l.unsurePlace {
+// returnLoginTypeAhead returns the lines typed during the login to the prompt if they may be intended for another
+// place.
+func (l *loginFlow) returnLoginTypeAhead() {
+	if !l.placeAmbiguous {
 		return
 	}
-	movesOn := l.queue.ReturnUnseen(l.timeline.Title())
-	if (l.stalled || l.keysWait()) && !movesOn { // keys wait if the login has waited for the scheduler
-		l.queue.Surprised()
+	movesOn := l.queue.ReturnTypeAhead(l.timeline.Title())
+	if (l.stalled || l.hasBufferedInput()) && !movesOn { // Input may be buffered if the scheduler delayed the login.
+		l.queue.HoldAfterUnexpectedMove()
 	}
 }
 
-// refused says why the user did not get a name. If the session has none, it asks for another one, or
-// ends if the user may not log in at all.
-func (l *login) refused(wanted lease.Nick, a fsm.Answer) {
-	if l.life.reached() == reattaching { // the session continues as after a login
-		l.life.enter(connecting)
+// handleClaimRefusal shows why a nickname claim was refused. A session without a nickname then prompts for another
+// one, or ends if the user may not log in at all.
+func (l *loginFlow) handleClaimRefusal(wanted lease.Nick, a fsm.Answer) {
+	if l.lifecycle.lastActivePhase() == reattaching { // Continue as a new login.
+		l.lifecycle.enterPhase(connecting)
 	}
-	why := l.texts().NameRefused(wanted, a)
+	explanation := l.texts().NameRefused(wanted, a)
 	owns := fsm.Query(l.host.View, func(st *fsm.State) bool { return len(st.Lease().Owned(l.client.Identity())) > 0 })
 	switch c := a.Code; {
 	case c == fsm.NotByKey: // the key has another owner, and this node has learned it only now
 		l.switchIdentity()
 	case c == fsm.KeyDenied:
-		l.askForCode()
+		l.promptForCode()
 	case l.user.Named():
-		l.screen.Refuse(why)
+		l.screen.ShowRefusal(explanation)
 	case c == fsm.Barred, c == fsm.NotAllowed, c == fsm.Unregistered, c == fsm.NoGuests, (c == fsm.Full || c == fsm.TooMany) && !owns:
-		l.turnAway(why) // the cluster would refuse any other name, too
-	case c == fsm.Unwanted: // nor should the suggestion contain the name
-		l.suggested = ""
-		l.screen.Refuse(why)
-		l.askForName(lease.Nick{})
-	case c == fsm.NoSession: // it is not known any more what ended it, and the name may still be theirs
-		l.screen.Refuse(l.screen.Text("Your session has ended while %s was behind the other nodes.", l.host.NodeName))
-		l.askForName(wanted)
+		l.denyAccess(explanation) // The cluster would refuse any other nickname too.
+	case c == fsm.Unwanted: // The nickname is blocked, so do not suggest a variant of it.
+		l.suggestedNick = ""
+		l.screen.ShowRefusal(explanation)
+		l.promptForNick(lease.Nick{})
+	case c == fsm.NoSession: // The state no longer records why the session ended, and the user may still own the nickname.
+		l.screen.ShowRefusal(l.screen.Text("Your session has ended while %s was behind the other nodes.", l.host.NodeName))
+		l.promptForNick(wanted)
 	default:
-		l.screen.Refuse(why)
-		l.askForName(wanted)
+		l.screen.ShowRefusal(explanation)
+		l.promptForNick(wanted)
 	}
 }
 
-// askForName asks the user for another name than wanted. If that is zero, the last suggestion stays.
-func (l *login) askForName(wanted lease.Nick) {
-	if l.life.reached() == needsCode {
-		l.question(needsCode)
+// promptForNick asks the user for another nickname and suggests one based on wanted. If wanted is zero, the previous
+// suggestion is reused.
+func (l *loginFlow) promptForNick(wanted lease.Nick) {
+	if l.lifecycle.lastActivePhase() == needsCode {
+		l.startPrompt(needsCode)
 		return
 	}
 	l.host.View(func(st *fsm.State) {
-		if name, ok := suggestion(st, l.client.Identity(), wanted); ok {
-			l.suggested = name
+		if name, ok := suggestNick(st, l.client.Identity(), wanted); ok {
+			l.suggestedNick = name
 		} else if wanted.Key != "" {
-			l.suggested = ""
+			l.suggestedNick = ""
 		}
 	})
-	l.question(naming)
+	l.startPrompt(choosingNick)
 }
 
-// askForCode says that the client's key was removed. At a terminal the user may type a code for it, unless the
-// allowlist is on.
-func (l *login) askForCode() {
-	l.loseName("the key was removed")
-	l.screen.Refuse(l.texts().Refused(fsm.Answer{Code: fsm.KeyDenied}) + "\n" + l.screen.Text("  your key   %s", l.client.Key()))
-	l.suggested = ""
+// promptForCode notifies the user that their key was removed. On a terminal it then prompts for a code that adds the
+// key again, unless the allowlist is enabled.
+func (l *loginFlow) promptForCode() {
+	l.handleNickLost("the key was removed")
+	l.screen.ShowRefusal(l.texts().Refused(fsm.Answer{Code: fsm.KeyDenied}) + "\n" + l.screen.Text("  your key   %s", l.client.Key()))
+	l.suggestedNick = ""
 	if l.client.Actor().CheckMayUseCode() != nil {
-		l.turnAway(l.texts().NotListed())
+		l.denyAccess(l.texts().NotListed())
 		return
 	}
 	if l.kind != pipe {
-		l.screen.Answer(l.screen.Text("If you are its owner, connect with another key, or type /key add there, and its code here."))
+		l.screen.ShowResponse(l.screen.Text("If you are its owner, connect with another key, or type /key add there, and its code here."))
 	}
-	l.question(needsCode)
+	l.startPrompt(needsCode)
 }
 
-// question makes the next line an answer. A session without a terminal ends instead.
-func (l *login) question(p phase) {
-	l.life.enter(p)
+// startPrompt enters phase p, in which the next line is read as a nickname or a code. A session without a terminal
+// ends instead.
+func (l *loginFlow) startPrompt(p phase) {
+	l.lifecycle.enterPhase(p)
 	if l.kind == pipe {
-		l.life.finish(noName)
+		l.lifecycle.finish(endNoNick)
 		return
 	}
 	l.queue.ClearForQuestion()
@@ -283,56 +292,57 @@ func (l *login) question(p phase) {
 	}
 }
 
-// loseName records that the session has lost its name, if it had one.
-func (l *login) loseName(because string) {
+// handleNickLost returns the session to the connecting phase and moves unsent input into the prompt history. It does
+// nothing if the session had no nickname.
+func (l *loginFlow) handleNickLost(cause string) {
 	if l.user.Named() {
-		l.queue.SetAside(l.timeline.Title())
-		l.dropName(because)
-		l.life.enter(connecting)
+		l.queue.MoveUnsentToHistory(l.timeline.Title())
+		l.clearNick(cause)
+		l.lifecycle.enterPhase(connecting)
 	}
 }
 
 // switchIdentity continues the session as the user whom the key belongs to now.
-func (l *login) switchIdentity() {
+func (l *loginFlow) switchIdentity() {
 	was := l.client.Identity()
 	if !l.client.Identify() {
-		l.askForCode()
+		l.promptForCode()
 		return
 	}
-	if l.client.Identity() == was && l.life.reached() != needsCode {
+	if l.client.Identity() == was && l.lifecycle.lastActivePhase() != needsCode {
 		return
 	}
 	old := l.user.Seat()
-	l.ask(func(ctx context.Context) func() {
-		_, _ = old.Leave(ctx, fsm.LinkLost) // it has ended in the log, and the node has to know
+	l.callAsync(func(ctx context.Context) func() {
+		_, _ = old.Leave(ctx, fsm.LinkLost) // The session has already ended in the log, but the node must still be notified.
 		return nil
 	})
 	if !l.user.Named() {
-		l.giveBack() // lines that were typed before the user had a name are not sent by themselves
+		l.returnQueuedLines() // Lines typed before the user had a nickname are not sent automatically.
 	}
-	l.loseName("the key belongs to another user")
-	if l.life.reached() == needsCode {
-		l.life.enter(naming)
+	l.handleNickLost("the key belongs to another user")
+	if l.lifecycle.lastActivePhase() == needsCode {
+		l.lifecycle.enterPhase(choosingNick)
 	}
-	l.timeline.ForgetReads()
+	l.timeline.ResetReadPositions()
 	l.user.Reopen()
 	l.timeline.LoadPrefs()
 	name := l.client.DefaultName()
-	l.screen.Answer(l.screen.Text("This key is one of %s's now, so you are %s. /key lists them.", name.Display, name.Display))
-	l.take(name)
+	l.screen.ShowResponse(l.screen.Text("This key is one of %s's now, so you are %s. /key lists them.", name.Display, name.Display))
+	l.claimNick(name)
 }
 
-// adoptBareKey makes the key in the client's certificate one of the user's, so that the user is
-// known with every certificate of that key. If it fails, the next session tries again.
-func (l *login) adoptBareKey() {
+// registerCertificateKey adds the public key in the client's certificate to the user's keys, so that every
+// certificate for that key identifies the same user. If this fails, the next session tries again.
+func (l *loginFlow) registerCertificateKey() {
 	if l.client.Bare == "" {
 		return
 	}
 	var proof keyring.Proof
-	_, _ = rand.Read(proof[:]) // it never fails
+	_, _ = rand.Read(proof[:]) // rand.Read never fails.
 	opened := make(chan bool, 1)
 	l.user.Propose("", fsm.OpenCode{Proof: proof}.By, func(a fsm.Answer, err error) { opened <- err == nil && a.Code == fsm.OK })
-	l.ask(func(ctx context.Context) func() {
+	l.callAsync(func(ctx context.Context) func() {
 		select {
 		case ok := <-opened:
 			if ok {

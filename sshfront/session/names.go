@@ -16,61 +16,62 @@ import (
 	"moniker/sshfront/nick"
 )
 
-// lastVisit returns what is known of a user who wants the name with this key. Taking the name
-// changes that.
-func lastVisit(st *fsm.State, who id.Identity, key string) timeline.Visit {
+// lookupPreviousLogin returns when and how the user was last connected. key is the key of the nickname that they
+// want. It must be called before the claim, which overwrites this information.
+func lookupPreviousLogin(st *fsm.State, who id.Identity, key string) timeline.PreviousLogin {
 	if _, ofTeam := st.TeamName(who); ofTeam && len(st.Rooms().Of(who)) == 0 {
-		return timeline.Visit{} // the state knows the user only from the team file
+		return timeline.PreviousLogin{} // the state knows the user only from the team file
 	}
 	p, known := st.People().Get(who)
 	sessions := st.Lease().Connections(st.Lease().Of(who))
 	if len(sessions) == 0 {
-		return timeline.Visit{Known: known, Left: p.Wall, Lost: lostWithNode(st, who, key)}
+		return timeline.PreviousLogin{Known: known, Left: p.Wall, Lost: recentlyLostNode(st, who, key)}
 	}
-	silent := chat.Silence(st, sessions[0]) // of the session that was heard last
+	silent := chat.Silence(st, sessions[0]) // shortest silence among the user's sessions
 	for _, sid := range sessions[1:] {
 		silent = min(silent, chat.Silence(st, sid))
 	}
 	if silent == 0 {
-		return timeline.Visit{Known: known}
+		return timeline.PreviousLogin{Known: known}
 	}
-	return timeline.Visit{Known: known, Left: st.Clock() - id.Wall(silent), Lost: true} // their nodes are gone
+	return timeline.PreviousLogin{Known: known, Left: st.Clock() - id.Wall(silent), Lost: true} // The nodes of all the user's sessions are unresponsive.
 }
 
-// lostWithNode reports whether the last visit of a name's owner has ended within a grace period, because
-// its node was lost.
-func lostWithNode(st *fsm.State, owner id.Identity, key string) bool {
-	e := host.LastVisit(st, key)
-	return e.Identity == owner && st.Time().Sub(e.At) <= st.Settings().Span(setting.LeaseGrace) && endedByNode(e)
+// recentlyLostNode reports whether the owner's last session with the nickname ended because its node was lost, no
+// longer than a grace period ago.
+func recentlyLostNode(st *fsm.State, owner id.Identity, key string) bool {
+	e := host.LastPresenceChange(st, key)
+	return e.Identity == owner && st.Time().Sub(e.At) <= st.Settings().Span(setting.LeaseGrace) && isNodeLoss(e)
 }
 
-func endedByNode(e ownerlog.Entry) bool {
+func isNodeLoss(e ownerlog.Entry) bool {
 	return e.Why == turn.NodeExpired || e.Why == turn.NodeReplaced || e.Why == turn.NodeExited || e.Why == turn.NodeRemoved
 }
 
-// mayMeanOtherPlace reports whether a user who logs in under a name may believe that they type for another place than the
-// first one. They may if they have several places, or if another session of theirs may have been cut off within a line.
-func mayMeanOtherPlace(st *fsm.State, who id.Identity, key string) bool {
+// isLoginPlaceAmbiguous reports whether input typed during a login may be intended for a different place than the one
+// where the session starts. That is the case if the user has several places or a saved draft, or if another of their
+// sessions may have been cut off in the middle of a line.
+func isLoginPlaceAmbiguous(st *fsm.State, who id.Identity, key string) bool {
 	if len(st.Rooms().Reads(who)) > 1 || len(st.Drafts().All(who)) > 0 {
 		return true
 	}
 	return slices.ContainsFunc(append([]string{key}, st.Lease().Owned(who)...), func(key string) bool {
-		if n := st.Lease().Row(key); n.Owner == who && len(n.Sessions) > 0 { // also one of a node that has just ended
+		if n := st.Lease().Row(key); n.Owner == who && len(n.Sessions) > 0 { // This includes sessions on a node that has just failed.
 			return true
 		}
 		for _, e := range slices.Backward(st.OwnerLog().Of(key)) {
 			if e.Identity == who && e.Kind == turn.Detached {
-				return endedByNode(e)
+				return isNodeLoss(e)
 			}
 		}
 		return false
 	})
 }
 
-// suggestion returns the name to suggest to a user who did not get the wanted one: their own if they
-// own it or may not have more names, and else a free one like it. Without a wanted name, or a free
-// one, it reports false.
-func suggestion(st *fsm.State, who id.Identity, wanted lease.Nick) (name string, ok bool) {
+// suggestNick returns a nickname to suggest after a claim was refused. If the user owns the wanted nickname or has
+// reached their limit, it suggests a nickname that they own. Otherwise it suggests a free variant of wanted, and
+// returns false if wanted is zero or no variant is free.
+func suggestNick(st *fsm.State, who id.Identity, wanted lease.Nick) (name string, ok bool) {
 	switch owned := st.Lease().Owned(who); {
 	case slices.Contains(owned, wanted.Key):
 		return st.Lease().Name(wanted.Key).Display, true
@@ -80,7 +81,7 @@ func suggestion(st *fsm.State, who id.Identity, wanted lease.Nick) (name string,
 		return "", false
 	}
 	n, ok := nick.Suggest(nick.Name(wanted), func(n nick.Name) bool {
-		_, taken := st.Lease().Rival(ops.Comparable(st, who, n), who)
+		_, taken := st.Lease().Rival(ops.WithCompatibleSkeletons(st, who, n), who)
 		return taken
 	})
 	return n.Display, ok

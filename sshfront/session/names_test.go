@@ -6,15 +6,16 @@ import (
 	"moniker/fsm"
 )
 
-// A node's sessions are detached over several entries after its end.
-func TestPlaceIsUnsureAfterTheEndOfTheUsersNode(t *testing.T) {
-	c := newLagging(t)
+// The sessions of an exited node are detached over several log entries. The login place must count as ambiguous
+// throughout.
+func TestLoginPlaceIsAmbiguousAfterNodeExit(t *testing.T) {
+	c := newLaggingNode(t)
 	bob := nameOf("bob")
-	unsure := func() bool { return mayMeanOtherPlace(c.Leader, idOf("bob"), bob.Key) }
+	unsure := func() bool { return isLoginPlaceAmbiguous(c.Leader, idOf("bob"), bob.Key) }
 	if unsure() {
 		t.Error("the place of a new user is unsure")
 	}
-	c.Apply(leaderNode, fsm.Attach{Session: bobs, Identity: idOf("bob"), Nick: bob})
+	c.Apply(leaderNode, fsm.Attach{Session: bobSession, Identity: idOf("bob"), Nick: bob})
 	c.Apply(leaderNode, fsm.Exit{Incarnation: leaderNode})
 	for entries := range 3 {
 		if !unsure() {

@@ -8,9 +8,9 @@ import (
 	"moniker/sshfront/internal/fronttest"
 )
 
-// The most frequent screens, on a terminal of half the width. No line is too long, and no
-// table is broken.
-func TestScreensOfNarrowTerminals(t *testing.T) {
+// The most common commands run on terminals with 60 and 40 columns. No line may overflow, and tables must stay
+// aligned.
+func TestOutputFitsNarrowTerminals(t *testing.T) {
 	for width, want := range map[int]string{60: `
 Welcome, alice. The name is yours while you are here and for
 10 min after; it stays yours longer if you /register. Times
@@ -62,17 +62,17 @@ theme     auto
   terminal reports`} {
 		w := fakecluster.New(t)
 		h := fronttest.StartServer(t, w.N1, nil)
-		fronttest.StartServer(t, w.N2, nil).Arrive("bob").Sees("#lobby bob> ")
-		alice := h.Open(h.Dial("alice", "alice"), true, width, fronttest.Tall)
-		alice.Types("/whois bob\r/who\r/cluster\r/set theme\r/help\r/help who\r/set\r/rooms\r/names\r/key\r/history\r/quit\r")
-		alice.Sees("Bye.")
-		alice.Ends()
-		got := alice.ScreenOf(width, fronttest.Tall)
+		fronttest.StartServer(t, w.N2, nil).LogIn("bob").WaitForText("#lobby bob> ")
+		alice := h.OpenShell(h.Dial("alice", "alice"), true, width, fronttest.TallScreenRows)
+		alice.Type("/whois bob\r/who\r/cluster\r/set theme\r/help\r/help who\r/set\r/rooms\r/names\r/key\r/history\r/quit\r")
+		alice.WaitForText("Bye.")
+		alice.WaitExit()
+		got := alice.ScreenWithSize(width, fronttest.TallScreenRows)
 		if !strings.HasPrefix(got, strings.TrimPrefix(want, "\n")+"\n") {
 			t.Errorf("at %d:\n%s", width, got)
 		}
-		got = strings.NewReplacer("\nslkJ", "slkJ", "\nAocB", "AocB").Replace(got) // the terminal wraps keys, so that they are copied whole
-		if wide := alice.ScreenOf(2*width, fronttest.Tall); wide != got {
+		got = strings.NewReplacer("\nslkJ", "slkJ", "\nAocB", "AocB").Replace(got) // Fingerprints are left for the terminal to wrap, so that they can be copied in one piece.
+		if wide := alice.ScreenWithSize(2*width, fronttest.TallScreenRows); wide != got {
 			t.Errorf("at %d it runs over the edge:\n%s\non a wider one it is\n%s", width, got, wide)
 		}
 	}

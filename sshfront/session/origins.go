@@ -7,30 +7,31 @@ import (
 	"moniker/sshfront/resume"
 )
 
-// origins records what the writer had seen when they began each private text that has left the prompt and is not sent. So a
-// draft that waits keeps its audience. The oldest record comes first.
-type origins []resume.Origin
+// draftOrigins records, for each unsent private text outside the prompt, what the user had been shown when they
+// started typing it. This keeps the audience of a draft from changing while it waits. The oldest record comes first.
+type draftOrigins []resume.Origin
 
-// add records a text, if its audience can grow or change.
-func (o *origins) add(place, text string, t chat.Target) {
+// add records the origin of a direct message or of text for a private room, because their audience can change. It
+// ignores other text.
+func (o *draftOrigins) add(place, text string, t chat.Target) {
 	l := chat.Parse(text)
 	if text == "" || !(l.Private() || (l.NeedsPlace() && !t.PrivateRoom.IsZero())) {
 		return
 	}
 	o.remove(place, text)
-	newest := (*o)[max(0, len(*o)-maxTied+1):]
-	*o = append(newest, resume.Origin{In: sumOf(place), Sum: sumOf(text), Shown: t.Shown, PrivateRoom: t.PrivateRoom})
+	newest := (*o)[max(0, len(*o)-maxBindings+1):]
+	*o = append(newest, resume.Origin{In: checksum(place), Sum: checksum(text), Shown: t.Shown, PrivateRoom: t.PrivateRoom})
 }
 
-// remove makes a new list, because the state of moniker chat shares the old one.
-func (o *origins) remove(place, text string) {
-	in, sum := sumOf(place), sumOf(text)
+// remove deletes the record for a text. It copies the list, because the resume state shares the old one.
+func (o *draftOrigins) remove(place, text string) {
+	in, sum := checksum(place), checksum(text)
 	*o = slices.DeleteFunc(slices.Clone(*o), func(one resume.Origin) bool { return one.In == in && one.Sum == sum })
 }
 
-// restore sets the target of a text that comes back into the prompt.
-func (o origins) restore(place, text string, t *chat.Target) {
-	in, sum := sumOf(place), sumOf(text)
+// restore copies the recorded origin of a text into t when the text returns to the prompt.
+func (o draftOrigins) restore(place, text string, t *chat.Target) {
+	in, sum := checksum(place), checksum(text)
 	for _, one := range o {
 		if one.In == in && one.Sum == sum {
 			t.Shown, t.PrivateRoom = one.Shown, one.PrivateRoom

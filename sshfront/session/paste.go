@@ -15,51 +15,53 @@ import (
 
 var sendFileHint = lang.New("To send a file: ssh HOST send ROOM < FILE")
 
-// paste is what the keyboard remembers of pasted text.
-type paste struct {
-	// last is when the last byte of a paste came. If the end of a bracketed paste is lost, all later
-	// keys would be read as pasted text.
+// pasteState tracks pasted input for the keyboard.
+type pasteState struct {
+	// last is when the latest pasted byte arrived. It is used to detect a lost end marker of a bracketed paste, which
+	// would make all later keys count as pasted text.
 	last time.Time
-	// offer is a text that is too long for one message, and is back in the prompt.
-	offer *offer
-	// cut reports that the prompt has dropped text, because it was full.
-	cut bool
-	// endsLine reports that the last input had text and Enter at once, for a line that was begun before. Keys come one
-	// at a time, so that was a paste.
+	// offer is the pending offer to split an overlong text that is back in the prompt.
+	offer *splitOffer
+	// truncated is true if text was dropped because the prompt was full.
+	truncated bool
+	// endsLine is true if the latest input completed an already started line with text and Enter in one chunk. That
+	// indicates a paste, because keystrokes arrive one at a time.
 	endsLine bool
-	// byKey reports that moniker chat has marked the present Enter as a key of its own, whatever has come with it.
-	byKey bool
+	// enterWasTyped is true if "moniker chat" marked the current Enter as a separate keystroke, regardless of what
+	// arrived with it.
+	enterWasTyped bool
 }
 
-// lookAt looks at input that the editor is about to get. blank reports that no line is begun.
-func (t *paste) lookAt(p []byte, blank bool) {
+// inspectInput checks whether p completes a started line with pasted text, before the editor receives p. blank is
+// true if the prompt is empty.
+func (s *pasteState) inspectInput(p []byte, blank bool) {
 	text, _, entered := bytes.Cut(p, []byte("\r"))
-	t.endsLine = entered && !blank && len(text) > 0 && text[0] != '\x1b'
+	s.endsLine = entered && !blank && len(text) > 0 && text[0] != '\x1b'
 }
 
-// offer is a long text that the next Enter sends as several messages.
-type offer struct {
+// splitOffer is a long text that the next Enter sends as several messages.
+type splitOffer struct {
 	typed string
 	parts []string
 }
 
-// endLost reports whether p, typed while a paste is open, is a key and not part of the paste: it
-// is short, begins as keys do that are no text, and comes long after the last of the paste.
-func (t *paste) endLost(open bool, p []byte, now time.Time, pause time.Duration) bool {
-	if open && len(p) <= maxKey && len(p) > 0 {
-		return p[0] < ' ' && p[0] != '\n' && p[0] != '\t' && now.Sub(t.last) >= pause
+// isEndMarkerLost reports whether an open bracketed paste has lost its end marker, so that p is really a keystroke.
+// That is assumed if p is short, starts with a control character, and arrives long after the last pasted byte.
+func (s *pasteState) isEndMarkerLost(open bool, p []byte, now time.Time, pause time.Duration) bool {
+	if open && len(p) <= maxKeyBytes && len(p) > 0 {
+		return p[0] < ' ' && p[0] != '\n' && p[0] != '\t' && now.Sub(s.last) >= pause
 	}
-	t.last = now
+	s.last = now
 	return false
 }
 
-// makeOffer prepares to send a line that is too long as several messages, and returns how many. It
-// returns 0 for a command, and for more messages than may wait.
-func (t *paste) makeOffer(typed string, l chat.Line, limit int) int {
+// prepareSplit splits an overlong line into messages, stores them as the pending offer, and returns their number. It
+// returns 0 for a command, or if the messages would exceed the queue's capacity.
+func (s *pasteState) prepareSplit(typed string, l chat.Line, limit int) int {
 	if l.Command {
 		return 0
 	}
-	p := packer.Packer{MaxChars: limit - 1, MaxRows: host.MaxRows} // a part may need a second slash
+	p := packer.Packer{MaxChars: limit - 1, MaxRows: host.MaxRows} // Leave room for escaping a leading slash.
 	p.Add([]byte(l.Text))
 	p.End()
 	var parts []string
@@ -69,18 +71,18 @@ func (t *paste) makeOffer(typed string, l chat.Line, limit int) int {
 	if len(parts) > queue.MaxLines || p.Err() != nil {
 		return 0
 	}
-	t.offer = &offer{typed: typed, parts: parts}
+	s.offer = &splitOffer{typed: typed, parts: parts}
 	return len(parts)
 }
 
-// accepted returns the messages of the offer, if the user has entered its text again. id is
-// that of the line, and may be empty.
-func (t *paste) accepted(typed, id string) (lines []chat.Line) {
-	o := t.offer
+// takeSplitParts returns the messages of the pending offer if the user has accepted it by entering the same text
+// again. id is the line's idempotency key, and may be empty.
+func (s *pasteState) takeSplitParts(typed, id string) (lines []chat.Line) {
+	o := s.offer
 	if o == nil || o.typed != typed {
 		return nil
 	}
-	t.offer = nil
+	s.offer = nil
 	for i, part := range o.parts {
 		l := chat.Message(part)
 		l.Form = fsm.Verbatim

@@ -12,16 +12,16 @@ import (
 
 func TestKeysWorkAfterAnUnfinishedPaste(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) { c.Limits.Paste = time.Nanosecond })
-	alice := h.InLobby("alice")
-	alice.Types("\x1b[200~cut off")
-	alice.Sees("#lobby alice> cut off")
-	alice.Types("\r")
-	alice.Sees("alice  cut off")
-	alice.Types("\x1b[200~again\rand more")
-	alice.Sees("again⏎\r\nand more")
-	alice.Types("\x03")
-	alice.Types("after\r")
-	if s := alice.Sees("alice  after"); strings.Contains(s, "alice  again") {
+	alice := h.LogInToLobby("alice")
+	alice.Type("\x1b[200~cut off")
+	alice.WaitForText("#lobby alice> cut off")
+	alice.Type("\r")
+	alice.WaitForText("alice  cut off")
+	alice.Type("\x1b[200~again\rand more")
+	alice.WaitForText("again⏎\r\nand more")
+	alice.Type("\x03")
+	alice.Type("after\r")
+	if s := alice.WaitForText("alice  after"); strings.Contains(s, "alice  again") {
 		t.Errorf("what was dropped is said:\n%s", s)
 	}
 }

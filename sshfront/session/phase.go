@@ -6,65 +6,68 @@ import (
 	"moniker/fsm"
 )
 
-// phase is how far a session has come.
+// phase is the stage of a session's lifecycle.
 //
 //	connecting ─▶ attached ─▶ suspended ─▶ reattaching ─▶ attached
 //	    │  ▲         │                          │
 //	    ▼  │         ▼                          ▼
-//	naming, needsCode: the name was refused or lost, or the key was removed
+//	choosingNick, needsCode: the nickname was refused or lost, or the key was removed
 //
-// A terminal that moniker chat brings from another node begins in reattaching. Each phase can be
-// followed by ending, and nothing follows that.
+// A session that "moniker chat" resumes from another node starts in the reattaching phase. Any phase can be followed
+// by the ending phase, which is final.
 type phase byte
 
 const (
-	connecting  phase = iota // the cluster is asked for a name that the user did not have to type
-	naming                   // the user is asked for another name
-	needsCode                // the key was removed, so that only a code helps
-	attached                 // the session has a name
-	suspended                // the client is silent, so the session has left the cluster
-	reattaching              // the client is back, and the cluster is asked for its name again
-	ending                   // the session ends with this turn of the loop
+	connecting   phase = iota // the session is claiming a nickname without prompting the user
+	choosingNick              // the user is prompted for another nickname
+	needsCode                 // the key was removed, and only a code from /key add can restore it
+	attached                  // the session holds a nickname
+	suspended                 // the client is unresponsive, so the session has detached from the cluster
+	reattaching               // the client is back, and the session is reclaiming its nickname
+	ending                    // the session ends in this iteration of the loop
 )
 
-// reason is why a session ends.
-type reason byte
+// endReason is the reason why a session ends.
+type endReason byte
 
 const (
-	userQuits    reason = iota + 1 // /quit
-	nameReleased                   // /release
-	inputEnds                      // Ctrl-D, or the end of what is piped in
-	linkLost                       // the connection or the channel is gone
-	serverStops                    // Serve's context has ended
-	noName                         // the user chose no free name in time
-	noAnswer                       // the node could not ask the cluster for a name
-	unsure                         // it asked, and the answer did not come in time
-	sessionEnded                   // in the log, by an operator or from another terminal
-	nodeLost                       // the node has been cut off for longer than the name is kept
+	endQuit               endReason = iota + 1 // the user typed /quit
+	endNickReleased                            // the user released the nickname with /release
+	endInputClosed                             // the user pressed Ctrl-D, or piped input reached EOF
+	endLinkLost                                // the connection or the channel is gone
+	endServerStopping                          // Serve's context has ended
+	endNoNick                                  // the user did not choose a free nickname in time
+	endClusterUnreachable                      // the node could not send the nickname claim to the cluster
+	endOutcomeUnknown                          // a request was sent, but its result did not arrive in time
+	endByCluster                               // an operator or another terminal ended the session in the log
+	endNodeLost                                // the node has been cut off for so long that the nickname may have expired
 )
 
 // String returns the reason as the log shows it.
-func (r reason) String() string {
+func (r endReason) String() string {
 	return [...]string{
-		userQuits: "/quit", nameReleased: "/release", inputEnds: "end of input", linkLost: "connection gone", serverStops: "this node stops",
-		noName: "no name chosen", noAnswer: "no answer from the cluster", unsure: "no answer in time", sessionEnded: "the cluster has ended the session", nodeLost: "cut off for too long",
+		endQuit: "/quit", endNickReleased: "/release", endInputClosed: "end of input", endLinkLost: "connection gone", endServerStopping: "this node stops",
+		endNoNick: "no name chosen", endClusterUnreachable: "no answer from the cluster", endOutcomeUnknown: "no answer in time", endByCluster: "the cluster has ended the session", endNodeLost: "cut off for too long",
 	}[r]
 }
 
-// wanted reports whether the user asked for the end.
-func (r reason) wanted() bool { return r == userQuits || r == nameReleased || r == inputEnds }
-
-// ofNode reports whether the end is the node's fault, so that another node may do better.
-func (r reason) ofNode() bool {
-	return r == serverStops || r == noAnswer || r == unsure || r == nodeLost
+// isUserInitiated reports whether the user asked to end the session.
+func (r endReason) isUserInitiated() bool {
+	return r == endQuit || r == endNickReleased || r == endInputClosed
 }
 
-// parting returns what becomes of the name.
-func (r reason) parting() fsm.Parting {
+// isNodeFailure reports whether the session ends because of a problem with this node, so that another node may be
+// able to serve it.
+func (r endReason) isNodeFailure() bool {
+	return r == endServerStopping || r == endClusterUnreachable || r == endOutcomeUnknown || r == endNodeLost
+}
+
+// detachMode returns how the session detaches, which determines whether its nickname is released or left to expire.
+func (r endReason) detachMode() fsm.Parting {
 	switch r {
-	case userQuits:
+	case endQuit:
 		return fsm.SaidBye
-	case nameReleased:
+	case endNickReleased:
 		return fsm.GaveUp
 	}
 	return fsm.LinkLost
@@ -73,19 +76,19 @@ func (r reason) parting() fsm.Parting {
 // maxLinger is how long a session waits for the answer to each line after the end of its input.
 const maxLinger = 5 * time.Second
 
-// life is the phase of a session, and why it ends.
+// lifecycle holds the phase of a session and the reason why it ends.
 //
-// The end of input is no phase, because a program can send all its lines before it has a name. The
-// session goes through its phases until those lines are answered.
-type life struct {
+// The end of input is not a phase, because a program can send all its lines before it has a nickname. The session
+// continues through its phases until those lines are answered.
+type lifecycle struct {
 	phase  phase
-	before phase     // the phase that ending has interrupted
-	reason reason    // zero until the input has ended or the phase is ending
-	linger time.Time // until then the session waits for answers after the end of input; may be zero
+	before phase     // the last phase before ending
+	reason endReason // zero until the input has ended or the phase is ending
+	linger time.Time // deadline for outstanding results after the end of input; may be zero
 }
 
-// enter moves to a phase. An ending session only records it.
-func (l *life) enter(p phase) {
+// enterPhase moves to phase p. If the session is already ending, p is only recorded as its last active phase.
+func (l *lifecycle) enterPhase(p phase) {
 	if l.phase == ending {
 		l.before = p
 	} else {
@@ -93,45 +96,50 @@ func (l *life) enter(p phase) {
 	}
 }
 
-// reached returns the phase, or the one before it if that is ending.
-func (l *life) reached() phase {
+// lastActivePhase returns the current phase or, if the session is ending, the phase before that.
+func (l *lifecycle) lastActivePhase() phase {
 	if l.phase == ending {
 		return l.before
 	}
 	return l.phase
 }
 
-// asks reports whether what the user enters is a name or a code.
-func (l *life) asks() bool { return l.reached() == naming || l.reached() == needsCode }
+// isAtLoginPrompt reports whether the user is being prompted for a nickname or a code.
+func (l *lifecycle) isAtLoginPrompt() bool {
+	return l.lastActivePhase() == choosingNick || l.lastActivePhase() == needsCode
+}
 
-// away reports whether the session has no name because its client was away.
-func (l *life) away() bool { return l.reached() == suspended || l.reached() == reattaching }
+// isClientAway reports whether the session is suspended or reattaching, and therefore holds no nickname.
+func (l *lifecycle) isClientAway() bool {
+	return l.lastActivePhase() == suspended || l.lastActivePhase() == reattaching
+}
 
-// closing reports whether the session takes no more input.
-func (l *life) closing() bool { return l.reason != 0 }
+// isClosing reports whether the session has stopped accepting input.
+func (l *lifecycle) isClosing() bool { return l.reason != 0 }
 
-// finish ends the session with this turn of the loop. The first reason stays.
-func (l *life) finish(r reason) {
+// finish ends the session in the current loop iteration. If it is called more than once, the first reason wins.
+func (l *lifecycle) finish(r endReason) {
 	if l.phase != ending {
-		*l = life{phase: ending, before: l.phase, reason: r}
+		*l = lifecycle{phase: ending, before: l.phase, reason: r}
 	}
 }
 
-// endInput ends the session when its lines are answered, or at once if it cannot wait for them.
-func (l *life) endInput(wait bool) {
+// endInput records the end of input. If wait is true, the session ends once its queued lines are answered. Otherwise
+// it ends immediately.
+func (l *lifecycle) endInput(wait bool) {
 	switch {
-	case l.closing():
-	case l.asks():
-		l.finish(noName)
+	case l.isClosing():
+	case l.isAtLoginPrompt():
+		l.finish(endNoNick)
 	case wait:
-		l.reason, l.linger = inputEnds, time.Now().Add(maxLinger)
+		l.reason, l.linger = endInputClosed, time.Now().Add(maxLinger)
 	default:
-		l.reason = inputEnds
+		l.reason = endInputClosed
 	}
 }
 
-// lingerFrom makes a session that waits for answers wait for one more from a time on.
-func (l *life) lingerFrom(t time.Time) {
+// extendLinger moves the deadline for outstanding results to maxLinger after t, if such a deadline is set.
+func (l *lifecycle) extendLinger(t time.Time) {
 	if !l.linger.IsZero() {
 		l.linger = t.Add(maxLinger)
 	}

@@ -15,88 +15,88 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// longAway is after what time without a node a user of moniker chat is shown how long it was.
-const longAway = time.Minute
+// minReportedAbsence is the shortest disconnection whose duration is shown to a user of "moniker chat".
+const minReportedAbsence = time.Minute
 
-// missedPlace is the title of a place that the user has asked for and not reached.
-var missedPlace = lang.New("another place")
+// unreachedPlaceTitle is the title of a place that the user has asked for and not reached.
+var unreachedPlaceTitle = lang.New("another place")
 
-// places moves the user from place to place, so that nothing typed for one is said in another.
-type places struct {
+// navigator switches the user between places, and ensures that text typed for one place is never posted in another.
+type navigator struct {
 	*base
-	drafts *drafts
+	drafts *draftManager
 }
 
-// welcome begins in the first room, or in the conversation of a draft, for a user who has just logged in.
-func (p places) welcome(before timeline.Visit) {
-	first := p.firstRoom()
-	if t := p.timeline; !t.Past().IsZero() && t.Place != first { // the session has had a name, and lost it
-		p.queue.SetAside(t.Title())
+// enterInitialPlace puts a user who has just logged in into their initial room, or into the direct conversation of
+// their newest saved draft.
+func (n navigator) enterInitialPlace(before timeline.PreviousLogin) {
+	first := n.initialRoom()
+	if t := n.timeline; !t.LastShownEvent().IsZero() && t.Place != first { // The session had a nickname earlier and lost it.
+		n.queue.MoveUnsentToHistory(t.Title())
 	}
-	p.timeline.Where = timeline.InRoom(first)
-	if place, with := p.drafts.conversation(); with != "" {
-		p.timeline.Where = timeline.Where{Place: place, Room: first, With: with}
+	n.timeline.Location = timeline.RoomLocation(first)
+	if place, partner := n.drafts.newestSavedConversation(); partner != "" {
+		n.timeline.Location = timeline.Location{Place: place, Room: first, With: partner}
 	}
-	p.timeline.Welcome(before)
-	p.drafts.take()
+	n.timeline.ShowWelcome(before)
+	n.drafts.restoreSaved()
 }
 
-// comeBack continues where a terminal was before its client was away for a time. fromLostNode
-// reports that it was on another node.
-func (p places) comeBack(away time.Duration, fromLostNode bool) {
-	missed := p.queue.TakeMissed()
-	if open, same := p.stillThere(); !open || !same {
+// resumePlace returns a reconnected terminal to its previous place and shows what it missed. away is the length of
+// the absence. fromLostNode is true if the terminal has failed over from another node.
+func (n navigator) resumePlace(away time.Duration, fromLostNode bool) {
+	missed := n.queue.TakeMoveFailed()
+	if open, same := n.checkCurrentPlace(); !open || !same {
 		if !open {
-			p.screen.Answer(p.timeline.WhyClosed(p.timeline.Place))
+			n.screen.ShowResponse(n.timeline.ExplainLostAccess(n.timeline.Place))
 		}
-		p.setAsideUnaware(p.timeline.Title())
-		p.timeline.Where = timeline.InRoom(p.firstRoom())
+		n.divertInputUntilNoticed(n.timeline.Title())
+		n.timeline.Location = timeline.RoomLocation(n.initialRoom())
 	} else if missed {
-		p.setAsideUnaware(missedPlace.In(p.screen.Prefs.Lang))
+		n.divertInputUntilNoticed(unreachedPlaceTitle.In(n.screen.Prefs.Lang))
 	}
 	away = max(away, 1)
-	if fromLostNode && away < longAway {
+	if fromLostNode && away < minReportedAbsence {
 		away = 0
 	}
-	p.whenReceived(p.pick.blindUntilInformed())
-	p.screen.Out.AddMarks(p.timeline.Read) // the earlier seat may not have reported them
-	p.timeline.Continue(away, fromLostNode)
-	p.drafts.forgetOwn()
+	n.afterOutputReceived(n.selector.markInputStale())
+	n.screen.Out.AddMarks(n.timeline.Read) // The previous seat may not have reported these read positions.
+	n.timeline.Resume(away, fromLostNode)
+	n.drafts.deleteOwnSavedDrafts()
 	if fromLostNode {
-		p.whenReceived(p.drafts.forgetOwn) // the client sends again what the other node has got last
+		n.afterOutputReceived(n.drafts.deleteOwnSavedDrafts) // Check again after the client has resent the last input that the previous node received.
 	}
 }
 
-// setAsideUnaware sets aside what is typed until the user has seen that they have lost a place.
-func (p places) setAsideUnaware(title string) {
-	p.queue.SetAsideUnaware(title)
-	p.whenReceived(func() { p.queue.Informed(time.Now()) })
+// divertInputUntilNoticed moves input into the prompt history until the user has seen that they have lost a place.
+func (n navigator) divertInputUntilNoticed(title string) {
+	n.queue.MoveUnsentToHistoryAfterResume(title)
+	n.afterOutputReceived(func() { n.queue.MarkLossNoticeReceived(time.Now()) })
 }
 
-// stillThere reports whether the user may still read their place, and whether it is surely the same.
-// A room that they have joined since it was last shown may be another one under the same name.
-func (p places) stillThere() (open, same bool) {
-	place := p.timeline.Place
-	p.host.View(func(st *fsm.State) {
-		open = p.client.Reads(st, place)
-		same = place == room.Lobby || !ops.Joined(st, place, p.client.Identity()).After(p.timeline.Past())
+// checkCurrentPlace reports whether the user may still read the current place, and whether it is certainly the same
+// place. A room that the user joined after the last shown event may be a new room with the same name.
+func (n navigator) checkCurrentPlace() (open, same bool) {
+	place := n.timeline.Place
+	n.host.View(func(st *fsm.State) {
+		open = n.client.Reads(st, place)
+		same = place == room.Lobby || !ops.JoinEvent(st, place, n.client.Identity()).After(n.timeline.LastShownEvent())
 	})
 	return open, same
 }
 
-// firstRoom returns the room to begin in: the one that the user has a draft for, or else read
-// last at any terminal. A program begins in the lobby,
-// if it is in it.
-func (p places) firstRoom() string {
-	who := p.client.Identity()
+// initialRoom returns the room in which a login starts. This is the room of the newest saved draft, or else the room
+// read most recently on any terminal. A program starts in the lobby if it is a member.
+func (n navigator) initialRoom() string {
+	who := n.client.Identity()
 	first := room.Lobby
 	newest := id.Event{}
-	p.host.View(func(st *fsm.State) {
-		if p.kind == pipe && st.Rooms().In(room.Lobby, who) {
+	n.host.View(func(st *fsm.State) {
+		if n.kind == pipe && st.Rooms().In(room.Lobby, who) {
 			return
 		}
 		for _, d := range slices.Backward(st.Drafts().All(who)) {
-			if p.kind != pipe && st.Rooms().In(d.Place, who) && st.DraftFits(d) {
+			if n.kind != pipe && st.Rooms().In(d.Place, who) && st.DraftFits(d) {
 				first = d.Place
 				return
 			}
@@ -110,91 +110,92 @@ func (p places) firstRoom() string {
 	return first
 }
 
-// enter goes to a room that the user is in, or to the conversation with a name. It reports false if
-// the user may not read that any more.
-func (p places) enter(place, with string, cause timeline.Cause) bool {
-	entered := p.timeline.Enter(place, with, cause, func() {
-		if place != p.timeline.Place {
-			p.drafts.leave()
+// enterPlace switches to a room that the user has joined, or to the direct conversation with partner. It returns
+// false if the user can no longer read the place.
+func (n navigator) enterPlace(place, partner string, cause timeline.PrintCause) bool {
+	entered := n.timeline.EnterPlace(place, partner, cause, func() {
+		if place != n.timeline.Place {
+			n.drafts.parkReturnedLines()
 		}
 	})
 	if entered {
-		p.round = ""
-		p.drafts.follow()
+		n.cycleStart = ""
+		n.drafts.syncWithCurrentPlace()
 	}
 	return entered
 }
 
-// follow enters the place that a command asks for.
-func (p places) follow(command chat.Line, place, with string) {
-	if began := cmp.Or(p.round, p.timeline.Place); p.enter(place, with, timeline.ByKey) {
-		p.queue.ReachedPlace()
+// enterRequestedPlace enters the place that a command asks for.
+func (n navigator) enterRequestedPlace(command chat.Line, place, partner string) {
+	if began := cmp.Or(n.cycleStart, n.timeline.Place); n.enterPlace(place, partner, timeline.UserRequested) {
+		n.queue.MarkMoveSucceeded()
 		if !command.Next() && !command.Picks() {
 			return
 		}
 		if place != began {
-			p.round = began
+			n.cycleStart = began
 		}
-		if p.kind != pipe && !p.queue.ReturnUnseen(p.timeline.Title()) {
-			p.queue.AwaitReceipt()
+		if n.kind != pipe && !n.queue.ReturnTypeAhead(n.timeline.Title()) {
+			n.queue.HoldUntilReceipt()
 		}
 		return
 	}
-	if text := p.timeline.WhyClosed(place); text != "" && p.user.Access.Live {
-		p.screen.Refuse(text)
+	if text := n.timeline.ExplainLostAccess(place); text != "" && n.user.Access.Live {
+		n.screen.ShowRefusal(text)
 	}
-	p.refused(command)
+	n.handleFailedCommand(command)
 }
 
-// refused follows a command that was not done. If it was to go to another place, the lines after it
-// were typed for that place, and are not sent here.
-func (p places) refused(command chat.Line) {
+// handleFailedCommand is called when a command fails. If the command would have switched places, the lines after it
+// are held back, because they were typed for the other place.
+func (n navigator) handleFailedCommand(command chat.Line) {
 	if command.Moves() {
-		p.queue.MissedPlace(command, p.timeline.Title())
-		p.offer()
+		n.queue.HandleFailedMove(command, n.timeline.Title())
+		n.restoreReturnedLine()
 	}
 }
 
-// leaveClosed goes to another room, because the user may not read this one any more.
-func (p places) leaveClosed() {
-	place, access := p.timeline.Place, &p.user.Access
-	p.timeline.CatchUp() // an event may show why
+// leaveInaccessiblePlace switches to another room after the user has lost access to the current place.
+func (n navigator) leaveInaccessiblePlace() {
+	place, access := n.timeline.Place, &n.user.Access
+	n.timeline.CatchUp() // A pending event may explain the loss of access.
 	if !access.Live || access.Reads(place) {
 		return
 	}
 	if len(access.Rooms) == 0 {
-		p.joinLobby()
+		n.joinLobby()
 		return
 	}
-	p.screen.Answer(p.timeline.WhyClosed(place))
-	p.queue.SetAside(p.timeline.Title())
-	if !p.screen.Plain() {
-		p.queue.Surprised()
+	n.screen.ShowResponse(n.timeline.ExplainLostAccess(place))
+	n.queue.MoveUnsentToHistory(n.timeline.Title())
+	if !n.screen.IsPipe() {
+		n.queue.HoldAfterUnexpectedMove()
 	}
 	to := access.Rooms[0]
 	if slices.Contains(access.Rooms, room.Lobby) {
 		to = room.Lobby
 	}
-	p.enter(to, "", timeline.ByItself)
+	n.enterPlace(to, "", timeline.Unsolicited)
 }
 
-// joinLobby gives the terminal a place after another client of its user has left their only room.
-func (p places) joinLobby() {
-	if p.held() {
+// joinLobby joins the lobby after the user has left their only room from another client, so that this terminal has a
+// place.
+func (n navigator) joinLobby() {
+	if n.mustHoldInput() {
 		return
 	}
-	p.queue.Start(chat.Line{}, false)
-	p.user.Propose("", ops.JoinRoom(room.Lobby).By, func(a fsm.Answer, err error) {
-		if host.Repeats(a, err) { // a later turn tries again
-			time.AfterFunc(host.RetryPause, func() { p.inbox.post(p.requestDone) })
+	n.queue.StartRequest(chat.Line{}, false)
+	n.user.Propose("", ops.JoinCommand(room.Lobby).By, func(a fsm.Answer, err error) {
+		if host.ShouldRetry(a, err) { // A later iteration of the loop retries.
+			time.AfterFunc(host.RetryInterval, func() { n.inbox.post(n.finishRequest) })
 			return
 		}
-		p.inbox.post(func() {
-			p.requestDone()
-			p.timeline.Look()
+		n.inbox.post(func() {
+			n.finishRequest()
+			n.timeline.RefreshAccess()
 			if a.Code != fsm.OK {
-				p.screen.Refuse(p.texts().Refused(a))
-				p.life.finish(sessionEnded)
+				n.screen.ShowRefusal(n.texts().Refused(a))
+				n.lifecycle.finish(endByCluster)
 			}
 		})
 	})

@@ -20,35 +20,35 @@ import (
 	"moniker/sshfront/internal/fakecluster"
 )
 
-// TestTerminalsKeepToTheirPlaces plays random sequences to users whose node falls behind,
-// catches up, loses events and takes snapshots, and checks four laws:
+// TestPlaceIsolationHoldsUnderRandomActions runs random sequences of actions against users whose node falls behind,
+// catches up, loses events and restores snapshots. It checks four invariants:
 //
-//   - A user is shown no line of a place that is closed to them at that moment.
-//   - What a user types in one place is not said in another.
-//   - A user stays in a private conversation until they leave it.
-//   - What a user types before they are asked for a name does not become their name.
-func TestTerminalsKeepToTheirPlaces(t *testing.T) {
+//   - A user is never shown a message from a place that they cannot read at that moment.
+//   - Text typed in one place is never posted in another.
+//   - A user stays in a direct conversation until they leave it.
+//   - Text typed before the nickname prompt never becomes the user's nickname.
+func TestPlaceIsolationHoldsUnderRandomActions(t *testing.T) {
 	one := rapid.Custom(func(t *rapid.T) action {
 		return action{rapid.SampledFrom(actions).Draw(t, "what"), rapid.IntRange(0, 1).Draw(t, "terminal"), rapid.IntRange(0, 1).Draw(t, "room")}
 	})
 	rapid.Check(t, func(rt *rapid.T) {
 		all := rapid.SliceOfN(one, 1, 40).Draw(rt, "actions")
 		broken := ""
-		synctest.Test(t, func(t *testing.T) { broken = play(t, all) })
+		synctest.Test(t, func(t *testing.T) { broken = runActions(t, all) })
 		if broken != "" {
 			rt.Fatal(broken)
 		}
 	})
 }
 
-// action is one step of a sequence.
+// action is one step of a random test sequence.
 type action struct {
 	what     string
-	terminal int // which of alice's two it is done at, or to
+	terminal int // index of alice's terminal that the action applies to
 	room     int
 }
 
-// actions has each as often as it is worth trying.
+// actions lists the possible actions. An action is repeated to make it more likely.
 var actions = []string{
 	"fall behind", "fall behind", "catch up", "catch up", "lose events", "take a snapshot",
 	"bob: line", "bob: line", "bob: line", "bob: line", "bob: private line", "bob: private line",
@@ -60,267 +60,269 @@ var actions = []string{
 }
 
 var (
-	testRooms = []string{"#ops", room.Lobby}
-	private   = room.Conversation(idOf("alice"), idOf("bob"))
-	saidWords = regexp.MustCompile(`s\d+e`) // what bob says
-	ownWords  = regexp.MustCompile(`t\d+e`) // what the users under test type
-	bobs      = id.Session{Incarnation: leaderNode, Number: 1}
+	testRooms            = []string{"#ops", room.Lobby}
+	aliceBobConversation = room.Conversation(idOf("alice"), idOf("bob"))
+	bobWordPattern       = regexp.MustCompile(`s\d+e`) // matches the words that bob posts
+	typedWordPattern     = regexp.MustCompile(`t\d+e`) // matches the words that the users under test type
+	bobSession           = id.Session{Incarnation: leaderNode, Number: 1}
 )
 
-// user is one under test.
-type user struct {
+// testUser is a terminal under test, together with the test's model of its state.
+type testUser struct {
 	*client
-	key   id.Fingerprint
-	read  int       // bytes of the output that were judged
-	begun string    // the place that the line being typed is for; empty: none is
-	at    time.Time // when it was begun
-	talks bool      // the user has gone to the conversation with bob, and not left it
-	goal  string    // the place that the user has asked to go to, while that is not answered
+	key            id.Fingerprint
+	checkedBytes   int       // length of the output that has already been checked
+	linePlace      string    // the place that the current line is intended for; empty if no line is started
+	lineStart      time.Time // when the current line was started
+	inConversation bool      // the user is in the direct conversation with bob
+	goal           string    // the place that the user asked to switch to, while the switch is pending
 }
 
-// run is one sequence.
-type run struct {
-	cluster *lagging
-	host    *Host
-	all     [3]*user // alice's laptop, her phone, and a stranger
-	words   int
-	said    map[string]utterance // what bob said
-	typed   map[string]string    // what was typed -> the place that it is for
-	visible []visible            // during this action
-	broken  string
+// testEnv is a fake cluster with the terminals under test.
+type testEnv struct {
+	cluster   *laggingNode
+	host      *Host
+	all       [3]*testUser // alice's laptop, her phone, and an unrelated user
+	words     int
+	posted    map[string]postedWord // bob's messages, keyed by their unique word
+	typed     map[string]string     // maps each typed word to its intended place
+	visible   []accessSnapshot      // snapshots taken during the current action
+	violation string
 }
 
-type utterance struct {
+type postedWord struct {
 	place string
 	at    id.Index
 }
 
-// visible is what a state that sessions could see lets each terminal read.
-type visible struct {
+// accessSnapshot records which places each terminal could read at one applied index.
+type accessSnapshot struct {
 	applied id.Index
 	places  [3][]string
 }
 
-// newRun returns a run with alice at two terminals in #ops, which bob runs.
-func newRun(t testing.TB) *run {
-	r := &run{cluster: newLagging(t), said: map[string]utterance{}, typed: map[string]string{}}
+// newTestEnv returns an environment in which alice has two terminals in #ops. Bob is the room's operator.
+func newTestEnv(t testing.TB) *testEnv {
+	r := &testEnv{cluster: newLaggingNode(t), posted: map[string]postedWord{}, typed: map[string]string{}}
 	r.host = NewHost(Config{NodeName: "n2", Cluster: r.cluster, Archive: &r.cluster.Log.Archive})
-	r.do(fsm.Attach{Session: bobs, Identity: idOf("bob"), Nick: nameOf("bob")})
-	r.do(fsm.Join{Session: bobs, Token: r.token("bob"), Room: "#ops", Skeletons: [2]string{"ops", "ops"}})
+	r.apply(fsm.Attach{Session: bobSession, Identity: idOf("bob"), Nick: nameOf("bob")})
+	r.apply(fsm.Join{Session: bobSession, Token: r.token("bob"), Room: "#ops", Skeletons: [2]string{"ops", "ops"}})
 	for i := range 2 {
 		r.connect(i)
-		r.all[i].types("/join #ops\r")
+		r.all[i].typeInput("/join #ops\r")
 		synctest.Wait()
 	}
-	r.cluster.Locked(func() { r.cluster.Observe = func(st *fsm.State, _ []turn.Event) { r.look(st) } })
+	r.cluster.WithLock(func() { r.cluster.Observe = func(st *fsm.State, _ []turn.Event) { r.recordAccess(st) } })
 	return r
 }
 
-// end ends all sessions.
-func (r *run) end() {
-	r.cluster.Locked(func() { r.cluster.Observe = nil })
-	r.cluster.CatchUp(fakecluster.ByEntries)
-	for _, u := range r.all {
+// close ends all sessions.
+func (e *testEnv) close() {
+	e.cluster.WithLock(func() { e.cluster.Observe = nil })
+	e.cluster.CatchUp(fakecluster.ByEntries)
+	for _, u := range e.all {
 		if u != nil {
 			u.hangUp()
 		}
 	}
 }
 
-// play returns the first law that is broken; empty if none is.
-func play(t *testing.T, all []action) string {
-	r := newRun(t)
-	defer r.end()
+// runActions performs the actions and describes the first invariant violation. It returns "" if there is none.
+func runActions(t *testing.T, all []action) string {
+	r := newTestEnv(t)
+	defer r.close()
 	for i, a := range all {
 		r.visible = nil
-		r.cluster.View(r.look)
-		r.act(a)
+		r.cluster.View(r.recordAccess)
+		r.performAction(a)
 		synctest.Wait()
-		r.judge()
-		if r.broken != "" {
-			r.broken = fmt.Sprintf("after %d actions, %+v: %s", i+1, a, r.broken)
+		r.checkInvariants()
+		if r.violation != "" {
+			r.violation = fmt.Sprintf("after %d actions, %+v: %s", i+1, a, r.violation)
 			break
 		}
 	}
-	return r.broken
+	return r.violation
 }
 
-// do has the leader run a command, whatever it answers.
-func (r *run) do(c fsm.Command) { r.cluster.Apply(leaderNode, c) }
+// apply applies a command on the leader and ignores the result.
+func (e *testEnv) apply(c fsm.Command) { e.cluster.Apply(leaderNode, c) }
 
-func (r *run) token(name string) id.Token { return r.cluster.Leader.Lease().Name(name).Token }
+func (e *testEnv) token(name string) id.Token { return e.cluster.Leader.Lease().Name(name).Token }
 
-func (r *run) word(prefix string) string {
-	r.words++
-	return fmt.Sprintf("%s%de", prefix, r.words)
+func (e *testEnv) nextWord(prefix string) string {
+	e.words++
+	return fmt.Sprintf("%s%de", prefix, e.words)
 }
 
-// look notes what a state lets each terminal read.
-func (r *run) look(st *fsm.State) {
-	v := visible{applied: st.Applied()}
-	for i, t := range r.all {
-		if t == nil || t.ended() {
+// recordAccess records which places each terminal may read in st.
+func (e *testEnv) recordAccess(st *fsm.State) {
+	v := accessSnapshot{applied: st.Applied()}
+	for i, t := range e.all {
+		if t == nil || t.hasEnded() {
 			continue
 		}
-		seat := t.talk.base.user.Seat().(*fakecluster.Seat)
+		seat := t.session.base.user.Seat().(*fakecluster.Seat)
 		who, admitted := st.Keys().Who(t.key)
 		_, banned := st.Barred("", ban.Out, who)
 		if _, live := st.Lease().Session(seat.Holds().Session); !live || !admitted || banned || who != seat.Who {
 			continue
 		}
-		v.places[i] = append(slices.Clone(st.Rooms().Of(who)), private)
+		v.places[i] = append(slices.Clone(st.Rooms().Of(who)), aliceBobConversation)
 	}
-	r.visible = append(r.visible, v)
+	e.visible = append(e.visible, v)
 }
 
-// judge looks at what the last action has brought about.
-func (r *run) judge() {
-	for i, t := range r.all {
+// checkInvariants checks the output and the state after an action.
+func (e *testEnv) checkInvariants() {
+	for i, t := range e.all {
 		if t == nil {
 			continue
 		}
 		out := t.out.String()
-		for _, w := range saidWords.FindAllString(out[t.read:], -1) {
-			u := r.said[w]
-			if !slices.ContainsFunc(r.visible, func(v visible) bool { return v.applied >= u.at && slices.Contains(v.places[i], u.place) }) {
-				r.breaks("terminal %d is shown %s of %s, which is closed to it", i, w, u.place)
+		for _, w := range bobWordPattern.FindAllString(out[t.checkedBytes:], -1) {
+			u := e.posted[w]
+			if !slices.ContainsFunc(e.visible, func(v accessSnapshot) bool { return v.applied >= u.at && slices.Contains(v.places[i], u.place) }) {
+				e.recordViolation("terminal %d is shown %s of %s, which is closed to it", i, w, u.place)
 			}
 		}
-		t.read = len(out)
-		if i < 2 && !t.ended() && t.talk.base.user.Named() {
-			place := t.talk.base.timeline.Place
-			if t.talks && place != private {
-				r.breaks("terminal %d was put out of a conversation, into %s", i, place)
+		t.checkedBytes = len(out)
+		if i < 2 && !t.hasEnded() && t.session.base.user.Named() {
+			place := t.session.base.timeline.Place
+			if t.inConversation && place != aliceBobConversation {
+				e.recordViolation("terminal %d was put out of a conversation, into %s", i, place)
 			}
-			t.talks = place == private && t.talk.base.queue.Idle()
+			t.inConversation = place == aliceBobConversation && t.session.base.queue.Idle()
 		}
 	}
-	for _, place := range append(slices.Clone(testRooms), private) {
-		for _, m := range r.cluster.Leader.History().Last(place, 1000) {
-			for _, w := range ownWords.FindAllString(m.Text, -1) {
-				if want := r.typed[w]; want != place && want != "" {
-					r.breaks("%s was typed for %s and is said in %s", w, want, place)
+	for _, place := range append(slices.Clone(testRooms), aliceBobConversation) {
+		for _, m := range e.cluster.Leader.History().Last(place, 1000) {
+			for _, w := range typedWordPattern.FindAllString(m.Text, -1) {
+				if want := e.typed[w]; want != place && want != "" {
+					e.recordViolation("%s was typed for %s and is said in %s", w, want, place)
 				}
 			}
 		}
 	}
-	for _, n := range r.cluster.Leader.Lease().Names() {
-		if ownWords.MatchString(n.Display) {
-			r.breaks("%s was typed before a name was asked for, and is one", n.Display)
+	for _, n := range e.cluster.Leader.Lease().Names() {
+		if typedWordPattern.MatchString(n.Display) {
+			e.recordViolation("%s was typed before a name was asked for, and is one", n.Display)
 		}
 	}
 }
 
-func (r *run) breaks(format string, args ...any) {
-	if r.broken == "" {
-		r.broken = fmt.Sprintf(format, args...)
+func (e *testEnv) recordViolation(format string, args ...any) {
+	if e.violation == "" {
+		e.violation = fmt.Sprintf(format, args...)
 	}
 }
 
-func (r *run) act(a action) {
+func (e *testEnv) performAction(a action) {
 	place, alice := testRooms[a.room], idOf("alice")
 	switch a.what {
 	case "fall behind":
-		r.cluster.FallBehind()
+		e.cluster.FallBehind()
 	case "catch up":
-		r.cluster.CatchUp(fakecluster.ByEntries)
+		e.cluster.CatchUp(fakecluster.ByEntries)
 	case "lose events":
-		r.cluster.CatchUp(fakecluster.ByHalf)
+		e.cluster.CatchUp(fakecluster.ByHalf)
 	case "take a snapshot":
-		r.cluster.CatchUp(fakecluster.BySnapshot)
+		e.cluster.CatchUp(fakecluster.BySnapshot)
 	case "bob: line", "bob: private line":
-		w := r.word("s")
-		c := fsm.Post{Session: bobs, Token: r.token("bob"), Room: place, Text: "alice: " + w}
+		w := e.nextWord("s")
+		c := fsm.Post{Session: bobSession, Token: e.token("bob"), Room: place, Text: "alice: " + w}
 		if a.what == "bob: private line" {
-			owned := r.cluster.Leader.Lease().Owned(alice)
+			owned := e.cluster.Leader.Lease().Owned(alice)
 			if len(owned) == 0 {
 				return
 			}
-			place = private
+			place = aliceBobConversation
 			c.Room, c.To, c.Owner = "", owned[0], alice
 		}
-		r.said[w] = utterance{place, r.cluster.Log.Index + 1}
-		r.do(c)
+		e.posted[w] = postedWord{place, e.cluster.Log.Index + 1}
+		e.apply(c)
 	case "bob: ban":
-		r.do(fsm.RoomBan{Session: bobs, Token: r.token("bob"), Room: place, What: ban.Out, Who: alice})
+		e.apply(fsm.RoomBan{Session: bobSession, Token: e.token("bob"), Room: place, What: ban.Out, Who: alice})
 	case "bob: kick":
-		r.do(fsm.RoomKick{Session: bobs, Token: r.token("bob"), Room: place, Who: alice})
+		e.apply(fsm.RoomKick{Session: bobSession, Token: e.token("bob"), Room: place, Who: alice})
 	case "bob: unban":
-		r.do(fsm.RoomUnban{Session: bobs, Token: r.token("bob"), Room: place, What: ban.Out, Who: alice})
+		e.apply(fsm.RoomUnban{Session: bobSession, Token: e.token("bob"), Room: place, What: ban.Out, Who: alice})
 	case "operator: ban":
-		r.do(fsm.Ban{What: ban.Out, Subject: string(alice)})
+		e.apply(fsm.Ban{What: ban.Out, Subject: string(alice)})
 	case "operator: rename":
-		if owned := r.cluster.Leader.Lease().Owned(alice); len(owned) > 0 {
-			r.do(fsm.RenameName{Key: owned[0], To: nameOf([]string{"alice", "anna"}[a.room])})
+		if owned := e.cluster.Leader.Lease().Owned(alice); len(owned) > 0 {
+			e.apply(fsm.RenameName{Key: owned[0], To: nameOf([]string{"alice", "anna"}[a.room])})
 		}
 	case "stranger: line":
-		r.strangerTypes()
+		e.typeDuringConflictingLogin()
 	default:
-		r.connect(a.terminal)
-		if r.all[a.terminal] != nil {
-			r.at(r.all[a.terminal], a.what, place)
+		e.connect(a.terminal)
+		if e.all[a.terminal] != nil {
+			e.performTerminalAction(e.all[a.terminal], a.what, place)
 		}
 	}
 }
 
-// connect begins a session, unless the terminal has one. Its key and its user are let in.
-func (r *run) connect(i int) {
-	if t := r.all[i]; t != nil {
-		if !t.ended() {
+// connect starts a session on terminal i, unless it already has one. It first lifts any cluster ban on alice and
+// restores her phone's key.
+func (e *testEnv) connect(i int) {
+	if t := e.all[i]; t != nil {
+		if !t.hasEnded() {
 			return
 		}
 		t.hangUp()
-		r.cluster.Locked(func() { r.all[i] = nil })
+		e.cluster.WithLock(func() { e.all[i] = nil })
 	}
 	alice := idOf("alice")
 	who := []string{"alice", "phone", "eve"}[i]
-	r.do(fsm.Unban{What: ban.Out, Subject: string(alice)})
-	if owner, ok := r.cluster.Leader.Keys().Who(idOf(who).First()); i == 1 && (!ok || owner != alice) {
-		of := r.cluster.Leader.Lease().Of(alice)
+	e.apply(fsm.Unban{What: ban.Out, Subject: string(alice)})
+	if owner, ok := e.cluster.Leader.Keys().Who(idOf(who).First()); i == 1 && (!ok || owner != alice) {
+		of := e.cluster.Leader.Lease().Of(alice)
 		if len(of) == 0 {
 			return
 		}
-		row, _ := r.cluster.Leader.Lease().Session(of[0])
-		proof := keyring.Proof{byte(r.cluster.Log.Index), byte(r.cluster.Log.Index >> 8)}
-		r.cluster.Apply(replicaNode, fsm.OpenCode{Session: of[0], Token: r.token(row.Nick), Proof: proof})
-		r.do(fsm.AddKey{Key: idOf(who).First(), Proof: proof})
+		row, _ := e.cluster.Leader.Lease().Session(of[0])
+		proof := keyring.Proof{byte(e.cluster.Log.Index), byte(e.cluster.Log.Index >> 8)}
+		e.cluster.Apply(replicaNode, fsm.OpenCode{Session: of[0], Token: e.token(row.Nick), Proof: proof})
+		e.apply(fsm.AddKey{Key: idOf(who).First(), Proof: proof})
 	}
-	t := &user{key: idOf(who).First()}
-	t.client = connect(r.host, "alice", t.key)
-	r.cluster.Locked(func() { r.all[i] = t })
+	t := &testUser{key: idOf(who).First()}
+	t.client = connect(e.host, "alice", t.key)
+	e.cluster.WithLock(func() { e.all[i] = t })
 	synctest.Wait()
-	r.cluster.View(r.look)
+	e.cluster.View(e.recordAccess)
 }
 
-// strangerTypes has somebody come as alice, and type a line before that is answered. If
-// they are asked for another name, they take the one suggested.
-func (r *run) strangerTypes() {
-	if t := r.all[2]; t == nil || t.ended() {
-		r.cluster.FallBehind()
-		r.connect(2)
+// typeDuringConflictingLogin has another user try to log in as alice and type a line before the claim is answered. If
+// that user is at the nickname prompt, they accept the suggestion.
+func (e *testEnv) typeDuringConflictingLogin() {
+	if t := e.all[2]; t == nil || t.hasEnded() {
+		e.cluster.FallBehind()
+		e.connect(2)
 	}
-	t := r.all[2]
+	t := e.all[2]
 	switch {
-	case t.ended():
-	case t.talk.base.life.asks():
-		t.types("\r")
-	case !t.talk.base.user.Named():
-		t.types(r.word("t") + "\r")
+	case t.hasEnded():
+	case t.session.base.lifecycle.isAtLoginPrompt():
+		t.typeInput("\r")
+	case !t.session.base.user.Named():
+		t.typeInput(e.nextWord("t") + "\r")
 	}
 }
 
-// at does what alice does at a terminal, or what is done to it.
-func (r *run) at(t *user, what, place string) {
-	s := t.talk
+// performTerminalAction performs an action that alice types on a terminal, or that an operator applies to the
+// terminal.
+func (e *testEnv) performTerminalAction(t *testUser, what, place string) {
+	s := t.session
 	session := s.base.user.Seat().Holds().Session
 	switch what {
 	case "operator: end session":
-		r.do(fsm.Kick{Session: session})
+		e.apply(fsm.Kick{Session: session})
 		return
 	case "operator: remove key":
-		for _, sid := range r.cluster.Leader.Lease().Of(idOf("alice")) {
-			if row, _ := r.cluster.Leader.Lease().Session(sid); sid != session {
-				r.cluster.Apply(replicaNode, fsm.RemoveKey{Session: sid, Token: r.token(row.Nick), Key: t.key})
+		for _, sid := range e.cluster.Leader.Lease().Of(idOf("alice")) {
+			if row, _ := e.cluster.Leader.Lease().Session(sid); sid != session {
+				e.cluster.Apply(replicaNode, fsm.RemoveKey{Session: sid, Token: e.token(row.Nick), Key: t.key})
 			}
 		}
 		return
@@ -329,50 +331,50 @@ func (r *run) at(t *user, what, place string) {
 		return
 	}
 	if s.base.queue.Idle() {
-		t.goal = s.base.timeline.Place // wherever she asked to go, this is what she sees
+		t.goal = s.base.timeline.Place // No switch is pending, so alice types for the place that she sees.
 	}
 	begin := func() {
-		time.Sleep(600 * time.Millisecond) // the user looks where they are
+		time.Sleep(600 * time.Millisecond) // Give the user time to see the current place.
 		synctest.Wait()
 		if s.base.queue.Idle() {
 			t.goal = s.base.timeline.Place
 		}
-		t.begun, t.at = t.goal, time.Now()
-		t.types("\x05\x15") // nothing else stands in the prompt
+		t.linePlace, t.lineStart = t.goal, time.Now()
+		t.typeInput("\x05\x15") // Clear the prompt.
 	}
 	write := func(end string) {
-		w := r.word("t")
-		r.typed[w] = t.begun
-		t.types(w + end)
+		w := e.nextWord("t")
+		e.typed[w] = t.linePlace
+		t.typeInput(w + end)
 	}
 	switch what {
 	case "/join", "/part", "/query bob":
 		begin()
-		t.begun, t.talks = "", false
+		t.linePlace, t.inConversation = "", false
 		if what != "/part" || place == t.goal {
-			t.goal = map[string]string{"/join": place, "/query bob": private}[what]
+			t.goal = map[string]string{"/join": place, "/query bob": aliceBobConversation}[what]
 		}
 		if what != "/query bob" {
 			what += " " + place
 		}
-		t.types(what + "\r")
+		t.typeInput(what + "\r")
 	case "begin a line":
 		begin()
 		write(" ")
 	case "end the line":
-		if t.begun != "" && time.Since(t.at) < 2*time.Second {
+		if t.linePlace != "" && time.Since(t.lineStart) < 2*time.Second {
 			write("\r")
-			t.begun = ""
+			t.linePlace = ""
 		}
 	case "line":
 		begin()
 		write("\r")
-		t.begun = ""
+		t.linePlace = ""
 	default:
 		if strings.HasPrefix(what, "/") {
 			begin()
-			t.begun = ""
-			t.types(what + "\r")
+			t.linePlace = ""
+			t.typeInput(what + "\r")
 		}
 	}
 }

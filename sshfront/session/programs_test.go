@@ -13,12 +13,12 @@ import (
 	"moniker/sshfront/resume"
 )
 
-func TestLineAfterAJoinThatAnOutageRefusesIsNotSaid(t *testing.T) {
-	lagTest(t, func(t *testing.T, r *run, _ *user) {
+func TestLineIsNotPostedAfterJoinFailsDuringOutage(t *testing.T) {
+	withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
 		var standing atomic.Int32
 		standing.Store(int32(Serving))
 		h := NewHost(Config{NodeName: "n2", Cluster: r.cluster, Health: func() Health { return Health{Standing: Standing(standing.Load())} }})
-		carol, dave := connect(h, "carol", idOf("carol").First()), connectWith(h, "dave", idOf("dave").First(), &Terminal{})
+		carol, dave := connect(h, "carol", idOf("carol").First()), connectWithTerminal(h, "dave", idOf("dave").First(), &Terminal{})
 		defer carol.hangUp()
 		defer dave.hangUp()
 		becomes := func(s Standing) {
@@ -30,59 +30,59 @@ func TestLineAfterAJoinThatAnOutageRefusesIsNotSaid(t *testing.T) {
 			synctest.Wait()
 		}
 		becomes(ReadOnly)
-		carol.types("/join #secret\rtext\r")
-		dave.types("/join #secret\ntext\n")
+		carol.typeInput("/join #secret\rtext\r")
+		dave.typeInput("/join #secret\ntext\n")
 		becomes(Serving)
-		if got := r.texts("#lobby"); got != "" || !strings.Contains(dave.err.String(), "Not sent: text") {
+		if got := r.postedTexts("#lobby"); got != "" || !strings.Contains(dave.err.String(), "Not sent: text") {
 			t.Errorf("said in the lobby: %q; stderr: %s", got, dave.err.String())
 		}
 	})
 }
 
-// resumed begins a session of carol's with what moniker chat brings from another node.
-func resumed(r *run, where resume.Where, lines ...resume.Line) *client {
-	return connectFrom(r.host, "carol", idOf("carol").First(), wideTerminal(), &resume.State{
+// connectResumed starts a session for carol with the resume state that "moniker chat" would bring from another node.
+func connectResumed(r *testEnv, where resume.Where, lines ...resume.Line) *client {
+	return startSession(r.host, "carol", idOf("carol").First(), wideTerminal(), &resume.State{
 		Who: &resume.Who{Name: "carol"}, Where: &where, Shown: &resume.Shown{}, Typed: &resume.Typed{Lines: lines}, Live: &line.Live{},
 	})
 }
 
-func TestJoinThatWasInFlightOnALostNodeIsRepeated(t *testing.T) {
-	lagTest(t, func(t *testing.T, r *run, _ *user) {
-		carol := resumed(r, resume.Where{Place: "#lobby", Room: "#lobby"}, resume.Line{ID: "a", Text: "/join #secret", Begun: true}, resume.Line{ID: "b", Text: "text"})
+func TestInFlightJoinIsRetriedAfterFailover(t *testing.T) {
+	withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
+		carol := connectResumed(r, resume.Where{Place: "#lobby", Room: "#lobby"}, resume.Line{ID: "a", Text: "/join #secret", Begun: true}, resume.Line{ID: "b", Text: "text"})
 		defer carol.hangUp()
-		if lobby, secret := r.texts("#lobby"), r.texts("#secret"); lobby != "" || secret != "text" {
+		if lobby, secret := r.postedTexts("#lobby"), r.postedTexts("#secret"); lobby != "" || secret != "text" {
 			t.Errorf("said in the lobby: %q, in #secret: %q", lobby, secret)
 		}
 	})
 }
 
-func TestResumeStateIsCheckedLikeWhatIsTyped(t *testing.T) {
-	lagTest(t, func(t *testing.T, r *run, _ *user) {
-		r.do(fsm.Post{Session: bobs, Token: r.token("bob"), To: "alice", Text: "psst"})
-		spy := resumed(r, resume.Where{Place: private, Room: "#lobby", With: "bob"})
+func TestResumeStateIsValidatedAsUntrustedInput(t *testing.T) {
+	withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
+		r.apply(fsm.Post{Session: bobSession, Token: r.token("bob"), To: "alice", Text: "psst"})
+		spy := connectResumed(r, resume.Where{Place: aliceBobConversation, Room: "#lobby", With: "bob"})
 		defer spy.hangUp()
-		tall := resumed(r, resume.Where{Place: "#lobby", Room: "#lobby"}, resume.Line{Text: strings.Repeat("x\n", MostRows) + "x"})
+		tall := connectResumed(r, resume.Where{Place: "#lobby", Room: "#lobby"}, resume.Line{Text: strings.Repeat("x\n", MostRows) + "x"})
 		defer tall.hangUp()
-		if said, shown := r.texts("#lobby"), spy.out.String(); said != "" || strings.Contains(shown, "1 message") || !strings.Contains(shown, "#lobby carol> ") {
+		if said, shown := r.postedTexts("#lobby"), spy.out.String(); said != "" || strings.Contains(shown, "1 message") || !strings.Contains(shown, "#lobby carol> ") {
 			t.Errorf("said in the lobby: %q; shown:\n%s", said, shown)
 		}
 	})
 }
 
-func TestPipeEndsNoTerminalBelowLevel3(t *testing.T) {
-	lagTest(t, func(t *testing.T, r *run, _ *user) {
-		r.do(fsm.SetSetting{Name: setting.LimitSessions, Value: 2})
-		script := connectWith(r.host, "alice", idOf("alice").First(), &Terminal{})
+func TestPipeAtSessionLimitDoesNotEvictTerminalBelowLevel3(t *testing.T) {
+	withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
+		r.apply(fsm.SetSetting{Name: setting.LimitSessions, Value: 2})
+		script := connectWithTerminal(r.host, "alice", idOf("alice").First(), &Terminal{})
 		defer script.hangUp()
 		synctest.Wait()
-		if r.all[0].ended() || r.all[1].ended() || !script.ended() || !strings.Contains(script.err.String(), "2 sessions, which is the limit") {
+		if r.all[0].hasEnded() || r.all[1].hasEnded() || !script.hasEnded() || !strings.Contains(script.err.String(), "2 sessions, which is the limit") {
 			t.Errorf("the script got %q", script.err.String())
 		}
 	})
 }
 
-func TestSpareNameOfAReaderIsNotUsedForMessages(t *testing.T) {
-	lagTest(t, func(t *testing.T, r *run, _ *user) {
+func TestReaderFallbackNicknameIsNotUsedForPosting(t *testing.T) {
+	withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
 		as := func(name string) *Client {
 			c := r.host.NewClient(idOf("ci").First(), name, &net.TCPAddr{})
 			c.Identify()

@@ -18,10 +18,10 @@ import (
 	"moniker/sshfront/resume"
 )
 
-// lagging is the node n2 of a cluster at level 1. The sessions under test are connected to it, and its
-// replica can fall behind.
-type lagging struct {
-	*fakecluster.World
+// laggingNode is node n2 of a fake cluster at feature level 1. The sessions under test connect to it, and its replica
+// can fall behind.
+type laggingNode struct {
+	*fakecluster.Cluster
 	*fakecluster.Node
 }
 
@@ -30,25 +30,25 @@ const (
 	replicaNode = fakecluster.Incarnation2
 )
 
-func newLagging(t testing.TB) *lagging {
+func newLaggingNode(t testing.TB) *laggingNode {
 	w := fakecluster.Bootstrap(t, fsm.New())
 	w.SeatsFollowState = true
 	w.Set(setting.RateBurst, 10_000)
-	return &lagging{w, w.N2}
+	return &laggingNode{w, w.N2}
 }
 
-// client is the other end of a session, without SSH between them.
+// client is a fake client that is connected to a session directly, without SSH.
 type client struct {
-	talk   *Session
-	out    fake.Tape
-	keys   chan []byte
-	gone   chan struct{} // closed when the session has ended
-	hangUp func()        // ends the connection and waits for the session
-	stop   func()        // tells the session that the server stops
-	err    fake.Tape     // what a program is shown on stderr
-	status int           // the exit status, once gone is closed
+	session *Session
+	out     fake.Tape
+	keys    chan []byte
+	done    chan struct{} // closed when the session has ended
+	hangUp  func()        // ends the connection and waits for the session
+	stop    func()        // notifies the session that the server is stopping
+	err     fake.Tape     // the session's stderr
+	status  int           // the exit status; valid once done is closed
 
-	hold atomic.Pointer[chan struct{}] // writes wait until it is closed; may be nil
+	hold atomic.Pointer[chan struct{}] // if not nil, writes block until this channel is closed
 }
 
 func (c *client) Write(b []byte) (int, error) {
@@ -65,72 +65,72 @@ func wideTerminal() *Terminal {
 	return term
 }
 
-// connect is connectWith for a wideTerminal.
+// connect starts a session on a wide terminal and lets the login run.
 func connect(host *Host, user string, key id.Fingerprint) *client {
-	return connectWith(host, user, key, wideTerminal())
+	return connectWithTerminal(host, user, key, wideTerminal())
 }
 
-// connectWith begins a session with a terminal, or with a program if term has no PTY, and lets the
-// login run. It needs a synctest bubble.
-func connectWith(host *Host, user string, key id.Fingerprint, term *Terminal) *client {
-	c := connectFrom(host, user, key, term, nil)
-	time.Sleep(inputDelay) // a login may wait for keys
+// connectWithTerminal starts a session and lets the login run. If term has no PTY, the client acts as a program. It
+// must be called in a synctest bubble.
+func connectWithTerminal(host *Host, user string, key id.Fingerprint, term *Terminal) *client {
+	c := startSession(host, user, key, term, nil)
+	time.Sleep(inputDelay) // The login may wait this long for type-ahead.
 	synctest.Wait()
 	return c
 }
 
-// connectFrom begins a session and returns at once. was is the state that moniker chat brings, or nil.
-func connectFrom(host *Host, user string, key id.Fingerprint, term *Terminal, was *resume.State) *client {
-	return connectOver(liveConn{}, host, user, key, term, was)
+// startSession starts a session without waiting for the login. saved is the resume state of "moniker chat", or nil.
+func startSession(host *Host, user string, key id.Fingerprint, term *Terminal, saved *resume.State) *client {
+	return startSessionOnConn(responsiveConn{}, host, user, key, term, saved)
 }
 
-// connectOver is connectFrom for a given connection.
-func connectOver(conn Conn, host *Host, user string, key id.Fingerprint, term *Terminal, was *resume.State) *client {
-	c := &client{keys: make(chan []byte), gone: make(chan struct{})}
+// startSessionOnConn starts a session on conn without waiting for the login.
+func startSessionOnConn(conn Conn, host *Host, user string, key id.Fingerprint, term *Terminal, saved *resume.State) *client {
+	c := &client{keys: make(chan []byte), done: make(chan struct{})}
 	ctx, cancel := context.WithCancel(context.Background())
 	server, stop := context.WithCancel(context.Background())
 	c.stop = stop
 	var wg sync.WaitGroup
 	c.hangUp = func() {
 		cancel()
-		<-c.gone
+		<-c.done
 		close(c.keys)
 		wg.Wait()
 	}
 	from := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1}
-	c.talk = New(host, host.NewClient(key, user, from), conn, Channel{
-		Terminal: term, Resume: was, Input: clientKeys{c}, Output: c, Errors: &c.err,
+	c.session = New(host, host.NewClient(key, user, from), conn, Channel{
+		Terminal: term, Resume: saved, Input: clientInput{c}, Output: c, Errors: &c.err,
 		Context: ctx, ServerContext: server, HangUp: cancel, Go: wg.Go,
 	})
 	go func() {
-		defer close(c.gone)
+		defer close(c.done)
 		defer stop()
-		c.status = c.talk.Run()
+		c.status = c.session.Run()
 	}()
 	return c
 }
 
-// types sends input; "" is its end.
-func (c *client) types(s string) {
+// typeInput sends input to the session. An empty string signals EOF.
+func (c *client) typeInput(s string) {
 	select {
 	case c.keys <- []byte(s):
-	case <-c.gone:
+	case <-c.done:
 	}
 }
 
-// ended reports whether the session has.
-func (c *client) ended() bool {
+// hasEnded reports whether the session has ended.
+func (c *client) hasEnded() bool {
 	select {
-	case <-c.gone:
+	case <-c.done:
 		return true
 	default:
 		return false
 	}
 }
 
-type clientKeys struct{ *client }
+type clientInput struct{ *client }
 
-func (c clientKeys) Read(b []byte) (int, error) {
+func (c clientInput) Read(b []byte) (int, error) {
 	p, ok := <-c.keys
 	if !ok || len(p) == 0 {
 		return 0, io.EOF
@@ -138,9 +138,9 @@ func (c clientKeys) Read(b []byte) (int, error) {
 	return copy(b, p), nil
 }
 
-// liveConn is a connection whose client always answers.
-type liveConn struct{}
+// responsiveConn is a connection whose client always answers.
+type responsiveConn struct{}
 
-func (liveConn) Heard()                     {}
-func (liveConn) Answers(time.Duration) bool { return true }
-func (liveConn) Stuck()                     {}
+func (responsiveConn) Heard()                     {}
+func (responsiveConn) Answers(time.Duration) bool { return true }
+func (responsiveConn) Stuck()                     {}

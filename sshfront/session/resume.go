@@ -22,107 +22,107 @@ import (
 )
 
 const (
-	maxEarlier = 8    // sessions of a terminal that are remembered, to tell them from the user's others
-	maxReads   = 1000 // places of which it is known what was shown there
+	maxOwnSessions   = 8    // limit on the session IDs that a terminal remembers as its own
+	maxReadPositions = 1000 // limit on the read positions restored from the client
 )
 
-// resumeState lets moniker chat resume the session on another node: see package resume. The client
-// can change what it brings, so that is bounded, cleaned and checked like anything typed.
+// resumeState saves and restores the state with which "moniker chat" resumes a session on another node. See package
+// resume. The client can tamper with that state, so it is bounded, sanitized and validated like any other input.
 type resumeState struct {
 	*base
-	drafts   *drafts
-	login    *login
-	runner   *runner
+	drafts   *draftManager
+	login    *loginFlow
+	runner   *lineRunner
 	keyboard *keyboard
 
-	sent resume.State // as the client has it
+	sent resume.State // the state most recently sent to the client
 }
 
-// restore makes the session continue what another node has begun, if was is not empty.
-func (r *resumeState) restore(was *resume.State) {
-	who := *cmp.Or(was.Who, &resume.Who{})
-	r.timeline.Earlier = slices.Clone(first(who.Sessions, maxEarlier))
+// restore resumes the session from the state saved on another node, unless that state is empty.
+func (r *resumeState) restore(saved *resume.State) {
+	who := *cmp.Or(saved.Who, &resume.Who{})
+	r.timeline.OwnSessions = slices.Clone(firstN(who.Sessions, maxOwnSessions))
 	r.keyboard.stream = who.Stream
 	if who.Stream == "" || len(who.Stream) > people.MaxLine/2 {
 		r.keyboard.stream = rand.Text()[:people.MaxLine/2]
 	}
-	if t := was.Title; t != nil {
-		r.screen.Title = screen.Title{Saved: t.Saved, Shown: min(max(0, t.Shown), maxReads)}
+	if t := saved.Title; t != nil {
+		r.screen.Title = screen.Title{Saved: t.Saved, Shown: min(max(0, t.Shown), maxReadPositions)}
 	}
-	if was.Typed != nil {
-		r.keyboard.taken = max(0, was.Typed.Taken)
+	if saved.Typed != nil {
+		r.keyboard.consumed = max(0, saved.Typed.Taken)
 		moves := func(l resume.Line) bool { return chat.Parse(safe.Text(l.Text)).Moves() }
-		if i := slices.IndexFunc(was.Typed.Lines, moves); i >= 0 && who.Name == "" {
-			r.restoreLines(&resume.Typed{Lines: was.Typed.Lines[i:]}) // what is typed next is for that place
+		if i := slices.IndexFunc(saved.Typed.Lines, moves); i >= 0 && who.Name == "" {
+			r.restoreLines(&resume.Typed{Lines: saved.Typed.Lines[i:]}) // Restore the pending switch, because the next input is intended for its place.
 		}
 	}
-	for _, d := range *cmp.Or(was.Drafts, new([]resume.Draft)) {
+	for _, d := range *cmp.Or(saved.Drafts, new([]resume.Draft)) {
 		p := queue.Draft{Place: safe.Line(d.Place), Joined: d.Joined}
-		for _, text := range first(d.Lines, 2*queue.MaxLines) {
+		for _, text := range firstN(d.Lines, 2*queue.MaxLines) {
 			p.Lines = append(p.Lines, safe.Text(text))
 		}
 		if len(p.Lines) > 0 {
-			r.drafts.shelve(r.queue.Park(p)...)
+			r.drafts.moveToHistory(r.queue.ParkDraft(p)...)
 		}
 	}
 	var name lease.Nick
 	var err error
-	r.host.View(func(st *fsm.State) { name, err = ops.NameFor(st, r.client.Identity(), who.Name) })
-	if err != nil || was.Where == nil || was.Shown == nil || was.Typed == nil || was.Live == nil {
-		return // the terminal had no name, so the login begins anew
+	r.host.View(func(st *fsm.State) { name, err = ops.ParseNickToClaim(st, r.client.Identity(), who.Name) })
+	if err != nil || saved.Where == nil || saved.Shown == nil || saved.Typed == nil || saved.Live == nil {
+		return // The terminal had no nickname, so the login starts over.
 	}
-	gone := time.Duration(min(max(0, *cmp.Or(was.Gone, new(int64))), 1e9)) * time.Second
-	r.life.enter(reattaching)
-	r.login.absence = absence{name: name, since: time.Now().Add(-gone), resumed: true}
+	gone := time.Duration(min(max(0, *cmp.Or(saved.Gone, new(int64))), 1e9)) * time.Second
+	r.lifecycle.enterPhase(reattaching)
+	r.login.absence = absenceState{name: name, since: time.Now().Add(-gone), resumed: true}
 
-	w := was.Where
-	r.timeline.Where = timeline.Where{Place: safe.Line(w.Place), Room: safe.Line(w.Room), With: safe.Line(w.With), Focus: w.Focus}
-	r.round = safe.Line(w.Round)
-	if s := was.Search; s != nil && len(s.Typed) <= search.MaxTyped {
+	w := saved.Where
+	r.timeline.Location = timeline.Location{Place: safe.Line(w.Place), Room: safe.Line(w.Room), With: safe.Line(w.With), Focus: w.Focus}
+	r.cycleStart = safe.Line(w.Round)
+	if s := saved.Search; s != nil && len(s.Typed) <= search.MaxQueryBytes {
 		s.Typed = safe.Text(s.Typed)
 		s.Place = safe.Line(s.Place)
-		s.Hits = slices.Clone(first(s.Hits, search.MaxRecalled))
+		s.Hits = slices.Clone(firstN(s.Hits, search.MaxRecalled))
 		r.timeline.Searched = (*search.Recall)(s)
 	}
-	if p := was.Printed; p != nil {
-		p.Mentions = slices.Clone(first(p.Mentions, timeline.MaxMentions))
-		r.timeline.Printed = timeline.Printed(*p)
+	if p := saved.Printed; p != nil {
+		p.Mentions = slices.Clone(firstN(p.Mentions, timeline.MaxMentions))
+		r.timeline.Printed = timeline.ScrollbackState(*p)
 	}
-	r.timeline.SetPast(was.Shown.Past)
-	r.timeline.Keyed = was.Shown.Keyed
-	r.timeline.SetSight(chat.Target(was.Shown.Sight))
-	for _, read := range first(was.Shown.Reads, maxReads) {
+	r.timeline.SetLastShownEvent(saved.Shown.Past)
+	r.timeline.EventAtLastKey = saved.Shown.Keyed
+	r.timeline.SetDefaultTarget(chat.Target(saved.Shown.Sight))
+	for _, read := range firstN(saved.Shown.Reads, maxReadPositions) {
 		r.timeline.Read = r.timeline.Read.With(read.Place, read.At)
 	}
 	if who.Identity != "" && who.Identity != r.client.Identity() { // the key has gone to another user meanwhile
-		r.timeline.ForgetReads()
+		r.timeline.ResetReadPositions()
 	}
 	ed := r.screen.Editor
-	if was.History != nil {
-		ed.SetHistory(*was.History)
+	if saved.History != nil {
+		ed.SetHistory(*saved.History)
 	}
-	ed.GoOn(*was.Live)
-	r.pick.restore(was.Typed.Pick)
-	ed.SetPrompt(safe.Line(was.Live.Prompt)) // until there is a name
-	r.restoreLines(was.Typed)
-	r.queue.SetAhead(was.Typed.Ahead)
-	r.drafts.away()
+	ed.GoOn(*saved.Live)
+	r.selector.restore(saved.Typed.Pick)
+	ed.SetPrompt(safe.Line(saved.Live.Prompt)) // The old prompt stays until the nickname has been reclaimed.
+	r.restoreLines(saved.Typed)
+	r.queue.RestoreTypeAheadState(saved.Typed.Ahead)
+	r.drafts.snapshotUnsent()
 }
 
-func (r *resumeState) restoreLines(was *resume.Typed) {
-	back, lines := was.Back, first(was.Lines, 2*queue.MaxLines)
-	taken := make([]string, len(lines)) // the drafts of keys
+func (r *resumeState) restoreLines(saved *resume.Typed) {
+	back, lines := saved.Back, firstN(saved.Lines, 2*queue.MaxLines)
+	keyDrafts := make([]string, len(lines)) // drafts saved with the shortcuts that switch places
 	for i, waited := range slices.Backward(lines) {
 		if n := len(back) - 1; waited.Drafted && n >= 0 {
-			taken[i], back = safe.Text(back[n]), back[:n]
+			keyDrafts[i], back = safe.Text(back[n]), back[:n]
 		}
 	}
-	for _, text := range first(back, 2*queue.MaxLines) {
-		r.queue.Return(safe.Text(text))
+	for _, text := range firstN(back, 2*queue.MaxLines) {
+		r.queue.ReturnToPrompt(safe.Text(text))
 	}
 	limit := r.host.TextLimit()
 	for i, waited := range lines {
-		if l, is := chat.ParseKey(waited.Key, taken[i]); is {
+		if l, is := chat.ParseKey(waited.Key, keyDrafts[i]); is {
 			r.queue.Push(l)
 			continue
 		}
@@ -134,23 +134,23 @@ func (r *resumeState) restoreLines(was *resume.Typed) {
 			l.Form = fsm.Verbatim
 		}
 		switch {
-		case waited.Begun && !waited.Waits && !l.Moves(): // a move is repeated, because the lines after it are for its place
-			r.login.absence.unsure = append(r.login.absence.unsure, l.Typed)
+		case waited.Begun && !waited.Waits && !l.Moves(): // A switch of places is retried instead, because the following lines depend on it.
+			r.login.absence.unconfirmedCommands = append(r.login.absence.unconfirmedCommands, l.Typed)
 		case strings.TrimSpace(l.Typed) == "":
-		case tooLong(lang.English, l, limit) != "":
-			r.queue.Return(l.Typed)
+		case explainTooLong(lang.English, l, limit) != "":
+			r.queue.ReturnToPrompt(l.Typed)
 		default:
 			r.queue.Push(l)
 		}
 	}
 }
 
-func first[T any](all []T, n int) []T { return all[:min(len(all), n)] }
+func firstN[T any](all []T, n int) []T { return all[:min(len(all), n)] }
 
-// frames returns what is drawn as frames, with what has changed of the state. It returns nothing
-// if nothing was typed and nothing is drawn.
-func (r *resumeState) frames(drawn []byte) []byte {
-	now := r.state()
+// encodeFrames encodes the rendered output and the changed parts of the resume state as frames. It returns nil if
+// there is no output and no change to send.
+func (r *resumeState) encodeFrames(drawn []byte) []byte {
+	now := r.snapshot()
 	changed, more := now.Since(r.sent)
 	if len(drawn) == 0 && !more {
 		return nil
@@ -163,51 +163,51 @@ func (r *resumeState) frames(drawn []byte) []byte {
 	return resume.AppendJSON(out, resume.Fields, changed)
 }
 
-// state returns what another node needs to continue.
-func (r *resumeState) state() resume.State {
+// snapshot returns the state that another node needs to resume the session.
+func (r *resumeState) snapshot() resume.State {
 	t, ed := r.timeline, r.screen.Editor
-	if r.user.Named() && !slices.Contains(t.Earlier, r.id) {
-		t.Earlier = append(slices.Clip(t.Earlier[max(0, len(t.Earlier)-maxEarlier+1):]), r.id)
+	if r.user.Named() && !slices.Contains(t.OwnSessions, r.id) {
+		t.OwnSessions = append(slices.Clip(t.OwnSessions[max(0, len(t.OwnSessions)-maxOwnSessions+1):]), r.id)
 	}
-	who := resume.Who{Name: r.user.Name().Display, Stream: r.keyboard.stream, Sessions: t.Earlier, Identity: r.client.Identity()}
-	if r.life.away() {
+	who := resume.Who{Name: r.user.Name().Display, Stream: r.keyboard.stream, Sessions: t.OwnSessions, Identity: r.client.Identity()}
+	if r.lifecycle.isClientAway() {
 		who.Name = r.login.absence.name.Display
 	}
-	shown := resume.Shown{Past: t.Past(), Keyed: t.Keyed, Sight: resume.Target(t.Sight()), Reads: make([]resume.Read, 0, len(t.Read))}
+	shown := resume.Shown{Past: t.LastShownEvent(), Keyed: t.EventAtLastKey, Sight: resume.Target(t.DefaultTarget()), Reads: make([]resume.Read, 0, len(t.Read))}
 	for _, m := range t.Read {
 		shown.Reads = append(shown.Reads, resume.Read{Place: m.Place, At: m.At})
 	}
-	typed := r.typed()
+	typed := r.snapshotInput()
 	live := ed.Live()
-	trouble := ""
+	outage := ""
 	if r.outage.Level > 0 {
-		trouble = r.host.NoMajority()
+		outage = r.host.NoMajority()
 	}
-	drafts := make([]resume.Draft, 0, len(r.queue.Parked()))
-	for _, d := range r.queue.Parked() {
+	drafts := make([]resume.Draft, 0, len(r.queue.ParkedDrafts()))
+	for _, d := range r.queue.ParkedDrafts() {
 		drafts = append(drafts, resume.Draft(d))
 	}
 	st := resume.State{
-		Who: &who, Where: &resume.Where{Place: t.Place, Room: t.Room, With: t.With, Focus: t.Focus, Round: r.round},
-		Shown: &shown, Typed: &typed, Drafts: &drafts, Live: &live, Trouble: &trouble, History: r.sent.History,
+		Who: &who, Where: &resume.Where{Place: t.Place, Room: t.Room, With: t.With, Focus: t.Focus, Round: r.cycleStart},
+		Shown: &shown, Typed: &typed, Drafts: &drafts, Live: &live, Trouble: &outage, History: r.sent.History,
 	}
 	st.Title = &resume.Title{Saved: r.screen.Title.Saved, Shown: r.screen.Title.Shown}
 	st.Printed = new(resume.Printed(t.Printed))
 	st.Search = (*resume.Search)(t.Searched)
-	if r.sent.History == nil || r.sent.Typed.Taken != typed.Taken { // else it is the same
+	if r.sent.History == nil || r.sent.Typed.Taken != typed.Taken { // Without new input, the history is unchanged.
 		h := ed.History()
 		st.History = &h
 	}
 	return st
 }
 
-// typed returns the lines that are not done.
-func (r *resumeState) typed() resume.Typed {
-	typed := resume.Typed{Taken: r.keyboard.taken - r.keyboard.partial, Back: slices.Clone(r.queue.Returned()), Pick: r.pick.state(), Ahead: r.queue.Ahead()}
-	for _, text := range r.login.absence.unsure {
+// snapshotInput returns the part of the resume state that describes unfinished input.
+func (r *resumeState) snapshotInput() resume.Typed {
+	typed := resume.Typed{Taken: r.keyboard.consumed - r.keyboard.partial, Back: slices.Clone(r.queue.ReturnedLines()), Pick: r.selector.state(), Ahead: r.queue.TypeAheadState()}
+	for _, text := range r.login.absence.unconfirmedCommands {
 		typed.Lines = append(typed.Lines, resume.Line{Text: text, Begun: true})
 	}
-	begun := r.runner.repeats.begun
+	begun := r.runner.retry.begun
 	add := func(l chat.Line) {
 		if l.Key != "" || l.Next() {
 			typed.Lines = append(typed.Lines, resume.Line{Text: resume.KeyText, Key: cmp.Or(l.Key, chat.NextKey), Drafted: l.Draft != ""})

@@ -13,352 +13,353 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// runner sends or runs the lines of the queue, one after the other.
-type runner struct {
+// lineRunner sends the queued messages and runs the queued commands, one at a time.
+type lineRunner struct {
 	*base
-	places places
-	login  *login
-	codes  codes
-	keeper keeper
+	places     navigator
+	login      *loginFlow
+	codes      codeRedeemer
+	reconciler reconciler
 
-	paused   time.Time // until then the next line waits for the rate limit; zero: it does not
-	warned   bool      // a program, of the rate limit
-	unknown  bool      // whether a line was applied
-	repeats  repeats
-	sentHere id.Event // the last message since the last command that moves
+	throttledUntil time.Time // the rate limit delays the next line until this time; zero if it does not
+	warned         bool      // a program has been warned about the rate limit
+	outcomeUnknown bool      // it is unknown whether one of the lines was applied
+	retry          retryState
+	sentHere       id.Event // the last message sent since the last switch of places
 }
 
-// advance runs the lines that wait, until one is in flight or has to wait longer.
-func (r *runner) advance() {
-	for !r.queue.Idle() && !r.queue.Busy() && !r.life.away() && r.life.phase != ending {
-		l, named := r.queue.Waiting()[0], r.life.phase == attached
-		if named && !r.mayRun(l) {
+// runQueuedLines runs queued lines until one is in flight or has to wait.
+func (r *lineRunner) runQueuedLines() {
+	for !r.queue.Idle() && !r.queue.Busy() && !r.lifecycle.isClientAway() && r.lifecycle.phase != ending {
+		l, named := r.queue.Waiting()[0], r.lifecycle.phase == attached
+		if named && !r.admitLine(l) {
 			return
 		}
 		r.queue.Pop()
 		switch {
-		case r.queue.WrongPlace() && l.Plain():
-			r.screen.Refuse(r.screen.Text("Not sent: %s", l.Typed))
+		case r.queue.IsInWrongPlace() && l.Plain():
+			r.screen.ShowRefusal(r.screen.Text("Not sent: %s", l.Typed))
 		case !named:
-			r.echo(l.Typed)
-			r.codes.answer(l.Typed)
+			r.echoCommand(l.Typed)
+			r.codes.handleLoginInput(l.Typed)
 		case l.Command:
-			r.command(l)
+			r.echoAndRunCommand(l)
 		default:
-			r.say(l)
+			r.postMessage(l)
 		}
 	}
 }
 
-// mayRun reports whether it is the turn of the next line. If so, the line counts for the rate limit.
-func (r *runner) mayRun(l chat.Line) bool {
-	return !(r.held() && l.Says()) && r.keeper.maySpeak() && r.safeToRepeat(l) && !r.tooFast(l)
+// admitLine reports whether l may run now. If so, the line is charged to the rate limit.
+func (r *lineRunner) admitLine(l chat.Line) bool {
+	return !(r.mustHoldInput() && l.Says()) && r.reconciler.verifyCurrentPlace() && r.ensureRetrySafe(l) && !r.throttleLine(l)
 }
 
-// tooFast reports whether a line must wait for the rate limit. Otherwise it counts as sent.
-func (r *runner) tooFast(l chat.Line) bool {
+// throttleLine reports whether a line must wait for the rate limit. If it need not wait, the line is charged to the
+// limit.
+func (r *lineRunner) throttleLine(l chat.Line) bool {
 	now := time.Now()
-	r.paused = r.user.Wait(costOf(l), now)
-	if r.paused.IsZero() {
-		r.life.lingerFrom(now)
+	r.throttledUntil = r.user.Wait(rateLimitCost(l), now)
+	if r.throttledUntil.IsZero() {
+		r.lifecycle.extendLinger(now)
 		return false
 	}
 	if r.kind == pipe && !r.warned {
 		r.warned = true
-		r.screen.Hint(r.screen.Text("You are fast: %s.", r.rateText(l)))
+		r.screen.ShowHint(r.screen.Text("You are fast: %s.", r.rateLimitText(l)))
 	}
-	r.life.lingerFrom(r.paused)
+	r.lifecycle.extendLinger(r.throttledUntil)
 	return true
 }
 
-func costOf(l chat.Line) host.Cost {
+func rateLimitCost(l chat.Line) host.Cost {
 	if l.Reads() {
-		return host.Read
+		return host.CostRead
 	}
-	return host.Line
+	return host.CostWrite
 }
 
-// rateText says how fast lines like l are sent.
-func (r *runner) rateText(l chat.Line) string {
-	limit, _ := r.host.Rate(costOf(l))
+// rateLimitText describes the rate limit that applies to l.
+func (r *lineRunner) rateLimitText(l chat.Line) string {
+	limit, _ := r.host.Rate(rateLimitCost(l))
 	if limit == 1 {
 		return r.screen.Text("one line a second goes out, in order")
 	}
 	return r.screen.Text("%s a minute, in order", lang.Count(int(limit*60+0.5), "line"))
 }
 
-// repeats is what moniker chat may send to another node again, because it has not received the
-// newest state.
-type repeats struct {
-	begun    string // the id of a line that may be done only once, and may have been
-	unproven int    // messages sent since the client was last known to have the state
-	asking   bool   // the client, whether it has the state
+// retryState tracks the lines that "moniker chat" might resend to another node because it has not received the latest
+// resume state.
+type retryState struct {
+	begun       string // idempotency key of a line that must run at most once and may have started
+	unacked     int    // number of messages sent since the client last acknowledged the resume state
+	awaitingAck bool   // the client has been asked to acknowledge the resume state
 }
 
-// safeToRepeat reports whether it does no harm if moniker chat sends a line to another node again.
-// That is so for a message as long as the cluster remembers its id, and for a command that changes
-// nothing. Anything else waits until the client knows that it has begun.
-func (r *runner) safeToRepeat(l chat.Line) bool {
-	p := &r.repeats
+// ensureRetrySafe reports whether l can run now without being applied twice if "moniker chat" resends it to another
+// node. Read-only commands are safe, and so are messages while the cluster remembers their idempotency keys. Any
+// other line waits until the client has acknowledged that the line has started.
+func (r *lineRunner) ensureRetrySafe(l chat.Line) bool {
+	p := &r.retry
 	switch {
 	case r.kind != resumable:
 		return true
-	case p.asking:
+	case p.awaitingAck:
 		return false
 	case p.begun != "" && p.begun == l.ID:
 		return true
-	case r.changes(l):
+	case r.isMutatingCommand(l):
 		p.begun = l.ID
 	case !l.Says():
 		return true
-	case p.unproven < people.FewLines:
-		p.unproven++
+	case p.unacked < people.FewLines:
+		p.unacked++
 		return true
 	}
-	p.asking = true
-	r.whenReceived(func() { p.asking, p.unproven = false, 0 })
+	p.awaitingAck = true
+	r.afterOutputReceived(func() { p.awaitingAck, p.unacked = false, 0 })
 	return false
 }
 
-// changes reports whether a line is a command that changes something and is no message.
-func (r *runner) changes(l chat.Line) bool {
-	return !l.Posts() && !l.Reads() && l.Run(r.call()).Propose != nil
+// isMutatingCommand reports whether l changes the cluster state in some way other than posting a message.
+func (r *lineRunner) isMutatingCommand(l chat.Line) bool {
+	return !l.Posts() && !l.Reads() && l.Run(r.commandContext()).Propose != nil
 }
 
-// say sends a message to the place that the user looks at.
-func (r *runner) say(l chat.Line) {
-	call := r.call()
+// postMessage posts a message to the current place.
+func (r *lineRunner) postMessage(l chat.Line) {
+	call := r.commandContext()
 	call.Form = l.Form
 	call.Target = l.Target
-	r.doomed = ""
+	r.pendingConfirmation = ""
 	out := chat.Say(call, l.Text, false)
 	if out.Refused {
-		r.comesBack(l, out.Answer)
+		r.returnRefusedLine(l, out.Answer)
 		return
 	}
-	r.partnerIs(out.With)
+	r.updatePartnerNick(out.With)
 	r.propose(proposal{line: l, message: true, Change: out.Change()})
 }
 
-// partnerIs records the present name of the other user in a conversation, for the prompt.
-func (r *runner) partnerIs(with string) {
+// updatePartnerNick updates the conversation partner's nickname in the prompt.
+func (r *lineRunner) updatePartnerNick(with string) {
 	if with != "" && r.timeline.With != "" {
 		r.timeline.With = with
 	}
 }
 
-// comesBack puts a line that was refused back into the prompt. The lines after it come back as
+// returnRefusedLine puts a line that was refused back into the prompt. The lines after it come back as
 // well, because their author expected it to be sent.
-func (r *runner) comesBack(l chat.Line, why string) {
+func (r *lineRunner) returnRefusedLine(l chat.Line, explanation string) {
 	if r.kind == pipe {
-		r.screen.Refuse(r.screen.Text("Not sent: %s", l.Typed) + "\n" + why)
+		r.screen.ShowRefusal(r.screen.Text("Not sent: %s", l.Typed) + "\n" + explanation)
 		return
 	}
-	r.screen.Refuse(r.screen.Text("%s What you typed is back in your prompt.", why))
-	r.pick.refused(l, true)
-	r.queue.Return(l.Typed)
+	r.screen.ShowRefusal(r.screen.Text("%s What you typed is back in your prompt.", explanation))
+	r.selector.onLineRefused(l, true)
+	r.queue.ReturnToPrompt(l.Typed)
 	r.queue.ReturnWaiting()
-	r.offer()
+	r.restoreReturnedLine()
 }
 
-// command runs a slash command.
-func (r *runner) command(l chat.Line) {
-	r.timeline.CatchUp() // so that the user's last message appears above the answer
+// echoAndRunCommand runs a slash command. It echoes the command first, unless it is a message or a keyboard shortcut.
+func (r *lineRunner) echoAndRunCommand(l chat.Line) {
+	r.timeline.CatchUp() // The user's last message must appear above the response.
 	if !l.Says() && l.Key == "" {
-		r.echo(l.Typed)
+		r.echoCommand(l.Typed)
 	}
-	r.run(l)
+	r.runCommand(l)
 }
 
-func (r *runner) run(l chat.Line) {
+func (r *lineRunner) runCommand(l chat.Line) {
 	if l.Moves() {
 		r.sentHere = id.Event{}
 	}
-	if r.kind == pipe { // a program has no screen, and means the place that it has gone to
+	if r.kind == pipe { // A program has no screen, so its commands refer to its last message in the current place.
 		l.Target.Own = r.sentHere
 	}
 	if l.Private() {
-		r.timeline.AwaitOwnMessage()
+		r.timeline.InvalidateLastOwnMessage()
 	}
-	out := l.Run(r.call())
-	r.doomed = out.Warned
-	if out.Refused && r.typedAhead() { // only a line that is begun after a question answers it
-		r.doomed = ""
+	out := l.Run(r.commandContext())
+	r.pendingConfirmation = out.Warned
+	if out.Refused && r.hasTypeAhead() { // Only a line started after a warning can confirm it.
+		r.pendingConfirmation = ""
 	}
-	if r.doomed != "" {
-		r.queue.ShowedNews()
+	if r.pendingConfirmation != "" {
+		r.queue.RecordContextChange()
 	}
-	r.show(l, out)
+	r.applyLocalOutcome(l, out)
 	switch {
 	case out.Quit && out.GiveUp:
-		r.life.finish(nameReleased)
+		r.lifecycle.finish(endNickReleased)
 	case out.Quit:
-		r.life.finish(userQuits)
-	case (out.Take != nil || out.Propose != nil) && (r.held() || r.queue.Busy()):
-		r.screen.Refuse(r.screen.Text("Not done: %s cannot reach the others now. Nothing was changed.", r.host.NodeName))
-		r.places.refused(l)
+		r.lifecycle.finish(endQuit)
+	case (out.Take != nil || out.Propose != nil) && (r.mustHoldInput() || r.queue.Busy()):
+		r.screen.ShowRefusal(r.screen.Text("Not done: %s cannot reach the others now. Nothing was changed.", r.host.NodeName))
+		r.places.handleFailedCommand(l)
 	case out.Code != "" && r.queue.Busy():
-		r.screen.Refuse(r.screen.Text("Not done: what was typed before it is still under way."))
+		r.screen.ShowRefusal(r.screen.Text("Not done: what was typed before it is still under way."))
 	case out.Code != "":
-		r.codes.use(l, out.Code)
+		r.codes.redeem(l, out.Code)
 	case out.Take != nil:
-		r.login.takeFor(l, *out.Take)
+		r.login.claimNickForCommand(l, *out.Take)
 	case out.Propose != nil:
-		r.propose(proposal{line: l, message: l.Says(), Change: out.Change(), then: out.Go})
+		r.propose(proposal{line: l, message: l.Says(), Change: out.Change(), nextRoom: out.Go})
 	}
 }
 
-// show does the part of a command's outcome that needs no answer of the cluster.
-func (r *runner) show(l chat.Line, out chat.Outcome) {
+// applyLocalOutcome applies the part of a command's outcome that needs no response from the cluster.
+func (r *lineRunner) applyLocalOutcome(l chat.Line, out chat.Outcome) {
 	if out.Go != "" && out.Propose == nil {
-		r.places.follow(l, out.Go, out.With)
-		r.pick.jump(out.Pick)
+		r.places.enterRequestedPlace(l, out.Go, out.With)
+		r.selector.selectMessage(out.Pick)
 	}
 	if out.TryDesktop {
-		r.screen.TryDesktop()
+		r.screen.SendTestNotifications()
 	}
-	r.timeline.Found(out)
+	r.timeline.ShowResults(out)
 	switch {
 	case out.Returns && l.Says():
-		r.comesBack(l, out.Answer)
+		r.returnRefusedLine(l, out.Answer)
 	case out.Refused:
 		if l.Says() {
-			r.echo(l.Typed) // so that the user sees what was refused
+			r.echoCommand(l.Typed) // Show the user which line was refused.
 		}
-		r.screen.Refuse(out.Answer)
-		r.places.refused(l)
-		r.pick.refused(l, false)
+		r.screen.ShowRefusal(out.Answer)
+		r.places.handleFailedCommand(l)
+		r.selector.onLineRefused(l, false)
 	case out.Raw != nil:
-		r.screen.Raw(out.Raw.Nick, out.Raw.Wall, out.Raw.Text)
+		r.screen.ShowRaw(out.Raw.Nick, out.Raw.Wall, out.Raw.Text)
 	case out.Draft != "":
-		r.fillPrompt(r.pick.edits(out))
-	case l.Moves() && out.Go == "" && out.Propose == nil: // the user is there already
-		r.queue.ReachedPlace()
+		r.fillPrompt(r.selector.bindEditCommand(out))
+	case l.Moves() && out.Go == "" && out.Propose == nil: // The user is already in the requested place.
+		r.queue.MarkMoveSucceeded()
 		fallthrough
 	default:
-		r.screen.Answer(out.Answer)
+		r.screen.ShowResponse(out.Answer)
 	}
 	if out.Focus != 0 {
 		r.timeline.SetFocus(out.Focus == chat.FocusOn)
 	}
 	if out.Go == "" {
-		r.partnerIs(out.With)
+		r.updatePartnerNick(out.With)
 	}
 }
 
-// fillPrompt puts a text into the prompt, or lets it wait for the end of the line that is there.
-func (r *runner) fillPrompt(text string) {
-	if r.screen.Editor.Blank() && r.queue.Idle() { // a line that waits may go to another place
+// fillPrompt puts text into the prompt. If the prompt or the queue is in use, the text waits until they are empty.
+func (r *lineRunner) fillPrompt(text string) {
+	if r.screen.Editor.Blank() && r.queue.Idle() { // A queued line might switch places.
 		r.screen.Editor.SetDraft(text)
 	} else {
-		r.queue.Return(text)
+		r.queue.ReturnToPrompt(text)
 	}
 }
 
-// proposal is a line that becomes a command of the state machine.
+// proposal is a state machine command together with the line that produced it.
 type proposal struct {
 	ops.Change
-	line    chat.Line
-	message bool
-	then    string // the room to enter once it is accepted
-	again   bool   // it was accepted before
+	line     chat.Line
+	message  bool
+	nextRoom string // the room to enter once the proposal is accepted
+	repeated bool   // the command is being repeated after an earlier success
 }
 
 // propose sends a command to the cluster.
-func (r *runner) propose(p proposal) {
-	r.queue.Start(p.line, p.message)
+func (r *lineRunner) propose(p proposal) {
+	r.queue.StartRequest(p.line, p.message)
 	r.user.Apply(p.line.ID, p.Change, func(a fsm.Answer, err error) {
-		r.inbox.post(func() { r.answered(p, a, err) })
+		r.inbox.post(func() { r.handleResult(p, a, err) })
 	})
 }
 
-// answered acts on the answer to propose.
-func (r *runner) answered(p proposal, a fsm.Answer, err error) {
-	r.requestDone()
-	switch reason := host.Declined(err); {
+// handleResult handles the cluster's response to a proposal.
+func (r *lineRunner) handleResult(p proposal, a fsm.Answer, err error) {
+	r.finishRequest()
+	switch reason := host.DeclineReason(err); {
 	case reason != nil && p.message:
-		r.comesBack(p.line, r.screen.Text("%s", reason))
+		r.returnRefusedLine(p.line, r.screen.Text("%s", reason))
 	case reason != nil:
-		r.screen.Refuse(p.Explain(r.screen.Text("%s", reason)))
-		r.places.refused(p.line)
+		r.screen.ShowRefusal(p.Explain(r.screen.Text("%s", reason)))
+		r.places.handleFailedCommand(p.line)
 	case errors.Is(err, ErrUnsent):
 		if p.Undone != "" {
-			r.screen.Refuse(p.Undone)
+			r.screen.ShowRefusal(p.Undone)
 		}
 		r.queue.PushFront(p.line)
-		r.giveBack()
-	case err != nil && r.kind == resumable: // the client has the line, and the next node finds out
+		r.returnQueuedLines()
+	case err != nil && r.kind == resumable: // The client still has the line, and the next node determines its outcome.
 		r.queue.PushFront(p.line)
-		r.life.finish(unsure)
+		r.lifecycle.finish(endOutcomeUnknown)
 	case err != nil:
-		r.screen.Refuse(r.screen.Text("It is not known whether this was sent: %s", p.line.Typed))
-		r.unknown = true
-		r.places.refused(p.line)
-	case a.Code == fsm.OK && p.Repeat && !r.archived(): // with an archive, one command does it all
-		p.again = true
+		r.screen.ShowRefusal(r.screen.Text("It is not known whether this was sent: %s", p.line.Typed))
+		r.outcomeUnknown = true
+		r.places.handleFailedCommand(p.line)
+	case a.Code == fsm.OK && p.Repeat && !r.hasArchive(): // With an archive, a single command does all the work and is not repeated.
+		p.repeated = true
 		r.propose(p)
 	case a.Code == fsm.OK && p.Then != nil:
-		r.nextStep(p)
-	case a.Code == fsm.OK, a.Code == fsm.NotThere && p.again:
-		r.pick.done(p.line)
-		if p.line.Posts() && a.Event.After(r.pick.sent) {
-			r.pick.sent, r.sentHere = a.Event, a.Event
+		r.proposeNextStep(p)
+	case a.Code == fsm.OK, a.Code == fsm.NotThere && p.repeated:
+		r.selector.onLineSent(p.line)
+		if p.line.Posts() && a.Event.After(r.selector.sent) {
+			r.selector.sent, r.sentHere = a.Event, a.Event
 		}
-		r.accepted(p)
-	case a.Code == fsm.InUse && p.line.Parts(): // the user has become the last member meanwhile, and is warned now
-		r.run(p.line)
+		r.handleAccepted(p)
+	case a.Code == fsm.InUse && p.line.Parts(): // The user has become the last member in the meantime. Rerun /part to warn them.
+		r.runCommand(p.line)
 	default:
-		r.refused(p, a)
+		r.handleRefusal(p, a)
 	}
 }
 
-// nextStep continues a line of several steps, one of which was accepted.
-func (r *runner) nextStep(p proposal) {
-	r.showNote(p)
+// proposeNextStep continues a multi-step command after one of its steps was accepted.
+func (r *lineRunner) proposeNextStep(p proposal) {
+	r.showSuccessNote(p)
 	next, err := r.user.NextStep(p.Change)
 	p.Change = next
 	switch {
 	case err != nil:
-		r.screen.Refuse(r.screen.Prefs.Lang.Error(err))
-		r.places.refused(p.line)
+		r.screen.ShowRefusal(r.screen.Prefs.Lang.Error(err))
+		r.places.handleFailedCommand(p.line)
 	case next.Command == nil:
-		r.accepted(p)
+		r.handleAccepted(p)
 	default:
 		r.propose(p)
 	}
 }
 
-func (r *runner) archived() bool {
+func (r *lineRunner) hasArchive() bool {
 	return fsm.Query(r.host.View, (*fsm.State).HasArchive)
 }
 
-func (r *runner) accepted(p proposal) {
-	if p.then != "" {
-		r.places.follow(p.line, p.then, "")
+func (r *lineRunner) handleAccepted(p proposal) {
+	if p.nextRoom != "" {
+		r.places.enterRequestedPlace(p.line, p.nextRoom, "")
 	}
-	r.showNote(p)
+	r.showSuccessNote(p)
 }
 
-func (r *runner) showNote(p proposal) {
+func (r *lineRunner) showSuccessNote(p proposal) {
 	if p.Note == nil {
 		return
 	}
 	if text := p.Note(); text != "" || !p.message {
-		r.timeline.CatchUp() // so that the events appear above the answer
-		r.screen.Answer(text)
+		r.timeline.CatchUp() // The command's events must appear above the response.
+		r.screen.ShowResponse(text)
 	}
 }
 
-// mayNotWrite reports whether a refusal means that the user may not write in the place now.
-func mayNotWrite(c fsm.Code) bool {
+// isWriteDenied reports whether a refusal means that the user may not write in the place now.
+func isWriteDenied(c fsm.Code) bool {
 	return c == fsm.Silenced || c == fsm.TooSoon || c == fsm.Unregistered || c == fsm.ReadOnly || c == fsm.Unwelcome
 }
 
-func (r *runner) refused(p proposal, a fsm.Answer) {
+func (r *lineRunner) handleRefusal(p proposal, a fsm.Answer) {
 	plain := p.message && p.line.Plain()
 	if a.Code == fsm.NoSession || (a.Code == fsm.NotInRoom && plain) {
-		r.queue.PushFront(p.line) // its author has lost the session or the room meanwhile, and the keeper deals with it
-		if a.Code == fsm.NotInRoom || r.keeper.endedMeanwhile() {
+		r.queue.PushFront(p.line) // The user has lost the session or the room. The reconciler handles the requeued line.
+		if a.Code == fsm.NotInRoom || r.reconciler.refreshAndEndIfRemoved() {
 			return
 		}
 		r.queue.Pop()
@@ -366,19 +367,19 @@ func (r *runner) refused(p proposal, a fsm.Answer) {
 	u := r.texts()
 	partnerGone := r.timeline.With != "" && (a.Code == fsm.NotTheirs || a.Code == fsm.NoSuchName)
 	switch {
-	case plain && (partnerGone || mayNotWrite(a.Code) || u.Renamed(a)):
-		r.comesBack(p.line, u.Refused(a))
+	case plain && (partnerGone || isWriteDenied(a.Code) || u.Renamed(a)):
+		r.returnRefusedLine(p.line, u.Refused(a))
 	case plain && a.Code == fsm.NeedsLevel:
-		r.comesBack(p.line, r.screen.Text("Replies work once an operator has finished the upgrade of this server. Esc drops the pick."))
+		r.returnRefusedLine(p.line, r.screen.Text("Replies work once an operator has finished the upgrade of this server. Esc drops the pick."))
 	case plain && a.Code == fsm.NotThere:
-		r.comesBack(p.line, r.screen.Text("The message that you reply to is not here any more."))
+		r.returnRefusedLine(p.line, r.screen.Text("The message that you reply to is not here any more."))
 	case p.message:
-		r.screen.Refuse(r.screen.Text("Not sent: %s", p.line.Typed) + "\n" + u.Refused(a))
+		r.screen.ShowRefusal(r.screen.Text("Not sent: %s", p.line.Typed) + "\n" + u.Refused(a))
 	default:
-		r.screen.Refuse(p.Explain(u.Refused(a)))
-		r.places.refused(p.line)
+		r.screen.ShowRefusal(p.Explain(u.Refused(a)))
+		r.places.handleFailedCommand(p.line)
 	}
-	if a.Code == fsm.NoSession && !r.life.away() {
-		r.life.finish(sessionEnded)
+	if a.Code == fsm.NoSession && !r.lifecycle.isClientAway() {
+		r.lifecycle.finish(endByCluster)
 	}
 }

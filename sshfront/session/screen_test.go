@@ -10,40 +10,40 @@ import (
 	"moniker/sshfront/internal/fronttest"
 )
 
-func TestScreenOfANewAndOfAReturningUser(t *testing.T) {
+func TestWelcomeScreenForNewAndReturningUser(t *testing.T) {
 	w := fakecluster.New(t)
 	one, two := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
-	bob, carol := one.Arrive("bob"), one.Arrive("carol")
-	bob.Sees("#lobby bob> ")
-	carol.Sees("#lobby carol> ")
-	alice := one.Arrive("alice")
-	alice.Shows(`
+	bob, carol := one.LogIn("bob"), one.LogIn("carol")
+	bob.WaitForText("#lobby bob> ")
+	carol.WaitForText("#lobby carol> ")
+	alice := one.LogIn("alice")
+	alice.WaitForScreen(`
 Welcome, alice. The name is yours while you are here and for 10 min after; it
 stays yours longer if you /register. Times are UTC (/set tz). /help for more.
 #lobby on n1. Here: alice, bob, carol.
 #lobby alice>`)
-	carol.Types("then I will sleep\r")
-	alice.Sees("then I will sleep")
-	alice.Types("hm")
-	alice.Shows(`
+	carol.Type("then I will sleep\r")
+	alice.WaitForText("then I will sleep")
+	alice.Type("hm")
+	alice.WaitForScreen(`
 Welcome, alice. The name is yours while you are here and for 10 min after; it
 stays yours longer if you /register. Times are UTC (/set tz). /help for more.
 #lobby on n1. Here: alice, bob, carol.
 10:30    carol  then I will sleep
 #lobby alice> hm`)
-	w.Pass(id.Minute)
-	alice.Types("\x15\x04")
-	alice.Ends()
-	w.Pass(2 * id.Minute)
-	bob.Types("@alice the disk on n3 is at 80 %\r")
-	bob.Sees("80 %\r\n")
-	w.Pass(9 * id.Minute)
-	carol.Types("morning. the backup finished at four, and the restore test is green on all three\r")
-	carol.Sees("all three\r\n")
-	carol.Types("/quit\r")
-	carol.Ends()
-	alice = two.Arrive("alice")
-	alice.Shows(`
+	w.AdvanceAndRenew(id.Minute)
+	alice.Type("\x15\x04")
+	alice.WaitExit()
+	w.AdvanceAndRenew(2 * id.Minute)
+	bob.Type("@alice the disk on n3 is at 80 %\r")
+	bob.WaitForText("80 %\r\n")
+	w.AdvanceAndRenew(9 * id.Minute)
+	carol.Type("morning. the backup finished at four, and the restore test is green on all three\r")
+	carol.WaitForText("all three\r\n")
+	carol.Type("/quit\r")
+	carol.WaitExit()
+	alice = two.LogIn("alice")
+	alice.WaitForScreen(`
 Welcome back, alice. #lobby on n2. Here: alice, bob.
 10:30    carol  then I will sleep
 -- 2 messages since you left at 10:31 ------------------------------------------
@@ -53,17 +53,17 @@ Welcome back, alice. #lobby on n2. Here: alice, bob.
 #lobby alice>`)
 }
 
-func TestScreenOfANameThatIsTaken(t *testing.T) {
+func TestLoginScreenForNicknameConflict(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	h.InLobby("alice")
-	w.Pass(16 * id.Minute)
-	mallory := h.Come("alice", "mallory", true)
-	mallory.Sees("Another name")
-	mallory.Types(":\r")
-	mallory.Sees("cannot be")
-	mallory.Types("mallory\r")
-	mallory.Shows(`
+	h.LogInToLobby("alice")
+	w.AdvanceAndRenew(16 * id.Minute)
+	mallory := h.LogInWithKey("alice", "mallory", true)
+	mallory.WaitForText("Another name")
+	mallory.Type(":\r")
+	mallory.WaitForText("cannot be")
+	mallory.Type("mallory\r")
+	mallory.WaitForScreen(`
 alice belongs to another key, and its owner is here.
   its key    SHA256:WeXpogacdCqvmaxuNZFUpT1Te6ZU/j7aPAocB0T2i8o
   your key   SHA256:A16g1CV73CP/WZNmfbPLr1WND08i1wEWLHWtcnfachE
@@ -78,9 +78,9 @@ Welcome, mallory. The name is yours while you are here and for 10 min after; it
 stays yours longer if you /register. Times are UTC (/set tz). /help for more.
 #lobby on n1. Here: alice, mallory.
 #lobby mallory>`)
-	mallory.Types("/help quit\r/quit\r")
-	mallory.Sees("Bye. mallory stays yours for at least 10 min.\r\n")
-	mallory.Ends()
+	mallory.Type("/help quit\r/quit\r")
+	mallory.WaitForText("Bye. mallory stays yours for at least 10 min.\r\n")
+	mallory.WaitExit()
 	if s := mallory.Screen(); !strings.Contains(s, "\n#lobby mallory> /help quit\n/quit   leave") {
 		t.Errorf("the screen is\n%s", s)
 	}
@@ -89,14 +89,14 @@ stays yours longer if you /register. Times are UTC (/set tz). /help for more.
 	}
 }
 
-func TestUserWithAllTheirNamesIsOfferedOneOfThem(t *testing.T) {
+func TestUserAtNicknameLimitIsOfferedOwnedNickname(t *testing.T) {
 	w := fakecluster.New(t)
 	w.Set(setting.LimitNames, 1)
 	h := fronttest.StartServer(t, w.N1, nil)
-	h.InLobby("alice")
-	again := h.Come("alicia", "alice", true)
-	again.Sees("You have 1 name already")
-	again.Sees("Another name [alice]: ")
-	again.Types("\r")
-	again.Sees("Welcome back, alice.")
+	h.LogInToLobby("alice")
+	again := h.LogInWithKey("alicia", "alice", true)
+	again.WaitForText("You have 1 name already")
+	again.WaitForText("Another name [alice]: ")
+	again.Type("\r")
+	again.WaitForText("Welcome back, alice.")
 }

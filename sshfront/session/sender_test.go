@@ -12,13 +12,13 @@ import (
 	"moniker/sshfront/internal/host"
 )
 
-// failing is a cluster whose seats are failingSeats.
-type failing struct {
+// failingCluster is a cluster whose seats fail every command.
+type failingCluster struct {
 	Cluster
 	err error
 }
 
-func (f failing) Open(who id.Identity, key id.Fingerprint, wake func()) Seat {
+func (f failingCluster) Open(who id.Identity, key id.Fingerprint, wake func()) Seat {
 	return &failingSeat{f.Cluster.Open(who, key, wake), f.err}
 }
 
@@ -33,19 +33,19 @@ func (s *failingSeat) Do(_ func(id.Session, id.Token) fsm.Command, done func(fsm
 	s.err = ErrUnsent
 }
 
-// A script may repeat a message that was not sent. So a retry that is not sent must not hide that
-// the first try may have been.
+// A script may resend a message that is reported as unsent. If the outcome of the first attempt is unknown, Send must
+// therefore not return ErrUnsent from a later retry.
 func TestMessageThatMayHaveBeenSentIsNotReportedAsUnsent(t *testing.T) {
 	for first, wrong := range map[error]error{ErrUnknown: ErrUnsent, ErrUnsent: ErrUnknown} {
-		lagTest(t, func(t *testing.T, r *run, _ *user) {
-			script := NewHost(Config{NodeName: "n2", Cluster: failing{r.cluster, first}}).NewClient(id.Fingerprint(idOf("ci")), "ci", &net.TCPAddr{})
+		withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
+			script := NewHost(Config{NodeName: "n2", Cluster: failingCluster{r.cluster, first}}).NewClient(id.Fingerprint(idOf("ci")), "ci", &net.TCPAddr{})
 			script.Identify()
 			s, err := script.NewSender(t.Context(), "")
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer s.Close()
-			ctx, cancel := context.WithTimeout(t.Context(), 3*host.RetryPause+time.Millisecond) // it ends between two tries
+			ctx, cancel := context.WithTimeout(t.Context(), 3*host.RetryInterval+time.Millisecond) // The context expires between two attempts.
 			defer cancel()
 			if _, err := s.Send(ctx, "#lobby", "hello"); !errors.Is(err, first) || errors.Is(err, wrong) {
 				t.Errorf("the first try failed with %q, and Send returns %q", first, err)

@@ -20,53 +20,53 @@ import (
 
 const (
 	readSize  = 1 << 10
-	maxOutbox = 64 << 10 // bytes that wait for the writer before typed input waits too
+	maxOutbox = 64 << 10 // input is paused while more output bytes than this are pending
 )
 
-// Session is one user at a terminal, or one program. The goroutine that calls Run owns all of
-// it, or its deputy does. Other goroutines reach it through the inbox.
+// Session serves one user at a terminal, or one program. Its state is owned by the goroutine that calls Run or,
+// during a blocked write, by a standby goroutine. Other goroutines communicate with it through the inbox.
 type Session struct {
 	base       base
-	drafts     drafts
-	idle       idle
-	health     health
-	login      login
-	codes      codes
-	suspension suspension
-	keeper     keeper
-	runner     runner
+	drafts     draftManager
+	idle       idleTracker
+	health     outageNotifier
+	login      loginFlow
+	codes      codeRedeemer
+	suspension suspender
+	reconciler reconciler
+	runner     lineRunner
 	keyboard   keyboard
-	status     status
-	deputy     deputy
+	status     statusArea
+	standby    standbyLoop
 
-	ch     Channel
-	in     chan []byte   // what was typed; closed at the end of input
-	typing bool          // there may be something in in
-	quit   chan struct{} // closed when Run returns
-	alarm  alarm
-	exit   int // the exit status, after the end
+	ch           Channel
+	in           chan []byte   // input from the client; closed at EOF
+	inputPending bool          // the input channel may have data
+	quit         chan struct{} // closed when Run returns
+	alarm        deadlineTimer
+	exit         int // the exit status, set when the session ends
 
-	hostKeysChecked bool // since the last call of CheckHostKeys
+	hostKeysChecked bool // the host key notice has been handled since the last CheckHostKeys
 }
 
-// Channel is what a session reads, writes and ends with.
+// Channel holds the streams and contexts of the SSH channel on which a session runs.
 type Channel struct {
 	Terminal       *Terminal
-	Resume         *resume.State // of a terminal that moniker chat brings from its last node; nil for other clients
+	Resume         *resume.State // state that "moniker chat" brings from its previous node; nil for other clients
 	Input          io.Reader
 	Output, Errors io.Writer
-	Context        context.Context // ends with the channel
-	ServerContext  context.Context // ends when the server is to stop
-	HangUp         func()          // ends Context
+	Context        context.Context // canceled when the channel closes
+	ServerContext  context.Context // canceled when the server is stopping
+	HangUp         func()          // cancels Context
 	Go             func(func())    // starts a goroutine that the connection waits for
 
-	HostKeys func() chat.HostKeys // of the connection; may be nil
+	HostKeys func() chat.HostKeys // returns the connection's host keys; may be nil
 }
 
-// New returns a session of a client on a channel. Run runs it.
+// New returns a session for a client on a channel. Call Run to start it.
 func New(h *Host, client *Client, conn Conn, ch Channel) *Session {
-	was := ch.Resume
-	ch.Resume = nil // it may be large, and the session keeps only what it needs
+	saved := ch.Resume
+	ch.Resume = nil // The resume state may be large, so the session retains only what it needs.
 	s := &Session{ch: ch, in: make(chan []byte, 1), quit: make(chan struct{})}
 	b := &s.base
 	b.host = h.Host
@@ -74,182 +74,183 @@ func New(h *Host, client *Client, conn Conn, ch Channel) *Session {
 	b.conn = conn
 	b.ctx = ch.Context
 	b.hostKeys = ch.HostKeys
-	b.inbox.wake, b.inbox.urgent = host.NewSignal(), s.deputy.call
-	s.deputy = deputy{inbox: &b.inbox, wait: s.wait, step: s.step, done: make(chan bool)}
+	b.inbox.wake, b.inbox.onNotify = host.NewSignal(), s.standby.startIfVacant
+	s.standby = standbyLoop{inbox: &b.inbox, wait: s.waitForWork, step: s.step, done: make(chan bool)}
 
 	client.Identify()
 	prefs := fsm.Query(h.View, func(st *fsm.State) profile.Row { return st.Profiles().Of(client.Identity()) })
-	b.screen = screen.New(h.screens, ch.Terminal, screen.Output{Out: ch.Output, Err: ch.Errors, Drained: b.inbox.poke, Stuck: conn.Stuck}, prefs)
+	b.screen = screen.New(h.screens, ch.Terminal, screen.Output{Out: ch.Output, Err: ch.Errors, Drained: b.inbox.wakeUp, Stuck: conn.Stuck}, prefs)
 	client.SetLang(b.screen.Prefs.Lang)
-	s.deputy.out = b.screen.Out
-	way := host.Terminal
-	if b.screen.Plain() {
-		b.kind, way = pipe, host.Pipe
+	s.standby.out = b.screen.Out
+	iface := host.Terminal
+	if b.screen.IsPipe() {
+		b.kind, iface = pipe, host.Pipe
 	}
-	b.user = client.Attach(way, func() { b.inbox.notify(ofSeat) }, b.inbox.poke)
+	b.user = client.NewAttachment(iface, func() { b.inbox.notify(wakeSeatChange) }, b.inbox.wakeUp)
 	client.Person = b.kind != pipe
 	b.queue, b.timeline = queue.New(b.screen, h.Limits.Glance), timeline.New(h.Host, b.user, b.screen)
 
-	b.pick = picker{host: h.Host, client: client, screen: b.screen, timeline: b.timeline}
+	b.selector = messageSelector{host: h.Host, client: client, screen: b.screen, timeline: b.timeline}
 
-	s.drafts = drafts{base: b}
-	s.idle = idle{base: b}
-	s.health = health{b}
-	places := places{b, &s.drafts}
-	s.login = login{base: b, health: s.health, idle: &s.idle, places: places, keysWait: s.keysWait}
-	s.codes = codes{b, &s.login}
-	s.suspension = suspension{base: b, login: &s.login, drafts: &s.drafts}
-	s.keeper = keeper{b, s.health, &s.idle, places, &s.login}
-	s.runner = runner{base: b, places: places, login: &s.login, codes: s.codes, keeper: s.keeper}
+	s.drafts = draftManager{base: b}
+	s.idle = idleTracker{base: b}
+	s.health = outageNotifier{b}
+	places := navigator{b, &s.drafts}
+	s.login = loginFlow{base: b, health: s.health, idle: &s.idle, places: places, hasBufferedInput: s.hasBufferedInput}
+	s.codes = codeRedeemer{b, &s.login}
+	s.suspension = suspender{base: b, login: &s.login, drafts: &s.drafts}
+	s.reconciler = reconciler{b, s.health, &s.idle, places, &s.login}
+	s.runner = lineRunner{base: b, places: places, login: &s.login, codes: s.codes, reconciler: s.reconciler}
 	s.keyboard = keyboard{base: b, idle: &s.idle, runner: &s.runner}
-	s.status = status{base: b, idle: &s.idle, runner: &s.runner}
+	s.status = statusArea{base: b, idle: &s.idle, runner: &s.runner}
 
-	if was != nil {
+	if saved != nil {
 		r := &resumeState{base: b, drafts: &s.drafts, login: &s.login, runner: &s.runner, keyboard: &s.keyboard}
-		b.kind, b.screen.Frame = resumable, r.frames
-		r.restore(was)
+		b.kind, b.screen.Frame = resumable, r.encodeFrames
+		r.restore(saved)
 	}
 	return s
 }
 
-// Resized reports that the terminal has another size.
-func (s *Session) Resized() { s.base.inbox.poke() }
+// Resized notifies the session that the terminal size has changed.
+func (s *Session) Resized() { s.base.inbox.wakeUp() }
 
-// CheckBan ends the session if its user has been banned. It works while a write is stuck, and before
-// the session has a name.
+// CheckBan ends the session if its user has been banned. It works even while a write is blocked, and before the
+// session has a nickname.
 func (s *Session) CheckBan() {
 	if b := &s.base; b.client.Banned() != "" {
-		b.inbox.post(func() { b.turnAway(b.client.Banned()) })
+		b.inbox.post(func() { b.denyAccess(b.client.Banned()) })
 	}
 }
 
-// CheckHostKeys reports that the client has missed a new host key. It does not block.
+// CheckHostKeys notifies the session that the client has missed a new host key. It does not block.
 func (s *Session) CheckHostKeys() { s.base.inbox.post(func() { s.hostKeysChecked = false }) }
 
-// StandStill reports that the client has stopped responding. It does not block.
+// StandStill notifies the session that the client has stopped responding. It does not block.
 func (s *Session) StandStill() { s.StandStillSince(time.Now()) }
 
-// StandStillSince reports that the client has stopped responding, and when it was last heard. It does not block.
+// StandStillSince notifies the session that the client has not responded since the given time. It does not block.
 func (s *Session) StandStillSince(heard time.Time) {
-	s.base.inbox.post(func() { s.suspension.silent, s.suspension.heard = true, heard })
+	s.base.inbox.post(func() { s.suspension.silent, s.suspension.lastHeard = true, heard })
 }
 
-// GoOn reports that the client responds again. It does not block.
+// GoOn notifies the session that the client is responding again. It does not block.
 func (s *Session) GoOn() { s.base.inbox.post(func() { s.suspension.silent = false }) }
 
-// Name returns the name that the session has, or "".
+// Name returns the session's nickname, or "" if it has none.
 func (s *Session) Name() string { return s.base.user.Seat().Holds().Nick.Display }
 
 // Unconfirmed reports whether messages were written since the last call of Written.
-func (s *Session) Unconfirmed() bool { return s.base.screen.Out.HasWritten() }
+func (s *Session) Unconfirmed() bool { return s.base.screen.Out.HasWrittenMarks() }
 
-// Written returns a function that records as read what has been written so far. The caller asks
-// the client a question after Written, and calls the function when the client has answered.
+// Written returns a function that marks the messages written so far as read. The caller should ping the client after
+// calling Written, and call the function when the client replies.
 func (s *Session) Written() (seen func()) {
-	seat, marks := s.base.user.Seat(), s.base.screen.Out.TakeWritten()
-	return func() { recordRead(seat, marks) }
+	seat, marks := s.base.user.Seat(), s.base.screen.Out.TakeWrittenMarks()
+	return func() { reportReadPositions(seat, marks) }
 }
 
 // Run runs the session until it ends, and returns the exit status.
 func (s *Session) Run() int {
 	b := &s.base
 	s.ch.Go(s.readInput)
-	s.begin()
-	defer context.AfterFunc(s.ch.ServerContext, func() { b.inbox.notify(serverEnds) })()
-	defer context.AfterFunc(s.ch.Context, func() { b.inbox.notify(linkEnds) })()
-	s.alarm.timer = time.AfterFunc(time.Hour, func() { b.inbox.notify(ofTime) })
+	s.startLogin()
+	defer context.AfterFunc(s.ch.ServerContext, func() { b.inbox.notify(wakeServerStop) })()
+	defer context.AfterFunc(s.ch.Context, func() { b.inbox.notify(wakeDisconnect) })()
+	s.alarm.timer = time.AfterFunc(time.Hour, func() { b.inbox.notify(wakeTimer) })
 	for s.step() {
-		if !s.deputy.write(s.typing) {
+		if !s.standby.writeOutput(s.inputPending) {
 			break
 		}
-		s.wait()
+		s.waitForWork()
 	}
-	s.ch.HangUp() // ends the wait for the answer to a Take
+	s.ch.HangUp() // Cancel the wait for a pending nickname claim.
 	close(s.quit)
 	b.tasks.Wait()
 	return s.exit
 }
 
-// begin asks for the name that the terminal had on another node, or that the client logged in with.
-func (s *Session) begin() {
-	if !s.login.begin() {
+// startLogin claims the nickname that the terminal had on another node, or else the one in the SSH user name. If the
+// user name is a code, it redeems the code instead.
+func (s *Session) startLogin() {
+	if !s.login.start() {
 		return
 	}
-	switch code, isCode := s.codes.loggedInWith(); {
-	case s.base.life.phase == reattaching:
-		s.login.retake()
+	switch code, isCode := s.codes.codeFromUsername(); {
+	case s.base.lifecycle.phase == reattaching:
+		s.login.reclaimNick()
 	case isCode:
-		s.codes.useForLogin(code)
+		s.codes.redeemAtLogin(code)
 	default:
-		s.login.tryName(s.base.client.LoginName(s.base.client.User()))
+		s.login.claimTypedNick(s.base.client.LoginName(s.base.client.User()))
 	}
 }
 
-// step does one turn, and reports whether the session continues. If not, it has ended it.
+// step runs one iteration of the session loop and reports whether the session continues. If it returns false, it has
+// already shut the session down.
 func (s *Session) step() bool {
 	b := &s.base
-	s.suspension.follow()
-	if b.life.reached() != suspended {
-		s.turn()
+	s.suspension.syncPhase()
+	if b.lifecycle.lastActivePhase() != suspended {
+		s.updateAndRedraw()
 	}
-	if b.life.closing() && (b.life.linger.IsZero() || b.queue.Idle()) {
+	if b.lifecycle.isClosing() && (b.lifecycle.linger.IsZero() || b.queue.Idle()) {
 		s.alarm.timer.Stop()
-		s.exit = farewell{base: b, drafts: &s.drafts, runner: &s.runner, keyboard: &s.keyboard, status: &s.status}.run()
+		s.exit = shutdown{base: b, drafts: &s.drafts, runner: &s.runner, keyboard: &s.keyboard, status: &s.status}.run()
 		return false
 	}
-	s.setAlarm()
+	s.armTimer()
 	return true
 }
 
-// turn does what the last wake-up has made possible, and draws the screen.
-func (s *Session) turn() {
+// updateAndRedraw runs queued lines, shows new events and redraws the screen.
+func (s *Session) updateAndRedraw() {
 	b := &s.base
-	s.runner.advance()
-	if b.timeline.Drain() {
-		b.user.Again() // because no event may follow that wakes the session for the rest
+	s.runner.runQueuedLines()
+	if b.timeline.ShowPendingEvents() {
+		b.user.Again() // Schedule another wake-up for the remaining events, because no new event may arrive.
 	}
 	changes := b.timeline.TakeChanges()
 	if changes.Presence {
 		s.idle.check(time.Now())
 	}
 	if changes.EarlierEnded {
-		s.drafts.forgetOwn()
+		s.drafts.deleteOwnSavedDrafts()
 	}
-	if changes.Writer {
-		b.queue.ShowedNews()
+	if changes.ReplyTarget {
+		b.queue.RecordContextChange()
 	}
 	if changes.Opened {
-		b.queue.Opened()
+		b.queue.HoldAfterRoomOpened()
 	}
-	s.keeper.followState()
-	if b.life.phase == attached {
-		b.queue.TakeMissed() // only a client that is away misses the refusal
+	s.reconciler.reconcileAccess()
+	if b.lifecycle.phase == attached {
+		b.queue.TakeMoveFailed() // Clear the flag, because an attached client sees the failure.
 	}
-	b.queue.AskForReceipts(b.whenReceived)
-	s.drafts.follow()
-	if !s.hostKeysChecked && b.life.phase == attached && b.kind != pipe {
+	b.queue.RequestReceipts(b.afterOutputReceived)
+	s.drafts.syncWithCurrentPlace()
+	if !s.hostKeysChecked && b.lifecycle.phase == attached && b.kind != pipe {
 		s.hostKeysChecked = true
-		b.screen.System(chat.HostKeyNotice(b.call()), true)
+		b.screen.ShowSystem(chat.HostKeyNotice(b.commandContext()), true)
 	}
-	if b.mayOffer && b.queue.Idle() {
-		b.offer() // only now, because all that came with the last key has been taken in
+	if b.restorePending && b.queue.Idle() {
+		b.restoreReturnedLine() // This is done here because all input that came with the last key has been processed.
 	}
-	if b.life.phase == attached {
-		b.pick.follow()
+	if b.lifecycle.phase == attached {
+		b.selector.refreshSelection()
 	}
-	if b.screen.Editor.Blank() && b.queue.Idle() { // so that /next goes to the place that was listed at its first key
-		b.timeline.FollowOwnReads()
+	if b.screen.Editor.Blank() && b.queue.Idle() { // The unread list must not change while the user is typing /next.
+		b.timeline.RefreshUnreadAfterLocalReads()
 	}
 	s.status.update()
 	b.screen.Flush()
 }
 
-// wait waits for the next wake-up, and takes in what has happened. All events end in a
-// wake-up, so that the session waits for one channel only: a message to a thousand users wakes
-// a thousand sessions, and a select on several channels costs several times as much. Input and
-// all else both get their turn, however much there is of either.
-func (s *Session) wait() {
-	if wake := s.base.inbox.wake; s.mayType() {
+// waitForWork waits for the next wake-up and processes its causes. All sources signal a single channel, because one
+// message can wake a thousand sessions and a select on several channels costs several times as much. Neither input
+// nor other work can starve the other.
+func (s *Session) waitForWork() {
+	if wake := s.base.inbox.wake; s.canReadInput() {
 		select {
 		case <-wake:
 		default:
@@ -257,78 +258,78 @@ func (s *Session) wait() {
 	} else {
 		<-wake
 	}
-	s.awake()
-	if !s.mayType() {
+	s.handleWakeup()
+	if !s.canReadInput() {
 		return
 	}
 	if rest := s.keyboard.rest; rest != nil {
-		s.keyboard.typed(rest)
+		s.keyboard.handleInput(rest)
 		return
 	}
 	select {
 	case p, more := <-s.in:
 		if more {
-			s.keyboard.typed(p)
+			s.keyboard.handleInput(p)
 		} else {
-			s.keyboard.end()
+			s.keyboard.handleEOF()
 		}
 	default:
-		s.typing = false
+		s.inputPending = false
 	}
 }
 
-// mayType reports whether there may be input that can be taken in now.
-func (s *Session) mayType() bool {
+// canReadInput reports whether input may be pending and the session is ready to process it.
+func (s *Session) canReadInput() bool {
 	b := &s.base
-	return s.typing && !b.life.closing() && s.keyboard.mayType() && !b.queue.PausesInput() && !b.screen.Out.Over(maxOutbox)
+	return s.inputPending && !b.lifecycle.isClosing() && s.keyboard.canAcceptInput() && !b.queue.IsInputPaused() && !b.screen.Out.Exceeds(maxOutbox)
 }
 
-func (s *Session) keysWait() bool { return len(s.in) > 0 }
+func (s *Session) hasBufferedInput() bool { return len(s.in) > 0 }
 
-// awake takes in what came with a wake-up.
-func (s *Session) awake() {
+// handleWakeup processes the reasons for which the session was woken.
+func (s *Session) handleWakeup() {
 	b := &s.base
-	n := b.inbox.takeNews()
-	if n&ofInput != 0 && s.keysWait() { // the end of input does not wait, because a lost link has waited already
+	n := b.inbox.takeReasons()
+	if n&wakeInput != 0 && s.hasBufferedInput() { // EOF skips the scheduler, because a lost connection has already waited for it.
 		b.host.Scheduler.Wait(scheduler.Input, b.timeline.Place)
 	}
-	if n&ofCalls != 0 {
-		b.inbox.call()
+	if n&wakeCallback != 0 {
+		b.inbox.runCallbacks()
 	}
 	b.screen.Resize()
-	if n&ofSeat != 0 && !b.life.away() {
-		s.keeper.followSeat()
+	if n&wakeSeatChange != 0 && !b.lifecycle.isClientAway() {
+		s.reconciler.reconcileSeat()
 		s.health.check(time.Now())
-		b.timeline.FollowReads()
+		b.timeline.RefreshUnread()
 	}
-	if n&ofTime != 0 {
+	if n&wakeTimer != 0 {
 		s.alarm.at = time.Time{}
-		s.tick(time.Now())
+		s.handleDeadlines(time.Now())
 	}
-	s.typing = s.typing || n&ofInput != 0
-	if n&serverEnds != 0 {
-		b.life.finish(serverStops)
+	s.inputPending = s.inputPending || n&wakeInput != 0
+	if n&wakeServerStop != 0 {
+		b.lifecycle.finish(endServerStopping)
 	}
-	if n&linkEnds != 0 {
-		b.life.finish(linkLost)
+	if n&wakeDisconnect != 0 {
+		b.lifecycle.finish(endLinkLost)
 	}
 }
 
-// alarm wakes the session up when something is due.
-type alarm struct {
+// deadlineTimer wakes the session at its next deadline.
+type deadlineTimer struct {
 	timer *time.Timer
-	at    time.Time // when it rings; zero: it is not set
+	at    time.Time // when the timer fires; zero if it is not armed
 }
 
-// setAlarm sets the alarm to when the next thing has to be done though nothing happens.
-func (s *Session) setAlarm() {
+// armTimer sets the session's timer to the earliest deadline of any component.
+func (s *Session) armTimer() {
 	b, at := &s.base, time.Time{}
-	if b.life.phase == suspended && !b.life.closing() {
+	if b.lifecycle.phase == suspended && !b.lifecycle.isClosing() {
 		return
 	}
 	for _, t := range [...]time.Time{
-		s.login.absence.retry, s.keyboard.escAt, s.runner.paused, b.outage.Next, s.idle.next, s.login.deadline, b.life.linger,
-		b.queue.Due(), b.timeline.Due(), b.screen.Due(),
+		s.login.absence.retry, s.keyboard.escAt, s.runner.throttledUntil, b.outage.Next, s.idle.next, s.login.deadline, b.lifecycle.linger,
+		b.queue.NextDeadline(), b.timeline.NextDeadline(), b.screen.NextDeadline(),
 	} {
 		if !t.IsZero() && (at.IsZero() || t.Before(at)) {
 			at = t
@@ -340,42 +341,42 @@ func (s *Session) setAlarm() {
 	}
 }
 
-// tick does what was due before now.
-func (s *Session) tick(now time.Time) {
+// handleDeadlines runs the work whose deadline has passed.
+func (s *Session) handleDeadlines(now time.Time) {
 	b := &s.base
-	if b.life.phase == suspended && !b.life.closing() {
+	if b.lifecycle.phase == suspended && !b.lifecycle.isClosing() {
 		return
 	}
-	if due(s.login.absence.retry, now) {
+	if isDue(s.login.absence.retry, now) {
 		s.suspension.reattach()
 	}
-	if due(s.keyboard.escAt, now) {
+	if isDue(s.keyboard.escAt, now) {
 		s.keyboard.escAt = time.Time{}
-		s.keyboard.partial = 0 // so that moniker chat does not send the Esc again, before the next key
-		b.screen.Editor.FeedPause(func(line.Action) { b.pick.escape() })
-		s.keyboard.reportKey(now)
+		s.keyboard.partial = 0 // Mark the Esc as consumed, so that "moniker chat" does not resend it before the next key.
+		b.screen.Editor.FeedPause(func(line.Action) { b.selector.cancelSelection() })
+		s.keyboard.recordKeypress(now)
 	}
-	if due(s.runner.paused, now) {
-		s.runner.paused = time.Time{}
+	if isDue(s.runner.throttledUntil, now) {
+		s.runner.throttledUntil = time.Time{}
 	}
-	if due(b.outage.Next, now) {
+	if isDue(b.outage.Next, now) {
 		s.health.check(now)
 	}
-	if due(s.idle.next, now) {
+	if isDue(s.idle.next, now) {
 		s.idle.check(now)
 	}
-	if due(s.login.deadline, now) {
-		b.life.finish(noName)
+	if isDue(s.login.deadline, now) {
+		b.lifecycle.finish(endNoNick)
 	}
-	if due(b.life.linger, now) {
-		b.life.linger = time.Time{}
+	if isDue(b.lifecycle.linger, now) {
+		b.lifecycle.linger = time.Time{}
 	}
 	b.queue.Tick(now)
 	b.timeline.Tick(now)
 	b.screen.Tick(now)
 }
 
-// readInput passes on what the client sends, until the end of input or of the session.
+// readInput forwards the client's input to the session loop until EOF or the end of the session.
 func (s *Session) readInput() {
 	b, buf := &s.base, make([]byte, readSize)
 	for {
@@ -384,14 +385,14 @@ func (s *Session) readInput() {
 			b.conn.Heard()
 			select {
 			case s.in <- slices.Clone(buf[:n]):
-				b.inbox.notify(ofInput)
+				b.inbox.notify(wakeInput)
 			case <-s.quit:
 				return
 			}
 		}
 		if err != nil {
 			close(s.in)
-			b.inbox.notify(ofInput)
+			b.inbox.notify(wakeInput)
 			return
 		}
 	}

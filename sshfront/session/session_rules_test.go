@@ -13,24 +13,24 @@ import (
 )
 
 func TestOwnMessagesAreNotUnread(t *testing.T) {
-	lagTest(t, func(t *testing.T, r *run, alice *user) {
+	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 		phone := r.all[1]
-		phone.types("/join #lobby\r")
+		phone.typeInput("/join #lobby\r")
 		synctest.Wait()
-		alice.types("from the laptop\r")
+		alice.typeInput("from the laptop\r")
 		synctest.Wait()
-		phone.types("/ignore bob\r") // everything unread is counted again
-		if !phone.shows("You ignore bob") {
+		phone.typeInput("/ignore bob\r") // /ignore triggers a recount of all unread messages.
+		if !phone.outputContains("You ignore bob") {
 			t.Fatalf("/ignore was not confirmed: %q", phone.out.String())
 		}
-		if phone.talk.base.timeline.Unread() != "" {
-			t.Errorf("unread: %q", phone.talk.base.timeline.Unread())
+		if phone.session.base.timeline.UnreadSummary() != "" {
+			t.Errorf("unread: %q", phone.session.base.timeline.UnreadSummary())
 		}
 	})
 }
 
-// The wait that is told is never too short.
-func TestWaitInASlowRoomIsRoundedUp(t *testing.T) {
+// The reported wait is never shorter than the actual wait.
+func TestSlowModeWaitIsRoundedUp(t *testing.T) {
 	for left, want := range map[id.Duration]string{
 		id.Second / 2:                "send again in 1 s.",
 		59*id.Second + 1:             "send again in 1 min.",
@@ -47,22 +47,22 @@ func TestWaitInASlowRoomIsRoundedUp(t *testing.T) {
 	}
 }
 
-func TestPrivateMessageRings(t *testing.T) {
-	lagTest(t, func(t *testing.T, r *run, alice *user) {
-		r.bobSays("in the room")
-		if alice.shows("\a") {
+func TestDirectMessageRingsBell(t *testing.T) {
+	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
+		r.postAsBob("in the room")
+		if alice.outputContains("\a") {
 			t.Errorf("a message that does not mention her rings:\n%q", alice.out.String())
 		}
-		r.do(fsm.Post{Session: bobs, Token: r.token("bob"), To: "alice", Text: "psst"})
-		if !alice.shows("\a") {
+		r.apply(fsm.Post{Session: bobSession, Token: r.token("bob"), To: "alice", Text: "psst"})
+		if !alice.outputContains("\a") {
 			t.Errorf("a private message does not ring:\n%q", alice.out.String())
 		}
 	})
 }
 
-func TestNewSessionTellsAgainThatNothingIsTyped(t *testing.T) {
-	lagTest(t, func(t *testing.T, r *run, alice *user) {
-		seat := alice.talk.base.user.Seat().(*fakecluster.Seat)
+func TestIdleStateIsReportedAgainAfterReattach(t *testing.T) {
+	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
+		seat := alice.session.base.user.Seat().(*fakecluster.Seat)
 		idle := func() bool {
 			synctest.Wait()
 			for _, i := range r.cluster.Leader.Presence().Idles() {
@@ -76,21 +76,22 @@ func TestNewSessionTellsAgainThatNothingIsTyped(t *testing.T) {
 		if !idle() {
 			t.Fatal("the session is not idle after 6 min")
 		}
-		seat.AttachAgain(replicaNode)
-		time.Sleep(idlePause)
+		seat.ReattachInOneBatch(replicaNode)
+		time.Sleep(idleRetryDelay)
 		if !idle() {
 			t.Error("the new session does not tell that nothing is typed")
 		}
 	})
 }
 
-// A session that looked too early would look again at once, all the time until then.
-func TestIdleSessionLooksAgainOnlyWhenItMayBeAway(t *testing.T) {
-	lagTest(t, func(t *testing.T, _ *run, alice *user) {
+// The next idle check is scheduled for the idle deadline. An earlier time would make the session spin until the
+// deadline.
+func TestNextIdleCheckIsScheduledAtIdleDeadline(t *testing.T) {
+	withLaggingNode(t, func(t *testing.T, _ *testEnv, alice *testUser) {
 		synctest.Wait()
-		s, limit := alice.talk, 5*time.Minute
+		s, limit := alice.session, 5*time.Minute
 		typed := time.Now()
-		s.idle.typed = typed
+		s.idle.lastInput = typed
 		s.idle.check(typed.Add(limit / 2))
 		if at := s.idle.next; !at.Equal(typed.Add(limit)) {
 			t.Errorf("it looks again after %v", at.Sub(typed))
@@ -98,21 +99,21 @@ func TestIdleSessionLooksAgainOnlyWhenItMayBeAway(t *testing.T) {
 	})
 }
 
-// A code can give the session another seat while the node waits for an answer. The answer
-// proves what the user of the old seat has read.
-func TestAnswerIsForTheSeatOfItsQuestion(t *testing.T) {
-	lagTest(t, func(t *testing.T, r *run, alice *user) {
+// Redeeming a code can give the session a new seat while the node waits for the client's acknowledgement. The
+// acknowledged read positions belong to the old seat.
+func TestReadAcknowledgementAppliesToOriginalSeat(t *testing.T) {
+	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 		reads := func(s Seat) int { return s.(*fakecluster.Seat).ReadCalls() }
-		r.bobSays("hello")
+		r.postAsBob("hello")
 		synctest.Wait()
-		asked, before := alice.talk.base.user.Seat(), 0
-		seen := alice.talk.Written()
-		alice.talk.base.inbox.post(alice.talk.base.user.Reopen)
+		asked, before := alice.session.base.user.Seat(), 0
+		seen := alice.session.Written()
+		alice.session.base.inbox.post(alice.session.base.user.Reopen)
 		synctest.Wait()
 		before = reads(asked)
 		seen()
-		if reads(asked) != before+1 || reads(alice.talk.base.user.Seat()) != 0 || alice.talk.base.user.Seat() == asked {
-			t.Errorf("the old seat has %d reads after %d, the new one %d", reads(asked), before, reads(alice.talk.base.user.Seat()))
+		if reads(asked) != before+1 || reads(alice.session.base.user.Seat()) != 0 || alice.session.base.user.Seat() == asked {
+			t.Errorf("the old seat has %d reads after %d, the new one %d", reads(asked), before, reads(alice.session.base.user.Seat()))
 		}
 	})
 }

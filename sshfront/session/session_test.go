@@ -19,50 +19,50 @@ import (
 	"moniker/sshfront/internal/testkey"
 )
 
-func TestTwoPeopleTalk(t *testing.T) {
+func TestTwoUsersExchangeMessages(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-	alice := h.Arrive("alice")
-	alice.Sees("#lobby on n1. Here: alice.")
-	bob := h.Arrive("bob")
-	bob.Sees("Here: alice, bob.")
-	alice.Sees("--  bob joined")
-	bob.Types("hello alice\r")
-	alice.Sees("10:30>     bob  hello alice")
-	bob.Sees("10:30      bob  hello alice")
-	alice.Types("/msg bob psst\r")
-	bob.Sees("[alice]  psst")
-	alice.Sees("[to bob]  psst")
-	bob.Types("/nick robert\r")
-	alice.Sees("--  bob is now robert")
-	bob.Sees("#lobby robert> ")
+	alice := h.LogIn("alice")
+	alice.WaitForText("#lobby on n1. Here: alice.")
+	bob := h.LogIn("bob")
+	bob.WaitForText("Here: alice, bob.")
+	alice.WaitForText("--  bob joined")
+	bob.Type("hello alice\r")
+	alice.WaitForText("10:30>     bob  hello alice")
+	bob.WaitForText("10:30      bob  hello alice")
+	alice.Type("/msg bob psst\r")
+	bob.WaitForText("[alice]  psst")
+	alice.WaitForText("[to bob]  psst")
+	bob.Type("/nick robert\r")
+	alice.WaitForText("--  bob is now robert")
+	bob.WaitForText("#lobby robert> ")
 }
 
 func TestLineAppearsWhenCommitted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := fakecluster.New(t)
 		h := fronttest.StartServer(t, w.N1, nil)
-		alice := h.InLobby("alice")
-		w.Hold()
-		alice.Types("is it safe\r")
-		fakecluster.Until(t, "proposed", func() bool { return w.Waiting() == 1 })
-		alice.Sees(" 1 sending")
-		alice.SawNot("alice  is it safe")
-		w.Release()
-		alice.Sees("10:30    alice  is it safe")
+		alice := h.LogInToLobby("alice")
+		w.PauseCommits()
+		alice.Type("is it safe\r")
+		fakecluster.WaitUntil(t, "proposed", func() bool { return w.PendingProposals() == 1 })
+		alice.WaitForText(" 1 sending")
+		alice.AssertNotShown("alice  is it safe")
+		w.ResumeCommits()
+		alice.WaitForText("10:30    alice  is it safe")
 	})
 }
 
-func TestLinesAreSentInTheirOrder(t *testing.T) {
+func TestLinesAreSentInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := fakecluster.New(t)
 		h := fronttest.StartServer(t, w.N1, nil)
-		alice := h.InLobby("alice")
-		w.Hold()
-		alice.Types("one\rtwo\r")
-		alice.Types("three\r")
-		alice.Sees(" 1 sending | 2 waiting")
-		w.Release()
-		alice.Sees("alice  three")
+		alice := h.LogInToLobby("alice")
+		w.PauseCommits()
+		alice.Type("one\rtwo\r")
+		alice.Type("three\r")
+		alice.WaitForText(" 1 sending | 2 waiting")
+		w.ResumeCommits()
+		alice.WaitForText("alice  three")
 		var all []string
 		w.N1.View(func(st *fsm.State) {
 			for _, m := range st.History().Last("#lobby", 10) {
@@ -75,68 +75,68 @@ func TestLinesAreSentInTheirOrder(t *testing.T) {
 	})
 }
 
-func TestPastedNickThenLine(t *testing.T) {
+func TestLinePastedAfterNickCommandUsesNewNickname(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-	alice := h.InLobby("alice")
-	alice.Types("/nick carla\rhello\r//shrug\r")
-	s := alice.Sees("carla  /shrug")
+	alice := h.LogInToLobby("alice")
+	alice.Type("/nick carla\rhello\r//shrug\r")
+	s := alice.WaitForText("carla  /shrug")
 	if !strings.Contains(s, "10:30    carla  hello") {
 		t.Errorf("saw\n%s", s)
 	}
-	if n := h.World.State("alice"); n.State != lease.Grace {
+	if n := h.Cluster.NickStatus("alice"); n.State != lease.Grace {
 		t.Errorf("alice is %+v", n)
 	}
 }
 
-func TestSessionThatIsRefusedAgainIsAskedForAnotherName(t *testing.T) {
+func TestRefusedReattachPromptsForAnotherNickname(t *testing.T) {
 	w := fakecluster.New(t)
-	node := &fronttest.Watched{Node: w.N1}
+	node := &fronttest.SeatTrackingNode{Node: w.N1}
 	h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Cluster = node })
-	alice := h.InLobby("alice")
+	alice := h.LogInToLobby("alice")
 	seat := node.Seat()
 	w.Apply(w.N1.Inc, fsm.Release{Session: seat.Holds().Session})
-	mallory := fronttest.StartServer(t, w.N2, nil).Come("alice", "mallory", true)
-	mallory.Sees("#lobby alice> ")
-	seat.Lose(&fsm.Answer{Code: fsm.Taken, Verdict: stream.Next, Refusal: &fsm.Refusal{Rival: w.State("alice")}})
-	alice.Sees("alice belongs to another key, and its owner is here.")
-	alice.Sees("Another name [alice2]: ")
-	alice.Types("\r")
-	alice.Sees("#lobby alice2> ")
+	mallory := fronttest.StartServer(t, w.N2, nil).LogInWithKey("alice", "mallory", true)
+	mallory.WaitForText("#lobby alice> ")
+	seat.ForceDetach(&fsm.Answer{Code: fsm.Taken, Verdict: stream.Next, Refusal: &fsm.Refusal{Rival: w.NickStatus("alice")}})
+	alice.WaitForText("alice belongs to another key, and its owner is here.")
+	alice.WaitForText("Another name [alice2]: ")
+	alice.Type("\r")
+	alice.WaitForText("#lobby alice2> ")
 }
 
-func TestRefusalsStayInThePrompt(t *testing.T) {
+func TestInvalidInputIsRefusedWithExplanation(t *testing.T) {
 	w := fakecluster.New(t)
 	w.Set(setting.LimitText, 100)
 	h := fronttest.StartServer(t, w.N1, nil)
-	alice := h.InLobby("alice")
-	alice.Types(strings.Repeat("x", 101) + "\r")
-	alice.Sees("101 characters; a message holds 100. It is still in your prompt.")
-	alice.Types("\x15/wohis alice\r")
-	alice.Sees("/wohis is not a command. ")
-	alice.Types("/nick :\r")
-	alice.Sees(`":" cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.`)
-	alice.Types("/nick root\r")
-	alice.Sees("root is reserved for the server.")
+	alice := h.LogInToLobby("alice")
+	alice.Type(strings.Repeat("x", 101) + "\r")
+	alice.WaitForText("101 characters; a message holds 100. It is still in your prompt.")
+	alice.Type("\x15/wohis alice\r")
+	alice.WaitForText("/wohis is not a command. ")
+	alice.Type("/nick :\r")
+	alice.WaitForText(`":" cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.`)
+	alice.Type("/nick root\r")
+	alice.WaitForText("root is reserved for the server.")
 }
 
-func TestRefusalOfARegisteredNameHasItsTime(t *testing.T) {
+func TestRefusedClaimOfRegisteredNicknameShowsExpiry(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-	alice := h.InLobby("alice")
-	alice.Types("/register\r")
-	alice.Sees("is registered")
-	h.Come("alice", "mallory", true).Sees("until      90 d after its owner leaves")
-	alice.Types("/quit\r")
-	alice.Ends()
-	h.Come("alice", "mallory", true).Sees("until      90 d from now at the earliest")
+	alice := h.LogInToLobby("alice")
+	alice.Type("/register\r")
+	alice.WaitForText("is registered")
+	h.LogInWithKey("alice", "mallory", true).WaitForText("until      90 d after its owner leaves")
+	alice.Type("/quit\r")
+	alice.WaitExit()
+	h.LogInWithKey("alice", "mallory", true).WaitForText("until      90 d from now at the earliest")
 }
 
-func TestNameBelongsToAnotherKey(t *testing.T) {
+func TestClaimOfOwnedOrLookAlikeNicknameIsRefused(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	h.InLobby("alice")
-	w.Pass(16 * id.Minute)
-	mallory := h.Come("alice", "mallory", true)
-	s := mallory.Sees("Another name [alice2]: ")
+	h.LogInToLobby("alice")
+	w.AdvanceAndRenew(16 * id.Minute)
+	mallory := h.LogInWithKey("alice", "mallory", true)
+	s := mallory.WaitForText("Another name [alice2]: ")
 	for _, want := range []string{
 		"alice belongs to another key, and its owner is here.\r\n",
 		"  its key    " + string(testkey.ID("alice")) + "\r\n",
@@ -148,83 +148,83 @@ func TestNameBelongsToAnotherKey(t *testing.T) {
 			t.Errorf("no %q in\n%s", want, s)
 		}
 	}
-	mallory.Types("a1ice\r")
-	mallory.Sees("a1ice looks like alice, which belongs to another key.")
-	mallory.Types("\u0430lice\r")
-	mallory.Sees("\"\u0430\" (U+0430) and \"l\" are letters of different alphabets.")
-	mallory.Types("mallory\r")
-	mallory.Sees("#lobby mallory> ")
+	mallory.Type("a1ice\r")
+	mallory.WaitForText("a1ice looks like alice, which belongs to another key.")
+	mallory.Type("\u0430lice\r")
+	mallory.WaitForText("\"\u0430\" (U+0430) and \"l\" are letters of different alphabets.")
+	mallory.Type("mallory\r")
+	mallory.WaitForText("#lobby mallory> ")
 }
 
-func TestNameInGraceSaysHowLong(t *testing.T) {
+func TestClaimRefusedDuringGracePeriodShowsExpiry(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	alice := h.InLobby("alice")
-	alice.Types("\x04")
-	alice.Sees("Bye. alice stays yours for at least 10 min.")
-	alice.Ends()
-	w.Pass(2 * id.Minute)
-	mallory := h.Come("alice", "mallory", true)
-	mallory.Sees("alice belongs to another key; its owner left 2 min ago.")
-	mallory.Sees("until      8 min from now at the earliest")
-	mallory.Types("\r")
-	mallory.Sees("#lobby alice2> ")
+	alice := h.LogInToLobby("alice")
+	alice.Type("\x04")
+	alice.WaitForText("Bye. alice stays yours for at least 10 min.")
+	alice.WaitExit()
+	w.AdvanceAndRenew(2 * id.Minute)
+	mallory := h.LogInWithKey("alice", "mallory", true)
+	mallory.WaitForText("alice belongs to another key; its owner left 2 min ago.")
+	mallory.WaitForText("until      8 min from now at the earliest")
+	mallory.Type("\r")
+	mallory.WaitForText("#lobby alice2> ")
 }
 
-func TestLoginWithoutANameEnds(t *testing.T) {
+func TestLoginTimesOutWithoutValidNickname(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) { c.Limits.Login = 1 })
-	p := h.Come("not a name", "alice", true)
-	p.Sees(`" " cannot be in a name`)
-	p.Sees("You have chosen no name, so this session has ended.")
-	if got := p.Ends(); got != 1 {
+	p := h.LogInWithKey("not a name", "alice", true)
+	p.WaitForText(`" " cannot be in a name`)
+	p.WaitForText("You have chosen no name, so this session has ended.")
+	if got := p.WaitExit(); got != 1 {
 		t.Errorf("exit status %d", got)
 	}
 }
 
-func TestReleaseEndsTheSessionAndFreesTheName(t *testing.T) {
+func TestReleaseCommandEndsSessionAndReleasesNickname(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	alice, again := h.Arrive("alice"), fronttest.StartServer(t, w.N2, nil)
-	alice.Sees("#lobby alice> ")
-	other := again.Arrive("alice")
-	other.Sees("Welcome back, alice. You also logged in on n1 at 10:30; both are you.")
-	alice.Types("/release\r")
-	alice.Sees("Bye. alice stays yours: your other terminal (n2) is on it.")
-	if got := alice.Ends(); got != 0 {
+	alice, again := h.LogIn("alice"), fronttest.StartServer(t, w.N2, nil)
+	alice.WaitForText("#lobby alice> ")
+	other := again.LogIn("alice")
+	other.WaitForText("Welcome back, alice. You also logged in on n1 at 10:30; both are you.")
+	alice.Type("/release\r")
+	alice.WaitForText("Bye. alice stays yours: your other terminal (n2) is on it.")
+	if got := alice.WaitExit(); got != 0 {
 		t.Errorf("exit status %d", got)
 	}
-	other.Types("/release\r")
-	other.Sees("Bye. alice is free now.")
-	other.Ends()
-	if n := w.State("alice"); n.State != lease.Free {
+	other.Type("/release\r")
+	other.WaitForText("Bye. alice is free now.")
+	other.WaitExit()
+	if n := w.NickStatus("alice"); n.State != lease.Free {
 		t.Errorf("alice is %+v", n)
 	}
 }
 
-func TestConnectionEndDetaches(t *testing.T) {
+func TestDisconnectStartsNicknameGracePeriod(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	alice := h.InLobby("alice")
+	alice := h.LogInToLobby("alice")
 	alice.Client.Conn.Close()
-	fakecluster.Until(t, "in grace", func() bool { return w.State("alice").State == lease.Grace })
+	fakecluster.WaitUntil(t, "in grace", func() bool { return w.NickStatus("alice").State == lease.Grace })
 }
 
-func TestOwnerComesBackSeesWhatWasMissed(t *testing.T) {
+func TestReturningUserSeesMissedMessages(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	alice, bob := h.Arrive("alice"), h.Arrive("bob")
-	alice.Sees("#lobby alice> ")
-	bob.Sees("#lobby bob> ")
-	bob.Types("then I will sleep\r")
-	alice.Sees("then I will sleep")
-	bob.Sees("then I will sleep")
-	alice.Types("\x04")
-	alice.Ends()
-	w.Pass(5 * id.Minute)
-	bob.Types("the disk is full\r/msg alice it was me\r")
-	bob.Sees("it was me")
-	alice = fronttest.StartServer(t, w.N2, nil).Arrive("alice")
-	s := alice.Sees("it was me")
+	alice, bob := h.LogIn("alice"), h.LogIn("bob")
+	alice.WaitForText("#lobby alice> ")
+	bob.WaitForText("#lobby bob> ")
+	bob.Type("then I will sleep\r")
+	alice.WaitForText("then I will sleep")
+	bob.WaitForText("then I will sleep")
+	alice.Type("\x04")
+	alice.WaitExit()
+	w.AdvanceAndRenew(5 * id.Minute)
+	bob.Type("the disk is full\r/msg alice it was me\r")
+	bob.WaitForText("it was me")
+	alice = fronttest.StartServer(t, w.N2, nil).LogIn("alice")
+	s := alice.WaitForText("it was me")
 	for _, want := range []string{
 		"Welcome back, alice. #lobby on n2. Here: alice, bob.\r\n10:30      bob  then I will sleep\r\n-- 1 message since you left",
 		"10:35      bob  the disk is full\r\n-- for you",
@@ -236,286 +236,285 @@ func TestOwnerComesBackSeesWhatWasMissed(t *testing.T) {
 	}
 }
 
-// The number is that of missed messages. The number of lost events would be wrong, because
-// some of them are no messages.
-func TestUserIsToldOfSkippedMessages(t *testing.T) {
+// The marker counts missed messages rather than lost events, because some events are not messages.
+func TestFeedGapShowsNumberOfSkippedMessages(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	alice, bob := h.Arrive("alice"), fronttest.StartServer(t, w.N2, nil).Arrive("bob")
-	bob.Types("/join #ops\r/join #lobby\rhello\r")
-	bob.Sees("bob  hello")
-	alice.Sees("bob  hello")
-	alice.Types("/join #ops\r/join #lobby\rback\r")
-	alice.Sees("alice  back")
+	alice, bob := h.LogIn("alice"), fronttest.StartServer(t, w.N2, nil).LogIn("bob")
+	bob.Type("/join #ops\r/join #lobby\rhello\r")
+	bob.WaitForText("bob  hello")
+	alice.WaitForText("bob  hello")
+	alice.Type("/join #ops\r/join #lobby\rback\r")
+	alice.WaitForText("alice  back")
 	var sid id.Session
 	w.N1.View(func(st *fsm.State) { sid = st.Lease().Of(testkey.ID("bob"))[0] })
 	miss := func(names ...string) {
 		w.Events.Mute(true)
 		for _, c := range names {
-			w.OK(w.N2.Inc, fsm.Post{Session: sid, Token: w.State("bob").Token, Room: c, Text: "not seen"})
+			w.MustApply(w.N2.Inc, fsm.Post{Session: sid, Token: w.NickStatus("bob").Token, Room: c, Text: "not seen"})
 		}
 		w.Events.Lose()
 		w.Events.Mute(false)
 		w.Events.Wake()
 	}
 	miss("#lobby", "#ops", "#lobby", "#lobby")
-	alice.Sees("-- 3 messages skipped, /history")
-	alice.Sees("#ops 1")
-	alice.Types("still here\r")
-	alice.Sees("alice  still here")
+	alice.WaitForText("-- 3 messages skipped, /history")
+	alice.WaitForText("#ops 1")
+	alice.Type("still here\r")
+	alice.WaitForText("alice  still here")
 	miss("#ops")
-	alice.Sees("#ops 2")
+	alice.WaitForText("#ops 2")
 	if s := alice.Out.String(); strings.Count(s, "skipped") != 1 {
 		t.Errorf("what she does not look at is no message skipped:\n%s", s)
 	}
 }
 
-// The rest must be shown although no further event wakes the session.
-func TestWholeBurstIsShown(t *testing.T) {
+// A burst that needs several redraws is shown completely, even though no further event wakes the session.
+func TestLargeBurstIsShownCompletely(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	alice := h.InLobby("alice")
-	h.InLobby("bob")
+	alice := h.LogInToLobby("alice")
+	h.LogInToLobby("bob")
 	var sid id.Session
 	w.N1.View(func(st *fsm.State) { sid = st.Lease().Of(testkey.ID("bob"))[0] })
 	const lines = 5 * 256
 	text := strings.Repeat("x", (32<<10)/256)
 	w.Events.Mute(true)
 	for i := range lines {
-		w.OK(w.N1.Inc, fsm.Post{Session: sid, Token: w.State("bob").Token, Room: "#lobby", Text: fmt.Sprint("line ", i, " ", text)})
+		w.MustApply(w.N1.Inc, fsm.Post{Session: sid, Token: w.NickStatus("bob").Token, Room: "#lobby", Text: fmt.Sprint("line ", i, " ", text)})
 	}
 	w.Events.Mute(false)
 	w.Events.Wake()
-	alice.Sees(fmt.Sprint("line ", lines-1, " "))
+	alice.WaitForText(fmt.Sprint("line ", lines-1, " "))
 }
 
-func TestLoginInCapitalsKeepsTheSpelling(t *testing.T) {
+func TestUppercaseLoginPreservesNicknameCase(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	h.InLobby("alice").Client.Close()
-	alice := h.Come("ALICE", "alice", true)
-	alice.Sees("Welcome back, alice.")
-	alice.Sees("#lobby alice> ")
-	alice.Types("/nick bob\r")
-	alice.Sees("#lobby bob> ")
-	alice.Types("/nick Bob\r") // this is how to be written another way
-	alice.Sees("#lobby Bob> ")
-	alice.SawNot("ALICE")
+	h.LogInToLobby("alice").Client.Close()
+	alice := h.LogInWithKey("ALICE", "alice", true)
+	alice.WaitForText("Welcome back, alice.")
+	alice.WaitForText("#lobby alice> ")
+	alice.Type("/nick bob\r")
+	alice.WaitForText("#lobby bob> ")
+	alice.Type("/nick Bob\r") // Only /nick changes the capitalization.
+	alice.WaitForText("#lobby Bob> ")
+	alice.AssertNotShown("ALICE")
 }
 
-func TestRenameAtOneTerminalKeepsTheOtherName(t *testing.T) {
+func TestRenameOnOneTerminalKeepsOldNicknameOnOther(t *testing.T) {
 	w := fakecluster.New(t)
 	one, two := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
-	alice, here := one.InLobby("alice"), one.InLobby("bob")
-	there := two.InLobby("bob")
-	here.Types("/nick robert\r")
-	here.Sees("#lobby robert> ")
-	alice.Sees("--  bob is now robert too\r\n")
-	there.Types("/nick robert\r")
-	there.Sees("#lobby robert> ")
-	alice.Sees("--  bob is now robert\r\n")
+	alice, here := one.LogInToLobby("alice"), one.LogInToLobby("bob")
+	there := two.LogInToLobby("bob")
+	here.Type("/nick robert\r")
+	here.WaitForText("#lobby robert> ")
+	alice.WaitForText("--  bob is now robert too\r\n")
+	there.Type("/nick robert\r")
+	there.WaitForText("#lobby robert> ")
+	alice.WaitForText("--  bob is now robert\r\n")
 }
 
-func TestRooms(t *testing.T) {
+func TestJoinAndPartRoom(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-	alice, bob := h.Arrive("alice"), h.Arrive("bob")
-	alice.Sees("#lobby alice> ")
-	bob.Sees("#lobby bob> ")
-	alice.Types("/join ops\rfirst\r")
-	alice.Sees("#ops on n1. Here: alice.")
-	alice.Sees("alice  first")
-	bob.Types("/join #ops\r")
-	s := bob.Sees("#ops bob> ")
+	alice, bob := h.LogIn("alice"), h.LogIn("bob")
+	alice.WaitForText("#lobby alice> ")
+	bob.WaitForText("#lobby bob> ")
+	alice.Type("/join ops\rfirst\r")
+	alice.WaitForText("#ops on n1. Here: alice.")
+	alice.WaitForText("alice  first")
+	bob.Type("/join #ops\r")
+	s := bob.WaitForText("#ops bob> ")
 	if !strings.Contains(s, "alice  first") {
 		t.Errorf("bob saw\n%s", s)
 	}
-	alice.Sees("--  bob joined")
-	bob.SawNot("lobby  first")
-	bob.Types("/part\r")
-	bob.Sees("#lobby on n1. Here: alice, bob.")
-	alice.Sees("--  bob joined and left")
-	bob.Types("/names #ops\r")
-	bob.Sees("You are not in #ops.")
+	alice.WaitForText("--  bob joined")
+	bob.AssertNotShown("lobby  first")
+	bob.Type("/part\r")
+	bob.WaitForText("#lobby on n1. Here: alice, bob.")
+	alice.WaitForText("--  bob joined and left")
+	bob.Type("/names #ops\r")
+	bob.WaitForText("You are not in #ops.")
 }
 
-func TestRoomLeftAtAnotherTerminalIsLeftHere(t *testing.T) {
+func TestPartAppliesToAllTerminalsOfUser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-		alice, other := h.InLobby("alice"), h.InLobby("alice") // both, before one of them looks elsewhere
+		alice, other := h.LogInToLobby("alice"), h.LogInToLobby("alice") // Log in both terminals before either switches rooms.
 		for _, p := range []*fronttest.User{alice, other} {
-			p.Types("/join ops\r")
-			p.Sees("#ops alice> ")
+			p.Type("/join ops\r")
+			p.WaitForText("#ops alice> ")
 		}
-		alice.Types("/part\r")
+		alice.Type("/part\r")
 		if s, ok := other.Out.Await(func(s string) bool { return strings.Count(s, "#lobby on n1. Here: alice.") == 2 }); !ok {
 			t.Fatalf("never went on in the lobby:\n%s", s)
 		}
-		time.Sleep(time.Second) // she has seen where she is
-		other.Types("still here\r")
-		other.Sees("alice  still here")
+		time.Sleep(time.Second) // Give alice time to notice the new room.
+		other.Type("still here\r")
+		other.WaitForText("alice  still here")
 	})
 }
 
-func TestNamesOfACrowdAreNotListed(t *testing.T) {
+func TestLargeRoomHeadingOmitsNicknames(t *testing.T) {
 	w := fakecluster.New(t)
 	for i := range uint64(500) {
 		n := lease.Nick{Display: "p" + strconv.FormatUint(i, 10)}
 		n.Key, n.Skeletons = n.Display, [2]string{n.Display, n.Display}
-		w.OK(w.N2.Inc, fsm.Attach{Session: id.Session{Incarnation: w.N2.Inc, Number: i + 1000}, Identity: id.Identity("SHA256:" + n.Key), Nick: n})
+		w.MustApply(w.N2.Inc, fsm.Attach{Session: id.Session{Incarnation: w.N2.Inc, Number: i + 1000}, Identity: id.Identity("SHA256:" + n.Key), Nick: n})
 	}
-	alice := fronttest.StartServer(t, w.N1, nil).Arrive("alice")
-	alice.Sees("#lobby on n1, which 501 people are in. /names shows who is here.")
+	alice := fronttest.StartServer(t, w.N1, nil).LogIn("alice")
+	alice.WaitForText("#lobby on n1, which 501 people are in. /names shows who is here.")
 }
 
-func TestOtherRoomsAreCountedAndMentionsShown(t *testing.T) {
+func TestOtherRoomsShowUnreadCountsAndMentions(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	alice, bob := h.Arrive("alice"), h.Arrive("bob")
+	alice, bob := h.LogIn("alice"), h.LogIn("bob")
 	for _, p := range []*fronttest.User{alice, bob} {
-		p.Types("/join ops\r")
-		p.Sees("#ops on n1. Here: ")
-		p.Types("/join dev\r")
-		p.Sees("#dev on n1. Here: ")
+		p.Type("/join ops\r")
+		p.WaitForText("#ops on n1. Here: ")
+		p.Type("/join dev\r")
+		p.WaitForText("#dev on n1. Here: ")
 	}
-	bob.Types("/join ops\r")
-	bob.Sees("#ops bob> ")
-	bob.Types("one\rtwo\r")
-	alice.Sees(" #ops 2 ")
-	alice.SawNot("bob  one")
-	bob.Types("alice: the pager is yours\r")
-	alice.Sees(">#ops bob  alice: the pager is yours")
-	alice.Sees(" #ops 3> ")
-	bob.Types("/join lobby\r")
-	bob.Sees("#lobby bob> ")
-	bob.Types("hello\r")
-	alice.Sees(" #ops 3>  #lobby 1 ")
-	again := fronttest.StartServer(t, w.N2, nil).Arrive("alice") // through whichever node
-	again.Sees("#dev alice> ")
-	again.Sees(" #ops 3>  #lobby 1 ")
-	alice.Types("/join ops\r")
-	alice.Sees("bob  two")
-	alice.Sees(" #lobby 1 ")
+	bob.Type("/join ops\r")
+	bob.WaitForText("#ops bob> ")
+	bob.Type("one\rtwo\r")
+	alice.WaitForText(" #ops 2 ")
+	alice.AssertNotShown("bob  one")
+	bob.Type("alice: the pager is yours\r")
+	alice.WaitForText(">#ops bob  alice: the pager is yours")
+	alice.WaitForText(" #ops 3> ")
+	bob.Type("/join lobby\r")
+	bob.WaitForText("#lobby bob> ")
+	bob.Type("hello\r")
+	alice.WaitForText(" #ops 3>  #lobby 1 ")
+	again := fronttest.StartServer(t, w.N2, nil).LogIn("alice") // The counts are the same on another node.
+	again.WaitForText("#dev alice> ")
+	again.WaitForText(" #ops 3>  #lobby 1 ")
+	alice.Type("/join ops\r")
+	alice.WaitForText("bob  two")
+	alice.WaitForText(" #lobby 1 ")
 }
 
-// The last position that was read tells the room. A program begins in the lobby.
-func TestLoginBeginsInTheRoomReadLast(t *testing.T) {
+// A login starts in the room with the newest read position. A program starts in the lobby.
+func TestLoginStartsInLastReadRoom(t *testing.T) {
 	w := fakecluster.New(t)
 	h, other := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
-	alice, bob := h.InLobby("alice"), h.InOps("bob")
+	alice, bob := h.LogInToLobby("alice"), h.LogInToOps("bob")
 	for _, room := range []string{"#ops", "#lobby", "#ops", "#lobby"} {
-		alice.Types("/join " + room + "\r")
-		alice.Sees(room + " alice> ")
-		alice.Types("\x04")
-		alice.Ends()
+		alice.Type("/join " + room + "\r")
+		alice.WaitForText(room + " alice> ")
+		alice.Type("\x04")
+		alice.WaitExit()
 		if room == "#lobby" {
-			bob.Types("said in the other room\r") // which is no reason to be there
-			bob.Sees("bob  said in the other room")
+			bob.Type("said in the other room\r") // A newer message in another room does not affect where the login starts.
+			bob.WaitForText("bob  said in the other room")
 		}
-		alice = other.Arrive("alice")
-		alice.Sees(room + " on n2. Here: ")
-		alice.Sees(room + " alice> ")
+		alice = other.LogIn("alice")
+		alice.WaitForText(room + " on n2. Here: ")
+		alice.WaitForText(room + " alice> ")
 	}
-	alice.Types("/join #ops\r")
-	alice.Sees("#ops alice> ")
-	program := h.Come("alice", "alice", false)
-	program.Sees("#lobby on n1. Here: ")
+	alice.Type("/join #ops\r")
+	alice.WaitForText("#ops alice> ")
+	program := h.LogInWithKey("alice", "alice", false)
+	program.WaitForText("#lobby on n1. Here: ")
 }
 
 func TestLoginAfterLeavingTheLobbyBeginsInAnotherRoom(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	alice := h.InLobby("alice")
-	alice.Types("/join x\r")
-	alice.Sees("#x alice> ")
-	alice.Types("/part lobby\rhello\r")
-	alice.Sees("alice  hello")
-	alice.Types("\x04")
-	alice.Ends()
-	alice = h.Arrive("alice")
-	alice.Sees("#x on n1. Here: alice.")
-	alice.Types("again\r")
-	alice.Sees("alice  again")
-	alice.Types("/join lobby\r")
-	alice.Sees("#lobby alice> ")
+	alice := h.LogInToLobby("alice")
+	alice.Type("/join x\r")
+	alice.WaitForText("#x alice> ")
+	alice.Type("/part lobby\rhello\r")
+	alice.WaitForText("alice  hello")
+	alice.Type("\x04")
+	alice.WaitExit()
+	alice = h.LogIn("alice")
+	alice.WaitForText("#x on n1. Here: alice.")
+	alice.Type("again\r")
+	alice.WaitForText("alice  again")
+	alice.Type("/join lobby\r")
+	alice.WaitForText("#lobby alice> ")
 }
 
 // Messages that the user has seen or written are not new.
 func TestMarkerCountsNewMessages(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-	alice, bob := h.Arrive("alice"), h.Arrive("bob")
-	alice.Sees("#lobby alice> ")
-	bob.Types("old\r")
-	alice.Sees("bob  old")
-	alice.Types("/join q\r")
-	alice.Sees("#q alice> ")
-	bob.Types("one\rtwo\r")
-	alice.Sees(" #lobby 2 ")
-	other := h.Arrive("alice")
-	other.Sees("#q alice> ")
-	other.Types("/join lobby\r")
-	other.Sees("#lobby alice> ")
-	other.Types("mine\r")
-	bob.Sees("alice  mine")
-	alice.Types("/join lobby\r")
-	s := alice.Sees("alice  mine")
+	alice, bob := h.LogIn("alice"), h.LogIn("bob")
+	alice.WaitForText("#lobby alice> ")
+	bob.Type("old\r")
+	alice.WaitForText("bob  old")
+	alice.Type("/join q\r")
+	alice.WaitForText("#q alice> ")
+	bob.Type("one\rtwo\r")
+	alice.WaitForText(" #lobby 2 ")
+	other := h.LogIn("alice")
+	other.WaitForText("#q alice> ")
+	other.Type("/join lobby\r")
+	other.WaitForText("#lobby alice> ")
+	other.Type("mine\r")
+	bob.WaitForText("alice  mine")
+	alice.Type("/join lobby\r")
+	s := alice.WaitForText("alice  mine")
 	if !strings.Contains(s, "alice, bob.\r\n-- 2 messages since you looked here last ") {
 		t.Errorf("saw\n%s", s)
 	}
 }
 
-func TestEndedSessionIsToldOfItsNameAndDraft(t *testing.T) {
+func TestKickedSessionShowsNicknameStatusAndUnsentDraft(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	for _, freed := range []bool{false, true} {
-		alice := h.InLobby("alice")
-		alice.Types("a draft")
-		alice.Sees("#lobby alice> a draft")
+		alice := h.LogInToLobby("alice")
+		alice.Type("a draft")
+		alice.WaitForText("#lobby alice> a draft")
 		want := "An operator has ended this session. alice stays yours, and"
 		if freed {
 			want = "An operator has freed alice, so this session has ended."
-			w.OK(w.N2.Inc, fsm.FreeName{Key: "alice"})
+			w.MustApply(w.N2.Inc, fsm.FreeName{Key: "alice"})
 		} else {
-			w.OK(w.N2.Inc, fsm.Kick{Session: w.State("alice").Live[0]})
+			w.MustApply(w.N2.Inc, fsm.Kick{Session: w.NickStatus("alice").Live[0]})
 		}
-		alice.Sees(want)
-		alice.Sees("Not sent: a draft")
-		if got := alice.Ends(); got != 1 {
+		alice.WaitForText(want)
+		alice.WaitForText("Not sent: a draft")
+		if got := alice.WaitExit(); got != 1 {
 			t.Errorf("exit status %d", got)
 		}
 	}
 }
 
-func TestLinesOfAMessageAreLimited(t *testing.T) {
+func TestMessageLineCountIsLimited(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-	alice := h.InLobby("alice")
-	alice.Types("\x1b[200~" + strings.Repeat("r\n", 100) + "r\x1b[201~\r")
-	alice.Sees("101 lines; a message holds 60. It is still in your prompt.")
-	alice.Types("\x15/me waves\r")
-	alice.Sees("*  alice waves")
+	alice := h.LogInToLobby("alice")
+	alice.Type("\x1b[200~" + strings.Repeat("r\n", 100) + "r\x1b[201~\r")
+	alice.WaitForText("101 lines; a message holds 60. It is still in your prompt.")
+	alice.Type("\x15/me waves\r")
+	alice.WaitForText("*  alice waves")
 }
 
-// A user may give up a name, or have one reserved, and stay connected under another name.
-func TestConnectedUserIsNotShownAsLeft(t *testing.T) {
+// Reserving or releasing a nickname is not shown as a leave if its owner stays connected under another nickname.
+func TestReleasingSecondNicknameIsNotShownAsLeave(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	alice, bob := h.Arrive("alice"), h.Arrive("bob")
-	alice.Sees("#lobby alice> ")
-	bob.Sees("#lobby bob> ")
+	alice, bob := h.LogIn("alice"), h.LogIn("bob")
+	alice.WaitForText("#lobby alice> ")
+	bob.WaitForText("#lobby bob> ")
 	other := lease.Nick{Display: "carol", Key: "carol", Skeletons: [2]string{"carol", "caro1"}}
-	w.OK(w.N2.Inc, fsm.ReserveName{Nick: other, Owner: testkey.ID("alice")})
-	alice.Types("/release carol\r")
-	alice.Sees("carol is free now.")
-	alice.Types("still here\r")
-	bob.Sees("alice  still here")
-	bob.SawNot("left")
+	w.MustApply(w.N2.Inc, fsm.ReserveName{Nick: other, Owner: testkey.ID("alice")})
+	alice.Type("/release carol\r")
+	alice.WaitForText("carol is free now.")
+	alice.Type("still here\r")
+	bob.WaitForText("alice  still here")
+	bob.AssertNotShown("left")
 }
 
-// The command before a message does not count.
-func TestLengthLimitIsThatOfMessages(t *testing.T) {
+// The refusal of an overlong command quotes the limit for messages, without the allowance for the command prefix.
+func TestOverlongCommandReportsMessageLengthLimit(t *testing.T) {
 	w := fakecluster.New(t)
 	w.Set(setting.LimitText, 100)
-	alice := fronttest.StartServer(t, w.N1, nil).Arrive("alice")
-	alice.Sees("#lobby alice> ")
-	alice.Types("/me " + strings.Repeat("x", 200) + "\r")
-	alice.Sees("204 characters; a message holds 100. It is still in your prompt.")
+	alice := fronttest.StartServer(t, w.N1, nil).LogIn("alice")
+	alice.WaitForText("#lobby alice> ")
+	alice.Type("/me " + strings.Repeat("x", 200) + "\r")
+	alice.WaitForText("204 characters; a message holds 100. It is still in your prompt.")
 }

@@ -12,23 +12,23 @@ import (
 )
 
 const (
-	narrowest = 40 // cells; on a narrower terminal the prompt has only the place
-	minDraft  = 10 // cells that a prompt with the user's name leaves for typing
-	minTitle  = 4  // cells: # or @, a wide character, and the sign for what is left out
+	minFullPromptColumns = 40 // on a narrower terminal the prompt shows only the place
+	minDraftCells        = 10 // space that a prompt with the nickname must leave for typing
+	minTitleCells        = 4  // enough for # or @, one wide character and the ~ that marks the omission
 )
 
-// status sets the prompt, the row above it, and the unsent lines above that. The loop calls update
-// in each turn, so other parts only change what it shows.
-type status struct {
+// statusArea maintains the prompt, the status row above it, and the list of unsent lines. The session loop calls
+// update in every iteration, so other components only need to change their own state.
+type statusArea struct {
 	*base
-	idle   *idle
-	runner *runner
+	idle   *idleTracker
+	runner *lineRunner
 
-	prompted promptParts
-	hint     string // in the language of prompted
+	lastPrompt promptParts
+	hint       string // the Alt-A hint, translated into the prompt's language
 }
 
-// promptParts is what the text of the prompt depends on. Comparing it is cheaper than making the text.
+// promptParts holds the values that the prompt text depends on. Comparing them is cheaper than formatting the prompt.
 type promptParts struct {
 	phase                        phase
 	name, place, with, suggested string
@@ -36,15 +36,15 @@ type promptParts struct {
 	lang                         lang.Lang
 }
 
-func (s *status) update() {
+func (s *statusArea) update() {
 	s.updatePrompt()
-	s.screen.CountInTitle(s.timeline.ForUser())
+	s.screen.SetTitleUnreadCount(s.timeline.UnreadMentionCount())
 	var others []string
-	unread := s.timeline.Unread()
+	unread := s.timeline.UnreadSummary()
 	if columns := s.screen.Columns(); unread != "" && columns > 0 { // the count of the first place must fit
 		first, rest, _ := strings.Cut(unread, " ")
-		if cells := max(columns-len("  999+> ..."), minTitle); len(first) > cells {
-			unread = shortTitle(first, cells) + " " + rest
+		if cells := max(columns-len("  999+> ..."), minTitleCells); len(first) > cells {
+			unread = abbreviateTitle(first, cells) + " " + rest
 		}
 	}
 	for _, item := range [...]string{s.idle.away, unread} {
@@ -58,57 +58,58 @@ func (s *status) update() {
 	if unread != "" {
 		hint = s.hint
 	}
-	if len(q.Waiting())+len(q.Returned()) == 0 && !q.Slow() && s.outage.Level == 0 && !s.timeline.Reconnected() && q.Note == "" && !s.pick.target.Picked() {
+	if len(q.Waiting())+len(q.ReturnedLines()) == 0 && !q.IsRequestSlow() && s.outage.Level == 0 && !s.timeline.RecentlyReconnected() && q.StatusHint == "" && !s.selector.target.Picked() {
 		ed.SetPending(nil)
 		ed.SetStatusHinted(others, -1, hint)
 		return
 	}
-	rows, items := s.lines()
-	keep := -1
-	if node := s.node(); node != "" {
-		keep, items = len(items), append(items, node)
+	rows, items := s.unsentRows()
+	pinned := -1
+	if node := s.nodeStatusItem(); node != "" {
+		pinned, items = len(items), append(items, node)
 	}
 	used := displaywidth.String(strings.Join(slices.Concat(items, []string{"  "}), " | "))
-	if len(others) > 0 { // they give way to the pick, and leave dots
+	if len(others) > 0 { // The other items may be replaced by "..." to make space for the selected message.
 		used += len(" | ...")
 	}
-	if pick := s.pick.status(s.screen.Columns() - used); pick != "" {
-		keep, items = len(items), append(items, pick) // it decides what Enter does
+	if pick := s.selector.statusItem(s.screen.Columns() - used); pick != "" {
+		pinned, items = len(items), append(items, pick) // The selection is pinned, because it determines what Enter does.
 	}
 	ed.SetPending(rows)
-	ed.SetStatusItems(append(items, others...), keep)
+	ed.SetStatusItems(append(items, others...), pinned)
 }
 
-// updatePrompt leaves the prompt as it is while the session waits for its name.
-func (s *status) updatePrompt() {
-	if s.life.phase != attached && !s.life.asks() {
+// updatePrompt rebuilds the prompt if its parts have changed. The prompt stays unchanged while the session is
+// connecting or reattaching.
+func (s *statusArea) updatePrompt() {
+	if s.lifecycle.phase != attached && !s.lifecycle.isAtLoginPrompt() {
 		return
 	}
 	t := s.timeline
-	now := promptParts{s.life.phase, s.user.Name().Display, t.Place, t.With, s.suggested, s.screen.Columns(), s.screen.Prefs.Lang}
-	if now != s.prompted {
-		s.prompted, s.hint = now, s.screen.Text("Alt-A: next unread")
+	now := promptParts{s.lifecycle.phase, s.user.Name().Display, t.Place, t.With, s.suggestedNick, s.screen.Columns(), s.screen.Prefs.Lang}
+	if now != s.lastPrompt {
+		s.lastPrompt, s.hint = now, s.screen.Text("Alt-A: next unread")
 		s.screen.Editor.SetPrompt(s.prompt())
 	}
 }
 
-// promptFor returns the prompt of a user with a name in a place. A short prompt takes half of the columns
-// at most, and still begins with # or @.
-func promptFor(title, name string, columns int) string {
-	if full := title + " " + name + "> "; columns >= narrowest && displaywidth.String(full) <= columns-minDraft {
+// formatPrompt returns the prompt for a place title and a nickname. If both do not fit, it returns a short prompt
+// that uses at most half of the columns and still begins with # or @.
+func formatPrompt(title, name string, columns int) string {
+	if full := title + " " + name + "> "; columns >= minFullPromptColumns && displaywidth.String(full) <= columns-minDraftCells {
 		return full
 	}
-	return shortTitle(title, max(columns/2-len("> "), minTitle)) + "> "
+	return abbreviateTitle(title, max(columns/2-len("> "), minTitleCells)) + "> "
 }
 
-// shortTitle fits a title into some cells. It leaves out the middle, because similar names often differ
-// only at their end. No name contains the ~ that marks the gap.
-func shortTitle(title string, cells int) string {
+// abbreviateTitle shortens a title to the given width. It omits the middle, because similar names often differ only
+// at the end. The omission is marked with ~, which no name can contain.
+func abbreviateTitle(title string, cells int) string {
 	rest := displaywidth.String(title)
 	if rest <= cells {
 		return title
 	}
-	head := displaywidth.TruncateString(title, max((cells+1)/2, minTitle-1), "") + "~"
+	head := displaywidth.TruncateString(title, max((cells+1)/2, minTitleCells-1), "") + "~"
 	cells -= displaywidth.String(head)
 	for g := displaywidth.StringGraphemes(title); rest > cells && g.Next(); {
 		title, rest = title[len(g.Value()):], rest-g.Width()
@@ -116,22 +117,22 @@ func shortTitle(title string, cells int) string {
 	return head + title
 }
 
-// lines returns a row for each line that is not sent, and the items of the status row about them.
-func (s *status) lines() (rows, items []string) {
-	q, paused := s.queue, !s.runner.paused.IsZero()
+// unsentRows returns one row for each unsent line, and the status row items that summarize those lines.
+func (s *statusArea) unsentRows() (rows, items []string) {
+	q, paused := s.queue, !s.runner.throttledUntil.IsZero()
 	row := func(what, text string) { rows = append(rows, " "+what+"  "+text) }
-	unsent := slices.Clone(q.Returned())
-	if q.Sending() != "" && (q.Slow() || s.outage.Level > 0) {
+	unsent := slices.Clone(q.ReturnedLines())
+	if q.InFlightMessage() != "" && (q.IsRequestSlow() || s.outage.Level > 0) {
 		items = append(items, s.screen.Text("1 sending"))
-		row(s.screen.Text("sending"), q.Sending())
+		row(s.screen.Text("sending"), q.InFlightMessage())
 	}
 	switch waiting := q.Waiting(); {
 	case !s.user.Named() || len(waiting) == 0:
-	case s.held():
+	case s.mustHoldInput():
 		for _, l := range waiting {
 			unsent = append(unsent, l.Typed)
 		}
-	case q.Slow() || paused:
+	case q.IsRequestSlow() || paused:
 		for _, l := range waiting {
 			row(s.screen.Text("waiting"), l.Typed)
 		}
@@ -141,29 +142,29 @@ func (s *status) lines() (rows, items []string) {
 		row(s.screen.Text("unsent"), text)
 	}
 	switch {
-	case q.Note != "":
-		items = []string{q.Note}
+	case q.StatusHint != "":
+		items = []string{q.StatusHint}
 	case len(unsent) > 0:
 		item := s.screen.Text("%d unsent", len(unsent))
-		if len(q.Returned()) > 0 && !s.held() {
+		if len(q.ReturnedLines()) > 0 && !s.mustHoldInput() {
 			item = s.screen.Text("%d unsent, next in the prompt", len(unsent))
 		}
 		items = append([]string{item}, items...)
 	}
 	if paused && len(q.Waiting()) > 0 {
-		items = append(items, s.screen.Text("you are fast: %s", s.runner.rateText(q.Waiting()[0])))
+		items = append(items, s.screen.Text("you are fast: %s", s.runner.rateLimitText(q.Waiting()[0])))
 	}
 	return rows, items
 }
 
-// node returns the item of the status row about the node, or "".
-func (s *status) node() string {
+// nodeStatusItem returns the status row item for an outage or a reconnect, or "".
+func (s *statusArea) nodeStatusItem() string {
 	switch {
 	case s.outage.Level == Waiting:
 		return s.screen.Text("%s: no majority for %s", s.host.NodeName, lang.Span(render.Ago(time.Since(s.outage.Began))))
 	case s.outage.Level > 0:
-		return s.screen.Text("read-only: %s", s.trouble())
-	case s.timeline.Reconnected():
+		return s.screen.Text("read-only: %s", s.outageText())
+	case s.timeline.RecentlyReconnected():
 		return s.screen.Text("reconnected to %s", s.host.NodeName)
 	}
 	return ""

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestPromptNamesThePlaceAtAnyWidth(t *testing.T) {
+func TestPromptShowsPlaceAtAnyWidth(t *testing.T) {
 	for _, c := range []struct {
 		title   string
 		columns int
@@ -20,7 +20,7 @@ func TestPromptNamesThePlaceAtAnyWidth(t *testing.T) {
 		{"#张伟的朋友们", 4, "#张~> "},
 		{"#" + strings.Repeat("火", 20) + "锅", 40, "#火火火火~火火火锅> "},
 	} {
-		if got := promptFor(c.title, "alice", c.columns); got != c.want {
+		if got := formatPrompt(c.title, "alice", c.columns); got != c.want {
 			t.Errorf("%s at %d columns: %q, want %q", c.title, c.columns, got, c.want)
 		}
 	}

@@ -8,88 +8,88 @@ import (
 	"moniker/sshfront/internal/host"
 )
 
-// suspension follows a client that stops responding: the laptop is closed, or ssh is suspended. The
-// session leaves its seat, because to the others the user is gone, and writes nothing. When the
-// client is back, the session takes the name again on a new seat. The terminal, the place and the
-// draft are as they were.
-type suspension struct {
+// suspender handles a client that stops responding, for example because the laptop is closed or ssh is suspended. The
+// session leaves its seat, so that other users see the user as gone, and stops writing. When the client is back, the
+// session reclaims its nickname on a new seat. The terminal, the place and the draft are preserved.
+type suspender struct {
 	*base
-	login  *login
-	drafts *drafts
+	login  *loginFlow
+	drafts *draftManager
 
-	silent bool      // the client is
-	heard  time.Time // when a silent client was last heard
-	asking phase     // the question that was interrupted, if the session had no name
-	left   bool      // the old seat is left
+	silent      bool      // the client is not responding
+	lastHeard   time.Time // when the unresponsive client last responded
+	promptPhase phase     // the login prompt that was interrupted, if the session had no nickname
+	left        bool      // the session has finished leaving its old seat
 }
 
-// follow makes the phase fit the client. A login in flight is answered first.
-func (s *suspension) follow() {
-	switch p := s.life.phase; {
-	case s.silent && s.life.closing():
+// syncPhase suspends or resumes the session depending on whether the client responds. A login in flight completes
+// first.
+func (s *suspender) syncPhase() {
+	switch p := s.lifecycle.phase; {
+	case s.silent && s.lifecycle.isClosing():
 	case s.silent && p == attached:
 		s.suspend()
-	case s.silent && s.life.asks() && !s.queue.Busy():
-		s.asking = p
-		s.life.enter(suspended)
-		s.login.absence = absence{}
+	case s.silent && s.lifecycle.isAtLoginPrompt() && !s.queue.Busy():
+		s.promptPhase = p
+		s.lifecycle.enterPhase(suspended)
+		s.login.absence = absenceState{}
 	case !s.silent && p == suspended:
-		s.wake()
+		s.resumeSession()
 	}
 }
 
-func (s *suspension) suspend() {
-	s.login.absence = absence{name: s.user.Name(), since: s.heard}
-	s.drafts.away()
-	s.drafts.keep(s.drafts.all()) // the user may log in elsewhere, or the connection may be lost for good
+func (s *suspender) suspend() {
+	s.login.absence = absenceState{name: s.user.Name(), since: s.lastHeard}
+	s.drafts.snapshotUnsent()
+	s.drafts.saveToCluster(s.drafts.all()) // the user may log in elsewhere, or the connection may be lost for good
 	if s.kind != pipe {
-		s.queue.ReturnWaiting() // their author may be at another terminal before they could be sent
+		s.queue.ReturnWaiting() // The user may move to another terminal before these lines can be sent.
 	}
-	s.dropName("the client is silent")
-	s.life.enter(suspended)
+	s.clearNick("the client is silent")
+	s.lifecycle.enterPhase(suspended)
 	s.outage, s.left = host.Outage{}, false
 	seat := s.user.Seat()
-	s.ask(func(ctx context.Context) func() {
-		_, _ = seat.Leave(ctx, fsm.LinkLost) // without an answer the session ends with the node's lease
+	s.callAsync(func(ctx context.Context) func() {
+		_, _ = seat.Leave(ctx, fsm.LinkLost) // If this fails, the session ends when the node's lease expires.
 		return func() {
 			s.left = true
-			if s.life.phase == reattaching {
+			if s.lifecycle.phase == reattaching {
 				s.reattach()
 			}
 		}
 	})
 }
 
-// wake asks for the name again, once the old seat is left. Otherwise the user would be shown it as
-// another terminal.
-func (s *suspension) wake() {
+// resumeSession reclaims the nickname after the client responds again. The claim waits until the old seat has been
+// left, because the old session would otherwise be shown as another terminal.
+func (s *suspender) resumeSession() {
 	if s.login.absence.name.Key == "" {
-		s.life.enter(s.asking)
+		s.lifecycle.enterPhase(s.promptPhase)
 		s.login.deadline = time.Now().Add(s.host.Limits.Login)
 		return
 	}
-	s.life.enter(reattaching)
+	s.lifecycle.enterPhase(reattaching)
 	if s.left {
 		s.reattach()
 	}
 }
 
-// reattach asks for the name. While the node is cut off it tries again and again, because the user
-// has a draft here.
-func (s *suspension) reattach() {
+// reattach reclaims the nickname on a new seat. While the node is cut off it keeps retrying, because the user's draft
+// is in this session.
+func (s *suspender) reattach() {
 	away := &s.login.absence
 	away.retry = time.Time{}
-	if s.life.phase != reattaching {
+	if s.lifecycle.phase != reattaching {
 		return
 	}
 	if s.queue.Busy() || s.host.CutOff() != "" {
-		s.queue.Note = s.screen.Text("%s cannot reach the others yet", s.host.NodeName)
-		away.retry = time.Now().Add(reattachPause)
+		s.queue.StatusHint = s.screen.Text("%s cannot reach the others yet", s.host.NodeName)
+		away.retry = time.Now().Add(reattachRetryDelay)
 		return
 	}
-	s.queue.Note = ""
-	if s.login.admitted() {
+	s.queue.StatusHint = ""
+	if s.login.checkAdmission() {
 		s.user.Reopen()
-		s.login.retake()
+		s.login.reclaimNick()
 	}
 }

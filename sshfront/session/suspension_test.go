@@ -13,51 +13,52 @@ import (
 	"moniker/sshfront/internal/fakecluster"
 )
 
-// The lines that were typed meanwhile arrive before and after the session has its name again.
-func TestSuspendedTerminalDoesNotSpeakInAnotherRoom(t *testing.T) {
-	lagTest(t, func(t *testing.T, r *run, alice *user) {
-		alice.talk.StandStill()
+// Alice is kicked while suspended. The lines that she typed in that time arrive both before and after the session
+// reclaims her nickname.
+func TestInputTypedWhileSuspendedIsNotPostedInOtherRoom(t *testing.T) {
+	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
+		alice.session.StandStill()
 		synctest.Wait()
-		r.do(fsm.RoomKick{Session: bobs, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
+		r.apply(fsm.RoomKick{Session: bobSession, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
 		r.cluster.FallBehind()
-		alice.talk.GoOn()
-		alice.types("before\r")
+		alice.session.GoOn()
+		alice.typeInput("before\r")
 		synctest.Wait()
 		r.cluster.CatchUp(fakecluster.ByEntries)
-		if !alice.shows("#lobby alice> ") {
+		if !alice.outputContains("#lobby alice> ") {
 			t.Fatalf("alice was shown\n%s", alice.out.String())
 		}
-		alice.types("after\r")
-		time.Sleep(r.host.Limits.Glance) // she has seen where she is
-		alice.types("hello\r")
-		if got := r.texts("#lobby"); got != "hello" {
+		alice.typeInput("after\r")
+		time.Sleep(r.host.Limits.Glance) // Give alice time to notice the new room.
+		alice.typeInput("hello\r")
+		if got := r.postedTexts("#lobby"); got != "hello" {
 			t.Errorf("said in the lobby: %q", got)
 		}
-		if all := alice.talk.base.screen.Editor.History(); !slices.Contains(all, "before") || !slices.Contains(all, "after") {
+		if all := alice.session.base.screen.Editor.History(); !slices.Contains(all, "before") || !slices.Contains(all, "after") {
 			t.Errorf("Up has %q", all)
 		}
 	})
 }
 
-// alice is in #ops, and cannot see that her way to the lobby has failed.
-func TestSuspendedTerminalDoesNotSpeakWhereItHasTriedToLeave(t *testing.T) {
+// Alice tries to switch away from #ops and is suspended before she can see that the switch failed.
+func TestInputTypedWhileSuspendedIsNotPostedAfterFailedSwitch(t *testing.T) {
 	for how, typed := range map[string]string{"refused": "/join #closed\r", "dropped": "first\r/join #lobby\r"} {
 		t.Run(how, func(t *testing.T) {
-			lagTest(t, func(t *testing.T, r *run, alice *user) {
-				r.do(fsm.Join{Session: bobs, Token: r.token("bob"), Room: "#closed", Skeletons: [2]string{"closed", "closed"}})
+			withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
+				r.apply(fsm.Join{Session: bobSession, Token: r.token("bob"), Room: "#closed", Skeletons: [2]string{"closed", "closed"}})
 				r.cluster.FallBehind()
-				r.do(fsm.SetPrivate{Session: bobs, Token: r.token("bob"), Room: "#closed", On: true})
-				alice.types(typed)
+				r.apply(fsm.SetPrivate{Session: bobSession, Token: r.token("bob"), Room: "#closed", On: true})
+				alice.typeInput(typed)
 				synctest.Wait()
-				alice.talk.StandStill()
+				alice.session.StandStill()
 				synctest.Wait()
 				r.cluster.CatchUp(fakecluster.ByEntries)
 				synctest.Wait()
-				alice.talk.GoOn()
-				alice.types("elsewhere\r")
-				time.Sleep(r.host.Limits.Glance) // she has seen where she is
-				alice.types("hello\r")
-				got, up := r.texts("#ops"), alice.talk.base.screen.Editor.History()
+				alice.session.GoOn()
+				alice.typeInput("elsewhere\r")
+				time.Sleep(r.host.Limits.Glance) // Give alice time to notice that she is still in #ops.
+				alice.typeInput("hello\r")
+				got, up := r.postedTexts("#ops"), alice.session.base.screen.Editor.History()
 				if strings.Contains(got, "elsewhere") || !strings.HasSuffix(got, "hello") || !slices.Contains(up, "elsewhere") {
 					t.Errorf("#ops has %q, and Up has %q\n%s", got, up, alice.out.String())
 				}
@@ -66,13 +67,13 @@ func TestSuspendedTerminalDoesNotSpeakWhereItHasTriedToLeave(t *testing.T) {
 	}
 }
 
-func TestClientThatIsSuspendedDuringItsLoginLeaves(t *testing.T) {
-	lagTest(t, func(t *testing.T, r *run, _ *user) {
+func TestClientSuspendedDuringLoginIsDetached(t *testing.T) {
+	withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
 		r.cluster.FallBehind()
 		carol := connect(r.host, "carol", idOf("carol").First())
 		defer carol.hangUp()
 		synctest.Wait()
-		carol.talk.StandStill()
+		carol.session.StandStill()
 		synctest.Wait()
 		r.cluster.CatchUp(fakecluster.ByEntries)
 		synctest.Wait()
@@ -82,77 +83,77 @@ func TestClientThatIsSuspendedDuringItsLoginLeaves(t *testing.T) {
 	})
 }
 
-func TestSuspendedTerminalIsShownThatMessagesAreMissing(t *testing.T) {
+func TestResumeReportsMessagesEvictedDuringSuspension(t *testing.T) {
 	for said, missing := range map[int]bool{5: false, 50: true} {
-		lagTest(t, func(t *testing.T, r *run, alice *user) {
-			r.do(fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})
-			alice.talk.StandStill()
+		withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
+			r.apply(fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})
+			alice.session.StandStill()
 			synctest.Wait()
 			for range said {
-				r.bobSays("meanwhile")
+				r.postAsBob("meanwhile")
 			}
-			alice.talk.GoOn()
-			if !alice.shows("meanwhile") || alice.shows("no longer kept") != missing {
+			alice.session.GoOn()
+			if !alice.outputContains("meanwhile") || alice.outputContains("no longer kept") != missing {
 				t.Errorf("after %d messages alice was shown\n%s", said, alice.out.String())
 			}
 		})
 	}
 }
 
-func TestInputThatEndsWhileSuspendedIsSent(t *testing.T) {
-	lagTest(t, func(t *testing.T, r *run, _ *user) {
-		program := piped(r)
+func TestPipedInputIsSentIfEOFArrivesWhileSuspended(t *testing.T) {
+	withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
+		program := connectPipe(r)
 		defer program.hangUp()
 		synctest.Wait()
-		r.cluster.FallBehind() // so that lines wait
-		program.types(strings.Repeat("x\n", 30))
+		r.cluster.FallBehind() // This makes the lines wait in the queue.
+		program.typeInput(strings.Repeat("x\n", 30))
 		synctest.Wait()
-		program.talk.StandStill()
+		program.session.StandStill()
 		synctest.Wait()
 		r.cluster.CatchUp(fakecluster.ByEntries)
 		synctest.Wait()
-		program.types("")
-		program.talk.GoOn()
-		<-program.gone
-		if n := strings.Count(r.texts("#lobby"), "x"); n != 30 || program.status != 0 {
+		program.typeInput("")
+		program.session.GoOn()
+		<-program.done
+		if n := strings.Count(r.postedTexts("#lobby"), "x"); n != 30 || program.status != 0 {
 			t.Errorf("%d lines are said, exit status %d: %s", n, program.status, program.err.String())
 		}
 	})
 }
 
-func TestLineAndEndThatWereTypedWhileSuspendedCount(t *testing.T) {
-	lagTest(t, func(t *testing.T, r *run, alice *user) {
-		alice.talk.StandStill()
+func TestLineAndCtrlDTypedWhileSuspendedAreProcessed(t *testing.T) {
+	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
+		alice.session.StandStill()
 		synctest.Wait()
-		alice.types("bye all\r\x04")
+		alice.typeInput("bye all\r\x04")
 		synctest.Wait()
-		alice.talk.GoOn()
-		<-alice.gone
-		if got := r.texts("#ops"); got != "bye all" || alice.status != 0 {
+		alice.session.GoOn()
+		<-alice.done
+		if got := r.postedTexts("#ops"); got != "bye all" || alice.status != 0 {
 			t.Errorf("said %q, exit status %d after\n%s", got, alice.status, alice.out.String())
 		}
 	})
 }
 
-func TestPrivateDraftOfAUserWhoLostTheirNameStaysOutOfTheRoom(t *testing.T) {
-	lagTest(t, func(t *testing.T, r *run, alice *user) {
-		alice.types("/query bob\r")
+func TestDirectMessageDraftIsNotRestoredInRoomAfterNicknameLoss(t *testing.T) {
+	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
+		alice.typeInput("/query bob\r")
 		synctest.Wait()
-		alice.types("for bob alone")
+		alice.typeInput("for bob alone")
 		for _, u := range r.all[:2] {
 			synctest.Wait()
-			u.talk.StandStill()
+			u.session.StandStill()
 		}
 		synctest.Wait()
-		r.do(fsm.FreeName{Key: "alice"})
-		r.do(fsm.Attach{Session: id.Session{Incarnation: leaderNode, Number: 2}, Identity: idOf("eve"), Nick: nameOf("alice")})
-		alice.talk.GoOn()
-		if !alice.shows("Another name") {
+		r.apply(fsm.FreeName{Key: "alice"})
+		r.apply(fsm.Attach{Session: id.Session{Incarnation: leaderNode, Number: 2}, Identity: idOf("eve"), Nick: nameOf("alice")})
+		alice.session.GoOn()
+		if !alice.outputContains("Another name") {
 			t.Fatalf("alice was shown\n%s", alice.out.String())
 		}
 		time.Sleep(time.Minute / 2)
-		alice.types("anna\r")
-		if b := &alice.talk.base; !alice.shows("anna> ") || b.screen.Editor.Draft() != "" && b.timeline.Place != private {
+		alice.typeInput("anna\r")
+		if b := &alice.session.base; !alice.outputContains("anna> ") || b.screen.Editor.Draft() != "" && b.timeline.Place != aliceBobConversation {
 			t.Errorf("the prompt of %s has %q", b.timeline.Place, b.screen.Editor.Draft())
 		}
 	})

@@ -11,10 +11,10 @@ import (
 )
 
 var (
-	dayClockZone = regexp.MustCompile(`(?i)^(|.*?\D)(\d\d?:\d\d(?::\d\d(?:[.,]\d+)?)?)(?: ?([ap]m)\b)? ?(\S*?)[>).,。]*$`) // with the signs that follow it on screens
+	dayClockZone = regexp.MustCompile(`(?i)^(|.*?\D)(\d\d?:\d\d(?::\d\d(?:[.,]\d+)?)?)(?: ?([ap]m)\b)? ?(\S*?)[>).,。]*$`) // allows trailing punctuation copied from the screen
 	beforeClock  = regexp.MustCompile(`(\d)t$|,? $`)
 
-	// A date in digits begins with its year, because 3/4 is a day in March for some users and in April for others.
+	// A numeric date must start with the year, because 3/4 means 4 March to some users and 3 April to others.
 	dateForms = []*regexp.Regexp{
 		regexp.MustCompile(`^(?<year>(?:19|20)\d\d)(?:[-/.年](?<month>\d\d?)月?|年)?$`),
 		regexp.MustCompile(`^(?<year>\d{4})[-/.](?<month>\d\d?)[-/.](?<day>\d\d?)$`),
@@ -27,11 +27,12 @@ var (
 	daysAgo = map[string]int{"today": 0, "今天": 0, "yesterday": 1, "昨天": 1, "前天": 2}
 )
 
-// absent is the value of a number that a text does not have.
+// absent marks a numeric field that was not present in the input.
 const absent = -1
 
-// fields are the parts of a date and a time of day. They need not exist in the calendar.
-type fields struct {
+// dateTimeFields holds the parsed components of a date and time of day. They are not yet validated against the
+// calendar.
+type dateTimeFields struct {
 	text             string
 	year, month, day int
 	weekday          time.Weekday
@@ -40,21 +41,21 @@ type fields struct {
 	zone             *time.Location
 }
 
-// scan splits a text into a day, a time of day and a zone. It reports false if the text has another form.
-func scan(text string, local *time.Location) (f fields, ok bool) {
-	f = fields{text: text, year: absent, month: absent, day: absent, weekday: absent, daysAgo: absent, zone: local}
+// scanDateTime splits text into a date, a time of day and a zone. ok is false if text is not in a recognized format.
+func scanDateTime(text string, local *time.Location) (f dateTimeFields, ok bool) {
+	f = dateTimeFields{text: text, year: absent, month: absent, day: absent, weekday: absent, daysAgo: absent, zone: local}
 	day := strings.ToLower(text)
 	if m := dayClockZone.FindStringSubmatch(text); m != nil {
 		day = beforeClock.ReplaceAllString(strings.ToLower(m[1]), "$1")
 		f.clock = m[2] + strings.ToLower(m[3])
-		f.zone = zoneNamed(m[4], local)
+		f.zone = parseZoneSuffix(m[4], local)
 	}
-	ok = (day == "" && f.clock != "") || f.scanDay(strings.Replace(day, "星期", "周", 1))
+	ok = (day == "" && f.clock != "") || f.scanDate(strings.Replace(day, "星期", "周", 1))
 	return f, ok && f.zone != nil
 }
 
-// scanDay sets the fields of a date, and reports whether the text is one.
-func (f *fields) scanDay(text string) bool {
+// scanDate parses text into the date fields of f, and reports whether text is a date.
+func (f *dateTimeFields) scanDate(text string) bool {
 	if n, ok := daysAgo[text]; ok {
 		f.daysAgo = n
 		return true
@@ -68,16 +69,16 @@ func (f *fields) scanDay(text string) bool {
 		for i, name := range form.SubexpNames() {
 			part[name] = m[i]
 		}
-		f.year = number(part["year"])
-		f.month = monthNamed(part["month"])
-		f.day = number(part["day"])
-		f.weekday = weekdayNamed(part["weekday"])
+		f.year = parseOptionalInt(part["year"])
+		f.month = parseMonth(part["month"])
+		f.day = parseOptionalInt(part["day"])
+		f.weekday = parseWeekday(part["weekday"])
 		return (part["month"] == "" || f.month != absent) && (part["weekday"] == "" || f.weekday != absent)
 	}
 	return false
 }
 
-func number(digits string) int {
+func parseOptionalInt(digits string) int {
 	n, err := strconv.Atoi(digits)
 	if err != nil {
 		return absent
@@ -85,33 +86,34 @@ func number(digits string) int {
 	return n
 }
 
-func monthNamed(word string) int {
+func parseMonth(word string) int {
 	for m := time.January; m <= time.December; m++ {
-		if isName(word, m.String()) {
+		if isNameOrAbbreviation(word, m.String()) {
 			return int(m)
 		}
 	}
-	return number(word)
+	return parseOptionalInt(word)
 }
 
-func weekdayNamed(word string) time.Weekday {
+func parseWeekday(word string) time.Weekday {
 	for i := range 7 {
 		date := time.Time{}.AddDate(0, 0, i)
-		if isName(word, date.Weekday().String()) || word == lang.Chinese.Time(date, "Mon") {
+		if isNameOrAbbreviation(word, date.Weekday().String()) || word == lang.Chinese.Time(date, "Mon") {
 			return date.Weekday()
 		}
 	}
 	return absent
 }
 
-// isName reports whether a word is an English name or its first three letters.
-func isName(word, name string) bool {
+// isNameOrAbbreviation reports whether word equals a month or weekday name or its first three letters, ignoring case.
+func isNameOrAbbreviation(word, name string) bool {
 	return strings.EqualFold(word, name) || strings.EqualFold(word, name[:3])
 }
 
-// zoneNamed returns the zone that follows a time of day, or nil. It takes no abbreviation, because CST is
-// several zones, and no city alone, because that may be the next argument.
-func zoneNamed(word string, local *time.Location) *time.Location {
+// parseZoneSuffix parses the time zone that follows a time of day, and returns nil if it is invalid. It rejects
+// abbreviations such as CST, because they are ambiguous. It also rejects a bare city name, which could be the
+// command's next argument.
+func parseZoneSuffix(word string, local *time.Location) *time.Location {
 	switch strings.ToUpper(word) {
 	case "", strings.ToUpper(local.String()):
 		return local

@@ -1,9 +1,8 @@
-// Package when reads points in time, in every form that moniker prints and as people write them:
-// 2026-03-05T08:00:00Z, Thu 5 Mar 08:00, 3月5日, yesterday, 3 min ago. Every command that takes a time
-// uses it.
+// Package when parses dates and times, in every format that moniker prints and in the forms that users write:
+// 2026-03-05T08:00:00Z, Thu 5 Mar 08:00, 3月5日, yesterday, 3 min ago. Every command that takes a time uses it.
 //
-// The caller passes the present time in the zone of texts that name none.
-// A text with two sensible meanings is refused. Each error is a whole sentence for people.
+// The caller passes the current time, whose zone is the default for input without a zone. Ambiguous input is
+// rejected. Each error is a complete user-facing sentence.
 package when
 
 import (
@@ -22,67 +21,68 @@ import (
 )
 
 const (
-	// MaxWords is the most words that Words counts.
+	// MaxWords is the maximum number of words in a time expression that Words recognizes.
 	MaxWords = 8
 
-	maxInput = 1 << 10 // bytes; a longer text is refused unread
+	maxInput = 1 << 10 // in bytes; longer input is rejected without being parsed
 )
 
 var (
-	agoSuffix  = regexp.MustCompile(`(?i) ago$| ?[以之]?前$`)
-	wholeDays  = regexp.MustCompile(`(?i)^(\d{1,4}) ?(?:d|days?|天)$`)
-	dateOrSpan = regexp.MustCompile(`^(?:\d+ ?[月日]|\d{4} ?年)`) // 3月 is March to most users, and 5日 the fifth
-	backupName = regexp.MustCompile(`^\S*moniker-(\d{8}T\d{6}Z)-\S+$`)
-	unixTime   = regexp.MustCompile(`^[12]\d{9}(?:\d{3}){0,2}$`) // seconds, milliseconds or microseconds
+	agoSuffix      = regexp.MustCompile(`(?i) ago$| ?[以之]?前$`)
+	wholeDays      = regexp.MustCompile(`(?i)^(\d{1,4}) ?(?:d|days?|天)$`)
+	dateOrDuration = regexp.MustCompile(`^(?:\d+ ?[月日]|\d{4} ?年)`) // ambiguous: 3月 can mean March or three months, and 5日 the fifth or five days
+	backupName     = regexp.MustCompile(`^\S*moniker-(\d{8}T\d{6}Z)-\S+$`)
+	unixTime       = regexp.MustCompile(`^[12]\d{9}(?:\d{3}){0,2}$`) // seconds, milliseconds or microseconds
 )
 
-// Time is a year, a month, a day or an instant. End is not part of it, and equals Start for an instant.
+// Time is the half-open interval [Start, End) of a year, a month or a day, or a single instant. For an instant, End
+// equals Start.
 type Time struct {
 	Start, End time.Time
 
-	precision time.Duration // of a time of day; 0 for other times
+	precision time.Duration // a minute or a second if the input had a time of day, else 0
 }
 
-func instant(at time.Time, precision time.Duration) Time { return Time{at, at, precision} }
+func newInstant(at time.Time, precision time.Duration) Time { return Time{at, at, precision} }
 
-// IsInstant reports whether t is a time of day or a time ago.
+// IsInstant reports whether t is a single point in time, such as "08:00" or "3 min ago".
 func (t Time) IsInstant() bool { return t.Start.Equal(t.End) }
 
-// Bound returns a time as the bound of a query. It is never zero, which stands for an open bound.
+// Bound converts t to a query bound. The result is never zero, because zero means unbounded.
 func Bound(t time.Time) id.Wall { return id.Wall(max(t.UnixMicro(), 1)) }
 
-// NotTimeError is the error for a text that is no time and does not begin like one.
+// NotTimeError is returned for input that does not resemble a date or time at all.
 type NotTimeError struct{ *lang.Phrase }
 
-// Parse reads a time. A text without a zone is in the zone of now.
-func Parse(typed string, now time.Time) (Time, error) {
-	text := clean(typed)
-	if at, ok := parseStamp(text); ok {
-		return instant(at, time.Second), nil
+// Parse parses a date, a time or a relative time. Input without a zone is interpreted in now.Location().
+func Parse(input string, now time.Time) (Time, error) {
+	text := normalizeInput(input)
+	if at, ok := parseMachineTimestamp(text); ok {
+		return newInstant(at, time.Second), nil
 	}
-	if f, ok := scan(text, now.Location()); ok {
+	if f, ok := scanDateTime(text, now.Location()); ok {
 		return f.resolve(now)
 	}
-	span := agoSuffix.ReplaceAllString(text, "")
-	switch d, err := amount.Span(strings.ToLower(span)); {
+	duration := agoSuffix.ReplaceAllString(text, "")
+	switch d, err := amount.Span(strings.ToLower(duration)); {
 	case d == amount.Forever, err != nil && strings.IndexAny(text, "0123456789") != 0:
 		return Time{}, NotTimeError{lang.New("%.40s is not a date. Write it as in 2026-03-05.", text)}
-	case err != nil, span == "0", dateOrSpan.MatchString(span):
-		return Time{}, unclear(text)
-	case amount.MayMeanMonths(span):
+	case err != nil, duration == "0", dateOrDuration.MatchString(duration):
+		return Time{}, unclearDateError(text)
+	case amount.MayMeanMonths(duration):
 		return Time{}, lang.New("%.40s can mean minutes or months. Write min or mo.", text)
 	default:
-		return instant(now.Add(-d), 0), nil
+		return newInstant(now.Add(-d), 0), nil
 	}
 }
 
-// During reads a time that has a length. A time of day stands for its minute or its second, and 2d for the
-// day before yesterday. Other times ago are refused.
-func During(typed string, now time.Time) (Time, error) {
-	text := clean(typed)
+// During parses input as a non-empty interval. A time of day covers its whole minute or second. A number of days ago
+// covers that calendar day, so 2d is the day before yesterday. Other relative times are rejected.
+func During(input string, now time.Time) (Time, error) {
+	text := normalizeInput(input)
 	if m := wholeDays.FindStringSubmatch(agoSuffix.ReplaceAllString(text, "")); m != nil {
-		date := dateOf(now).AddDate(0, 0, -number(m[1]))
-		return days(date, date.AddDate(0, 0, 1), now.Location()), nil
+		date := dateOf(now).AddDate(0, 0, -parseOptionalInt(m[1]))
+		return dayInterval(date, date.AddDate(0, 0, 1), now.Location()), nil
 	}
 	t, err := Parse(text, now)
 	t.End = t.End.Add(t.precision)
@@ -92,17 +92,17 @@ func During(typed string, now time.Time) (Time, error) {
 	return t, err
 }
 
-// Range reads the values of --since and --until. The range includes a day that until names, and ends before
-// an instant. An empty text and "forever" give zero, which is an open bound.
+// Range parses the values of --since and --until. If --until is a day, the range includes that day. If it is an
+// instant, the range ends just before it. An empty value or "forever" gives zero, which means unbounded.
 func Range(since, until string, now time.Time) (from, to id.Wall, err error) {
-	if !isOpen(since) {
+	if !isOpenBound(since) {
 		t, err := Parse(since, now)
 		if err != nil {
 			return 0, 0, err
 		}
 		from = Bound(t.Start)
 	}
-	if !isOpen(until) {
+	if !isOpenBound(until) {
 		t, err := Parse(until, now)
 		if err != nil {
 			return 0, 0, err
@@ -112,33 +112,34 @@ func Range(since, until string, now time.Time) (from, to id.Wall, err error) {
 	return from, to, nil
 }
 
-func isOpen(bound string) bool {
-	d, _ := amount.Span(clean(bound))
+func isOpenBound(bound string) bool {
+	d, _ := amount.Span(normalizeInput(bound))
 	return bound == "" || d == amount.Forever
 }
 
-// Words returns how many of the first words have the form of one time, or 1 if no two of them do. Parse may
-// still refuse that time.
+// Words returns how many leading words form a single time expression. It returns 1 if there is no multi-word
+// expression. It checks only the syntax, so Parse may still reject the expression.
 func Words(all []string, local *time.Location) int {
 	for n := min(len(all), MaxWords); n > 1; n-- {
-		text := clean(strings.Join(all[:n], " "))
-		_, dated := scan(text, local)
-		_, notSpan := amount.Span(agoSuffix.ReplaceAllString(text, ""))
-		if dated || notSpan == nil {
+		text := normalizeInput(strings.Join(all[:n], " "))
+		_, dated := scanDateTime(text, local)
+		_, durationErr := amount.Span(agoSuffix.ReplaceAllString(text, ""))
+		if dated || durationErr == nil {
 			return n
 		}
 	}
 	return 1
 }
 
-// IsStamp reports whether a text has a form that only programs print, such as 2026-03-05 08:00:00.
-func IsStamp(typed string) bool {
-	_, is := parseStamp(clean(typed))
+// IsStamp reports whether input is a machine-formatted timestamp, such as 2026-03-05 08:00:00.
+func IsStamp(input string) bool {
+	_, is := parseMachineTimestamp(normalizeInput(input))
 	return is
 }
 
-// parseStamp reads the forms of JSON, of the output of commands and of file names, which do not depend on the reader's zone.
-func parseStamp(text string) (time.Time, bool) {
+// parseMachineTimestamp parses the timestamp formats used in JSON, command output and file names. These formats do
+// not depend on the user's time zone.
+func parseMachineTimestamp(text string) (time.Time, bool) {
 	if unixTime.MatchString(text) {
 		micros, _ := strconv.ParseInt((text + "000000")[:16], 10, 64)
 		return time.UnixMicro(micros), true
@@ -152,14 +153,14 @@ func parseStamp(text string) (time.Time, bool) {
 	return time.Time{}, false
 }
 
-// clean returns a text without colours, with signs of the usual width and with single blanks.
-func clean(typed string) string {
-	if len(typed) > maxInput {
+// normalizeInput strips colour codes, converts full-width characters to their normal width and collapses whitespace.
+func normalizeInput(input string) string {
+	if len(input) > maxInput {
 		return "..."
 	}
-	return words.OneLine(width.Fold.String(plain.Text(typed)))
+	return words.CollapseWhitespace(width.Fold.String(plain.Text(input)))
 }
 
-func unclear(text string) error {
+func unclearDateError(text string) error {
 	return lang.New("%.40s is not a clear date. Write the year first, as in 2026-03-05 or 2026-03-05T08:00, or today, yesterday or 2d.", text)
 }

@@ -20,7 +20,7 @@ import (
 	"moniker/sshfront/when"
 )
 
-func location(t *testing.T, name string) *time.Location {
+func mustLoadLocation(t *testing.T, name string) *time.Location {
 	t.Helper()
 	z, err := zone.Location(name)
 	if err != nil {
@@ -29,8 +29,8 @@ func location(t *testing.T, name string) *time.Location {
 	return z
 }
 
-// isRepeated reports whether the clocks of its zone show a time twice.
-func isRepeated(at time.Time) bool {
+// isAmbiguousLocalTime reports whether the given local time occurs twice in its zone because of a clock change.
+func isAmbiguousLocalTime(at time.Time) bool {
 	for d := -3 * time.Hour; d <= 3*time.Hour; d += 30 * time.Minute {
 		if d != 0 && at.Add(d).Format(time.DateTime) == at.Format(time.DateTime) {
 			return true
@@ -39,14 +39,14 @@ func isRepeated(at time.Time) bool {
 	return false
 }
 
-func TestEachPrintedTimeIsReadBack(t *testing.T) {
+func TestAllPrintedTimeFormatsRoundTrip(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	r := rand.New(rand.NewPCG(seed, 0))
 	const day = 24 * time.Hour
 	upTo := func(d time.Duration) time.Duration { return time.Duration(r.Int64N(int64(d))) }
 	for _, name := range append(zone.Names(), "UTC+8", "UTC-0330", "Japan", "Etc/GMT+5") {
-		z := location(t, name)
+		z := mustLoadLocation(t, name)
 		at := time.Date(2024, 1, 1, 0, 0, 0, 0, z).Add(upTo(2000 * day))
 		if _, change := at.ZoneBounds(); !change.IsZero() && r.IntN(4) > 0 {
 			at = change.Add(upTo(4*time.Hour) - 2*time.Hour)
@@ -56,7 +56,7 @@ func TestEachPrintedTimeIsReadBack(t *testing.T) {
 			t.Helper()
 			got, err := when.Parse(printed, now)
 			right := err == nil && got.IsInstant() && got.Start.Equal(want)
-			if local && isRepeated(at) {
+			if local && isAmbiguousLocalTime(at) {
 				right = err != nil && strings.Contains(err.Error(), want.Format(time.RFC3339))
 			}
 			if n := when.Words(strings.Fields(printed+" ops"), z); !right || n != len(strings.Fields(printed)) {
@@ -95,8 +95,8 @@ func TestEachPrintedTimeIsReadBack(t *testing.T) {
 	}
 }
 
-func TestFormsOfOneInstant(t *testing.T) {
-	now := time.Date(2026, 3, 6, 14, 0, 0, 0, location(t, "Europe/Berlin"))
+func TestEquivalentFormatsParseToSameInstant(t *testing.T) {
+	now := time.Date(2026, 3, 6, 14, 0, 0, 0, mustLoadLocation(t, "Europe/Berlin"))
 	want := now.AddDate(0, 0, -1)
 	for _, typed := range []string{
 		"2026-03-05 14:00", "2026-03-05t14:00:00", "2026/3/5 2:00 PM", "Thursday, March 5, 2026, 14:00", "昨天１４：００", "星期四 14:00", "3月5号14:00",
@@ -110,8 +110,8 @@ func TestFormsOfOneInstant(t *testing.T) {
 	}
 }
 
-func TestUnclearTimeIsRefusedWithItsCause(t *testing.T) {
-	now := time.Date(2026, 3, 6, 14, 0, 0, 0, location(t, "Europe/Berlin"))
+func TestAmbiguousOrInvalidTimeIsRejectedWithReason(t *testing.T) {
+	now := time.Date(2026, 3, 6, 14, 0, 0, 0, mustLoadLocation(t, "Europe/Berlin"))
 	for cause, all := range map[string][]string{
 		"not a clear date":    {"3/4", "30", "0", "3月", "2026年前", "30 Feb", "2026-03-00", "25:00", "13:00pm", "2026-03 08:00", "08:00 CST", "2026-03-05T"},
 		"minutes or months":   {"6m", "6M ago", "1y6m"},

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// The list of parts in cluster/doc.go is the order of their imports.
-func TestPartsOfANodeImportOnlyPartsAboveThem(t *testing.T) {
+// A package in cluster/internal may import only the packages that cluster/doc.go lists before it.
+func TestClusterPackagesFollowDocumentedImportOrder(t *testing.T) {
 	doc, err := os.ReadFile("../../cluster/doc.go")
 	if err != nil {
 		t.Fatal(err)
@@ -19,7 +19,7 @@ func TestPartsOfANodeImportOnlyPartsAboveThem(t *testing.T) {
 	for _, row := range regexp.MustCompile(`(?m)^//\t(\w+)  `).FindAllStringSubmatch(string(doc), -1) {
 		order = append(order, row[1])
 	}
-	for _, f := range repository(t) {
+	for _, f := range repoFiles(t) {
 		part, isPart := strings.CutPrefix(f.pkg, "cluster/internal/")
 		if isPart && !slices.Contains(order, part) {
 			t.Errorf("cluster/doc.go does not list %s", part)
@@ -35,34 +35,34 @@ func TestPartsOfANodeImportOnlyPartsAboveThem(t *testing.T) {
 	}
 }
 
-// In a slow cluster a heartbeat counts as answered before it is. VerifyLeader would take that for a
-// confirmation, and a deposed leader would answer reads.
+// In a slow cluster, raftguard reports a heartbeat as acknowledged before the follower has replied. VerifyLeader
+// would treat that as a confirmation of leadership, and a deposed leader would serve reads.
 func TestNothingCallsVerifyLeader(t *testing.T) {
 	const reason = "cluster/internal/raftguard/heartbeats.go"
-	files := repository(t)
-	if !slices.ContainsFunc(files, func(f file) bool { return f.path == reason }) {
+	files := repoFiles(t)
+	if !slices.ContainsFunc(files, func(f sourceFile) bool { return f.path == reason }) {
 		t.Fatalf("%s is gone: see whether this rule is still needed", reason)
 	}
 	for _, f := range files {
-		if !under(f.pkg, "cluster") {
-			continue // no other package of the product may import raft
+		if !isUnderDir(f.pkg, "cluster") {
+			continue // Only cluster may import raft in production code.
 		}
 		ast.Inspect(f.ast, func(n ast.Node) bool {
 			if sel, ok := n.(*ast.SelectorExpr); ok && sel.Sel.Name == "VerifyLeader" {
-				t.Errorf("%s: VerifyLeader is not safe while %s exists; use leader.Reader", f.line(n.Pos()), reason)
+				t.Errorf("%s: VerifyLeader is not safe while %s exists; use leader.Reader", f.position(n.Pos()), reason)
 			}
 			return true
 		})
 	}
 }
 
-// A failed transfer can make raft refuse all commands for ever (hashicorp/raft#696).
+// A failed leadership transfer can make raft reject all commands forever (hashicorp/raft#696).
 func TestNothingCallsLeadershipTransfer(t *testing.T) {
-	for _, f := range repository(t) {
+	for _, f := range repoFiles(t) {
 		ast.Inspect(f.ast, func(n ast.Node) bool {
 			if call, ok := n.(*ast.CallExpr); ok {
 				if sel, ok := call.Fun.(*ast.SelectorExpr); ok && strings.HasPrefix(sel.Sel.Name, "LeadershipTransfer") {
-					t.Errorf("%s: %s can wedge raft; use leader.Handover", f.line(n.Pos()), sel.Sel.Name)
+					t.Errorf("%s: %s can wedge raft; use leader.Handover", f.position(n.Pos()), sel.Sel.Name)
 				}
 			}
 			return true

@@ -2,7 +2,7 @@
 // state machine may not use, which package variables are allowed, how long files and functions
 // may be, and other rules of style that a program can check.
 //
-// A rule is a function of the parsed files. Its test runs the rule on the repository (enforce) and
-// on small examples that the rule must refuse (refuses) or allow (allows). With -v, the tests print
-// the largest files and functions.
+// A rule is a function that inspects the parsed files. Each test runs its rule on the repository (enforceRule) and on
+// small examples that the rule must reject (assertRejects) or allow (assertAllows). With -v, the tests print the
+// largest files and functions.
 package arch

@@ -14,28 +14,28 @@ import (
 	"testing"
 )
 
-// file is one parsed Go file of the repository, or an example.
-type file struct {
+// sourceFile is a parsed Go file, either from the repository or from a test example.
+type sourceFile struct {
 	path string // relative to the repository, with slashes
-	pkg  string // its folder
+	pkg  string // directory of the file
 	test bool
 	ast  *ast.File
 	text string
 }
 
-// positions holds the positions of all parsed files.
-var positions = token.NewFileSet()
+// fileSet holds the positions of all parsed files.
+var fileSet = token.NewFileSet()
 
-func parse(name, text string) (file, error) {
-	tree, err := parser.ParseFile(positions, name, text, parser.ParseComments|parser.SkipObjectResolution)
-	return file{name, path.Dir(name), strings.HasSuffix(name, "_test.go"), tree, text}, err
+func parse(name, text string) (sourceFile, error) {
+	tree, err := parser.ParseFile(fileSet, name, text, parser.ParseComments|parser.SkipObjectResolution)
+	return sourceFile{name, path.Dir(name), strings.HasSuffix(name, "_test.go"), tree, text}, err
 }
 
-func (f file) line(p token.Pos) string {
-	return fmt.Sprintf("%s:%d", f.path, positions.Position(p).Line)
+func (f sourceFile) position(p token.Pos) string {
+	return fmt.Sprintf("%s:%d", f.path, fileSet.Position(p).Line)
 }
 
-func (f file) imports() []string {
+func (f sourceFile) imports() []string {
 	var out []string
 	for _, i := range f.ast.Imports {
 		out = append(out, strings.Trim(i.Path.Value, `"`))
@@ -44,7 +44,7 @@ func (f file) imports() []string {
 }
 
 // funcs returns the functions and methods that the file declares.
-func (f file) funcs() []*ast.FuncDecl {
+func (f sourceFile) funcs() []*ast.FuncDecl {
 	var out []*ast.FuncDecl
 	for _, d := range f.ast.Decls {
 		if fn, ok := d.(*ast.FuncDecl); ok {
@@ -54,41 +54,42 @@ func (f file) funcs() []*ast.FuncDecl {
 	return out
 }
 
-// receiver returns the name of a method's type, or "" for a function.
-func receiver(fn *ast.FuncDecl) string {
+// receiverTypeName returns the name of a method's type, or "" for a function.
+func receiverTypeName(fn *ast.FuncDecl) string {
 	if fn.Recv == nil {
 		return ""
 	}
-	return root(fn.Recv.List[0].Type).Name
+	return rootIdent(fn.Recv.List[0].Type).Name
 }
 
-// root returns x for expressions such as x, *x, x[i], x[i:j] and x.field, and nil for others.
-func root(e ast.Expr) *ast.Ident {
+// rootIdent returns x for expressions such as x, *x, x[i], x[i:j] and x.field, and nil for others.
+func rootIdent(e ast.Expr) *ast.Ident {
 	switch e := ast.Unparen(e).(type) {
 	case *ast.Ident:
 		return e
-	case *ast.CallExpr: // of a variable that returns a table
+	case *ast.CallExpr: // a call of a function variable that returns a table
 		name, _ := e.Fun.(*ast.Ident)
 		return name
 	case *ast.StarExpr:
-		return root(e.X)
+		return rootIdent(e.X)
 	case *ast.IndexExpr:
-		return root(e.X)
+		return rootIdent(e.X)
 	case *ast.IndexListExpr:
-		return root(e.X)
+		return rootIdent(e.X)
 	case *ast.SliceExpr:
-		return root(e.X)
+		return rootIdent(e.X)
 	case *ast.SelectorExpr:
-		return root(e.X)
+		return rootIdent(e.X)
 	}
 	return nil
 }
 
-func under(pkg string, roots ...string) bool {
+// isUnderDir reports whether pkg is one of the root directories or is below one of them.
+func isUnderDir(pkg string, roots ...string) bool {
 	return slices.ContainsFunc(roots, func(r string) bool { return pkg == r || strings.HasPrefix(pkg, r+"/") })
 }
 
-var parseRepository = sync.OnceValues(func() (all []file, err error) {
+var parseRepository = sync.OnceValues(func() (all []sourceFile, err error) {
 	repo := os.DirFS("../..")
 	err = fs.WalkDir(repo, ".", func(p string, d fs.DirEntry, err error) error {
 		if err != nil {
@@ -111,8 +112,8 @@ var parseRepository = sync.OnceValues(func() (all []file, err error) {
 	return all, err
 })
 
-// repository returns every Go file. All tests share the result and must not change it.
-func repository(t *testing.T) []file {
+// repoFiles returns every Go file in the repository. All tests share the result and must not modify it.
+func repoFiles(t *testing.T) []sourceFile {
 	t.Helper()
 	all, err := parseRepository()
 	if err != nil {
@@ -124,8 +125,8 @@ func repository(t *testing.T) []file {
 	return all
 }
 
-// example parses a file that is not in the repository. It adds a package clause if the text has none.
-func example(name, text string) file {
+// exampleFile parses a file that is not in the repository. It adds a package clause if the text has none.
+func exampleFile(name, text string) sourceFile {
 	if !strings.Contains(text, "package ") {
 		text = "package p; " + text
 	}
@@ -137,33 +138,33 @@ func example(name, text string) file {
 }
 
 // A rule reports each violation that it finds in the files.
-type rule func(files []file, report reporter)
+type rule func(files []sourceFile, report reporter)
 
 type reporter func(format string, args ...any)
 
-func (r rule) violations(files []file) []string {
+func (r rule) violations(files []sourceFile) []string {
 	var found []string
 	r(files, func(format string, args ...any) { found = append(found, fmt.Sprintf(format, args...)) })
 	slices.Sort(found)
 	return found
 }
 
-// enforce fails the test for each violation in the repository.
-func enforce(t *testing.T, r rule) {
+// enforceRule fails the test for each violation in the repository.
+func enforceRule(t *testing.T, r rule) {
 	t.Helper()
-	allows(t, r, repository(t)...)
+	assertAllows(t, r, repoFiles(t)...)
 }
 
-// allows fails the test for each violation in the files.
-func allows(t *testing.T, r rule, files ...file) {
+// assertAllows fails the test for each violation in the files.
+func assertAllows(t *testing.T, r rule, files ...sourceFile) {
 	t.Helper()
 	for _, v := range r.violations(files) {
 		t.Error(v)
 	}
 }
 
-// refuses fails the test unless the rule reports exactly one violation, and the report contains want.
-func refuses(t *testing.T, r rule, want string, files ...file) {
+// assertRejects fails the test unless the rule reports exactly one violation, and the report contains want.
+func assertRejects(t *testing.T, r rule, want string, files ...sourceFile) {
 	t.Helper()
 	if got := r.violations(files); len(got) != 1 || !strings.Contains(got[0], want) {
 		t.Errorf("the rule reports %q for the example %.100q, want one report with %q", got, files[len(files)-1].text, want)

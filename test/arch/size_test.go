@@ -10,13 +10,13 @@ import (
 
 const (
 	maxFuncLines = 90
-	maxFileLines = 800 // This limit is generous, because a file is split when it has two subjects.
+	maxFileLines = 800 // This limit is generous, because files are split by subject and not by length.
 )
 
 func TestFilesAndFunctionsAreNotTooLong(t *testing.T) {
-	logLargest(t, "lines", linesOfFiles(repository(t)))
-	logLargest(t, "lines", linesOfFuncs(repository(t)))
-	r := func(files []file, report reporter) {
+	logLargest(t, "lines", fileLineCounts(repoFiles(t)))
+	logLargest(t, "lines", funcLineCounts(repoFiles(t)))
+	r := func(files []sourceFile, report reporter) {
 		check := func(sizes map[string]int, limit int) {
 			for name, n := range sizes {
 				if n > limit {
@@ -24,16 +24,16 @@ func TestFilesAndFunctionsAreNotTooLong(t *testing.T) {
 				}
 			}
 		}
-		check(linesOfFiles(files), maxFileLines)
-		check(linesOfFuncs(files), maxFuncLines)
+		check(fileLineCounts(files), maxFileLines)
+		check(funcLineCounts(files), maxFuncLines)
 	}
-	enforce(t, r)
-	allows(t, r, example("fsm/a.go", strings.Repeat("\n", maxFileLines)))
-	refuses(t, r, "fsm/a.go has", example("fsm/a.go", strings.Repeat("\n", maxFileLines+1)))
-	refuses(t, r, "long has", example("fsm/a.go", "func long() {"+strings.Repeat("step()\n", maxFuncLines)+"}"))
+	enforceRule(t, r)
+	assertAllows(t, r, exampleFile("fsm/a.go", strings.Repeat("\n", maxFileLines)))
+	assertRejects(t, r, "fsm/a.go has", exampleFile("fsm/a.go", strings.Repeat("\n", maxFileLines+1)))
+	assertRejects(t, r, "long has", exampleFile("fsm/a.go", "func long() {"+strings.Repeat("step()\n", maxFuncLines)+"}"))
 }
 
-func linesOfFiles(files []file) map[string]int {
+func fileLineCounts(files []sourceFile) map[string]int {
 	lines := map[string]int{}
 	for _, f := range files {
 		if !f.test {
@@ -43,14 +43,14 @@ func linesOfFiles(files []file) map[string]int {
 	return lines
 }
 
-// linesOfFuncs leaves out functions of one or two statements, because a long one is a table: a
-// switch over all commands, for example.
-func linesOfFuncs(files []file) map[string]int {
+// funcLineCounts returns the number of lines of each non-test function. It omits functions with one or two
+// statements, because such a function is long only if it is a table, such as a switch over all commands.
+func funcLineCounts(files []sourceFile) map[string]int {
 	lines := map[string]int{}
 	for _, f := range files {
 		for _, fn := range f.funcs() {
 			if !f.test && fn.Body != nil && len(fn.Body.List) > 2 {
-				lines[f.line(fn.Pos())+" "+fn.Name.Name] = positions.Position(fn.End()).Line - positions.Position(fn.Pos()).Line + 1
+				lines[f.position(fn.Pos())+" "+fn.Name.Name] = fileSet.Position(fn.End()).Line - fileSet.Position(fn.Pos()).Line + 1
 			}
 		}
 	}

@@ -10,36 +10,37 @@ import (
 )
 
 func TestNoTestSleepsInRealTime(t *testing.T) {
-	r := func(files []file, report reporter) {
+	r := func(files []sourceFile, report reporter) {
 		for _, f := range files {
 			if slices.Contains(f.imports(), "testing/synctest") || f.pkg == "test/sim" || f.pkg == "test/year" {
 				continue // time is virtual
 			}
 			for n := range ast.Preorder(f.ast) {
 				if sel, ok := n.(*ast.SelectorExpr); ok && sel.Sel.Name == "Sleep" && types.ExprString(sel.X) == "time" {
-					report("%s: do not use time.Sleep in tests: wait for the event itself", f.line(n.Pos()))
+					report("%s: do not use time.Sleep in tests: wait for the event itself", f.position(n.Pos()))
 				}
 			}
 		}
 	}
-	enforce(t, r)
-	refuses(t, r, "wait for the event", example("cluster/a_test.go", `func f() { time.Sleep(1) }`))
+	enforceRule(t, r)
+	assertRejects(t, r, "wait for the event", exampleFile("cluster/a_test.go", `func f() { time.Sleep(1) }`))
 }
 
-// The header of an if or a switch may declare variables. An if may also assign the err or ok that it tests.
-func TestHeadersOnlyPrepareTheirConditions(t *testing.T) {
-	r := forbid("move the statement out of the header, to a line of its own", func(n ast.Node) bool {
+// The init statement of an if or a switch may only declare variables. As an exception, an if may assign to the err or
+// ok variable that its condition checks.
+func TestIfAndSwitchInitStatementsOnlyDeclareVariables(t *testing.T) {
+	r := forbidSyntax("move the statement out of the header, to a line of its own", func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.IfStmt:
-			return acts(n.Init) && !testsResult(n)
+			return isNonDeclaration(n.Init) && !checksAssignedErrOrOK(n)
 		case *ast.SwitchStmt:
-			return acts(n.Init)
+			return isNonDeclaration(n.Init)
 		case *ast.TypeSwitchStmt:
-			return acts(n.Init)
+			return isNonDeclaration(n.Init)
 		}
 		return false
 	})
-	enforce(t, r)
+	enforceRule(t, r)
 	for _, text := range []string{
 		`if a {}`,
 		`if a := f(); a {}`,
@@ -48,7 +49,7 @@ func TestHeadersOnlyPrepareTheirConditions(t *testing.T) {
 		`switch a := f(); a {}`,
 		`switch a := x.(type) {}`,
 	} {
-		allows(t, r, statement("fsm/a.go", text))
+		assertAllows(t, r, exampleFuncBody("fsm/a.go", text))
 	}
 	for _, text := range []string{
 		`if f(); a {}`,
@@ -64,22 +65,23 @@ func TestHeadersOnlyPrepareTheirConditions(t *testing.T) {
 		`switch f(); {}`,
 		`switch f(); x.(type) {}`,
 	} {
-		refuses(t, r, "out of the header", statement("fsm/a.go", text))
-		refuses(t, r, "out of the header", statement("test/sim/a_test.go", text))
+		assertRejects(t, r, "out of the header", exampleFuncBody("fsm/a.go", text))
+		assertRejects(t, r, "out of the header", exampleFuncBody("test/sim/a_test.go", text))
 	}
 }
 
-// acts reports whether a header has a statement other than a declaration.
-func acts(header ast.Stmt) bool {
+// isNonDeclaration reports whether the init statement of an if or a switch is present and is not a variable
+// declaration.
+func isNonDeclaration(header ast.Stmt) bool {
 	if a, ok := header.(*ast.AssignStmt); ok {
 		return a.Tok != token.DEFINE
 	}
 	return header != nil
 }
 
-// testsResult reports whether the header assigns the last result of one expression to err or ok,
-// and the condition reads that variable.
-func testsResult(s *ast.IfStmt) bool {
+// checksAssignedErrOrOK reports whether the init statement assigns the last result of a single expression to err or
+// ok, and the condition reads that variable.
+func checksAssignedErrOrOK(s *ast.IfStmt) bool {
 	a, ok := s.Init.(*ast.AssignStmt)
 	if !ok || len(a.Rhs) != 1 {
 		return false
@@ -94,60 +96,60 @@ func testsResult(s *ast.IfStmt) bool {
 }
 
 func TestAssignmentsHaveAtMostTwoValues(t *testing.T) {
-	r := inProduct(forbid("assign each value on a line of its own", func(n ast.Node) bool {
+	r := productionCodeOnly(forbidSyntax("assign each value on a line of its own", func(n ast.Node) bool {
 		a, ok := n.(*ast.AssignStmt)
 		return ok && len(a.Rhs) > 2
 	}))
-	enforce(t, r)
-	allows(t, r, statement("fsm/a.go", `a, b = b, a`), statement("fsm/b.go", `a, b, c := f()`))
-	refuses(t, r, "assign each value", statement("fsm/a.go", `a, b, c := 1, 2, 3`))
-	refuses(t, r, "assign each value", statement("fsm/a.go", `x.a, x.b, x.c = 1, 2, 3`))
+	enforceRule(t, r)
+	assertAllows(t, r, exampleFuncBody("fsm/a.go", `a, b = b, a`), exampleFuncBody("fsm/b.go", `a, b, c := f()`))
+	assertRejects(t, r, "assign each value", exampleFuncBody("fsm/a.go", `a, b, c := 1, 2, 3`))
+	assertRejects(t, r, "assign each value", exampleFuncBody("fsm/a.go", `x.a, x.b, x.c = 1, 2, 3`))
 }
 
-func TestAndWithinOrHasBrackets(t *testing.T) {
+func TestMixedLogicalOperatorsAreParenthesized(t *testing.T) {
 	isAnd := func(e ast.Expr) bool {
 		b, ok := e.(*ast.BinaryExpr)
 		return ok && b.Op == token.LAND
 	}
-	r := inProduct(forbid("put brackets around && within ||", func(n ast.Node) bool {
+	r := productionCodeOnly(forbidSyntax("put brackets around && within ||", func(n ast.Node) bool {
 		b, ok := n.(*ast.BinaryExpr)
 		return ok && b.Op == token.LOR && (isAnd(b.X) || isAnd(b.Y))
 	}))
-	enforce(t, r)
-	allows(t, r, statement("fsm/a.go", `x = a || b || (c && d && e)`))
-	allows(t, r, statement("fsm/a_test.go", `x = a || b && c`), statement("test/sim/a.go", `x = a || b && c`))
-	refuses(t, r, "put brackets", statement("fsm/a.go", `x = a || b && c`))
-	refuses(t, r, "put brackets", statement("fsm/a.go", `x = a && b || c`))
+	enforceRule(t, r)
+	assertAllows(t, r, exampleFuncBody("fsm/a.go", `x = a || b || (c && d && e)`))
+	assertAllows(t, r, exampleFuncBody("fsm/a_test.go", `x = a || b && c`), exampleFuncBody("test/sim/a.go", `x = a || b && c`))
+	assertRejects(t, r, "put brackets", exampleFuncBody("fsm/a.go", `x = a || b && c`))
+	assertRejects(t, r, "put brackets", exampleFuncBody("fsm/a.go", `x = a && b || c`))
 }
 
-// inProduct returns a rule that applies r to all files except tests and the folder test.
-func inProduct(r rule) rule {
-	return func(files []file, report reporter) {
-		r(slices.DeleteFunc(slices.Clone(files), func(f file) bool { return f.test || under(f.pkg, "test") }), report)
+// productionCodeOnly returns a rule that applies r to all files except tests and the test directory.
+func productionCodeOnly(r rule) rule {
+	return func(files []sourceFile, report reporter) {
+		r(slices.DeleteFunc(slices.Clone(files), func(f sourceFile) bool { return f.test || isUnderDir(f.pkg, "test") }), report)
 	}
 }
 
-// forbid returns a rule that reports the advice for each node of syntax that matches.
-func forbid(advice string, matches func(ast.Node) bool) rule {
-	return func(files []file, report reporter) {
+// forbidSyntax returns a rule that reports a violation, with advice as its message, for each matching AST node.
+func forbidSyntax(advice string, matches func(ast.Node) bool) rule {
+	return func(files []sourceFile, report reporter) {
 		for _, f := range files {
 			for n := range ast.Preorder(f.ast) {
 				if matches(n) {
-					report("%s: %s", f.line(n.Pos()), advice)
+					report("%s: %s", f.position(n.Pos()), advice)
 				}
 			}
 		}
 	}
 }
 
-// statement returns an example file with one function, whose body is the text.
-func statement(name, text string) file {
-	return example(name, "func f() { "+text+" }")
+// exampleFuncBody returns an example file with one function, whose body is the text.
+func exampleFuncBody(name, text string) sourceFile {
+	return exampleFile(name, "func f() { "+text+" }")
 }
 
 // A switch over command kinds would repeat the table in fsm/command.go.
 func TestNoSwitchOverCommandKinds(t *testing.T) {
-	r := func(files []file, report reporter) {
+	r := func(files []sourceFile, report reporter) {
 		for _, f := range files {
 			if f.pkg != "fsm" || f.test {
 				continue
@@ -162,18 +164,18 @@ func TestNoSwitchOverCommandKinds(t *testing.T) {
 						e = sel.Sel
 					}
 					if name, ok := e.(*ast.Ident); ok && strings.HasPrefix(name.Name, "Kind") {
-						report("%s: a switch over command kinds (%s)", f.line(c.Pos()), name.Name)
+						report("%s: a switch over command kinds (%s)", f.position(c.Pos()), name.Name)
 					}
 				}
 			}
 		}
 	}
-	enforce(t, r)
-	refuses(t, r, "a switch", example("fsm/rooms.go", `func f() { switch k { case KindPost: } }`))
+	enforceRule(t, r)
+	assertRejects(t, r, "a switch", exampleFile("fsm/rooms.go", `func f() { switch k { case KindPost: } }`))
 }
 
-func TestEveryPackageHasADoc(t *testing.T) {
-	r := func(files []file, report reporter) {
+func TestEveryPackageHasDocComment(t *testing.T) {
+	r := func(files []sourceFile, report reporter) {
 		has := map[string]bool{}
 		for _, f := range files {
 			has[f.pkg] = has[f.pkg] || strings.TrimSpace(f.ast.Doc.Text()) != ""
@@ -184,37 +186,38 @@ func TestEveryPackageHasADoc(t *testing.T) {
 			}
 		}
 	}
-	enforce(t, r)
-	refuses(t, r, "fsm/room has no", example("fsm/doc.go", "// Package fsm is documented.\npackage fsm"), example("fsm/room/a.go", ""))
+	enforceRule(t, r)
+	assertRejects(t, r, "fsm/room has no", exampleFile("fsm/doc.go", "// Package fsm is documented.\npackage fsm"), exampleFile("fsm/room/a.go", ""))
 }
 
 func TestEveryExportedNameIsDocumented(t *testing.T) {
-	r := func(files []file, report reporter) {
+	r := func(files []sourceFile, report reporter) {
 		for _, f := range files {
 			if f.test {
 				continue
 			}
 			for _, d := range f.ast.Decls {
-				for _, name := range undocumented(d) {
+				for _, name := range undocumentedNames(d) {
 					if name.IsExported() {
-						report("%s: %s has no comment", f.line(name.Pos()), name.Name)
+						report("%s: %s has no comment", f.position(name.Pos()), name.Name)
 					}
 				}
 			}
 		}
 	}
-	enforce(t, r)
+	enforceRule(t, r)
 	for _, text := range []string{`func A() {}`, `func (*T[K, V]) A() {}`, `type A int`, "const (\nA = 1\nB = 2 // B is documented.\n)"} {
-		refuses(t, r, "A has no comment", example("fsm/a.go", text))
+		assertRejects(t, r, "A has no comment", exampleFile("fsm/a.go", text))
 	}
 }
 
-// undocumented returns the names in a declaration that need a comment if they are exported, and have none.
-func undocumented(d ast.Decl) (names []*ast.Ident) {
+// undocumentedNames returns the names in a declaration that lack a comment, whether or not they are exported. It
+// skips Error, String and the methods of unexported types.
+func undocumentedNames(d ast.Decl) (names []*ast.Ident) {
 	switch d := d.(type) {
 	case *ast.FuncDecl:
 		wellKnown := d.Name.Name == "Error" || d.Name.Name == "String"
-		if d.Doc == nil && !wellKnown && (d.Recv == nil || ast.IsExported(receiver(d))) {
+		if d.Doc == nil && !wellKnown && (d.Recv == nil || ast.IsExported(receiverTypeName(d))) {
 			names = append(names, d.Name)
 		}
 	case *ast.GenDecl:

@@ -19,26 +19,26 @@ import (
 	"moniker/fsm/member"
 )
 
-// The goals for writing, in messages a second.
+// Target write throughput, in messages per second.
 const (
-	burstGoal  = 10_000
-	steadyGoal = 3_000
-	fillGoal   = 20_000
+	burstGoal    = 10_000
+	steadyGoal   = 3_000
+	backfillGoal = 20_000
 )
 
-const searchers = 2 // who search without a pause while commits are measured
+const backgroundSearchers = 2 // number of users who search continuously while commit latency is measured
 
-// restored is how the nodes of a cluster with a past begin. The first one has a snapshot and no log, as after
-// a restore, so the ids of the generated messages are older than all entries.
-type restored struct {
-	archive string   // the folder with the archive that the next node gets a copy of; "" for an empty one
-	applied id.Index // of that snapshot
+// clusterSeed describes the initial data of a cluster that starts with existing history. The first node starts with a
+// snapshot and no log, as it would after a restore, so the IDs of the generated messages precede all log entries.
+type clusterSeed struct {
+	archiveDir string   // directory of the archive to copy to the next node; "" for an empty archive
+	applied    id.Index // log index of the first node's snapshot
 }
 
-// prepare writes the folder of a node before its first start.
-func (r *restored) prepare(dir string, self id.Node, c nodeConfig) error {
+// prepareDataDir populates a node's data directory before its first start.
+func (s *clusterSeed) prepareDataDir(dir string, self id.Node, c nodeConfig) error {
 	if c.Found {
-		state, err := crowdedState(0, 0, 1)
+		state, err := populatedState(0, 0, 1)
 		if err != nil {
 			return err
 		}
@@ -49,13 +49,13 @@ func (r *restored) prepare(dir string, self id.Node, c nodeConfig) error {
 		if err := cluster.WriteStore(dir, state); err != nil {
 			return err
 		}
-		r.applied = state.Applied()
+		s.applied = state.Applied()
 	}
 	if c.Fills {
 		return nil
 	}
-	if r.archive != "" {
-		if err := os.CopyFS(dir, os.DirFS(r.archive)); err != nil {
+	if s.archiveDir != "" {
+		if err := os.CopyFS(dir, os.DirFS(s.archiveDir)); err != nil {
 			return err
 		}
 	}
@@ -63,170 +63,172 @@ func (r *restored) prepare(dir string, self id.Node, c nodeConfig) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(db.Write(archival.Batch{}, archival.Coverage{Through: r.applied}), db.Close())
+	return errors.Join(db.Write(archival.Batch{}, archival.Coverage{Through: s.applied}), db.Close())
 }
 
-// footprint holds the start time and the memory of a process.
+// footprint holds the startup time and the memory use of a process.
 type footprint struct {
-	start  float64 // milliseconds until it serves
-	memory float64 // resident MiB after it has answered each question
+	start  float64 // milliseconds until the process is ready
+	memory float64 // RSS in MiB after the process has run every search case
 }
 
-// footprint restarts the only process of a group, and measures it.
-func (g *group) footprint(messages int) (f footprint, err error) {
+// measureFootprint restarts the group's only process and measures its startup time and memory use.
+func (g *processGroup) measureFootprint(messages int) (f footprint, err error) {
 	p := g.nodes[0]
-	p.end(syscall.SIGTERM)
+	p.stop(syscall.SIGTERM)
 	began := time.Now()
 	if err := p.start(); err != nil {
 		return f, err
 	}
 	f.start = millis(time.Since(began))
-	if g.authority != nil { // a node, and not plain SQLite
-		if _, err := p.ask("check"); err != nil {
+	if g.authority != nil { // the process is a moniker node, not the SQLite baseline
+		if _, err := p.call("check"); err != nil {
 			return f, err
 		}
 	}
-	if _, err := p.ask(fmt.Sprint("questions ", messages)); err != nil {
+	if _, err := p.call(fmt.Sprint("questions ", messages)); err != nil {
 		return f, err
 	}
-	f.memory, err = p.ask("resident")
+	f.memory, err = p.call("resident")
 	return f, err
 }
 
-// measureStart measures the start and the memory of one node, with the generated archive and with an empty one.
-func measureStart(b *bench) error {
-	if err := b.generate(); err != nil {
+// measureStartup measures one node's startup time and memory use, with the generated archive and with an empty
+// archive.
+func measureStartup(b *bench) error {
+	if err := b.generateArchive(); err != nil {
 		return err
 	}
-	measure := func(f *footprint, start func(*group) error) error {
-		return b.withGroup(func(g *group) (err error) {
+	measure := func(f *footprint, start func(*processGroup) error) error {
+		return b.withGroup(func(g *processGroup) (err error) {
 			if err = start(g); err == nil {
-				*f, err = g.footprint(b.messages)
+				*f, err = g.measureFootprint(b.messages)
 			}
 			return err
 		})
 	}
 	var large, empty, plain footprint
 	err := errors.Join(
-		measure(&large, func(g *group) error { return g.addNodes(1, &restored{archive: b.archive}) }),
-		measure(&empty, func(g *group) error { return g.addNodes(1, &restored{}) }),
-		measure(&plain, func(g *group) error { return g.start("sqlite", b.archive) }),
+		measure(&large, func(g *processGroup) error { return g.addNodes(1, &clusterSeed{archiveDir: b.archiveDir}) }),
+		measure(&empty, func(g *processGroup) error { return g.addNodes(1, &clusterSeed{}) }),
+		measure(&plain, func(g *processGroup) error { return g.start("sqlite", b.archiveDir) }),
 	)
 	if err != nil {
 		return err
 	}
-	b.add(fmt.Sprintf("%d messages: until a node serves", b.messages), "ms", large.start).beside("empty archive", empty.start).beside(plainSQLite, plain.start)
-	b.add("resident memory after all searches", "MiB", large.memory).beside("empty archive", empty.memory).beside(plainSQLite, plain.memory)
+	b.add(fmt.Sprintf("%d messages: until a node serves", b.messages), "ms", large.start).withBaseline("empty archive", empty.start).withBaseline(plainSQLite, plain.start)
+	b.add("resident memory after all searches", "MiB", large.memory).withBaseline("empty archive", empty.memory).withBaseline(plainSQLite, plain.memory)
 	return nil
 }
 
-// measureFill measures how fast a new node copies the generated archive from the only other one.
-func measureFill(b *bench) error {
-	if err := b.generate(); err != nil {
+// measureBackfill measures how fast a new node backfills the generated archive from a single peer.
+func measureBackfill(b *bench) error {
+	if err := b.generateArchive(); err != nil {
 		return err
 	}
-	return b.withGroup(func(g *group) error {
-		plain, err := measurePlainWrites(g.dir, b.length/3)
+	return b.withGroup(func(g *processGroup) error {
+		plain, err := measurePlainWrites(g.dir, b.duration/3)
 		if err != nil {
 			return err
 		}
-		r := &restored{archive: b.archive}
+		r := &clusterSeed{archiveDir: b.archiveDir}
 		if err := g.addCheckedNodes(1, r); err != nil {
 			return err
 		}
-		r.archive = ""
+		r.archiveDir = ""
 		if err := g.addNodes(1, r); err != nil {
 			return err
 		}
-		rate, err := g.nodes[1].ask(fmt.Sprint("fill-rate ", min(20*b.length, patience/2)))
-		b.add(fmt.Sprintf("%d messages: rows that a new node copies", b.messages), "/s", rate).beside(plainSQLite, plain.rate).beside("goal", fillGoal)
+		rate, err := g.nodes[1].call(fmt.Sprint("fill-rate ", min(20*b.duration, defaultTimeout/2)))
+		b.add(fmt.Sprintf("%d messages: rows that a new node copies", b.messages), "/s", rate).withBaseline(plainSQLite, plain.rate).withBaseline("goal", backfillGoal)
 		return err
 	})
 }
 
-// measurePosts measures posts on three nodes that have the generated archive.
+// measurePosts measures post latency and throughput on three nodes that have the generated archive.
 func measurePosts(b *bench) error {
-	if err := b.generate(); err != nil {
+	if err := b.generateArchive(); err != nil {
 		return err
 	}
-	return b.withGroup(func(g *group) error {
-		plain, err := measurePlainWrites(g.dir, b.length/3)
+	return b.withGroup(func(g *processGroup) error {
+		plain, err := measurePlainWrites(g.dir, b.duration/3)
 		if err != nil {
 			return err
 		}
-		if err := g.addCheckedNodes(3, &restored{archive: b.archive}); err != nil {
+		if err := g.addCheckedNodes(3, &clusterSeed{archiveDir: b.archiveDir}); err != nil {
 			return err
 		}
-		nodes, err := g.leaderFirst()
+		nodes, err := g.nodesLeaderFirst()
 		if err != nil {
 			return err
 		}
 		ask := func(command ...any) (answer float64) {
 			if err == nil {
-				answer, err = nodes[0].ask(fmt.Sprint(command...))
+				answer, err = nodes[0].call(fmt.Sprint(command...))
 			}
 			return answer
 		}
-		fullest := func() float64 { // since the last call
-			all, unanswered := g.askAll("queued")
-			err = cmp.Or(err, unanswered)
+		peakQueue := func() float64 { // peak archive queue usage on any node since the previous call
+			all, callErr := g.callAll("queued")
+			err = cmp.Or(err, callErr)
 			return slices.Max(all)
 		}
-		calm := ask("talk-alone ", b.length/3)
+		idleLatency := ask("talk-alone ", b.duration/3)
 		ask("search-begin ", b.messages)
-		searched := ask("talk-alone ", b.length/3)
+		searchLatency := ask("talk-alone ", b.duration/3)
 		ask("search-end")
-		b.add("one post, p50", "ms", calm).beside(plainSQLite, plain.alone)
-		b.add(fmt.Sprintf("one post while %d users search the leader, p50", searchers), "ms", searched).beside("without searches", calm).beside(plainSQLite, plain.alone)
+		b.add("one post, p50", "ms", idleLatency).withBaseline(plainSQLite, plain.latency)
+		b.add(fmt.Sprintf("one post while %d users search the leader, p50", backgroundSearchers), "ms", searchLatency).withBaseline("without searches", idleLatency).withBaseline(plainSQLite, plain.latency)
 
-		// The steady load comes first, so that it does not begin with the queues of the burst.
+		// Run the steady load first, so that it does not inherit a backlog from the burst.
 		var rates, queued [2]float64
-		fullest()
+		peakQueue()
 		for half := range rates {
-			rates[half], queued[half] = ask("talk-steady ", 5*b.length), fullest()
+			rates[half], queued[half] = ask("talk-steady ", 5*b.duration), peakQueue()
 		}
-		b.add(fmt.Sprintf("posts for %s, of %d a second", 10*b.length, steadyGoal), "/s", min(rates[0], rates[1])).beside(plainSQLite, plain.rate).beside("goal", steadyGoal)
+		b.add(fmt.Sprintf("posts for %s, of %d a second", 10*b.duration, steadyGoal), "/s", min(rates[0], rates[1])).withBaseline(plainSQLite, plain.rate).withBaseline("goal", steadyGoal)
 		b.add("the fullest queue in the first half of that time", "%", queued[0])
 		b.add("the fullest queue in the second half", "%", queued[1])
 		b.add("rows of the leader that wait for the index then", "rows", ask("unindexed"))
-		burst := (10 * b.length / 3).Round(time.Millisecond)
-		b.add(fmt.Sprintf("posts for %s, %d in flight", burst, inFlight), "/s", ask("talk-rate ", burst)).beside(plainSQLite, plain.rate).beside("goal", burstGoal)
-		b.add("the fullest queue meanwhile", "%", fullest())
+		burst := (10 * b.duration / 3).Round(time.Millisecond)
+		b.add(fmt.Sprintf("posts for %s, %d in flight", burst, inFlight), "/s", ask("talk-rate ", burst)).withBaseline(plainSQLite, plain.rate).withBaseline("goal", burstGoal)
+		b.add("the fullest queue meanwhile", "%", peakQueue())
 		return err
 	})
 }
 
-// addArchive adds the commands that measure the archive of a node. post posts a text.
-func (c commands) addArchive(a *cluster.Archive, post func(string) error) {
+// addArchiveCommands registers the commands that measure a node's archive. The post callback posts one message.
+func (c commandHandlers) addArchiveCommands(a *cluster.Archive, post func(string) error) {
 	talk := func() error { return post(generatedText(rand.New(rand.NewPCG(rand.Uint64(), 1)))) }
-	c.addLoad("talk", talk)
-	var fullest atomic.Uint64
+	c.addLoadCommands("talk", talk)
+	var peakQueue atomic.Uint64
 	watch := sync.OnceFunc(func() {
-		go func() { // ends with the process
+		go func() { // runs until the process exits
 			for range time.Tick(20 * time.Millisecond) {
-				fullest.Store(max(fullest.Load(), a.Report().Queued))
+				peakQueue.Store(max(peakQueue.Load(), a.Report().Queued))
 			}
 		}()
 	})
-	c["queued"] = func(string) (float64, error) { watch(); return float64(fullest.Swap(0)), nil }
+	c["queued"] = func(string) (float64, error) { watch(); return float64(peakQueue.Swap(0)), nil }
 	c["unindexed"] = func(string) (float64, error) { return float64(a.Report().Unindexed), nil }
-	c["talk-steady"] = timed(func(length time.Duration) (float64, error) {
+	c["talk-steady"] = withDurationArg(func(duration time.Duration) (float64, error) {
 		var count atomic.Int64
 		began := time.Now()
-		return rate(length, func() error {
-			<-time.After(time.Until(began.Add(time.Duration(count.Add(1)) * time.Second / steadyGoal))) // the pace of the load
+		return measureThroughput(duration, func() error {
+			<-time.After(time.Until(began.Add(time.Duration(count.Add(1)) * time.Second / steadyGoal))) // limit the rate to steadyGoal
 			return talk()
 		})
 	})
-	c.addQuestions(func(q question) (int, error) { return q.ask(a) })
+	c.addSearchCommands(func(q searchCase) (int, error) { return q.run(a) })
 }
 
-// watchFilling records when an archive that is about to start first has a gap. The function that it returns
-// waits until the gaps are filled or a time has passed, and returns the rows a second.
-func watchFilling(a *cluster.Archive) func(most time.Duration) (float64, error) {
+// watchBackfill times the backfill of an archive from the moment it first reports a gap. Call it before the node
+// starts. The returned function waits until the backfill completes or the timeout expires, and returns the rate in
+// rows per second.
+func watchBackfill(a *cluster.Archive) func(timeout time.Duration) (float64, error) {
 	var began, ended time.Time
 	var rows int64
-	var most atomic.Int64
+	var timeout atomic.Int64
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -235,14 +237,14 @@ func watchFilling(a *cluster.Archive) func(most time.Duration) (float64, error) 
 			if began.IsZero() && len(r.Gaps) > 0 {
 				began = now
 			}
-			if limit := most.Load(); (r.Complete() && r.Messages > 0) || (limit > 0 && !began.IsZero() && now.Sub(began) > time.Duration(limit)) {
+			if limit := timeout.Load(); (r.Complete() && r.Messages > 0) || (limit > 0 && !began.IsZero() && now.Sub(began) > time.Duration(limit)) {
 				rows, ended = r.Messages, now
 				return
 			}
 		}
 	}()
 	return func(limit time.Duration) (float64, error) {
-		most.Store(int64(limit))
+		timeout.Store(int64(limit))
 		<-done
 		if began.IsZero() {
 			return 0, errors.New("the archive never had a gap")
@@ -251,13 +253,13 @@ func watchFilling(a *cluster.Archive) func(most time.Duration) (float64, error) 
 	}
 }
 
-// addQuestions adds the command questions, which asks each once, and search-begin and search-end, between
-// which they are asked without a pause.
-func (c commands) addQuestions(ask func(question) (int, error)) {
+// addSearchCommands registers three commands. "questions" runs every search case once. "search-begin" starts running
+// the cases continuously in the background, and "search-end" stops them.
+func (c commandHandlers) addSearchCommands(ask func(searchCase) (int, error)) {
 	var ending atomic.Bool
 	c["questions"] = func(args string) (float64, error) {
 		messages, err := strconv.Atoi(args)
-		for _, q := range questions(messages) {
+		for _, q := range searchCases(messages) {
 			if err == nil && !ending.Load() {
 				_, err = ask(q)
 			}
@@ -265,7 +267,7 @@ func (c commands) addQuestions(ask func(question) (int, error)) {
 		return 0, err
 	}
 	var running sync.WaitGroup
-	errs := make([]error, searchers)
+	errs := make([]error, backgroundSearchers)
 	c["search-begin"] = func(args string) (float64, error) {
 		for i := range errs {
 			running.Go(func() {

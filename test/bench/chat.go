@@ -19,23 +19,23 @@ import (
 
 const chatUser = "traveller"
 
-// measureChat kills the leader while moniker chat is connected to it. The user types a line at once, and
-// a terminal on another node waits for it.
-func measureChat(b *bench) error {
-	return b.withGroup(func(g *group) error {
-		listener := newCrowd()
-		defer listener.leave()
+// measureChatFailover kills the leader while `moniker chat` is connected to it. The user immediately types a message,
+// and the benchmark measures how long it takes to reach a terminal on another node.
+func measureChatFailover(b *bench) error {
+	return b.withGroup(func(g *processGroup) error {
+		listener := newClientPool()
+		defer listener.disconnect()
 		config, err := writeSSHConfig(g.dir)
 		if err := errors.Join(err, startMoniker(g, 3, "")); err != nil {
 			return err
 		}
-		if err := listener.come(g.clientAddrs(), 0, 1, 1); err != nil {
+		if err := listener.addListeners(g.clientAddrs(), 0, 1, 1); err != nil {
 			return err
 		}
-		g.nodes[2].args = []string{asChild, "moniker", "--dir", g.folder(2)} // its token is used
+		g.nodes[2].args = []string{childArg, "moniker", "--dir", g.dataDir(2)} // restart without --join, because the join token is already spent
 		var waits []float64
 		for range b.kills {
-			wait, err := killUnderChat(g, config, listener)
+			wait, err := timeChatFailover(g, config, listener)
 			if err != nil {
 				return err
 			}
@@ -47,38 +47,39 @@ func measureChat(b *bench) error {
 	})
 }
 
-// killUnderChat returns the milliseconds from the kill of the third node to the line, and starts the node again.
-func killUnderChat(g *group, config string, listener *crowd) (float64, error) {
+// timeChatFailover kills the third node while `moniker chat` is connected to it, and returns the milliseconds until
+// the client's next message is delivered. It then restarts the node.
+func timeChatFailover(g *processGroup, config string, listener *clientPool) (float64, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return 0, err
 	}
-	if _, err := g.admin("node lead " + nodeName(2)); err != nil {
+	if _, err := g.runAdmin("node lead " + nodeName(2)); err != nil {
 		return 0, err
 	}
-	first, err := newUser(g.clientAddr(2), "first") // moniker chat does not wait for a node that starts
+	first, err := newInteractiveUser(g.clientAddr(2), "first") // wait until the node serves users, because moniker chat does not wait for a starting node
 	if err != nil {
 		return 0, err
 	}
 	defer first.Close()
-	t, err := rig.StartInTerminal(exec.Command(self, asChild, "chat", "-F", config, chatUser+"@"+g.clientAddr(2)), 80, 24)
+	t, err := rig.StartInTerminal(exec.Command(self, childArg, "chat", "-F", config, chatUser+"@"+g.clientAddr(2)), 80, 24)
 	if err != nil {
 		return 0, err
 	}
 	defer t.Close()
-	if err := t.AwaitOutput(chatUser+"> ", patience); err != nil {
+	if err := t.AwaitOutput(chatUser+"> ", defaultTimeout); err != nil {
 		return 0, err
 	}
 	var wait float64
-	for _, kills := range []bool{false, true} { // the first line shows that the new leader works
-		line := listener.line()
+	for _, kills := range []bool{false, true} { // the first message, without a kill, confirms that the new leader works
+		line := listener.timestampedMessage()
 		if kills {
-			g.nodes[2].end(syscall.SIGKILL)
+			g.nodes[2].stop(syscall.SIGKILL)
 		}
 		if _, err := io.WriteString(t.Keyboard, line+"\r"); err != nil {
 			return 0, err
 		}
-		delays, err := listener.await(1)
+		delays, err := listener.awaitDeliveries(1)
 		if err != nil {
 			return 0, fmt.Errorf("%w: %q", err, t.Out.Tail())
 		}
@@ -99,7 +100,7 @@ func writeSSHConfig(dir string) (string, error) {
 	return config, errors.Join(os.WriteFile(keyFile, pem.EncodeToMemory(key), 0o600), os.WriteFile(config, text, 0o600))
 }
 
-// runChat runs a child process with moniker chat.
+// runChat is the main function of a child process that runs `moniker chat`.
 func runChat(args []string) error {
 	exit := app.Main(context.Background(), append([]string{"chat"}, args...), app.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
 	return fmt.Errorf("moniker chat has ended with exit status %d", exit)

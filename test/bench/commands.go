@@ -13,56 +13,65 @@ import (
 	"time"
 )
 
-const inFlight = 512 // commands under way in a load
+const inFlight = 512 // number of concurrent commands in a throughput measurement
 
-// speed is how fast a command is done.
-type speed struct {
-	rate  float64 // a second, with inFlight under way
-	alone float64 // milliseconds, at the median
+// commandPerf holds the throughput and the latency of a command.
+type commandPerf struct {
+	rate    float64 // commands per second, with inFlight commands running concurrently
+	latency float64 // median milliseconds per command without concurrent load
 }
 
-// measureCommands measures claims and posts on three nodes.
+// measureCommands measures the performance of nickname claims and posts on three nodes.
 func measureCommands(b *bench) error {
 	var fsync float64
-	var raw, claim, post speed
+	var raw, claim, post commandPerf
 	err := errors.Join(
-		b.withGroup(func(g *group) (err error) { fsync, err = measureFsync(g.dir, b.length/3); return err }),
-		b.withGroup(func(g *group) (err error) { raw, err = g.speedOf(startRaft, "post", b.length); return err }),
-		b.withGroup(func(g *group) (err error) { claim, err = g.speedOf(startNodes, "claim", b.length); return err }),
-		b.withGroup(func(g *group) (err error) { post, err = g.speedOf(startNodes, "post", b.length); return err }),
+		b.withGroup(func(g *processGroup) (err error) { fsync, err = measureFsync(g.dir, b.duration/3); return err }),
+		b.withGroup(func(g *processGroup) (err error) {
+			raw, err = g.measureCommand(startRaft, "post", b.duration)
+			return err
+		}),
+		b.withGroup(func(g *processGroup) (err error) {
+			claim, err = g.measureCommand(startNodes, "claim", b.duration)
+			return err
+		}),
+		b.withGroup(func(g *processGroup) (err error) {
+			post, err = g.measureCommand(startNodes, "post", b.duration)
+			return err
+		}),
 	)
 	if err != nil {
 		return err
 	}
-	b.add(fmt.Sprintf("claims, %d in flight", inFlight), "/s", claim.rate).beside("raw raft", raw.rate)
-	b.add(fmt.Sprintf("posts, %d in flight", inFlight), "/s", post.rate).beside("raw raft", raw.rate)
-	b.add("one post, p50", "ms", post.alone).beside("raw raft", raw.alone).beside("fsync", fsync)
+	b.add(fmt.Sprintf("claims, %d in flight", inFlight), "/s", claim.rate).withBaseline("raw raft", raw.rate)
+	b.add(fmt.Sprintf("posts, %d in flight", inFlight), "/s", post.rate).withBaseline("raw raft", raw.rate)
+	b.add("one post, p50", "ms", post.latency).withBaseline("raw raft", raw.latency).withBaseline("fsync", fsync)
 	return nil
 }
 
-// speedOf starts a cluster and measures a command at the leader.
-func (g *group) speedOf(start func(*group) error, command string, length time.Duration) (s speed, err error) {
+// measureCommand starts a cluster and measures a command's latency and throughput on the leader.
+func (g *processGroup) measureCommand(start func(*processGroup) error, command string, duration time.Duration) (s commandPerf, err error) {
 	if err := start(g); err != nil {
 		return s, err
 	}
-	nodes, err := g.leaderFirst()
+	nodes, err := g.nodesLeaderFirst()
 	if err != nil {
 		return s, err
 	}
-	if s.alone, err = nodes[0].ask(fmt.Sprint(command, "-alone ", length/3)); err != nil {
+	if s.latency, err = nodes[0].call(fmt.Sprint(command, "-alone ", duration/3)); err != nil {
 		return s, err
 	}
-	_, err = g.cpu(command, func() (err error) {
-		s.rate, err = nodes[0].ask(fmt.Sprint(command, "-rate ", length))
+	_, err = g.measureCPU(command, func() (err error) {
+		s.rate, err = nodes[0].call(fmt.Sprint(command, "-rate ", duration))
 		return err
 	})
 	return s, err
 }
 
-// leaderFirst waits for a leader, and returns the nodes with it in front.
-func (g *group) leaderFirst() (nodes []*process, err error) {
+// nodesLeaderFirst waits for a leader, and returns the nodes with the leader at index 0.
+func (g *processGroup) nodesLeaderFirst() (nodes []*process, err error) {
 	err = retry(func() error {
-		leads, err := g.askAll("leads")
+		leads, err := g.callAll("leads")
 		i := slices.Index(leads, 1)
 		if err != nil || i < 0 {
 			return cmp.Or(err, errors.New("there is no leader with three voters"))
@@ -73,14 +82,18 @@ func (g *group) leaderFirst() (nodes []*process, err error) {
 	return nodes, err
 }
 
-// measureFailover measures for how long a cluster accepts nothing when its leader ends or freezes.
+// measureFailover measures how long a cluster cannot commit after its leader is killed, suspended or shut down
+// gracefully.
 func measureFailover(b *bench) error {
 	const killed, frozen, stopped = syscall.SIGKILL, syscall.SIGSTOP, syscall.SIGTERM
 	var raw, ours map[syscall.Signal][]float64
 	err := errors.Join(
-		b.withGroup(func(g *group) (err error) { raw, err = g.gaps(startRaft, b.kills, killed, frozen); return err }),
-		b.withGroup(func(g *group) (err error) {
-			ours, err = g.gaps(startNodes, b.kills, killed, frozen, stopped)
+		b.withGroup(func(g *processGroup) (err error) {
+			raw, err = g.measureOutages(startRaft, b.kills, killed, frozen)
+			return err
+		}),
+		b.withGroup(func(g *processGroup) (err error) {
+			ours, err = g.measureOutages(startNodes, b.kills, killed, frozen, stopped)
 			return err
 		}),
 	)
@@ -88,7 +101,7 @@ func measureFailover(b *bench) error {
 		return err
 	}
 	add := func(how string, sig syscall.Signal, which string, p int) {
-		b.add("leader "+how+" to next accepted post, "+which, "ms", percentile(ours[sig], p)).beside("raw raft", percentile(raw[sig], p))
+		b.add("leader "+how+" to next accepted post, "+which, "ms", percentile(ours[sig], p)).withBaseline("raw raft", percentile(raw[sig], p))
 	}
 	add("killed", killed, "p50", 50)
 	add("killed", killed, "longest", 100)
@@ -98,32 +111,32 @@ func measureFailover(b *bench) error {
 	return nil
 }
 
-// gaps starts a cluster and sends each signal several times to its leader. It returns the longest time
-// without a commit at a follower for each of them, in milliseconds.
-func (g *group) gaps(start func(*group) error, times int, signals ...syscall.Signal) (map[syscall.Signal][]float64, error) {
+// measureOutages starts a cluster and repeatedly sends each signal to the current leader. For each trial, it returns
+// the longest time in milliseconds that a follower waited for a commit, grouped by signal.
+func (g *processGroup) measureOutages(start func(*processGroup) error, times int, signals ...syscall.Signal) (map[syscall.Signal][]float64, error) {
 	if err := start(g); err != nil {
 		return nil, err
 	}
 	all := map[syscall.Signal][]float64{}
 	for _, sig := range slices.Repeat(signals, max(times, 0)) {
-		nodes, err := g.leaderFirst()
+		nodes, err := g.nodesLeaderFirst()
 		if err != nil {
 			return nil, err
 		}
-		if _, err := nodes[1].ask("gap-begin"); err != nil {
+		if _, err := nodes[1].call("gap-begin"); err != nil {
 			return nil, err
 		}
 		if sig != syscall.SIGSTOP {
-			nodes[0].end(sig)
+			nodes[0].stop(sig)
 		} else if err := nodes[0].proc.Signal(sig); err != nil {
 			return nil, err
 		}
-		gap, err := nodes[1].ask("gap-end")
+		gap, err := nodes[1].call("gap-end")
 		if err != nil {
 			return nil, err
 		}
 		all[sig] = append(all[sig], gap)
-		nodes[0].end(syscall.SIGKILL) // if it is frozen
+		nodes[0].stop(syscall.SIGKILL) // the old leader is still alive after SIGSTOP
 		if err := nodes[0].start(); err != nil {
 			return nil, err
 		}
@@ -131,42 +144,43 @@ func (g *group) gaps(start func(*group) error, times int, signals ...syscall.Sig
 	return all, nil
 }
 
-// measureFsync returns the milliseconds that it takes to write one page to the disk.
-func measureFsync(dir string, length time.Duration) (float64, error) {
+// measureFsync returns the median time in milliseconds to write and fsync one page.
+func measureFsync(dir string, duration time.Duration) (float64, error) {
 	f, err := os.Create(filepath.Join(dir, "page"))
 	if err != nil {
 		return 0, err
 	}
 	defer f.Close()
 	page := make([]byte, 4<<10)
-	return alone(length, func() error {
+	return measureLatency(duration, func() error {
 		_, err := f.WriteAt(page, 0)
 		return errors.Join(err, f.Sync())
 	})
 }
 
-// addLoad adds the commands NAME-rate and NAME-alone, which measure one.
-func (c commands) addLoad(name string, one func() error) {
-	for suffix, measure := range map[string]func(time.Duration, func() error) (float64, error){"-rate": rate, "-alone": alone} {
-		c[name+suffix] = timed(func(length time.Duration) (float64, error) { return measure(length, one) })
+// addLoadCommands registers the commands NAME-rate and NAME-alone, which measure the throughput and the latency of
+// op.
+func (c commandHandlers) addLoadCommands(name string, op func() error) {
+	for suffix, measure := range map[string]func(time.Duration, func() error) (float64, error){"-rate": measureThroughput, "-alone": measureLatency} {
+		c[name+suffix] = withDurationArg(func(duration time.Duration) (float64, error) { return measure(duration, op) })
 	}
 }
 
-// timed returns a command whose argument is a duration.
-func timed(f func(time.Duration) (float64, error)) func(string) (float64, error) {
+// withDurationArg wraps f in a command handler that parses its argument as a duration.
+func withDurationArg(f func(time.Duration) (float64, error)) func(string) (float64, error) {
 	return func(args string) (float64, error) {
-		length, err := time.ParseDuration(args)
+		duration, err := time.ParseDuration(args)
 		if err != nil {
 			return 0, err
 		}
-		return f(length)
+		return f(duration)
 	}
 }
 
-// addGap adds the commands gap-begin and gap-end. The second one answers with the milliseconds of
-// the longest call of commit between them. It waits for some more calls, because the first ones may
-// end with what the old leader has committed.
-func (c commands) addGap(commit func() error) {
+// addOutageCommands registers "gap-begin", which starts calling commit in a loop, and "gap-end", which stops the loop
+// and returns the duration of the longest call in milliseconds. "gap-end" allows a few more calls first, because the
+// next calls to finish may still have been committed by the old leader.
+func (c commandHandlers) addOutageCommands(commit func() error) {
 	var ending atomic.Bool
 	var longest time.Duration
 	ended := make(chan error)
@@ -195,16 +209,17 @@ func (c commands) addGap(commit func() error) {
 	}
 }
 
-// rate returns how many calls end in a second, with inFlight under way.
-func rate(length time.Duration, one func() error) (float64, error) {
+// measureThroughput calls op from inFlight goroutines for the given duration, and returns the completed calls per
+// second.
+func measureThroughput(duration time.Duration, op func() error) (float64, error) {
 	var count atomic.Int64
 	var wg sync.WaitGroup
 	errs := make([]error, inFlight)
 	start := time.Now()
 	for i := range errs {
 		wg.Go(func() {
-			for more := true; more; more = errs[i] == nil && time.Since(start) < length {
-				errs[i] = one()
+			for more := true; more; more = errs[i] == nil && time.Since(start) < duration {
+				errs[i] = op()
 				count.Add(1)
 			}
 		})
@@ -213,12 +228,12 @@ func rate(length time.Duration, one func() error) (float64, error) {
 	return float64(count.Load()) / time.Since(start).Seconds(), cmp.Or(errs...)
 }
 
-// alone returns the median milliseconds of a call without other load.
-func alone(length time.Duration, one func() error) (float64, error) {
+// measureLatency calls op sequentially for the given duration, and returns the median latency in milliseconds.
+func measureLatency(duration time.Duration, op func() error) (float64, error) {
 	var all []time.Duration
-	for start := time.Now(); all == nil || time.Since(start) < length; {
+	for start := time.Now(); all == nil || time.Since(start) < duration; {
 		at := time.Now()
-		if err := one(); err != nil {
+		if err := op(); err != nil {
 			return 0, err
 		}
 		all = append(all, time.Since(at))

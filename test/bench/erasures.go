@@ -14,14 +14,15 @@ import (
 	"moniker/fsm/room"
 )
 
-// pile is a way in which users leave erasures. Each erasure is of its own entry, so it removes no message and includes no other.
-type pile struct {
-	what  string
+// erasurePattern describes how a large number of erasures is distributed over places and authors. Each erasure covers
+// only its own log entry, so it removes no message and does not cover another erasure.
+type erasurePattern struct {
+	name  string
 	scope func(i int) (place string, who id.Identity)
 }
 
-func piles() []pile {
-	return []pile{
+func erasurePatterns() []erasurePattern {
+	return []erasurePattern{
 		{"one name", func(int) (string, id.Identity) { return noisyRoom, "" }},
 		{"many names", func(i int) (string, id.Identity) { return fmt.Sprint("#x", i), "" }},
 		{"one author", func(int) (string, id.Identity) { return noisyRoom, generatedAuthor(1) }},
@@ -31,38 +32,39 @@ func piles() []pile {
 	}
 }
 
-// copied is a copy of the generated archive, to which entries are added.
-type copied struct {
+// archiveCopy is a writable copy of the generated archive.
+type archiveCopy struct {
 	*archive.DB
-	entries int
-	made    id.Event // of the room that keeps nothing
+	entries     int
+	roomCreated id.Event // creation event of the simulated room that retains no messages
 }
 
-// withCopy calls f with a copy of the generated archive, and then removes the copy.
-func (b *bench) withCopy(f func(*copied) error) error {
-	return b.withGroup(func(g *group) error {
-		if err := os.CopyFS(g.dir, os.DirFS(b.archive)); err != nil {
+// withArchiveCopy calls f with a copy of the generated archive, and then removes the copy.
+func (b *bench) withArchiveCopy(f func(*archiveCopy) error) error {
+	return b.withGroup(func(g *processGroup) error {
+		if err := os.CopyFS(g.dir, os.DirFS(b.archiveDir)); err != nil {
 			return err
 		}
 		db, err := openArchive(g.dir)
 		if err != nil {
 			return err
 		}
-		return errors.Join(f(&copied{DB: db, entries: b.messages}), db.Close())
+		return errors.Join(f(&archiveCopy{DB: db, entries: b.messages}), db.Close())
 	})
 }
 
-func (c *copied) nextID() id.Event {
+func (c *archiveCopy) nextID() id.Event {
 	c.entries++
 	return generatedID(c.entries)
 }
 
-func (c *copied) write(b archival.Batch) error {
+func (c *archiveCopy) write(b archival.Batch) error {
 	return c.Write(b, archival.Coverage{Through: generatedID(c.entries).Index})
 }
 
-// addPile writes and purges erasures, and returns by how many bytes each has made the file grow.
-func (c *copied) addPile(p pile, count int) (float64, error) {
+// addErasures writes count erasures and runs the purge to completion. It returns the file's growth in bytes per
+// erasure.
+func (c *archiveCopy) addErasures(p erasurePattern, count int) (float64, error) {
 	ctx := context.Background()
 	before := c.Size().FileBytes
 	erasures := make([]archival.Erasure, count)
@@ -81,68 +83,69 @@ func (c *copied) addPile(p pile, count int) (float64, error) {
 	return float64(c.Size().FileBytes-before) / float64(count), err
 }
 
-// operation is something that must not get slower with the number of erasures.
-type operation struct {
-	what string
-	run  func(*copied) error
+// archiveOp is an archive operation whose cost must not grow with the number of erasures.
+type archiveOp struct {
+	name string
+	run  func(*archiveCopy) error
 }
 
-// operations returns the reads first, so that they meet rows that are older than the erasures. Only those need lookups.
-func operations() []operation {
-	page := func(q archival.Query) func(*copied) error {
+// archiveOps returns the operations to measure. The reads come first so that they see rows older than the erasures,
+// because only such rows require an erasure lookup.
+func archiveOps() []archiveOp {
+	page := func(q archival.Query) func(*archiveCopy) error {
 		q.Limit = pageRows
-		return func(c *copied) error {
+		return func(c *archiveCopy) error {
 			_, err := c.Select(context.Background(), q)
 			return err
 		}
 	}
 	noisy := []archival.Span{{Place: noisyRoom}}
-	return []operation{
+	return []archiveOp{
 		{"a page of a room", page(archival.Query{Spans: noisy})},
 		{"a page with all conversations", page(archival.Query{Spans: noisy, Partner: generatedAuthor(1)})},
 		{"a page of retention", page(archival.Query{Everywhere: true, Forward: true})},
 		{"a page of an export", page(archival.Query{Everywhere: true, Forward: true}.From(generatedAuthor(1)))},
-		{"a post", func(c *copied) error {
+		{"a post", func(c *archiveCopy) error {
 			c.entries++
 			row := generatedRow(c.entries)
 			row.Place = noisyRoom
 			return c.write(archival.Batch{Rows: []archival.Row{row}})
 		}},
-		{"a post that is not kept", func(c *copied) error {
+		{"a post that is not kept", func(c *archiveCopy) error {
 			at := c.nextID()
-			c.made = cmp.Or(c.made, at.Previous())
-			return c.write(archival.Batch{Erasures: []archival.Erasure{{Version: at, Place: noisyRoom, After: c.made, Through: at}}})
+			c.roomCreated = cmp.Or(c.roomCreated, at.Previous())
+			return c.write(archival.Batch{Erasures: []archival.Erasure{{Version: at, Place: noisyRoom, After: c.roomCreated, Through: at}}})
 		}},
 	}
 }
 
 // measureErasures compares the CPU time of operations on two copies of the generated archive, with many erasures and with none.
 func measureErasures(b *bench) error {
-	err := b.generate()
-	for _, p := range piles() {
+	err := b.generateArchive()
+	for _, p := range erasurePatterns() {
 		if err != nil {
 			break
 		}
-		err = b.withCopy(func(many *copied) error {
-			return b.withCopy(func(none *copied) error { return b.measurePile(p, many, none) })
+		err = b.withArchiveCopy(func(many *archiveCopy) error {
+			return b.withArchiveCopy(func(none *archiveCopy) error { return b.measureErasurePattern(p, many, none) })
 		})
 	}
 	return err
 }
 
-func (b *bench) measurePile(p pile, many, none *copied) error {
+func (b *bench) measureErasurePattern(p erasurePattern, many, none *archiveCopy) error {
 	count := 30 * b.users
-	name := fmt.Sprintf("%d erasures of %s: ", count, p.what)
-	bytes, err := many.addPile(p, count)
+	name := fmt.Sprintf("%d erasures of %s: ", count, p.name)
+	bytes, err := many.addErasures(p, count)
 	if err != nil {
 		return err
 	}
 	b.add(name+"the file", "bytes each", bytes)
-	for _, o := range operations() {
+	for _, o := range archiveOps() {
 		const calls = 10
 		var micros [2][]float64
-		for began := time.Now(); micros[0] == nil || time.Since(began) < b.length/6; {
-			for i, c := range []*copied{many, none} { // in turn, so that both meet the same load of the machine
+		for began := time.Now(); micros[0] == nil || time.Since(began) < b.duration/6; {
+			for i, c := range []*archiveCopy{many, none} { // alternate, so that background load affects both copies equally
 				before := cpuUsed()
 				for range calls {
 					if err := o.run(c); err != nil {
@@ -152,7 +155,7 @@ func (b *bench) measurePile(p pile, many, none *copied) error {
 				micros[i] = append(micros[i], (cpuUsed()-before)*1e6/calls)
 			}
 		}
-		b.add(name+"CPU of "+o.what, "us", percentile(micros[0], 50)).beside("no erasures", percentile(micros[1], 50))
+		b.add(name+"CPU of "+o.name, "us", percentile(micros[0], 50)).withBaseline("no erasures", percentile(micros[1], 50))
 	}
 	return nil
 }

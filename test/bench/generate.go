@@ -19,40 +19,40 @@ import (
 	"moniker/sshfront/render"
 )
 
-// What the generated messages have, for the searches.
+// Rooms and words in the generated messages that the search cases rely on.
 const (
-	noisyRoom = "#noisy" // has every second message
-	quietRoom = "#quiet" // has one in 1,000; the others are in 100 further rooms
+	noisyRoom = "#noisy" // holds half of the messages
+	quietRoom = "#quiet" // holds 1 in 1,000 messages; the rest are spread over 100 other rooms
 
-	commonWord, commonChinese = "deploy", "服务器"  // in one message of 10, and of 30
-	rareWord, rareChinese     = "quokka", "海市蜃楼" // in the first message of those two rooms, and once more in each million
+	commonWord, commonChinese = "deploy", "服务器"  // appear in 1 of 10 and 1 of 30 messages, respectively
+	rareWord, rareChinese     = "quokka", "海市蜃楼" // appear in the first message of noisyRoom and of quietRoom, and again every million messages
 
-	commonPair, rarePair = "服务", "蜃楼" // parts of those words
+	commonPair, rarePair = "服务", "蜃楼" // two-character substrings of commonChinese and rareChinese
 	absentPair           = "鲸鱼"
 
 	authors = 200
 )
 
-// openArchive opens the archive in a folder. All have one owner, so that each node can use a copy of the
+// openArchive opens the archive in dir. It always uses the same owner ID, so that any node can use a copy of the
 // generated file.
 func openArchive(dir string) (*archive.DB, error) {
 	return archive.Open(dir, "bench", render.NewSearchable(), hclog.NewNullLogger())
 }
 
-// generate makes sure that the folder b.archive has an indexed archive of b.messages messages. It continues
-// a smaller one.
-func (b *bench) generate() (err error) {
-	if err := os.MkdirAll(b.archive, 0o700); err != nil {
+// generateArchive ensures that b.archiveDir holds a fully indexed archive of b.messages messages. It extends an
+// existing smaller archive.
+func (b *bench) generateArchive() (err error) {
+	if err := os.MkdirAll(b.archiveDir, 0o700); err != nil {
 		return err
 	}
-	db, err := openArchive(b.archive)
+	db, err := openArchive(b.archiveDir)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
-	has := int(db.Size().Messages)
-	if has > b.messages {
-		return fmt.Errorf("%s has %d messages, which is more than -messages", b.archive, has)
+	stored := int(db.Size().Messages)
+	if stored > b.messages {
+		return fmt.Errorf("%s has %d messages, which is more than -messages", b.archiveDir, stored)
 	}
 	const perWrite = 20_000
 	tick := time.Tick(10 * time.Second)
@@ -64,10 +64,10 @@ func (b *bench) generate() (err error) {
 		default:
 		}
 	}
-	for ; has < b.messages; has += perWrite {
-		rows := make([]archival.Row, min(perWrite, b.messages-has))
+	for ; stored < b.messages; stored += perWrite {
+		rows := make([]archival.Row, min(perWrite, b.messages-stored))
 		for i := range rows {
-			rows[i] = generatedRow(has + i)
+			rows[i] = generatedRow(stored + i)
 		}
 		if err := db.Write(archival.Batch{Rows: rows}, archival.Coverage{Through: rows[len(rows)-1].ID.Index}); err != nil {
 			return err
@@ -80,8 +80,8 @@ func (b *bench) generate() (err error) {
 	return err
 }
 
-// generatedRow returns the message with the number i, which is the same in each run. Ten million of them
-// span two and a half years.
+// generatedRow returns generated message number i, which is the same in every run. Ten million messages span two and
+// a half years.
 func generatedRow(i int) archival.Row {
 	r := rand.New(rand.NewPCG(uint64(i), 1))
 	author := zipf(r, authors)
@@ -104,8 +104,8 @@ func generatedID(i int) id.Event        { return id.Event{Index: id.Index(i + 1)
 func generatedWall(i int) id.Wall       { return 1_700_000_000_000_000 + id.Wall(i)*8_000_000 }
 func generatedAuthor(n int) id.Identity { return id.Identity(fmt.Sprintf("SHA256:%043d", n)) }
 
-// generatedText returns about 80 bytes. One text in ten has Chinese characters, and the others have words of
-// a vocabulary of 32,768.
+// generatedText returns a random message text of about 80 bytes. One text in ten is Chinese, and the others use a
+// vocabulary of 32,768 made-up words.
 func generatedText(r *rand.Rand) string {
 	var b strings.Builder
 	if r.IntN(10) == 0 {
@@ -137,5 +137,6 @@ func generatedText(r *rand.Rand) string {
 	return strings.TrimSpace(b.String())
 }
 
-// zipf returns a number below n. The chance of k is about proportional to 1/k, as that of words is.
+// zipf returns a random number below n. The probability of k is roughly proportional to 1/k, like word frequencies in
+// natural language.
 func zipf(r *rand.Rand, n int) int { return int(math.Pow(float64(n), r.Float64())) - 1 }

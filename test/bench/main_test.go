@@ -11,8 +11,8 @@ import (
 func TestReportHasMediansAndRatios(t *testing.T) {
 	b := &bench{}
 	runs := [][2]float64{{30, 10}, {900, 5}, {20, 40}}
-	err := b.measure([]part{{"made-up", func(b *bench) error {
-		b.add("a line", "us", runs[0][0]).beside("bare", runs[0][1])
+	err := b.runScenarios([]scenario{{"made-up", func(b *bench) error {
+		b.add("a line", "us", runs[0][0]).withBaseline("bare", runs[0][1])
 		runs = runs[1:]
 		return nil
 	}}}, len(runs))
@@ -22,7 +22,7 @@ func TestReportHasMediansAndRatios(t *testing.T) {
 	}
 }
 
-func TestWrongOptionsAreRefusedBeforeAnythingRuns(t *testing.T) {
+func TestInvalidFlagsAreRejectedBeforeAnyScenarioRuns(t *testing.T) {
 	for args, want := range map[string]string{"-only room,nothing": `no part "nothing"`, "-o xml": "table or json", "-runs 0": "positive", "room": "unexpected"} {
 		if err := run(strings.Fields(args), io.Discard); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", args, err)
@@ -30,7 +30,7 @@ func TestWrongOptionsAreRefusedBeforeAnythingRuns(t *testing.T) {
 	}
 }
 
-func TestKeptArchiveIsExtendedAndAgreesWithPlainSQLite(t *testing.T) {
+func TestExistingArchiveIsExtendedAndSearchMatchesPlainSQLite(t *testing.T) {
 	dir := t.TempDir()
 	for _, step := range []struct{ args, want string }{
 		{"-only generate -messages 100", "PART"},

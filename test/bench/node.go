@@ -27,11 +27,12 @@ import (
 	"moniker/transport"
 )
 
-// nodeConfig is what a node without SSH reads from the file configFile in its folder.
+// nodeConfig configures a node that runs without the SSH front end. The node reads it from configFile in its data
+// directory.
 type nodeConfig struct {
 	Name, Peer     string
 	Found          bool
-	Fills          bool // it is measured while it fills its archive
+	Fills          bool // the node starts without an archive, and its backfill is measured
 	Key, Authority []byte
 }
 
@@ -41,10 +42,10 @@ const (
 )
 
 // startNodes starts a cluster of three nodes without SSH.
-func startNodes(g *group) error { return g.addNodes(3, nil) }
+func startNodes(g *processGroup) error { return g.addNodes(3, nil) }
 
-// addNodes starts so many nodes without SSH. past is nil for a new cluster.
-func (g *group) addNodes(count int, past *restored) error {
+// addNodes starts count more nodes without SSH. seed is nil for a cluster without history.
+func (g *processGroup) addNodes(count int, seed *clusterSeed) error {
 	if g.authority == nil {
 		authority, err := transport.NewAuthority(benchCluster, cryptorand.Reader)
 		if err != nil {
@@ -61,32 +62,32 @@ func (g *group) addNodes(count int, past *restored) error {
 		}
 		i := len(g.nodes)
 		c := nodeConfig{Name: nodeName(i), Peer: g.peerAddr(i), Found: i == 0, Authority: g.authority}
-		c.Fills = i > 0 && past != nil && past.archive == ""
+		c.Fills = i > 0 && seed != nil && seed.archiveDir == ""
 		if c.Key, err = key.MarshalPEM(); err != nil {
 			return err
 		}
 		text, err := json.Marshal(c)
-		if err := errors.Join(err, os.Mkdir(g.folder(i), 0o700), os.WriteFile(filepath.Join(g.folder(i), configFile), text, 0o600)); err != nil {
+		if err := errors.Join(err, os.Mkdir(g.dataDir(i), 0o700), os.WriteFile(filepath.Join(g.dataDir(i), configFile), text, 0o600)); err != nil {
 			return err
 		}
-		if past != nil {
-			if err := past.prepare(g.folder(i), id.Node(key.ID()), c); err != nil {
+		if seed != nil {
+			if err := seed.prepareDataDir(g.dataDir(i), id.Node(key.ID()), c); err != nil {
 				return err
 			}
 		}
 		if i > 0 {
-			if _, err := g.nodes[0].ask(fmt.Sprintf("admit %s %s %s", key.ID(), c.Name, c.Peer)); err != nil {
+			if _, err := g.nodes[0].call(fmt.Sprintf("admit %s %s %s", key.ID(), c.Name, c.Peer)); err != nil {
 				return err
 			}
 		}
-		if err := g.start("node", g.folder(i)); err != nil {
+		if err := g.start("node", g.dataDir(i)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// runNode runs a child process with one node, which produces load on command.
+// runNode is the main function of a child process that runs one node and generates load at the parent's request.
 func runNode(dir string) error {
 	var c nodeConfig
 	text, err := os.ReadFile(filepath.Join(dir, configFile))
@@ -96,20 +97,20 @@ func runNode(dir string) error {
 	if err := json.Unmarshal(text, &c); err != nil {
 		return err
 	}
-	n, err := open(dir, c)
+	n, err := openNode(dir, c)
 	if err != nil {
 		return err
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	done := make(chan error, 1)
-	all := commands{}
+	all := commandHandlers{}
 	if c.Fills {
-		all["fill-rate"] = timed(watchFilling(n.Archive()))
+		all["fill-rate"] = withDurationArg(watchBackfill(n.Archive()))
 	}
 	go func() { done <- n.Run(ctx) }()
-	if c.Fills { // it is ready only when it has copied everything
-		go obey(all)
+	if c.Fills { // do not wait for Ready, which fires only after the backfill
+		go serveParent(all)
 		return <-done
 	}
 	select {
@@ -117,25 +118,25 @@ func runNode(dir string) error {
 	case err := <-done:
 		return err
 	}
-	for _, limit := range wideLimits() {
-		if err := accepted(n.Propose(ctx, limit)); err != nil {
+	for _, limit := range raisedLimits() {
+		if err := checkAccepted(n.Propose(ctx, limit)); err != nil {
 			return err
 		}
 	}
-	l := &load{node: n, prefix: fmt.Sprint("u", os.Getpid(), "-")}
-	l.poster = sync.OnceValues(l.claim)
-	all["leads"], all["admit"] = l.leads, l.admit
-	all.addLoad("claim", func() error { _, err := l.claim(); return err })
-	post := func() error { return l.post(sentence) }
-	all.addLoad("post", post)
-	all.addGap(post)
-	all.addArchive(n.Archive(), l.post)
-	all.addRepair(n.Archive())
-	go obey(all)
+	l := &loadGenerator{node: n, prefix: fmt.Sprint("u", os.Getpid(), "-")}
+	l.poster = sync.OnceValues(l.claimNick)
+	all["leads"], all["admit"] = l.handleLeads, l.handleAdmit
+	all.addLoadCommands("claim", func() error { _, err := l.claimNick(); return err })
+	post := func() error { return l.post(sampleMessage) }
+	all.addLoadCommands("post", post)
+	all.addOutageCommands(post)
+	all.addArchiveCommands(n.Archive(), l.post)
+	all.addRepairCommands(n.Archive())
+	go serveParent(all)
 	return <-done
 }
 
-func open(dir string, c nodeConfig) (*cluster.Node, error) {
+func openNode(dir string, c nodeConfig) (*cluster.Node, error) {
 	key, err := transport.ParseNodeKey(c.Key)
 	if err != nil {
 		return nil, err
@@ -169,24 +170,25 @@ func open(dir string, c nodeConfig) (*cluster.Node, error) {
 	})
 }
 
-// accepted turns a refusal into an error.
-func accepted(a fsm.Answer, err error) error {
+// checkAccepted returns an error if a proposal failed or the state machine rejected it.
+func checkAccepted(a fsm.Answer, err error) error {
 	if err == nil && a.Code != fsm.OK {
 		return fmt.Errorf("a command was refused: %v", a.Code)
 	}
 	return err
 }
 
-// load produces load on a node. The parent process limits how long it may take.
-type load struct {
-	node   *cluster.Node
-	prefix string        // of names
-	made   atomic.Uint64 // number of identities so far
-	poster func() (*cluster.Seat, error)
+// loadGenerator proposes commands on a node. It sets no timeouts, because the parent process enforces them.
+type loadGenerator struct {
+	node       *cluster.Node
+	prefix     string        // prefix of the generated nicknames
+	identities atomic.Uint64 // number of identities created so far
+	poster     func() (*cluster.Seat, error)
 }
 
-// leads answers 1 if this node leads three voters.
-func (l *load) leads(string) (float64, error) {
+// handleLeads implements the "leads" command. It returns 1 if this node is the leader and three voters are reachable,
+// and 0 otherwise.
+func (l *loadGenerator) handleLeads(string) (float64, error) {
 	status, voters := l.node.Status(context.Background()), 0
 	for _, n := range status.Nodes {
 		if n.Voter && n.Reachable {
@@ -199,26 +201,26 @@ func (l *load) leads(string) (float64, error) {
 	return 0, nil
 }
 
-// admit adds a member by its id, name and address.
-func (l *load) admit(args string) (float64, error) {
+// handleAdmit implements the "admit ID NAME ADDR" command, which adds a member to the cluster.
+func (l *loadGenerator) handleAdmit(args string) (float64, error) {
 	f, ctx := strings.Fields(args), context.Background()
 	token, c, err := cluster.NewToken(member.Voter, time.Hour, "")
 	if err != nil {
 		return 0, err
 	}
-	return 0, errors.Join(accepted(l.node.Propose(ctx, c)),
-		accepted(l.node.Propose(ctx, fsm.AddMember{Token: token.ID, Node: id.Node(f[0]), Name: f[1], Peer: f[2]})))
+	return 0, errors.Join(checkAccepted(l.node.Propose(ctx, c)),
+		checkAccepted(l.node.Propose(ctx, fsm.AddMember{Token: token.ID, Node: id.Node(f[0]), Name: f[1], Peer: f[2]})))
 }
 
-// claim claims a new name for a new identity.
-func (l *load) claim() (*cluster.Seat, error) {
-	name := fmt.Sprint(l.prefix, l.made.Add(1))
+// claimNick claims a new nickname for a new identity.
+func (l *loadGenerator) claimNick() (*cluster.Seat, error) {
+	name := fmt.Sprint(l.prefix, l.identities.Add(1))
 	seat := l.node.Open(id.Identity("SHA256:"+name), "", func() {})
-	return seat, accepted(seat.Take(context.Background(), lease.Nick{Display: name, Key: name, Skeletons: [2]string{name, name}}))
+	return seat, checkAccepted(seat.Take(context.Background(), lease.Nick{Display: name, Key: name, Skeletons: [2]string{name, name}}))
 }
 
-// post posts a line in the lobby and waits until it is accepted.
-func (l *load) post(text string) error {
+// post posts a message in the lobby and waits until it is accepted.
+func (l *loadGenerator) post(text string) error {
 	seat, err := l.poster()
 	if err != nil {
 		return err
@@ -226,6 +228,6 @@ func (l *load) post(text string) error {
 	done := make(chan error, 1)
 	seat.Do(func(s id.Session, t id.Token) fsm.Command {
 		return fsm.Post{Session: s, Token: t, Room: "#lobby", Text: text}
-	}, func(a fsm.Answer, err error) { done <- accepted(a, err) })
+	}, func(a fsm.Answer, err error) { done <- checkAccepted(a, err) })
 	return <-done
 }

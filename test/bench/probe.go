@@ -15,8 +15,8 @@ import (
 	"time"
 )
 
-// addProbes adds the commands with which a child process measures itself.
-func addProbes(all commands) {
+// addProbeCommands registers the commands with which a child process reports its own resource use.
+func addProbeCommands(all commandHandlers) {
 	var began float64
 	all["begin"] = func(file string) (float64, error) {
 		began = cpuUsed()
@@ -26,7 +26,7 @@ func addProbes(all commands) {
 		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 			return 0, err
 		}
-		f, err := os.Create(file) // closed with the process
+		f, err := os.Create(file) // stays open until the process exits
 		if err != nil {
 			return 0, err
 		}
@@ -37,33 +37,33 @@ func addProbes(all commands) {
 		return cpuUsed() - began, nil
 	}
 	all["memory"] = func(string) (float64, error) {
-		for range 3 { // pools are emptied, and stacks shrink, in steps
+		for range 3 { // it takes several GC cycles to empty sync.Pools and shrink stacks
 			runtime.GC()
 		}
 		var m runtime.MemStats
 		runtime.ReadMemStats(&m)
 		return float64(m.HeapAlloc + m.StackInuse), nil
 	}
-	all["rss"] = func(string) (float64, error) { return resident(), nil }
-	all["resident"] = func(string) (float64, error) { debug.FreeOSMemory(); return resident(), nil } // SQLite's memory is not in Go's heap
+	all["rss"] = func(string) (float64, error) { return residentMiB(), nil }
+	all["resident"] = func(string) (float64, error) { debug.FreeOSMemory(); return residentMiB(), nil } // SQLite's memory is not in Go's heap
 	all["cpu"] = func(string) (float64, error) { return cpuUsed(), nil }
 	all["written"] = func(string) (float64, error) { return bytesWritten(), nil }
-	all["wake-ups"] = func(string) (float64, error) { return wakeUps(), nil }
-	all["settle"] = func(string) (float64, error) { settle(); return 0, nil }
+	all["wake-ups"] = func(string) (float64, error) { return goroutineWakeUps(), nil }
+	all["settle"] = func(string) (float64, error) { waitUntilIdle(); return 0, nil }
 	var longest atomic.Int64
-	all["hold-begin"] = func(string) (float64, error) { return 0, watchHolds(&longest) }
+	all["hold-begin"] = func(string) (float64, error) { return 0, watchStateLockWaits(&longest) }
 	all["hold"] = func(string) (float64, error) { return millis(time.Duration(longest.Swap(0))), nil }
 }
 
 // cpuUsed returns the seconds of CPU that this process has used.
 func cpuUsed() float64 {
 	var r syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &r) // it fails only for wrong arguments
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &r) // Getrusage fails only on invalid arguments
 	return time.Duration(r.Utime.Nano() + r.Stime.Nano()).Seconds()
 }
 
-// resident returns the RSS of this process in MiB. It is zero on systems other than Linux.
-func resident() float64 {
+// residentMiB returns the RSS of this process in MiB. It is zero on systems other than Linux.
+func residentMiB() float64 {
 	var size, pages int
 	text, _ := os.ReadFile("/proc/self/statm")
 	_, _ = fmt.Sscan(string(text), &size, &pages)
@@ -78,9 +78,9 @@ func bytesWritten() (total float64) {
 	return total
 }
 
-// wakeUps returns about how often a goroutine of this process has begun to run.
-func wakeUps() (total float64) {
-	const sampled = 8 // the runtime times one in so many: gTrackingPeriod in runtime/runtime2.go
+// goroutineWakeUps estimates how many times this process's goroutines have been scheduled to run.
+func goroutineWakeUps() (total float64) {
+	const sampled = 8 // the runtime samples one in eight wake-ups; see gTrackingPeriod in runtime/runtime2.go
 	s := []metrics.Sample{{Name: "/sched/latencies:seconds"}}
 	metrics.Read(s)
 	for _, n := range s[0].Value.Float64Histogram().Counts {
@@ -89,26 +89,27 @@ func wakeUps() (total float64) {
 	return total
 }
 
-// settle returns when this process has twice in a row used less than half a core, and few goroutines wait for
-// one. Keepalives of some thousand sessions stay below that.
-func settle() {
+// waitUntilIdle returns once two consecutive samples show that this process uses less than half a core and has few
+// runnable goroutines. The keepalives of a few thousand sessions stay below these thresholds.
+func waitUntilIdle() {
 	const step, few = 20 * time.Millisecond, 16
 	s := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
-	for calm := 0; calm < 2; {
+	for idleSamples := 0; idleSamples < 2; {
 		began, cpu := time.Now(), cpuUsed()
 		<-time.After(step)
 		metrics.Read(s)
-		calm++
+		idleSamples++
 		if s[0].Value.Uint64() > few || cpuUsed()-cpu > time.Since(began).Seconds()/2 {
-			calm = 0
+			idleSamples = 0
 		}
 	}
 }
 
-// watchHolds keeps the longest time for which an entry has waited for the readers of the state's lock, until
-// the process ends. The mutex profile charges such a wait to the last reader. It has only sums, so it is read
-// about as often as entries come.
-func watchHolds(longest *atomic.Int64) error {
+// watchStateLockWaits starts a goroutine that records the longest time for which readers of the state lock blocked a
+// log entry from being applied. The goroutine runs until the process exits. It uses the mutex profile, which
+// attributes such a wait to the last reader. The profile only has cumulative totals, so it is sampled about as often
+// as entries arrive.
+func watchStateLockWaits(longest *atomic.Int64) error {
 	var header bytes.Buffer
 	var perSecond float64
 	if err := pprof.Lookup("mutex").WriteTo(&header, 1); err != nil {
@@ -125,7 +126,7 @@ func watchHolds(longest *atomic.Int64) error {
 			n, _ := runtime.MutexProfile(records)
 			var cycles int64
 			for _, r := range records[:min(n, len(records))] {
-				if readsState(r.Stack()) {
+				if isStateReadUnlock(r.Stack()) {
 					cycles += r.Cycles
 				}
 			}
@@ -136,8 +137,8 @@ func watchHolds(longest *atomic.Int64) error {
 	return nil
 }
 
-// readsState reports whether a stack of the mutex profile is that of a reader who releases the state's lock.
-func readsState(stack []uintptr) bool {
+// isStateReadUnlock reports whether a stack from the mutex profile is an RUnlock of the state lock.
+func isStateReadUnlock(stack []uintptr) bool {
 	frames := runtime.CallersFrames(stack)
 	for unlocks, more := false, true; more; {
 		var f runtime.Frame

@@ -18,26 +18,26 @@ import (
 )
 
 const (
-	asChild  = "child" // the first argument of a child process
-	patience = 2 * time.Minute
-	maxNodes = 9
+	childArg       = "child" // the first argument of a child process
+	defaultTimeout = 2 * time.Minute
+	maxNodes       = 9
 )
 
-// group is the processes of one cluster, with their folder and their ports.
-type group struct {
-	dir      string
-	ports    [maxNodes]int // the first of a row for each node
-	profiles string
-	nodes    []*process
+// processGroup holds the child processes of one cluster, with their temporary directory and their ports.
+type processGroup struct {
+	dir        string
+	ports      [maxNodes]int // first port of the range reserved for each node
+	profileDir string
+	nodes      []*process
 
-	authority []byte // of nodes without SSH
+	authority []byte // PEM-encoded CA; set only for nodes without SSH
 }
 
-// withGroup calls f with an empty group. Afterwards it kills the processes and removes the folder.
-func (b *bench) withGroup(f func(*group) error) (err error) {
-	g := &group{profiles: b.profiles}
+// withGroup calls f with an empty process group. Afterwards it kills the processes and removes their directory.
+func (b *bench) withGroup(f func(*processGroup) error) (err error) {
+	g := &processGroup{profileDir: b.profileDir}
 	for i := range g.ports {
-		port, release, err := ports.Take()
+		port, release, err := ports.Reserve()
 		if err != nil {
 			return err
 		}
@@ -50,51 +50,53 @@ func (b *bench) withGroup(f func(*group) error) (err error) {
 	defer os.RemoveAll(g.dir)
 	defer func() {
 		for _, p := range g.nodes {
-			p.end(syscall.SIGKILL)
+			p.stop(syscall.SIGKILL)
 		}
 	}()
 	return f(g)
 }
 
-// The name, the folder and the addresses of the node with the index i.
-func nodeName(i int) string              { return fmt.Sprint("n", i+1) }
-func (g *group) folder(i int) string     { return filepath.Join(g.dir, nodeName(i)) }
-func (g *group) clientAddr(i int) string { return fmt.Sprint("127.0.0.1:", g.ports[i]) }
-func (g *group) peerAddr(i int) string   { return fmt.Sprint("127.0.0.1:", g.ports[i]+ports.Offset) }
-func (g *group) metricsAddr() string     { return fmt.Sprint("127.0.0.1:", g.ports[0]+1) } // of the first node
+// These helpers return the name, the data directory and the addresses of node i.
+func nodeName(i int) string                     { return fmt.Sprint("n", i+1) }
+func (g *processGroup) dataDir(i int) string    { return filepath.Join(g.dir, nodeName(i)) }
+func (g *processGroup) clientAddr(i int) string { return fmt.Sprint("127.0.0.1:", g.ports[i]) }
+func (g *processGroup) peerAddr(i int) string {
+	return fmt.Sprint("127.0.0.1:", g.ports[i]+ports.PeerOffset)
+}
+func (g *processGroup) metricsAddr() string { return fmt.Sprint("127.0.0.1:", g.ports[0]+1) } // only the first node serves metrics
 
-// start adds a process, and returns when it serves.
-func (g *group) start(role string, args ...string) error {
-	p := &process{name: role + "-" + nodeName(len(g.nodes)), args: append([]string{asChild, role}, args...)}
+// start adds a child process with the given role and waits until it is ready.
+func (g *processGroup) start(role string, args ...string) error {
+	p := &process{name: role + "-" + nodeName(len(g.nodes)), args: append([]string{childArg, role}, args...)}
 	g.nodes = append(g.nodes, p)
 	return p.start()
 }
 
-// askAll sends a command to each process, and returns their answers.
-func (g *group) askAll(command string) (all []float64, err error) {
+// callAll sends a command to each process and returns the results.
+func (g *processGroup) callAll(command string) (all []float64, err error) {
 	all = make([]float64, len(g.nodes))
 	for i := 0; i < len(all) && err == nil; i++ {
-		all[i], err = g.nodes[i].ask(command)
+		all[i], err = g.nodes[i].call(command)
 	}
 	return all, err
 }
 
-// cpu returns the seconds of CPU that each process uses while a load runs. Profiles are named for
-// the load.
-func (g *group) cpu(name string, load func() error) ([]float64, error) {
+// measureCPU runs load and returns the CPU seconds that each process used meanwhile. If profiling is enabled, name is
+// the prefix of the profile files.
+func (g *processGroup) measureCPU(name string, load func() error) ([]float64, error) {
 	for _, p := range g.nodes {
 		file := ""
-		if g.profiles != "" {
-			file = filepath.Join(g.profiles, fmt.Sprintf("%s-%s-of-%d.pprof", name, p.name, len(g.nodes)))
+		if g.profileDir != "" {
+			file = filepath.Join(g.profileDir, fmt.Sprintf("%s-%s-of-%d.pprof", name, p.name, len(g.nodes)))
 		}
-		if _, err := p.ask("begin " + file); err != nil {
+		if _, err := p.call("begin " + file); err != nil {
 			return nil, err
 		}
 	}
 	if err := load(); err != nil {
 		return nil, err
 	}
-	return g.askAll("end")
+	return g.callAll("end")
 }
 
 func sum(all []float64) (total float64) {
@@ -104,13 +106,13 @@ func sum(all []float64) (total float64) {
 	return total
 }
 
-// process is a child process. It answers each line on its standard input with a number.
+// process is a child process. It reads one command per line from standard input and replies to each with a number.
 type process struct {
 	name string
 	args []string
 	proc *rig.Process
 	in   io.Writer
-	out  chan string // closed when the process has ended
+	out  chan string // lines of standard output; closed when the process exits
 }
 
 func (p *process) start() error {
@@ -142,31 +144,32 @@ func (p *process) start() error {
 			p.out <- s.Text()
 		}
 	}()
-	_, err = p.answer(patience)
+	_, err = p.readReply(defaultTimeout)
 	return err
 }
 
-// end sends a signal, and waits for the end of the process.
-func (p *process) end(sig os.Signal) {
+// stop sends sig and waits for the process to exit.
+func (p *process) stop(sig os.Signal) {
 	if p.proc != nil {
-		_ = p.proc.Signal(sig) // it may have ended
+		_ = p.proc.Signal(sig) // the process may have exited already
 		for range p.out {
 		}
 		<-p.proc.Done()
 	}
 }
 
-func (p *process) ask(command string) (float64, error) {
+// call sends a command to the process and returns its numeric reply.
+func (p *process) call(command string) (float64, error) {
 	if _, err := fmt.Fprintln(p.in, command); err != nil {
 		return 0, fmt.Errorf("%s: %w", p.name, err)
 	}
-	if command == "check" { // it reads the whole archive, after the check that follows a start
-		return p.answer(time.Hour)
+	if command == "check" { // slow, because it waits for the startup check and then reads the entire archive
+		return p.readReply(time.Hour)
 	}
-	return p.answer(patience)
+	return p.readReply(defaultTimeout)
 }
 
-func (p *process) answer(limit time.Duration) (float64, error) {
+func (p *process) readReply(limit time.Duration) (float64, error) {
 	select {
 	case s, alive := <-p.out:
 		if !alive {
@@ -181,15 +184,15 @@ func (p *process) answer(limit time.Duration) (float64, error) {
 	}
 }
 
-// retry calls f until it succeeds. It returns the last error if that takes too long.
+// retry calls f until it succeeds. After defaultTimeout, it returns the last error.
 func retry(f func() error) (err error) {
-	rig.HoldsEvery(patience, 20*time.Millisecond, func() bool { err = f(); return err == nil })
+	rig.WaitUntilWithInterval(defaultTimeout, 20*time.Millisecond, func() bool { err = f(); return err == nil })
 	return err
 }
 
 // runChild is the main function of a child process.
 func runChild(role string, args []string) error {
-	app.PaceCollector() // as in the program, and the same for what it is compared with
+	app.PaceCollector() // use moniker's GC settings for every role, including the baselines
 	switch role {
 	case "node":
 		return runNode(args[0])
@@ -200,22 +203,23 @@ func runChild(role string, args []string) error {
 	case "chat":
 		return runChat(args)
 	case "others":
-		return runOthers(args[0], args[1:])
+		return runBystanders(args[0], args[1:])
 	case "sqlite":
-		return runPlain(args[0])
+		return runSQLiteBaseline(args[0])
 	case "bare":
-		return runBare(args[0])
+		return runBareServer(args[0])
 	}
 	return fmt.Errorf("there is no child %q", role)
 }
 
-// commands are what a child process does for its parent. Each gets the rest of its line.
-type commands map[string]func(args string) (float64, error)
+// commandHandlers maps the names of the commands that a child process accepts to their handlers. A handler receives
+// the rest of the command line.
+type commandHandlers map[string]func(args string) (float64, error)
 
-// obey tells the parent that this process serves, and answers its commands. It ends the process
-// when the parent ends.
-func obey(all commands) {
-	addProbes(all)
+// serveParent signals readiness to the parent process and then handles its commands. It exits the process when the
+// parent closes standard input.
+func serveParent(all commandHandlers) {
+	addProbeCommands(all)
 	fmt.Println(0)
 	for in := bufio.NewScanner(os.Stdin); in.Scan(); {
 		name, args, _ := strings.Cut(in.Text(), " ")

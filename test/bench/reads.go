@@ -10,35 +10,36 @@ import (
 )
 
 const (
-	reader      = "reader" // is in the lobby, and in unreadRooms more
+	readerNick  = "reader" // a user who is in the lobby and in unreadRooms other rooms
 	unreadRooms = 49
 )
 
-// measureReads measures what one user reads on a node whose lobby has many members, all in grace.
+// measureReads measures the cost of one user's read operations on a node whose lobby has many members, all in their
+// grace period.
 func measureReads(b *bench) error {
 	members := 100 * b.users
-	state := crowded(members+2, 2, 2) // the first two have a room of their own
-	state.addUnread(b.users)
-	return b.withGroup(func(g *group) error {
-		if err := startWith(g, 1, state); err != nil {
+	state := newPopulatedBuilder(members+2, 2, 2) // the first two users share a separate room
+	state.addUnreadRooms(b.users)
+	return b.withGroup(func(g *processGroup) error {
+		if err := startFromState(g, 1, state); err != nil {
 			return err
 		}
 		state = nil
-		u, err := newUser(g.clientAddr(0), "newcomer")
+		u, err := newInteractiveUser(g.clientAddr(0), "newcomer")
 		if err != nil {
 			return err
 		}
 		defer u.Close()
 		marks := 0
-		press := func(keys string) error { // until a key that follows is echoed
+		press := func(keys string) error { // types keys followed by a marker, and waits until the marker is echoed
 			marks++
 			mark := string(rune('一' + marks))
-			return u.enter("\x15"+keys+mark, mark)
+			return u.typeAndWait("\x15"+keys+mark, mark)
 		}
 		tab := func() error { return press(fmt.Sprint("zz-", marks, "\t")) }
 		var tabs []time.Duration
 		for range 5 {
-			_, err := g.nodes[0].ask("settle")
+			_, err := g.nodes[0].call("settle")
 			began := time.Now()
 			if err := errors.Join(err, tab()); err != nil {
 				return err
@@ -46,39 +47,39 @@ func measureReads(b *bench) error {
 			tabs = append(tabs, time.Since(began))
 		}
 		b.add(fmt.Sprintf("Tab on a word that none of %d members has, p50", members), "ms", millis(percentile(tabs, 50)))
-		return b.holds(g, []read{
+		return b.measureLockHolds(g, []readOp{
 			{"Tab", tab},
 			{"/names, /who and /rooms", func() error { return errors.Join(press("/names\r"), press("/who\r"), press("/rooms\r")) }},
 			{fmt.Sprintf("a login with %d rooms of %d unread messages, and /search all", unreadRooms, b.users), func() error {
-				r, err := newUser(g.clientAddr(0), reader)
+				r, err := newInteractiveUser(g.clientAddr(0), readerNick)
 				if err != nil {
 					return err
 				}
 				defer r.Close()
-				return r.enter("/search all qqq\r", "Nothing found")
+				return r.typeAndWait("/search all qqq\r", "Nothing found")
 			}},
 			{"admin nick list and room show", func() error {
-				_, nicks := g.admin("nick list")
-				_, room := g.admin("room show lobby")
+				_, nicks := g.runAdmin("nick list")
+				_, room := g.runAdmin("room show lobby")
 				return errors.Join(nicks, room)
 			}},
 		})
 	})
 }
 
-// read is something that takes the state's lock for reading.
-type read struct {
-	what string
+// readOp is an operation that holds the state lock for reading.
+type readOp struct {
+	name string
 	do   func() error
 }
 
-// holds measures for how long each read keeps an entry from being applied. Entries come from a user who
-// says a line whenever the last one has arrived.
-func (b *bench) holds(g *group, reads []read) error {
-	c, node := newCrowd(), g.nodes[0]
-	defer c.leave()
-	_, err := node.ask("hold-begin")
-	err = errors.Join(err, c.come(g.clientAddrs(), 0, 1, 1), c.addSpeakers(g.clientAddrs(), 1, func(int) string { return userName(1) }))
+// measureLockHolds measures how long each read operation blocks log entries from being applied. To produce entries, a
+// user posts a new message as soon as the previous message is delivered.
+func (b *bench) measureLockHolds(g *processGroup, reads []readOp) error {
+	c, node := newClientPool(), g.nodes[0]
+	defer c.disconnect()
+	_, err := node.call("hold-begin")
+	err = errors.Join(err, c.addListeners(g.clientAddrs(), 0, 1, 1), c.addSpeakers(g.clientAddrs(), 1, func(int) string { return userName(1) }))
 	if err != nil {
 		return err
 	}
@@ -86,35 +87,35 @@ func (b *bench) holds(g *group, reads []read) error {
 		done := make(chan error, 1)
 		go func() { done <- r.do() }()
 		for err == nil && len(done) == 0 {
-			if err = c.say(); err == nil {
-				_, err = c.await(1)
+			if err = c.postMessage(); err == nil {
+				_, err = c.awaitDeliveries(1)
 			}
 		}
 		if err := errors.Join(err, <-done); err != nil {
-			return fmt.Errorf("%s: %w", r.what, err)
+			return fmt.Errorf("%s: %w", r.name, err)
 		}
-		_, settled := node.ask("settle")
-		longest, err := node.ask("hold")
+		_, settled := node.call("settle")
+		longest, err := node.call("hold")
 		if err := errors.Join(settled, err); err != nil {
 			return err
 		}
-		b.add("longest hold of the state's lock: "+r.what, "ms", longest)
+		b.add("longest hold of the state's lock: "+r.name, "ms", longest)
 	}
 	return nil
 }
 
-// addUnread puts the reader into rooms with so many unread messages each. They are in Chinese, which
-// takes longest to search.
-func (b *builder) addUnread(messages int) {
+// addUnreadRooms joins readerNick to unreadRooms rooms that each have the given number of unread messages. The
+// messages are in Chinese, which is the slowest to search.
+func (b *stateBuilder) addUnreadRooms(messages int) {
 	text := strings.Repeat("数据库的备份在四点钟完成了，请查看日志。", 2)
-	reading, readers := b.login(reader)
-	writing, writers := b.login("writer")
+	readerSession, readerToken := b.login(readerNick)
+	writerSession, writerToken := b.login("writer")
 	for i := range unreadRooms {
 		place := fmt.Sprint("#unread", i)
-		b.join(reading, readers, place)
-		b.join(writing, writers, place)
+		b.join(readerSession, readerToken, place)
+		b.join(writerSession, writerToken, place)
 		for range messages {
-			b.do(fsm.Post{Session: writing, Token: writers, Room: place, Text: text})
+			b.addCommand(fsm.Post{Session: writerSession, Token: writerToken, Room: place, Text: text})
 		}
 	}
 }

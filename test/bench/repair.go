@@ -14,44 +14,45 @@ import (
 	"moniker/fsm/archival"
 )
 
-// repairCost holds the figures of one size of archive.
+// repairCost holds the cost of checking and repairing an archive of a given size.
 type repairCost struct {
-	check, checkCPU float64   // seconds
-	row, rowCPU     []float64 // milliseconds for each damaged row
+	check, checkCPU float64   // wall time and CPU time of a full check, in seconds
+	row, rowCPU     []float64 // wall time and CPU time of each row repair, in milliseconds
 }
 
-// measureRepair measures a full check and the repair of single rows on three nodes, with the generated archive and with a tenth of it.
+// measureRepair measures a full archive check and the repair of single rows on three nodes. It compares the generated
+// archive with an archive a tenth of its size.
 func measureRepair(b *bench) error {
-	large, err := b.repairCost()
+	large, err := b.measureRepairCost()
 	if err != nil {
 		return err
 	}
-	return b.withGroup(func(g *group) error {
-		tenth := &bench{messages: (b.messages + 9) / 10, archive: g.dir}
-		small, err := tenth.repairCost()
+	return b.withGroup(func(g *processGroup) error {
+		tenth := &bench{messages: (b.messages + 9) / 10, archiveDir: g.dir}
+		small, err := tenth.measureRepairCost()
 		if err != nil {
 			return err
 		}
 		name := fmt.Sprintf("%d messages", tenth.messages)
-		b.add(fmt.Sprintf("%d messages: a full check", b.messages), "s", large.check).beside(name, small.check)
-		b.add("CPU of that check", "s", large.checkCPU).beside(name, small.checkCPU)
-		b.add("from reading a bad row until it is served again, p50", "ms", percentile(large.row, 50)).beside(name, percentile(small.row, 50))
-		b.add("CPU of all nodes for that repair, p50", "ms", percentile(large.rowCPU, 50)).beside(name, percentile(small.rowCPU, 50))
+		b.add(fmt.Sprintf("%d messages: a full check", b.messages), "s", large.check).withBaseline(name, small.check)
+		b.add("CPU of that check", "s", large.checkCPU).withBaseline(name, small.checkCPU)
+		b.add("from reading a bad row until it is served again, p50", "ms", percentile(large.row, 50)).withBaseline(name, percentile(small.row, 50))
+		b.add("CPU of all nodes for that repair, p50", "ms", percentile(large.rowCPU, 50)).withBaseline(name, percentile(small.rowCPU, 50))
 		return nil
 	})
 }
 
-func (b *bench) repairCost() (cost repairCost, err error) {
+func (b *bench) measureRepairCost() (cost repairCost, err error) {
 	const rows = 5
-	if err := b.generate(); err != nil {
+	if err := b.generateArchive(); err != nil {
 		return cost, err
 	}
-	err = b.withGroup(func(g *group) error {
-		if err := g.addCheckedNodes(3, &restored{archive: b.archive}); err != nil {
+	err = b.withGroup(func(g *processGroup) error {
+		if err := g.addCheckedNodes(3, &clusterSeed{archiveDir: b.archiveDir}); err != nil {
 			return err
 		}
-		cpu, err := g.cpu("check", func() (err error) {
-			cost.check, err = g.nodes[0].ask("check")
+		cpu, err := g.measureCPU("check", func() (err error) {
+			cost.check, err = g.nodes[0].call("check")
 			return err
 		})
 		if err != nil {
@@ -60,14 +61,14 @@ func (b *bench) repairCost() (cost repairCost, err error) {
 		cost.checkCPU = cpu[0]
 		for i := range rows {
 			message := b.messages * (i + 1) / (rows + 1)
-			if err := flipBit(g.folder(0), message); err != nil {
+			if err := flipBit(g.dataDir(0), message); err != nil {
 				return err
 			}
-			cpu, err := g.cpu("repair", func() error {
-				took, err := g.nodes[0].ask(fmt.Sprint("read-until-served ", message))
+			cpu, err := g.measureCPU("repair", func() error {
+				took, err := g.nodes[0].call(fmt.Sprint("read-until-served ", message))
 				cost.row = append(cost.row, took)
 				if err == nil {
-					_, err = g.nodes[0].ask("settle")
+					_, err = g.nodes[0].call("settle")
 				}
 				return err
 			})
@@ -81,12 +82,13 @@ func (b *bench) repairCost() (cost repairCost, err error) {
 	return cost, err
 }
 
-// addCheckedNodes adds nodes and waits until they have checked their archives, so that the check after a start is not measured.
-func (g *group) addCheckedNodes(count int, past *restored) error {
-	if err := g.addNodes(count, past); err != nil {
+// addCheckedNodes adds nodes and waits until they have checked their archives, so that the startup check does not
+// affect later measurements.
+func (g *processGroup) addCheckedNodes(count int, seed *clusterSeed) error {
+	if err := g.addNodes(count, seed); err != nil {
 		return err
 	}
-	_, err := g.askAll("check")
+	_, err := g.callAll("check")
 	return err
 }
 
@@ -97,7 +99,7 @@ func flipBit(dir string, message int) error {
 		return err
 	}
 	defer db.Close()
-	key := plainKey(generatedID(message))
+	key := rowKey(generatedID(message))
 	var data []byte
 	if err := db.QueryRow("SELECT data FROM messages WHERE id = ?", key).Scan(&data); err != nil {
 		return err
@@ -107,8 +109,9 @@ func flipBit(dir string, message int) error {
 	return err
 }
 
-// addRepair adds the commands check, which answers in seconds, and read-until-served, which answers in milliseconds.
-func (c commands) addRepair(a *cluster.Archive) {
+// addRepairCommands registers two commands. "check" runs a full archive check and returns its duration in seconds.
+// "read-until-served" polls a damaged message until it is repaired, and returns the wait in milliseconds.
+func (c commandHandlers) addRepairCommands(a *cluster.Archive) {
 	ctx := context.Background()
 	c["check"] = func(string) (float64, error) {
 		began := time.Now()
@@ -125,7 +128,7 @@ func (c commands) addRepair(a *cluster.Archive) {
 		}
 		q := archival.Query{Everywhere: true, After: generatedID(message).Previous(), Before: generatedID(message + 1), Limit: 1}
 		began := time.Now()
-		for tick := time.Tick(10 * time.Millisecond); ; <-tick { // the parent limits the time
+		for tick := time.Tick(10 * time.Millisecond); ; <-tick { // the parent process enforces the timeout
 			if p, _ := a.Select(ctx, q); len(p.Rows) > 0 && a.Report().Complete() {
 				return millis(time.Since(began)), nil
 			}

@@ -11,59 +11,60 @@ import (
 	"time"
 )
 
-// report has the figures of all runs so far.
+// report accumulates the measurements of all runs.
 type report struct {
-	part    string // that is being measured
-	figures []*figure
+	scenario     string // name of the running scenario
+	measurements []*measurement
 }
 
-// figure is one thing that is measured.
-type figure struct {
+// measurement is one row of the report. It holds the values of a measured quantity and its baselines.
+type measurement struct {
 	Part string `json:"part"`
-	What string `json:"what"`
+	Name string `json:"what"`
 	Unit string `json:"unit"`
-	series
-	Beside []*reference `json:"beside,omitempty"`
+	samples
+	Baselines []*baseline `json:"beside,omitempty"`
 }
 
-// reference is what another program, or the machine, needs for the same work.
-type reference struct {
-	What string `json:"what"`
-	series
-	Ratio float64 `json:"ratio"` // moniker's median by this one
+// baseline is a value that a measurement is compared with, such as another program's result for the same work.
+type baseline struct {
+	Name string `json:"what"`
+	samples
+	Ratio float64 `json:"ratio"` // moniker's median divided by the baseline's median
 }
 
-// series has one value for each run.
-type series struct {
+// samples holds one value per run, and their median.
+type samples struct {
 	Median float64   `json:"median"`
 	Runs   []float64 `json:"runs"`
 }
 
-func (s *series) add(value float64) {
+func (s *samples) add(value float64) {
 	s.Runs = append(s.Runs, value)
 	s.Median = percentile(s.Runs, 50)
 }
 
-// add notes the value of a figure in this run.
-func (r *report) add(what, unit string, value float64) *figure {
-	i := slices.IndexFunc(r.figures, func(f *figure) bool { return f.Part == r.part && f.What == what })
+// add records this run's value for the named measurement.
+func (r *report) add(name, unit string, value float64) *measurement {
+	i := slices.IndexFunc(r.measurements, func(f *measurement) bool { return f.Part == r.scenario && f.Name == name })
 	if i < 0 {
-		i, r.figures = len(r.figures), append(r.figures, &figure{Part: r.part, What: what, Unit: unit})
+		i, r.measurements = len(r.measurements), append(r.measurements, &measurement{Part: r.scenario, Name: name, Unit: unit})
 	}
-	r.figures[i].add(value)
-	return r.figures[i]
+	r.measurements[i].add(value)
+	return r.measurements[i]
 }
 
-// beside notes the value of a reference in this run. Zero means that it was not measured.
-func (f *figure) beside(what string, value float64) *figure {
+// withBaseline records this run's value for the named baseline, and returns f. A zero value means that the baseline
+// was not measured, and is ignored.
+func (f *measurement) withBaseline(name string, value float64) *measurement {
 	if value == 0 {
 		return f
 	}
-	i := slices.IndexFunc(f.Beside, func(r *reference) bool { return r.What == what })
+	i := slices.IndexFunc(f.Baselines, func(r *baseline) bool { return r.Name == name })
 	if i < 0 {
-		i, f.Beside = len(f.Beside), append(f.Beside, &reference{What: what})
+		i, f.Baselines = len(f.Baselines), append(f.Baselines, &baseline{Name: name})
 	}
-	r := f.Beside[i]
+	r := f.Baselines[i]
 	r.add(value)
 	r.Ratio = f.Median / r.Median
 	return f
@@ -73,28 +74,28 @@ func (r *report) print(out io.Writer, asJSON bool) error {
 	if asJSON {
 		e := json.NewEncoder(out)
 		e.SetIndent("", "  ")
-		return e.Encode(r.figures)
+		return e.Encode(r.measurements)
 	}
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "PART\tWHAT\tMONIKER\tBESIDE (MONIKER'S FIGURE DIVIDED BY IT)")
-	for _, f := range r.figures {
-		var beside []string
-		for _, b := range f.Beside {
-			beside = append(beside, fmt.Sprintf("%s %s (%s)", b.What, rounded(b.Median), rounded(b.Ratio)))
+	for _, f := range r.measurements {
+		var baselines []string
+		for _, b := range f.Baselines {
+			baselines = append(baselines, fmt.Sprintf("%s %s (%s)", b.Name, formatRounded(b.Median), formatRounded(b.Ratio)))
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s %s\t%s\n", f.Part, f.What, rounded(f.Median), f.Unit, strings.Join(beside, ", "))
+		fmt.Fprintf(w, "%s\t%s\t%s %s\t%s\n", f.Part, f.Name, formatRounded(f.Median), f.Unit, strings.Join(baselines, ", "))
 	}
 	return w.Flush()
 }
 
-func rounded(v float64) string {
+func formatRounded(v float64) string {
 	if v >= 100 {
 		return fmt.Sprintf("%.0f", v)
 	}
 	return fmt.Sprintf("%.3g", v)
 }
 
-// percentile returns the value that p percent of all values are below, or zero if there are none.
+// percentile returns the p-th percentile of the values, or zero if there are none.
 func percentile[T cmp.Ordered](all []T, p int) (v T) {
 	if len(all) == 0 {
 		return v

@@ -8,93 +8,96 @@ import (
 	"time"
 )
 
-// talkCost describes a steady conversation.
-type talkCost struct {
-	cpu      float64   // microseconds of all nodes together, for one line to one user
-	p50, p99 float64   // milliseconds from the speaker to a terminal
-	busy     []float64 // cores that each node uses
+// trafficStats holds the CPU use and the latency measured under steady message traffic.
+type trafficStats struct {
+	cpu      float64   // CPU microseconds per delivery of one message to one user, summed over all nodes
+	p50, p99 float64   // latency from the speaker to a listener, in milliseconds
+	cores    []float64 // CPU cores used by each node
 }
 
-// converse lets a conversation settle after the logins, and then measures a stretch of it.
-func (g *group) converse(c *crowd, perSecond, readers int, length time.Duration) (talkCost, error) {
-	defer pauseCollector()()
-	if _, err := c.talk(perSecond, readers, time.After(length/3)); err != nil {
-		return talkCost{}, err
+// warmUpAndMeasureTraffic posts messages for a warm-up period, to let the load from the logins subside, and then
+// measures steady traffic.
+func (g *processGroup) warmUpAndMeasureTraffic(c *clientPool, perSecond, readers int, duration time.Duration) (trafficStats, error) {
+	defer pauseGC()()
+	if _, err := c.postAtRate(perSecond, readers, time.After(duration/3)); err != nil {
+		return trafficStats{}, err
 	}
-	return g.stretch(c, perSecond, readers, 2*length)
+	return g.measureTraffic(c, perSecond, readers, 2*duration)
 }
 
-// pauseCollector collects the garbage of this process, and then no more until resume is called. A collection
-// would delay all clients at once, which real ones on their own machines do not suffer.
-func pauseCollector() (resume func()) {
+// pauseGC runs a garbage collection in this process and then disables the collector until resume is called. A
+// collection would delay all simulated clients at once, which does not happen to real clients on separate machines.
+func pauseGC() (resume func()) {
 	runtime.GC()
 	before := debug.SetGCPercent(-1)
 	return func() { debug.SetGCPercent(before) }
 }
 
-// stretch measures so many lines a second, each of which reaches readers.
-func (g *group) stretch(c *crowd, perSecond, readers int, length time.Duration) (talkCost, error) {
+// measureTraffic posts perSecond messages per second for the given duration, and measures CPU use and latency. Each
+// message must reach the given number of readers.
+func (g *processGroup) measureTraffic(c *clientPool, perSecond, readers int, duration time.Duration) (trafficStats, error) {
 	var delays []time.Duration
 	var took time.Duration
-	cpu, err := g.cpu(fmt.Sprint("talk", readers), func() (err error) {
+	cpu, err := g.measureCPU(fmt.Sprint("talk", readers), func() (err error) {
 		began := time.Now()
-		delays, err = c.talk(perSecond, readers, time.After(length))
+		delays, err = c.postAtRate(perSecond, readers, time.After(duration))
 		took = time.Since(began)
 		return err
 	})
-	cost := talkCost{cpu: 1e6 * sum(cpu) / float64(len(delays)), p50: millis(percentile(delays, 50)), p99: millis(percentile(delays, 99))}
+	cost := trafficStats{cpu: 1e6 * sum(cpu) / float64(len(delays)), p50: millis(percentile(delays, 50)), p99: millis(percentile(delays, 99))}
 	for _, seconds := range cpu {
-		cost.busy = append(cost.busy, seconds/took.Seconds())
+		cost.cores = append(cost.cores, seconds/took.Seconds())
 	}
 	return cost, err
 }
 
-// roomLoad is a conversation in one room.
+// roomLoad specifies the number of users and the message rate in one room.
 type roomLoad struct{ users, perSecond int }
 
 func (r roomLoad) String() string {
 	return fmt.Sprintf("%d users, %d lines a second", r.users, r.perSecond)
 }
 
-// roomLoads returns a large room and a fast one.
+// roomLoads returns two loads: a large room, and a smaller room with a high message rate.
 func (b *bench) roomLoads() []roomLoad { return []roomLoad{{b.users, 25}, {b.users / 5, 100}} }
 
-// measureRooms measures each room on three nodes.
+// measureRooms measures each room load on three nodes.
 func measureRooms(b *bench) error {
 	for _, room := range b.roomLoads() {
-		ours, bare, err := compare(b, 3, func(g *group, c *crowd) (talkCost, error) {
-			if err := c.come(g.clientAddrs(), 0, room.users, calmly); err != nil {
-				return talkCost{}, err
+		ours, bare, err := compareWithBareServer(b, 3, func(g *processGroup, c *clientPool) (trafficStats, error) {
+			if err := c.addListeners(g.clientAddrs(), 0, room.users, loginConcurrency); err != nil {
+				return trafficStats{}, err
 			}
-			return g.converse(c, room.perSecond, room.users, b.length)
+			return g.warmUpAndMeasureTraffic(c, room.perSecond, room.users, b.duration)
 		})
 		if err != nil {
 			return err
 		}
-		b.add(room.String()+": CPU of a delivery", "us", ours.cpu).beside("bare SSH", bare.cpu)
-		b.add(room.String()+": delay, p50", "ms", ours.p50).beside("bare SSH", bare.p50)
-		b.add(room.String()+": delay, p99", "ms", ours.p99).beside("bare SSH", bare.p99)
+		b.add(room.String()+": CPU of a delivery", "us", ours.cpu).withBaseline("bare SSH", bare.cpu)
+		b.add(room.String()+": delay, p50", "ms", ours.p50).withBaseline("bare SSH", bare.p50)
+		b.add(room.String()+": delay, p99", "ms", ours.p99).withBaseline("bare SSH", bare.p99)
 	}
 	return nil
 }
 
-// measureOverload measures each room with ten times the lines and speakers. It fails unless every line reaches every user.
+// measureOverload measures each room load with ten times the message rate and the speakers. It fails unless every
+// message reaches every user.
 func measureOverload(b *bench) (err error) {
 	const factor = 10
 	for _, room := range b.roomLoads() {
 		room.perSecond *= factor
-		err = errors.Join(err, b.withGroup(func(g *group) error {
-			c := newCrowd()
-			defer c.leave()
+		err = errors.Join(err, b.withGroup(func(g *processGroup) error {
+			c := newClientPool()
+			defer c.disconnect()
 			if err := startMoniker(g, 3, ""); err != nil {
 				return err
 			}
-			if err := errors.Join(c.addSpeakers(g.clientAddrs(), factor*speakers, speakerName), c.come(g.clientAddrs(), 0, room.users, calmly)); err != nil {
+			if err := errors.Join(c.addSpeakers(g.clientAddrs(), factor*speakers, speakerName), c.addListeners(g.clientAddrs(), 0, room.users, loginConcurrency)); err != nil {
 				return err
 			}
-			var cost talkCost
-			elections, err := g.elections(func() (err error) {
-				cost, err = g.converse(c, room.perSecond, room.users, b.length)
+			var cost trafficStats
+			elections, err := g.countElections(func() (err error) {
+				cost, err = g.warmUpAndMeasureTraffic(c, room.perSecond, room.users, b.duration)
 				return err
 			})
 			if err != nil {

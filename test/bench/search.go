@@ -12,70 +12,71 @@ import (
 	"moniker/sshfront/render"
 )
 
-// The goals for reading, in milliseconds.
+// Target read latencies, in milliseconds.
 const (
-	pageLimit   = 10
-	searchLimit = 100
+	pageLatencyGoal   = 10
+	searchLatencyGoal = 100
 )
 
-const pageRows = 50 // as /history and /search show
+const pageRows = 50 // the page size of /history and /search
 
-// question is what a user asks an archive about one room.
-type question struct {
-	what   string
-	limit  float64
-	room   string
-	words  []string
-	author int      // from 1; zero for all
-	before id.Event // zero for the newest
-	until  id.Wall  // likewise
+// searchCase is a history or search query for one room of the archive.
+type searchCase struct {
+	name        string
+	latencyGoal float64
+	room        string
+	words       []string
+	author      int      // number of the author, starting at 1; zero matches all authors
+	before      id.Event // upper bound on the message ID; zero means no bound
+	until       id.Wall  // upper bound on the message time; zero means no bound
 }
 
-// questions returns those for a generated archive of so many messages.
-func questions(messages int) (all []question) {
+// searchCases returns the queries to measure on a generated archive with the given number of messages.
+func searchCases(messages int) (all []searchCase) {
 	for _, room := range []string{quietRoom, noisyRoom} {
-		for _, q := range []question{
-			{what: "the newest page", limit: pageLimit},
-			{what: "a page in the middle", limit: pageLimit, before: generatedID(messages / 2)},
-			{what: "a page before a date", limit: pageLimit, until: generatedWall(messages / 2)},
-			{what: "a rare word", limit: searchLimit, words: []string{rareWord}},
-			{what: "a common word", limit: searchLimit, words: []string{commonWord}},
-			{what: "a rare and a common word", limit: searchLimit, words: []string{commonWord, rareWord}},
-			{what: "a rare Chinese word", limit: searchLimit, words: []string{rareChinese}},
-			{what: "a common Chinese word", limit: searchLimit, words: []string{commonChinese}},
-			{what: "two Chinese characters, rare", limit: searchLimit, words: []string{rarePair}},
-			{what: "two Chinese characters, absent", limit: searchLimit, words: []string{absentPair}},
-			{what: "two Chinese characters, common", limit: searchLimit, words: []string{commonPair}},
-			{what: "a common word of one author", limit: searchLimit, words: []string{commonWord}, author: authors / 2},
+		for _, q := range []searchCase{
+			{name: "the newest page", latencyGoal: pageLatencyGoal},
+			{name: "a page in the middle", latencyGoal: pageLatencyGoal, before: generatedID(messages / 2)},
+			{name: "a page before a date", latencyGoal: pageLatencyGoal, until: generatedWall(messages / 2)},
+			{name: "a rare word", latencyGoal: searchLatencyGoal, words: []string{rareWord}},
+			{name: "a common word", latencyGoal: searchLatencyGoal, words: []string{commonWord}},
+			{name: "a rare and a common word", latencyGoal: searchLatencyGoal, words: []string{commonWord, rareWord}},
+			{name: "a rare Chinese word", latencyGoal: searchLatencyGoal, words: []string{rareChinese}},
+			{name: "a common Chinese word", latencyGoal: searchLatencyGoal, words: []string{commonChinese}},
+			{name: "two Chinese characters, rare", latencyGoal: searchLatencyGoal, words: []string{rarePair}},
+			{name: "two Chinese characters, absent", latencyGoal: searchLatencyGoal, words: []string{absentPair}},
+			{name: "two Chinese characters, common", latencyGoal: searchLatencyGoal, words: []string{commonPair}},
+			{name: "a common word of one author", latencyGoal: searchLatencyGoal, words: []string{commonWord}, author: authors / 2},
 		} {
-			q.what, q.room = room+": "+q.what, room
+			q.name, q.room = room+": "+q.name, room
 			all = append(all, q)
 		}
 	}
 	return all
 }
 
-// selector is an archive, in a node or alone.
-type selector interface {
+// archiveQuerier is the query interface shared by a node's archive and a standalone archive database.
+type archiveQuerier interface {
 	Select(context.Context, archival.Query) (archival.Page, error)
 }
 
-// ask reads pages until it has pageRows messages or there are no more, and returns how many it has.
-func (q question) ask(from selector) (found int, err error) {
-	query := archival.Query{Spans: []archival.Span{{Place: q.room}}, Before: q.before, Until: q.until, Terms: q.words}
-	if q.author > 0 {
-		query.Authors, query.Names = []id.Identity{generatedAuthor(q.author)}, []string{userName(q.author)}
+// run reads result pages until it has pageRows messages or the results are exhausted. It returns the number of
+// messages found.
+func (c searchCase) run(querier archiveQuerier) (found int, err error) {
+	query := archival.Query{Spans: []archival.Span{{Place: c.room}}, Before: c.before, Until: c.until, Terms: c.words}
+	if c.author > 0 {
+		query.Authors, query.Names = []id.Identity{generatedAuthor(c.author)}, []string{userName(c.author)}
 	}
-	if q.words != nil {
+	if c.words != nil {
 		query.Match = func(r *archival.Row) bool {
 			text := render.Fold(r.Text)
-			return (q.author == 0 || r.From == query.Authors[0]) &&
-				!slices.ContainsFunc(q.words, func(word string) bool { return !strings.Contains(text, word) })
+			return (c.author == 0 || r.From == query.Authors[0]) &&
+				!slices.ContainsFunc(c.words, func(word string) bool { return !strings.Contains(text, word) })
 		}
 	}
 	for {
 		query.Limit = pageRows - found
-		page, err := from.Select(context.Background(), query)
+		page, err := querier.Select(context.Background(), query)
 		found += len(page.Rows)
 		if err != nil || found == pageRows || page.Next.IsZero() {
 			return found, err
@@ -86,31 +87,31 @@ func (q question) ask(from selector) (found int, err error) {
 
 // measureSearch measures pages of history and searches on the generated file, in this process.
 func measureSearch(b *bench) (err error) {
-	if err := b.generate(); err != nil {
+	if err := b.generateArchive(); err != nil {
 		return err
 	}
-	db, err := openArchive(b.archive)
+	db, err := openArchive(b.archiveDir)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
-	plain, err := openPlain(b.archive)
+	plain, err := openPlainSQLite(b.archiveDir)
 	if err != nil {
 		return err
 	}
 	defer plain.Close()
 	b.add(fmt.Sprintf("%d messages: the file", b.messages), "bytes a message", float64(db.Size().FileBytes)/float64(b.messages))
-	for _, q := range questions(b.messages) {
+	for _, q := range searchCases(b.messages) {
 		var found, plainFound int
-		took, err := alone(b.length/20, func() (err error) { found, err = q.ask(db); return err })
-		plainTook, plainErr := alone(b.length/20, func() (err error) { plainFound, err = q.askPlain(plain); return err })
+		took, err := measureLatency(b.duration/20, func() (err error) { found, err = q.run(db); return err })
+		plainTook, plainErr := measureLatency(b.duration/20, func() (err error) { plainFound, err = q.runPlainSQL(plain); return err })
 		if err := errors.Join(err, plainErr); err != nil {
-			return fmt.Errorf("%s: %w", q.what, err)
+			return fmt.Errorf("%s: %w", q.name, err)
 		}
 		if found != plainFound {
-			return fmt.Errorf("%s: the archive finds %d messages, and plain SQLite %d", q.what, found, plainFound)
+			return fmt.Errorf("%s: the archive finds %d messages, and plain SQLite %d", q.name, found, plainFound)
 		}
-		b.add(q.what+", p50", "ms", took).beside(plainSQLite, plainTook).beside("limit", q.limit)
+		b.add(q.name+", p50", "ms", took).withBaseline(plainSQLite, plainTook).withBaseline("limit", q.latencyGoal)
 	}
 	return nil
 }

@@ -15,29 +15,30 @@ import (
 const (
 	costlySearchers = 40
 	costlyRoom      = "#kana"
-	searchTime      = 2 * time.Second // after which /search begins no further page
+	searchTimeLimit = 2 * time.Second // /search requests no more pages after this time
 )
 
-// searchUser asks an archive for one user, until a context ends.
-type searchUser struct {
-	ctx  context.Context
-	who  id.Identity
-	from selector
+// userQuerier runs archive queries on behalf of one user, with a fixed context.
+type userQuerier struct {
+	ctx     context.Context
+	who     id.Identity
+	querier archiveQuerier
 }
 
-// Select implements selector.
-func (u searchUser) Select(_ context.Context, q archival.Query) (archival.Page, error) {
+// Select implements archiveQuerier.
+func (u userQuerier) Select(_ context.Context, q archival.Query) (archival.Page, error) {
 	q.For = u.who
-	return u.from.Select(u.ctx, q)
+	return u.querier.Select(u.ctx, q)
 }
 
-// measureSearchers measures one user's search for the oldest message, alone and while other users search without a pause.
-// Their word is too short for the index, and their room has 3 MB of text that is slow to fold.
-func measureSearchers(b *bench) error {
-	if err := b.generate(); err != nil {
+// measureSearchContention measures one user's search for the oldest message, first alone and then while other users
+// run expensive searches continuously. The expensive searches use a word that is too short for the index, in a room
+// with 3 MB of text that is slow to fold.
+func measureSearchContention(b *bench) error {
+	if err := b.generateArchive(); err != nil {
 		return err
 	}
-	return b.withCopy(func(c *copied) error {
+	return b.withArchiveCopy(func(c *archiveCopy) error {
 		rows := make([]archival.Row, 250)
 		for i := range rows {
 			c.entries++
@@ -48,7 +49,7 @@ func measureSearchers(b *bench) error {
 		if err := c.write(archival.Batch{Rows: rows}); err != nil {
 			return err
 		}
-		calm, _, err := searchOldest(c, 0)
+		uncontended, _, err := searchOldest(c, 0)
 		if err != nil {
 			return err
 		}
@@ -58,33 +59,33 @@ func measureSearchers(b *bench) error {
 		for i := range errs {
 			crowd.Go(func() {
 				for errs[i] == nil {
-					_, errs[i] = question{room: costlyRoom, words: []string{"zz"}}.ask(searchUser{ctx, generatedAuthor(i), c})
+					_, errs[i] = searchCase{room: costlyRoom, words: []string{"zz"}}.run(userQuerier{ctx, generatedAuthor(i), c})
 				}
 				if ctx.Err() != nil {
 					errs[i] = nil
 				}
 			})
 		}
-		took, missed, err := searchOldest(c, b.length/3)
+		took, missed, err := searchOldest(c, b.duration/3)
 		cancel()
 		crowd.Wait()
 		b.add(fmt.Sprintf("%d messages: a rare word while %d users search, p50", b.messages, costlySearchers), "ms", percentile(took, 50)).
-			beside("alone", percentile(calm, 50))
-		b.add("the slowest of those searches", "ms", percentile(took, 100)).beside("limit", millis(searchTime))
+			withBaseline("alone", percentile(uncontended, 50))
+		b.add("the slowest of those searches", "ms", percentile(took, 100)).withBaseline("limit", millis(searchTimeLimit))
 		b.add(fmt.Sprintf("searches that miss, of %d", len(took)), "searches", float64(missed))
 		return errors.Join(append(errs, err)...)
 	})
 }
 
-// searchOldest searches for the rare word ten times, each after a pause. It returns the milliseconds of each search, and
-// how many have not found the word in time.
-func searchOldest(from selector, pause time.Duration) (took []float64, missed int, err error) {
-	who := id.Identity(fmt.Sprint("every ", pause)) // the searches with another pause are not charged to this user
+// searchOldest searches for the rare word ten times, each after a pause. It returns the duration of each search in
+// milliseconds, and the number of searches that did not find the word in time.
+func searchOldest(querier archiveQuerier, pause time.Duration) (took []float64, missed int, err error) {
+	who := id.Identity(fmt.Sprint("every ", pause)) // use one identity per pause value, so that searches from an earlier call are not charged to this user
 	for range 10 {
 		<-time.After(pause)
 		began := time.Now()
-		ctx, cancel := context.WithTimeout(context.Background(), searchTime)
-		found, err := question{room: noisyRoom, words: []string{rareWord}}.ask(searchUser{ctx, who, from})
+		ctx, cancel := context.WithTimeout(context.Background(), searchTimeLimit)
+		found, err := searchCase{room: noisyRoom, words: []string{rareWord}}.run(userQuerier{ctx, who, querier})
 		cancel()
 		if err != nil && !errors.Is(err, context.DeadlineExceeded) {
 			return nil, 0, err

@@ -18,13 +18,14 @@ import (
 	"moniker/cmd/moniker/app"
 )
 
-// voters is how many nodes of a cluster vote. Further nodes are non-voters.
+// voters is the maximum number of voters in a cluster. Additional nodes join as non-voters.
 const voters = 3
 
-// startMoniker starts a cluster of the whole program. It restores a backup, unless that is "".
-func startMoniker(g *group, nodes int, backup string) error {
+// startMoniker starts a cluster of full moniker servers. If backup is not empty, the cluster is restored from that
+// file.
+func startMoniker(g *processGroup, nodes int, backup string) error {
 	for i := range nodes {
-		args := []string{"--dir", g.folder(i), "--name", nodeName(i), "--ssh", g.clientAddr(i), "--peer", g.peerAddr(i)}
+		args := []string{"--dir", g.dataDir(i), "--name", nodeName(i), "--ssh", g.clientAddr(i), "--peer", g.peerAddr(i)}
 		switch {
 		case i > 0:
 			file := filepath.Join(g.dir, "token")
@@ -32,7 +33,7 @@ func startMoniker(g *group, nodes int, backup string) error {
 			if i >= voters {
 				create += " --non-voter"
 			}
-			token, err := g.admin(create)
+			token, err := g.runAdmin(create)
 			if err := errors.Join(err, os.WriteFile(file, regexp.MustCompile(`\S{40,}`).Find(token), 0o600)); err != nil {
 				return err
 			}
@@ -40,7 +41,7 @@ func startMoniker(g *group, nodes int, backup string) error {
 		case backup == "":
 			args = append(args, "--init", "--init-wait=0")
 		default:
-			if _, err := moniker(append([]string{"restore", "--from", backup}, args...)...); err != nil {
+			if _, err := runCLI(append([]string{"restore", "--from", backup}, args...)...); err != nil {
 				return err
 			}
 		}
@@ -50,18 +51,19 @@ func startMoniker(g *group, nodes int, backup string) error {
 		if err := g.start("moniker", args...); err != nil {
 			return err
 		}
-		if err := retry(g.allJoined); err != nil {
+		if err := retry(g.checkAllJoined); err != nil {
 			return err
 		}
 	}
-	// All clients come from one address, and a few of them say all lines.
-	return g.set("limit.connections 100000", "limit.address 100000", "limit.address.unproven 10000", "rate.lines 60000", "rate.burst 1000")
+	// Raise the limits, because all clients connect from one address and a few of them post all messages.
+	return g.applySettings("limit.connections 100000", "limit.address 100000", "limit.address.unproven 10000", "rate.lines 60000", "rate.burst 1000")
 }
 
-// startWith starts a cluster of the whole program from a state. Its users are in grace.
-func startWith(g *group, nodes int, state *builder) error {
+// startFromState starts a cluster of full moniker servers from a prebuilt state. The users in that state begin in
+// their grace period.
+func startFromState(g *processGroup, nodes int, state *stateBuilder) error {
 	file := filepath.Join(g.dir, "backup")
-	state.apply()
+	state.flush()
 	if state.err != nil {
 		return state.err
 	}
@@ -71,15 +73,15 @@ func startWith(g *group, nodes int, state *builder) error {
 	return startMoniker(g, nodes, file)
 }
 
-// runMoniker runs a child process with moniker serve.
+// runMoniker is the main function of a child process that runs `moniker serve`.
 func runMoniker(args []string) error {
-	go obey(commands{})
+	go serveParent(commandHandlers{})
 	exit := app.Main(context.Background(), append([]string{"serve"}, args...), app.Streams{Out: io.Discard, Err: io.Discard})
 	return fmt.Errorf("moniker serve %s has ended with exit status %d", strings.Join(args, " "), exit)
 }
 
-// moniker runs a command of the program in this process, and returns what it prints.
-func moniker(args ...string) ([]byte, error) {
+// runCLI runs a moniker command in this process and returns its standard output.
+func runCLI(args ...string) ([]byte, error) {
 	var out, errs bytes.Buffer
 	if app.Main(context.Background(), args, app.Streams{In: new(bytes.Buffer), Out: &out, Err: &errs}) != 0 {
 		return nil, fmt.Errorf("moniker %s: %s", strings.Join(args, " "), errs.String())
@@ -87,30 +89,33 @@ func moniker(args ...string) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-// admin runs an admin command on the first node, again and again until it succeeds.
-func (g *group) admin(command string) (out []byte, err error) {
+// runAdmin runs an admin command on the first node, retrying until it succeeds or times out.
+func (g *processGroup) runAdmin(command string) (out []byte, err error) {
 	err = retry(func() error {
-		out, err = moniker(append([]string{"admin", "--dir", g.folder(0)}, strings.Fields(command)...)...)
+		out, err = runCLI(append([]string{"admin", "--dir", g.dataDir(0)}, strings.Fields(command)...)...)
 		return err
 	})
 	return out, err
 }
 
-func (g *group) set(settings ...string) error {
+func (g *processGroup) applySettings(settings ...string) error {
 	for _, s := range settings {
-		if _, err := g.admin("setting set " + s); err != nil {
+		if _, err := g.runAdmin("setting set " + s); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// calmKeepalives makes keepalives so rare that they are not measured. That holds for each session from its next one on.
-func (g *group) calmKeepalives() error { return g.set("lease.ttl 3m", "keepalive.interval 1m") }
+// slowDownKeepalives raises the keepalive interval so that keepalives do not affect measurements. Each session adopts
+// the new interval at its next keepalive.
+func (g *processGroup) slowDownKeepalives() error {
+	return g.applySettings("lease.ttl 3m", "keepalive.interval 1m")
+}
 
 // metric returns a metric of the first node.
-func (g *group) metric(name string) (value float64, err error) {
-	r, err := (&http.Client{Timeout: patience}).Get("http://" + g.metricsAddr() + "/metrics")
+func (g *processGroup) metric(name string) (value float64, err error) {
+	r, err := (&http.Client{Timeout: defaultTimeout}).Get("http://" + g.metricsAddr() + "/metrics")
 	if err != nil {
 		return 0, err
 	}
@@ -123,10 +128,10 @@ func (g *group) metric(name string) (value float64, err error) {
 	return strconv.ParseFloat(string(m[1]), 64)
 }
 
-// allJoined returns an error unless all nodes are members, and the first ones vote.
-func (g *group) allJoined() error {
+// checkAllJoined returns an error unless all nodes are members and the first three are voters.
+func (g *processGroup) checkAllJoined() error {
 	var status struct{ Nodes []struct{ Voter bool } }
-	text, err := g.admin("status -o json")
+	text, err := g.runAdmin("status -o json")
 	if err := errors.Join(err, json.Unmarshal(text, &status)); err != nil {
 		return err
 	}
@@ -136,8 +141,8 @@ func (g *group) allJoined() error {
 	return nil
 }
 
-// elections returns by how much the term rises during a load.
-func (g *group) elections(load func() error) (float64, error) {
+// countElections runs load and returns how much the Raft term increased meanwhile.
+func (g *processGroup) countElections(load func() error) (float64, error) {
 	before, err := g.metric("moniker_term")
 	if err != nil {
 		return 0, err
@@ -149,8 +154,8 @@ func (g *group) elections(load func() error) (float64, error) {
 	return after - before, err
 }
 
-// clientAddrs returns the addresses of all nodes, for users.
-func (g *group) clientAddrs() (all []string) {
+// clientAddrs returns the SSH addresses of all nodes.
+func (g *processGroup) clientAddrs() (all []string) {
 	for i := range g.nodes {
 		all = append(all, g.clientAddr(i))
 	}

@@ -16,17 +16,17 @@ import (
 	"moniker/fsm"
 )
 
-// measureSize measures three nodes with many names, and many sessions in small rooms.
-func measureSize(b *bench) error {
+// measureLargeState measures a three-node cluster with many nicknames, and with many sessions in small rooms.
+func measureLargeState(b *bench) error {
 	const roomSize, perSecond = 10, 100
 	names, sessions := 100*b.users, roomSize*b.users
-	return b.withGroup(func(g *group) error {
-		if err := startWith(g, 3, crowded(names, sessions, roomSize)); err != nil {
+	return b.withGroup(func(g *processGroup) error {
+		if err := startFromState(g, 3, newPopulatedBuilder(names, sessions, roomSize)); err != nil {
 			return err
 		}
-		c := newCrowd()
-		defer c.leave()
-		login, err := g.logins(c, sessions)
+		c := newClientPool()
+		defer c.disconnect()
+		login, err := g.measureLoginCPU(c, sessions)
 		if err != nil {
 			return err
 		}
@@ -34,97 +34,99 @@ func measureSize(b *bench) error {
 		if err := c.addSpeakers(g.clientAddrs(), b.users/10, func(i int) string { return userName(i * roomSize) }); err != nil {
 			return err
 		}
-		var talks stretches
-		elections, err := g.elections(func() error {
-			return talks.measure(g, func() (talkCost, error) { return g.stretch(c, perSecond, roomSize, 2*b.length) })
+		var intervals intervalStats
+		elections, err := g.countElections(func() error {
+			return intervals.measure(g, func() (trafficStats, error) { return g.measureTraffic(c, perSecond, roomSize, 2*b.duration) })
 		})
 		if err != nil {
 			return err
 		}
-		calm := percentile(talks.calm, 50)
-		b.add(fmt.Sprintf("%d lines a second: delay, p99, in the median stretch without a snapshot", perSecond), "ms", calm)
-		b.add("CPU of a node in such a stretch", "% of a core", 100*percentile(talks.busy, 50))
-		if len(talks.during) > 0 {
-			b.add("delay, p99, in the median stretch with a snapshot", "ms", percentile(talks.during, 50)).beside("without", calm)
-			b.add("the same in the worst stretch", "ms", slices.Max(talks.during)).beside("without", calm)
+		baseP99 := percentile(intervals.withoutSnapshot, 50)
+		b.add(fmt.Sprintf("%d lines a second: delay, p99, in the median stretch without a snapshot", perSecond), "ms", baseP99)
+		b.add("CPU of a node in such a stretch", "% of a core", 100*percentile(intervals.cores, 50))
+		if len(intervals.withSnapshot) > 0 {
+			b.add("delay, p99, in the median stretch with a snapshot", "ms", percentile(intervals.withSnapshot, 50)).withBaseline("without", baseP99)
+			b.add("the same in the worst stretch", "ms", slices.Max(intervals.withSnapshot)).withBaseline("without", baseP99)
 		}
 		b.add("elections", "", elections)
-		rss, err := g.askAll("rss")
+		rss, err := g.callAll("rss")
 		if err != nil {
 			return err
 		}
 		b.add("RSS of a node", "MiB", slices.Max(rss))
-		memory, err := g.askAll("memory")
+		memory, err := g.callAll("memory")
 		b.add("memory that a node has in use", "MiB", slices.Max(memory)/mib)
 		if err != nil {
 			return err
 		}
 		var delays []time.Duration
-		elections, err = g.elections(func() (err error) {
-			delays, err = g.talkDuringBackup(c, perSecond, roomSize)
+		elections, err = g.countElections(func() (err error) {
+			delays, err = g.postDuringBackup(c, perSecond, roomSize)
 			return err
 		})
 		if err != nil {
 			return err
 		}
-		b.add("delay, p99, during a backup", "ms", millis(percentile(delays, 99))).beside("without", calm)
+		b.add("delay, p99, during a backup", "ms", millis(percentile(delays, 99))).withBaseline("without", baseP99)
 		b.add("elections during a backup", "", elections)
 		return nil
 	})
 }
 
-// talkDuringBackup returns the delays of a conversation that lasts while the first node writes a backup.
-func (g *group) talkDuringBackup(c *crowd, perSecond, readers int) ([]time.Duration, error) {
-	defer pauseCollector()()
-	return c.talkDuring(perSecond, readers, func() error {
-		_, err := g.admin("backup")
+// postDuringBackup posts messages while the first node writes a backup, and returns the delivery latencies.
+func (g *processGroup) postDuringBackup(c *clientPool, perSecond, readers int) ([]time.Duration, error) {
+	defer pauseGC()()
+	return c.postDuring(perSecond, readers, func() error {
+		_, err := g.runAdmin("backup")
 		return err
 	})
 }
 
-// stretches has the figures of a conversation, by whether a node wrote a snapshot meanwhile.
-type stretches struct {
-	calm, during []float64 // p99 of the delay in each stretch
-	busy         []float64 // cores that a node uses in each calm stretch
+// intervalStats holds traffic results for consecutive intervals, grouped by whether any node wrote a snapshot during
+// the interval.
+type intervalStats struct {
+	withoutSnapshot, withSnapshot []float64 // p99 latency of each interval
+	cores                         []float64 // average CPU cores per node in each interval without a snapshot
 }
 
-// measure calls stretch until each node has written a snapshot. The logins and lines make one due, unless the run is short.
-func (s *stretches) measure(g *group, stretch func() (talkCost, error)) error {
-	const minCalm, maxStretches = 3, 40
-	defer pauseCollector()()
+// measure calls measureInterval until every node has written a snapshot, up to a fixed number of times. The logins
+// and messages trigger a snapshot unless the run is short.
+func (s *intervalStats) measure(g *processGroup, measureInterval func() (trafficStats, error)) error {
+	const minWithoutSnapshot, maxIntervals = 3, 40
+	defer pauseGC()()
 	written := map[int]bool{}
-	for range maxStretches {
+	for range maxIntervals {
 		before := g.newestSnapshots()
-		talk, err := stretch()
+		stats, err := measureInterval()
 		if err != nil {
 			return err
 		}
-		calm := true
+		noSnapshot := true
 		for node, name := range g.newestSnapshots() {
 			if name != before[node] || strings.HasSuffix(name, ".tmp") {
 				written[node] = true
-				calm = false
+				noSnapshot = false
 			}
 		}
-		if !calm {
-			s.during = append(s.during, talk.p99)
+		if !noSnapshot {
+			s.withSnapshot = append(s.withSnapshot, stats.p99)
 			continue
 		}
-		s.calm = append(s.calm, talk.p99)
-		s.busy = append(s.busy, sum(talk.busy)/float64(len(talk.busy)))
-		if len(written) == len(g.nodes) && len(s.calm) >= minCalm {
+		s.withoutSnapshot = append(s.withoutSnapshot, stats.p99)
+		s.cores = append(s.cores, sum(stats.cores)/float64(len(stats.cores)))
+		if len(written) == len(g.nodes) && len(s.withoutSnapshot) >= minWithoutSnapshot {
 			break
 		}
 	}
 	return nil
 }
 
-// newestSnapshots returns the last part of the name of each node's newest snapshot. Raft names a snapshot
-// TERM-INDEX-TIME, and appends .tmp while it is written.
-func (g *group) newestSnapshots() []string {
+// newestSnapshots returns the time suffix of each node's newest snapshot. Raft names a snapshot TERM-INDEX-TIME, and
+// appends .tmp while writing it.
+func (g *processGroup) newestSnapshots() []string {
 	newest := make([]string, len(g.nodes))
 	for i := range newest {
-		paths, _ := filepath.Glob(filepath.Join(g.folder(i), "snapshots", "*-*-*")) // the pattern is valid
+		paths, _ := filepath.Glob(filepath.Join(g.dataDir(i), "snapshots", "*-*-*")) // the pattern is valid
 		for _, path := range paths {
 			newest[i] = max(newest[i], path[strings.LastIndexByte(path, '-'):])
 		}

@@ -17,8 +17,8 @@ import (
 	"moniker/fsm"
 )
 
-// runSnapshots measures snapshots of states with the given numbers of names, such as
-// "10000,100000". For comparison it writes and reads the bytes of the state as they are.
+// runSnapshots measures writing and reading snapshots. sizes lists the number of nicknames in each state, such as
+// "10000,100000". As a baseline, it writes and reads the encoded state as an uncompressed file.
 func runSnapshots(sizes string, out io.Writer) error {
 	dir, err := os.MkdirTemp("", "moniker-bench-")
 	if err != nil {
@@ -32,7 +32,7 @@ func runSnapshots(sizes string, out io.Writer) error {
 		if err != nil {
 			return err
 		}
-		state, err := crowdedState(names, 0, 0)
+		state, err := populatedState(names, 0, 0)
 		if err != nil {
 			return err
 		}
@@ -40,24 +40,26 @@ func runSnapshots(sizes string, out io.Writer) error {
 		if err != nil {
 			return fmt.Errorf("%d names: %w", names, err)
 		}
-		fmt.Fprintf(out, "| %d | %s | %s | %s | %s | %s | %s | %s | %s, %s |\n", names, megabytes(c.stateBytes), megabytes(c.read.after), megabytes(c.fileBytes),
-			against(c.write, c.plainWrite), megabytes(c.write.beside), against(c.read, c.plainRead), megabytes(c.read.beside),
-			seconds(c.plainWrite.took), seconds(c.plainRead.took))
+		fmt.Fprintf(out, "| %d | %s | %s | %s | %s | %s | %s | %s | %s, %s |\n", names, formatMegabytes(c.stateBytes), formatMegabytes(c.read.retainedBytes), formatMegabytes(c.fileBytes),
+			formatWithRatio(c.write, c.plainWrite), formatMegabytes(c.write.transientBytes), formatWithRatio(c.read, c.plainRead), formatMegabytes(c.read.transientBytes),
+			formatSeconds(c.plainWrite.took), formatSeconds(c.plainRead.took))
 	}
 	return nil
 }
 
-// snapshotCost is what a snapshot costs, and what the bytes of its state cost as a plain file.
+// snapshotCost holds the cost of writing and reading a snapshot, and the same costs for the encoded state as a plain
+// file.
 type snapshotCost struct {
-	write, read, plainWrite, plainRead usage
+	write, read, plainWrite, plainRead resourceUsage
 	stateBytes, fileBytes              int64
 }
 
-// measureSnapshot measures a snapshot of a state that the caller does not use any more.
+// measureSnapshot measures writing and reading a snapshot of state. The caller must not use state afterwards, so that
+// it can be garbage collected.
 func measureSnapshot(dir string, state *fsm.State) (c snapshotCost, err error) {
 	var all []byte
 	snapshot, plain := filepath.Join(dir, "snapshot"), filepath.Join(dir, "plain")
-	c.write, err = spend(func() error {
+	c.write, err = measureUsage(func() error {
 		return writeFile(snapshot, func(w io.Writer) error { return cluster.WriteSnapshot(w, state.Image()) })
 	})
 	if err != nil {
@@ -69,15 +71,15 @@ func measureSnapshot(dir string, state *fsm.State) (c snapshotCost, err error) {
 	if err != nil {
 		return c, err
 	}
-	if c.read, err = spend(func() (err error) { state = nil; state, err = readSnapshot(snapshot); return err }); err != nil {
+	if c.read, err = measureUsage(func() (err error) { state = nil; state, err = readSnapshot(snapshot); return err }); err != nil {
 		return c, err
 	}
 	runtime.KeepAlive(state)
 	state = nil
-	if c.plainRead, err = spend(func() (err error) { all, err = os.ReadFile(plain); return err }); err != nil {
+	if c.plainRead, err = measureUsage(func() (err error) { all, err = os.ReadFile(plain); return err }); err != nil {
 		return c, err
 	}
-	c.plainWrite, err = spend(func() error { return writeFile(plain, func(w io.Writer) error { _, err := w.Write(all); return err }) })
+	c.plainWrite, err = measureUsage(func() error { return writeFile(plain, func(w io.Writer) error { _, err := w.Write(all); return err }) })
 	if err != nil {
 		return c, err
 	}
@@ -89,15 +91,15 @@ func measureSnapshot(dir string, state *fsm.State) (c snapshotCost, err error) {
 	return c, nil
 }
 
-// usage is what a step has cost.
-type usage struct {
-	took   time.Duration
-	after  int64 // bytes of memory in use after the step
-	beside int64 // bytes of memory in use only during the step
+// resourceUsage holds the time and the memory that one step used.
+type resourceUsage struct {
+	took           time.Duration
+	retainedBytes  int64 // live heap after the step
+	transientBytes int64 // additional live heap at the step's peak
 }
 
-// spend runs a step twice: to measure its time, and its memory.
-func spend(step func() error) (u usage, err error) {
+// measureUsage runs step twice, once to measure its duration and once to measure its memory use.
+func measureUsage(step func() error) (u resourceUsage, err error) {
 	runtime.GC()
 	began := time.Now()
 	if err := step(); err != nil {
@@ -105,43 +107,43 @@ func spend(step func() error) (u usage, err error) {
 	}
 	u.took = time.Since(began)
 
-	defer debug.SetGCPercent(debug.SetGCPercent(5)) // so that garbage is hardly counted
+	defer debug.SetGCPercent(debug.SetGCPercent(5)) // collect often, so that little garbage is counted
 	runtime.GC()
-	before, ended, most := inUse(), make(chan struct{}), make(chan int64)
+	before, ended, peak := liveHeapBytes(), make(chan struct{}), make(chan int64)
 	go func() {
 		high := before
 		for tick := time.Tick(time.Millisecond); ; {
 			select {
 			case <-tick:
-				high = max(high, inUse())
+				high = max(high, liveHeapBytes())
 			case <-ended:
-				most <- high
+				peak <- high
 				return
 			}
 		}
 	}()
 	err = step()
 	close(ended)
-	high := <-most
+	high := <-peak
 	runtime.GC()
-	after := inUse()
-	return usage{u.took, after, max(0, high-max(before, after))}, err
+	after := liveHeapBytes()
+	return resourceUsage{u.took, after, max(0, high-max(before, after))}, err
 }
 
-// inUse returns how many bytes of memory the last garbage collection has found in use.
-func inUse() int64 {
+// liveHeapBytes returns the size of the live heap as of the last garbage collection.
+func liveHeapBytes() int64 {
 	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(s)
 	return int64(s[0].Value.Uint64())
 }
 
-func against(c, plain usage) string {
-	return fmt.Sprintf("%s (%.1f x plain)", seconds(c.took), float64(c.took)/float64(plain.took))
+func formatWithRatio(c, plain resourceUsage) string {
+	return fmt.Sprintf("%s (%.1f x plain)", formatSeconds(c.took), float64(c.took)/float64(plain.took))
 }
 
-func seconds(d time.Duration) string { return fmt.Sprintf("%.2f s", d.Seconds()) }
+func formatSeconds(d time.Duration) string { return fmt.Sprintf("%.2f s", d.Seconds()) }
 
-func megabytes(n int64) string { return fmt.Sprintf("%.1f MB", float64(n)/1e6) }
+func formatMegabytes(n int64) string { return fmt.Sprintf("%.1f MB", float64(n)/1e6) }
 
 // writeFile writes a file and syncs it.
 func writeFile(path string, write func(io.Writer) error) error {

@@ -20,8 +20,8 @@ import (
 	"moniker/test/rig"
 )
 
-// wideLimits returns the settings that let a state grow to millions of users.
-func wideLimits() []fsm.SetSetting {
+// raisedLimits returns the settings that let a state grow to millions of users.
+func raisedLimits() []fsm.SetSetting {
 	return []fsm.SetSetting{
 		{Name: setting.LimitAllNames, Value: 2_000_000},
 		{Name: setting.LimitAllSessions, Value: 2_000_000},
@@ -30,81 +30,83 @@ func wideLimits() []fsm.SetSetting {
 	}
 }
 
-// crowdedState returns a state in which so many users are online, each with a key and a name of
-// their own. The first ones are the users of a crowd, in rooms of roomSize. The rest is in the lobby.
-func crowdedState(users, ofCrowd, roomSize int) (*fsm.State, error) {
-	b := crowded(users, ofCrowd, roomSize)
+// populatedState returns a state with the given number of online users, each with a distinct key and nickname. The
+// first poolUsers users have the keys that a clientPool logs in with, and are in rooms of roomSize. The rest are in
+// the lobby.
+func populatedState(users, poolUsers, roomSize int) (*fsm.State, error) {
+	b := newPopulatedBuilder(users, poolUsers, roomSize)
 	return b.state, b.err
 }
 
-// crowded returns a builder with that state.
-func crowded(users, ofCrowd, roomSize int) *builder {
-	b := &builder{state: fsm.New()}
-	b.put(fsm.Proposal{Command: fsm.Found{Cluster: "c", Node: "SHA256:n1", Name: "n1", Peer: "p", SSH: "s", Level: fsm.Newest}})
-	b.apply()
-	b.put(fsm.Proposal{Command: fsm.Register{Node: "SHA256:n1", Incarnation: builderNode, Version: fsm.Newest}})
-	for _, limit := range wideLimits() {
-		b.do(limit)
+// newPopulatedBuilder returns a stateBuilder whose state has the given number of online users. See populatedState for
+// how they are assigned to rooms.
+func newPopulatedBuilder(users, poolUsers, roomSize int) *stateBuilder {
+	b := &stateBuilder{state: fsm.New()}
+	b.addProposal(fsm.Proposal{Command: fsm.Found{Cluster: "c", Node: "SHA256:n1", Name: "n1", Peer: "p", SSH: "s", Level: fsm.Newest}})
+	b.flush()
+	b.addProposal(fsm.Proposal{Command: fsm.Register{Node: "SHA256:n1", Incarnation: builderNode, Version: fsm.Newest}})
+	for _, limit := range raisedLimits() {
+		b.addCommand(limit)
 	}
-	for i := range ofCrowd {
+	for i := range poolUsers {
 		session, token := b.login(userName(i))
 		b.join(session, token, fmt.Sprint("#r", i/roomSize))
-		b.do(fsm.Part{Session: session, Token: token, Room: room.Lobby})
+		b.addCommand(fsm.Part{Session: session, Token: token, Room: room.Lobby})
 	}
-	for i := ofCrowd; i < users; i++ {
+	for i := poolUsers; i < users; i++ {
 		sum := sha256.Sum256(fmt.Append(nil, i))
 		name := strings.ToLower(base32.StdEncoding.EncodeToString(sum[:])[:6+i%6]) + strconv.Itoa(i)
 		b.attach(id.Identity("SHA256:"+base64.RawStdEncoding.EncodeToString(sum[:])), lease.Nick{Display: name, Key: name, Skeletons: [2]string{name, name}})
 	}
-	b.apply()
+	b.flush()
 	return b
 }
 
 const builderNode = id.Incarnation(0x1a2b3c4d5e6f7788)
 
-// builder applies commands to a state, in full entries.
-type builder struct {
+// stateBuilder builds a state by applying commands directly, batched into entries of up to fsm.MaxBatch commands.
+type stateBuilder struct {
 	state  *fsm.State
-	number uint64 // of the last command
-	body   []byte // of the next entry
-	count  int    // commands in body
-	err    error  // the first one
+	number uint64 // sequence number of the last command
+	body   []byte // encoded commands of the next entry
+	count  int    // number of commands in body
+	err    error  // first error
 }
 
-// login gives a name to the user who has the key of that name.
-func (b *builder) login(user string) (id.Session, id.Token) {
+// login claims the given nickname for the identity whose test key is derived from that nickname.
+func (b *stateBuilder) login(user string) (id.Session, id.Token) {
 	name, err := nick.Parse(user)
 	b.err = cmp.Or(b.err, err)
 	session := b.attach(id.Identity(ssh.FingerprintSHA256(rig.Key(user).PublicKey())), lease.Nick(name))
-	b.apply()
+	b.flush()
 	return session, b.state.Lease().Name(name.Key).Token
 }
 
-func (b *builder) join(session id.Session, token id.Token, place string) {
-	b.do(fsm.Join{Session: session, Token: token, Room: place, Skeletons: [2]string{place, place}})
+func (b *stateBuilder) join(session id.Session, token id.Token, place string) {
+	b.addCommand(fsm.Join{Session: session, Token: token, Room: place, Skeletons: [2]string{place, place}})
 }
 
-func (b *builder) attach(who id.Identity, name lease.Nick) id.Session {
+func (b *stateBuilder) attach(who id.Identity, name lease.Nick) id.Session {
 	session := id.Session{Incarnation: builderNode, Number: b.number + 1}
-	b.do(fsm.Attach{Session: session, Identity: who, Nick: name})
+	b.addCommand(fsm.Attach{Session: session, Identity: who, Nick: name})
 	return session
 }
 
-func (b *builder) do(c fsm.Command) {
+func (b *stateBuilder) addCommand(c fsm.Command) {
 	b.number++
-	b.put(fsm.Proposal{From: builderNode, Number: b.number, Command: c})
+	b.addProposal(fsm.Proposal{From: builderNode, Number: b.number, Command: c})
 }
 
-func (b *builder) put(p fsm.Proposal) {
+func (b *stateBuilder) addProposal(p fsm.Proposal) {
 	b.body = p.Encode(b.body)
 	b.count++
 	if b.count == fsm.MaxBatch {
-		b.apply()
+		b.flush()
 	}
 }
 
-// apply applies the commands that wait.
-func (b *builder) apply() {
+// flush applies the pending commands as one log entry.
+func (b *stateBuilder) flush() {
 	if b.count == 0 {
 		return
 	}
@@ -113,7 +115,7 @@ func (b *builder) apply() {
 	out, err := b.state.Apply(index, 1, fsm.EncodeEntry(nil, stamp, b.count, b.body))
 	b.err = cmp.Or(b.err, err)
 	for _, a := range out.Answers {
-		b.err = cmp.Or(b.err, accepted(a, nil))
+		b.err = cmp.Or(b.err, checkAccepted(a, nil))
 	}
 	b.body, b.count = b.body[:0], 0
 }

@@ -8,19 +8,19 @@ import (
 )
 
 const (
-	fewestUsers = 10
-	speakers    = 10
-	lineBytes   = 100 // about what moniker writes for a line and the prompt
+	minUsers  = 10
+	speakers  = 10
+	lineBytes = 100 // approximate size of moniker's output for one message plus the prompt
 )
 
-// compare calls measure twice: with a cluster of moniker, and with one bare server. The crowd has
-// speakers, on the first two nodes.
-func compare[T any](b *bench, nodes int, measure func(*group, *crowd) (T, error)) (ours, bare T, err error) {
-	with := func(result *T, filled int, start func(*group) error) error {
-		return b.withGroup(func(g *group) (err error) {
-			c := newCrowd()
-			c.bare = filled
-			defer c.leave()
+// compareWithBareServer calls measure twice, with a moniker cluster and with a single bare SSH server. The client
+// pool already has speakers, which are connected to the first two nodes.
+func compareWithBareServer[T any](b *bench, nodes int, measure func(*processGroup, *clientPool) (T, error)) (ours, bare T, err error) {
+	with := func(result *T, padTo int, start func(*processGroup) error) error {
+		return b.withGroup(func(g *processGroup) (err error) {
+			c := newClientPool()
+			c.padTo = padTo
+			defer c.disconnect()
 			if err := start(g); err != nil {
 				return err
 			}
@@ -32,87 +32,90 @@ func compare[T any](b *bench, nodes int, measure func(*group, *crowd) (T, error)
 		})
 	}
 	err = errors.Join(
-		with(&ours, 0, func(g *group) error { return startMoniker(g, nodes, "") }),
-		with(&bare, lineBytes, func(g *group) error { return g.start("bare", g.clientAddr(0)) }),
+		with(&ours, 0, func(g *processGroup) error { return startMoniker(g, nodes, "") }),
+		with(&bare, lineBytes, func(g *processGroup) error { return g.start("bare", g.clientAddr(0)) }),
 	)
 	return ours, bare, err
 }
 
-// frontCost is what one user costs a server: microseconds of CPU, and KiB.
-type frontCost struct{ newcomer, login, line, memory, resident float64 }
+// perUserCost holds a server's cost per user. The newcomer, login and line fields are CPU microseconds. The memory
+// and resident fields are KiB.
+type perUserCost struct{ newcomer, login, line, memory, resident float64 }
 
-// measureFront measures what users in one room cost one node.
-func measureFront(b *bench) error {
-	ours, bare, err := compare(b, 1, func(g *group, c *crowd) (cost frontCost, err error) {
-		if c.bare == 0 { // the bare server asks for no signs of life
-			if err := g.calmKeepalives(); err != nil {
+// measurePerUserCost measures CPU and memory per user on a single node, with all users in one room.
+func measurePerUserCost(b *bench) error {
+	ours, bare, err := compareWithBareServer(b, 1, func(g *processGroup, c *clientPool) (cost perUserCost, err error) {
+		if c.padTo == 0 { // the bare server sends no keepalives, so exclude them for moniker too
+			if err := g.slowDownKeepalives(); err != nil {
 				return cost, err
 			}
 		}
-		before, err := g.askAll("memory")
+		before, err := g.callAll("memory")
 		if err != nil {
 			return cost, err
 		}
-		first := newCrowd()
-		defer first.leave()
-		cost.resident, err = g.growth(b.users, func() (err error) { cost.newcomer, err = g.logins(first, b.users); return err })
-		first.leave()
+		first := newClientPool()
+		defer first.disconnect()
+		cost.resident, err = g.measureRSSPerSession(b.users, func() (err error) { cost.newcomer, err = g.measureLoginCPU(first, b.users); return err })
+		first.disconnect()
 		if err != nil {
 			return cost, err
 		}
-		<-time.After(b.length / 3) // their sessions end
-		if cost.login, err = g.logins(c, b.users); err != nil {
+		<-time.After(b.duration / 3) // wait for the first pool's sessions to end
+		if cost.login, err = g.measureLoginCPU(c, b.users); err != nil {
 			return cost, err
 		}
-		if cost.line, err = g.deliver(c, b.users, b.length); err != nil {
+		if cost.line, err = g.measureDeliveryCPU(c, b.users, b.duration); err != nil {
 			return cost, err
 		}
-		after, err := g.askAll("memory")
+		after, err := g.callAll("memory")
 		cost.memory = (sum(after) - sum(before)) / 1024 / float64(b.users)
 		return cost, err
 	})
 	if err != nil {
 		return err
 	}
-	b.add(fmt.Sprintf("CPU of the login of one of %d newcomers, who are announced", b.users), "us", ours.newcomer).beside("bare SSH", bare.newcomer)
-	b.add("CPU of the login of a user who comes back", "us", ours.login).beside("bare SSH", bare.login)
-	b.add(fmt.Sprintf("CPU of a line to one of %d terminals", b.users), "us", ours.line).beside("bare SSH", bare.line)
-	b.add("memory that a session has in use", "KiB", ours.memory).beside("bare SSH", bare.memory)
-	b.add("RSS of a session", "KiB", ours.resident).beside("bare SSH", bare.resident)
+	b.add(fmt.Sprintf("CPU of the login of one of %d newcomers, who are announced", b.users), "us", ours.newcomer).withBaseline("bare SSH", bare.newcomer)
+	b.add("CPU of the login of a user who comes back", "us", ours.login).withBaseline("bare SSH", bare.login)
+	b.add(fmt.Sprintf("CPU of a line to one of %d terminals", b.users), "us", ours.line).withBaseline("bare SSH", bare.line)
+	b.add("memory that a session has in use", "KiB", ours.memory).withBaseline("bare SSH", bare.memory)
+	b.add("RSS of a session", "KiB", ours.resident).withBaseline("bare SSH", bare.resident)
 	return nil
 }
 
-// growth returns by how many KiB the RSS of the first node grows for each of the sessions that begin opens.
-func (g *group) growth(sessions int, begin func() error) (float64, error) {
-	before, err := g.nodes[0].ask("resident")
-	if err := errors.Join(err, begin()); err != nil {
+// measureRSSPerSession calls openSessions and returns the growth of the first node's RSS, in KiB per session.
+func (g *processGroup) measureRSSPerSession(sessions int, openSessions func() error) (float64, error) {
+	before, err := g.nodes[0].call("resident")
+	if err := errors.Join(err, openSessions()); err != nil {
 		return 0, err
 	}
-	after, err := g.nodes[0].ask("rss")
+	after, err := g.nodes[0].call("rss")
 	return 1024 * (after - before) / float64(sessions), err
 }
 
-// logins logs in users, and returns the microseconds of CPU that each costs all nodes together.
-func (g *group) logins(c *crowd, users int) (float64, error) {
+// measureLoginCPU logs in the given number of users and returns the CPU microseconds per login, summed over all
+// nodes.
+func (g *processGroup) measureLoginCPU(c *clientPool, users int) (float64, error) {
 	cpu, err := g.loginCPUByNode(c, users)
 	return 1e6 * sum(cpu) / float64(users), err
 }
 
-// loginCPUByNode logs users in at all nodes, and returns the seconds of CPU that each node has used.
-func (g *group) loginCPUByNode(c *crowd, users int) ([]float64, error) {
-	return g.cpu(fmt.Sprint("logins", users), func() error { return c.come(g.clientAddrs(), 0, users, calmly) })
+// loginCPUByNode logs in the given number of users, spread over all nodes, and returns the CPU seconds that each node
+// used.
+func (g *processGroup) loginCPUByNode(c *clientPool, users int) ([]float64, error) {
+	return g.measureCPU(fmt.Sprint("logins", users), func() error { return c.addListeners(g.clientAddrs(), 0, users, loginConcurrency) })
 }
 
-// deliver says lines as fast as all users get them. It returns the microseconds
-// of CPU for one line to one user.
-func (g *group) deliver(c *crowd, users int, length time.Duration) (float64, error) {
+// measureDeliveryCPU posts messages one at a time, waiting for each to reach all users. It returns the CPU
+// microseconds per delivery.
+func (g *processGroup) measureDeliveryCPU(c *clientPool, users int, duration time.Duration) (float64, error) {
 	deliveries := 0
-	cpu, err := g.cpu("lines", func() error {
-		_, err := alone(length, func() error {
-			if err := c.say(); err != nil {
+	cpu, err := g.measureCPU("lines", func() error {
+		_, err := measureLatency(duration, func() error {
+			if err := c.postMessage(); err != nil {
 				return err
 			}
-			delays, err := c.await(users)
+			delays, err := c.awaitDeliveries(users)
 			deliveries += len(delays)
 			return err
 		})
@@ -121,42 +124,42 @@ func (g *group) deliver(c *crowd, users int, length time.Duration) (float64, err
 	return 1e6 * sum(cpu) / float64(deliveries), err
 }
 
-// measureStorm kills a follower. All its users log in at the other nodes at once, while the users
-// there talk.
-func measureStorm(b *bench) error {
+// measureReconnectStorm kills a follower. All of its users then log in to the other nodes simultaneously, while the
+// users already on those nodes exchange messages.
+func measureReconnectStorm(b *bench) error {
 	type storm struct{ last, p99, elections float64 }
 	others := b.users / 5
-	ours, bare, err := compare(b, 3, func(g *group, c *crowd) (s storm, err error) {
-		homeless := newCrowd()
-		defer homeless.leave()
-		if err := c.come(g.clientAddrs()[:min(2, len(g.nodes))], b.users, others, calmly); err != nil {
+	ours, bare, err := compareWithBareServer(b, 3, func(g *processGroup, c *clientPool) (s storm, err error) {
+		displaced := newClientPool()
+		defer displaced.disconnect()
+		if err := c.addListeners(g.clientAddrs()[:min(2, len(g.nodes))], b.users, others, loginConcurrency); err != nil {
 			return s, err
 		}
-		if c.bare == 0 {
-			if err := homeless.come(g.clientAddrs()[2:], 0, b.users, calmly); err != nil {
+		if c.padTo == 0 {
+			if err := displaced.addListeners(g.clientAddrs()[2:], 0, b.users, loginConcurrency); err != nil {
 				return s, err
 			}
-			if _, err := g.admin("node lead " + nodeName(0)); err != nil {
+			if _, err := g.runAdmin("node lead " + nodeName(0)); err != nil {
 				return s, err
 			}
-			g.nodes[2].end(syscall.SIGKILL)
+			g.nodes[2].stop(syscall.SIGKILL)
 			g.nodes = g.nodes[:2]
 		}
-		comeBack := func() error {
+		reconnect := func() error {
 			began := time.Now()
-			delays, err := c.talkDuring(10, others, func() error {
-				err := homeless.come(g.clientAddrs(), 0, b.users, b.users)
+			delays, err := c.postDuring(10, others, func() error {
+				err := displaced.addListeners(g.clientAddrs(), 0, b.users, b.users)
 				s.last = millis(time.Since(began))
 				return err
 			})
 			s.p99 = millis(percentile(delays, 99))
 			return err
 		}
-		_, err = g.cpu("storm", func() (err error) {
-			if c.bare > 0 {
-				return comeBack()
+		_, err = g.measureCPU("storm", func() (err error) {
+			if c.padTo > 0 {
+				return reconnect()
 			}
-			s.elections, err = g.elections(comeBack)
+			s.elections, err = g.countElections(reconnect)
 			return err
 		})
 		return s, err
@@ -164,8 +167,8 @@ func measureStorm(b *bench) error {
 	if err != nil {
 		return err
 	}
-	b.add(fmt.Sprintf("%d users of a dead node: until the last has a prompt", b.users), "ms", ours.last).beside("bare SSH", bare.last)
-	b.add(fmt.Sprintf("delay of lines to %d others meanwhile, p99", others), "ms", ours.p99).beside("bare SSH", bare.p99)
+	b.add(fmt.Sprintf("%d users of a dead node: until the last has a prompt", b.users), "ms", ours.last).withBaseline("bare SSH", bare.last)
+	b.add(fmt.Sprintf("delay of lines to %d others meanwhile, p99", others), "ms", ours.p99).withBaseline("bare SSH", bare.p99)
 	b.add("elections", "", ours.elections)
 	return nil
 }

@@ -12,12 +12,13 @@ import (
 	"moniker/test/chaos/stage"
 )
 
-// fault is a fault that a run can inject, either into nodes and their network or by clients.
+// fault is a fault that a run can inject. A node fault affects nodes or their network, and a client fault makes
+// clients misbehave.
 type fault struct {
-	name, summary     string
-	kind              stage.Kind // set for faults of nodes
-	client            string     // set for faults by clients: the name of the fault in package load
-	shortest, longest time.Duration
+	name, summary            string
+	kind                     stage.FaultKind // set only for node faults
+	client                   string          // set only for client faults, to the fault's name in package load
+	minDuration, maxDuration time.Duration
 }
 
 const clientPrefix = "client-"
@@ -25,17 +26,17 @@ const clientPrefix = "client-"
 // allFaults returns all faults that exist.
 func allFaults() []fault {
 	var list []fault
-	for _, k := range stage.Kinds() {
-		list = append(list, fault{name: k.Name, summary: k.Summary, kind: k, shortest: k.Shortest, longest: k.Longest})
+	for _, k := range stage.FaultKinds() {
+		list = append(list, fault{name: k.Name, summary: k.Summary, kind: k, minDuration: k.MinDuration, maxDuration: k.MaxDuration})
 	}
-	says := map[string]string{
+	summaries := map[string]string{
 		"kill": "clients are killed", "pause": "clients are suspended and later resumed", "cable": "clients lose their network without closing their connections",
 		"half-open": "clients close the sending half of their connections", "flood": "an unknown client sends 4 MB of commands and reads nothing",
 		"garbage": "unknown clients send bytes that are not SSH", "many": "60 unknown clients connect at once and send nothing",
 		"slow": "clients read slowly",
 	}
-	for _, name := range load.Kinds() {
-		list = append(list, fault{name: clientPrefix + name, summary: says[name], client: name})
+	for _, name := range load.FaultKinds() {
+		list = append(list, fault{name: clientPrefix + name, summary: summaries[name], client: name})
 	}
 	return list
 }

@@ -15,15 +15,15 @@ import (
 
 // injector injects faults and repairs them. The seed determines their order.
 type injector struct {
-	stage  *stage.Stage
-	crowd  *load.Crowd
-	rng    *rand.Rand
-	faults []fault
-	queue  []fault // faults still to inject before the list starts again
-	quick  bool
-	end    time.Time // all faults must be repaired by then
-	start  time.Time // when the run began
-	logf   func(string, ...any)
+	stage     *stage.Stage
+	generator *load.Generator
+	rng       *rand.Rand
+	faults    []fault
+	queue     []fault // faults still to inject before the list starts again
+	quick     bool
+	end       time.Time // deadline for repairing all faults
+	start     time.Time // when the run began
+	logf      func(string, ...any)
 
 	mu           sync.Mutex
 	active       map[int]string // descriptions of the faults in effect
@@ -35,7 +35,7 @@ type injector struct {
 // run injects one to three faults at once, repairs them, pauses, and repeats that until the time
 // is over or ctx ends. No fault is in effect when it returns.
 func (s *injector) run(ctx context.Context) {
-	for turn := 0; ctx.Err() == nil && time.Until(s.end) > 2*time.Second && len(s.faults) > 0; turn++ {
+	for round := 0; ctx.Err() == nil && time.Until(s.end) > 2*time.Second && len(s.faults) > 0; round++ {
 		width := []int{1, 1, 2, 3}[s.rng.IntN(4)]
 		var all sync.WaitGroup
 		for range width {
@@ -43,13 +43,13 @@ func (s *injector) run(ctx context.Context) {
 			s.wait(ctx, time.Duration(s.rng.Int64N(int64(1500*time.Millisecond))))
 		}
 		all.Wait()
-		s.wait(ctx, s.pauseLength())
+		s.wait(ctx, s.pauseDuration())
 	}
 }
 
-// pauseLength returns the time between two groups of faults. Most pauses are too short for a full
-// recovery. Some are long enough for the verdict to check that the cluster did recover.
-func (s *injector) pauseLength() time.Duration {
+// pauseDuration returns the time between two groups of faults. Most pauses are too short for a full recovery. Some
+// are long enough for package verdict to check that the cluster did recover.
+func (s *injector) pauseDuration() time.Duration {
 	short := 500*time.Millisecond + time.Duration(s.rng.Int64N(int64(2500*time.Millisecond)))
 	if s.rng.IntN(6) == 0 && !s.quick {
 		return short + 6*time.Second
@@ -57,8 +57,8 @@ func (s *injector) pauseLength() time.Duration {
 	return short
 }
 
-// injectNext injects the next possible fault and adds its repair to running. A fault that must be
-// alone begins after the running ones, and is over when injectNext returns.
+// injectNext injects the next fault that is currently possible and adds its repair to the wait group. An exclusive
+// fault first waits for all active faults to end, and is already repaired when injectNext returns.
 func (s *injector) injectNext(ctx context.Context, running *sync.WaitGroup) {
 	for range len(s.faults) {
 		if len(s.queue) == 0 {
@@ -68,12 +68,12 @@ func (s *injector) injectNext(ctx context.Context, running *sync.WaitGroup) {
 		f := s.queue[0]
 		s.queue = s.queue[1:]
 		seed := s.rng.Int64()
-		span := s.faultLength(f)
+		duration := s.faultDuration(f)
 		if f.client != "" {
-			running.Go(s.injectByClients(ctx, f, seed))
+			running.Go(s.injectClientFault(ctx, f, seed))
 			return
 		}
-		if f.kind.Alone {
+		if f.kind.Exclusive {
 			running.Wait()
 			if time.Now().After(s.end) {
 				return
@@ -81,8 +81,8 @@ func (s *injector) injectNext(ctx context.Context, running *sync.WaitGroup) {
 		}
 		b, err := s.stage.Inject(ctx, f.kind, seed)
 		if err == nil {
-			running.Go(s.repairAfter(ctx, b, f.name, span))
-			if f.kind.Alone {
+			running.Go(s.repairAfter(ctx, b, f.name, duration))
+			if f.kind.Exclusive {
 				running.Wait()
 			}
 			return
@@ -91,7 +91,7 @@ func (s *injector) injectNext(ctx context.Context, running *sync.WaitGroup) {
 			s.logf("%s cannot be injected now: %v", f.name, err)
 		}
 		if len(s.queue) > 0 {
-			s.queue = append(s.queue, f) // try it again after the others
+			s.queue = append(s.queue, f) // retry this fault after the others
 		}
 		if ctx.Err() != nil {
 			return
@@ -99,41 +99,41 @@ func (s *injector) injectNext(ctx context.Context, running *sync.WaitGroup) {
 	}
 }
 
-// faultLength returns how long a fault lasts.
-func (s *injector) faultLength(f fault) time.Duration {
-	if f.longest == 0 {
+// faultDuration returns how long a fault lasts.
+func (s *injector) faultDuration(f fault) time.Duration {
+	if f.maxDuration == 0 {
 		return 0
 	}
-	span := f.shortest + time.Duration(s.rng.Int64N(int64(f.longest-f.shortest)))
+	duration := f.minDuration + time.Duration(s.rng.Int64N(int64(f.maxDuration-f.minDuration)))
 	rare := s.rng.IntN(8) == 0
 	switch {
 	case s.quick:
-		span = f.shortest + (span-f.shortest)/4
+		duration = f.minDuration + (duration-f.minDuration)/4
 	case rare && s.end.Sub(s.start) > 5*time.Minute:
-		span *= 10
+		duration *= 10
 	}
-	return max(min(span, time.Until(s.end)-time.Second), 100*time.Millisecond)
+	return max(min(duration, time.Until(s.end)-time.Second), 100*time.Millisecond)
 }
 
-func (s *injector) repairAfter(ctx context.Context, b *stage.ActiveFault, name string, span time.Duration) func() {
-	turn := s.addActive(name + ": " + b.What)
+func (s *injector) repairAfter(ctx context.Context, b *stage.ActiveFault, name string, duration time.Duration) func() {
+	id := s.addActive(name + ": " + b.Description)
 	return func() {
-		s.wait(ctx, span)
-		mending, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
+		s.wait(ctx, duration)
+		repairCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
 		defer cancel()
-		f, err := s.stage.Repair(mending, b)
-		s.removeActive(turn, f, err)
+		f, err := s.stage.Repair(repairCtx, b)
+		s.removeActive(id, f, err)
 	}
 }
 
-// injectByClients starts a client fault, which ends by itself.
-func (s *injector) injectByClients(ctx context.Context, f fault, seed int64) func() {
-	did := s.crowd.Inject(f.client, seed)
-	s.logf("%s: %s", f.name, did.What)
-	turn := s.addActive(f.name + ": " + did.What)
+// injectClientFault starts a client fault, which ends by itself.
+func (s *injector) injectClientFault(ctx context.Context, f fault, seed int64) func() {
+	injected := s.generator.Inject(f.client, seed)
+	s.logf("%s: %s", f.name, injected.What)
+	id := s.addActive(f.name + ": " + injected.What)
 	return func() {
-		s.wait(ctx, time.Until(s.start.Add(min(did.To, s.end.Sub(s.start)))))
-		s.removeActive(turn, did, nil)
+		s.wait(ctx, time.Until(s.start.Add(min(injected.To, s.end.Sub(s.start)))))
+		s.removeActive(id, injected, nil)
 	}
 }
 
@@ -145,10 +145,10 @@ func (s *injector) addActive(what string) int {
 	return s.lastID
 }
 
-func (s *injector) removeActive(turn int, f record.Fault, err error) {
+func (s *injector) removeActive(id int, f record.Fault, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.active, turn)
+	delete(s.active, id)
 	s.finished = append(s.finished, f)
 	if err != nil {
 		s.repairErrors = append(s.repairErrors, err)
@@ -159,13 +159,13 @@ func (s *injector) removeActive(turn int, f record.Fault, err error) {
 func (s *injector) activeFaults() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var turns []int
+	var ids []int
 	for t := range s.active {
-		turns = append(turns, t)
+		ids = append(ids, t)
 	}
-	slices.Sort(turns)
+	slices.Sort(ids)
 	var what []string
-	for _, t := range turns {
+	for _, t := range ids {
 		what = append(what, s.active[t])
 	}
 	return what

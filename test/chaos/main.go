@@ -14,16 +14,16 @@ import (
 )
 
 const (
-	exitHeld    = 0 // every law held
-	exitBroken  = 1 // a law was broken
-	exitInvalid = 2 // the run failed or is inconclusive
+	exitOK       = 0 // every invariant held
+	exitViolated = 1 // an invariant was violated
+	exitInvalid  = 2 // the run failed or is inconclusive
 )
 
 func main() {
 	runtime.LockOSThread() // the child process is killed when this thread ends
-	o, err := parse(os.Args[1:])
+	o, err := parseOptions(os.Args[1:])
 	if err == flag.ErrHelp {
-		os.Exit(exitHeld)
+		os.Exit(exitOK)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "chaos:", err)
@@ -31,10 +31,10 @@ func main() {
 	}
 	if o.list {
 		listFaults(os.Stdout)
-		os.Exit(exitHeld)
+		os.Exit(exitOK)
 	}
-	if o.judge != "" {
-		exit, err := rejudge(o.judge)
+	if o.recordPath != "" {
+		exit, err := checkRecordedRun(o.recordPath)
 		if err != nil {
 			fmt.Fprintln(os.Stderr, "chaos:", err)
 		}
@@ -47,7 +47,7 @@ func main() {
 	context.AfterFunc(ctx, stop) // a second Ctrl-C ends the program and its nodes at once
 	do := run
 	if o.prove {
-		do = prove
+		do = runPlantedBugs
 	}
 	exit, err := do(ctx, o)
 	if err != nil {
@@ -58,20 +58,20 @@ func main() {
 
 // options are the command line flags.
 type options struct {
-	duration time.Duration
-	seed     int64
-	faults   string
-	nodes    int
-	clients  int
-	out      string
-	quick    bool
-	race     bool
-	loopback bool
-	keep     bool
-	list     bool
-	judge    string
-	sabotage string
-	prove    bool
+	duration   time.Duration
+	seed       int64
+	faults     string
+	nodes      int
+	clients    int
+	out        string
+	quick      bool
+	race       bool
+	loopback   bool
+	keepData   bool
+	list       bool
+	recordPath string
+	sabotage   string
+	prove      bool
 }
 
 const usage = `Starts a cluster of real nodes, injects faults, repairs them, and reports which laws held.
@@ -87,7 +87,7 @@ Exit status: 0 if every law held, 1 if a law was broken, 2 if the run failed or 
 
 `
 
-func parse(args []string) (options, error) {
+func parseOptions(args []string) (options, error) {
 	o := options{}
 	f := flag.NewFlagSet("chaos", flag.ContinueOnError)
 	f.Usage = func() {
@@ -103,8 +103,8 @@ func parse(args []string) (options, error) {
 	f.BoolVar(&o.quick, "quick", false, "a short run: 30s, fewer clients, short faults")
 	f.BoolVar(&o.race, "race", false, "build the nodes with the race detector")
 	f.BoolVar(&o.loopback, "loopback", false, "connect the nodes over loopback with proxies, even if network namespaces are available")
-	f.BoolVar(&o.keep, "keep", false, "keep the nodes' data folders even if every law held")
-	f.StringVar(&o.judge, "judge", "", "judge a recorded run again, from its run.json, and exit")
+	f.BoolVar(&o.keepData, "keep", false, "keep the nodes' data folders even if every law held")
+	f.StringVar(&o.recordPath, "judge", "", "judge a recorded run again, from its run.json, and exit")
 	f.StringVar(&o.sabotage, "sabotage", "", "build the nodes with this planted bug; -list shows the names")
 	f.BoolVar(&o.prove, "prove", false, "run every build with a planted bug under the faults that expose it; each must be detected")
 	f.BoolVar(&o.list, "list", false, "list all faults and planted bugs, and exit")
@@ -125,9 +125,9 @@ func parse(args []string) (options, error) {
 	return o, o.validate(f.NArg())
 }
 
-func (o options) validate(more int) error {
+func (o options) validate(extraArgs int) error {
 	switch {
-	case more > 0:
+	case extraArgs > 0:
 		return fmt.Errorf("unexpected argument: only flags are accepted")
 	case o.nodes < 1 || o.nodes > 9:
 		return fmt.Errorf("-nodes must be between 1 and 9")

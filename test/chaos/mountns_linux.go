@@ -13,10 +13,9 @@ import (
 
 const inNamespaceEnv = "MONIKER_CHAOS_INSIDE"
 
-// runInMountNamespace runs this program again in a mount namespace of its own, so that its mounts
-// end with its last process, however that ends. It returns the exit status of that run. done is
-// false if the caller already runs inside the namespace, or if none can be created, and should go
-// on itself.
+// runInMountNamespace re-executes this program in its own mount namespace, so that its mounts disappear with its last
+// process, even after a crash. It returns the exit status of the child process. done is false if the caller already
+// runs inside the namespace or if no namespace can be created. In that case the caller should execute the run itself.
 func runInMountNamespace() (exit int, done bool) {
 	if os.Geteuid() != 0 {
 		return 0, false
@@ -55,7 +54,7 @@ func runInMountNamespace() (exit int, done bool) {
 	if err != nil {
 		return exitInvalid, true
 	}
-	return exitHeld, true
+	return exitOK, true
 }
 
 // canMount reports whether this process can mount file systems that no other process sees.

@@ -34,11 +34,11 @@ func TestFaultsAreSelectedByNameAndFamily(t *testing.T) {
 
 func TestCommandLineReproducesTheOptions(t *testing.T) {
 	for _, args := range [][]string{{}, {"-quick"}, {"-seed", "7", "-for", "2m", "-faults", "all,-kill", "-nodes", "5", "-race", "-loopback", "-sabotage", "no-grace"}} {
-		o, err := parse(args)
+		o, err := parseOptions(args)
 		if err != nil {
 			t.Fatal(err)
 		}
-		again, err := parse(strings.Fields(o.command())[3:])
+		again, err := parseOptions(strings.Fields(o.command())[3:])
 		if err != nil || again != o {
 			t.Errorf("%+v became %+v: %v", o, again, err)
 		}

@@ -12,10 +12,10 @@ import (
 	"moniker/test/chaos/sabotage"
 )
 
-// prove runs every planted bug under the faults that expose it. It prints which law detected each
-// bug, and after how long. The exit status is 1 if a bug was not detected.
-func prove(ctx context.Context, o options) (int, error) {
-	exit := exitHeld
+// runPlantedBugs runs every planted bug under the faults that expose it. It prints which invariant detected each bug,
+// and after how long. The exit status is 1 if a bug was not detected.
+func runPlantedBugs(ctx context.Context, o options) (int, error) {
+	exit := exitOK
 	var table []string
 	for _, s := range sabotage.All() {
 		if ctx.Err() != nil {
@@ -27,18 +27,18 @@ func prove(ctx context.Context, o options) (int, error) {
 			one.out = filepath.Join(o.out, s.Name)
 		}
 		began := time.Now()
-		c := &chaos{options: one}
+		c := &harness{options: one}
 		_, err := c.execute(ctx)
 		line := fmt.Sprintf("%-14s %-18s %5.0f s  %s", s.Name, "NOT DETECTED", time.Since(began).Seconds(), s.Summary)
-		by := detectedBy(s, c.findings)
+		by := detectingInvariants(s, c.findings)
 		switch {
 		case len(by) > 0:
 			line = strings.Replace(line, "NOT DETECTED", "detected", 1) + "\n               by " + strings.Join(by, ", ")
 		case err != nil:
 			line += "\n               " + err.Error()
-			exit = exitBroken
+			exit = exitViolated
 		default:
-			exit = exitBroken
+			exit = exitViolated
 		}
 		table = append(table, line)
 		fmt.Println(line)
@@ -47,14 +47,15 @@ func prove(ctx context.Context, o options) (int, error) {
 	return exit, nil
 }
 
-// detectedBy returns the bug's own laws that were found broken. Other broken laws do not count,
-// because they may have another cause. Neither do laws that could not be checked for lack of data.
-func detectedBy(s sabotage.Bug, findings []report.Finding) []string {
-	var laws []string
+// detectingInvariants returns the violated invariants that the bug is expected to violate. Other violations do not
+// count, because they may have another cause. Invariants that could not be checked for lack of data do not count
+// either.
+func detectingInvariants(s sabotage.Bug, findings []report.Finding) []string {
+	var invariants []string
 	for _, f := range findings {
-		if f.Broken() && slices.Contains(s.Laws, f.Law) {
-			laws = append(laws, f.Law)
+		if f.Broken() && slices.Contains(s.Invariants, f.Law) {
+			invariants = append(invariants, f.Law)
 		}
 	}
-	return laws
+	return invariants
 }

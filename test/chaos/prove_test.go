@@ -8,9 +8,9 @@ import (
 	"moniker/test/chaos/sabotage"
 )
 
-func TestBugIsDetectedByItsOwnLawsOnly(t *testing.T) {
-	s := sabotage.Bug{Laws: []string{"Fenced", "Exactly once", "One owner", "Never late"}}
-	got := detectedBy(s, []report.Finding{
+func TestOnlyExpectedViolationsCountAsBugDetection(t *testing.T) {
+	s := sabotage.Bug{Invariants: []string{"Fenced", "Exactly once", "One owner", "Never late"}}
+	got := detectingInvariants(s, []report.Finding{
 		{Law: "Fenced"},
 		{Law: "Exactly once", Unchecked: true},
 		{Law: "One owner", Undecided: true},

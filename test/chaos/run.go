@@ -21,39 +21,39 @@ import (
 	"moniker/test/rig"
 )
 
-// Settings of the cluster. They are short, so that leases, grace periods and silences end within a
-// run.
+// Timing of the cluster and the run. The cluster's durations are short, so that leases, grace periods and keepalive
+// timeouts expire within a run.
 const (
-	defaultTTL   = 5 * time.Second // some planted bugs set another one
-	defaultGrace = 15 * time.Second
-	interval     = time.Second
-	misses       = 3
-	finalLoad    = 5 * time.Second  // time with load after the recovery
-	recoveryMax  = 60 * time.Second // time to recover after all repairs
-	eraseWithin  = "5s"
+	defaultTTL        = 5 * time.Second // some planted bugs override the TTL
+	defaultGrace      = 15 * time.Second
+	keepaliveInterval = time.Second
+	keepaliveMisses   = 3
+	finalLoadDuration = 5 * time.Second  // how long the load continues after the cluster has recovered
+	recoveryTimeout   = 60 * time.Second // time to recover after all repairs
+	eraseWithin       = "5s"
 )
 
-// settings returns the cluster settings in the order in which they must be set, because the
-// silence may not exceed the lease.
-func settings(ttl, grace time.Duration) [][2]string {
+// clusterSettings returns the cluster settings in the order in which they must be applied. The order matters because
+// the keepalive timeout may not exceed the lease TTL.
+func clusterSettings(ttl, grace time.Duration) [][2]string {
 	return [][2]string{
-		{"keepalive.interval", interval.String()}, {"keepalive.misses", fmt.Sprint(misses)},
+		{"keepalive.interval", keepaliveInterval.String()}, {"keepalive.misses", fmt.Sprint(keepaliveMisses)},
 		{"lease.ttl", ttl.String()}, {"lease.grace", grace.String()},
 		{"limit.history.messages", "100000"}, {"limit.history.bytes", fmt.Sprint(16 << 20)}, {"limit.all.history", "1000000"},
 	}
 }
 
-// chaos is one run.
-type chaos struct {
+// harness holds the state of one chaos run.
+type harness struct {
 	options
-	dir      string // temporary folder for the nodes' data
-	ttl      time.Duration
-	grace    time.Duration
-	run      record.Run
-	log      *runLog
-	stage    *stage.Stage
-	crowd    *load.Crowd
-	injector *injector
+	dir       string // temporary directory for the nodes' data
+	ttl       time.Duration
+	grace     time.Duration
+	run       record.Run
+	log       *runLog
+	stage     *stage.Stage
+	generator *load.Generator
+	injector  *injector
 
 	buildFlags []string // more flags for building the nodes
 
@@ -61,146 +61,147 @@ type chaos struct {
 	findings []report.Finding
 }
 
-// run executes a run and returns its exit status. It prints its progress to standard output and
-// writes everything to the report folder.
+// run executes a chaos run and returns its exit status. It prints its progress to standard output and writes all
+// results to the report directory.
 func run(ctx context.Context, o options) (exit int, err error) {
-	return (&chaos{options: o}).execute(ctx)
+	return (&harness{options: o}).execute(ctx)
 }
 
-// execute runs everything from building the nodes to judging the run.
-func (c *chaos) execute(ctx context.Context) (exit int, err error) {
-	defer func() { err = errors.Join(err, c.close()) }()
-	if err := c.prepare(ctx); err != nil {
+// execute performs all phases of a run, from building the nodes to checking the invariants.
+func (h *harness) execute(ctx context.Context) (exit int, err error) {
+	defer func() { err = errors.Join(err, h.close()) }()
+	if err := h.prepare(ctx); err != nil {
 		return exitInvalid, err
 	}
-	if err := c.startCluster(ctx); err != nil {
+	if err := h.startCluster(ctx); err != nil {
 		return exitInvalid, err
 	}
-	c.injectFaults(ctx)
-	notRecovered := c.repairAll(ctx)
-	c.log.print("clients disconnect, nodes stop, then the run is judged")
-	c.run.Ops, c.run.Lines, c.run.Skips = c.crowd.Stop()
-	c.crowd = nil
-	c.collect(notRecovered)
-	return c.finish()
+	h.injectFaults(ctx)
+	notRecovered := h.repairAll(ctx)
+	h.log.print("clients disconnect, nodes stop, then the run is judged")
+	h.run.Ops, h.run.Lines, h.run.Skips = h.generator.Stop()
+	h.generator = nil
+	h.collectFinalState(notRecovered)
+	return h.checkAndReport()
 }
 
-// prepare creates the folders and builds the node program.
-func (c *chaos) prepare(ctx context.Context) error {
+// prepare creates the directories and builds the node program.
+func (h *harness) prepare(ctx context.Context) error {
 	var err error
-	if c.out == "" {
-		if c.out, err = os.MkdirTemp("", "moniker-chaos-"); err != nil {
+	if h.out == "" {
+		if h.out, err = os.MkdirTemp("", "moniker-chaos-"); err != nil {
 			return err
 		}
 	}
-	if c.out, err = filepath.Abs(c.out); err != nil {
+	if h.out, err = filepath.Abs(h.out); err != nil {
 		return err
 	}
-	if err := os.MkdirAll(filepath.Join(c.out, "logs"), 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Join(h.out, "logs"), 0o755); err != nil {
 		return err
 	}
-	if c.dir, err = os.MkdirTemp("", "chaos"); err != nil { // a short path, because the length of socket paths is limited
+	if h.dir, err = os.MkdirTemp("", "chaos"); err != nil { // a short path, because the length of socket paths is limited
 		return err
 	}
-	if c.log, err = newRunLog(filepath.Join(c.out, "logs", "diary.txt")); err != nil {
+	if h.log, err = newRunLog(filepath.Join(h.out, "logs", "diary.txt")); err != nil {
 		return err
 	}
-	c.log.print("seed %d: %s", c.seed, c.command())
+	h.log.print("seed %d: %s", h.seed, h.command())
 	var bug sabotage.Bug
-	if c.sabotage != "" {
-		if bug, err = sabotage.Find(c.sabotage); err != nil {
+	if h.sabotage != "" {
+		if bug, err = sabotage.Find(h.sabotage); err != nil {
 			return err
 		}
-		c.log.print("the nodes have a planted bug: %s", bug.Summary)
+		h.log.print("the nodes have a planted bug: %s", bug.Summary)
 	}
-	c.ttl, c.grace = cmp.Or(bug.TTL, defaultTTL), cmp.Or(bug.Grace, defaultGrace)
-	overlay, err := bug.Overlay(c.dir)
+	h.ttl, h.grace = cmp.Or(bug.TTL, defaultTTL), cmp.Or(bug.Grace, defaultGrace)
+	overlay, err := bug.Overlay(h.dir)
 	if err != nil {
 		return err
 	}
-	flags := append([]string{"-overlay", overlay}, c.buildFlags...)
-	if c.race {
+	flags := append([]string{"-overlay", overlay}, h.buildFlags...)
+	if h.race {
 		flags = append(flags, "-race")
 	}
-	if err := rig.Build(ctx, c.program(), "moniker/test/chaos/node", flags...); err != nil {
+	if err := rig.Build(ctx, h.programPath(), "moniker/test/chaos/node", flags...); err != nil {
 		return fmt.Errorf("run this in moniker's source folder: %w", err)
 	}
 	return nil
 }
 
-func (c *chaos) program() string { return filepath.Join(c.dir, "node") }
+func (h *harness) programPath() string { return filepath.Join(h.dir, "node") }
 
 // startCluster starts the nodes and then the clients.
-func (c *chaos) startCluster(ctx context.Context) (err error) {
-	wanted, err := selectFaults(allFaults(), c.options.faults)
+func (h *harness) startCluster(ctx context.Context) (err error) {
+	wanted, err := selectFaults(allFaults(), h.options.faults)
 	if err != nil {
 		return err
 	}
 	began := time.Now()
-	c.log.restartClock(began)
+	h.log.restartClock(began)
 	asked := func(prefix string) bool {
 		return canMount() && slices.ContainsFunc(wanted, func(f fault) bool { return strings.HasPrefix(f.name, prefix) })
 	}
-	c.stage, err = stage.Open(ctx, stage.Config{
-		Dir: c.dir, Logs: filepath.Join(c.out, "logs"), Program: c.program(), Nodes: c.nodes, Past: c.seed%4 != 0,
-		Loopback: c.loopback, SmallDisks: asked("disk-full"), PowerFaults: asked("power-"), Settings: settings(c.ttl, c.grace),
-		HostNames: asked("dns-") || asked("lasting-dns"), Grace: c.grace, Began: began, Logf: c.log.debug,
+	h.stage, err = stage.Open(ctx, stage.Config{
+		Dir: h.dir, Logs: filepath.Join(h.out, "logs"), Program: h.programPath(), Nodes: h.nodes, CompactBeforeJoin: h.seed%4 != 0,
+		Loopback: h.loopback, SmallDisks: asked("disk-full"), PowerFaults: asked("power-"), Settings: clusterSettings(h.ttl, h.grace),
+		HostNames: asked("dns-") || asked("lasting-dns"), Grace: h.grace, Began: began, Logf: h.log.debug,
 	})
 	if err != nil {
 		return fmt.Errorf("start the cluster: %w", err)
 	}
-	c.run = record.Run{
-		Command: c.command(), Seed: c.seed, Nodes: c.nodes, Began: began, Environment: c.stage.Environment(), TTL: c.ttl, Grace: c.grace, Silence: interval * misses,
+	h.run = record.Run{
+		Command: h.command(), Seed: h.seed, Nodes: h.nodes, Began: began, Environment: h.stage.Environment(), TTL: h.ttl, Grace: h.grace, KeepaliveTimeout: keepaliveInterval * keepaliveMisses,
 	}
 	for _, f := range wanted {
-		if why := c.stage.Unavailable(f.kind); why != "" {
-			c.run.Unavailable = append(c.run.Unavailable, f.name+": "+why)
+		if reason := h.stage.UnavailableReason(f.kind); reason != "" {
+			h.run.Unavailable = append(h.run.Unavailable, f.name+": "+reason)
 			continue
 		}
-		c.faults = append(c.faults, f)
+		h.faults = append(h.faults, f)
 	}
-	c.log.print("%d nodes: %s", c.nodes, c.stage.Environment())
-	for _, why := range c.run.Unavailable {
-		c.log.print("not available on this machine: %s", why)
+	h.log.print("%d nodes: %s", h.nodes, h.stage.Environment())
+	for _, reason := range h.run.Unavailable {
+		h.log.print("not available on this machine: %s", reason)
 	}
-	c.crowd, err = load.Start(context.WithoutCancel(ctx), load.Config{ // clients stay until all faults are repaired
+	h.generator, err = load.Start(context.WithoutCancel(ctx), load.Config{ // clients keep running until all faults are repaired
 		Nodes: func() (nodes []load.Node) {
-			for _, d := range c.stage.Endpoints() {
+			for _, d := range h.stage.Endpoints() {
 				nodes = append(nodes, load.Node{Name: d.Name, SSH: d.SSH, Dial: d.Dial})
 			}
 			return nodes
 		},
-		Clients: c.clients, Seed: c.seed, HostKey: c.stage.HostKey(), Operator: c.stage.Operator(), Began: began, Lasts: c.duration, Scribe: true,
+		Clients: h.clients, Seed: h.seed, HostKey: h.stage.HostKey(), Operator: h.stage.Operator(), Began: began, Lasts: h.duration, ArchiveWorkload: true,
 	})
 	if err != nil {
 		return fmt.Errorf("start the clients: %w", err)
 	}
-	// Nodes that erase take snapshots and cut their logs. A scene needs the snapshots that it has asked for.
-	if slices.ContainsFunc(c.faults, func(f fault) bool { return f.kind.Alone && !f.kind.ByClients }) {
+	// An erasure makes nodes take snapshots and truncate their logs. Scenarios need to control when snapshots are
+	// taken, so do not shorten erase.within if the run includes such a scenario.
+	if slices.ContainsFunc(h.faults, func(f fault) bool { return f.kind.Exclusive && !f.kind.ClientsOnly }) {
 		return nil
 	}
-	return c.stage.Set(ctx, "erase.within", eraseWithin)
+	return h.stage.ChangeSetting(ctx, "erase.within", eraseWithin)
 }
 
 // injectFaults injects faults for the length of the run.
-func (c *chaos) injectFaults(ctx context.Context) {
+func (h *harness) injectFaults(ctx context.Context) {
 	now := time.Now()
-	c.injector = &injector{
-		stage: c.stage, crowd: c.crowd, rng: rand.New(rand.NewPCG(uint64(c.seed), 7)), faults: c.faults, quick: c.quick,
-		end: now.Add(c.duration), start: c.run.Began, logf: c.log.debug, active: map[int]string{},
+	h.injector = &injector{
+		stage: h.stage, generator: h.generator, rng: rand.New(rand.NewPCG(uint64(h.seed), 7)), faults: h.faults, quick: h.quick,
+		end: now.Add(h.duration), start: h.run.Began, logf: h.log.debug, active: map[int]string{},
 	}
 	// Run without faults first, to have a baseline.
-	c.whileSampling(func() {
-		c.injector.wait(ctx, min(3*time.Second, c.duration/5))
-		c.injector.run(ctx)
+	h.runWithSampling(func() {
+		h.injector.wait(ctx, min(3*time.Second, h.duration/5))
+		h.injector.run(ctx)
 	})
 }
 
-// whileSampling takes a sample every second while do runs.
-func (c *chaos) whileSampling(do func()) {
+// runWithSampling calls the function and samples the cluster every second until the function returns.
+func (h *harness) runWithSampling(do func()) {
 	ctx, stop := context.WithCancel(context.Background())
-	var beside sync.WaitGroup
-	beside.Go(func() {
+	var wg sync.WaitGroup
+	wg.Go(func() {
 		tick := time.NewTicker(time.Second)
 		defer tick.Stop()
 		for {
@@ -209,141 +210,142 @@ func (c *chaos) whileSampling(do func()) {
 				return
 			case <-tick.C:
 			}
-			seen, did := c.stage.Sample(), c.crowd.Sample()
-			seen.At, seen.Accepted, seen.Failed, seen.Latency = time.Since(c.run.Began), did.Accepted, did.Failed, did.Latency
-			c.run.Samples = append(c.run.Samples, seen)
-			c.log.progress(seen, c.injector.activeFaults())
+			seen, counts := h.stage.Sample(), h.generator.Sample()
+			seen.At, seen.Accepted, seen.Failed, seen.Latency = time.Since(h.run.Began), counts.Accepted, counts.Failed, counts.Latency
+			h.run.Samples = append(h.run.Samples, seen)
+			h.log.showProgress(seen, h.injector.activeFaults())
 		}
 	})
 	do()
 	stop()
-	beside.Wait()
+	wg.Wait()
 }
 
 // repairAll repairs all faults and waits until the cluster has recovered, still under load. It
 // returns an error if it did not recover in time.
-func (c *chaos) repairAll(ctx context.Context) (notRecovered error) {
+func (h *harness) repairAll(ctx context.Context) (notRecovered error) {
 	if ctx.Err() != nil {
-		c.log.print("interrupted: faults are repaired, then the run is judged")
+		h.log.print("interrupted: faults are repaired, then the run is judged")
 	}
-	c.whileSampling(func() {
-		mending, cancel := context.WithTimeout(context.Background(), recoveryMax)
+	h.runWithSampling(func() {
+		repairCtx, cancel := context.WithTimeout(context.Background(), recoveryTimeout)
 		defer cancel()
-		faults, err := c.stage.RepairAll(mending)
-		c.run.Faults = append(c.injector.finished, faults...)
+		faults, err := h.stage.RepairAll(repairCtx)
+		h.run.Faults = append(h.injector.finished, faults...)
 		from := time.Now()
-		notRecovered = errors.Join(err, errors.Join(c.injector.repairErrors...), c.stage.AwaitRecovery(mending))
+		notRecovered = errors.Join(err, errors.Join(h.injector.repairErrors...), h.stage.AwaitRecovery(repairCtx))
 		if notRecovered == nil {
-			c.log.debug("all faults are repaired; the cluster had recovered after %.1f s", time.Since(from).Seconds())
-			quiet, cancel := context.WithTimeout(context.Background(), finalLoad)
+			h.log.debug("all faults are repaired; the cluster had recovered after %.1f s", time.Since(from).Seconds())
+			quiet, cancel := context.WithTimeout(context.Background(), finalLoadDuration)
 			defer cancel()
-			notRecovered = c.readArchives(mending)
-			c.stage.ProbeStatus(context.Background(), "all faults are repaired")
+			notRecovered = h.readArchives(repairCtx)
+			h.stage.ProbeStatus(context.Background(), "all faults are repaired")
 			<-quiet.Done()
 		}
 	})
-	c.run.Archives.Ledger = c.crowd.Scribe.Stop()
+	h.run.Archives.Ledger = h.generator.ArchiveWorkload.Stop()
 	return notRecovered
 }
 
-// readArchives stops the scribe, and reads the archive of every node when it is complete, or ctx has ended.
-func (c *chaos) readArchives(ctx context.Context) error {
-	c.crowd.Scribe.Stop()
-	c.run.Archives.Incomplete = c.crowd.Scribe.ReadAll(ctx)
-	setting, cancel := context.WithTimeout(context.Background(), recoveryMax)
+// readArchives stops the archive workload and reads the archive of every node. It waits for each archive to become
+// complete until ctx is done.
+func (h *harness) readArchives(ctx context.Context) error {
+	h.generator.ArchiveWorkload.Stop()
+	h.run.Archives.Incomplete = h.generator.ArchiveWorkload.ReadAll(ctx)
+	setting, cancel := context.WithTimeout(context.Background(), recoveryTimeout)
 	defer cancel()
-	return c.stage.Set(setting, "erase.within", eraseWithin)
+	return h.stage.ChangeSetting(setting, "erase.within", eraseWithin)
 }
 
-// collect reads the state of all nodes into the record.
-func (c *chaos) collect(notRecovered error) {
+// collectFinalState reads the state of all nodes into the record.
+func (h *harness) collectFinalState(notRecovered error) {
 	within := 40 * time.Second
 	if notRecovered != nil {
-		within = 5 * time.Second // the cluster has had its time
+		within = 5 * time.Second // the recovery has already failed, so do not wait long
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), within)
 	defer cancel()
 	if notRecovered == nil {
-		missed, cancel := context.WithTimeout(ctx, interval*misses+c.ttl)
+		missed, cancel := context.WithTimeout(ctx, keepaliveInterval*keepaliveMisses+h.ttl)
 		<-missed.Done()
 		cancel()
-		c.findTraces()
+		h.findErasedTexts()
 	}
-	sessions, left, err := c.stage.Remaining(ctx)
+	sessions, left, err := h.stage.RemainingSessions(ctx)
 	if err != nil {
-		c.log.debug("the remaining sessions are not known: %v", err)
+		h.log.debug("the remaining sessions are not known: %v", err)
 	}
-	lives := c.stage.Lives()
-	c.run.End, err = c.stage.StopAndRead(ctx)
+	lives := h.stage.ProcessLifetimes()
+	h.run.End, err = h.stage.StopAndRead(ctx)
 	if notRecovered == nil {
 		notRecovered = err
 	}
-	c.run.End.Final = slices.DeleteFunc(c.run.End.Final, func(l record.Line) bool { return load.OfScribe(l.Place) || l.Place == stage.ProbeRoom })
-	c.run.Faults = append(c.run.Faults, c.stage.Repairs()...)
-	c.run.End.Sessions, c.run.End.Held = sessions, left
-	c.run.Lives, c.run.Demands = lives, c.stage.Demands()
-	c.run.Probes = c.stage.Probes()
+	h.run.End.History = slices.DeleteFunc(h.run.End.History, func(l record.Line) bool { return load.IsArchiveWorkloadRoom(l.Place) || l.Place == stage.ProbeRoom })
+	h.run.Faults = append(h.run.Faults, h.stage.Repairs()...)
+	h.run.End.Sessions, h.run.End.Held = sessions, left
+	h.run.Lifetimes, h.run.ProgressChecks = lives, h.stage.ProgressChecks()
+	h.run.Probes = h.stage.Probes()
 	if notRecovered != nil {
-		c.run.End.NotRecovered = strings.ReplaceAll(notRecovered.Error(), "\n", "; ")
+		h.run.End.NotRecovered = strings.ReplaceAll(notRecovered.Error(), "\n", "; ")
 	}
-	c.run.Took = time.Since(c.run.Began)
-	slices.SortFunc(c.run.Faults, func(a, b record.Fault) int { return int(a.From - b.From) })
+	h.run.Took = time.Since(h.run.Began)
+	slices.SortFunc(h.run.Faults, func(a, b record.Fault) int { return int(a.From - b.From) })
 }
 
-// findTraces looks for the erased texts in the nodes' folders. erase.within has passed by now, and a busy machine
-// gets some more time.
-func (c *chaos) findTraces() {
+// findErasedTexts searches the nodes' data directories for erased texts. The erase.within deadline has already passed
+// when it is called, but it allows some extra time for a busy machine.
+func (h *harness) findErasedTexts() {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	traces, err := c.stage.Traces(ctx, c.run.Archives.ErasedTexts())
-	c.run.Archives.Traces, c.run.Archives.ReadAtEnd = traces, err == nil
+	traces, err := h.stage.FindErasedTexts(ctx, h.run.Archives.ErasedTexts())
+	h.run.Archives.Traces, h.run.Archives.ReadAtEnd = traces, err == nil
 	if err != nil {
-		c.log.print("not all files can be searched for erased texts: %v", err)
+		h.log.print("not all files can be searched for erased texts: %v", err)
 	}
 }
 
-// finish saves the record first, so that it can be judged again, and then judges the run and
-// writes the report.
-func (c *chaos) finish() (int, error) {
-	written := filepath.Join(c.out, "run.json")
-	err := writeFile(written, c.run.Write)
+// checkAndReport saves the record, checks the invariants and writes the report. It saves the record first, so that
+// the run can be checked again later.
+func (h *harness) checkAndReport() (int, error) {
+	written := filepath.Join(h.out, "run.json")
+	err := writeFile(written, h.run.Write)
 	if err == nil {
-		c.log.print("judge this run again: go run ./test/chaos -judge %s", written)
+		h.log.print("judge this run again: go run ./test/chaos -judge %s", written)
 	}
 	began := time.Now()
-	findings, inconclusive := judgeRun(&c.run, c.out)
-	c.log.debug("judged in %.1f s: %d operations, %d messages on clients' screens", time.Since(began).Seconds(), len(c.run.Ops), len(c.run.Lines))
-	c.findings = findings
+	findings, inconclusive := checkRun(&h.run, h.out)
+	h.log.debug("judged in %.1f s: %d operations, %d messages on clients' screens", time.Since(began).Seconds(), len(h.run.Ops), len(h.run.Lines))
+	h.findings = findings
 	exit := exitStatus(findings, inconclusive)
 	err = errors.Join(
 		err,
-		c.stage.SaveLogs(c.keep || exit == exitBroken),
-		writeReport(c.out, &c.run, findings, inconclusive))
+		h.stage.SaveLogs(h.keepData || exit == exitViolated),
+		writeReport(h.out, &h.run, findings, inconclusive))
 	for _, f := range findings {
-		c.log.finding(f)
+		h.log.printFinding(f)
 	}
 	if inconclusive != nil {
-		c.log.print("this run is inconclusive: %v", inconclusive)
+		h.log.print("this run is inconclusive: %v", inconclusive)
 	}
-	c.log.print("report: %s", filepath.Join(c.out, "index.html"))
-	c.log.print("run it again: %s", c.command())
+	h.log.print("report: %s", filepath.Join(h.out, "index.html"))
+	h.log.print("run it again: %s", h.command())
 	return exit, err
 }
 
 // close stops all clients and nodes and removes the temporary files.
-func (c *chaos) close() error {
+func (h *harness) close() error {
 	var err error
-	if c.crowd != nil {
-		c.crowd.Stop()
+	if h.generator != nil {
+		h.generator.Stop()
 	}
-	if c.stage != nil {
-		err = c.stage.Close()
+	if h.stage != nil {
+		err = h.stage.Close()
 	}
-	if c.dir != "" {
-		err = errors.Join(err, os.RemoveAll(c.dir))
+	if h.dir != "" {
+		err = errors.Join(err, os.RemoveAll(h.dir))
 	}
-	if c.log != nil {
-		err = errors.Join(err, c.log.close())
+	if h.log != nil {
+		err = errors.Join(err, h.log.close())
 	}
 	return err
 }

@@ -42,7 +42,7 @@ func (d *runLog) restartClock(began time.Time) {
 // print writes a line to the file and to standard output.
 func (d *runLog) print(format string, args ...any) { d.write(true, format, args...) }
 
-// debug writes a line to the file. It also writes to standard output if that is no terminal.
+// debug writes a line to the file. It also writes the line to standard output unless standard output is a terminal.
 func (d *runLog) debug(format string, args ...any) { d.write(!d.terminal, format, args...) }
 
 func (d *runLog) write(onTerminal bool, format string, args ...any) {
@@ -56,9 +56,9 @@ func (d *runLog) write(onTerminal bool, format string, args ...any) {
 	}
 }
 
-func (d *runLog) finding(f report.Finding) { d.print("%s", findingLine(f)) }
+func (d *runLog) printFinding(f report.Finding) { d.print("%s", formatFinding(f)) }
 
-func findingLine(f report.Finding) string {
+func formatFinding(f report.Finding) string {
 	mark := "held  "
 	switch {
 	case f.Undecided:
@@ -78,12 +78,12 @@ func (d *runLog) clearProgressLocked() {
 	}
 }
 
-// progress updates the status line. Without a terminal it prints one from time to time.
-func (d *runLog) progress(s record.Sample, broken []string) {
-	const quiet = 10 * time.Second // between two status lines without a terminal
+// showProgress updates the status line. Without a terminal it prints a new status line periodically.
+func (d *runLog) showProgress(s record.Sample, activeFaults []string) {
+	const quiet = 10 * time.Second // interval between status lines when there is no terminal
 	what := "no fault"
-	if len(broken) > 0 {
-		what = strings.Join(broken, "; ")
+	if len(activeFaults) > 0 {
+		what = strings.Join(activeFaults, "; ")
 	}
 	leader := s.Leader
 	if leader == "" {

@@ -12,36 +12,37 @@ import (
 	"moniker/fsm"
 )
 
-// TestUpgradeAdmitsTheSameKeys upgrades a cluster of 0.3.0, whose allowlist holds users, to the level at which
-// it holds keys. Each node admits the same keys at every step, also after a rollback, and so does a restored backup.
-func TestUpgradeAdmitsTheSameKeys(t *testing.T) {
-	needsReleases(t)
+// TestUpgradePreservesAllowlistedKeys upgrades a 0.3.0 cluster, whose allowlist holds users, to the feature level at
+// which the allowlist holds keys. Each node must admit the same keys at every step, including after a rollback and
+// after restoring a backup.
+func TestUpgradePreservesAllowlistedKeys(t *testing.T) {
+	requireReleaseBinaries(t)
 	t.Parallel()
-	released, base := build(t, since("0.3.0")[0]), t.TempDir()
+	released, base := buildRelease(t, releasesSince("0.3.0")[0]), t.TempDir()
 	n1, n2, n3 := newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3")
 	nodes := []*node{n1, n2, n3}
 	n1.start(t, released, "--init")
 	n2.join(t, released, n1)
 	n3.join(t, released, n1)
-	r := recorder{t, n1}
+	r := clusterDriver{t, n1}
 	do := func(commands ...string) {
 		t.Helper()
 		for _, command := range commands {
-			r.local(os.Expand(command, fingerprint))
+			r.runLocalAdmin(os.Expand(command, fingerprint))
 		}
 	}
 	do("setting set rate.burst 10000")
 	for _, user := range []string{"alice", "bob", "carol", "dave", "erin", "frank"} {
-		r.says(user, "/register")
+		r.sendLines(user, "/register")
 	}
 	do("operator add $alice", "key add alice $alice2",
 		"allow add $bob $carol $erin $frank $newcomer", "key add bob $bob2",
-		"key add carol $carol2", "key remove carol $carol", // her entry names a removed key
-		"allow add $dave2", "key add dave $dave2", // dave is not listed, so this entry admits no key
+		"key add carol $carol2", "key remove carol $carol", // Carol's allowlist entry refers to a removed key.
+		"allow add $dave2", "key add dave $dave2", // Dave is not on the allowlist, so this entry admits no key.
 		"setting set allowlist 1")
-	r.snapshots(nodes)
+	r.forceSnapshots(nodes)
 	do("allow add $erin2", "key add erin $erin2", "key remove erin $erin2", "key add frank $frank2", "allow remove $frank2")
-	want := access{
+	want := expectedAccess{
 		operators: []string{"alice", "alice2"},
 		listed:    []string{"bob", "bob2", "carol2", "erin", "newcomer"},
 		refused:   []string{"carol", "dave", "dave2", "erin2", "frank", "frank2", "stranger"},
@@ -56,30 +57,31 @@ func TestUpgradeAdmitsTheSameKeys(t *testing.T) {
 		}
 	}
 	restart(program)
-	do("key add bob $bob3", "allow add $late") // the release applies these entries after the rollback
+	do("key add bob $bob3", "allow add $late") // The old release applies these log entries after the rollback.
 	want.listed = append(want.listed, "bob3", "late")
 	restart(released)
 	restart(program)
 
-	open := atTerminal(t, n2, "bob2")
-	n1.insist(t, "upgrade")
+	open := openTerminalSession(t, n2, "bob2")
+	n1.retryAdmin(t, "upgrade")
 	if level := featureLevel(t, n1); level < fsm.KeyListLevel {
 		t.Fatalf("the level is %d", level)
 	}
 	want.check(t, nodes...)
-	r.says("erin", "after the upgrade")
-	open.sees("after the upgrade")
+	r.sendLines("erin", "after the upgrade")
+	open.awaitOutput("after the upgrade")
 	restart(program)
 	file := filepath.Join(base, "backup")
-	r.backup(file)
-	want.check(t, restore(t, program, file))
+	r.writeBackup(file)
+	want.check(t, restoreCluster(t, program, file))
 }
 
-// access sorts the keys of test users by whether they can log in.
-type access struct{ operators, listed, refused []string }
+// expectedAccess groups the keys of the test users by whether they should be able to log in.
+type expectedAccess struct{ operators, listed, refused []string }
 
-// check tries all keys at each node. A node of today must also show exactly the listed keys.
-func (a access) check(t *testing.T, nodes ...*node) {
+// check tries to log in with every key on each node. A node that runs the current binary must also report exactly
+// a.listed as its allowlist.
+func (a expectedAccess) check(t *testing.T, nodes ...*node) {
 	t.Helper()
 	var want []string
 	for _, key := range a.listed {
@@ -88,25 +90,25 @@ func (a access) check(t *testing.T, nodes ...*node) {
 	slices.Sort(want)
 	reason := regexp.MustCompile(`list|removed`)
 	for _, n := range nodes {
-		n.admits(t)
-		if got := listedKeys(t, n); n.program == program && !slices.Equal(got, want) {
+		n.awaitReadyMessage(t)
+		if got := allowlistedKeys(t, n); n.program == program && !slices.Equal(got, want) {
 			t.Errorf("%s lists %v, want %v", n.name, got, want)
 		}
 		for _, key := range slices.Concat(a.operators, a.listed) {
-			chat(t, n.ssh, key, "/who").Want(t, 0)
+			runChatSession(t, n.ssh, key, "/who").Want(t, 0)
 		}
 		for _, key := range a.refused {
-			if r := chat(t, n.ssh, key, "/who"); r.Exit == 0 || !reason.MatchString(r.Out+r.Err) {
+			if r := runChatSession(t, n.ssh, key, "/who"); r.Exit == 0 || !reason.MatchString(r.Out+r.Err) {
 				t.Errorf("%s answers the key %s with %s", n.name, key, r)
 			}
 		}
 	}
 }
 
-func listedKeys(t *testing.T, n *node) (keys []string) {
+func allowlistedKeys(t *testing.T, n *node) (keys []string) {
 	t.Helper()
 	var rows []struct{ Key string }
-	must(t, json.Unmarshal([]byte(n.insist(t, "allow", "list", "-o", "json")), &rows))
+	must(t, json.Unmarshal([]byte(n.retryAdmin(t, "allow", "list", "-o", "json")), &rows))
 	for _, row := range rows {
 		keys = append(keys, row.Key)
 	}

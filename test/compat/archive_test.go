@@ -13,35 +13,36 @@ import (
 	"moniker/test/rig"
 )
 
-// secretVariable has the secret that the recorded nodes share from level 3 on. It is used nowhere else.
-const secretVariable = "MONIKER_SECRET=b25seSBmb3IgdGhlIHRlc3RzIG9mIHRlc3QvY29tcGF0"
+// secretEnvVar sets the cluster secret of the recorded nodes at feature level 3 and later. The secret is used nowhere
+// else.
+const secretEnvVar = "MONIKER_SECRET=b25seSBmb3IgdGhlIHRlc3RzIG9mIHRlc3QvY29tcGF0"
 
-// recordedNodes returns the three nodes whose data is recorded for a release. Their
-// addresses are in the data, so tests that start them take turns: one has them until it ends.
+// recordedNodes returns the three nodes whose data is recorded for a release. Their addresses are fixed by the data,
+// so recordedNodes waits until no other test uses them and reserves them until the test ends.
 func recordedNodes(t *testing.T, r release) []*node {
 	t.Helper()
-	var turn net.Listener
-	rig.Eventually(t, deadline, "no other test uses the recorded addresses", func() (ok bool) {
+	var addrLock net.Listener
+	rig.Eventually(t, waitTimeout, "no other test uses the recorded addresses", func() (ok bool) {
 		l, err := net.Listen("tcp", r.network+"1:7640")
-		turn = l
+		addrLock = l
 		return err == nil
 	})
-	t.Cleanup(func() { turn.Close() })
+	t.Cleanup(func() { addrLock.Close() })
 	var nodes []*node
 	base := t.TempDir()
 	for _, name := range []string{"n1", "n2", "n3"} {
 		host := r.network + name[1:]
 		n := &node{name: name, dir: filepath.Join(base, name), ssh: host + ":7641", peer: host + ":7642"}
 		if r.level >= 3 {
-			n.env = []string{secretVariable}
+			n.env = []string{secretEnvVar}
 		}
 		nodes = append(nodes, n)
 	}
 	return nodes
 }
 
-// transient reports whether a file belongs to a running process, and is not data.
-func transient(name string) bool {
+// isRuntimeFile reports whether a file belongs to a running process, and is not data.
+func isRuntimeFile(name string) bool {
 	switch name {
 	case "admin.sock", "socket", "lock", "pid", "log", "log.old":
 		return true
@@ -49,8 +50,8 @@ func transient(name string) bool {
 	return false
 }
 
-// pack stores the data of a node that has stopped in an archive.
-func pack(t *testing.T, dir, archive string) {
+// packDataDir writes the data directory of a stopped node to a tar.gz file.
+func packDataDir(t *testing.T, dir, archive string) {
 	t.Helper()
 	file, err := os.Create(archive)
 	if err != nil {
@@ -59,7 +60,7 @@ func pack(t *testing.T, dir, archive string) {
 	zip := gzip.NewWriter(file)
 	out := tar.NewWriter(zip)
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || transient(d.Name()) {
+		if err != nil || d.IsDir() || isRuntimeFile(d.Name()) {
 			return err
 		}
 		data, err := os.ReadFile(path)
@@ -83,8 +84,8 @@ func pack(t *testing.T, dir, archive string) {
 	}
 }
 
-// unpack makes a folder of an archive.
-func unpack(t *testing.T, archive, dir string) {
+// unpackDataDir extracts a tar.gz file into dir.
+func unpackDataDir(t *testing.T, archive, dir string) {
 	t.Helper()
 	file, err := os.Open(archive)
 	if err != nil {

@@ -10,34 +10,34 @@ import (
 	"moniker/fsm"
 )
 
-// TestRecordedBackupIsRestored makes a new cluster from the backup of each release. Its users find
-// the same server and what they left. The release can restore a backup of that cluster in turn.
+// TestRecordedBackupIsRestored creates a new cluster from the backup of each release. The cluster must have the same
+// host key and the same user data. The release must also be able to restore a backup of the new cluster.
 func TestRecordedBackupIsRestored(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	each(t, since("0.2.0"), func(t *testing.T, r release) {
-		checkAnswers(t, readBackup(t, r.data("backup")), readAnswers(t, r.data("backup.json")))
+	forEachRelease(t, releasesSince("0.2.0"), func(t *testing.T, r release) {
+		checkRecordedOutputs(t, readBackup(t, r.dataPath("backup")), readRecordedOutputs(t, r.dataPath("backup.json")))
 
-		n := restore(t, program, r.data("backup"))
+		n := restoreCluster(t, program, r.dataPath("backup"))
 		old := t.TempDir()
-		unpack(t, r.data("n1.tar.gz"), old)
-		if !bytes.Equal(hostKey(t, n.dir).Marshal(), hostKey(t, old).Marshal()) {
+		unpackDataDir(t, r.dataPath("n1.tar.gz"), old)
+		if !bytes.Equal(readHostKey(t, n.dir).Marshal(), readHostKey(t, old).Marshal()) {
 			t.Error("the restored cluster has another host key")
 		}
-		again := filepath.Join(t.TempDir(), "backup")
-		recorder{t, n}.backup(again)
-		findWhatWasLeft(t, r, n, n, n)
+		newBackup := filepath.Join(t.TempDir(), "backup")
+		clusterDriver{t, n}.writeBackup(newBackup)
+		checkRecordedUserData(t, r, n, n, n)
 
 		t.Run("by the release", func(t *testing.T) {
-			needsReleases(t)
-			n := restore(t, build(t, r), again)
-			findWhatWasLeft(t, r, n, n, n)
+			requireReleaseBinaries(t)
+			n := restoreCluster(t, buildRelease(t, r), newBackup)
+			checkRecordedUserData(t, r, n, n, n)
 		})
 	})
 }
 
-// restore has a program make a cluster from a backup, and returns its running node.
-func restore(t *testing.T, program, file string) *node {
+// restoreCluster creates a one-node cluster from a backup file with the given binary, and returns the running node.
+func restoreCluster(t *testing.T, program, file string) *node {
 	t.Helper()
 	n := newNode(t, t.TempDir(), "n1")
 	if r := run(t, program, "restore", "--from", file, "--dir", n.dir, "--name", n.name, "--ssh", n.ssh, "--peer", n.peer); r.Exit != 0 {

@@ -15,24 +15,25 @@ import (
 
 // bot is a connection that speaks moniker-json.
 type bot struct {
-	*conversation
-	taken map[int]bool // the lines that next has returned
+	*interactiveSession
+	consumed map[int]bool // indexes of the lines that nextEvent has already returned
 }
 
 func connectBot(t *testing.T, n *node, user string) *bot {
 	t.Helper()
-	return &bot{converse(t, n, user, func(s *ssh.Session) error { return s.RequestSubsystem("moniker-json") }), map[int]bool{}}
+	return &bot{openSession(t, n, user, func(s *ssh.Session) error { return s.RequestSubsystem("moniker-json") }), map[int]bool{}}
 }
 
-// next waits for the oldest line with one of these events that it has not returned before.
-func (b *bot) next(events ...string) (found map[string]any) {
+// nextEvent waits for an event of one of the given types, and returns the oldest such event that has not been
+// consumed yet.
+func (b *bot) nextEvent(events ...string) (found map[string]any) {
 	b.t.Helper()
-	rig.Eventually(b.t, deadline, fmt.Sprintf("the bot gets one of %q", events), func() bool {
+	rig.Eventually(b.t, waitTimeout, fmt.Sprintf("the bot gets one of %q", events), func() bool {
 		lines := strings.Split(b.out.String(), "\n")
 		for i, line := range lines[:len(lines)-1] {
-			found, _ = parse(b.t, []byte(line)).(map[string]any)
-			if event, _ := found["event"].(string); !b.taken[i] && slices.Contains(events, event) {
-				b.taken[i] = true
+			found, _ = parseJSON(b.t, []byte(line)).(map[string]any)
+			if event, _ := found["event"].(string); !b.consumed[i] && slices.Contains(events, event) {
+				b.consumed[i] = true
 				return true
 			}
 		}
@@ -41,121 +42,124 @@ func (b *bot) next(events ...string) (found map[string]any) {
 	return found
 }
 
-// ask sends a request and returns its answer.
-func (b *bot) ask(request string) map[string]any {
+// request sends a request and returns the response.
+func (b *bot) request(request string) map[string]any {
 	b.t.Helper()
-	b.types(request + "\n")
-	return b.next("hello", "done", "refused")
+	b.typeText(request + "\n")
+	return b.nextEvent("hello", "done", "refused")
 }
 
-// traffic is a bot's conversation with a node. Its entries are numbered steps, each with a line that
-// the bot got for it.
-type traffic struct {
+// botTranscript records a bot's exchange with a node. Each entry maps a numbered step to a line that the bot received
+// in that step.
+type botTranscript struct {
 	bot   *bot
-	lines list
+	lines listing
 }
 
-// botTraffic has a bot send requests of all kinds, see what a user does, and come back.
-func botTraffic(t *testing.T) list {
+// recordBotTranscript returns the transcript of a bot that sends requests of all kinds, observes a user's actions and
+// reconnects.
+func recordBotTranscript(t *testing.T) listing {
 	t.Helper()
 	n := newNode(t, t.TempDir(), "n1")
 	n.start(t, program, "--init")
-	r := recorder{t, n}
-	r.local("setting set rate.burst 10000")
-	alice := atTerminal(t, n, "alice")
-	c := &traffic{connectBot(t, n, "remind"), list{}}
-	types := func(line string, events ...string) {
+	r := clusterDriver{t, n}
+	r.runLocalAdmin("setting set rate.burst 10000")
+	alice := openTerminalSession(t, n, "alice")
+	c := &botTranscript{connectBot(t, n, "remind"), listing{}}
+	userTypes := func(line string, events ...string) {
 		t.Helper()
-		alice.types(line + "\r")
-		c.gets("alice> "+line, events...)
+		alice.typeText(line + "\r")
+		c.recordEvents("alice> "+line, events...)
 	}
-	c.sends(`{"do":"hello","version":1}`, "joined")
-	c.sends(`{"do":"offer","id":"1","commands":[{"name":"remind","usage":"TIME TEXT","help":"say TEXT after TIME"}]}`)
-	c.sends(`{"do":"say","id":"2","room":"#lobby","text":"/the build is green 🎉"}`, "message")
-	c.sends(`{"do":"say","id":"2","room":"#lobby","text":"/the build is green 🎉"}`) // it is not said again
-	c.sends(`{"do":"say","id":"3","room":"#lobby","text":"waves","emote":true}`, "message")
-	types("/react remind tada", "reacted")
-	types("/react remind tada", "unreacted")
-	types("大家好", "message")
-	types("/edit hello", "edited")
-	types("/delete", "deleted")
-	types("/remind 10m tea", "called")
-	types("/msg remind between us", "message")
-	c.sends(`{"do":"say","id":"4","to":"alice","text":"two\nlines"}`, "message")
-	c.sends(`{"do":"say","id":"5","to":"alice","to_owner":"` + fingerprint("bob") + `","text":"for bob"}`)
-	c.sends(`{"do":"say","id":"6","to":"nobody","text":"hello"}`)
-	c.sends(`{"do":"say","id":"7","room":"#ops","text":"hello"}`)
-	c.sends(`{"do":"say","id":"8","room":"#lobby"}`)
-	c.sends(`{"do":"dance","id":"9"}`)
-	c.sends(`no JSON`)
-	alice.types("/join #ops\r")
-	alice.sees("#ops alice> ")
-	c.sends(`{"do":"join","id":"10","room":"#ops"}`, "joined")
-	types("/topic disks", "topic")
-	types("/op remind", "room given")
-	types("/deop remind", "room taken")
-	types("/mute remind 1h noise", "muted")
-	types("/unmute remind", "unmuted")
-	types("/slow 1h", "slow")
-	c.sends(`{"do":"say","id":"11","room":"#ops","text":"one"}`, "message")
-	c.sends(`{"do":"say","id":"12","room":"#ops","text":"two"}`)
-	types("/private", "private")
-	alice.types("/open\r")
-	alice.sees("This lets everybody enter #ops") // a person is asked first
-	types("/open", "public")
-	c.sends(`{"do":"leave","id":"13","room":"#ops"}`, "left")
-	types("/nick alicia", "renamed")
-	r.local("motd set hello")
-	last := c.gets("admin motd set hello", "motd")
+	c.recordRequest(`{"do":"hello","version":1}`, "joined")
+	c.recordRequest(`{"do":"offer","id":"1","commands":[{"name":"remind","usage":"TIME TEXT","help":"say TEXT after TIME"}]}`)
+	c.recordRequest(`{"do":"say","id":"2","room":"#lobby","text":"/the build is green 🎉"}`, "message")
+	c.recordRequest(`{"do":"say","id":"2","room":"#lobby","text":"/the build is green 🎉"}`) // The retry is not posted a second time.
+	c.recordRequest(`{"do":"say","id":"3","room":"#lobby","text":"waves","emote":true}`, "message")
+	userTypes("/react remind tada", "reacted")
+	userTypes("/react remind tada", "unreacted")
+	userTypes("大家好", "message")
+	userTypes("/edit hello", "edited")
+	userTypes("/delete", "deleted")
+	userTypes("/remind 10m tea", "called")
+	userTypes("/msg remind between us", "message")
+	c.recordRequest(`{"do":"say","id":"4","to":"alice","text":"two\nlines"}`, "message")
+	c.recordRequest(`{"do":"say","id":"5","to":"alice","to_owner":"` + fingerprint("bob") + `","text":"for bob"}`)
+	c.recordRequest(`{"do":"say","id":"6","to":"nobody","text":"hello"}`)
+	c.recordRequest(`{"do":"say","id":"7","room":"#ops","text":"hello"}`)
+	c.recordRequest(`{"do":"say","id":"8","room":"#lobby"}`)
+	c.recordRequest(`{"do":"dance","id":"9"}`)
+	c.recordRequest(`no JSON`)
+	alice.typeText("/join #ops\r")
+	alice.awaitOutput("#ops alice> ")
+	c.recordRequest(`{"do":"join","id":"10","room":"#ops"}`, "joined")
+	userTypes("/topic disks", "topic")
+	userTypes("/op remind", "room given")
+	userTypes("/deop remind", "room taken")
+	userTypes("/mute remind 1h noise", "muted")
+	userTypes("/unmute remind", "unmuted")
+	userTypes("/slow 1h", "slow")
+	c.recordRequest(`{"do":"say","id":"11","room":"#ops","text":"one"}`, "message")
+	c.recordRequest(`{"do":"say","id":"12","room":"#ops","text":"two"}`)
+	userTypes("/private", "private")
+	alice.typeText("/open\r")
+	alice.awaitOutput("This lets everybody enter #ops") // An interactive user is asked to confirm.
+	userTypes("/open", "public")
+	c.recordRequest(`{"do":"leave","id":"13","room":"#ops"}`, "left")
+	userTypes("/nick alicia", "renamed")
+	r.runLocalAdmin("motd set hello")
+	last := c.recordEvents("admin motd set hello", "motd")
 
 	c.bot.close()
-	r.succeeded("send", execute(t, n.ssh, "bob", "send lobby while the bot was away"))
+	r.requireSuccess("send", sshExec(t, n.ssh, "bob", "send lobby while the bot was away"))
 	c.bot = connectBot(t, n, "remind")
-	c.note(`{"do":"hello","version":1,"after":"EVENT"}`, c.bot.ask(fmt.Sprintf(`{"do":"hello","version":1,"after":%q}`, last["id"])))
-	c.gets("what was missed", "message")
-	c.sends(`{"do":"offer","id":"14","bot":false}`)
-	r.local("ban add remind")
-	c.gets("admin ban add remind", "bye")
+	c.recordLine(`{"do":"hello","version":1,"after":"EVENT"}`, c.bot.request(fmt.Sprintf(`{"do":"hello","version":1,"after":%q}`, last["id"])))
+	c.recordEvents("what was missed", "message")
+	c.recordRequest(`{"do":"offer","id":"14","bot":false}`)
+	r.runLocalAdmin("ban add remind")
+	c.recordEvents("admin ban add remind", "bye")
 	return c.lines
 }
 
-// sends records the answer to a request, and the events that it causes.
-func (c *traffic) sends(request string, events ...string) {
-	c.bot.t.Helper()
-	c.note(request, c.bot.ask(request))
-	c.gets(request, events...)
+// recordRequest sends a request, and records the response and the resulting events.
+func (b *botTranscript) recordRequest(request string, events ...string) {
+	b.bot.t.Helper()
+	b.recordLine(request, b.bot.request(request))
+	b.recordEvents(request, events...)
 }
 
-// gets records the events that a step causes, and returns the last one.
-func (c *traffic) gets(step string, events ...string) (last map[string]any) {
-	c.bot.t.Helper()
+// recordEvents records the events that a step causes, and returns the last one.
+func (b *botTranscript) recordEvents(step string, events ...string) (last map[string]any) {
+	b.bot.t.Helper()
 	for _, event := range events {
-		last = c.bot.next(event)
-		c.note(step, last)
+		last = b.bot.nextEvent(event)
+		b.recordLine(step, last)
 	}
 	return last
 }
 
-// note records a line. Words stand for what differs from run to run and for texts that are for people.
-func (c *traffic) note(step string, line map[string]any) {
+// recordLine adds a line to the transcript. It substitutes placeholders for human-readable texts and for values that
+// differ between runs.
+func (b *botTranscript) recordLine(step string, line map[string]any) {
 	if _, explains := line["text"].(string); explains && (line["error"] != nil || line["event"] == "done") {
 		line["text"] = "TEXT"
 	}
 	data, _ := json.Marshal(line)
 	text := string(data)
-	for pattern, word := range map[string]string{
+	for pattern, placeholder := range map[string]string{
 		`"\d+-\d+"`: `"EVENT"`, `"\d{4}-\d\d-\d\dT[\d:.]+Z"`: `"TIME"`,
 		`"(wait_ms|expires_in_ms|time_us|last_us)":\d+`: `"$1":"NUMBER"`,
 	} {
-		text = regexp.MustCompile(pattern).ReplaceAllString(text, word)
+		text = regexp.MustCompile(pattern).ReplaceAllString(text, placeholder)
 	}
-	c.lines[fmt.Sprintf("%02d %s", len(c.lines)+1, step)] = text
+	b.lines[fmt.Sprintf("%02d %s", len(b.lines)+1, step)] = text
 }
 
-// acceptsLine allows a line to a bot to have further fields, and a hello to list further requests.
-func acceptsLine(was, is string) bool {
+// isCompatibleBotLine reports whether a JSON line sent to a bot is compatible with the recorded line. The current
+// line may have additional fields, and a hello may list additional requests.
+func isCompatibleBotLine(recorded, current string) bool {
 	var before, now map[string]any
-	if json.Unmarshal([]byte(was), &before) != nil || json.Unmarshal([]byte(is), &now) != nil {
+	if json.Unmarshal([]byte(recorded), &before) != nil || json.Unmarshal([]byte(current), &now) != nil {
 		return false
 	}
 	required, _ := before["requests"].([]any)
@@ -166,5 +170,5 @@ func acceptsLine(was, is string) bool {
 		}
 	}
 	delete(before, "requests")
-	return keeps("", before, now)
+	return isJSONSuperset("", before, now)
 }

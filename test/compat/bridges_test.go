@@ -16,14 +16,15 @@ import (
 	"moniker/test/rig"
 )
 
-// TestBridgesWorkWithNodesOfAnotherRelease runs the `moniker irc` and `moniker webhook` of each release
-// against today's nodes, and today's against the nodes of each release. Their first node is killed, and
-// every line is said once. The IRC bridge needs nodes of 0.3.0, and the webhook nodes of 0.2.0.
+// TestBridgesWorkWithNodesOfAnotherRelease runs each release's `moniker irc` and `moniker webhook` against current
+// nodes, and the current bridges against each release's nodes. The node that the bridges connect to first is killed,
+// and every message must still be posted exactly once. The IRC bridge needs nodes of 0.3.0 or later, and the webhook
+// needs 0.2.0 or later.
 func TestBridgesWorkWithNodesOfAnotherRelease(t *testing.T) {
-	needsReleases(t)
+	requireReleaseBinaries(t)
 	t.Parallel()
-	each(t, since("0.2.0"), func(t *testing.T, r release) {
-		released, hasBridges := build(t, r), slices.Contains(since("0.3.0"), r)
+	forEachRelease(t, releasesSince("0.2.0"), func(t *testing.T, r release) {
+		released, hasBridges := buildRelease(t, r), slices.Contains(releasesSince("0.3.0"), r)
 		t.Run("its nodes", func(t *testing.T) { checkBridges(t, program, released, hasBridges) })
 		if hasBridges {
 			t.Run("its bridges", func(t *testing.T) { checkBridges(t, released, program, true) })
@@ -31,16 +32,17 @@ func TestBridgesWorkWithNodesOfAnotherRelease(t *testing.T) {
 	})
 }
 
-// TestIRCBridgeAsksAtNodesOfEachRelease needs no help of the node, because those of 0.3.0 treat a person as a program.
-func TestIRCBridgeAsksAtNodesOfEachRelease(t *testing.T) {
-	needsReleases(t)
+// The IRC bridge must ask for confirmation of destructive commands itself, because a 0.3.0 node treats the bridge's
+// user as a bot and does not ask.
+func TestIRCBridgeAsksForConfirmationWithEachRelease(t *testing.T) {
+	requireReleaseBinaries(t)
 	t.Parallel()
-	each(t, since("0.3.0"), func(t *testing.T, r release) {
+	forEachRelease(t, releasesSince("0.3.0"), func(t *testing.T, r release) {
 		n1 := newNode(t, t.TempDir(), "n1")
-		n1.start(t, build(t, r), "--init")
-		n1.admits(t)
+		n1.start(t, buildRelease(t, r), "--init")
+		n1.awaitReadyMessage(t)
 		irc := startIRC(t, program, n1)
-		irc.types("JOIN #notes\r\nMODE #notes +i\r\nPRIVMSG #notes :precious\r\n")
+		irc.typeText("JOIN #notes\r\nMODE #notes +i\r\nPRIVMSG #notes :precious\r\n")
 		for _, step := range [][2]string{
 			{"MONIKER edit secret", "Name the place"},
 			{"PART #notes", "You are still in #notes"},
@@ -50,26 +52,26 @@ func TestIRCBridgeAsksAtNodesOfEachRelease(t *testing.T) {
 			{"MODE #notes -i", " MODE #notes -i"},
 			{"MONIKER #notes history", "<carol> precious"},
 		} {
-			irc.types(step[0] + "\r\n")
-			irc.sees(step[1])
+			irc.typeText(step[0] + "\r\n")
+			irc.awaitOutput(step[1])
 		}
 	})
 }
 
-func TestIRCBridgeMarksAsReadAtNodesOfEachRelease(t *testing.T) {
-	needsReleases(t)
+func TestIRCBridgeMarksMessagesReadWithEachRelease(t *testing.T) {
+	requireReleaseBinaries(t)
 	t.Parallel()
-	each(t, since("0.3.0"), func(t *testing.T, r release) {
+	forEachRelease(t, releasesSince("0.3.0"), func(t *testing.T, r release) {
 		n1 := newNode(t, t.TempDir(), "n1")
-		n1.start(t, build(t, r), "--init")
-		n1.admits(t)
+		n1.start(t, buildRelease(t, r), "--init")
+		n1.awaitReadyMessage(t)
 		irc := startIRC(t, program, n1)
-		recorder{t, n1}.says("bob", "carol: look")
-		irc.sees("PING :received-1")
-		irc.types("PONG received-1\r\nMARKREAD #lobby\r\n")
-		irc.sees("MARKREAD #lobby *")
-		irc.types("PRIVMSG #lobby :seen\r\nMARKREAD #lobby\r\n")
-		irc.sees("MARKREAD #lobby timestamp=")
+		clusterDriver{t, n1}.sendLines("bob", "carol: look")
+		irc.awaitOutput("PING :received-1")
+		irc.typeText("PONG received-1\r\nMARKREAD #lobby\r\n")
+		irc.awaitOutput("MARKREAD #lobby *")
+		irc.typeText("PRIVMSG #lobby :seen\r\nMARKREAD #lobby\r\n")
+		irc.awaitOutput("MARKREAD #lobby timestamp=")
 	})
 }
 
@@ -77,11 +79,11 @@ func checkBridges(t *testing.T, client, server string, withIRC bool) {
 	base := t.TempDir()
 	n1, n2 := newNode(t, base, "n1"), newNode(t, base, "n2")
 	n1.start(t, server, "--init")
-	n2.join(t, server, n1, "--non-voter") // so that n1 does not need it
-	n2.admits(t)
-	recorder{t, n1}.runs("alice", "join lobby") // to read its history
+	n2.join(t, server, n1, "--non-voter") // n1 must have a quorum without n2.
+	n2.awaitReadyMessage(t)
+	clusterDriver{t, n1}.mustExec("alice", "join lobby") // Alice must be a member to read the lobby's history.
 	post := startWebhook(t, client, n2, n1)
-	var irc *conversation
+	var irc *interactiveSession
 	if withIRC {
 		irc = startIRC(t, client, n2, n1)
 	}
@@ -92,19 +94,19 @@ func checkBridges(t *testing.T, client, server string, withIRC bool) {
 		if !withIRC {
 			return
 		}
-		irc.sees("PRIVMSG #lobby :an alert " + when)
-		irc.types("PRIVMSG #lobby :an answer " + when + "\r\n")
+		irc.awaitOutput("PRIVMSG #lobby :an alert " + when)
+		irc.typeText("PRIVMSG #lobby :an answer " + when + "\r\n")
 		want = append(want, "an answer "+when)
-		rig.Eventually(t, deadline, "the line is said", func() bool { return len(lobby(t, n1)) >= len(want) })
-		recorder{t, n1}.says("bob", "/msg carol in private "+when)
-		irc.sees("PRIVMSG carol :in private " + when)
-		irc.types("JOIN #" + when + "\r\nTOPIC #" + when + " :a topic\r\n")
-		irc.sees("TOPIC #" + when + " :a topic")
+		rig.Eventually(t, waitTimeout, "the line is said", func() bool { return len(lobbyMessages(t, n1)) >= len(want) })
+		clusterDriver{t, n1}.sendLines("bob", "/msg carol in private "+when)
+		irc.awaitOutput("PRIVMSG carol :in private " + when)
+		irc.typeText("JOIN #" + when + "\r\nTOPIC #" + when + " :a topic\r\n")
+		irc.awaitOutput("TOPIC #" + when + " :a topic")
 	}
 	talk("before")
 	n2.stop(t, syscall.SIGKILL)
 	talk("after")
-	if got := lobby(t, n1); !slices.Equal(got, want) {
+	if got := lobbyMessages(t, n1); !slices.Equal(got, want) {
 		t.Errorf("the lobby has %q, want %q", got, want)
 	}
 	if withIRC && strings.Count(irc.out.String(), ":an alert ") != 2 {
@@ -112,7 +114,8 @@ func checkBridges(t *testing.T, client, server string, withIRC bool) {
 	}
 }
 
-// startBridge runs a bridge, and returns its address and the secret that it has written to the file of secretFlag.
+// startBridge starts a bridge and returns its address and its generated secret. secretFlag is the flag that tells the
+// bridge which file to write the secret to.
 func startBridge(t *testing.T, cmd *exec.Cmd, secretFlag string) (addr, secret string) {
 	t.Helper()
 	addr = ports.FreeAddr(t)
@@ -120,8 +123,8 @@ func startBridge(t *testing.T, cmd *exec.Cmd, secretFlag string) (addr, secret s
 	cmd.Args = append(cmd.Args, "--listen", addr, secretFlag, file)
 	p, err := rig.Start(cmd)
 	must(t, err)
-	killAtEnd(t, p)
-	must(t, p.AwaitOutput(addr, deadline))
+	killOnCleanup(t, p)
+	must(t, p.AwaitOutput(addr, waitTimeout))
 	data, err := os.ReadFile(file)
 	must(t, err)
 	return addr, strings.TrimSpace(string(data))
@@ -145,12 +148,12 @@ func startWebhook(t *testing.T, program string, nodes ...*node) (post func(text 
 }
 
 // startIRC runs `moniker irc` for carol, and returns an IRC connection that is in the lobby.
-func startIRC(t *testing.T, program string, nodes ...*node) *conversation {
+func startIRC(t *testing.T, program string, nodes ...*node) *interactiveSession {
 	t.Helper()
 	addr, password := startBridge(t, clientCommand(t, program, "irc", "carol", nodes), "--password-file")
 	conn, err := net.Dial("tcp", addr)
 	must(t, err)
-	c := &conversation{t: t, in: conn, out: &rig.Output{}}
+	c := &interactiveSession{t: t, in: conn, out: &rig.Output{}}
 	go io.Copy(c.out, conn) // until the connection ends
 	t.Cleanup(func() {
 		conn.Close()
@@ -158,7 +161,7 @@ func startIRC(t *testing.T, program string, nodes ...*node) *conversation {
 			t.Logf("the IRC client has read:\n%s", c.out.Tail())
 		}
 	})
-	c.types("PASS " + password + "\r\nNICK carol\r\nUSER carol 0 * :carol\r\n")
-	c.sees(" 366 carol #lobby ") // the end of the list of names
+	c.typeText("PASS " + password + "\r\nNICK carol\r\nUSER carol 0 * :carol\r\n")
+	c.awaitOutput(" 366 carol #lobby ") // 366 is RPL_ENDOFNAMES.
 	return c
 }

@@ -12,24 +12,25 @@ import (
 	"moniker/test/rig"
 )
 
-// building is held while a release is built, so that parallel tests do not build it twice.
-var building sync.Mutex
+// buildMu is held while a release is built, so that parallel tests do not build it twice.
+var buildMu sync.Mutex
 
-// needsReleases is called by every test that runs the program of a release.
-func needsReleases(t *testing.T) {
+// requireReleaseBinaries skips the test unless long tests are enabled. Every test that runs the binary of a release
+// calls it.
+func requireReleaseBinaries(t *testing.T) {
 	t.Helper()
 	long.Only(t, "it builds releases from the history of this repository")
 }
 
-// build returns the program of a release. It is built from the history of this repository, once a
-// machine. The release that is being recorded may be given by -program.
-func build(t *testing.T, r release) string {
+// buildRelease returns the path of a release's binary. It builds the binary from the git history once per machine.
+// For the release that is being recorded, the -program flag can supply the binary.
+func buildRelease(t *testing.T, r release) string {
 	t.Helper()
 	if r.name == *recordAs && *programFlag != "" {
 		return *programFlag
 	}
 	if exec.Command("git", "cat-file", "-e", r.commit+"^{commit}").Run() != nil {
-		rig.Unavailable(t, "this checkout has no history that reaches "+r.commit+"; git fetch --unshallow --tags brings it")
+		rig.SkipUnavailable(t, "this checkout has no history that reaches "+r.commit+"; git fetch --unshallow --tags brings it")
 	}
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -40,8 +41,8 @@ func build(t *testing.T, r release) string {
 	if _, err := os.Stat(built); err == nil {
 		return built
 	}
-	building.Lock()
-	defer building.Unlock()
+	buildMu.Lock()
+	defer buildMu.Unlock()
 	if _, err := os.Stat(built); err == nil {
 		return built
 	}

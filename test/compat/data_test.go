@@ -22,10 +22,10 @@ import (
 	"moniker/test/chaos/autopsy"
 )
 
-// recordedAnswers are what the admin commands answered on the recorded data.
-type recordedAnswers struct {
-	Index   uint64                     `json:"index"`  // of the last log entry that was applied
-	Digest  string                     `json:"digest"` // of the whole state; empty for 0.1.0
+// recordedOutputs holds the output of admin commands for a release's recorded data.
+type recordedOutputs struct {
+	Index   uint64                     `json:"index"`  // index of the last applied log entry
+	Digest  string                     `json:"digest"` // digest of the state, or empty for 0.1.0
 	Answers map[string]json.RawMessage `json:"answers"`
 }
 
@@ -35,7 +35,7 @@ func TestRecordedDataIsUnchanged(t *testing.T) {
 		t.Errorf("%d releases have data, and %d a checksum: %v", len(found), len(releases()), err)
 	}
 	for _, r := range releases() {
-		files, err := filepath.Glob(r.data("*"))
+		files, err := filepath.Glob(r.dataPath("*"))
 		must(t, err)
 		all := sha256.New()
 		for _, file := range files {
@@ -49,30 +49,30 @@ func TestRecordedDataIsUnchanged(t *testing.T) {
 	}
 }
 
-// TestRecordedDataGivesTheSameAnswers applies the snapshot and the log of each recorded
-// node, and compares what the admin commands answer with what they answered then.
-func TestRecordedDataGivesTheSameAnswers(t *testing.T) {
+// TestRecordedDataGivesSameAdminOutput replays the snapshot and the log of each recorded node, and compares the
+// output of the admin commands with the recorded output.
+func TestRecordedDataGivesSameAdminOutput(t *testing.T) {
 	if *recordAs != "" {
-		recordData(t, since(*recordAs)[0])
+		recordData(t, releasesSince(*recordAs)[0])
 	}
 	for _, r := range releases() {
-		recorded := readAnswers(t, r.data("answers.json"))
+		recorded := readRecordedOutputs(t, r.dataPath("answers.json"))
 		for _, name := range []string{"n1", "n2", "n3"} {
 			t.Run(r.name+" "+name, func(t *testing.T) {
 				node := t.TempDir()
-				unpack(t, r.data(name+".tar.gz"), node)
+				unpackDataDir(t, r.dataPath(name+".tar.gz"), node)
 				state, err := autopsy.Replay(node, recorded.Index)
 				must(t, err)
 				if state.Level() != r.level {
 					t.Errorf("the state is at level %d, not %d", state.Level(), r.level)
 				}
-				checkAnswers(t, state, recorded)
+				checkRecordedOutputs(t, state, recorded)
 			})
 		}
 	}
 }
 
-func readAnswers(t *testing.T, path string) (recorded recordedAnswers) {
+func readRecordedOutputs(t *testing.T, path string) (recorded recordedOutputs) {
 	t.Helper()
 	data, err := os.ReadFile(path)
 	must(t, err)
@@ -80,8 +80,9 @@ func readAnswers(t *testing.T, path string) (recorded recordedAnswers) {
 	return recorded
 }
 
-// checkAnswers compares a state with the one that was recorded.
-func checkAnswers(t *testing.T, state *fsm.State, recorded recordedAnswers) {
+// checkRecordedOutputs checks the invariants of state, and compares its digest and its admin output with the
+// recording.
+func checkRecordedOutputs(t *testing.T, state *fsm.State, recorded recordedOutputs) {
 	t.Helper()
 	if err := state.Invariants(); err != nil {
 		t.Error(err)
@@ -90,13 +91,13 @@ func checkAnswers(t *testing.T, state *fsm.State, recorded recordedAnswers) {
 		t.Errorf("the digest of the state was %s and is %s", recorded.Digest, digest)
 	}
 	for command, before := range recorded.Answers {
-		if now := answer(t, state, command); !keeps(command, parse(t, before), parse(t, now)) {
+		if now := runAdminOnState(t, state, command); !isJSONSuperset(command, parseJSON(t, before), parseJSON(t, now)) {
 			t.Errorf("admin %s answered\n%sand answers\n%s", command, before, now)
 		}
 	}
 }
 
-func parse(t *testing.T, data []byte) any {
+func parseJSON(t *testing.T, data []byte) any {
 	t.Helper()
 	values := json.NewDecoder(bytes.NewReader(data))
 	values.UseNumber()
@@ -107,14 +108,14 @@ func parse(t *testing.T, data []byte) any {
 	return v
 }
 
-// keeps reports whether an answer has all that it had before. New fields are fine, and
-// new settings. The help text of settings may be worded differently.
-func keeps(command string, before, now any) bool {
+// isJSONSuperset reports whether the current JSON value contains everything in the recorded value. New fields and new
+// settings are allowed, and the help text of a setting may change.
+func isJSONSuperset(command string, before, now any) bool {
 	switch before := before.(type) {
 	case map[string]any:
 		now, ok := now.(map[string]any)
 		for name, value := range before {
-			if name != "help" && !keeps(command, value, now[name]) {
+			if name != "help" && !isJSONSuperset(command, value, now[name]) {
 				return false
 			}
 		}
@@ -123,14 +124,14 @@ func keeps(command string, before, now any) bool {
 		now, ok := now.([]any)
 		if command == "setting list" {
 			now = slices.DeleteFunc(slices.Clone(now), func(v any) bool {
-				return !slices.ContainsFunc(before, func(b any) bool { return keeps(command, b, v) })
+				return !slices.ContainsFunc(before, func(b any) bool { return isJSONSuperset(command, b, v) })
 			})
 		}
 		if !ok || len(now) != len(before) {
 			return false
 		}
 		for i := range before {
-			if !keeps(command, before[i], now[i]) {
+			if !isJSONSuperset(command, before[i], now[i]) {
 				return false
 			}
 		}
@@ -139,10 +140,10 @@ func keeps(command string, before, now any) bool {
 	return reflect.DeepEqual(before, now)
 }
 
-// answer runs an admin command on a state.
-func answer(t *testing.T, state *fsm.State, command string) []byte {
+// runAdminOnState runs an admin command directly against state and returns the JSON output.
+func runAdminOnState(t *testing.T, state *fsm.State, command string) []byte {
 	t.Helper()
-	commands := admin.New(stopped{state: state}, noNodes{}, admin.Config{
+	commands := admin.New(stateOnlyNode{state: state}, emptyCluster{}, admin.Config{
 		Self: "n1", Age: func() time.Duration { return 0 }, Feed: struct{ admin.Feed }{}, Backup: func(io.Writer) error { return nil },
 	})
 	var out, errs bytes.Buffer
@@ -155,22 +156,22 @@ func answer(t *testing.T, state *fsm.State, command string) []byte {
 	return out.Bytes()
 }
 
-// stopped is a node that does not run. Its state can be read, and nothing else.
-type stopped struct {
+// stateOnlyNode is a stub admin.Node that supports only reading its state.
+type stateOnlyNode struct {
 	admin.Node
 	state *fsm.State
 }
 
-func (s stopped) View(read func(*fsm.State)) { read(s.state) }
+func (s stateOnlyNode) View(read func(*fsm.State)) { read(s.state) }
 
-func (stopped) Read(context.Context) error { return nil }
+func (stateOnlyNode) Read(context.Context) error { return nil }
 
-// noNodes is a cluster in which no node runs.
-type noNodes struct{ admin.Cluster }
+// emptyCluster is a stub admin.Cluster whose status lists no nodes.
+type emptyCluster struct{ admin.Cluster }
 
-func (noNodes) Status(context.Context) cluster.Status { return cluster.Status{} }
+func (emptyCluster) Status(context.Context) cluster.Status { return cluster.Status{} }
 
-func TestAnswersKeepWhatTheyHad(t *testing.T) {
+func TestJSONSupersetAllowsOnlyNewFieldsAndSettings(t *testing.T) {
 	for _, c := range []struct {
 		command, before, now string
 		ok                   bool
@@ -183,7 +184,7 @@ func TestAnswersKeepWhatTheyHad(t *testing.T) {
 		{"setting list", `[{"name":"a","help":"x"}]`, `[{"name":"b"},{"name":"a","help":"y"}]`, true},
 		{"setting list", `[{"name":"a","value":"1"}]`, `[{"name":"a","value":"2"}]`, false},
 	} {
-		if keeps(c.command, parse(t, []byte(c.before)), parse(t, []byte(c.now))) != c.ok {
+		if isJSONSuperset(c.command, parseJSON(t, []byte(c.before)), parseJSON(t, []byte(c.now))) != c.ok {
 			t.Errorf("%s: from %s to %s: want %t", c.command, c.before, c.now, c.ok)
 		}
 	}

@@ -1,8 +1,9 @@
-// Package compat tests that what a release offered and stored goes on working.
+// Package compat tests that the current code is compatible with the interfaces and the stored data of earlier
+// releases.
 //
-// release_test.go lists the releases: 0.1.0, 0.2.0 and 0.3.0. Each has a folder in testdata, which
-// was recorded from its own program and is never recorded again. interface/ lists what the release
-// offered, an entry a line with its type:
+// release_test.go lists the releases: 0.1.0, 0.2.0 and 0.3.0. Each has a directory in testdata, which was recorded
+// with the release's own binary and is never recorded again. The files in interface/ describe the release's public
+// interface, with one entry and its type per line:
 //
 //	commands.txt   commands and their flags
 //	calls.txt      calls of all kinds, with their exit statuses
@@ -16,42 +17,40 @@
 //	host.txt       the commands of `ssh HOST` and their flags (from 0.3.0 on)
 //	variables.txt  environment variables and their effects (from 0.3.0 on)
 //
-// TestInterface compares the program with every release. New entries are fine; one that
-// is gone or has another type fails the test. If a release answered wrongly, if an entry depends
-// on timing, or if a Go type was renamed and has left an alias, correct the entry in its list by
-// hand and give the reason in the commit.
+// TestInterface compares the current binary with every release. New entries are allowed. An entry that is missing or
+// has a different type fails the test. If a release gave a wrong response, if an entry depends on timing, or if a Go
+// type was renamed and has an alias under its old name, correct the entry by hand and give the reason in the commit
+// message.
 //
-// data/ has the folders of three nodes, which the release wrote itself, with data of every
-// kind, a snapshot and a log behind it, and from 0.2.0 on a backup; record_test.go makes them.
-// answers.json and backup.json are what the admin commands of the release answered on that data.
-// The tests apply it without nodes and compare the answers, start nodes on copies of it, and
-// restore the backup. The keys in it are used nowhere else.
+// data/ holds the data directories of three nodes, written by the release itself. They contain data of every kind, a
+// snapshot, and log entries after the snapshot. From 0.2.0 on there is also a backup. record_test.go generates these
+// files. answers.json and backup.json hold the output of the release's admin commands for that data. The tests replay
+// the data without nodes and compare the output, start nodes on copies of the data, and restore the backup. The keys
+// in the data are used nowhere else.
 //
-// From 0.3.0 on the nodes share a secret and have archives, with a search index, messages that the
-// state no longer has, and erasures of every kind; record_level3_test.go makes those. archive.txt
-// lists the erasures and a checksum of each place's rows. reads.json has the release's answers to
-// history, search and mentions.
+// From 0.3.0 on, the nodes share a secret and have archives. The archives contain a search index, messages that are
+// no longer in memory, and erasures of every kind. record_level3_test.go generates that data. archive.txt lists the
+// erasures and a checksum of each place's rows. reads.json holds the release's responses to history, search and
+// mentions.
 //
-// Other tests build the releases from the history of this repository. TestRollingUpgrade replaces
-// the nodes of their clusters one at a time, in both directions, while users talk.
-// TestChatResumesAtNodesOfAnotherRelease runs their `moniker chat` against today's nodes, and
-// today's against their nodes. TestBridgesWorkWithNodesOfAnotherRelease does the same for
-// `moniker irc` and `moniker webhook`. A release is built once, and kept in moniker-releases in the
-// user's cache directory.
+// Other tests build the releases from the git history. TestRollingUpgrade upgrades and rolls back the nodes of a
+// cluster one at a time while users chat. TestChatResumesAtNodesOfAnotherRelease runs each release's `moniker chat`
+// against current nodes, and the current client against each release's nodes.
+// TestBridgesWorkWithNodesOfAnotherRelease does the same for `moniker irc` and `moniker webhook`. A release is built
+// once and cached in moniker-releases in the user's cache directory.
 //
-// TestBurstsDuringRollingUpgrade and TestBurstsDuringAdminUpgrade upgrade a cluster while nodes are
-// killed, suspended, demoted and made leader. -rounds and -seed give them more clusters, and
-// -artifacts keeps the data directories.
+// TestBurstsDuringRollingUpgrade and TestBurstsDuringAdminUpgrade upgrade a cluster while nodes are killed,
+// suspended, demoted and made leader. The flags -rounds and -seed run them on more clusters, and -artifacts keeps the
+// data directories.
 //
-// How much runs depends on the mode:
+// The mode determines which tests run:
 //
 //	-short          reads the recorded data of all releases, and starts no program
 //	by default      also starts nodes on that data, restores the backups, and compares bots and Go names
 //	MONIKER_LONG=1  also compares the rest of the interface, and builds and runs the releases
 //
-// To record a release, change nothing but this package after its commit. Add it to releases, and
-// what is new in it to calls_test.go, requests_test.go, variables_test.go and record_test.go.
-// Then run
+// To record a release, change only this package after the release commit. Add the release to the releases table, and
+// add its new features to calls_test.go, requests_test.go, variables_test.go and record_test.go. Then run
 //
 //	go test ./test/compat -run 'TestInterface|TestRecordedDataGives' -record NAME
 //

@@ -9,12 +9,12 @@ import (
 	"time"
 )
 
-// fields are those of JSON answers, each with the types that it had.
-type fields map[string]map[string]bool
+// jsonFieldTypes maps each field of a command's JSON output to the set of types observed for the field.
+type jsonFieldTypes map[string]map[string]bool
 
-// add notes the fields of every JSON value in an answer.
-func (f fields) add(command, answer string) {
-	values := json.NewDecoder(strings.NewReader(answer))
+// add records the fields of every JSON value in a command's output.
+func (f jsonFieldTypes) add(command, output string) {
+	values := json.NewDecoder(strings.NewReader(output))
 	values.UseNumber()
 	for {
 		var v any
@@ -25,7 +25,7 @@ func (f fields) add(command, answer string) {
 	}
 }
 
-func (f fields) addValue(command, path string, v any) {
+func (f jsonFieldTypes) addValue(command, path string, v any) {
 	typ := ""
 	switch v := v.(type) {
 	case nil:
@@ -60,8 +60,8 @@ func (f fields) addValue(command, path string, v any) {
 	f[key][typ] = true
 }
 
-func (f fields) list() list {
-	l := list{}
+func (f jsonFieldTypes) toListing() listing {
+	l := listing{}
 	for field, types := range f {
 		l[field] = strings.Join(slices.Sorted(maps.Keys(types)), "|")
 	}

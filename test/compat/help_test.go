@@ -7,27 +7,27 @@ import (
 	"moniker/test/rig"
 )
 
-// commands lists the program's commands and their flags, as --help shows them.
-func (c *caller) commands() list {
-	l := list{"moniker admin --dir": "text"} // each call of this test uses it
+// listCommands returns the binary's commands and their flags, as --help shows them.
+func (c *callRecorder) listCommands() listing {
+	l := listing{"moniker admin --dir": "text"} // Every local admin call in this test uses the flag.
 	c.addCommand(l, "moniker")
 	return l
 }
 
-// help calls a command with --help. A node answers that for admin commands, which
-// takes less time than a process.
-func (c *caller) help(command string, flags ...string) rig.Result {
+// runHelp runs a command with --help. It sends admin commands to the node over SSH, which is faster than starting a
+// process.
+func (c *callRecorder) runHelp(command string, flags ...string) rig.Result {
 	c.t.Helper()
 	words := append(strings.Fields(command)[1:], append(flags, "--help")...)
 	if strings.HasPrefix(command, "moniker admin ") {
-		return execute(c.t, c.n1.ssh, "alice", strings.Join(words, " "))
+		return sshExec(c.t, c.n1.ssh, "alice", strings.Join(words, " "))
 	}
 	return run(c.t, program, words...)
 }
 
-func (c *caller) addCommand(l list, command string) {
+func (c *callRecorder) addCommand(l listing, command string) {
 	c.t.Helper()
-	r := c.help(command)
+	r := c.runHelp(command)
 	if r.Exit != 0 {
 		c.t.Fatalf("%s --help: %s", command, r)
 	}
@@ -49,12 +49,12 @@ func (c *caller) addCommand(l list, command string) {
 	}
 }
 
-// flagLine is a flag in the text of --help:
+// flagLine matches the description of a flag in the output of --help:
 //
 //	-o, --output string   how answers look: table or json (default "table")
 var flagLine = regexp.MustCompile(`^ +(?:-(\w), )?--([\w-]+)( \w+)?(?:  .*?)??(?: \(default "?([^",)]+).*\))?$`)
 
-func (c *caller) addFlag(l list, command, line string) {
+func (c *callRecorder) addFlag(l listing, command, line string) {
 	c.t.Helper()
 	if line == "" {
 		return
@@ -70,7 +70,7 @@ func (c *caller) addFlag(l list, command, line string) {
 	typ := "switch"
 	if value != "" {
 		typ = "text"
-		if c.help(command, "--"+name+"=x").Exit != 0 {
+		if c.runHelp(command, "--"+name+"=x").Exit != 0 {
 			typ = "number"
 		}
 	}
@@ -83,14 +83,14 @@ func (c *caller) addFlag(l list, command, line string) {
 	}
 }
 
-// hostCommands lists the commands of `ssh HOST` and their flags, as its help shows them.
-func (c *caller) hostCommands() list {
-	l, r := list{}, recorder{c.t, c.n1}
+// listExecCommands returns the commands of `ssh HOST` and their flags, as its help shows them.
+func (c *callRecorder) listExecCommands() listing {
+	l, r := listing{}, clusterDriver{c.t, c.n1}
 	flags := regexp.MustCompile(`(?m)^ +(?:(-\w), )?(--[\w-]+)( \w+)?`)
-	for _, m := range regexp.MustCompile(`ssh HOST ([a-z]+)`).FindAllStringSubmatch(r.runs("alice", "help").Out, -1) {
+	for _, m := range regexp.MustCompile(`ssh HOST ([a-z]+)`).FindAllStringSubmatch(r.mustExec("alice", "help").Out, -1) {
 		command := m[0]
 		l[command] = "command"
-		for _, flag := range flags.FindAllStringSubmatch(r.runs("alice", "help "+m[1]).Out, -1) {
+		for _, flag := range flags.FindAllStringSubmatch(r.mustExec("alice", "help "+m[1]).Out, -1) {
 			short, name, value := flag[1], flag[2], flag[3]
 			l[command+" "+name] = "switch"
 			if value != "" {

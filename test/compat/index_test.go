@@ -11,28 +11,28 @@ import (
 	"moniker/test/rig"
 )
 
-// TestSearchIndexFollowsUpgradeAndRollback searches messages that only the archive has, before and after
-// each program has replaced the index of the other.
-func TestSearchIndexFollowsUpgradeAndRollback(t *testing.T) {
-	needsReleases(t)
+// TestSearchIndexIsRebuiltAfterUpgradeAndRollback searches for messages that exist only in the archive, before and
+// after each version has rebuilt the index that the other version wrote.
+func TestSearchIndexIsRebuiltAfterUpgradeAndRollback(t *testing.T) {
+	requireReleaseBinaries(t)
 	t.Parallel()
-	released, n := build(t, since("0.3.0")[0]), newNode(t, t.TempDir(), "n1")
+	released, n := buildRelease(t, releasesSince("0.3.0")[0]), newNode(t, t.TempDir(), "n1")
 	n.start(t, released, "--init")
-	r := recorder{t, n}
+	r := clusterDriver{t, n}
 	for _, set := range []string{"rate.lines 600000", "rate.burst 1000", "limit.history.messages 20"} {
-		n.insist(t, strings.Fields("setting set "+set)...)
+		n.retryAdmin(t, strings.Fields("setting set "+set)...)
 	}
-	r.says("olga", "/register", "明天的會議室", "un café", "don’t")
-	r.says("pete", "/register", "機密 "+erasedWord)
-	r.fill("lobby", 1100) // enough for an index
-	parts := awaitIndexAfter(t, n, 0)
+	r.sendLines("olga", "/register", "明天的會議室", "un café", "don’t")
+	r.sendLines("pete", "/register", "機密 "+erasedWord)
+	r.postFiller("lobby", 1100) // enough messages for the node to build an index
+	parts := awaitIndexRebuild(t, n, 0)
 
 	hits := map[string]int{"會議": 1, "會議室": 1, "café": 1, "機密": 1}
 	search := func(n *node, running string) {
 		t.Helper()
 		finds := func(word string, want int) {
 			t.Helper()
-			if got := (read{User: "olga", Command: "search --json " + word}).ask(t, n); len(got) != want {
+			if got := (recordedQuery{User: "olga", Command: "search --json " + word}).run(t, n); len(got) != want {
 				t.Errorf("%s finds for %s: %v, want %d", running, word, got, want)
 			}
 		}
@@ -48,38 +48,38 @@ func TestSearchIndexFollowsUpgradeAndRollback(t *testing.T) {
 	var backups []string
 	for _, next := range []string{program, released, program} {
 		backups = append(backups, filepath.Join(t.TempDir(), "backup"))
-		r.backup(backups[len(backups)-1])
+		r.writeBackup(backups[len(backups)-1])
 		n.stop(t, syscall.SIGTERM)
 		n.start(t, next)
 		search(n, next)
-		parts = awaitIndexAfter(t, n, parts)
+		parts = awaitIndexRebuild(t, n, parts)
 		search(n, next)
 	}
 	for i, other := range []string{program, released} {
-		restored := restore(t, other, backups[i])
-		awaitIndexAfter(t, restored, 0)
+		restored := restoreCluster(t, other, backups[i])
+		awaitIndexRebuild(t, restored, 0)
 		search(restored, other)
 	}
 
-	n.insist(t, "setting", "set", "erase.within", "5s")
-	n.insist(t, "person", "forget", "pete", "--yes")
+	n.retryAdmin(t, "setting", "set", "erase.within", "5s")
+	n.retryAdmin(t, "person", "forget", "pete", "--yes")
 	awaitScrubbed(t, n, erasedWord)
-	awaitIndexAfter(t, n, parts)
+	awaitIndexRebuild(t, n, parts)
 	hits["機密"] = 0
 	search(n, program)
 }
 
-// awaitIndexAfter waits until a node has a search index, and none of the parts up to a number. It returns the
-// number of the last part.
-func awaitIndexAfter(t *testing.T, n *node, old int64) (last int64) {
+// awaitIndexRebuild waits until n has a search index in which every part has a number above oldLast. It returns the
+// highest part number.
+func awaitIndexRebuild(t *testing.T, n *node, oldLast int64) (last int64) {
 	t.Helper()
 	db, err := sql.Open("sqlite", "file:"+filepath.Join(n.dir, archive.File)+"?mode=ro")
 	must(t, err)
 	defer db.Close()
-	rig.Eventually(t, deadline, n.name+" builds its search index", func() bool {
+	rig.Eventually(t, waitTimeout, n.name+" builds its search index", func() bool {
 		var first int64
 		err := db.QueryRow("SELECT min(n), max(n) FROM postings").Scan(&first, &last)
-		return err == nil && first > old
+		return err == nil && first > oldLast
 	})
 	return last
 }

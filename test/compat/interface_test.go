@@ -14,137 +14,137 @@ import (
 	"moniker/test/long"
 )
 
-// list is one part of the program's interface: what there is, and of which type.
-type list map[string]string
+// listing describes one part of the public interface. It maps the name of each entry to its type.
+type listing map[string]string
 
-// part is a kind of list. It is stored in a file of its own.
-type part struct {
+// listingKind describes one kind of listing, such as commands or metrics. Each kind is stored in its own file.
+type listingKind struct {
 	file  string
-	since string // the first release that has it
-	// accepts reports whether what had one type in a release may have another now.
-	accepts func(was, is string) bool
+	since string // first release that has this listing
+	// isCompatible reports whether an entry's current type is compatible with the type recorded for a release.
+	isCompatible func(recorded, current string) bool
 }
 
-func parts() []part {
-	same := func(was, is string) bool { return was == is }
-	return []part{
+func listingKinds() []listingKind {
+	same := func(recorded, current string) bool { return recorded == current }
+	return []listingKind{
 		{"commands.txt", "0.1.0", same},
 		{"calls.txt", "0.1.0", same},
-		{"json.txt", "0.1.0", acceptsJSON},
-		{"chat.txt", "0.1.0", acceptsUsage},
-		{"settings.txt", "0.1.0", acceptsSetting},
+		{"json.txt", "0.1.0", isCompatibleJSONType},
+		{"chat.txt", "0.1.0", isCompatibleUsage},
+		{"settings.txt", "0.1.0", isCompatibleSetting},
 		{"metrics.txt", "0.1.0", same},
-		{"bot.txt", "0.2.0", acceptsLine},
+		{"bot.txt", "0.2.0", isCompatibleBotLine},
 		{"names.txt", "0.2.0", same},
 		{"host.txt", "0.3.0", same},
-		{"requests.txt", "0.3.0", acceptsLine},
+		{"requests.txt", "0.3.0", isCompatibleBotLine},
 		{"variables.txt", "0.3.0", same},
 	}
 }
 
-// TestInterface compares the interface of the program with that of every release.
-// New entries are fine. An entry that is gone or has another type breaks somebody's
-// scripts, habits or dashboards.
+// TestInterface compares the public interface of the current binary with that of every release. New entries are
+// allowed. An entry that is missing or has a different type would break users' scripts, habits or dashboards.
 //
-// Only a long run compares the parts that take hundreds of logins and processes, and a node's time-out.
+// The listings that need hundreds of logins and processes, or that wait for a node's timeout, are compared only with
+// MONIKER_LONG=1.
 func TestInterface(t *testing.T) {
 	skipIfShort(t)
 	if *recordAs == "" {
 		t.Parallel()
 	} else {
 		defer func(built string) { program = built }(program)
-		program = build(t, since(*recordAs)[0])
+		program = buildRelease(t, releasesSince(*recordAs)[0])
 	}
-	today := map[string]list{"bot.txt": botTraffic(t), "names.txt": exportedNames(t)}
-	today["requests.txt"] = botRequests(t, today["bot.txt"])
+	actual := map[string]listing{"bot.txt": recordBotTranscript(t), "names.txt": exportedNames(t)}
+	actual["requests.txt"] = recordRemainingBotRequests(t, actual["bot.txt"])
 	all := long.Enabled() || *recordAs != ""
 	if all {
-		maps.Copy(today, readInterface(t))
-		effects, metrics := readVariables(t, today["commands.txt"])
-		today["variables.txt"] = effects
-		maps.Copy(today["metrics.txt"], metrics)
+		maps.Copy(actual, probeInterface(t))
+		effects, metrics := probeEnvVars(t, actual["commands.txt"])
+		actual["variables.txt"] = effects
+		maps.Copy(actual["metrics.txt"], metrics)
 	}
 	if *recordAs != "" {
-		recordInterface(t, today)
+		recordInterface(t, actual)
 	}
-	for _, p := range parts() {
-		if !all && today[p.file] == nil {
+	for _, p := range listingKinds() {
+		if !all && actual[p.file] == nil {
 			t.Log("only with MONIKER_LONG=1: " + p.file)
 			continue
 		}
-		for _, r := range since(p.since) {
-			for _, broken := range compare(readList(t, filepath.Join("testdata", r.name, "interface", p.file)), today[p.file], p.accepts) {
+		for _, r := range releasesSince(p.since) {
+			for _, broken := range findIncompatibilities(readListing(t, filepath.Join("testdata", r.name, "interface", p.file)), actual[p.file], p.isCompatible) {
 				t.Errorf("%s/%s: %s", r.name, p.file, broken)
 			}
 		}
 	}
 }
 
-// compare returns a line for each entry of a release that is gone or has a type that
-// is not accepted.
-func compare(release, today list, accepts func(was, is string) bool) (broken []string) {
+// findIncompatibilities returns a message for each entry of a release that is missing or has an incompatible type.
+func findIncompatibilities(release, actual listing, isCompatible func(recorded, current string) bool) (broken []string) {
 	for _, name := range slices.Sorted(maps.Keys(release)) {
-		is, ok := today[name]
+		current, ok := actual[name]
 		switch {
 		case !ok:
 			broken = append(broken, name+" is gone")
-		case !accepts(release[name], is):
-			broken = append(broken, fmt.Sprintf("%s was %q and is %q", name, release[name], is))
+		case !isCompatible(release[name], current):
+			broken = append(broken, fmt.Sprintf("%s was %q and is %q", name, release[name], current))
 		}
 	}
 	return broken
 }
 
-// acceptsJSON allows a field that could have several types, null among them, to have
-// fewer, but not to be null always. A field that was always null may have any type.
-func acceptsJSON(was, is string) bool {
-	if was == "null" {
+// isCompatibleJSONType reports whether the current types of a JSON field are a subset of its recorded types. A field
+// must not become always null. A field that was always null may have any type.
+func isCompatibleJSONType(recorded, current string) bool {
+	if recorded == "null" {
 		return true
 	}
-	before, now := strings.Split(was, "|"), strings.Split(is, "|")
+	before, now := strings.Split(recorded, "|"), strings.Split(current, "|")
 	for _, typ := range now {
 		if !slices.Contains(before, typ) {
 			return false
 		}
 	}
-	return is != "null"
+	return current != "null"
 }
 
-// acceptsUsage allows the arguments of a slash command to be named differently. Words
-// that are typed as they stand, in lower case, must stay, and a command that took
+// isCompatibleUsage reports whether the usage string of a slash command is compatible with the recorded one.
+// Placeholders may be renamed. Literal keywords, which are in lower case, must remain, and a command that took
 // arguments must still take some.
-func acceptsUsage(was, is string) bool {
-	if was == noArguments {
+func isCompatibleUsage(recorded, current string) bool {
+	if recorded == noArguments {
 		return true
 	}
 	words := regexp.MustCompile(`\b[a-z]+\b`)
-	for _, word := range words.FindAllString(was, -1) {
-		if !slices.Contains(words.FindAllString(is, -1), word) {
+	for _, word := range words.FindAllString(recorded, -1) {
+		if !slices.Contains(words.FindAllString(current, -1), word) {
 			return false
 		}
 	}
-	return is != noArguments
+	return current != noArguments
 }
 
-// acceptsSetting allows a setting to take more values than before. Its default is
-// compared by the tests of recorded data: a new cluster may begin with another.
-func acceptsSetting(was, is string) bool {
-	unitBefore, minBefore, maxBefore := bounds(was)
-	unit, min, max := bounds(is)
+// isCompatibleSetting reports whether a setting has the same unit and at least its recorded range. It ignores the
+// default, because a new cluster may start with a different one. The tests of recorded data check the defaults of
+// existing clusters.
+func isCompatibleSetting(recorded, current string) bool {
+	unitBefore, minBefore, maxBefore := parseSettingBounds(recorded)
+	unit, min, max := parseSettingBounds(current)
 	return unit == unitBefore && min <= minBefore && max >= maxBefore
 }
 
-// bounds reads the type of a setting: "duration from 3s to 10m, default 10s".
-func bounds(typ string) (unit string, min, max float64) {
+// parseSettingBounds parses a setting's type, such as "duration from 3s to 10m, default 10s".
+func parseSettingBounds(typ string) (unit string, min, max float64) {
 	words := strings.Fields(strings.Replace(typ, ",", "", 1))
 	if len(words) != 7 {
 		panic("not the type of a setting: " + typ)
 	}
-	return words[0], amount(words[2]), amount(words[4])
+	return words[0], parseNumberOrDuration(words[2]), parseNumberOrDuration(words[4])
 }
 
-// amount reads 1000, 10s or 1d12h. Durations are in seconds.
-func amount(s string) (sum float64) {
+// parseNumberOrDuration parses a value such as 1000, 10s or 1d12h. It returns durations in seconds.
+func parseNumberOrDuration(s string) (sum float64) {
 	units := map[string]float64{"": 1, "us": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600, "d": 86400}
 	for _, m := range regexp.MustCompile(`(\d+)([a-z]*)`).FindAllStringSubmatch(s, -1) {
 		n, _ := strconv.ParseFloat(m[1], 64)
@@ -153,8 +153,8 @@ func amount(s string) (sum float64) {
 	return sum
 }
 
-// recordInterface writes the lists of a new release. Those of old ones never change.
-func recordInterface(t *testing.T, today map[string]list) {
+// recordInterface writes the listings of a new release. It refuses to overwrite existing listings.
+func recordInterface(t *testing.T, actual map[string]listing) {
 	t.Helper()
 	dir := filepath.Join("testdata", *recordAs, "interface")
 	if _, err := os.Stat(dir); err == nil {
@@ -163,16 +163,16 @@ func recordInterface(t *testing.T, today map[string]list) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	for _, p := range parts() {
-		if err := os.WriteFile(filepath.Join(dir, p.file), today[p.file].format(), 0o644); err != nil {
+	for _, p := range listingKinds() {
+		if err := os.WriteFile(filepath.Join(dir, p.file), actual[p.file].format(), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
 }
 
-// format writes an entry a line, sorted, with its type in a second column.
-func (l list) format() []byte {
-	const maxWidth = 60 // a longer name moves only its own type
+// format returns the sorted entries, one per line, with the type in a second column.
+func (l listing) format() []byte {
+	const maxWidth = 60 // A longer name does not widen the column for the other lines.
 	width := 0
 	for name := range l {
 		width = min(max(width, len(name)), maxWidth)
@@ -184,14 +184,14 @@ func (l list) format() []byte {
 	return []byte(out.String())
 }
 
-// readList reads what format wrote.
-func readList(t *testing.T, path string) list {
+// readListing parses a file that contains the output of listing.format.
+func readListing(t *testing.T, path string) listing {
 	t.Helper()
 	data, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := list{}
+	l := listing{}
 	for line := range strings.Lines(string(data)) {
 		name, typ, ok := strings.Cut(strings.TrimSpace(line), "  ")
 		if !ok {
@@ -202,7 +202,7 @@ func readList(t *testing.T, path string) list {
 	return l
 }
 
-func TestCompareFindsWhatIsBroken(t *testing.T) {
+func TestIncompatibleInterfaceChangesAreDetected(t *testing.T) {
 	for _, c := range []struct {
 		part    string
 		was, is string
@@ -226,12 +226,12 @@ func TestCompareFindsWhatIsBroken(t *testing.T) {
 		{"settings.txt", "duration from 3s to 10m, default 10s", "duration from 3s to 9m, default 10s", false},
 		{"settings.txt", "number from 1 to 10, default 5", "duration from 1s to 10s, default 5s", false},
 	} {
-		p := parts()[slices.IndexFunc(parts(), func(p part) bool { return p.file == c.part })]
-		if broken := compare(list{"x": c.was}, list{"x": c.is}, p.accepts); (len(broken) == 0) != c.ok {
+		p := listingKinds()[slices.IndexFunc(listingKinds(), func(p listingKind) bool { return p.file == c.part })]
+		if broken := findIncompatibilities(listing{"x": c.was}, listing{"x": c.is}, p.isCompatible); (len(broken) == 0) != c.ok {
 			t.Errorf("%s: from %q to %q: %q", c.part, c.was, c.is, broken)
 		}
 	}
-	if broken := compare(list{"a": "text"}, list{"b": "text"}, func(_, _ string) bool { return true }); len(broken) != 1 {
+	if broken := findIncompatibilities(listing{"a": "text"}, listing{"b": "text"}, func(_, _ string) bool { return true }); len(broken) != 1 {
 		t.Errorf("an entry that is gone: %q", broken)
 	}
 }

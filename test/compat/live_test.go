@@ -7,23 +7,24 @@ import (
 	"moniker/test/long"
 )
 
-// TestRecordedNodesStartAndTalk starts the program on the data of each release. Its users
-// find what they left, and talk. From level 3 on, a new node joins by the secret and gets the archive.
-func TestRecordedNodesStartAndTalk(t *testing.T) {
+// TestNodesStartAndServeOnRecordedData starts the current binary on the data of each release. The users must still
+// have their data and be able to post. From feature level 3 on, a new node joins with the shared secret and receives
+// the archive.
+func TestNodesStartAndServeOnRecordedData(t *testing.T) {
 	skipIfShort(t)
-	if !long.Enabled() { // otherwise it must end before TestRollingUpgrade begins, which needs the same addresses
+	if !long.Enabled() { // In a long run, this test must finish before TestRollingUpgrade, which needs the same addresses.
 		t.Parallel()
 	}
-	each(t, releases(), func(t *testing.T, r release) {
-		nodes := startRecorded(t, r, program)
-		findWhatWasLeft(t, r, nodes...)
+	forEachRelease(t, releases(), func(t *testing.T, r release) {
+		nodes := startRecordedNodes(t, r, program)
+		checkRecordedUserData(t, r, nodes...)
 		if r.level < 3 {
 			return
 		}
-		findWhatWasArchived(t, r, joinBySecret(t, program, nodes))
+		checkRecordedHistory(t, r, joinBySecret(t, program, nodes))
 		t.Run("erased text leaves the files", func(t *testing.T) {
 			long.Only(t, "it waits for a round of scrubbing")
-			recorder{t, nodes[0]}.admin("setting set erase.within 5s")
+			clusterDriver{t, nodes[0]}.runSSHAdmin("setting set erase.within 5s")
 			for _, n := range nodes {
 				awaitScrubbed(t, n, erasedWord)
 			}
@@ -31,67 +32,68 @@ func TestRecordedNodesStartAndTalk(t *testing.T) {
 	})
 }
 
-// findWhatWasLeft has the users of a release's data log in at three nodes.
-func findWhatWasLeft(t *testing.T, of release, nodes ...*node) {
+// checkRecordedUserData logs the recorded users in to three nodes, and checks that their messages, preferences and
+// restrictions are intact.
+func checkRecordedUserData(t *testing.T, rel release, nodes ...*node) {
 	t.Helper()
 	for i, user := range []string{"alice", "bob", "erin"} {
-		if r := chat(t, nodes[i].ssh, user, "here again"); r.Exit != 0 {
+		if r := runChatSession(t, nodes[i].ssh, user, "here again"); r.Exit != 0 {
 			t.Errorf("%s cannot talk: %s", user, r)
 		}
 	}
-	r := chat(t, nodes[2].ssh, "alice", "/history 40", "/query bob", "/join #ops", "/key", "/set zone", "/whois alice")
-	for _, said := range []string{
+	r := runChatSession(t, nodes[2].ssh, "alice", "/history 40", "/query bob", "/join #ops", "/key", "/set zone", "/whois alice")
+	for _, want := range []string{
 		"大家好，備份完成了", "all green 🎉", "edited: 日本語も", "after the snapshot, edited", "between us: 🤫", "the pager is mine",
 		"the disks of n3 💽", "maintenance is over", "Europe/Berlin", "備份管理員", fingerprint("laptop")[:12],
 	} {
-		if !strings.Contains(r.Out, said) {
-			t.Errorf("alice does not see %q: %s", said, r)
+		if !strings.Contains(r.Out, want) {
+			t.Errorf("alice does not see %q: %s", want, r)
 		}
 	}
-	if r := chat(t, nodes[0].ssh, "mallory", "hello"); r.Exit == 0 {
+	if r := runChatSession(t, nodes[0].ssh, "mallory", "hello"); r.Exit == 0 {
 		t.Errorf("mallory, who is banned, can talk: %s", r)
 	}
-	if r := chat(t, nodes[1].ssh, "team", "hello"); r.Exit == 0 {
+	if r := runChatSession(t, nodes[1].ssh, "team", "hello"); r.Exit == 0 {
 		t.Errorf("another key can have a name that is reserved: %s", r)
 	}
-	if of.level < 2 {
+	if rel.level < 2 {
 		return
 	}
-	for i, when := range []string{"early", "late"} {
-		atTerminal(t, nodes[i], when+"-user").sees("half a line of " + when)
-		if !strings.Contains(r.Out, when+" from a script") || strings.Contains(r.Out, "spam in the lobby") {
+	for i, phase := range []string{"early", "late"} {
+		openTerminalSession(t, nodes[i], phase+"-user").awaitOutput("half a line of " + phase)
+		if !strings.Contains(r.Out, phase+" from a script") || strings.Contains(r.Out, "spam in the lobby") {
 			t.Errorf("alice must see what a script sent, and no deleted spam: %s", r)
 		}
-		if r := chat(t, nodes[i].ssh, when+"-refused", "hello"); r.Exit == 0 {
+		if r := runChatSession(t, nodes[i].ssh, phase+"-refused", "hello"); r.Exit == 0 {
 			t.Errorf("a name that is refused can be taken: %s", r)
 		}
-		if r := chat(t, nodes[i].ssh, "erin", "/join #"+when, "hello"); r.Exit == 0 {
-			t.Errorf("erin, who is not registered, can talk in #%s: %s", when, r)
+		if r := runChatSession(t, nodes[i].ssh, "erin", "/join #"+phase, "hello"); r.Exit == 0 {
+			t.Errorf("erin, who is not registered, can talk in #%s: %s", phase, r)
 		}
 	}
-	if of.level < 3 {
+	if rel.level < 3 {
 		return
 	}
-	findWhatWasArchived(t, of, nodes[1]) // the recorded n2 has a search index that is up to date
-	for _, when := range []string{"early", "late"} {
-		if r := chat(t, nodes[1].ssh, "erin", "/join #"+when+"-news", "hello"); r.Exit == 0 {
+	checkRecordedHistory(t, rel, nodes[1]) // the recorded n2 has a search index that is up to date
+	for _, phase := range []string{"early", "late"} {
+		if r := runChatSession(t, nodes[1].ssh, "erin", "/join #"+phase+"-news", "hello"); r.Exit == 0 {
 			t.Errorf("erin can talk in a read-only room: %s", r)
 		}
 	}
 }
 
-// startRecorded starts a program on copies of a release's data.
-func startRecorded(t *testing.T, r release, program string) []*node {
+// startRecordedNodes starts the given binary on copies of a release's data directories.
+func startRecordedNodes(t *testing.T, r release, program string) []*node {
 	t.Helper()
 	nodes := recordedNodes(t, r)
 	for _, n := range nodes {
-		unpack(t, r.data(n.name+".tar.gz"), n.dir)
+		unpackDataDir(t, r.dataPath(n.name+".tar.gz"), n.dir)
 	}
 	for _, n := range nodes {
 		n.launch(t, program)
 	}
 	for _, n := range nodes {
-		n.ready(t)
+		n.awaitServing(t)
 	}
 	return nodes
 }

@@ -21,16 +21,17 @@ var (
 	sourceFlag  = flag.String("source", "", "the checkout whose Go names are listed; by default this one")
 )
 
-// program is the path of the program under test. TestMain sets it, and TestInterface while it records.
+// program is the path of the binary under test. TestMain sets it, and TestInterface overrides it while recording a
+// release.
 var program string
 
 func TestMain(m *testing.M) {
 	long.Parallel(6) // the tests mostly wait for nodes to start and to stop
 	flag.Parse()
-	os.Exit(runAll(m))
+	os.Exit(buildAndRunTests(m))
 }
 
-func runAll(m *testing.M) int {
+func buildAndRunTests(m *testing.M) int {
 	if runtime.GOOS != "linux" {
 		fmt.Println("NOT TESTED: releases are recorded on Linux, and compared there")
 		return 0
@@ -53,10 +54,10 @@ func runAll(m *testing.M) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	return sources.Run(m, product()...)
+	return sources.Run(m, productionPackages()...)
 }
 
-// skipIfShort is called by every test that runs a program.
+// skipIfShort skips the test under -short. Every test that runs a binary calls it.
 func skipIfShort(t *testing.T) {
 	t.Helper()
 	long.SkipIfShort(t, "it runs this program or a release")

@@ -11,13 +11,13 @@ import (
 	"testing"
 )
 
-// exportedNames lists the Go names that other programs can use: those of all packages outside
-// test, with the fields and methods of their types. It asks the compiler, so that an alias has
-// the fields and methods of the type that it stands for.
-func exportedNames(t *testing.T) list {
+// exportedNames lists the public Go API, which is the exported names of all importable packages outside test, with
+// the fields and methods of their types. It uses the compiler's export data, so that an alias has the fields and
+// methods of its target type.
+func exportedNames(t *testing.T) listing {
 	t.Helper()
 	var errs strings.Builder
-	cmd := exec.Command("go", append([]string{"list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Name}} {{.Export}}"}, product()...)...)
+	cmd := exec.Command("go", append([]string{"list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Name}} {{.Export}}"}, productionPackages()...)...)
 	cmd.Dir = *sourceFlag
 	cmd.Stderr = &errs
 	out, err := cmd.Output()
@@ -35,7 +35,7 @@ func exportedNames(t *testing.T) list {
 		}
 	}
 	packages := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(compiled[path]) })
-	l := list{}
+	l := listing{}
 	for _, path := range paths {
 		pkg, err := packages.Import(path)
 		if err != nil {
@@ -48,19 +48,19 @@ func exportedNames(t *testing.T) list {
 	return l
 }
 
-// product returns the patterns of all packages outside test.
-func product() []string {
+// productionPackages returns the patterns of all packages outside test.
+func productionPackages() []string {
 	return []string{"moniker/cmd/...", "moniker/cluster/...", "moniker/fsm/...", "moniker/sshfront/...", "moniker/transport/..."}
 }
 
-// addObject adds a name of a package, or a field or method of a type, if it is exported.
-func (l list) addObject(of string, o types.Object) {
+// addObject adds a package-level name, a field or a method to the listing if it is exported.
+func (l listing) addObject(parent string, o types.Object) {
 	if !o.Exported() {
 		return
 	}
-	name := of + "." + o.Name()
+	name := parent + "." + o.Name()
 	if _, isType := o.(*types.TypeName); !isType {
-		l[name] = typeOf(o.Type())
+		l[name] = formatType(o.Type())
 		return
 	}
 	l[name] = "type"
@@ -73,7 +73,7 @@ func (l list) addObject(of string, o types.Object) {
 }
 
 // addFields adds the fields of a struct, and those of the structs that it embeds.
-func (l list) addFields(of string, typ types.Type) {
+func (l listing) addFields(parent string, typ types.Type) {
 	if p, is := typ.(*types.Pointer); is {
 		typ = p.Elem()
 	}
@@ -83,24 +83,24 @@ func (l list) addFields(of string, typ types.Type) {
 	}
 	for field := range fields.Fields() {
 		if field.Embedded() {
-			l.addFields(of, field.Type())
+			l.addFields(parent, field.Type())
 		}
 	}
-	for field := range fields.Fields() { // last, because they hide embedded ones
-		l.addObject(of, field)
+	for field := range fields.Fields() { // Direct fields come last, because they shadow promoted fields.
+		l.addObject(parent, field)
 	}
 }
 
-// typeOf writes a type without packages and without the names of parameters, because types may
-// move and parameters may be renamed.
-func typeOf(typ types.Type) string {
+// formatType formats a type without package qualifiers and parameter names, because types may move and parameters may
+// be renamed.
+func formatType(typ types.Type) string {
 	f, ok := typ.(*types.Signature)
 	if !ok {
 		return types.TypeString(typ, func(*types.Package) string { return "" })
 	}
 	tuple := func(vars *types.Tuple) (all []string) {
 		for v := range vars.Variables() {
-			all = append(all, typeOf(v.Type()))
+			all = append(all, formatType(v.Type()))
 		}
 		return all
 	}

@@ -11,12 +11,12 @@ import (
 	"moniker/test/rig"
 )
 
-// node is a `moniker serve` process and the folder that it runs on.
+// node is a `moniker serve` process and its data directory.
 type node struct {
 	name, dir          string
 	ssh, peer, metrics string   // addresses; metrics may be empty
-	program            string   // that it runs
-	env                []string // further variables
+	program            string   // path of the binary that the node runs
+	env                []string // additional environment variables
 	*rig.Process
 }
 
@@ -28,18 +28,19 @@ func newNode(t *testing.T, base, name string) *node {
 	}
 }
 
-// start runs the node with the given program and waits until it serves users. more
-// are further arguments; a folder that has been started needs none.
-func (n *node) start(t *testing.T, program string, more ...string) {
+// start runs the node with the given binary and waits until it serves users. extraArgs are needed only for the first
+// start on a data directory.
+func (n *node) start(t *testing.T, program string, extraArgs ...string) {
 	t.Helper()
-	n.launch(t, program, more...)
-	n.ready(t)
+	n.launch(t, program, extraArgs...)
+	n.awaitServing(t)
 }
 
-func (n *node) launch(t *testing.T, program string, more ...string) {
+// launch starts the node's process without waiting until it serves users.
+func (n *node) launch(t *testing.T, program string, extraArgs ...string) {
 	t.Helper()
 	args := []string{"serve", "--dir", n.dir}
-	if len(more) > 0 {
+	if len(extraArgs) > 0 {
 		args = append(args, "--name", n.name, "--ssh", n.ssh, "--peer", n.peer)
 	}
 	env := slices.Clone(n.env)
@@ -47,12 +48,12 @@ func (n *node) launch(t *testing.T, program string, more ...string) {
 		env = append(env, "MONIKER_METRICS="+n.metrics)
 	}
 	n.program = program
-	n.Process = start(t, program, env, append(args, more...)...)
+	n.Process = startProcess(t, program, env, append(args, extraArgs...)...)
 }
 
-func (n *node) ready(t *testing.T) {
+func (n *node) awaitServing(t *testing.T) {
 	t.Helper()
-	rig.Eventually(t, deadline, n.name+" serves", func() bool {
+	rig.Eventually(t, waitTimeout, n.name+" serves", func() bool {
 		if n.Ended() {
 			t.Fatalf("%s ended:\n%s%s", n.name, n.Out.String(), n.Err.String())
 		}
@@ -61,49 +62,50 @@ func (n *node) ready(t *testing.T) {
 			return false
 		}
 		client.Close()
-		return n.admin(t, "setting", "get", "guests").Exit == 0
+		return n.runAdmin(t, "setting", "get", "guests").Exit == 0
 	})
 }
 
-// admits waits until the node has printed that it is ready. A client with several nodes passes over it before that.
-func (n *node) admits(t *testing.T) {
+// awaitReadyMessage waits until the node has printed that it is ready. Until then, a client that knows several nodes
+// skips this one.
+func (n *node) awaitReadyMessage(t *testing.T) {
 	t.Helper()
-	must(t, n.AwaitOutput(n.name+" is ready", deadline))
+	must(t, n.AwaitOutput(n.name+" is ready", waitTimeout))
 }
 
-// stop sends a signal and waits for the end of the node.
+// stop sends a signal and waits for the node to exit.
 func (n *node) stop(t *testing.T, sig os.Signal) {
 	t.Helper()
-	must(t, n.Stop(sig, deadline))
+	must(t, n.Stop(sig, waitTimeout))
 }
 
-// admin runs an admin command on the node, with the program that it runs.
-func (n *node) admin(t *testing.T, args ...string) rig.Result {
+// runAdmin runs an admin command on the node, using the node's own binary.
+func (n *node) runAdmin(t *testing.T, args ...string) rig.Result {
 	t.Helper()
 	return run(t, n.program, append([]string{"admin", "--dir", n.dir}, args...)...)
 }
 
-// insist repeats an admin command until it succeeds, and returns its output.
-func (n *node) insist(t *testing.T, args ...string) string {
+// retryAdmin repeats an admin command until it succeeds, and returns its output.
+func (n *node) retryAdmin(t *testing.T, args ...string) string {
 	t.Helper()
 	var r rig.Result
-	rig.Holds(deadline, func() bool {
-		r = n.admin(t, args...)
+	rig.WaitUntil(waitTimeout, func() bool {
+		r = n.runAdmin(t, args...)
 		return r.Exit == 0
 	})
 	return r.Want(t, 0).Out
 }
 
-// join starts the node as a new member of the cluster of another one.
+// join starts the node and joins it to the cluster that member belongs to.
 func (n *node) join(t *testing.T, program string, member *node, tokenFlags ...string) {
 	t.Helper()
-	n.start(t, program, "--join", member.peer, "--token", n.token(t, member, tokenFlags...))
+	n.start(t, program, "--join", member.peer, "--token", n.createJoinToken(t, member, tokenFlags...))
 }
 
-// token makes a join token for the node and returns it as an argument of --token.
-func (n *node) token(t *testing.T, member *node, flags ...string) string {
+// createJoinToken creates a join token on member and returns it as a value for --token.
+func (n *node) createJoinToken(t *testing.T, member *node, flags ...string) string {
 	t.Helper()
-	r := member.admin(t, append([]string{"token", "create"}, flags...)...)
+	r := member.runAdmin(t, append([]string{"token", "create"}, flags...)...)
 	if r.Exit != 0 {
 		t.Fatalf("token create: %s", r)
 	}

@@ -10,8 +10,8 @@ import (
 	"moniker/test/rig"
 )
 
-// deadline limits every wait. Other tests use the machine, too.
-const deadline = time.Minute
+// waitTimeout limits every wait. It is generous, because other tests share the machine.
+const waitTimeout = time.Minute
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -20,9 +20,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// environment returns the environment of the test without the variables that the
-// program reads.
-func environment(more ...string) []string {
+// cleanEnv returns the test's environment without the variables that moniker reads, plus the extra variables.
+func cleanEnv(extra ...string) []string {
 	var env []string
 	for _, v := range os.Environ() {
 		name, _, _ := strings.Cut(v, "=")
@@ -31,24 +30,24 @@ func environment(more ...string) []string {
 		}
 		env = append(env, v)
 	}
-	env = append(env, "MONIKER_INIT_WAIT=0")       // no other cluster knows the ports of a test
-	env = append(env, "XDG_DATA_HOME="+os.DevNull) // so that no test starts the developer's own server
-	return append(env, more...)
+	env = append(env, "MONIKER_INIT_WAIT=0")       // No existing cluster uses the test's ports.
+	env = append(env, "XDG_DATA_HOME="+os.DevNull) // A test must never start the developer's own server.
+	return append(env, extra...)
 }
 
-// start runs a program in the background. The test kills it at its end.
-func start(t *testing.T, program string, env []string, args ...string) *rig.Process {
+// startProcess runs a program in the background and kills it when the test ends.
+func startProcess(t *testing.T, program string, env []string, args ...string) *rig.Process {
 	t.Helper()
 	cmd := exec.Command(program, args...)
-	cmd.Env = environment(env...)
+	cmd.Env = cleanEnv(env...)
 	p, err := rig.Start(cmd)
 	must(t, err)
-	killAtEnd(t, p)
+	killOnCleanup(t, p)
 	return p
 }
 
-// killAtEnd kills a process at the end of the test, and logs its last output if the test has failed.
-func killAtEnd(t *testing.T, p *rig.Process) {
+// killOnCleanup kills a process at the end of the test, and logs its last output if the test has failed.
+func killOnCleanup(t *testing.T, p *rig.Process) {
 	t.Cleanup(func() {
 		p.Kill()
 		if t.Failed() {
@@ -57,10 +56,10 @@ func killAtEnd(t *testing.T, p *rig.Process) {
 	})
 }
 
-// run runs a program to its end.
+// run runs a program and waits for it to exit.
 func run(t *testing.T, program string, args ...string) rig.Result {
 	t.Helper()
 	cmd := exec.Command(program, args...)
-	cmd.Env = environment()
-	return rig.Run(t, cmd, deadline)
+	cmd.Env = cleanEnv()
+	return rig.Run(t, cmd, waitTimeout)
 }

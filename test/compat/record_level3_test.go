@@ -13,84 +13,86 @@ import (
 	"moniker/test/rig"
 )
 
-// The lines that follow the first messages of #attic, and of the conversation of olga and pete. Each
-// number is above limit.history.messages, and together they fill a segment of the search index.
+// These are the numbers of filler messages posted to #attic and to the direct conversation between olga and pete.
+// Each number exceeds limit.history.messages, and together they fill one segment of the search index.
 const (
-	atticLines   = 7300
-	privateLines = 1010
+	atticLines  = 7300
+	directLines = 1010
 )
 
-// expiryDeadline limits the wait for retention, which runs once a minute.
-const expiryDeadline = 4 * time.Minute
+// expiryTimeout limits the wait for retention, which runs once a minute.
+const expiryTimeout = 4 * time.Minute
 
-func (r recorder) runs(user, command string) rig.Result {
-	r.t.Helper()
-	return r.succeeded(command, execute(r.t, r.n1.ssh, user, command))
+func (d clusterDriver) mustExec(user, command string) rig.Result {
+	d.t.Helper()
+	return d.requireSuccess(command, sshExec(d.t, d.n1.ssh, user, command))
 }
 
-// sends returns the id of the message that `ssh HOST send` has sent.
-func (r recorder) sends(user, args string) string {
-	r.t.Helper()
+// sendMessage runs `ssh HOST send` and returns the ID of the new message.
+func (d clusterDriver) sendMessage(user, args string) string {
+	d.t.Helper()
 	var message struct{ ID string }
-	must(r.t, json.Unmarshal([]byte(r.runs(user, "send --json "+args).Out), &message))
+	must(d.t, json.Unmarshal([]byte(d.mustExec(user, "send --json "+args).Out), &message))
 	return message.ID
 }
 
-// expireAll leaves an erasure of all places. It comes first, because no earlier message stays.
-func (r recorder) expireAll() {
-	r.says("olga", "/register", erasedWord+" by the age of the cluster")
-	r.admin("setting set retention.age 1min --yes")
-	r.awaitExpiry("lobby")
-	r.admin("setting set retention.age 0")
-	r.says("olga", "/join #brief", erasedWord+" by the age of a room")
+// expireAllMessages lets the cluster's retention period erase the messages of all places. It must run first, because
+// no earlier message survives.
+func (d clusterDriver) expireAllMessages() {
+	d.sendLines("olga", "/register", erasedWord+" by the age of the cluster")
+	d.runSSHAdmin("setting set retention.age 1min --yes")
+	d.awaitExpiry("lobby")
+	d.runSSHAdmin("setting set retention.age 0")
+	d.sendLines("olga", "/join #brief", erasedWord+" by the age of a room")
 }
 
-// expireRoom leaves an erasure by a room's age. The age that stays is so long that no test sees its effect.
-func (r recorder) expireRoom() {
-	r.admin("room keep #brief 1min --yes")
-	r.awaitExpiry("brief")
-	r.says("olga", "/join #brief", "/keep 90y", "kept for long")
+// expireRoomMessages lets a room's retention period erase its messages. It then sets a period so long that nothing
+// expires during later tests.
+func (d clusterDriver) expireRoomMessages() {
+	d.runSSHAdmin("room keep #brief 1min --yes")
+	d.awaitExpiry("brief")
+	d.sendLines("olga", "/join #brief", "/keep 90y", "kept for long")
 }
 
-func (r recorder) awaitExpiry(room string) {
-	r.t.Helper()
-	rig.Eventually(r.t, expiryDeadline, "the messages of "+room+" expire", func() bool {
-		return !strings.Contains(r.runs("olga", "history "+room).Out, erasedWord)
+func (d clusterDriver) awaitExpiry(room string) {
+	d.t.Helper()
+	rig.Eventually(d.t, expiryTimeout, "the messages of "+room+" expire", func() bool {
+		return !strings.Contains(d.mustExec("olga", "history "+room).Out, erasedWord)
 	})
 }
 
-// outgrowState leaves messages of all forms that only the archives have. It returns the id of an event
-// that follows them.
-func (r recorder) outgrowState() (end string) {
-	r.admin("setting set rate.lines 600000")
-	r.says("pete", "/register", "/join #attic", "/me opens the attic", erasedWord+" by an edit", "/edit an edited heirloom")
-	r.says("olga", "/join #attic", "/react pete tada", erasedWord+" by /delete", "/delete", "閣樓裡的傳家寶", "@here look")
-	r.sends("pete", "--reply "+r.sends("olga", "attic whose heirloom is this?")+" attic it is mine, olga")
-	r.sends("pete", "@olga a private heirloom")
-	for _, when := range []string{"early", "late"} {
-		r.says("olga", "/join #attic", erasedWord+" as a hit of "+when)
-		r.says(when+"-cleared", "/join #attic", erasedWord+" with all of an author")
-		r.says(when+"-erased", "/join #attic", "/react pete heart", "/msg olga "+erasedWord+" with a conversation")
-		r.sends("olga", "--reply "+r.sends(when+"-erased", "attic "+erasedWord+" with a person")+" attic an answer that stays")
+// createArchiveOnlyMessages posts messages of every kind, and then enough filler to evict them from memory. It
+// returns the ID of an event between those messages and the filler.
+func (d clusterDriver) createArchiveOnlyMessages() (end string) {
+	d.runSSHAdmin("setting set rate.lines 600000")
+	d.sendLines("pete", "/register", "/join #attic", "/me opens the attic", erasedWord+" by an edit", "/edit an edited heirloom")
+	d.sendLines("olga", "/join #attic", "/react pete tada", erasedWord+" by /delete", "/delete", "閣樓裡的傳家寶", "@here look")
+	d.sendMessage("pete", "--reply "+d.sendMessage("olga", "attic whose heirloom is this?")+" attic it is mine, olga")
+	d.sendMessage("pete", "@olga a private heirloom")
+	for _, prefix := range []string{"early", "late"} {
+		d.sendLines("olga", "/join #attic", erasedWord+" as a hit of "+prefix)
+		d.sendLines(prefix+"-cleared", "/join #attic", erasedWord+" with all of an author")
+		d.sendLines(prefix+"-erased", "/join #attic", "/react pete heart", "/msg olga "+erasedWord+" with a conversation")
+		d.sendMessage("olga", "--reply "+d.sendMessage(prefix+"-erased", "attic "+erasedWord+" with a person")+" attic an answer that stays")
 	}
-	end = r.sends("olga", "attic the end of the first messages")
-	r.fill("attic", atticLines)
-	r.fill("@pete", privateLines)
+	end = d.sendMessage("olga", "attic the end of the first messages")
+	d.postFiller("attic", atticLines)
+	d.postFiller("@pete", directLines)
 	return end
 }
 
-// fill has olga send numbered lines to a place.
-func (r recorder) fill(place string, lines int) {
-	r.t.Helper()
-	res, err := session(connect(r.t, r.n1.ssh, "olga"), func(s *ssh.Session) error {
-		s.Stdin = strings.NewReader(filler(lines))
+// postFiller posts numbered messages to a place as olga.
+func (d clusterDriver) postFiller(place string, lines int) {
+	d.t.Helper()
+	res, err := runSession(mustDial(d.t, d.n1.ssh, "olga"), func(s *ssh.Session) error {
+		s.Stdin = strings.NewReader(fillerText(lines))
 		return s.Run("send --lines " + place)
 	})
-	must(r.t, err)
-	r.succeeded("send", res)
+	must(d.t, err)
+	d.requireSuccess("send", res)
 }
 
-func filler(lines int) string {
+func fillerText(lines int) string {
 	var text strings.Builder
 	for i := range lines {
 		fmt.Fprintln(&text, "box", i)
@@ -98,56 +100,57 @@ func filler(lines int) string {
 	return text.String()
 }
 
-// ofLevel3 leaves the preferences, settings and rules for rooms of feature level 3. The names of its users
-// and rooms begin with when.
-func (r recorder) ofLevel3(when string) {
-	r.admin("setting set registration.auto 1")
-	r.says(when+"-editor", "/join #"+when+"-news", "/readonly", "an announcement", "/notify mentions",
+// createLevel3Data sets the preferences, settings and room modes that feature level 3 introduced. The names of the
+// users and rooms that it creates begin with prefix.
+func (d clusterDriver) createLevel3Data(prefix string) {
+	d.runSSHAdmin("setting set registration.auto 1")
+	d.sendLines(prefix+"-editor", "/join #"+prefix+"-news", "/readonly", "an announcement", "/notify mentions",
 		"/set keywords deploy", "/set desktop osc9", "/set preview on", "/set title on", "/set private known")
 	for _, set := range []string{"registration.auto 0", "here 0", "here 1", "here.interval 5m", "here.members 60", "retention.bytes 3GB --yes"} {
-		r.admin("setting set " + set)
+		d.runSSHAdmin("setting set " + set)
 	}
-	r.says("olga", "/join #"+when+"-closed", "only operators can export this", "/part")
+	d.sendLines("olga", "/join #"+prefix+"-closed", "only operators can export this", "/part")
 }
 
-// erase makes an erasure of each kind that users and operators can ask for.
-func (r recorder) erase(when string) {
-	room := "#" + when
-	r.says("olga", "/join #attic", `/search "hit of `+when+`"`, "/delete [1]")
-	r.admin("message delete " + when + "-cleared --room #attic")
-	r.admin("person forget " + when + "-erased --yes")
-	r.says("olga", "/join "+room+"-deleted", erasedWord+" with a room")
-	r.admin("room delete " + room + "-deleted --yes")
-	r.says("olga", "/join "+room+"-again", erasedWord+" with a closed room", "/part", "/join "+room+"-again", "in the second room")
-	r.admin("room delete " + room + "-again --closed --yes")
-	r.says("olga", "/join "+room+"-void", erasedWord+" by /keep", "/keep nothing", erasedWord+" at once")
-	r.admin("setting set guests 1")
-	r.says(guest, "/msg olga "+erasedWord+" with a guest", "/quit")
-	r.admin("setting set guests 0")
+// createErasures creates an erasure of each kind that users and operators can request.
+func (d clusterDriver) createErasures(prefix string) {
+	room := "#" + prefix
+	d.sendLines("olga", "/join #attic", `/search "hit of `+prefix+`"`, "/delete [1]")
+	d.runSSHAdmin("message delete " + prefix + "-cleared --room #attic")
+	d.runSSHAdmin("person forget " + prefix + "-erased --yes")
+	d.sendLines("olga", "/join "+room+"-deleted", erasedWord+" with a room")
+	d.runSSHAdmin("room delete " + room + "-deleted --yes")
+	d.sendLines("olga", "/join "+room+"-again", erasedWord+" with a closed room", "/part", "/join "+room+"-again", "in the second room")
+	d.runSSHAdmin("room delete " + room + "-again --closed --yes")
+	d.sendLines("olga", "/join "+room+"-void", erasedWord+" by /keep", "/keep nothing", erasedWord+" at once")
+	d.runSSHAdmin("setting set guests 1")
+	d.sendLines(guest, "/msg olga "+erasedWord+" with a guest", "/quit")
+	d.runSSHAdmin("setting set guests 0")
 
-	c := converse(r.t, r.n1, when+"-leaver", (*ssh.Session).Shell)
-	c.types(erasedWord + " by /forget\n/forget\n")
+	c := openSession(d.t, d.n1, prefix+"-leaver", (*ssh.Session).Shell)
+	c.typeText(erasedWord + " by /forget\n/forget\n")
 	confirmation := regexp.MustCompile(`/forget \d+\r?\n`)
-	rig.Eventually(r.t, deadline, "/forget shows a code", func() bool { return confirmation.MatchString(c.out.String()) })
-	c.types(confirmation.FindString(c.out.String()))
-	rig.Eventually(r.t, deadline, "the user is erased", func() bool {
-		return !strings.Contains(r.runs("olga", "history lobby").Out, erasedWord)
+	rig.Eventually(d.t, waitTimeout, "/forget shows a code", func() bool { return confirmation.MatchString(c.out.String()) })
+	c.typeText(confirmation.FindString(c.out.String()))
+	rig.Eventually(d.t, waitTimeout, "the user is erased", func() bool {
+		return !strings.Contains(d.mustExec("olga", "history lobby").Out, erasedWord)
 	})
 }
 
-// scrub waits until the nodes have removed erased text from their files. Text that is erased later is
-// still in the recorded files, and overdue when a test starts a node on them.
-func (r recorder) scrub(nodes []*node) {
-	r.admin("setting set erase.within 5s")
+// scrubErasedText waits until the nodes have removed erased text from their files. Text that is erased afterwards
+// remains in the recorded files, so it is overdue for scrubbing when a test starts a node on them.
+func (d clusterDriver) scrubErasedText(nodes []*node) {
+	d.runSSHAdmin("setting set erase.within 5s")
 	for _, n := range nodes {
-		awaitScrubbed(r.t, n, erasedWord+" by /forget")
+		awaitScrubbed(d.t, n, erasedWord+" by /forget")
 	}
-	r.admin("setting set erase.within 8m")
+	d.runSSHAdmin("setting set erase.within 8m")
 }
 
-// recordReads writes what the release answers to commands that read the archive. end is from outgrowState.
-func (r recorder) recordReads(path, end string) {
-	all := []read{
+// recordQueries writes the release's responses to archive queries to path. end is the event ID returned by
+// createArchiveOnlyMessages.
+func (d clusterDriver) recordQueries(path, end string) {
+	all := []recordedQuery{
 		{User: "olga", Command: "history --json --before " + end + " attic"},
 		{User: "olga", Command: "history --json --before " + end + " @pete"},
 		{User: "olga", Command: "history --json -n 3 attic"},
@@ -162,12 +165,12 @@ func (r recorder) recordReads(path, end string) {
 		{User: "alice", Command: "admin room export #early-closed"},
 	}
 	for i, c := range all {
-		all[i].Messages = c.ask(r.t, r.n1)
+		all[i].Messages = c.run(d.t, d.n1)
 		if len(all[i].Messages) == 0 {
-			r.t.Errorf("%s finds nothing", c.Command)
+			d.t.Errorf("%s finds nothing", c.Command)
 		}
 	}
 	data, err := json.MarshalIndent(all, "", " ")
-	must(r.t, err)
-	must(r.t, os.WriteFile(path, append(data, '\n'), 0o644))
+	must(d.t, err)
+	must(d.t, os.WriteFile(path, append(data, '\n'), 0o644))
 }

@@ -16,226 +16,227 @@ import (
 	"moniker/test/rig"
 )
 
-// recordData has a release write its data: three nodes on which users leave something
-// of every kind, killed while some are connected. testdata keeps their folders, a backup, and
-// what the admin commands of this checkout answer on both.
-func recordData(t *testing.T, of release) {
-	if _, err := os.Stat(of.data("")); err == nil {
-		t.Fatalf("%s exists: a release is recorded once", of.data(""))
+// recordData generates the test data of a release. It runs three nodes of the release, creates user data of every
+// kind, and kills the nodes while some users are connected. It stores in testdata the data directories, a backup, and
+// the output of this checkout's admin commands for both.
+func recordData(t *testing.T, rel release) {
+	if _, err := os.Stat(rel.dataPath("")); err == nil {
+		t.Fatalf("%s exists: a release is recorded once", rel.dataPath(""))
 	}
-	released, nodes := build(t, of), recordedNodes(t, of)
+	released, nodes := buildRelease(t, rel), recordedNodes(t, rel)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
-	n1.launch(t, released, "--peers", peers(nodes))
-	n2.launch(t, released, "--peers", peers(nodes), "--log-level", "warn", "--proxy-from", "192.0.2.0/24")
-	n3.launch(t, released, "--peers", peers(nodes), "--advertise-ssh", "chat3.example.org:22", "--log-format", "json")
+	n1.launch(t, released, "--peers", peersFlagValue(nodes))
+	n2.launch(t, released, "--peers", peersFlagValue(nodes), "--log-level", "warn", "--proxy-from", "192.0.2.0/24")
+	n3.launch(t, released, "--peers", peersFlagValue(nodes), "--advertise-ssh", "chat3.example.org:22", "--log-format", "json")
 	for _, n := range nodes {
-		n.ready(t)
+		n.awaitServing(t)
 	}
-	r := recorder{t, n1}
-	r.local("operator add " + fingerprint("alice") + " --note her")
-	r.expireAll()
-	r.beforeSnapshot()
-	end := r.outgrowState()
-	r.ofLevel2("early")
-	r.ofLevel3("early")
-	r.erase("early")
-	r.local("ca rotate")
-	r.snapshots(nodes)
-	r.scrub(nodes)
-	r.afterSnapshot()
-	r.ofLevel2("late")
-	r.ofLevel3("late")
-	r.expireRoom()
-	r.erase("late")
-	r.local("token secret permit early")
-	r.local("hostkey rotate")
-	r.says("pete", "/hostkey done")
+	r := clusterDriver{t, n1}
+	r.runLocalAdmin("operator add " + fingerprint("alice") + " --note her")
+	r.expireAllMessages()
+	r.createSnapshotData()
+	end := r.createArchiveOnlyMessages()
+	r.createLevel2Data("early")
+	r.createLevel3Data("early")
+	r.createErasures("early")
+	r.runLocalAdmin("ca rotate")
+	r.forceSnapshots(nodes)
+	r.scrubErasedText(nodes)
+	r.createLogOnlyData()
+	r.createLevel2Data("late")
+	r.createLevel3Data("late")
+	r.expireRoomMessages()
+	r.createErasures("late")
+	r.runLocalAdmin("token secret permit early")
+	r.runLocalAdmin("hostkey rotate")
+	r.sendLines("pete", "/hostkey done")
 	for i, user := range []string{"alice", "bob", "erin"} {
-		stay(t, nodes[i], user)
+		openIdleSession(t, nodes[i], user)
 	}
-	must(t, os.MkdirAll(of.data(""), 0o755))
-	r.recordReads(of.data("reads.json"), end)
-	r.backup(of.data("backup"))
-	index := settled(t, n1)
+	must(t, os.MkdirAll(rel.dataPath(""), 0o755))
+	r.recordQueries(rel.dataPath("reads.json"), end)
+	r.writeBackup(rel.dataPath("backup"))
+	index := awaitAllApplied(t, n1)
 	for _, n := range nodes {
 		n.Kill()
 	}
 	for _, n := range nodes {
 		n.stop(t, syscall.SIGKILL)
-		pack(t, n.dir, of.data(n.name+".tar.gz"))
+		packDataDir(t, n.dir, rel.dataPath(n.name+".tar.gz"))
 	}
 	state, err := autopsy.Replay(n1.dir, index)
 	must(t, err)
-	recordAnswers(t, state, index, of.data("answers.json"))
-	state = readBackup(t, of.data("backup"))
-	recordAnswers(t, state, uint64(state.Applied()), of.data("backup.json"))
-	must(t, os.WriteFile(of.data("archive.txt"), summarize(t, archiveOfBackup(t, of.data("backup"))).format(), 0o644))
+	recordAdminOutputs(t, state, index, rel.dataPath("answers.json"))
+	state = readBackup(t, rel.dataPath("backup"))
+	recordAdminOutputs(t, state, uint64(state.Applied()), rel.dataPath("backup.json"))
+	must(t, os.WriteFile(rel.dataPath("archive.txt"), summarizeArchive(t, readBackupArchive(t, rel.dataPath("backup"))).format(), 0o644))
 }
 
-// recorder is who leaves the data.
-type recorder struct {
+// clusterDriver runs user and admin commands on a node to create test data. It fails the test if a command fails.
+type clusterDriver struct {
 	t  *testing.T
 	n1 *node
 }
 
-// local calls an admin command as the user of the node, admin as alice.
-func (r recorder) local(command string) {
-	r.t.Helper()
-	r.succeeded(command, r.n1.admin(r.t, strings.Fields(command)...))
+// runLocalAdmin runs an admin command through the node's local socket.
+func (d clusterDriver) runLocalAdmin(command string) {
+	d.t.Helper()
+	d.requireSuccess(command, d.n1.runAdmin(d.t, strings.Fields(command)...))
 }
 
-func (r recorder) admin(command string) {
-	r.t.Helper()
-	r.succeeded(command, execute(r.t, r.n1.ssh, "alice", "admin "+command))
+// runSSHAdmin runs an admin command over SSH as alice.
+func (d clusterDriver) runSSHAdmin(command string) {
+	d.t.Helper()
+	d.requireSuccess(command, sshExec(d.t, d.n1.ssh, "alice", "admin "+command))
 }
 
-func (r recorder) says(user string, lines ...string) rig.Result {
-	r.t.Helper()
-	return r.succeeded(user, chat(r.t, r.n1.ssh, user, lines...))
+func (d clusterDriver) sendLines(user string, lines ...string) rig.Result {
+	d.t.Helper()
+	return d.requireSuccess(user, runChatSession(d.t, d.n1.ssh, user, lines...))
 }
 
-func (r recorder) succeeded(what string, res rig.Result) rig.Result {
-	r.t.Helper()
+func (d clusterDriver) requireSuccess(what string, res rig.Result) rig.Result {
+	d.t.Helper()
 	if res.Exit != 0 {
-		r.t.Fatalf("%s: %s", what, res)
+		d.t.Fatalf("%s: %s", what, res)
 	}
 	return res
 }
 
-// beforeSnapshot leaves data that a snapshot will hold.
-func (r recorder) beforeSnapshot() {
-	r.admin("setting set rate.burst 10000")
-	r.admin("setting set limit.rooms 40")
-	r.local("setting set idle.away 10m")
-	r.local("motd set maintenance at noon 🛠")
-	r.local("token create --ttl 7d")
-	r.admin("token create --ttl 7d --non-voter")
-	r.admin("operator add " + fingerprint("frank"))
-	r.admin("allow add " + fingerprint("bob") + " --note his")
-	r.local("allow add " + fingerprint("grace"))
+// createSnapshotData creates the data that the snapshot will contain.
+func (d clusterDriver) createSnapshotData() {
+	d.runSSHAdmin("setting set rate.burst 10000")
+	d.runSSHAdmin("setting set limit.rooms 40")
+	d.runLocalAdmin("setting set idle.away 10m")
+	d.runLocalAdmin("motd set maintenance at noon 🛠")
+	d.runLocalAdmin("token create --ttl 7d")
+	d.runSSHAdmin("token create --ttl 7d --non-voter")
+	d.runSSHAdmin("operator add " + fingerprint("frank"))
+	d.runSSHAdmin("allow add " + fingerprint("bob") + " --note his")
+	d.runLocalAdmin("allow add " + fingerprint("grace"))
 
-	r.admin("setting set lease.grace 0s")
-	r.says("dave", "/register", "I go, and my name is reserved for me")
-	r.admin("setting set lease.grace 7d")
-	r.admin("nick reserve team " + fingerprint("alice"))
+	d.runSSHAdmin("setting set lease.grace 0s")
+	d.sendLines("dave", "/register", "I go, and my name is reserved for me")
+	d.runSSHAdmin("setting set lease.grace 7d")
+	d.runSSHAdmin("nick reserve team " + fingerprint("alice"))
 
-	r.says("alice", "/register", "/set zone Europe/Berlin", "/set bell off", "/set pronouns she/her", "/set bio 備份管理員")
-	r.says("alice", "hello", "大家好，備份完成了", "all green 🎉", "**bold** and `code`\t")
-	r.says("bob", "/set clock seconds", "/me waves 👋🏽", "to be edited", "/edit edited: 日本語も", "to be deleted", "/delete", "/ignore dave")
-	r.says("mallory", "buy this")
-	r.says("carol", "/react mallory thumbsdown", "/away à bientôt")
-	r.secondKey("alice", "laptop")
+	d.sendLines("alice", "/register", "/set zone Europe/Berlin", "/set bell off", "/set pronouns she/her", "/set bio 備份管理員")
+	d.sendLines("alice", "hello", "大家好，備份完成了", "all green 🎉", "**bold** and `code`\t")
+	d.sendLines("bob", "/set clock seconds", "/me waves 👋🏽", "to be edited", "/edit edited: 日本語も", "to be deleted", "/delete", "/ignore dave")
+	d.sendLines("mallory", "buy this")
+	d.sendLines("carol", "/react mallory thumbsdown", "/away à bientôt")
+	d.linkSecondKey("alice", "laptop")
 
-	r.says("alice", "/join #ops", "/topic the disks of n3 💽", "/private", "/invite bob", "/invite carol")
-	r.says("bob", "/join #ops", "the pager is mine")
-	r.says("alice", "/join #ops", "/slow 10s", "/op bob", "/ban mallory 30d spam", "/mute dave")
-	r.says("bob", "/join #公告", "第一則公告")
-	r.says("alice", "/query bob", "between us: 🤫", "/query carol", "/join #空")
-	r.says("bob", "/query alice", "sure", "/delete", "of course")
+	d.sendLines("alice", "/join #ops", "/topic the disks of n3 💽", "/private", "/invite bob", "/invite carol")
+	d.sendLines("bob", "/join #ops", "the pager is mine")
+	d.sendLines("alice", "/join #ops", "/slow 10s", "/op bob", "/ban mallory 30d spam", "/mute dave")
+	d.sendLines("bob", "/join #公告", "第一則公告")
+	d.sendLines("alice", "/query bob", "between us: 🤫", "/query carol", "/join #空")
+	d.sendLines("bob", "/query alice", "sure", "/delete", "of course")
 
-	r.admin("ban add mallory --reason spam")
-	r.admin("ban add 192.0.2.0/24 --for 30d")
-	r.local("mute add dave --for 30d --reason noise")
-	r.says("heidi", "I leave two names", "/nick heidi2")
-	leave := stay(r.t, r.n1, "heidi")
-	r.admin("nick rename heidi ada")
+	d.runSSHAdmin("ban add mallory --reason spam")
+	d.runSSHAdmin("ban add 192.0.2.0/24 --for 30d")
+	d.runLocalAdmin("mute add dave --for 30d --reason noise")
+	d.sendLines("heidi", "I leave two names", "/nick heidi2")
+	leave := openIdleSession(d.t, d.n1, "heidi")
+	d.runSSHAdmin("nick rename heidi ada")
 	leave()
-	r.says("erin", "hello from me as well")
+	d.sendLines("erin", "hello from me as well")
 }
 
-// secondKey makes the key of another test user one of user's.
-func (r recorder) secondKey(user, other string) {
-	r.t.Helper()
-	said := r.says(user, "/key add")
-	code := regexp.MustCompile(`\b([A-Z0-9]{4}( [A-Z0-9]{4}){2})\b`).FindStringSubmatch(said.Out)
+// linkSecondKey adds the key of the test user named other to the identity of user.
+func (d clusterDriver) linkSecondKey(user, other string) {
+	d.t.Helper()
+	result := d.sendLines(user, "/key add")
+	code := regexp.MustCompile(`\b([A-Z0-9]{4}( [A-Z0-9]{4}){2})\b`).FindStringSubmatch(result.Out)
 	if code == nil {
-		r.t.Fatalf("no code: %s", said)
+		d.t.Fatalf("no code: %s", result)
 	}
-	r.says(other, "/key "+code[1])
+	d.sendLines(other, "/key "+code[1])
 }
 
-// snapshots waits until each node has written a snapshot, which it does after 1,024 log
-// entries.
-func (r recorder) snapshots(nodes []*node) {
-	r.t.Helper()
+// forceSnapshots appends more than the 1,024 log entries that trigger a snapshot, and waits until each node has
+// written one.
+func (d clusterDriver) forceSnapshots(nodes []*node) {
+	d.t.Helper()
 	for range 12 {
-		r.says("bob", slices.Repeat([]string{"/set emoji off", "/set emoji on"}, 50)...)
+		d.sendLines("bob", slices.Repeat([]string{"/set emoji off", "/set emoji on"}, 50)...)
 	}
 	for _, n := range nodes {
-		rig.Eventually(r.t, deadline, n.name+" has a snapshot", func() bool {
+		rig.Eventually(d.t, waitTimeout, n.name+" has a snapshot", func() bool {
 			done, _ := filepath.Glob(filepath.Join(n.dir, "snapshots", "*[0-9]", "state.bin"))
 			return len(done) > 0
 		})
 	}
 }
 
-// afterSnapshot leaves data that is only in the log.
-func (r recorder) afterSnapshot() {
-	r.says("bob", "after the snapshot 之後", "/edit after the snapshot, edited")
-	r.says("carol", "/react bob heart", "/set theme dark", "/join #later")
-	r.admin("motd set maintenance is over")
-	r.admin("setting set limit.keys 9")
+// createLogOnlyData creates data that is in the log but not in the snapshot.
+func (d clusterDriver) createLogOnlyData() {
+	d.sendLines("bob", "after the snapshot 之後", "/edit after the snapshot, edited")
+	d.sendLines("carol", "/react bob heart", "/set theme dark", "/join #later")
+	d.runSSHAdmin("motd set maintenance is over")
+	d.runSSHAdmin("setting set limit.keys 9")
 }
 
-// ofLevel2 leaves a row in each table of feature level 2, and gives each of its commands except
-// ForgetMember, which takes 30 days. The names of its users, rooms and nodes begin with when.
-func (r recorder) ofLevel2(when string) {
-	t, user, spammer, room := r.t, when+"-user", when+"-spammer", "#"+when
-	r.admin("setting set registered 1")
+// createLevel2Data creates a row in each table of feature level 2. It issues every command of that level except
+// ForgetMember, which takes 30 days. The names of the users, rooms and nodes that it creates begin with prefix.
+func (d clusterDriver) createLevel2Data(prefix string) {
+	t, user, spammer, room := d.t, prefix+"-user", prefix+"-spammer", "#"+prefix
+	d.runSSHAdmin("setting set registered 1")
 	for _, set := range []string{
 		"registered 0", "keepalive.hold 20m", "page.names 1", "limit.all.history.bytes 40000000", "limit.all.people.bytes 200000000",
 	} {
-		r.admin("setting set " + set)
+		d.runSSHAdmin("setting set " + set)
 	}
-	r.says(user, "/register", "/set lang zh", "/set lang en", "/key add", "/join "+room)
-	r.admin("key add " + user + " " + fingerprint(when+"-phone"))
-	r.admin("key add " + user + " " + fingerprint(when+"-lost"))
-	r.local("key remove " + user + " " + fingerprint(when+"-lost"))
-	r.says(when+"-reader", "/set lang zh", "/nick "+when+"-renamed", "/quit")
+	d.sendLines(user, "/register", "/set lang zh", "/set lang en", "/key add", "/join "+room)
+	d.runSSHAdmin("key add " + user + " " + fingerprint(prefix+"-phone"))
+	d.runSSHAdmin("key add " + user + " " + fingerprint(prefix+"-lost"))
+	d.runLocalAdmin("key remove " + user + " " + fingerprint(prefix+"-lost"))
+	d.sendLines(prefix+"-reader", "/set lang zh", "/nick "+prefix+"-renamed", "/quit")
 
-	r.says(spammer, "spam in the lobby", "/join "+room, "spam in a room")
-	r.says(user, "/join "+room, "/delete "+spammer+" all", "/registered")
-	r.admin("message delete " + spammer)
-	r.admin("nick refuse " + when + "-refused")
-	r.admin("nick refuse " + when + "-permitted")
-	r.admin("nick permit " + when + "-permitted")
-	r.admin("bot add " + spammer)
-	r.succeeded("send", execute(t, r.n1.ssh, when+"-script", "send lobby "+when+" from a script"))
+	d.sendLines(spammer, "spam in the lobby", "/join "+room, "spam in a room")
+	d.sendLines(user, "/join "+room, "/delete "+spammer+" all", "/registered")
+	d.runSSHAdmin("message delete " + spammer)
+	d.runSSHAdmin("nick refuse " + prefix + "-refused")
+	d.runSSHAdmin("nick refuse " + prefix + "-permitted")
+	d.runSSHAdmin("nick permit " + prefix + "-permitted")
+	d.runSSHAdmin("bot add " + spammer)
+	d.requireSuccess("send", sshExec(t, d.n1.ssh, prefix+"-script", "send lobby "+prefix+" from a script"))
 
-	b := connectBot(t, r.n1, when+"-bot")
-	b.ask(`{"do":"hello","version":1}`)
-	b.ask(`{"do":"offer","commands":[{"name":"` + when + `","usage":"TEXT","help":"repeat TEXT"}]}`)
-	r.says(user, "/"+when+" tea")
-	b.next("called")
+	b := connectBot(t, d.n1, prefix+"-bot")
+	b.request(`{"do":"hello","version":1}`)
+	b.request(`{"do":"offer","commands":[{"name":"` + prefix + `","usage":"TEXT","help":"repeat TEXT"}]}`)
+	d.sendLines(user, "/"+prefix+" tea")
+	b.nextEvent("called")
 	b.close()
 
-	for _, typed := range []string{"half a li", "ne of " + when} { // the second login takes the first draft
-		c := atTerminal(t, r.n1, user)
+	for _, typed := range []string{"half a li", "ne of " + prefix} { // The second login restores the draft of the first.
+		c := openTerminalSession(t, d.n1, user)
 		if typed != "half a li" {
-			c.sees("half a li")
-			c.types("\x1b[F")
+			c.awaitOutput("half a li")
+			c.typeText("\x1b[F")
 		}
-		c.types(typed)
-		c.sees(typed)
+		c.typeText(typed)
+		c.awaitOutput(typed)
 		c.close()
-		rig.Eventually(t, deadline, "the draft is kept", func() bool { return !strings.Contains(r.n1.admin(t, "session", "list").Out, user) })
+		rig.Eventually(t, waitTimeout, "the draft is kept", func() bool { return !strings.Contains(d.n1.runAdmin(t, "session", "list").Out, user) })
 	}
 
-	gone := newNode(t, t.TempDir(), when)
-	gone.join(t, r.n1.program, r.n1, "--non-voter")
-	r.local("node remove " + when)
+	gone := newNode(t, t.TempDir(), prefix)
+	gone.join(t, d.n1.program, d.n1, "--non-voter")
+	d.runLocalAdmin("node remove " + prefix)
 	gone.stop(t, syscall.SIGTERM)
 }
 
-// backup writes a backup to a file.
-func (r recorder) backup(path string) {
-	r.t.Helper()
-	must(r.t, os.WriteFile(path, []byte(r.succeeded("backup", r.n1.admin(r.t, "backup")).Out), 0o644))
+// writeBackup writes a backup to a file.
+func (d clusterDriver) writeBackup(path string) {
+	d.t.Helper()
+	must(d.t, os.WriteFile(path, []byte(d.requireSuccess("backup", d.n1.runAdmin(d.t, "backup")).Out), 0o644))
 }
 
-// settled returns the index of a log entry that all nodes have applied, with all that was
-// done before.
-func settled(t *testing.T, n *node) uint64 {
+// awaitAllApplied waits until every node has reached the highest applied index in the cluster, and returns that
+// index.
+func awaitAllApplied(t *testing.T, n *node) uint64 {
 	t.Helper()
 	applied := func() []uint64 {
 		var status struct {
@@ -243,7 +244,7 @@ func settled(t *testing.T, n *node) uint64 {
 				Applied uint64 `json:"applied_index"`
 			}
 		}
-		if err := json.Unmarshal([]byte(n.admin(t, "status", "-o", "json").Out), &status); err != nil {
+		if err := json.Unmarshal([]byte(n.runAdmin(t, "status", "-o", "json").Out), &status); err != nil {
 			t.Fatal(err)
 		}
 		var all []uint64
@@ -253,12 +254,12 @@ func settled(t *testing.T, n *node) uint64 {
 		return all
 	}
 	index := slices.Max(applied())
-	rig.Eventually(t, deadline, "all nodes have applied the same", func() bool { return slices.Min(applied()) >= index })
+	rig.Eventually(t, waitTimeout, "all nodes have applied the same", func() bool { return slices.Min(applied()) >= index })
 	return index
 }
 
-// recordAnswers writes what the commands that only read answer on a state.
-func recordAnswers(t *testing.T, state *fsm.State, index uint64, path string) {
+// recordAdminOutputs runs the read-only admin commands against state and writes their output to path.
+func recordAdminOutputs(t *testing.T, state *fsm.State, index uint64, path string) {
 	t.Helper()
 	commands := []string{
 		"nick list", "session list", "room list", "ban list", "mute list", "allow list", "motd show", "node list", "token list",
@@ -271,9 +272,9 @@ func recordAnswers(t *testing.T, state *fsm.State, index uint64, path string) {
 	for _, room := range state.Rooms().Rooms() {
 		commands = append(commands, "room show "+string(room.Name))
 	}
-	recorded := recordedAnswers{Index: index, Digest: fmt.Sprintf("%x", state.Digest()), Answers: map[string]json.RawMessage{}}
+	recorded := recordedOutputs{Index: index, Digest: fmt.Sprintf("%x", state.Digest()), Answers: map[string]json.RawMessage{}}
 	for _, command := range commands {
-		recorded.Answers[command] = answer(t, state, command)
+		recorded.Answers[command] = runAdminOnState(t, state, command)
 	}
 	data, err := json.MarshalIndent(recorded, "", " ")
 	if err == nil {

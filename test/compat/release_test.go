@@ -6,13 +6,13 @@ import (
 	"testing"
 )
 
-// release is a version of the program that users have.
+// release describes a published version of moniker.
 type release struct {
-	name     string // also of its folder in testdata
+	name     string // version, and name of the directory in testdata
 	commit   string
-	level    uint64 // the feature level of its recorded data, the newest that it knows
-	network  string // its recorded nodes listen on the loopback addresses that begin so
-	checksum string // of its recorded data, which is what its users have on their disks
+	level    uint64 // feature level of the recorded data, which is the highest that the release supports
+	network  string // prefix of the recorded nodes' loopback addresses
+	checksum string // checksum of the recorded data, which stands for the data on users' disks
 }
 
 // releases returns all releases, the oldest first.
@@ -24,17 +24,17 @@ func releases() []release {
 	}
 }
 
-// since returns the release with a name and all later ones.
-func since(name string) []release {
+// releasesSince returns the named release and all later ones.
+func releasesSince(name string) []release {
 	all := releases()
 	return all[slices.IndexFunc(all, func(r release) bool { return r.name == name }):]
 }
 
-// data returns the path of a file of the release's recorded data.
-func (r release) data(file string) string { return filepath.Join("testdata", r.name, "data", file) }
+// dataPath returns the path of a file of the release's recorded data.
+func (r release) dataPath(file string) string { return filepath.Join("testdata", r.name, "data", file) }
 
-// each runs a test for several releases at the same time.
-func each(t *testing.T, all []release, test func(*testing.T, release)) {
+// forEachRelease runs test as a parallel subtest for each of the releases.
+func forEachRelease(t *testing.T, all []release, test func(*testing.T, release)) {
 	for _, r := range all {
 		t.Run(r.name, func(t *testing.T) {
 			t.Parallel()

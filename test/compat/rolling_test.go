@@ -20,150 +20,150 @@ import (
 	"moniker/test/rig"
 )
 
-// TestRollingUpgrade replaces the nodes of a running cluster of each release by today's
-// program, one at a time, goes back to the release, and replaces them in another order. Old
-// nodes follow a new leader, and new nodes an old one. Leaders are killed meanwhile. Then `admin upgrade` makes it final, if
-// there is a newer level. Users talk all the time: no line is lost or said twice, and all names and
-// their tokens stay.
+// TestRollingUpgrade upgrades a running cluster of each release to the current binary one node at a time, rolls back,
+// and upgrades again in a different order. Old nodes follow a new leader and new nodes follow an old leader, and some
+// leaders are killed. Finally, `admin upgrade` raises the feature level if there is a newer one. Users post
+// throughout. No message may be lost or duplicated, and all nicknames must keep their fencing tokens.
 func TestRollingUpgrade(t *testing.T) {
-	needsReleases(t)
+	requireReleaseBinaries(t)
 	t.Parallel()
-	each(t, releases(), func(t *testing.T, r release) {
-		released := build(t, r)
-		nodes := startRecorded(t, r, released)
+	forEachRelease(t, releases(), func(t *testing.T, r release) {
+		released := buildRelease(t, r)
+		nodes := startRecordedNodes(t, r, released)
 		n1, n2, n3 := nodes[0], nodes[1], nodes[2]
-		before := tokens(t, n1)
-		rig.Eventually(t, deadline, "the state keeps all lines of a slow run", func() bool {
-			return n1.admin(t, "setting", "set", "limit.history.messages", "100000").Exit == 0
+		before := nickOwnersAndTokens(t, n1)
+		rig.Eventually(t, waitTimeout, "the state keeps all lines of a slow run", func() bool {
+			return n1.runAdmin(t, "setting", "set", "limit.history.messages", "100000").Exit == 0
 		})
-		users := startTalking(t, nodes, "alice", "bob", "erin")
+		users := startChatWorkload(t, nodes, "alice", "bob", "erin")
 		for _, step := range []struct {
 			node    *node
 			program string
-			leader  *node // before the node is replaced
-			killed  bool  // the leader is killed first
+			leader  *node // the leader before the node is replaced
+			killed  bool  // whether the leader is killed first
 		}{
 			{n1, program, n1, false},
-			{n2, program, n1, false}, // then n3, of the release, follows n1
-			{n1, released, n3, true}, // two nodes of today replace n3; then n2, of today, follows n3
+			{n2, program, n1, false}, // Afterwards the old n3 follows the new n1.
+			{n1, released, n3, true}, // Two new nodes elect a successor to n3. The new n2 also follows the old n3.
 			{n2, released, n2, false},
 			{n3, program, n1, false},
 			{n1, program, n2, false},
-			{n2, program, n3, true}, // one node of each replaces n3
+			{n2, program, n3, true}, // One old and one new node elect a successor to n3.
 		} {
-			lead(t, step.leader)
-			users.talk(t)
+			makeLeader(t, step.leader)
+			users.awaitProgress(t)
 			if step.killed {
 				step.leader.stop(t, syscall.SIGKILL)
-				users.talk(t)
+				users.awaitProgress(t)
 				step.leader.start(t, step.leader.program)
-				users.talk(t)
+				users.awaitProgress(t)
 			}
 			if r.level < fsm.Newest && step.node.program == released && step.leader.program == program {
-				if r := step.leader.admin(t, "upgrade"); r.Exit != 1 || !strings.Contains(r.Err, step.node.name+" runs ") {
+				if r := step.leader.runAdmin(t, "upgrade"); r.Exit != 1 || !strings.Contains(r.Err, step.node.name+" runs ") {
 					t.Errorf("%s holds the upgrade back, and the answer is %s", step.node.name, r)
 				}
 			}
 			step.node.stop(t, syscall.SIGTERM)
 			step.node.start(t, step.program)
-			users.talk(t)
+			users.awaitProgress(t)
 		}
-		if r := n2.admin(t, "upgrade"); r.Exit != 0 {
+		if r := n2.runAdmin(t, "upgrade"); r.Exit != 0 {
 			t.Fatalf("upgrade: %s", r)
 		}
-		users.talk(t)
+		users.awaitProgress(t)
 		n3.stop(t, syscall.SIGTERM)
 		if r.level < fsm.Newest {
-			refusesFolder(t, n3, r, released)
+			assertReleaseRejectsDataDir(t, n3, r, released)
 			n3.start(t, program)
 		} else {
-			n3.start(t, released) // the upgrade has changed nothing, so the way back stays open
+			n3.start(t, released) // The feature level is unchanged, so a rollback is still possible.
 		}
-		users.talk(t)
+		users.awaitProgress(t)
 		users.stop()
 		if r.level >= 3 {
 			for _, n := range nodes {
-				findWhatWasArchived(t, r, n)
+				checkRecordedHistory(t, r, n)
 			}
 		}
-		if after := tokens(t, n1); !keeps("", before, after) {
+		if after := nickOwnersAndTokens(t, n1); !isJSONSuperset("", before, after) {
 			t.Errorf("names and tokens were\n%v\nand are\n%v", before, after)
 		}
-		index := settled(t, n1)
+		index := awaitAllApplied(t, n1)
 		for _, n := range nodes {
 			n.stop(t, syscall.SIGTERM)
-			users.check(t, n, index)
+			users.checkStoredHistory(t, n, index)
 		}
 	})
 }
 
-// refusesFolder checks that a release refuses the folder of a node that has stopped.
-func refusesFolder(t *testing.T, n *node, r release, released string) {
+// assertReleaseRejectsDataDir checks that an old release refuses to start on the upgraded data directory of a stopped
+// node.
+func assertReleaseRejectsDataDir(t *testing.T, n *node, r release, released string) {
 	t.Helper()
 	want := fmt.Sprintf("it is at feature level %d, and this version knows up to level %d", fsm.Newest, r.level)
 	if r.level == 1 {
 		want = "was written by another build of moniker"
 	}
 	n.launch(t, released)
-	rig.Eventually(t, deadline, "the release refuses the folder", n.Ended)
-	if exit := n.Exit(); exit != 1 || !strings.Contains(n.Err.String(), want) {
+	rig.Eventually(t, waitTimeout, "the release refuses the folder", n.Ended)
+	if exit := n.ExitCode(); exit != 1 || !strings.Contains(n.Err.String(), want) {
 		t.Errorf("exit status %d: %s", exit, n.Err.String())
 	}
 }
 
-// TestNodesOfTwoReleasesJoinEachOther founds a cluster with each release. Nodes of today and
-// of the release join it through each other until it is upgraded. If that raises the level, the
-// release is refused, and its token stays valid.
+// TestNodesOfTwoReleasesJoinEachOther bootstraps a cluster with each release. A current node joins through an old
+// node and an old node joins through a current one, and then the cluster is upgraded. If the upgrade raises the
+// feature level, an old node can no longer join, but its join token stays valid.
 func TestNodesOfTwoReleasesJoinEachOther(t *testing.T) {
-	needsReleases(t)
+	requireReleaseBinaries(t)
 	t.Parallel()
-	each(t, releases(), func(t *testing.T, r release) {
-		released, base := build(t, r), t.TempDir()
+	forEachRelease(t, releases(), func(t *testing.T, r release) {
+		released, base := buildRelease(t, r), t.TempDir()
 		n1, n2, n3, n4 := newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3"), newNode(t, base, "n4")
 		n1.start(t, released, "--init")
 		n2.join(t, program, n1)
 		n3.join(t, released, n2)
 		awaitAllVotersUp(t, n2)
 		for _, old := range []*node{n1, n3} {
-			lead(t, n2)
+			makeLeader(t, n2)
 			old.stop(t, syscall.SIGTERM)
 			old.start(t, program)
 		}
-		rig.Eventually(t, deadline, "the cluster is upgraded", func() bool { return n1.admin(t, "upgrade").Exit == 0 })
+		rig.Eventually(t, waitTimeout, "the cluster is upgraded", func() bool { return n1.runAdmin(t, "upgrade").Exit == 0 })
 		if r.level == fsm.Newest {
 			n4.join(t, released, n1)
 			return
 		}
-		token := n4.token(t, n1)
+		token := n4.createJoinToken(t, n1)
 		n4.launch(t, released, "--join", n1.peer, "--token", token)
-		rig.Eventually(t, deadline, "the release is refused", n4.Ended)
-		if said := n4.Err.String(); !strings.Contains(said, "install the release of n1 there") {
-			t.Errorf("it is refused with: %s", said)
+		rig.Eventually(t, waitTimeout, "the release is refused", n4.Ended)
+		if stderr := n4.Err.String(); !strings.Contains(stderr, "install the release of n1 there") {
+			t.Errorf("it is refused with: %s", stderr)
 		}
 		n4.start(t, program, "--join", n1.peer, "--token", token)
 	})
 }
 
-// awaitAllVotersUp waits until a node of today counts three voters as up and none as behind, whichever
-// release they run.
+// awaitAllVotersUp waits until n reports that three voters are up and none is lagging. n must run the current binary,
+// while the other nodes may run any release.
 func awaitAllVotersUp(t *testing.T, n *node) {
 	t.Helper()
-	rig.Eventually(t, deadline, n.name+" counts three voters as up", func() bool {
+	rig.Eventually(t, waitTimeout, n.name+" counts three voters as up", func() bool {
 		answer, err := http.Get("http://" + n.metrics + "/metrics")
 		if err != nil {
 			return false
 		}
 		defer answer.Body.Close()
-		text, _ := io.ReadAll(answer.Body) // a part of it fails the check
-		return strings.Contains(string(text), "\nmoniker_voters_up 3\n") && n.admin(t, "status", "--strict").Exit == 0
+		text, _ := io.ReadAll(answer.Body) // A truncated body only fails the check below.
+		return strings.Contains(string(text), "\nmoniker_voters_up 3\n") && n.runAdmin(t, "status", "--strict").Exit == 0
 	})
 }
 
-// tokens returns all names with their owners and fencing tokens.
-func tokens(t *testing.T, n *node) map[string]any {
+// nickOwnersAndTokens returns the owner and the fencing token of every nickname.
+func nickOwnersAndTokens(t *testing.T, n *node) map[string]any {
 	t.Helper()
 	var names []struct{ Nick, Owner, Token string }
-	r := n.admin(t, "nick", "list", "-o", "json")
+	r := n.runAdmin(t, "nick", "list", "-o", "json")
 	if err := json.Unmarshal([]byte(r.Out), &names); err != nil {
 		t.Fatalf("%v: %s", err, r)
 	}
@@ -174,31 +174,31 @@ func tokens(t *testing.T, n *node) map[string]any {
 	return all
 }
 
-// lead makes a node the leader.
-func lead(t *testing.T, n *node) {
+// makeLeader makes a node the leader.
+func makeLeader(t *testing.T, n *node) {
 	t.Helper()
-	rig.Eventually(t, deadline, n.name+" leads", func() bool { return n.admin(t, "node", "lead", n.name).Exit == 0 })
+	rig.Eventually(t, waitTimeout, n.name+" leads", func() bool { return n.runAdmin(t, "node", "lead", n.name).Exit == 0 })
 }
 
-// talkers are users who talk all the time, each line in a session of its own.
-type talkers struct {
+// chatWorkload is a group of users who post continuously, using a new session for each message.
+type chatWorkload struct {
 	nodes []*node
-	users []*talker
-	stop  func() // returns when all are silent
+	users []*workloadUser
+	stop  func() // stops the users and waits for them
 }
 
-type talker struct {
-	name   string
-	lines  atomic.Int64   // that were said for sure
-	counts map[string]int // of each line: 1 if it was said for sure, 0 if that is unknown
+type workloadUser struct {
+	name      string
+	acked     atomic.Int64   // number of acknowledged messages
+	minCounts map[string]int // by message: 1 if it was acknowledged, 0 if the outcome is unknown
 }
 
-func startTalking(t *testing.T, nodes []*node, names ...string) *talkers {
+func startChatWorkload(t *testing.T, nodes []*node, names ...string) *chatWorkload {
 	ctx, cancel := context.WithCancel(context.Background())
 	var all sync.WaitGroup
-	s := &talkers{nodes: nodes}
+	s := &chatWorkload{nodes: nodes}
 	for i, name := range names {
-		u := &talker{name: name, counts: map[string]int{}}
+		u := &workloadUser{name: name, minCounts: map[string]int{}}
 		s.users = append(s.users, u)
 		all.Go(func() { u.run(ctx, nodes, i) })
 	}
@@ -210,14 +210,14 @@ func startTalking(t *testing.T, nodes []*node, names ...string) *talkers {
 	return s
 }
 
-// run says a line ten times a second, on the first node that takes it.
-func (u *talker) run(ctx context.Context, nodes []*node, at int) {
+// run posts ten messages per second. It moves on to the next node whenever a node does not accept a message.
+func (u *workloadUser) run(ctx context.Context, nodes []*node, at int) {
 	pace := time.NewTicker(100 * time.Millisecond)
 	defer pace.Stop()
 	for n := 0; ; n++ {
 		line := fmt.Sprintf("line %d of %s", n, u.name)
 		for ; ctx.Err() == nil; at++ {
-			if u.say(nodes[at%len(nodes)].ssh, line) {
+			if u.tryPost(nodes[at%len(nodes)].ssh, line) {
 				break
 			}
 		}
@@ -229,74 +229,75 @@ func (u *talker) run(ctx context.Context, nodes []*node, at int) {
 	}
 }
 
-// say reports whether the line was said, or may have been. It was not if the node cannot
-// be reached, or says so. An exit status of 0 is not enough to be sure, because a node that
-// stops ends a session with it whose input it has not read: the author must see the line.
-func (u *talker) say(addr, line string) bool {
+// tryPost posts a message and reports whether it may have been committed. It returns false if the node is unreachable
+// or rejects the message. A message counts as acknowledged only if it is echoed, because a node that shuts down can
+// end a session with exit status 0 without reading its input.
+func (u *workloadUser) tryPost(addr, line string) bool {
 	client, err := dial(addr, u.name)
 	if err != nil {
 		return false
 	}
 	defer client.Close()
-	r, err := typeLines(client, line)
+	r, err := pipeLines(client, line)
 	switch {
 	case err == nil && r.Exit == 0 && strings.Contains(r.Out, line):
-		u.counts[line] = 1
-		u.lines.Add(1)
+		u.minCounts[line] = 1
+		u.acked.Add(1)
 	case err == nil && (r.Exit == 1 || r.Exit == 3):
 		return false
 	default:
-		u.counts[line] = 0
+		u.minCounts[line] = 0
 	}
 	return true
 }
 
-// talk returns when every user has said some more lines.
-func (s *talkers) talk(t *testing.T) {
+// awaitProgress waits until every user has had several more messages acknowledged.
+func (w *chatWorkload) awaitProgress(t *testing.T) {
 	t.Helper()
 	const more = 3
-	for _, u := range s.users {
-		until := u.lines.Load() + more
-		rig.Eventually(t, deadline, u.name+" is heard", func() bool { return u.lines.Load() >= until })
+	for _, u := range w.users {
+		until := u.acked.Load() + more
+		rig.Eventually(t, waitTimeout, u.name+" is heard", func() bool { return u.acked.Load() >= until })
 	}
 }
 
-// talkThrough returns when a node has acknowledged a line. The talkers must have stopped.
-func (s *talkers) talkThrough(t *testing.T, n *node) {
+// postViaNode posts messages to n until one is acknowledged. The workload must be stopped.
+func (w *chatWorkload) postViaNode(t *testing.T, n *node) {
 	t.Helper()
-	u, try := s.users[0], 0
-	rig.Eventually(t, deadline, n.name+" accepts a line", func() bool {
+	u, try := w.users[0], 0
+	rig.Eventually(t, waitTimeout, n.name+" accepts a line", func() bool {
 		try++
 		line := fmt.Sprintf("try %d through %s", try, n.name)
-		return u.say(n.ssh, line) && u.counts[line] == 1
+		return u.tryPost(n.ssh, line) && u.minCounts[line] == 1
 	})
 }
 
-// check compares the history that a node has on its disk with what was said.
-func (s *talkers) check(t *testing.T, n *node, index uint64) {
+// checkStoredHistory compares the history in a node's data directory with the posted messages.
+func (w *chatWorkload) checkStoredHistory(t *testing.T, n *node, index uint64) {
 	t.Helper()
 	state, err := autopsy.Replay(n.dir, index)
 	if err != nil {
 		t.Fatal(err)
 	}
-	heard := map[string]int{}
+	occurrences := map[string]int{}
 	for _, m := range state.History().Last(room.Lobby, math.MaxInt) {
-		heard[m.Text]++
+		occurrences[m.Text]++
 	}
-	s.compare(t, n.name, heard)
+	w.checkMessageCounts(t, n.name, occurrences)
 }
 
-// compare checks how often a history has each line that was said.
-func (s *talkers) compare(t *testing.T, history string, heard map[string]int) {
+// checkMessageCounts checks that each acknowledged message occurs exactly once in a history, and every other posted
+// message at most once.
+func (w *chatWorkload) checkMessageCounts(t *testing.T, history string, occurrences map[string]int) {
 	t.Helper()
-	sure := 0
-	for _, u := range s.users {
-		for line, least := range u.counts {
-			sure += least
-			if heard[line] < least || heard[line] > 1 {
-				t.Errorf("%s has %q %d times, not between %d and 1", history, line, heard[line], least)
+	acked := 0
+	for _, u := range w.users {
+		for line, minCount := range u.minCounts {
+			acked += minCount
+			if occurrences[line] < minCount || occurrences[line] > 1 {
+				t.Errorf("%s has %q %d times, not between %d and 1", history, line, occurrences[line], minCount)
 			}
 		}
 	}
-	t.Logf("%s has %d lines that were said for sure", history, sure)
+	t.Logf("%s has %d lines that were said for sure", history, acked)
 }

@@ -11,13 +11,13 @@ import (
 	"moniker/cluster"
 )
 
-// TestRecordedSnapshotIsWrittenAgainTheSame reads the snapshots of each release and writes
-// them again. A node may go back to that release, which reads nothing else.
-func TestRecordedSnapshotIsWrittenAgainTheSame(t *testing.T) {
+// TestRecordedSnapshotRoundTripsUnchanged decodes and re-encodes the snapshots of each release. The bytes must not
+// change, because a node may be rolled back to that release, which can read only its own format.
+func TestRecordedSnapshotRoundTripsUnchanged(t *testing.T) {
 	for _, r := range releases() {
 		for _, name := range []string{"n1", "n2", "n3"} {
 			node := t.TempDir()
-			unpack(t, r.data(name+".tar.gz"), node)
+			unpackDataDir(t, r.dataPath(name+".tar.gz"), node)
 			found, err := filepath.Glob(filepath.Join(node, "snapshots", "*", "state.bin"))
 			if err != nil || len(found) == 0 {
 				t.Fatalf("%s %s has no snapshot: %v", r.name, name, err)
@@ -31,11 +31,11 @@ func TestRecordedSnapshotIsWrittenAgainTheSame(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				var again bytes.Buffer
-				if err := cluster.WriteSnapshot(&again, state.Image()); err != nil {
+				var reencoded bytes.Buffer
+				if err := cluster.WriteSnapshot(&reencoded, state.Image()); err != nil {
 					t.Fatal(err)
 				}
-				if before, now := inflate(t, recorded), inflate(t, again.Bytes()); !bytes.Equal(before, now) {
+				if before, now := decompress(t, recorded), decompress(t, reencoded.Bytes()); !bytes.Equal(before, now) {
 					t.Errorf("%s %s: a snapshot of %d bytes is written again as %d others", r.name, name, len(before), len(now))
 				}
 			}
@@ -43,9 +43,9 @@ func TestRecordedSnapshotIsWrittenAgainTheSame(t *testing.T) {
 	}
 }
 
-func inflate(t *testing.T, b []byte) []byte {
+func decompress(t *testing.T, b []byte) []byte {
 	t.Helper()
-	z, err := zstd.NewReader(nil, zstd.WithDecoderMaxWindow(1<<20)) // as releases do
+	z, err := zstd.NewReader(nil, zstd.WithDecoderMaxWindow(1<<20)) // the same window limit as in the releases
 	if err != nil {
 		t.Fatal(err)
 	}

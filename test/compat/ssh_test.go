@@ -21,13 +21,13 @@ const guest = "visitor"
 // dial connects a test user to a node.
 func dial(addr, user string) (*ssh.Client, error) {
 	if user == guest {
-		return rig.Login{User: user, Within: deadline}.Dial(addr)
+		return rig.Login{User: user, Timeout: waitTimeout}.Dial(addr)
 	}
-	return rig.Dial(addr, user, deadline)
+	return rig.Dial(addr, user, waitTimeout)
 }
 
-// connect is dial for tests that need the connection. It lasts until their end.
-func connect(t *testing.T, addr, user string) *ssh.Client {
+// mustDial connects a test user to a node or fails the test. The connection is closed when the test ends.
+func mustDial(t *testing.T, addr, user string) *ssh.Client {
 	t.Helper()
 	client, err := dial(addr, user)
 	if err != nil {
@@ -37,33 +37,32 @@ func connect(t *testing.T, addr, user string) *ssh.Client {
 	return client
 }
 
-// execute runs a command as `ssh HOST command` does.
-func execute(t *testing.T, addr, user, command string) rig.Result {
+// sshExec runs a command as `ssh HOST command` does.
+func sshExec(t *testing.T, addr, user, command string) rig.Result {
 	t.Helper()
-	client := connect(t, addr, user)
+	client := mustDial(t, addr, user)
 	defer client.Close()
-	r, err := session(client, func(s *ssh.Session) error { return s.Run(command) })
+	r, err := runSession(client, func(s *ssh.Session) error { return s.Run(command) })
 	if err != nil {
 		t.Fatalf("%v\n%s", err, r)
 	}
 	return r
 }
 
-// chat opens a session without a terminal in which a user types lines, and waits for
-// its end.
-func chat(t *testing.T, addr, user string, lines ...string) rig.Result {
+// runChatSession sends the lines as user in a session without a terminal, and waits for the session to end.
+func runChatSession(t *testing.T, addr, user string, lines ...string) rig.Result {
 	t.Helper()
-	client := connect(t, addr, user)
+	client := mustDial(t, addr, user)
 	defer client.Close()
-	r, err := typeLines(client, lines...)
+	r, err := pipeLines(client, lines...)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, r)
 	}
 	return r
 }
 
-func typeLines(client *ssh.Client, lines ...string) (rig.Result, error) {
-	return session(client, func(s *ssh.Session) error {
+func pipeLines(client *ssh.Client, lines ...string) (rig.Result, error) {
+	return runSession(client, func(s *ssh.Session) error {
 		s.Stdin = strings.NewReader(strings.Join(lines, "\n") + "\n")
 		if err := s.Shell(); err != nil {
 			return err
@@ -72,8 +71,9 @@ func typeLines(client *ssh.Client, lines ...string) (rig.Result, error) {
 	})
 }
 
-// session opens a session, which run runs to its end. An exit status is no error.
-func session(client *ssh.Client, run func(*ssh.Session) error) (rig.Result, error) {
+// runSession opens an SSH session and passes it to run, which must wait for it to end. A non-zero exit status is
+// returned in the result and not as an error.
+func runSession(client *ssh.Client, run func(*ssh.Session) error) (rig.Result, error) {
 	s, err := client.NewSession()
 	if err != nil {
 		return rig.Result{}, err
@@ -90,21 +90,21 @@ func session(client *ssh.Client, run func(*ssh.Session) error) (rig.Result, erro
 	return r, err
 }
 
-// conversation is a session that stays open while a test types and reads.
-type conversation struct {
+// interactiveSession is a session that stays open while a test types and reads.
+type interactiveSession struct {
 	t     *testing.T
 	in    io.Writer
 	out   *rig.Output
 	close func() // ends the connection as if it were lost
 }
 
-// converse opens a session, which begin starts.
-func converse(t *testing.T, n *node, user string, begin func(*ssh.Session) error) *conversation {
+// openSession opens an SSH session and calls begin to start its shell or subsystem.
+func openSession(t *testing.T, n *node, user string, begin func(*ssh.Session) error) *interactiveSession {
 	t.Helper()
-	client := connect(t, n.ssh, user)
+	client := mustDial(t, n.ssh, user)
 	s, err := client.NewSession()
 	must(t, err)
-	c := &conversation{t: t, out: &rig.Output{}, close: func() { client.Close() }}
+	c := &interactiveSession{t: t, out: &rig.Output{}, close: func() { client.Close() }}
 	c.in, err = s.StdinPipe()
 	must(t, err)
 	out, err := s.StdoutPipe()
@@ -119,35 +119,35 @@ func converse(t *testing.T, n *node, user string, begin func(*ssh.Session) error
 	return c
 }
 
-func (c *conversation) types(text string) {
-	c.t.Helper()
-	_, err := io.WriteString(c.in, text)
-	must(c.t, err)
+func (s *interactiveSession) typeText(text string) {
+	s.t.Helper()
+	_, err := io.WriteString(s.in, text)
+	must(s.t, err)
 }
 
-// sees waits until the session has shown a text.
-func (c *conversation) sees(text string) {
-	c.t.Helper()
-	rig.Eventually(c.t, deadline, "the session shows "+text, func() bool { return strings.Contains(c.out.String(), text) })
+// awaitOutput waits until the session's output contains text.
+func (s *interactiveSession) awaitOutput(text string) {
+	s.t.Helper()
+	rig.Eventually(s.t, waitTimeout, "the session shows "+text, func() bool { return strings.Contains(s.out.String(), text) })
 }
 
-// atTerminal opens a session with a terminal, and waits for its prompt.
-func atTerminal(t *testing.T, n *node, user string) *conversation {
+// openTerminalSession opens a session with a terminal, and waits for its prompt.
+func openTerminalSession(t *testing.T, n *node, user string) *interactiveSession {
 	t.Helper()
-	c := converse(t, n, user, func(s *ssh.Session) error {
+	c := openSession(t, n, user, func(s *ssh.Session) error {
 		return errors.Join(s.Setenv("NO_COLOR", "1"), s.RequestPty("xterm", 40, 120, nil), s.Shell())
 	})
-	c.sees(user + "> ")
+	c.awaitOutput(user + "> ")
 	return c
 }
 
-// stay opens a session without a terminal. It lasts until the function that it returns is
-// called, or the test ends.
-func stay(t *testing.T, n *node, user string) (leave func()) {
+// openIdleSession opens a session without a terminal. The session stays open until the returned function is called or
+// the test ends.
+func openIdleSession(t *testing.T, n *node, user string) (leave func()) {
 	t.Helper()
-	c := converse(t, n, user, (*ssh.Session).Shell)
-	rig.Eventually(t, deadline, user+" is there", func() bool {
-		return strings.Contains(execute(t, n.ssh, "alice", "who --json").Out, `"`+user+`"`)
+	c := openSession(t, n, user, (*ssh.Session).Shell)
+	rig.Eventually(t, waitTimeout, user+" is there", func() bool {
+		return strings.Contains(sshExec(t, n.ssh, "alice", "who --json").Out, `"`+user+`"`)
 	})
 	return c.close
 }

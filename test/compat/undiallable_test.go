@@ -10,47 +10,50 @@ import (
 	"moniker/test/rig"
 )
 
-// The followers do not know the request to call back, so the leader must notice that their renewals stay away.
-func TestLeaderThatOldFollowersCannotDialHandsOver(t *testing.T) {
-	needsReleases(t)
+// Followers of 0.3.0 do not support the request to dial the leader back. The leader must therefore infer from their
+// missing lease renewals that they cannot reach it.
+func TestLeaderHandsOverWhenOldFollowersCannotDialIt(t *testing.T) {
+	requireReleaseBinaries(t)
 	t.Parallel()
-	released, base := build(t, since("0.3.0")[0]), t.TempDir()
+	released, base := buildRelease(t, releasesSince("0.3.0")[0]), t.TempDir()
 	n1, n2, n3 := newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3")
 	proxying, endProxy := context.WithCancel(t.Context())
 	defer endProxy()
 	n1.start(t, released, "--init")
 	n2.join(t, released, n1)
-	n3.start(t, program, "--join", n1.peer, "--token", n3.token(t, n1), "--advertise-peer", proxyTo(proxying, t, n3.peer))
+	n3.start(t, program, "--join", n1.peer, "--token", n3.createJoinToken(t, n1), "--advertise-peer", startTCPProxy(proxying, t, n3.peer))
 	awaitAllVotersUp(t, n3)
-	lead(t, n3)
+	makeLeader(t, n3)
 
 	endProxy()
 	for _, n := range []*node{n1, n2} {
-		rig.Eventually(t, deadline, n.name+" accepts a command", func() bool { return n.admin(t, "motd", "set", n.name).Exit == 0 })
+		rig.Eventually(t, waitTimeout, n.name+" accepts a command", func() bool { return n.runAdmin(t, "motd", "set", n.name).Exit == 0 })
 	}
 }
 
-// The follower cannot say that it would lose, because it cannot dial the leader for its vote.
-func TestOldFollowerThatCannotWinIsNotNominatedAgainAndAgain(t *testing.T) {
-	needsReleases(t)
+// The follower cannot win an election, because it cannot dial the leader to request its vote. A follower of 0.3.0
+// cannot report this, so the leader must stop nominating it.
+func TestUnelectableOldFollowerIsNotNominatedRepeatedly(t *testing.T) {
+	requireReleaseBinaries(t)
 	t.Parallel()
 	base := t.TempDir()
 	n1, n2 := newNode(t, base, "n1"), newNode(t, base, "n2")
 	proxying, endProxy := context.WithCancel(t.Context())
 	defer endProxy()
-	n1.start(t, build(t, since("0.3.0")[0]), "--init")
-	n2.start(t, program, "--join", n1.peer, "--token", n2.token(t, n1), "--advertise-peer", proxyTo(proxying, t, n2.peer))
-	lead(t, n2)
+	n1.start(t, buildRelease(t, releasesSince("0.3.0")[0]), "--init")
+	n2.start(t, program, "--join", n1.peer, "--token", n2.createJoinToken(t, n1), "--advertise-peer", startTCPProxy(proxying, t, n2.peer))
+	makeLeader(t, n2)
 
 	endProxy()
-	rig.Eventually(t, deadline, "n2 stays leader", func() bool {
-		n2.admin(t, "node", "demote", "n2") // it cannot finish
+	rig.Eventually(t, waitTimeout, "n2 stays leader", func() bool {
+		n2.runAdmin(t, "node", "demote", "n2") // The demotion cannot complete.
 		return strings.Contains(n2.Err.String(), "this node cannot hand leadership over yet")
 	})
 }
 
-// proxyTo returns an address that leads to target until ctx ends. That also closes all its connections.
-func proxyTo(ctx context.Context, t *testing.T, target string) string {
+// startTCPProxy starts a proxy to target and returns its address. Canceling ctx closes the listener and all
+// connections.
+func startTCPProxy(ctx context.Context, t *testing.T, target string) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	context.AfterFunc(ctx, func() { l.Close() })

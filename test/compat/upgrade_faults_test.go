@@ -19,11 +19,11 @@ var (
 	seedFlag   = flag.Int("seed", 1, "the seed of the first round of bursts")
 )
 
-// TestBurstsDuringRollingUpgrade gives each node of 0.3.0 today's program in the middle of a burst of faults.
+// TestBurstsDuringRollingUpgrade upgrades each 0.3.0 node to the current binary during a burst of faults.
 func TestBurstsDuringRollingUpgrade(t *testing.T) {
-	eachRound(t, since("0.3.0")[0], func(r *round) {
+	runUpgradeRounds(t, releasesSince("0.3.0")[0], func(r *upgradeRound) {
 		for _, i := range r.rng.Perm(len(r.nodes)) {
-			r.burstAround(func(b *burst) { b.replace(r.nodes[i]) })
+			r.runDuringBurst(func(b *faultBurst) { b.upgradeNode(r.nodes[i]) })
 		}
 	})
 }
@@ -31,7 +31,7 @@ func TestBurstsDuringRollingUpgrade(t *testing.T) {
 // TestBurstsDuringAdminUpgrade raises the feature level from 2 in the middle of a burst of faults. The faults
 // may prevent that, so it tries in up to five bursts.
 func TestBurstsDuringAdminUpgrade(t *testing.T) {
-	eachRound(t, since("0.2.0")[0], func(r *round) {
+	runUpgradeRounds(t, releasesSince("0.2.0")[0], func(r *upgradeRound) {
 		t := r.t
 		for _, n := range r.nodes {
 			n.stop(t, syscall.SIGTERM)
@@ -41,83 +41,86 @@ func TestBurstsDuringAdminUpgrade(t *testing.T) {
 			t.Fatalf("the feature level is %d before the upgrade", level)
 		}
 		for range 5 {
-			r.burstAround(func(b *burst) { b.command("upgrade") })
+			r.runDuringBurst(func(b *faultBurst) { b.startAdminCommand("upgrade") })
 			if featureLevel(t, r.nodes[0]) == fsm.Newest {
 				return
 			}
 		}
 		t.Log("the faults have prevented every upgrade")
-		r.nodes[0].insist(t, "upgrade")
+		r.nodes[0].retryAdmin(t, "upgrade")
 	})
 }
 
-// round is a cluster of three nodes whose users talk and contest names.
-type round struct {
-	t        *testing.T
-	rng      *rand.Rand
-	nodes    []*node
-	users    *talkers
-	contests contests
+// upgradeRound is one seeded run of an upgrade test. It has three nodes, whose users post messages and race for
+// nicknames.
+type upgradeRound struct {
+	t     *testing.T
+	rng   *rand.Rand
+	nodes []*node
+	users *chatWorkload
+	races nickRaces
 }
 
-// eachRound founds a cluster of a release for each seed, lets upgrade change it, and checks the result.
-func eachRound(t *testing.T, from release, upgrade func(*round)) {
-	needsReleases(t)
+// runUpgradeRounds bootstraps a cluster of the given release for each seed, calls upgrade on it, and checks the
+// result.
+func runUpgradeRounds(t *testing.T, from release, upgrade func(*upgradeRound)) {
+	requireReleaseBinaries(t)
 	t.Parallel()
-	released := build(t, from)
+	released := buildRelease(t, from)
 	for seed := *seedFlag; seed < *seedFlag+*roundsFlag; seed++ {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
-			r := &round{t: t, rng: rand.New(rand.NewPCG(uint64(seed), from.level))}
-			t.Cleanup(r.contests.running.Wait) // after the nodes have ended
-			r.found(released)
-			before := tokens(t, r.nodes[0])
+			r := &upgradeRound{t: t, rng: rand.New(rand.NewPCG(uint64(seed), from.level))}
+			t.Cleanup(r.races.running.Wait) // This cleanup runs after the nodes have exited.
+			r.bootstrap(released)
+			before := nickOwnersAndTokens(t, r.nodes[0])
 			upgrade(r)
 			r.check(before)
 		})
 	}
 }
 
-func (r *round) found(released string) {
+func (r *upgradeRound) bootstrap(released string) {
 	t, base := r.t, r.t.ArtifactDir()
 	first := newNode(t, base, "n1")
 	r.nodes = []*node{first, newNode(t, base, "n2"), newNode(t, base, "n3")}
 	first.start(t, released, "--init")
 	for _, limit := range []string{"limit.history.messages", "rate.burst", "limit.address.unproven"} {
-		first.insist(t, "setting", "set", limit, "10000")
+		first.retryAdmin(t, "setting", "set", limit, "10000")
 	}
 	for _, n := range r.nodes[1:] {
 		n.join(t, released, first)
 	}
 	r.awaitVoters()
-	r.users = startTalking(t, r.nodes, "alice", "bob")
-	r.users.talk(t)
+	r.users = startChatWorkload(t, r.nodes, "alice", "bob")
+	r.users.awaitProgress(t)
 }
 
-// burstAround plays a burst with an act in its first half, and waits until the cluster has recovered.
-func (r *round) burstAround(act func(*burst)) {
-	b := &burst{t: r.t, rng: r.rng, nodes: r.nodes}
+// runDuringBurst runs a burst of faults, calls action during its first half, and waits until the cluster has
+// recovered.
+func (r *upgradeRound) runDuringBurst(action func(*faultBurst)) {
+	b := &faultBurst{t: r.t, rng: r.rng, nodes: r.nodes}
 	at := r.rng.IntN(burstSteps / 2)
-	b.play(func(step int) {
-		r.contests.start(r.nodes)
+	b.run(func(step int) {
+		r.races.start(r.nodes)
 		if step == at {
-			act(b)
+			action(b)
 		}
 	})
-	r.restartStalledRelease()
+	r.restartOldNodesIfLeaderless()
 	for _, n := range r.nodes {
-		n.ready(r.t)
-		n.insist(r.t, "node", "promote", b.demotable.name) // through each node, so that it follows any demotion in flight
+		n.awaitServing(r.t)
+		n.retryAdmin(r.t, "node", "promote", b.demotable.name) // Promote through every node, so that a promotion comes after any demotion in flight.
 	}
 	r.awaitVoters()
-	r.users.talk(r.t)
-	r.contests.start(r.nodes)
+	r.users.awaitProgress(r.t)
+	r.races.start(r.nodes)
 }
 
-// restartStalledRelease restarts the nodes of the release if no leader is elected. A node of 0.3.0 that has lost an
-// election can refuse all votes until then. Today's nodes get no such help.
-func (r *round) restartStalledRelease() {
-	hasLeader := func(n *node) bool { return n.admin(r.t, "status", "--check").Exit == 0 }
-	if rig.Holds(20*time.Second, func() bool { return slices.ContainsFunc(r.nodes, hasLeader) }) {
+// restartOldNodesIfLeaderless restarts the nodes that run the old release if no leader is elected. A 0.3.0 node that
+// has lost an election can reject all vote requests until it restarts. Current nodes must recover without a restart.
+func (r *upgradeRound) restartOldNodesIfLeaderless() {
+	hasLeader := func(n *node) bool { return n.runAdmin(r.t, "status", "--check").Exit == 0 }
+	if rig.WaitUntil(20*time.Second, func() bool { return slices.ContainsFunc(r.nodes, hasLeader) }) {
 		return
 	}
 	for _, n := range r.nodes {
@@ -130,39 +133,39 @@ func (r *round) restartStalledRelease() {
 }
 
 // awaitVoters waits until every node counts all nodes as voters.
-func (r *round) awaitVoters() {
+func (r *upgradeRound) awaitVoters() {
 	type row struct{ Voter bool }
 	for _, n := range r.nodes {
-		rig.Eventually(r.t, deadline, n.name+" counts three voters", func() bool {
+		rig.Eventually(r.t, waitTimeout, n.name+" counts three voters", func() bool {
 			var status struct{ Nodes []row }
-			must(r.t, json.Unmarshal([]byte(n.insist(r.t, "status", "-o", "json")), &status))
+			must(r.t, json.Unmarshal([]byte(n.retryAdmin(r.t, "status", "-o", "json")), &status))
 			return len(status.Nodes) == len(r.nodes) && !slices.Contains(status.Nodes, row{Voter: false})
 		})
 	}
 }
 
-// check verifies that every node serves, that names have kept their owners and tokens, and that each
-// acknowledged line is once in every state and archive.
-func (r *round) check(tokensBefore map[string]any) {
+// check verifies that every node serves, that nicknames have kept their owners and fencing tokens, and that each
+// acknowledged message occurs exactly once in every node's state and archive.
+func (r *upgradeRound) check(tokensBefore map[string]any) {
 	t := r.t
 	r.users.stop()
 	for _, n := range r.nodes {
-		n.insist(t, "status", "--strict")
-		r.users.talkThrough(t, n)
-		r.contests.check(t, n)
-		if after := tokens(t, n); !keeps("", tokensBefore, after) {
+		n.retryAdmin(t, "status", "--strict")
+		r.users.postViaNode(t, n)
+		r.races.check(t, n)
+		if after := nickOwnersAndTokens(t, n); !isJSONSuperset("", tokensBefore, after) {
 			t.Errorf("names and tokens were\n%v\nand on %s are\n%v", tokensBefore, n.name, after)
 		}
 	}
-	index := settled(t, r.nodes[0])
+	index := awaitAllApplied(t, r.nodes[0])
 	for _, n := range r.nodes {
 		n.stop(t, syscall.SIGTERM)
-		r.users.check(t, n, index)
-		heard := map[string]int{}
-		for _, row := range archived(t, n) {
-			heard[row.Text]++
+		r.users.checkStoredHistory(t, n, index)
+		occurrences := map[string]int{}
+		for _, row := range readArchivedRows(t, n) {
+			occurrences[row.Text]++
 		}
-		r.users.compare(t, "the archive of "+n.name, heard)
+		r.users.checkMessageCounts(t, "the archive of "+n.name, occurrences)
 	}
 }
 
@@ -171,6 +174,6 @@ func featureLevel(t *testing.T, n *node) uint64 {
 	var status struct {
 		Level uint64 `json:"feature_level"`
 	}
-	must(t, json.Unmarshal([]byte(n.insist(t, "status", "-o", "json")), &status))
+	must(t, json.Unmarshal([]byte(n.retryAdmin(t, "status", "-o", "json")), &status))
 	return status.Level
 }

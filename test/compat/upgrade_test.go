@@ -20,17 +20,17 @@ import (
 	"moniker/test/rig"
 )
 
-// TestUpgradeArchivesWhatTheReleaseHad upgrades a cluster of 0.2.0 whose lobby is at its limit. Then its users
-// push all of that out of the state. Every archive has it, also that of a node that joins later, and that of a
-// cluster that is restored from the release's backup and upgraded.
-func TestUpgradeArchivesWhatTheReleaseHad(t *testing.T) {
-	needsReleases(t)
+// TestUpgradeArchivesExistingMessages upgrades a 0.2.0 cluster whose lobby history is at its limit, and then posts
+// enough to evict the old messages from memory. Every archive must contain the old messages. This includes a node
+// that joins later, and a cluster that is restored from a 0.2.0 backup and upgraded.
+func TestUpgradeArchivesExistingMessages(t *testing.T) {
+	requireReleaseBinaries(t)
 	t.Parallel()
-	released, base := build(t, since("0.2.0")[0]), t.TempDir()
+	released, base := buildRelease(t, releasesSince("0.2.0")[0]), t.TempDir()
 	n1, n2, n3 := newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3")
-	succeeds := func(n *node, args ...string) string {
+	mustAdmin := func(n *node, args ...string) string {
 		t.Helper()
-		r := n.admin(t, args...)
+		r := n.runAdmin(t, args...)
 		if r.Exit != 0 {
 			t.Fatalf("%v: %s", args, r)
 		}
@@ -42,16 +42,16 @@ func TestUpgradeArchivesWhatTheReleaseHad(t *testing.T) {
 		for i := range 25 {
 			lines = append(lines, fmt.Sprint(text, " ", i))
 		}
-		chat(t, n.ssh, "alice", lines...)
+		runChatSession(t, n.ssh, "alice", lines...)
 	}
 	n1.start(t, released, "--init")
 	n2.join(t, released, n1)
-	succeeds(n1, "setting", "set", "limit.history.messages", "20")
-	succeeds(n1, "setting", "set", "rate.burst", "1000")
+	mustAdmin(n1, "setting", "set", "limit.history.messages", "20")
+	mustAdmin(n1, "setting", "set", "rate.burst", "1000")
 	flood(n1, "old")
-	chat(t, n2.ssh, "bob", "a tpyo", "/edit a typo", "a mistake", "/delete", "/msg alice between us")
+	runChatSession(t, n2.ssh, "bob", "a tpyo", "/edit a typo", "a mistake", "/delete", "/msg alice between us")
 	file := filepath.Join(base, "backup")
-	recorder{t, n1}.backup(file)
+	clusterDriver{t, n1}.writeBackup(file)
 	var want []archival.Row
 	var texts []string
 	for _, l := range readBackup(t, file).Logs() {
@@ -74,30 +74,30 @@ func TestUpgradeArchivesWhatTheReleaseHad(t *testing.T) {
 		}
 		step.node.start(t, step.program)
 	}
-	restored := restore(t, program, file)
+	restored := restoreCluster(t, program, file)
 	for _, n := range []*node{n1, restored} {
 		var r rig.Result
-		rig.Eventually(t, deadline, "the cluster is upgraded", func() bool { r = n.admin(t, "upgrade"); return r.Exit == 0 })
+		rig.Eventually(t, waitTimeout, "the cluster is upgraded", func() bool { r = n.runAdmin(t, "upgrade"); return r.Exit == 0 })
 		if !strings.Contains(r.Out, "They are kept\nwithout a time limit, up to ") {
 			t.Errorf("upgrade: %s", r)
 		}
 		flood(n, "new")
 	}
 	n3.join(t, program, n2)
-	rig.Eventually(t, deadline, "n3 is ready", func() bool { return strings.Contains(n3.Out.String(), "n3 is ready") })
+	rig.Eventually(t, waitTimeout, "n3 is ready", func() bool { return strings.Contains(n3.Out.String(), "n3 is ready") })
 	for _, n := range []*node{n3, n2, n1, restored} {
-		succeeds(n, "setting", "get", "guests") // after a read, it has applied all messages
+		mustAdmin(n, "setting", "get", "guests") // The read ensures that the node has applied all messages.
 	}
 	for _, n := range []*node{n3, n2, n1, restored} {
 		n.stop(t, syscall.SIGTERM)
-		if got := archived(t, n); len(got) != len(want)+25 || !reflect.DeepEqual(got[:len(want)], want) {
+		if got := readArchivedRows(t, n); len(got) != len(want)+25 || !reflect.DeepEqual(got[:len(want)], want) {
 			t.Errorf("%s has\n%v\nwant 25 more than\n%v", n.dir, got, want)
 		}
 	}
 }
 
-// archived returns the rows of a stopped node, whose archive must be complete.
-func archived(t *testing.T, n *node) []archival.Row {
+// readArchivedRows returns the rows of a stopped node, whose archive must be complete.
+func readArchivedRows(t *testing.T, n *node) []archival.Row {
 	t.Helper()
 	db := openArchive(t, n.dir)
 	defer db.Close()

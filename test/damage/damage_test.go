@@ -21,7 +21,7 @@ var (
 )
 
 const (
-	longRun       = 40 // seeds
+	longRunSeeds  = 40
 	excusedAlarms = "excused: gaps for want of a proof"
 )
 
@@ -29,27 +29,27 @@ func TestMain(m *testing.M) { sim.Main(m) }
 
 func TestSeeds(t *testing.T) {
 	long.SkipIfShort(t, "it simulates clusters with SQLite")
-	seeds := cmp.Or(*seedCount, long.Size(0, 4, longRun))
+	seeds := cmp.Or(*seedCount, long.Size(0, 4, longRunSeeds))
 	var mu sync.Mutex
 	reached := map[string]int{}
 	t.Run("all", func(t *testing.T) {
 		for seed := *firstSeed; seed < *firstSeed+uint64(seeds); seed++ {
 			t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 				t.Parallel()
-				r := newResult()
+				r := newSeedResult()
 				defer func() {
-					if t.Failed() || len(r.broken) > 0 {
-						t.Errorf("seed %d:\n%s", seed, strings.Join(r.story, "\n"))
+					if t.Failed() || len(r.violations) > 0 {
+						t.Errorf("seed %d:\n%s", seed, strings.Join(r.trace, "\n"))
 					}
 				}()
-				r.play(t, seed, nil)
+				r.runSeed(t, seed, nil)
 				mu.Lock()
 				defer mu.Unlock()
 				reached["seeds"]++
 				for what, n := range r.reached {
 					reached[what] += n
 				}
-				for l := range r.broken {
+				for l := range r.violations {
 					reached["seeds that break: "+string(l)]++
 				}
 			})
@@ -58,13 +58,14 @@ func TestSeeds(t *testing.T) {
 	for _, what := range slices.Sorted(maps.Keys(reached)) {
 		t.Logf("%6d %s", reached[what], what)
 	}
-	if reached["seeds"] >= longRun {
-		requireEffort(t, reached)
+	if reached["seeds"] >= longRunSeeds {
+		requireScenarioCoverage(t, reached)
 	}
 }
 
-// requireEffort fails a run that has reached too little, or has excused too much.
-func requireEffort(t *testing.T, reached map[string]int) {
+// requireScenarioCoverage fails the test if some scenario occurred too rarely, or if too many false alarms were
+// tolerated.
+func requireScenarioCoverage(t *testing.T, reached map[string]int) {
 	needed := []string{
 		"edits", "reactions", "deletions", "forgotten people", "deleted rooms", "cleared authors", "cut logs",
 		"joins", "removals", "backups", "restores", "recoveries", "imports of a last copy", "accepted losses",
@@ -73,7 +74,7 @@ func requireEffort(t *testing.T, reached map[string]int) {
 	for _, f := range faults {
 		needed = append(needed, f.name)
 	}
-	for _, a := range aims {
+	for _, a := range faultTargets {
 		needed = append(needed, "damage in "+a.name)
 	}
 	for _, what := range needed {

@@ -1,9 +1,10 @@
-// Package damage tests that only an operator gives history up. Each seed gives a simulated cluster a past, damages its
-// SQLite archives as disks do, and mixes that with talk, joins, removals, backups, imports, restores and recoveries.
+// Package damage tests that history is never discarded unless an operator accepts the loss. Each seed builds a
+// message history in a simulated cluster and injects disk faults into its SQLite archives. The faults are interleaved
+// with chat traffic, joins, removals, backups, imports, restores and recoveries.
 //
-// The oracle shares no code with the repair. It records what the users were told (past_test.go), and reads the bytes of
-// all files before and after each fault (image_test.go). A message is excused only if that fault has destroyed its last
-// copy, so a loss that the product causes is never excused. laws_test.go has the laws.
+// The oracle shares no code with the repair logic. It records what was acknowledged to users (model_test.go), and
+// parses all files before and after each fault (image_test.go). A message may be missing only if a fault destroyed
+// its last copy, so a loss that the product causes always fails the test. The invariants are in invariants_test.go.
 //
 // A seed fixes the choices, but not the scheduling or the layout of the files. So a failing seed may need several runs:
 //

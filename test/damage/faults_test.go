@@ -18,71 +18,73 @@ import (
 	"moniker/test/sim"
 )
 
-// disk is the oracle's record of a node's file.
-type disk struct {
-	older     []image
-	unchecked bool // it was damaged after the last check
-	invisible bool // a reader may be unable to see that damage
-	wounds
+// diskState is what the oracle knows about a node's archive file.
+type diskState struct {
+	older     []sqliteImage
+	unchecked bool // the file was damaged after its last check
+	invisible bool // ordinary reads may be unable to detect the damage
+	damageRecord
 }
 
-// wounds records the damage to a file since a check last found it whole.
-type wounds struct {
+// damageRecord describes the damage to a file since a check last found it complete.
+type damageRecord struct {
 	destroyed         map[*message]bool
 	destroyedErasures []archival.Erasure
-	beyondRows        bool // more than the values of messages was damaged, or the file is new
-	proofless         bool // it cannot prove what it has had
+	beyondRows        bool // the damage goes beyond message values, or the file is new
+	unverifiable      bool // the file can no longer verify which records it should contain
 }
 
-// proof matches the tables in which a file records what it has.
-var proof = regexp.MustCompile(`^(meta|generation|sums)$`)
+// metadataTables matches the tables that record what a file should contain.
+var metadataTables = regexp.MustCompile(`^(meta|generation|sums)$`)
 
-// aim selects pages by the name of their table or index.
-type aim struct {
+// faultTarget selects the pages to damage by the name of their table or index.
+type faultTarget struct {
 	name  string
 	pages *regexp.Regexp
 }
 
 var (
-	atRows     = aim{"rows", regexp.MustCompile(`^messages$`)}
-	atErasures = aim{"erasures", regexp.MustCompile(`^erasures$`)}
-	atIndexes  = aim{"indexes", regexp.MustCompile(`^(messages|erasures)_`)}
-	atSearch   = aim{"the search index", regexp.MustCompile(`^postings$`)}
-	atRecords  = aim{"the file's records", regexp.MustCompile(`^(schema|places|segments)|` + proof.String())}
-	anywhere   = aim{"any page", regexp.MustCompile(``)}
-	aims       = []aim{atRows, atRows, atRows, atErasures, atIndexes, atIndexes, atSearch, atSearch, atRecords, anywhere}
+	targetRows        = faultTarget{"rows", regexp.MustCompile(`^messages$`)}
+	targetErasures    = faultTarget{"erasures", regexp.MustCompile(`^erasures$`)}
+	targetIndexes     = faultTarget{"indexes", regexp.MustCompile(`^(messages|erasures)_`)}
+	targetSearchIndex = faultTarget{"the search index", regexp.MustCompile(`^postings$`)}
+	targetMetadata    = faultTarget{"the file's records", regexp.MustCompile(`^(schema|places|segments)|` + metadataTables.String())}
+	targetAnyPage     = faultTarget{"any page", regexp.MustCompile(``)}
+	faultTargets      = []faultTarget{targetRows, targetRows, targetRows, targetErasures, targetIndexes, targetIndexes, targetSearchIndex, targetSearchIndex, targetMetadata, targetAnyPage}
 )
 
-// fault damages a copy of a file at a page, and returns the copy.
+// fault is a kind of disk fault. Its do function damages a copy of a file at the given page, and returns the result.
 type fault struct {
 	name    string
 	visible bool // a reader that depends on the damaged bytes can notice it
-	do      func(r *rand.Rand, f, older image, page int) image
+	do      func(r *rand.Rand, f, older sqliteImage, page int) sqliteImage
 }
 
 var (
 	badValue = fault{"a flipped bit in a value", true, flipInValue}
 	badBit   = fault{"a flipped bit", false, flipInPage}
 	oldPage  = fault{"a lost page write", false, loseWrite}
-	oldFile  = fault{"an older file", true, func(_ *rand.Rand, _, older image, _ int) image { return older }}
+	oldFile  = fault{"an older file", true, func(_ *rand.Rand, _, older sqliteImage, _ int) sqliteImage { return older }}
 	faults   = []fault{
 		badValue, badValue, badValue, badBit, badBit, oldPage, oldPage, oldPage, oldFile,
 		{"a zeroed sector", false, zeroSector},
-		{"a truncation", true, func(r *rand.Rand, f, _ image, page int) image { return f[:offsetOf(page)+r.IntN(2)*r.IntN(pageSize)] }},
+		{"a truncation", true, func(r *rand.Rand, f, _ sqliteImage, page int) sqliteImage {
+			return f[:pageOffset(page)+r.IntN(2)*r.IntN(pageSize)]
+		}},
 	}
 )
 
-func flipInValue(r *rand.Rand, f, _ image, page int) image {
+func flipInValue(r *rand.Rand, f, _ sqliteImage, page int) sqliteImage {
 	if records := f.records(page); len(records) > 0 {
-		if v := pick(r, records); v.from < v.to {
+		if v := randomElement(r, records); v.from < v.to {
 			f[v.from+r.IntN(v.to-v.from)] ^= 1 << r.IntN(8)
 		}
 	}
 	return f
 }
 
-// usedByte returns the offset of a byte in a page. It prefers the header, and avoids free space.
-func usedByte(r *rand.Rand, page []byte) int {
+// randomUsedOffset returns a random byte offset in page. It favors the header and avoids free space.
+func randomUsedOffset(r *rand.Rand, page []byte) int {
 	if r.IntN(5) == 0 {
 		return r.IntN(32)
 	}
@@ -93,142 +95,144 @@ func usedByte(r *rand.Rand, page []byte) int {
 	return max(0, at-r.IntN(3))
 }
 
-func flipInPage(r *rand.Rand, f, _ image, page int) image {
-	f.page(page)[usedByte(r, f.page(page))] ^= 1 << r.IntN(8)
+func flipInPage(r *rand.Rand, f, _ sqliteImage, page int) sqliteImage {
+	f.page(page)[randomUsedOffset(r, f.page(page))] ^= 1 << r.IntN(8)
 	return f
 }
 
-func zeroSector(r *rand.Rand, f, _ image, page int) image {
+func zeroSector(r *rand.Rand, f, _ sqliteImage, page int) sqliteImage {
 	const sector = 512
-	clear(f.page(page)[usedByte(r, f.page(page))/sector*sector:][:sector])
+	clear(f.page(page)[randomUsedOffset(r, f.page(page))/sector*sector:][:sector])
 	return f
 }
 
-func loseWrite(_ *rand.Rand, f, older image, page int) image {
+func loseWrite(_ *rand.Rand, f, older sqliteImage, page int) sqliteImage {
 	clear(f.page(page))
 	copy(f.page(page), older.page(page))
 	return f
 }
 
-func pathOf(n *sim.Node) string { return filepath.Join(n.ArchiveFile.Dir(), archive.File) }
+func archivePath(n *sim.Node) string { return filepath.Join(n.ArchiveFile.Dir(), archive.File) }
 
-func (w *world) read(path string) image {
-	w.pass(0)
+func (h *harness) readImage(path string) sqliteImage {
+	h.advanceTime(0)
 	b, err := os.ReadFile(path)
 	if !errors.Is(err, fs.ErrNotExist) {
-		w.must(err)
+		h.must(err)
 	}
 	return b
 }
 
-// copies returns what is readable in the files of some nodes.
-func (w *world) copies(nodes ...*sim.Node) (all archival.Batch) {
+// readableRecords returns the intact rows and erasures in the archive files of the given nodes.
+func (h *harness) readableRecords(nodes ...*sim.Node) (all archival.Batch) {
 	for _, n := range nodes {
-		all.Add(w.read(pathOf(n)).with(w.read(pathOf(n) + "-wal")).readable(n.ArchiveFile.Owner()))
+		all.Add(h.readImage(archivePath(n)).withWAL(h.readImage(archivePath(n) + "-wal")).readableRecords(n.ArchiveFile.Owner()))
 	}
 	return all
 }
 
-// checkpoint moves a node's rows from the write-ahead log to the file, and keeps a copy of a sound file.
-func (w *world) checkpoint(n *sim.Node) {
-	_ = n.Archive().Scrub(w.within(2 * time.Second)) // a damaged archive may refuse
-	if d := w.disks[n]; !d.unchecked {
-		d.older = append(d.older, w.read(pathOf(n)))
+// checkpoint moves a node's rows from the write-ahead log to the file. It saves a copy of the file unless the file
+// has unchecked damage.
+func (h *harness) checkpoint(n *sim.Node) {
+	_ = n.Archive().Scrub(h.timeoutContext(2 * time.Second)) // a damaged archive may refuse
+	if d := h.disks[n]; !d.unchecked {
+		d.older = append(d.older, h.readImage(archivePath(n)))
 	}
 }
 
-// damageSome damages the files of some nodes at the same moment, while they run or while they are down.
-func (w *world) damageSome() {
-	nodes := slices.Clone(w.c.Nodes)
-	w.rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
-	nodes = nodes[:min(len(nodes), 1+w.rand.IntN(4))]
-	down, alike, seed := w.rand.IntN(2) == 0, w.rand.IntN(2) == 0, w.rand.Uint64()
+// damageRandomNodes damages the files of some nodes at the same moment, while they run or while they are down.
+func (h *harness) damageRandomNodes() {
+	nodes := slices.Clone(h.c.Nodes)
+	h.rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	nodes = nodes[:min(len(nodes), 1+h.rand.IntN(4))]
+	down, alike, seed := h.rand.IntN(2) == 0, h.rand.IntN(2) == 0, h.rand.Uint64()
 	for _, n := range nodes {
-		w.checkpoint(n)
+		h.checkpoint(n)
 	}
 	if down {
 		for _, n := range nodes {
 			n.Crash()
 		}
 	}
-	before := w.copies(w.c.Nodes...)
+	before := h.readableRecords(h.c.Nodes...)
 	for _, n := range nodes {
 		if !alike {
 			seed++
 		}
-		w.damage(n, rand.New(rand.NewPCG(seed, 0)))
+		h.injectRandomFault(n, rand.New(rand.NewPCG(seed, 0)))
 	}
-	w.excuse(before, w.copies(w.c.Nodes...))
+	h.tolerateDestroyedCopies(before, h.readableRecords(h.c.Nodes...))
 	if down {
 		for _, n := range nodes {
 			n.Start()
 		}
-		w.catchUp()
+		h.catchUp()
 	}
 }
 
-func (w *world) excuse(before, after archival.Batch) {
-	if destroyed := w.past.excuse(before, after); destroyed > 0 {
-		w.logf("that was the last copy for %d messages", destroyed)
-		w.reached["destroyed last copies"]++
+func (h *harness) tolerateDestroyedCopies(before, after archival.Batch) {
+	if destroyed := h.model.tolerateDestroyedCopies(before, after); destroyed > 0 {
+		h.logf("that was the last copy for %d messages", destroyed)
+		h.reached["destroyed last copies"]++
 	}
 }
 
-// damage draws faults until one changes the file of a node.
-func (w *world) damage(n *sim.Node, r *rand.Rand) {
-	d, file := w.disks[n], w.read(pathOf(n))
-	names := file.names()
+// injectRandomFault tries random faults until one of them changes the node's archive file.
+func (h *harness) injectRandomFault(n *sim.Node, r *rand.Rand) {
+	d, file := h.disks[n], h.readImage(archivePath(n))
+	names := file.pageOwners()
 	for range 100 {
-		kind, at := pick(r, faults), pick(r, aims)
+		kind, at := randomElement(r, faults), randomElement(r, faultTargets)
 		if r.IntN(8) == 0 {
-			kind, at = badValue, atRows
+			kind, at = badValue, targetRows
 		}
 		var pages []int
-		for page := 1; page <= file.pages(); page++ {
-			if at.pages.MatchString(names[page]) && (at != atSearch || len(file.records(page)) > 0) {
+		for page := 1; page <= file.pageCount(); page++ {
+			if at.pages.MatchString(names[page]) && (at != targetSearchIndex || len(file.records(page)) > 0) {
 				pages = append(pages, page)
 			}
 		}
 		if len(pages) == 0 || len(d.older) == 0 {
 			continue
 		}
-		page := pick(r, pages)
-		bad := kind.do(r, slices.Clone(file), pick(r, d.older), page)
+		page := randomElement(r, pages)
+		bad := kind.do(r, slices.Clone(file), randomElement(r, d.older), page)
 		if bytes.Equal(bad, file) {
 			continue
 		}
-		w.logf("%s (running: %t) gets %s: %s", n.Name, n.Running(), kind.name, difference(file, bad, names))
-		w.reached[kind.name]++
-		w.reached["damage in "+at.name]++
-		d.proofless = d.proofless || destroysProof(file, bad, names)
+		h.logf("%s (running: %t) gets %s: %s", n.Name, n.Running(), kind.name, describeDifference(file, bad, names))
+		h.reached[kind.name]++
+		h.reached["damage in "+at.name]++
+		d.unverifiable = d.unverifiable || damagesMetadata(file, bad, names)
 		d.beyondRows = d.beyondRows || kind.name != badValue.name || names[page] != "messages"
 		d.invisible = d.invisible || !kind.visible
 		d.unchecked = true
-		was, err := os.Stat(pathOf(n))
-		w.must(err)
-		w.overwrite(n, bad)
-		if kind.name != oldFile.name { // a failing disk leaves the time of a file as it is
-			w.must(os.Chtimes(pathOf(n), time.Time{}, was.ModTime()))
+		was, err := os.Stat(archivePath(n))
+		h.must(err)
+		h.overwriteArchive(n, bad)
+		if kind.name != oldFile.name { // a failing disk does not update the modification time
+			h.must(os.Chtimes(archivePath(n), time.Time{}, was.ModTime()))
 		}
 		return
 	}
 }
 
-// overwrite changes a file in place, and records what that destroys.
-func (w *world) overwrite(n *sim.Node, bad image) {
-	d, before := w.disks[n], w.copies(n)
-	w.must(os.WriteFile(pathOf(n), bad, 0o600))
-	after := w.copies(n)
+// overwriteArchive overwrites a node's archive file in place, and records which messages and erasures this destroys.
+func (h *harness) overwriteArchive(n *sim.Node, bad sqliteImage) {
+	d, before := h.disks[n], h.readableRecords(n)
+	h.must(os.WriteFile(archivePath(n), bad, 0o600))
+	after := h.readableRecords(n)
 	if d.destroyed == nil {
 		d.destroyed = map[*message]bool{}
 	}
-	// A lost write can bring back a row that the node has given up. The node cannot tell that from a wrong row.
-	lacking := w.past.lacking(after)
-	d.proofless = d.proofless || slices.ContainsFunc(w.past.lacking(before), func(entries []id.Index) bool {
+	// A lost write can bring back a row that the node has already written off. The node cannot distinguish it from a
+	// spurious row.
+	lacking := h.model.missingEntries(after)
+	d.unverifiable = d.unverifiable || slices.ContainsFunc(h.model.missingEntries(before), func(entries []id.Index) bool {
 		return !slices.ContainsFunc(lacking, func(still []id.Index) bool { return slices.Equal(still, entries) })
 	})
-	left := w.past.ranks(after)
-	for m, had := range w.past.ranks(before) {
+	left := h.model.ranksInBatch(after)
+	for m, had := range h.model.ranksInBatch(before) {
 		if left[m] < had {
 			d.destroyed[m] = true
 		}
@@ -240,25 +244,25 @@ func (w *world) overwrite(n *sim.Node, bad image) {
 	}
 }
 
-func destroysProof(file, bad image, names map[int]string) bool {
+func damagesMetadata(file, bad sqliteImage, names map[int]string) bool {
 	found := false
 	for page, name := range names {
-		if proof.MatchString(name) {
+		if metadataTables.MatchString(name) {
 			found = true
 			if !bytes.Equal(file.page(page), bad.page(page)) {
 				return true
 			}
 		}
 	}
-	return !found // earlier damage has hit the schema, so any page may have had the proof
+	return !found // the schema is already damaged, so any page may have held the metadata
 }
 
-func difference(file, bad image, names map[int]string) string {
+func describeDifference(file, bad sqliteImage, names map[int]string) string {
 	at := 0
 	for at < min(len(file), len(bad)) && file[at] == bad[at] {
 		at++
 	}
 	page := at/pageSize + 1
 	return fmt.Sprintf("from byte %d (%#x to %#x) of page %d (%s, kind %d); %d of %d pages stay",
-		at%pageSize, number(file, at, 1), number(bad, at, 1), page, names[page], number(file.page(page), 0, 1), bad.pages(), file.pages())
+		at%pageSize, readBigEndian(file, at, 1), readBigEndian(bad, at, 1), page, names[page], readBigEndian(file.page(page), 0, 1), bad.pageCount(), file.pageCount())
 }

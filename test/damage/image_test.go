@@ -19,11 +19,11 @@ const (
 	tableLeaf     = 13
 )
 
-// image is the bytes of a SQLite file. Its methods accept any damage.
-type image []byte
+// sqliteImage holds the bytes of a SQLite file. Its methods tolerate arbitrary corruption.
+type sqliteImage []byte
 
-// number reads a big-endian number, or returns zero if that is outside b.
-func number(b []byte, at, size int) (n int) {
+// readBigEndian reads a big-endian number from b. It returns zero if the number extends past the end of b.
+func readBigEndian(b []byte, at, size int) (n int) {
 	if at+size > len(b) {
 		return 0
 	}
@@ -33,9 +33,9 @@ func number(b []byte, at, size int) (n int) {
 	return n
 }
 
-func varint(b []byte, at int) (n, next int) {
+func readVarint(b []byte, at int) (n, next int) {
 	for range 8 {
-		digit := number(b, at, 1)
+		digit := readBigEndian(b, at, 1)
 		n = n<<7 | digit&0x7f
 		at++
 		if digit < 0x80 {
@@ -45,86 +45,86 @@ func varint(b []byte, at int) (n, next int) {
 	return n, at
 }
 
-func offsetOf(page int) int { return (page - 1) * pageSize }
+func pageOffset(page int) int { return (page - 1) * pageSize }
 
-func (f image) pages() int { return len(f) / pageSize }
+func (s sqliteImage) pageCount() int { return len(s) / pageSize }
 
-// page returns a page, or nil. The first has the number 1.
-func (f image) page(n int) []byte {
-	if n < 1 || n > f.pages() {
+// page returns page n, or nil if it does not exist. Pages are numbered from 1.
+func (s sqliteImage) page(n int) []byte {
+	if n < 1 || n > s.pageCount() {
 		return nil
 	}
-	return f[offsetOf(n):offsetOf(n+1)]
+	return s[pageOffset(n):pageOffset(n+1)]
 }
 
-// with returns the file after the committed frames of its write-ahead log.
-func (f image) with(wal []byte) image {
+// withWAL returns a copy of the file with the committed frames of wal applied.
+func (s sqliteImage) withWAL(wal []byte) sqliteImage {
 	const walHeader, frameHeader, frameSize = 32, 24, 24 + pageSize
-	f = slices.Clone(f)
+	s = slices.Clone(s)
 	pending := map[int][]byte{}
 	for at := walHeader; at+frameSize <= len(wal) && bytes.Equal(wal[at+8:at+16], wal[16:24]); at += frameSize {
-		pending[number(wal, at, 4)] = wal[at+frameHeader : at+frameSize]
-		size := number(wal, at+4, 4) * pageSize
+		pending[readBigEndian(wal, at, 4)] = wal[at+frameHeader : at+frameSize]
+		size := readBigEndian(wal, at+4, 4) * pageSize
 		if size == 0 {
 			continue
 		}
-		f = append(f, make([]byte, max(0, size-len(f)))...)[:size]
+		s = append(s, make([]byte, max(0, size-len(s)))...)[:size]
 		for n, page := range pending {
-			copy(f.page(n), page)
+			copy(s.page(n), page)
 		}
 		clear(pending)
 	}
-	return f
+	return s
 }
 
-// tree returns the kind of a page, the offsets of its cells, and its children.
-func (f image) tree(n int) (kind int, cells, children []int) {
-	page, header := f.page(n), 0
+// parseBTreePage returns the kind of a page, the offsets of its cells, and its children.
+func (s sqliteImage) parseBTreePage(n int) (kind int, cells, children []int) {
+	page, header := s.page(n), 0
 	if n == 1 {
 		header = fileHeader
 	}
-	kind = number(page, header, 1)
+	kind = readBigEndian(page, header, 1)
 	interior := kind == indexInterior || kind == tableInterior
 	pointers := header + 8
 	if interior {
-		children = append(children, number(page, pointers, 4))
+		children = append(children, readBigEndian(page, pointers, 4))
 		pointers += 4
 	}
-	for i := range min(number(page, header+3, 2), pageSize/2) {
-		cells = append(cells, number(page, pointers+2*i, 2))
+	for i := range min(readBigEndian(page, header+3, 2), pageSize/2) {
+		cells = append(cells, readBigEndian(page, pointers+2*i, 2))
 		if interior {
-			children = append(children, number(page, cells[i], 4))
+			children = append(children, readBigEndian(page, cells[i], 4))
 		}
 	}
 	return kind, cells, children
 }
 
-// record is a record of a table.
+// record is a table row parsed from a leaf page.
 type record struct {
 	columns  [][]byte
-	from, to int   // the bytes of the file that have its last column, without those in overflow pages
-	overflow []int // pages
+	from, to int   // file offsets of the last column, excluding the part in overflow pages
+	overflow []int // numbers of the overflow pages
 }
 
-// records returns the records of a page, if that is a leaf of a table.
-func (f image) records(n int) (all []record) {
-	kind, cells, _ := f.tree(n)
+// records returns the records of page n, or nil if the page is not a table leaf.
+func (s sqliteImage) records(n int) (all []record) {
+	kind, cells, _ := s.parseBTreePage(n)
 	if kind != tableLeaf {
 		return nil
 	}
 	for _, at := range cells {
-		if r := f.record(n, at); len(r.columns) > 0 {
+		if r := s.parseRecord(n, at); len(r.columns) > 0 {
 			all = append(all, r)
 		}
 	}
 	return all
 }
 
-func (f image) record(n, at int) (r record) {
+func (s sqliteImage) parseRecord(n, at int) (r record) {
 	const maxLocal, minLocal = pageSize - 35, (pageSize-12)*32/255 - 23
-	page := f.page(n)
-	size, at := varint(page, at)
-	_, at = varint(page, at)
+	page := s.page(n)
+	size, at := readVarint(page, at)
+	_, at = readVarint(page, at)
 	local := size
 	if local > maxLocal {
 		local = minLocal + (size-minLocal)%(pageSize-4)
@@ -132,31 +132,31 @@ func (f image) record(n, at int) (r record) {
 	if local > maxLocal {
 		local = minLocal
 	}
-	if at+local > pageSize || size > len(f) {
+	if at+local > pageSize || size > len(s) {
 		return record{}
 	}
 	payload := slices.Clip(page[at : at+local])
-	for next := number(page, at+local, 4); len(payload) < size; next = number(f.page(next), 0, 4) {
-		if f.page(next) == nil {
+	for next := readBigEndian(page, at+local, 4); len(payload) < size; next = readBigEndian(s.page(next), 0, 4) {
+		if s.page(next) == nil {
 			return record{}
 		}
 		r.overflow = append(r.overflow, next)
-		payload = append(payload, f.page(next)[4:]...)
+		payload = append(payload, s.page(next)[4:]...)
 	}
-	r.columns = columnsOf(payload[:size])
+	r.columns = splitColumns(payload[:size])
 	if len(r.columns) > 0 {
-		r.from = offsetOf(n) + at + size - len(r.columns[len(r.columns)-1])
-		r.to = offsetOf(n) + at + local
+		r.from = pageOffset(n) + at + size - len(r.columns[len(r.columns)-1])
+		r.to = pageOffset(n) + at + local
 	}
 	return r
 }
 
-func columnsOf(payload []byte) (columns [][]byte) {
-	header, at := varint(payload, 0)
+func splitColumns(payload []byte) (columns [][]byte) {
+	header, at := readVarint(payload, 0)
 	body := header
 	for at < header {
 		var kind int
-		kind, at = varint(payload, at)
+		kind, at = readVarint(payload, at)
 		size := (kind - 12) / 2
 		if kind < 12 {
 			size = [12]int{0, 1, 2, 3, 4, 6, 8, 8}[kind]
@@ -173,7 +173,7 @@ func columnsOf(payload []byte) (columns [][]byte) {
 	return columns
 }
 
-// decode decodes the last column, and reports whether it is an undamaged value of that type.
+// decode decodes the last column into v, and reports whether its checksum and encoding are valid.
 func (r record) decode(owner string, v wire.Coded) bool {
 	data := r.columns[len(r.columns)-1]
 	end := len(data) - 4
@@ -186,11 +186,12 @@ func (r record) decode(owner string, v wire.Coded) bool {
 	return x.Done() == nil
 }
 
-// readable returns the undamaged rows and erasures of all leaves, also of those to which no tree leads.
-func (f image) readable(owner string) (b archival.Batch) {
+// readableRecords returns the intact rows and erasures of all leaf pages, including pages that are unreachable from
+// any B-tree.
+func (s sqliteImage) readableRecords(owner string) (b archival.Batch) {
 	const rowColumns, erasureColumns = 7, 8
-	for n := 1; n <= f.pages(); n++ {
-		for _, r := range f.records(n) {
+	for n := 1; n <= s.pageCount(); n++ {
+		for _, r := range s.records(n) {
 			var row archival.Row
 			var e archival.Erasure
 			switch {
@@ -204,25 +205,25 @@ func (f image) readable(owner string) (b archival.Batch) {
 	return b
 }
 
-// names returns the table or index of each page to which the schema leads.
-func (f image) names() map[int]string {
+// pageOwners maps each page that is reachable from the schema to the name of its table or index.
+func (s sqliteImage) pageOwners() map[int]string {
 	names := map[int]string{}
 	var walk func(n int, name string)
 	walk = func(n int, name string) {
-		if f.page(n) == nil || names[n] != "" {
+		if s.page(n) == nil || names[n] != "" {
 			return
 		}
 		names[n] = name
-		_, _, children := f.tree(n)
+		_, _, children := s.parseBTreePage(n)
 		for _, child := range children {
 			walk(child, name)
 		}
-		for _, r := range f.records(n) {
+		for _, r := range s.records(n) {
 			for _, more := range r.overflow {
 				names[more] = name
 			}
 			if name == "schema" && len(r.columns) == 5 {
-				walk(number(r.columns[3], 0, len(r.columns[3])), string(r.columns[1]))
+				walk(readBigEndian(r.columns[3], 0, len(r.columns[3])), string(r.columns[1]))
 			}
 		}
 	}

@@ -11,55 +11,55 @@ import (
 	"moniker/test/sim"
 )
 
-// backup is a backup, with the past as of its last entry.
+// backup pairs a backup with the oracle's model as of the backup's last entry.
 type backup struct {
 	*sim.Backup
-	past *past
+	model *historyModel
 }
 
-func (w *world) anyNode() *sim.Node { return pick(w.rand, w.c.Nodes) }
+func (h *harness) randomNode() *sim.Node { return randomElement(h.rand, h.c.Nodes) }
 
-// check has a node read its whole archive.
-func (w *world) check(n *sim.Node) {
-	found, err := n.Archive().Check(w.patience())
-	w.logf("%s is checked: %q; %+v", n.Name, found, n.Archive().Report().Coverage)
+// checkArchive makes a node check its whole archive, and then verifies the invariants.
+func (h *harness) checkArchive(n *sim.Node) {
+	found, err := n.Archive().Check(h.repairContext())
+	h.logf("%s is checked: %q; %+v", n.Name, found, n.Archive().Report().Coverage)
 	if err != nil {
-		w.breach(repairsEnd, fmt.Errorf("the check of %s: %w", n.Name, err))
+		h.recordViolation(repairsTerminate, fmt.Errorf("the check of %s: %w", n.Name, err))
 	}
-	w.disks[n].unchecked = false
-	w.disks[n].invisible = false
-	w.judgeChecked(n)
+	h.disks[n].unchecked = false
+	h.disks[n].invisible = false
+	h.verifyAfterCheck(n)
 }
 
-// checkAll checks all nodes, and waits until they have filled what they can.
-func (w *world) checkAll() {
-	for _, n := range w.c.Nodes {
-		w.check(n)
+// checkAllArchives checks the archives of all nodes, and waits until they have backfilled what they can.
+func (h *harness) checkAllArchives() {
+	for _, n := range h.c.Nodes {
+		h.checkArchive(n)
 	}
-	w.settle()
-	w.judgeAlarms()
+	h.awaitBackfill()
+	h.verifyNoFalseAlarms()
 }
 
-func (w *world) checkWithNodeDown() {
-	if len(w.c.Nodes) < 3 {
+func (h *harness) checkWithNodeDown() {
+	if len(h.c.Nodes) < 3 {
 		return
 	}
-	down := w.anyNode()
-	w.logf("%s is down", down.Name)
-	w.reached["checks with a node down"]++
+	down := h.randomNode()
+	h.logf("%s is down", down.Name)
+	h.reached["checks with a node down"]++
 	down.Crash()
-	for _, n := range w.c.Others(down) {
-		w.check(n)
+	for _, n := range h.c.Others(down) {
+		h.checkArchive(n)
 	}
-	w.pass(2 * time.Second)
+	h.advanceTime(2 * time.Second)
 	down.Start()
-	w.catchUp()
+	h.catchUp()
 }
 
-// eachNode returns the first error of a test of all nodes.
-func (w *world) eachNode(test func(*sim.Node) error) func() error {
+// eachNode returns a function that runs test on every node and returns the first error.
+func (h *harness) eachNode(test func(*sim.Node) error) func() error {
 	return func() error {
-		for _, n := range w.c.Nodes {
+		for _, n := range h.c.Nodes {
 			if err := test(n); err != nil {
 				return fmt.Errorf("%s %w; %+v", n.Name, err, n.Archive().Report())
 			}
@@ -68,8 +68,8 @@ func (w *world) eachNode(test func(*sim.Node) error) func() error {
 	}
 }
 
-func (w *world) settle() {
-	w.breach(repairsEnd, w.eventually(w.eachNode(func(n *sim.Node) error {
+func (h *harness) awaitBackfill() {
+	h.recordViolation(repairsTerminate, h.eventually(h.eachNode(func(n *sim.Node) error {
 		r := n.Archive().Report()
 		if open := r.Lacks().Without(r.Unfillable...); len(open) > 0 {
 			return fmt.Errorf("neither fills %v nor calls it unfillable", open)
@@ -78,176 +78,181 @@ func (w *world) settle() {
 	})))
 }
 
-// mend does what the manual says after damage: check, perhaps fill from a backup, and accept the loss of the rest.
-func (w *world) mend() {
-	w.checkAll()
-	if w.rand.IntN(2) == 0 {
-		w.importBackup()
+// runRepairProcedure follows the manual's steps after damage. It checks all archives, sometimes imports a backup, and
+// accepts the remaining loss.
+func (h *harness) runRepairProcedure() {
+	h.checkAllArchives()
+	if h.rand.IntN(2) == 0 {
+		h.importBackup()
 	}
-	w.breach(repairsEnd, w.eventually(w.eachNode(w.acceptLoss)))
-	w.judgeMended()
-	w.judgeAlarms()
+	h.recordViolation(repairsTerminate, h.eventually(h.eachNode(h.acceptLoss)))
+	h.verifyAfterRepair()
+	h.verifyNoFalseAlarms()
 }
 
-// acceptLoss accepts each loss once, because the other nodes must follow. It returns nil if the node lacks nothing.
-func (w *world) acceptLoss(n *sim.Node) error {
-	w.judgeLost(n)
+// acceptLoss accepts the unfillable entries of n as lost. It skips a loss that another node has accepted, because n
+// must adopt it automatically. It returns nil if the archive of n is complete.
+func (h *harness) acceptLoss(n *sim.Node) error {
+	h.verifyLossesAreAccepted(n)
 	r := n.Archive().Report()
 	open := r.Unfillable
-	for _, other := range w.c.Others(n) {
+	for _, other := range h.c.Others(n) {
 		open = open.Without(other.Archive().Report().Accepted()...)
 	}
 	if len(open) > 0 {
-		err := n.Archive().AcceptLoss(w.patience(), r.Unfillable)
-		w.logf("the loss of %v is accepted on %s: %v", r.Unfillable, n.Name, err)
+		err := n.Archive().AcceptLoss(h.repairContext(), r.Unfillable)
+		h.logf("the loss of %v is accepted on %s: %v", r.Unfillable, n.Name, err)
 		if err != nil {
 			return fmt.Errorf("refuses to accept a loss: %w", err)
 		}
-		w.past.accepted = w.past.accepted.Union(r.Unfillable)
-		w.reached["accepted losses"]++
+		h.model.accepted = h.model.accepted.Union(r.Unfillable)
+		h.reached["accepted losses"]++
 	}
-	return complete(n)
+	return checkComplete(n)
 }
 
-func complete(n *sim.Node) error {
+func checkComplete(n *sim.Node) error {
 	if r := n.Archive().Report(); !r.Complete() {
 		return fmt.Errorf("reports that it lacks %v", r.Lacks())
 	}
 	return nil
 }
 
-// join adds a voter, whose disk may be so slow that the next act meets its copy.
-func (w *world) join() {
-	if len(w.c.Nodes) > 3 {
+// joinNode adds a voter. Its disk may be so slow that it is still backfilling during the next step.
+func (h *harness) joinNode() {
+	if len(h.c.Nodes) > 3 {
 		return
 	}
-	w.admit().ArchiveFile.Slow(0)
+	h.addVoter().ArchiveFile.SetWriteLatency(0)
 }
 
-func (w *world) admit() *sim.Node {
-	n, err := w.c.Admit(w.patience(), w.c.Leader(), member.Voter)
-	w.must(err)
-	n.ArchiveFile.Slow(time.Duration(w.rand.IntN(2)) * 4 * time.Second)
-	w.logf("%s joins", n.Name)
-	w.reached["joins"]++
-	w.disks[n] = &disk{wounds: wounds{beyondRows: true, proofless: true}}
-	w.c.AwaitVoters(len(w.c.Nodes))
-	w.catchUp()
+func (h *harness) addVoter() *sim.Node {
+	n, err := h.c.Admit(h.repairContext(), h.c.Leader(), member.Voter)
+	h.must(err)
+	n.ArchiveFile.SetWriteLatency(time.Duration(h.rand.IntN(2)) * 4 * time.Second)
+	h.logf("%s joins", n.Name)
+	h.reached["joins"]++
+	h.disks[n] = &diskState{damageRecord: damageRecord{beyondRows: true, unverifiable: true}}
+	h.c.AwaitVoters(len(h.c.Nodes))
+	h.catchUp()
 	return n
 }
 
-// remove removes a node as soon as `admin node remove` allows it. The only node gets a successor first.
-func (w *world) remove() {
-	old := w.anyNode()
-	if len(w.c.Nodes) == 1 {
-		defer w.admit().ArchiveFile.Slow(0)
+// removeNode removes a random node as soon as `admin node remove` would allow it. In a single-node cluster it adds a
+// successor first.
+func (h *harness) removeNode() {
+	old := h.randomNode()
+	if len(h.c.Nodes) == 1 {
+		defer h.addVoter().ArchiveFile.SetWriteLatency(0)
 	}
-	rest := w.c.Others(old)
-	w.must(w.eventually(func() error { return rest[0].Lead(w.patience(), rest[0].ID) }))
-	err := w.eventually(func() error {
-		if only := rest[0].Status(w.patience()).OnlyOn(old.ID); len(only) > 0 {
-			w.reached["refused removals"]++
+	rest := h.c.Others(old)
+	h.must(h.eventually(func() error { return rest[0].Lead(h.repairContext(), rest[0].ID) }))
+	err := h.eventually(func() error {
+		if only := rest[0].Status(h.repairContext()).OnlyOn(old.ID); len(only) > 0 {
+			h.reached["refused removals"]++
 			return fmt.Errorf("%s cannot be removed, because only it has %v", old.Name, only)
 		}
 		return nil
 	})
 	if err != nil {
-		w.breach(repairsEnd, err)
+		h.recordViolation(repairsTerminate, err)
 		return
 	}
-	w.logf("%s is removed", old.Name)
-	w.reached["removals"]++
-	w.excuseUnchecked(rest)
-	w.must(rest[0].Do(fsm.RemoveMember{Node: old.ID}))
-	w.must(rest[0].AwaitNoVote(w.patience(), old.ID))
+	h.logf("%s is removed", old.Name)
+	h.reached["removals"]++
+	h.tolerateUndetectedLosses(rest)
+	h.must(rest[0].Do(fsm.RemoveMember{Node: old.ID}))
+	h.must(rest[0].AwaitNoVote(h.repairContext(), old.ID))
 	old.Crash()
-	w.c.Nodes = rest
-	w.catchUp()
+	h.c.Nodes = rest
+	h.catchUp()
 }
 
-// excuseUnchecked excuses the messages that the remaining nodes lack, and that one of them still believes it has.
-func (w *world) excuseUnchecked(rest []*sim.Node) {
-	left := w.past.ranks(w.copies(rest...))
+// tolerateUndetectedLosses stops requiring messages that no remaining node has, if one of those nodes has not yet
+// detected that its copy was destroyed.
+func (h *harness) tolerateUndetectedLosses(rest []*sim.Node) {
+	left := h.model.ranksInBatch(h.readableRecords(rest...))
 	for _, n := range rest {
-		if !w.disks[n].unchecked {
+		if !h.disks[n].unchecked {
 			continue
 		}
 		r := n.Archive().Report()
-		for m := range w.disks[n].destroyed {
-			if left[m] < m.owed && (m.truth == erased || !slices.ContainsFunc(m.entries, r.Lacks().Contains)) {
-				m.owed = left[m]
-				w.reached["excused: messages removed before a check"]++
+		for m := range h.disks[n].destroyed {
+			if left[m] < m.required && (m.latest == rankErased || !slices.ContainsFunc(m.entries, r.Lacks().Contains)) {
+				m.required = left[m]
+				h.reached["excused: messages removed before a check"]++
 			}
 		}
 	}
 }
 
-func (w *world) backUp() {
-	n := w.anyNode()
-	w.catchUp()
-	w.breach(repairsEnd, w.eventually(func() error {
+func (h *harness) backUp() {
+	n := h.randomNode()
+	h.catchUp()
+	h.recordViolation(repairsTerminate, h.eventually(func() error {
 		b, err := n.TryBackup()
 		if err != nil {
 			return fmt.Errorf("%s takes no backup: %w", n.Name, err)
 		}
-		w.logf("backup %d is taken on %s: %+v", len(w.backups), n.Name, b.Archive().Coverage)
-		w.reached["backups"]++
-		w.backups = append(w.backups, backup{b, w.past.clone()})
+		h.logf("backup %d is taken on %s: %+v", len(h.backups), n.Name, b.Archive().Coverage)
+		h.reached["backups"]++
+		h.backups = append(h.backups, backup{b, h.model.clone()})
 		return nil
 	}))
 }
 
-// importBackup fills from a backup. That fills only what a node knows that it lacks, so all nodes are checked first.
-func (w *world) importBackup() {
-	if len(w.backups) == 0 {
+// importBackup imports a random backup on a random node. It checks all archives first, because an import fills only
+// ranges that are known to be missing.
+func (h *harness) importBackup() {
+	if len(h.backups) == 0 {
 		return
 	}
-	if slices.ContainsFunc(w.c.Nodes, func(n *sim.Node) bool { return w.disks[n].unchecked }) {
-		w.checkAll()
+	if slices.ContainsFunc(h.c.Nodes, func(n *sim.Node) bool { return h.disks[n].unchecked }) {
+		h.checkAllArchives()
 	}
-	i, n := w.rand.IntN(len(w.backups)), w.anyNode()
-	b := w.backups[i].Archive()
-	err := n.Archive().Import(w.patience(), b.Coverage, func(put func(archival.Batch) error) error { return put(b.Batch) })
-	w.logf("%s is filled from backup %d: %+v", n.Name, i, n.Archive().Report().Coverage)
+	i, n := h.rand.IntN(len(h.backups)), h.randomNode()
+	b := h.backups[i].Archive()
+	err := n.Archive().Import(h.repairContext(), b.Coverage, func(put func(archival.Batch) error) error { return put(b.Batch) })
+	h.logf("%s is filled from backup %d: %+v", n.Name, i, n.Archive().Report().Coverage)
 	if err != nil {
-		w.breach(repairsEnd, fmt.Errorf("%s refuses a backup: %w", n.Name, err))
+		h.recordViolation(repairsTerminate, fmt.Errorf("%s refuses a backup: %w", n.Name, err))
 		return
 	}
-	w.pass(followTime)
-	if w.past.owe(b.Batch) > 0 {
-		w.reached["imports of a last copy"]++
+	h.advanceTime(importPropagationTime)
+	if h.model.requireCopies(b.Batch) > 0 {
+		h.reached["imports of a last copy"]++
 	}
 }
 
-func (w *world) restore() {
-	if len(w.backups) == 0 {
+func (h *harness) restoreBackup() {
+	if len(h.backups) == 0 {
 		return
 	}
-	i := w.rand.IntN(len(w.backups))
-	b := w.backups[i]
-	w.logf("backup %d is restored", i)
-	w.reached["restores"]++
-	w.backups = w.backups[:i+1] // later ones have another past
-	w.past = b.past.clone()
-	has := w.past.ranks(b.Archive().Batch)
-	for _, m := range w.past.messages {
-		m.owed = has[m]
+	i := h.rand.IntN(len(h.backups))
+	b := h.backups[i]
+	h.logf("backup %d is restored", i)
+	h.reached["restores"]++
+	h.backups = h.backups[:i+1] // later backups belong to the abandoned history
+	h.model = b.model.clone()
+	has := h.model.ranksInBatch(b.Archive().Batch)
+	for _, m := range h.model.messages {
+		m.required = has[m]
 	}
-	lacks := len(b.Archive().Coverage.Lacks()) > 0
-	w.disks[w.c.Restore(b.Backup)] = &disk{wounds: wounds{beyondRows: lacks, proofless: lacks}}
-	w.catchUp()
+	incomplete := len(b.Archive().Coverage.Lacks()) > 0
+	h.disks[h.c.Restore(b.Backup)] = &diskState{damageRecord: damageRecord{beyondRows: incomplete, unverifiable: incomplete}}
+	h.catchUp()
 }
 
-func (w *world) recover() {
-	n := w.anyNode()
-	w.logf("%s is recovered", n.Name)
-	w.reached["recoveries"]++
-	w.excuse(w.copies(w.c.Nodes...), w.copies(n))
-	w.c.Recover(n)
-	for _, e := range w.copies(n).Erasures {
-		if e.OfRecovery() && !slices.Contains(w.past.erasures, e) {
-			w.past.erasures = append(w.past.erasures, e)
+func (h *harness) recoverFromOneNode() {
+	n := h.randomNode()
+	h.logf("%s is recovered", n.Name)
+	h.reached["recoveries"]++
+	h.tolerateDestroyedCopies(h.readableRecords(h.c.Nodes...), h.readableRecords(n))
+	h.c.Recover(n)
+	for _, e := range h.readableRecords(n).Erasures {
+		if e.OfRecovery() && !slices.Contains(h.model.erasures, e) {
+			h.model.erasures = append(h.model.erasures, e)
 		}
 	}
-	w.catchUp()
+	h.catchUp()
 }

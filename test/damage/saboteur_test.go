@@ -11,36 +11,36 @@ import (
 	"moniker/test/long"
 )
 
-// saboteur is an archive with a planted fault. Each function may be nil.
-type saboteur struct {
+// faultyArchive wraps an archive to inject a bug that the oracle must detect. Each hook may be nil.
+type faultyArchive struct {
 	*archive.DB
-	writes func(*archival.Batch)
-	shows  func(*archival.Page)
-	claims func(*archival.Coverage)
+	alterBatch    func(*archival.Batch)
+	alterPage     func(*archival.Page)
+	alterCoverage func(*archival.Coverage)
 }
 
 // Write implements cluster.ArchiveStore.
-func (s saboteur) Write(b archival.Batch, c archival.Coverage) error {
-	if s.writes != nil {
-		s.writes(&b)
+func (a faultyArchive) Write(b archival.Batch, c archival.Coverage) error {
+	if a.alterBatch != nil {
+		a.alterBatch(&b)
 	}
-	return s.DB.Write(b, c)
+	return a.DB.Write(b, c)
 }
 
 // Select implements cluster.ArchiveStore.
-func (s saboteur) Select(ctx context.Context, q archival.Query) (archival.Page, error) {
-	p, err := s.DB.Select(ctx, q)
-	if s.shows != nil {
-		s.shows(&p)
+func (a faultyArchive) Select(ctx context.Context, q archival.Query) (archival.Page, error) {
+	p, err := a.DB.Select(ctx, q)
+	if a.alterPage != nil {
+		a.alterPage(&p)
 	}
 	return p, err
 }
 
 // Coverage implements cluster.ArchiveStore.
-func (s saboteur) Coverage() archival.Coverage {
-	c := s.DB.Coverage()
-	if s.claims != nil {
-		s.claims(&c)
+func (a faultyArchive) Coverage() archival.Coverage {
+	c := a.DB.Coverage()
+	if a.alterCoverage != nil {
+		a.alterCoverage(&c)
 	}
 	return c
 }
@@ -48,13 +48,13 @@ func (s saboteur) Coverage() archival.Coverage {
 func TestSaboteursAreCaught(t *testing.T) {
 	long.Only(t, "it plays seeds until each fault shows")
 	isLong := func(r archival.Row) bool { return len(r.Text) > pageSize }
-	for broken, s := range map[law]saboteur{
-		copiesAreServed:  {shows: func(p *archival.Page) { p.Rows = slices.DeleteFunc(p.Rows, isLong) }},
-		erasedStaysGone:  {writes: func(b *archival.Batch) { b.Erasures = nil }},
-		lacksAreReported: {writes: func(b *archival.Batch) { b.Rows = slices.DeleteFunc(slices.Clone(b.Rows), isLong) }},
-		noFalseAlarm:     {claims: func(c *archival.Coverage) { c.Gaps = c.Gaps.With(archival.Range{Through: c.Through}) }},
-		operatorAccepts:  {claims: func(c *archival.Coverage) { *c = archival.Coverage{Through: c.Through, Lost: c.Lost.Union(c.Lacks())} }},
-		rowHidesNothing:  {claims: func(c *archival.Coverage) { c.Gaps = c.Lacks() }},
+	for broken, s := range map[invariant]faultyArchive{
+		copiesAreServed:         {alterPage: func(p *archival.Page) { p.Rows = slices.DeleteFunc(p.Rows, isLong) }},
+		erasedStaysGone:         {alterBatch: func(b *archival.Batch) { b.Erasures = nil }},
+		missingDataIsReported:   {alterBatch: func(b *archival.Batch) { b.Rows = slices.DeleteFunc(slices.Clone(b.Rows), isLong) }},
+		noFalseAlarm:            {alterCoverage: func(c *archival.Coverage) { c.Gaps = c.Gaps.With(archival.Range{Through: c.Through}) }},
+		onlyOperatorAcceptsLoss: {alterCoverage: func(c *archival.Coverage) { *c = archival.Coverage{Through: c.Through, Lost: c.Lost.Union(c.Lacks())} }},
+		badRowHidesNoOthers:     {alterCoverage: func(c *archival.Coverage) { c.Gaps = c.Lacks() }},
 	} {
 		t.Run(string(broken), func(t *testing.T) {
 			t.Parallel()
@@ -63,10 +63,10 @@ func TestSaboteursAreCaught(t *testing.T) {
 				return s
 			}
 			for seed := uint64(1); seed < 200; seed += 2 {
-				r := newResult()
-				r.play(t, seed, plant)
-				if r.broken[broken] != "" {
-					t.Logf("seed %d: %s", seed, r.broken[broken])
+				r := newSeedResult()
+				r.runSeed(t, seed, plant)
+				if r.violations[broken] != "" {
+					t.Logf("seed %d: %s", seed, r.violations[broken])
 					return
 				}
 			}

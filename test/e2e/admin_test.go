@@ -13,68 +13,67 @@ import (
 	"moniker/test/rig"
 )
 
-// Exit statuses of the contract.
+// These are the documented exit statuses.
 const (
-	exitDone     = 0
+	exitOK       = 0
 	exitRefused  = 1
 	exitUsage    = 2
 	exitNoLeader = 3
 )
 
 const (
-	// leaseLeft matches the rest of a node's lease of 10 s. It is the whole lease right after a
-	// renewal.
+	// leaseLeft matches the remaining time of a node's 10 s lease. The full 10 s remain right after a renewal.
 	leaseLeft = `(10\.0|\d\.\d) s`
 	timeOfDay = `(\d+ [A-Z][a-z]+ )?\d\d:\d\d:\d\d` // with the date if it was yesterday
 )
 
 func TestAdminOutputAndExitStatuses(t *testing.T) {
 	d := sharedDemo(t)
-	anna, zoe := d.person(t, "anna", "n2"), d.person(t, "zoe", "n3")
-	zoe.press("\x04")
-	zoe.gone()
-	key := fingerprint(t, d.key(t, "anna")+".pub")
+	anna, zoe := d.logIn(t, "anna", "n2"), d.logIn(t, "zoe", "n3")
+	zoe.typeKeys("\x04")
+	zoe.waitForExit()
+	key := fingerprint(t, d.keyPath(t, "anna")+".pub")
 
 	t.Run("status", func(t *testing.T) { checkStatus(t, d) })
 	t.Run("nick list", func(t *testing.T) {
-		list := ask[[]nickAnswer](t, d, "nick", "list")
-		if !slices.IsSortedFunc(list, func(a, b nickAnswer) int { return strings.Compare(a.Nick, b.Nick) }) {
+		list := adminJSON[[]nickJSON](t, d, "nick", "list")
+		if !slices.IsSortedFunc(list, func(a, b nickJSON) int { return strings.Compare(a.Nick, b.Nick) }) {
 			t.Errorf("names are not in byte order: %+v", list)
 		}
 		states := map[string]string{}
 		for _, n := range list {
 			states[n.Nick] = n.State
-			if number(t, n.Token) == 0 || n.Expires == nil || n.Sessions == nil || (n.State == "held") != (len(n.Sessions) > 0) {
+			if parseFencingToken(t, n.Token) == 0 || n.Expires == nil || n.Sessions == nil || (n.State == "held") != (len(n.Sessions) > 0) {
 				t.Errorf("%+v", n)
 			}
 		}
 		if states["anna"] != "held" || states["zoe"] != "grace" {
 			t.Errorf("states are %v", states)
 		}
-		checkFields(t, d.admin(t, "nick", "list", "--json").Out, "expires_in_ms", "nick", "owner", "registered", "sessions", "state", "token")
-		table := d.admin(t, "nick", "list").Want(t, exitDone).Out
-		matches(t, table, `^NAME +STATE  TOKEN  LEFT +KEY +SESSIONS\n`)
-		matches(t, table, `(?m)^anna +held +\d+  `+leaseLeft+` +`+regexp.QuoteMeta(key[:15])+`  n2$`)
-		matches(t, table, `(?m)^zoe +grace +\d+  ([5-9] min( \d+ s)?|10 min) +SHA256:\S{8}  -$`)
+		checkJSONFields(t, d.runAdmin(t, "nick", "list", "--json").Out, "expires_in_ms", "nick", "owner", "registered", "sessions", "state", "token")
+		table := d.runAdmin(t, "nick", "list").Want(t, exitOK).Out
+		assertMatches(t, table, `^NAME +STATE  TOKEN  LEFT +KEY +SESSIONS\n`)
+		assertMatches(t, table, `(?m)^anna +held +\d+  `+leaseLeft+` +`+regexp.QuoteMeta(key[:15])+`  n2$`)
+		assertMatches(t, table, `(?m)^zoe +grace +\d+  ([5-9] min( \d+ s)?|10 min) +SHA256:\S{8}  -$`)
 	})
 	t.Run("nick show", func(t *testing.T) {
-		n := ask[nickAnswer](t, d, "nick", "show", "anna")
+		n := adminJSON[nickJSON](t, d, "nick", "show", "anna")
 		if n.Nick != "anna" || n.Owner != key || n.State != "held" || n.Registered || len(n.Sessions) != 1 || n.Sessions[0].Node != "n2" ||
 			n.Sessions[0].Since.Location().String() != "UTC" || *n.Expires <= 0 || *n.Expires > 10_000 {
 			t.Errorf("%+v", n)
 		}
-		out := d.admin(t, "nick", "show", "anna").Want(t, exitDone).Out
-		matches(t, out, `^anna +held, token `+n.Token+`; `+leaseLeft+` left, then 10 min of grace\nkey +`+regexp.QuoteMeta(key)+
+		out := d.runAdmin(t, "nick", "show", "anna").Want(t, exitOK).Out
+		assertMatches(t, out, `^anna +held, token `+n.Token+`; `+leaseLeft+` left, then 10 min of grace\nkey +`+regexp.QuoteMeta(key)+
 			`\nsession +`+n.Sessions[0].ID+` on n2 since `+timeOfDay+` UTC\n$`)
-		d.admin(t, "nick", "show", "ANNA").Want(t, exitDone, "anna ")
-		d.admin(t, "nick", "show", "nobody-at-all").Want(t, exitRefused, "moniker: no user has the name nobody-at-all.\n  To list all names: moniker admin nick list\n")
-		if r := d.admin(t, "nick", "show", "nobody-at-all", "-o", "json"); r.Exit != exitRefused || r.Out != "" {
+		d.runAdmin(t, "nick", "show", "ANNA").Want(t, exitOK, "anna ")
+		d.runAdmin(t, "nick", "show", "nobody-at-all").Want(t, exitRefused, "moniker: no user has the name nobody-at-all.\n  To list all names: moniker admin nick list\n")
+		if r := d.runAdmin(t, "nick", "show", "nobody-at-all", "-o", "json"); r.Exit != exitRefused || r.Out != "" {
 			t.Errorf("%s", r)
 		}
 	})
 	t.Run("session list", func(t *testing.T) {
-		var mine *sessionAnswer
-		for _, s := range ask[[]sessionAnswer](t, d, "session", "list") {
+		var mine *sessionJSON
+		for _, s := range adminJSON[[]sessionJSON](t, d, "session", "list") {
 			if s.Nick == "anna" {
 				mine = &s
 			}
@@ -82,10 +81,10 @@ func TestAdminOutputAndExitStatuses(t *testing.T) {
 		if mine == nil || mine.Node != "n2" || mine.Identity != key || mine.Key != key || mine.Heard < 0 || !strings.HasPrefix(mine.ID, "n2-") {
 			t.Fatalf("%+v", mine)
 		}
-		checkFields(t, d.admin(t, "session", "list", "--json").Out, "address", "away_ms", "id", "identity", "key", "last_heard_ms", "nick", "node", "purpose", "since")
-		table := d.admin(t, "session", "list").Want(t, exitDone).Out
-		matches(t, table, `^SESSION +NAME +NODE +SINCE \(UTC\) +LAST HEARD +ADDRESS +KEY +AWAY +FOR\n`)
-		matches(t, table, `(?m)^`+mine.ID+` +anna +n2 +`+timeOfDay+` +\d+ s ago +127\.0\.0\.1 +`+regexp.QuoteMeta(key[:15])+` +- +terminal$`)
+		checkJSONFields(t, d.runAdmin(t, "session", "list", "--json").Out, "address", "away_ms", "id", "identity", "key", "last_heard_ms", "nick", "node", "purpose", "since")
+		table := d.runAdmin(t, "session", "list").Want(t, exitOK).Out
+		assertMatches(t, table, `^SESSION +NAME +NODE +SINCE \(UTC\) +LAST HEARD +ADDRESS +KEY +AWAY +FOR\n`)
+		assertMatches(t, table, `(?m)^`+mine.ID+` +anna +n2 +`+timeOfDay+` +\d+ s ago +127\.0\.0\.1 +`+regexp.QuoteMeta(key[:15])+` +- +terminal$`)
 	})
 	t.Run("what it refuses", func(t *testing.T) {
 		for _, c := range []struct {
@@ -103,45 +102,45 @@ func TestAdminOutputAndExitStatuses(t *testing.T) {
 			{"setting set lease.ttl 12s --stale", "moniker: --stale is for commands that only read.\n", exitUsage},
 			{"node remove n9", "moniker: there is no node n9.\n  To list all nodes: moniker admin node list\n", exitRefused},
 		} {
-			if r := d.admin(t, strings.Fields(c.line)...).Want(t, c.exit, c.says); r.Out != "" {
+			if r := d.runAdmin(t, strings.Fields(c.line)...).Want(t, c.exit, c.says); r.Out != "" {
 				t.Errorf("%s: stdout has %q", c.line, r.Out)
 			}
 		}
-		d.admin(t, "--help").Want(t, exitDone, "status", "nick", "session")
+		d.runAdmin(t, "--help").Want(t, exitOK, "status", "nick", "session")
 	})
 	t.Run("stale", func(t *testing.T) {
 		var r rig.Result
-		rig.Eventually(t, waitMax, "n3 knows anna", func() bool {
-			r = d.admin(t, "n3", "nick", "list", "--stale", "-o", "json").Want(t, exitDone)
+		rig.Eventually(t, waitTimeout, "n3 knows anna", func() bool {
+			r = d.runAdmin(t, "n3", "nick", "list", "--stale", "-o", "json").Want(t, exitOK)
 			return strings.Contains(r.Out, `"nick":"anna"`)
 		})
-		matches(t, r.Err, `^n3's own copy, up to \d+ s old\n$`)
-		if r := d.admin(t, "nick", "list"); r.Err != "" {
+		assertMatches(t, r.Err, `^n3's own copy, up to \d+ s old\n$`)
+		if r := d.runAdmin(t, "nick", "list"); r.Err != "" {
 			t.Errorf("without --stale: stderr has %q", r.Err)
 		}
 	})
 	t.Run("by ssh", func(t *testing.T) { checkAdminOverSSH(t, d) })
 	t.Run("no node", func(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "nothing")
-		moniker(t, d.env, "admin", "--dir", dir, "status").Want(t, exitNoLeader, "moniker: there is no folder "+dir+".\n  Nothing was changed.")
+		runMoniker(t, d.env, "admin", "--dir", dir, "status").Want(t, exitNoLeader, "moniker: there is no folder "+dir+".\n  Nothing was changed.")
 		dir = t.TempDir()
-		moniker(t, d.env, "admin", "--dir", dir, "status").Want(t, exitNoLeader, "moniker: "+dir+" is not the folder of a node or a demo.\n  Nothing was changed.")
+		runMoniker(t, d.env, "admin", "--dir", dir, "status").Want(t, exitNoLeader, "moniker: "+dir+" is not the folder of a node or a demo.\n  Nothing was changed.")
 	})
-	anna.say("still here")
-	anna.hears("anna", "still here", waitMax)
+	anna.sendLine("still here")
+	anna.waitForMessage("anna", "still here", waitTimeout)
 }
 
-func checkStatus(t *testing.T, d *demo) {
-	var s statusAnswer
+func checkStatus(t *testing.T, d *demoCluster) {
+	var s statusJSON
 	var out string
-	rig.Eventually(t, waitMax, "all three answer", func() bool {
-		s, out = d.status(t), d.admin(t, "status").Want(t, exitDone).Out
-		return !slices.ContainsFunc(s.Nodes, func(n nodeAnswer) bool { return !n.Reachable }) &&
+	rig.Eventually(t, waitTimeout, "all three answer", func() bool {
+		s, out = d.awaitLeaderStatus(t), d.runAdmin(t, "status").Want(t, exitOK).Out
+		return !slices.ContainsFunc(s.Nodes, func(n nodeJSON) bool { return !n.Reachable }) &&
 			strings.Contains(out, "leader "+s.Leader+" ") && strings.Contains(out, "3 of 3 voters up")
 	})
 	leaders := 0
 	for i, n := range s.Nodes {
-		if n.Name != nodes()[i] || !n.Voter || !n.Reachable || n.Applied == nil || n.Sessions == nil || !strings.HasPrefix(n.ID, "SHA256:") {
+		if n.Name != nodeNames()[i] || !n.Voter || !n.Reachable || n.Applied == nil || n.Sessions == nil || !strings.HasPrefix(n.ID, "SHA256:") {
 			t.Errorf("%+v", n)
 		}
 		if n.Leader {
@@ -157,14 +156,14 @@ func checkStatus(t *testing.T, d *demo) {
 	if *s.Nodes[1].Sessions < 1 {
 		t.Errorf("anna is on n2, which has %d sessions", *s.Nodes[1].Sessions)
 	}
-	checkFields(t, "["+strings.TrimSpace(d.admin(t, "status", "--json").Out)+"]", "cluster_id", "cluster_time_ms", "degraded", "feature_level", "held_back_by", "leader", "nodes", "possible_feature_level", "quorum", "slow", "term")
-	matches(t, out, `^leader `+s.Leader+`   term \d+   quorum yes, 3 of 3 voters up   cluster time \d+ (s|min)\n`+
+	checkJSONFields(t, "["+strings.TrimSpace(d.runAdmin(t, "status", "--json").Out)+"]", "cluster_id", "cluster_time_ms", "degraded", "feature_level", "held_back_by", "leader", "nodes", "possible_feature_level", "quorum", "slow", "term")
+	assertMatches(t, out, `^leader `+s.Leader+`   term \d+   quorum yes, 3 of 3 voters up   cluster time \d+ (s|min)\n`+
 		`NODE  VOTER  STATE +APPLIED  SESSIONS  SSH +RELEASE\n`+
 		`n1 +yes +(up|leader) +[\d,]+ +\d+  127\.0\.0\.1:\d+  \S.*\nn2 .*\nn3 .*\narchive \d+ messages?, [\d.]+ MB\ncluster id [0-9a-f]{16}\nfeature level \d+\n$`)
 }
 
-// checkFields checks which fields each object of a JSON array has.
-func checkFields(t *testing.T, array string, want ...string) {
+// checkJSONFields checks that each object in a JSON array has exactly the wanted fields.
+func checkJSONFields(t *testing.T, array string, want ...string) {
 	t.Helper()
 	var objects []map[string]json.RawMessage
 	if err := json.Unmarshal([]byte(array), &objects); err != nil {
@@ -179,50 +178,50 @@ func checkFields(t *testing.T, array string, want ...string) {
 
 // checkAdminOverSSH checks that admin commands over SSH give the same results as through the
 // socket.
-func checkAdminOverSSH(t *testing.T, d *demo) {
+func checkAdminOverSSH(t *testing.T, d *demoCluster) {
 	asOperator := func(words ...string) rig.Result {
 		t.Helper()
-		args := []string{"-F", d.path("ssh_config"), "-i", d.own, "-o", "IdentitiesOnly=yes", "-l", "whoever", "n3", "admin"}
+		args := []string{"-F", d.path("ssh_config"), "-i", d.operatorKey, "-o", "IdentitiesOnly=yes", "-l", "whoever", "n3", "admin"}
 		return run(t, d.env, "", "ssh", append(args, words...)...)
 	}
 	for _, words := range [][]string{{"node", "list"}, {"node", "list", "-o", "json"}, {"setting", "list"}, {"nick", "show", "nobody-at-all"}, {"frob"}, {"--help"}} {
-		there, here := asOperator(words...), d.admin(t, words...)
-		here.Out = regexp.MustCompile(`(?m)^ +--dir .*\n`).ReplaceAllString(here.Out, "") // there is no folder to choose by ssh
-		if there != here {
-			t.Errorf("%v by ssh: %s\nby the socket: %s", words, there, here)
+		overSSH, overSocket := asOperator(words...), d.runAdmin(t, words...)
+		overSocket.Out = regexp.MustCompile(`(?m)^ +--dir .*\n`).ReplaceAllString(overSocket.Out, "") // The --dir flag does not exist over SSH.
+		if overSSH != overSocket {
+			t.Errorf("%v by ssh: %s\nby the socket: %s", words, overSSH, overSocket)
 		}
 	}
-	asOperator("nick", "list").Want(t, exitDone, "anna ", "held")
-	rig.Eventually(t, waitMax, "all three answer", func() bool {
-		return strings.Contains(asOperator("status").Want(t, exitDone).Out, "quorum yes, 3 of 3 voters up")
+	asOperator("nick", "list").Want(t, exitOK, "anna ", "held")
+	rig.Eventually(t, waitTimeout, "all three answer", func() bool {
+		return strings.Contains(asOperator("status").Want(t, exitOK).Out, "quorum yes, 3 of 3 voters up")
 	})
-	// Quoted words arrive as one argument and are not taken for a name.
+	// Quoted words arrive as one argument, which is rejected as a nickname.
 	asOperator("nick", "show", "'no body'").Want(t, exitRefused, `" " cannot be in a name`)
-	d.admin(t, "nick", "show", "whoever").Want(t, exitRefused, "no user has the name whoever")
+	d.runAdmin(t, "nick", "show", "whoever").Want(t, exitRefused, "no user has the name whoever")
 
-	r := d.pipe(t, "mallory", "mallory", "n1", "", "admin", "nick", "list")
+	r := d.runSSH(t, "mallory", "mallory", "n1", "", "admin", "nick", "list")
 	r.Want(t, exitRefused, "moniker: admin is for operators, and this key is not one's.\n  your key   "+fingerprint(t, d.path("keys", "mallory.pub"))+"\n")
 	if r.Out != "" {
 		t.Errorf("stdout has %q", r.Out)
 	}
 	mallory := fingerprint(t, d.path("keys", "mallory.pub"))
-	asOperator("operator", "add", mallory).Want(t, exitDone)
-	rig.Eventually(t, waitMax, "she is an operator", func() bool {
-		r := d.pipe(t, "mallory", "mallory", "n2", "", "admin", "status")
-		return r.Exit == exitDone && strings.HasPrefix(r.Out, "leader ")
+	asOperator("operator", "add", mallory).Want(t, exitOK)
+	rig.Eventually(t, waitTimeout, "she is an operator", func() bool {
+		r := d.runSSH(t, "mallory", "mallory", "n2", "", "admin", "status")
+		return r.Exit == exitOK && strings.HasPrefix(r.Out, "leader ")
 	})
-	asOperator("operator", "remove", mallory).Want(t, exitDone)
-	rig.Eventually(t, waitMax, "she is no operator any more", func() bool {
-		return d.pipe(t, "mallory", "mallory", "n2", "", "admin", "status").Exit == exitRefused
+	asOperator("operator", "remove", mallory).Want(t, exitOK)
+	rig.Eventually(t, waitTimeout, "she is no operator any more", func() bool {
+		return d.runSSH(t, "mallory", "mallory", "n2", "", "admin", "status").Exit == exitRefused
 	})
 }
 
 func TestAdminReportsStoppedNodes(t *testing.T) {
 	d := startDemo(t)
 	d.kill(t, "n2", syscall.SIGKILL)
-	d.admin(t, "n2", "status").Want(t, exitNoLeader, "moniker: the node of "+d.path("n2")+" is not running.\n  Nothing was changed.")
-	rig.Eventually(t, waitMax, "the other two go on without it", func() bool {
-		out := d.admin(t, "status").Want(t, exitDone).Out
+	d.runAdmin(t, "n2", "status").Want(t, exitNoLeader, "moniker: the node of "+d.path("n2")+" is not running.\n  Nothing was changed.")
+	rig.Eventually(t, waitTimeout, "the other two go on without it", func() bool {
+		out := d.runAdmin(t, "status").Want(t, exitOK).Out
 		return strings.Contains(out, "quorum yes, 2 of 3 voters up") && strings.Contains(out, "n2    yes    unreachable")
 	})
 }

@@ -16,19 +16,19 @@ import (
 	"moniker/test/rig"
 )
 
-var pageTimes = flag.Bool("page-times", false, "run the storm of alerts with the times of docs/webhooks.md, which takes six minutes")
+var useDocumentedTimes = flag.Bool("page-times", false, "run the storm of alerts with the times of docs/webhooks.md, which takes six minutes")
 
-// followOps lets alice join #ops on n2, and returns what she receives there.
-func followOps(t *testing.T, d *demo) *rig.Output {
+// tailOpsRoom joins alice to #ops on n2, and returns the live output of her `tail -f` of the room.
+func tailOpsRoom(t *testing.T, d *demoCluster) *rig.Output {
 	t.Helper()
-	d.pipe(t, "alice", "alice", "n2", "", "join", "ops").Want(t, exitDone)
-	d.pipe(t, "alice", "alice", "n2", "", "send", "ops", "watching").Want(t, exitDone)
+	d.runSSH(t, "alice", "alice", "n2", "", "join", "ops").Want(t, exitOK)
+	d.runSSH(t, "alice", "alice", "n2", "", "send", "ops", "watching").Want(t, exitOK)
 	tail := d.sshArgs(t, "alice", "alice", "n2", "tail", "-f", "ops")
-	return &d.startNode(t, "watching", append([]string{"ssh"}, tail...)...).Out
+	return &d.launchAndAwaitOutput(t, "watching", append([]string{"ssh"}, tail...)...).Out
 }
 
-// countMatches returns how many different texts match a pattern, and how many further matches repeat one of them.
-func countMatches(pattern, text string) (different, repeated int) {
+// countMatches returns the number of distinct matches of pattern in text, and the number of duplicate matches.
+func countMatches(pattern, text string) (distinct, repeated int) {
 	matches := regexp.MustCompile(pattern).FindAllString(text, -1)
 	seen := map[string]bool{}
 	for _, m := range matches {
@@ -37,23 +37,24 @@ func countMatches(pattern, text string) (different, repeated int) {
 	return len(seen), len(matches) - len(seen)
 }
 
-func TestAlertStormAppearsWhileTheNodeIsKilled(t *testing.T) {
+func TestAlertStormIsDeliveredDespiteNodeKill(t *testing.T) {
 	long.Only(t, "it waits for Alertmanager and for the rate limit")
 	rig.RequireTools(t, "prometheus-alertmanager")
 	const count = 500
-	// The alerts end before Alertmanager's second round, so that it cannot make up for a refusal. It reports no end
-	// unless the alert got 200 within the first round, so the interval leaves time for a failover and the rate limit.
+	// The alerts resolve before Alertmanager's second group interval, so that a later notification cannot hide a
+	// rejected one. Alertmanager reports an alert as resolved only if the alert got HTTP 200 within the first
+	// interval, so the interval allows time for a failover and for the rate limit.
 	lifetime := 10 * time.Second * slower
 	interval := lifetime + 30*time.Second
 	times := []string{"group_wait: 1s", fmt.Sprint("group_interval: ", interval)}
-	if *pageTimes {
+	if *useDocumentedTimes {
 		lifetime, interval, times = 55*time.Second, 5*time.Minute, nil
 	}
 	d := startDemo(t)
-	d.lead(t, "n1")
-	room, hook := followOps(t, d), startWebhook(t, d)
+	d.makeLeader(t, "n1")
+	room, hook := tailOpsRoom(t, d), startWebhook(t, d)
 	url := startAlertmanager(t, d, hook.url, times...)
-	rig.Eventually(t, waitMax, "Alertmanager is ready", func() bool { return postJSON(url, "[]") == http.StatusOK })
+	rig.Eventually(t, waitTimeout, "Alertmanager is ready", func() bool { return postJSON(url, "[]") == http.StatusOK })
 
 	began := time.Now()
 	alerts := make([]string, count)
@@ -74,14 +75,14 @@ func TestAlertStormAppearsWhileTheNodeIsKilled(t *testing.T) {
 			shown, _ = countMatches(state+`\] Storm\d{3}`, room.String())
 			return shown == count
 		}
-		if !rig.Holds(interval+3*waitMax, complete) {
+		if !rig.WaitUntil(interval+3*waitTimeout, complete) {
 			t.Fatalf("%d of %d alerts appear as %s. The webhook's log:\n%s", shown, count, state, hook.Err.Tail())
 		}
 		t.Logf("all are %s after %s", state, time.Since(began))
 	}
-	// A last post comes after all retries that are in the queue.
+	// This final post is delivered after all queued retries.
 	postJSON(hook.url, `{"text":"calm"}`)
-	rig.Eventually(t, 3*waitMax, "the queue is empty", func() bool { return room.Has("calm") })
+	rig.Eventually(t, 3*waitTimeout, "the queue is empty", func() bool { return room.Has("calm") })
 	text := room.String()
 	for i := range count {
 		name := fmt.Sprintf("Storm%03d", i)
@@ -92,18 +93,18 @@ func TestAlertStormAppearsWhileTheNodeIsKilled(t *testing.T) {
 	if !hook.Err.Has("n1: ") {
 		t.Errorf("the webhook has not reported the loss of n1: %s", &hook.Err)
 	}
-	_, doubled := countMatches(`(FIRING:1|RESOLVED)\] Storm\d{3}`, text)
-	t.Logf("%d posts are doubled after %s", doubled, time.Since(began))
+	_, duplicates := countMatches(`(FIRING:1|RESOLVED)\] Storm\d{3}`, text)
+	t.Logf("%d posts are doubled after %s", duplicates, time.Since(began))
 }
 
 func TestConcurrentPostsAppearWithoutRetries(t *testing.T) {
 	const count = 100
 	d := startDemo(t)
-	room, hook := followOps(t, d), startWebhook(t, d)
+	room, hook := tailOpsRoom(t, d), startWebhook(t, d)
 	var senders sync.WaitGroup
 	for i := range count {
 		senders.Go(func() {
-			// On a busy machine the time for an answer may pass. The post must appear then, too.
+			// On a busy machine the request may time out. The message must still be posted.
 			status := postJSON(hook.url, fmt.Sprintf(`{"text":"build %d failed"}`, i))
 			if status != http.StatusOK && status != http.StatusServiceUnavailable {
 				t.Errorf("post %d has the status %d", i, status)
@@ -112,40 +113,40 @@ func TestConcurrentPostsAppearWithoutRetries(t *testing.T) {
 	}
 	senders.Wait()
 	postJSON(hook.url, `{"text":"calm"}`)
-	rig.Eventually(t, waitMax, "the queue is empty", func() bool { return room.Has("calm") })
-	if shown, doubled := countMatches(`build \d+ failed`, room.String()); shown != count || doubled > 0 {
-		t.Errorf("%d of %d posts appear, and %d are doubled", shown, count, doubled)
+	rig.Eventually(t, waitTimeout, "the queue is empty", func() bool { return room.Has("calm") })
+	if shown, duplicates := countMatches(`build \d+ failed`, room.String()); shown != count || duplicates > 0 {
+		t.Errorf("%d of %d posts appear, and %d are doubled", shown, count, duplicates)
 	}
 }
 
-// TestFirstWebhookExampleWorksTwice gives the page's first two blocks to a shell each. Only the nodes and the port
-// differ, and the room does not exist before.
+// TestFirstWebhookExampleWorksTwice runs the first two code blocks of docs/webhooks.md, each in its own shell. It
+// substitutes only the node names and the port. The room does not exist beforehand.
 func TestFirstWebhookExampleWorksTwice(t *testing.T) {
 	rig.RequireTools(t, "curl")
 	d := startDemo(t)
-	addr, folder := ports.FreeAddr(t), t.TempDir()
+	addr, dir := ports.FreeAddr(t), t.TempDir()
 	page := strings.NewReplacer(
 		"\nmoniker webhook ", fmt.Sprintf("\nexec %q webhook -F %q --listen %s ", program, d.keylessConfig(t), addr),
 		"chat1,chat2,chat3", "n1,n2,n3",
 		"127.0.0.1:8065", addr,
-	).Replace(readShipped(t, "docs/webhooks.md"))
+	).Replace(readRepoFile(t, "docs/webhooks.md"))
 	blocks := regexp.MustCompile("(?s)```\\w*\n(.*?)```").FindAllStringSubmatch(page, 2)
 	if len(blocks) < 2 || !strings.Contains(blocks[0][1], "@n1,n2,n3") || !strings.Contains(blocks[1][1], addr) {
 		t.Fatalf("the page does not begin with a webhook and a post to it: %q", blocks)
 	}
-	enter := fmt.Sprintf("cd %q\n", folder)
+	enter := fmt.Sprintf("cd %q\n", dir)
 	for round := 1; round <= 2; round++ {
-		hook := d.startNode(t, "Listening on http://"+addr, "sh", "-ec", enter+blocks[0][1])
+		hook := d.launchAndAwaitOutput(t, "Listening on http://"+addr, "sh", "-ec", enter+blocks[0][1])
 		if r := run(t, d.env, "", "sh", "-ec", enter+blocks[1][1]); r.Exit != 0 || r.Out != "ok" {
 			t.Fatalf("round %d: %s", round, r)
 		}
-		d.pipe(t, "alice", "alice", "n1", "", "join", "ops").Want(t, exitDone)
-		history := d.pipe(t, "alice", "alice", "n1", "", "tail", "ops").Want(t, exitDone).Out
+		d.runSSH(t, "alice", "alice", "n1", "", "join", "ops").Want(t, exitOK)
+		history := d.runSSH(t, "alice", "alice", "n1", "", "tail", "ops").Want(t, exitOK).Out
 		if strings.Count(history, "The build is green.") != round {
 			t.Errorf("after round %d the room has:\n%s", round, history)
 		}
-		if err := interrupt(hook); err != nil || hook.Exit() != exitDone {
-			t.Fatalf("exit status %d after Ctrl-C, %v: %s", hook.Exit(), err, &hook.Err)
+		if err := interrupt(hook); err != nil || hook.ExitCode() != exitOK {
+			t.Fatalf("exit status %d after Ctrl-C, %v: %s", hook.ExitCode(), err, &hook.Err)
 		}
 	}
 }

@@ -14,36 +14,37 @@ import (
 	"moniker/test/rig"
 )
 
-// balanced is two nodes that list 127.0.0.1 in --proxy-from. They listen on 127.0.0.2 and 127.0.0.3, and
-// stand for the second and third machine of the manual. The first machine is down.
-type balanced struct {
-	*demo
+// loadBalancedCluster has two nodes that trust PROXY headers from 127.0.0.1. They listen on 127.0.0.2 and 127.0.0.3,
+// and represent the second and third machines in docs/deploy.md. The first machine is down.
+type loadBalancedCluster struct {
+	*demoCluster
 	ssh, peer, metrics string // ports
 	running            []*rig.Process
 }
 
-func startBalanced(t *testing.T) *balanced {
-	d := unstartedDemo(t)
+func startLoadBalancedCluster(t *testing.T) *loadBalancedCluster {
+	d := prepareDemo(t)
 	rig.RequireTools(t, "haproxy")
 	port := ports.Free(t)
-	b := &balanced{demo: d, ssh: strconv.Itoa(port), metrics: strconv.Itoa(port + 1), peer: strconv.Itoa(port + ports.Offset)}
+	b := &loadBalancedCluster{demoCluster: d, ssh: strconv.Itoa(port), metrics: strconv.Itoa(port + 1), peer: strconv.Itoa(port + ports.PeerOffset)}
 	serve := func(name, host string, more ...string) {
-		b.running = append(b.running, d.startNode(t, name+" is ready", append([]string{
+		b.running = append(b.running, d.launchAndAwaitOutput(t, name+" is ready", append([]string{
 			program, "serve", "--dir", d.path(name), "--name", name, "--ssh", host + ":" + b.ssh, "--peer", host + ":" + b.peer,
 			"--metrics", host + ":" + b.metrics, "--proxy-from", "127.0.0.1", "--advertise-ssh", "chat.example.org:2222",
 		}, more...)...))
 	}
 	serve("n2", "127.0.0.2", "--init", "--init-wait", "0")
 	token := filepath.Join(d.base, "token")
-	if err := os.WriteFile(token, []byte(d.change(t, "n2", "token", "create").Want(t, exitDone).Out), 0o600); err != nil {
+	if err := os.WriteFile(token, []byte(d.mustAdmin(t, "n2", "token", "create").Want(t, exitOK).Out), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	serve("n3", "127.0.0.3", "--join", "127.0.0.2:"+b.peer, "--token", "@"+token)
 	return b
 }
 
-// haproxy runs the manual's configuration at an address, with the given replacements.
-func (b *balanced) haproxy(t *testing.T, host string, changes ...string) {
+// startHAProxy runs HAProxy on host with the configuration from docs/deploy.md. changes holds pairs of old and new
+// strings to replace in the configuration.
+func (b *loadBalancedCluster) startHAProxy(t *testing.T, host string, changes ...string) {
 	t.Helper()
 	page, _ := os.ReadFile(filepath.Join("..", "..", "docs", "deploy.md"))
 	block := regexp.MustCompile("(?s)```haproxy\n(.*?)```").FindSubmatch(page)
@@ -60,7 +61,7 @@ func (b *balanced) haproxy(t *testing.T, host string, changes ...string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(p.Kill)
-	rig.Eventually(t, waitMax, "HAProxy listens", func() bool {
+	rig.Eventually(t, waitTimeout, "HAProxy listens", func() bool {
 		if p.Ended() {
 			t.Fatalf("HAProxy has ended:\n%s", p.Err.String())
 		}
@@ -69,27 +70,27 @@ func (b *balanced) haproxy(t *testing.T, host string, changes ...string) {
 	})
 }
 
-// login returns the command line by which a user connects from an address to a host.
-func (b *balanced) login(t *testing.T, name, from, host string, more ...string) []string {
+// sshCommandLine returns the ssh command line that connects a user to host from the given source address.
+func (b *loadBalancedCluster) sshCommandLine(t *testing.T, name, from, host string, more ...string) []string {
 	return append([]string{
-		"ssh", "-F", "none", "-i", b.key(t, name), "-o", "IdentitiesOnly=yes", "-o", "IdentityAgent=none", "-o", "StrictHostKeyChecking=no",
+		"ssh", "-F", "none", "-i", b.keyPath(t, name), "-o", "IdentitiesOnly=yes", "-o", "IdentityAgent=none", "-o", "StrictHostKeyChecking=no",
 		"-o", "UserKnownHostsFile=/dev/null", "-b", from, "-p", b.ssh, name + "@" + host,
 	}, more...)
 }
 
-func (b *balanced) enters(t *testing.T, name, from, host string) *terminal {
+func (b *loadBalancedCluster) logInFrom(t *testing.T, name, from, host string) *terminal {
 	t.Helper()
-	p := newPerson(t, name, b.env, b.login(t, name, from, host)...)
-	p.waitFor("#lobby "+name+">", waitMax)
+	p := newTerminal(t, name, b.env, b.sshCommandLine(t, name, from, host)...)
+	p.waitFor("#lobby "+name+">", waitTimeout)
 	return p
 }
 
-func (b *balanced) runs(t *testing.T, name, from, host string, command ...string) rig.Result {
+func (b *loadBalancedCluster) execFrom(t *testing.T, name, from, host string, command ...string) rig.Result {
 	t.Helper()
-	return run(t, b.env, "", "ssh", b.login(t, name, from, host, command...)[1:]...)
+	return run(t, b.env, "", "ssh", b.sshCommandLine(t, name, from, host, command...)[1:]...)
 }
 
-func (b *balanced) logged() (all string) {
+func (b *loadBalancedCluster) readNodeLogs() (all string) {
 	for _, name := range []string{"n2", "n3"} {
 		log, _ := os.ReadFile(b.path(name, "log"))
 		all += string(log)
@@ -97,43 +98,43 @@ func (b *balanced) logged() (all string) {
 	return all
 }
 
-func TestUsersKeepTheirAddressesBehindHAProxy(t *testing.T) {
-	b := startBalanced(t)
-	b.change(t, "n2", "operator", "add", b.key(t, "olga")+".pub").Want(t, exitDone)
+func TestClientAddressesArePreservedBehindHAProxy(t *testing.T) {
+	b := startLoadBalancedCluster(t)
+	b.mustAdmin(t, "n2", "operator", "add", b.keyPath(t, "olga")+".pub").Want(t, exitOK)
 	for i, protocol := range []string{"send-proxy", "send-proxy-v2"} {
 		host, from := fmt.Sprintf("127.0.9.%d", i+1), fmt.Sprintf("127.0.%d.", i+1)
 		good, bad := fmt.Sprint("carol", i), fmt.Sprint("mallory", i)
-		b.haproxy(t, host, "send-proxy-v2", protocol)
-		carol, mallory := b.enters(t, good, from+"1", host), b.enters(t, bad, from+"2", host)
-		b.change(t, "n2", "session", "list").Want(t, exitDone, from+"1", from+"2")
-		b.runs(t, "olga", from+"3", host, "admin", "ban", "add", bad, "--address").Want(t, exitDone, from+"2/32 is banned. No other user")
-		mallory.waitFor("banned", waitMax)
-		b.change(t, "n2", "audit").Want(t, exitDone, from+"3")
-		rig.Eventually(t, waitMax, "a new key does not help", func() bool {
-			return strings.Contains(b.runs(t, "eve", from+"2", host, "who").Err, "which is your network, is banned")
+		b.startHAProxy(t, host, "send-proxy-v2", protocol)
+		carol, mallory := b.logInFrom(t, good, from+"1", host), b.logInFrom(t, bad, from+"2", host)
+		b.mustAdmin(t, "n2", "session", "list").Want(t, exitOK, from+"1", from+"2")
+		b.execFrom(t, "olga", from+"3", host, "admin", "ban", "add", bad, "--address").Want(t, exitOK, from+"2/32 is banned. No other user")
+		mallory.waitFor("banned", waitTimeout)
+		b.mustAdmin(t, "n2", "audit").Want(t, exitOK, from+"3")
+		rig.Eventually(t, waitTimeout, "a new key does not help", func() bool {
+			return strings.Contains(b.execFrom(t, "eve", from+"2", host, "who").Err, "which is your network, is banned")
 		})
-		carol.say("still here")
-		carol.hears(good, "still here", waitMax)
+		carol.sendLine("still here")
+		carol.waitForMessage(good, "still here", waitTimeout)
 	}
 
-	// This balancer checks the port for users, with a header.
-	b.haproxy(t, "127.0.9.3", "option httpchk GET /readyz", "", " port 7202", "")
-	b.runs(t, "dave", "127.0.3.1", "127.0.9.3", "who").Want(t, exitDone)
-	if log := b.logged(); strings.Contains(log, "PROXY") {
+	// This load balancer sends its health checks to the SSH port, with a PROXY header.
+	b.startHAProxy(t, "127.0.9.3", "option httpchk GET /readyz", "", " port 7202", "")
+	b.execFrom(t, "dave", "127.0.3.1", "127.0.9.3", "who").Want(t, exitOK)
+	if log := b.readNodeLogs(); strings.Contains(log, "PROXY") {
 		t.Errorf("a header was refused:\n%s", log)
 	}
 
-	b.haproxy(t, "127.0.9.4", "send-proxy-v2", "")
-	b.runs(t, "dave", "127.0.3.1", "127.0.9.4", "who").Want(t, 255, "needs a PROXY header from this address")
-	b.haproxy(t, "127.0.9.5", "send-proxy-v2", "send-proxy-v2 source 127.0.9.5")
-	b.runs(t, "dave", "127.0.3.1", "127.0.9.5", "who").Want(t, 255, "takes no PROXY header from this address")
-	rig.Eventually(t, waitMax, "both refusals are logged", func() bool {
-		return strings.Contains(b.logged(), "it sent no PROXY header") && strings.Contains(b.logged(), "from=127.0.9.5:")
+	b.startHAProxy(t, "127.0.9.4", "send-proxy-v2", "")
+	b.execFrom(t, "dave", "127.0.3.1", "127.0.9.4", "who").Want(t, 255, "needs a PROXY header from this address")
+	b.startHAProxy(t, "127.0.9.5", "send-proxy-v2", "send-proxy-v2 source 127.0.9.5")
+	b.execFrom(t, "dave", "127.0.3.1", "127.0.9.5", "who").Want(t, 255, "takes no PROXY header from this address")
+	rig.Eventually(t, waitTimeout, "both refusals are logged", func() bool {
+		return strings.Contains(b.readNodeLogs(), "it sent no PROXY header") && strings.Contains(b.readNodeLogs(), "from=127.0.9.5:")
 	})
 
-	dave := b.enters(t, "dave", "127.0.3.1", "127.0.0.3") // past the balancer
+	dave := b.logInFrom(t, "dave", "127.0.3.1", "127.0.0.3") // This connection bypasses the load balancer.
 	if err := interrupt(b.running[1]); err != nil {
 		t.Fatal(err)
 	}
-	dave.waitFor("ssh -p 2222 dave@chat.example.org", waitMax)
+	dave.waitFor("ssh -p 2222 dave@chat.example.org", waitTimeout)
 }

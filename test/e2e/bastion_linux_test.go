@@ -19,7 +19,8 @@ const (
 	bastionPassphrase = "open sesame"
 )
 
-// bastion is an sshd on loopback that only forwards. It accepts the keys "plain" and "locked", which has a passphrase.
+// bastion is an sshd on loopback that allows only port forwarding. It accepts two keys, "plain" and the
+// passphrase-protected "locked".
 type bastion struct {
 	*rig.Process
 	dir, port string
@@ -30,7 +31,7 @@ func startBastion(t *testing.T) *bastion {
 	rig.RequireTools(t, sshdPath, "pgrep")
 	dir, err := os.MkdirTemp("", "bastion") // the path of t.TempDir can be too long for a socket
 	if err == nil && os.Geteuid() == 0 {
-		err = os.MkdirAll("/run/sshd", 0o755) // root's sshd confines its children there
+		err = os.MkdirAll("/run/sshd", 0o755) // An sshd that runs as root needs this directory for privilege separation.
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -41,7 +42,7 @@ func startBastion(t *testing.T) *bastion {
 	keygen(t, dir+"/host")
 	keygen(t, dir+"/plain")
 	run(t, os.Environ(), "", "ssh-keygen", "-t", "ed25519", "-a", "1", "-N", bastionPassphrase, "-f", dir+"/locked").Want(t, 0)
-	config := b.write(t, "sshd_config", "ListenAddress "+address, "HostKey "+dir+"/host", "PidFile none", "StrictModes no",
+	config := b.writeFile(t, "sshd_config", "ListenAddress "+address, "HostKey "+dir+"/host", "PidFile none", "StrictModes no",
 		"AuthorizedKeysFile "+dir+"/plain.pub "+dir+"/locked.pub", "AuthenticationMethods publickey", "MaxSessions 0", "PermitOpen 127.0.0.1:*")
 	if b.Process, err = spawn(sshdPath, os.Environ(), "-D", "-e", "-f", config); err != nil {
 		t.Fatal(err)
@@ -51,7 +52,7 @@ func startBastion(t *testing.T) *bastion {
 	return b
 }
 
-func (b *bastion) write(t *testing.T, name string, lines ...string) (path string) {
+func (b *bastion) writeFile(t *testing.T, name string, lines ...string) (path string) {
 	t.Helper()
 	path = filepath.Join(b.dir, name)
 	if err := os.WriteFile(path, []byte(strings.Join(lines, "\n")+"\n"), 0o600); err != nil {
@@ -60,130 +61,132 @@ func (b *bastion) write(t *testing.T, name string, lines ...string) (path string
 	return path
 }
 
-// config writes an ssh_config with the lines, the hosts "bastion" and "outer" for the sshd, and the demo's nodes.
-func (b *bastion) config(t *testing.T, d *demo, key string, lines ...string) string {
+// writeSSHConfig writes an ssh_config and returns its path. The file contains the given lines, the aliases "bastion"
+// and "outer" for the sshd, and the demo's nodes.
+func (b *bastion) writeSSHConfig(t *testing.T, d *demoCluster, key string, lines ...string) string {
 	t.Helper()
-	return b.write(t, "ssh_config", append(lines, "Host bastion outer", "HostName 127.0.0.1", "Port "+b.port, "IdentityFile "+b.dir+"/"+key,
+	return b.writeFile(t, "ssh_config", append(lines, "Host bastion outer", "HostName 127.0.0.1", "Port "+b.port, "IdentityFile "+b.dir+"/"+key,
 		"UserKnownHostsFile "+b.dir+"/known_hosts", "Host n1 n2 n3", "Include "+d.path("ssh_config"))...)
 }
 
-func (b *bastion) logins() int { return strings.Count(b.Err.String(), "Accepted publickey") }
+func (b *bastion) loginCount() int { return strings.Count(b.Err.String(), "Accepted publickey") }
 
-// awaitProxies waits until a number of ssh processes forward through the bastion.
+// awaitProxies waits until exactly n ssh processes are forwarding through the bastion.
 func (b *bastion) awaitProxies(t *testing.T, n int) {
 	t.Helper()
-	rig.Eventually(t, waitMax, fmt.Sprint(n, " proxies run"), func() bool {
+	rig.Eventually(t, waitTimeout, fmt.Sprint(n, " proxies run"), func() bool {
 		return len(strings.Fields(run(t, os.Environ(), "", "pgrep", "-f", "^ssh .*"+b.dir).Out)) == n
 	})
 }
 
-// chatAtPassphrase starts moniker chat for alice, accepts the bastion's host key, and waits for the next question.
-func chatAtPassphrase(t *testing.T, d *demo, config, nodes string) *terminal {
+// startChatUntilPassphrasePrompt starts `moniker chat` for alice, accepts the bastion's host key, and waits for the
+// passphrase prompt.
+func startChatUntilPassphrasePrompt(t *testing.T, d *demoCluster, config, nodes string) *terminal {
 	t.Helper()
-	alice := newPerson(t, "alice", d.env, program, "chat", "-F", config, "alice@"+nodes)
-	alice.waitFor("continue connecting", waitMax)
-	alice.press("yes\r")
-	alice.waitFor("Enter passphrase", waitMax)
+	alice := newTerminal(t, "alice", d.env, program, "chat", "-F", config, "alice@"+nodes)
+	alice.waitFor("continue connecting", waitTimeout)
+	alice.typeKeys("yes\r")
+	alice.waitFor("Enter passphrase", waitTimeout)
 	return alice
 }
 
-func TestBastionAsksOnceWhileANodeIsKilled(t *testing.T) {
+func TestBastionPromptsOnlyOnceAcrossFailover(t *testing.T) {
 	for hops, jump := range []string{"bastion", "outer,bastion"} {
 		t.Run(fmt.Sprint(hops+1, " hops"), func(t *testing.T) { // a comma in the name would split the path in GORACE
 			d, b := startDemo(t), startBastion(t)
-			_, page, _ := strings.Cut(readShipped(t, "docs/connect.md"), "```ssh_config\n")
+			_, page, _ := strings.Cut(readRepoFile(t, "docs/connect.md"), "```ssh_config\n")
 			page, _, _ = strings.Cut(page, "```")
 			page = strings.NewReplacer("chat", "n", "~/.ssh", b.dir, "ProxyJump bastion", "ProxyJump "+jump).Replace(page)
-			config := b.config(t, d, "locked", page, "Host outer", "IdentityFile "+b.dir+"/plain")
+			config := b.writeSSHConfig(t, d, "locked", page, "Host outer", "IdentityFile "+b.dir+"/plain")
 			t.Cleanup(func() {
 				sockets, _ := filepath.Glob(b.dir + "/control-*")
 				for _, socket := range sockets {
 					run(t, d.env, "", "ssh", "-F", config, "-S", socket, "-O", "exit", "bastion")
 				}
 			})
-			bob, alice := d.person(t, "bob", "n3"), chatAtPassphrase(t, d, config, "n1")
-			alice.press(bastionPassphrase + "\r")
-			alice.waitFor("#lobby alice>", waitMax)
-			alice.press("all else ")
+			bob, alice := d.logIn(t, "bob", "n3"), startChatUntilPassphrasePrompt(t, d, config, "n1")
+			alice.typeKeys(bastionPassphrase + "\r")
+			alice.waitFor("#lobby alice>", waitTimeout)
+			alice.typeKeys("all else ")
 			d.kill(t, "n1", syscall.SIGKILL)
-			alice.press("is down\r")
-			bob.hears("alice", "all else is down", waitMax)
+			alice.typeKeys("is down\r")
+			bob.waitForMessage("alice", "all else is down", waitTimeout)
 			b.awaitProxies(t, hops+1)
-			alice.press("/quit\r")
-			if exit := alice.gone(); exit != exitDone || b.logins() != hops+1 || bob.saw(bastionPassphrase) {
-				t.Errorf("exit status %d:\n%s\n%s", exit, alice.text(), &b.Err)
+			alice.typeKeys("/quit\r")
+			if exit := alice.waitForExit(); exit != exitOK || b.loginCount() != hops+1 || bob.transcriptContains(bastionPassphrase) {
+				t.Errorf("exit status %d:\n%s\n%s", exit, alice.screenText(), &b.Err)
 			}
-			b.awaitProxies(t, 0) // the outer hop of the shared connection ends with the terminal
+			b.awaitProxies(t, 0) // The outer hop of the shared connection exits when the terminal closes.
 		})
 	}
 }
 
-func TestBastionCannotAskDuringTheChat(t *testing.T) {
+func TestBastionCannotPromptDuringReconnect(t *testing.T) {
 	d, b := startDemo(t), startBastion(t)
-	config := b.config(t, d, "locked", "Host n1", "ProxyCommand ssh -F "+b.dir+"/ssh_config -W %h:%p bastion")
-	bob, alice := d.person(t, "bob", "n3"), chatAtPassphrase(t, d, config, "n1")
-	alice.press(bastionPassphrase + "\r")
-	alice.waitFor("#lobby alice>", waitMax)
+	config := b.writeSSHConfig(t, d, "locked", "Host n1", "ProxyCommand ssh -F "+b.dir+"/ssh_config -W %h:%p bastion")
+	bob, alice := d.logIn(t, "bob", "n3"), startChatUntilPassphrasePrompt(t, d, config, "n1")
+	alice.typeKeys(bastionPassphrase + "\r")
+	alice.waitFor("#lobby alice>", waitTimeout)
 	d.kill(t, "n1", syscall.SIGKILL)
-	alice.waitFor("reconnecting: n1: ProxyCommand: ", waitMax)
-	alice.waitFor("Permission denied", waitMax)
-	alice.press("for the chat\r")
-	alice.waitFor("unsent  for the chat", waitMax)
+	alice.waitFor("reconnecting: n1: ProxyCommand: ", waitTimeout)
+	alice.waitFor("Permission denied", waitTimeout)
+	alice.typeKeys("for the chat\r")
+	alice.waitFor("unsent  for the chat", waitTimeout)
 	run(t, d.env, "", "ssh-keygen", "-p", "-P", bastionPassphrase, "-N", "", "-f", b.dir+"/locked").Want(t, 0)
-	bob.hears("alice", "for the chat", 2*waitMax) // after the backoff
-	alice.press("/quit\r")
-	if exit := alice.gone(); exit != exitDone || strings.Count(alice.shown(), "Enter passphrase") != 1 {
-		t.Errorf("exit status %d:\n%s", exit, alice.shown())
+	bob.waitForMessage("alice", "for the chat", 2*waitTimeout) // Allow time for the reconnect backoff.
+	alice.typeKeys("/quit\r")
+	if exit := alice.waitForExit(); exit != exitOK || strings.Count(alice.transcript(), "Enter passphrase") != 1 {
+		t.Errorf("exit status %d:\n%s", exit, alice.transcript())
 	}
 	b.awaitProxies(t, 0)
 }
 
-func TestBastionPromptThatTimesOutLeavesNothingForTheChat(t *testing.T) {
+func TestBastionPromptTimeoutDoesNotLeakPassphraseIntoChat(t *testing.T) {
 	d, b := startDemo(t), startBastion(t)
-	alice := chatAtPassphrase(t, d, b.config(t, d, "locked", "Host n1", "ProxyJump outer,bastion", "ConnectTimeout 5"), "n1,n2")
-	alice.press("open ")
-	alice.waitFor("Press Enter", waitMax)
+	alice := startChatUntilPassphrasePrompt(t, d, b.writeSSHConfig(t, d, "locked", "Host n1", "ProxyJump outer,bastion", "ConnectTimeout 5"), "n1,n2")
+	alice.typeKeys("open ")
+	alice.waitFor("Press Enter", waitTimeout)
 	b.awaitProxies(t, 0)
-	alice.press("sesame\r")
-	alice.waitFor("#lobby alice>", waitMax)
-	alice.say("hello")
-	alice.hears("alice", "hello", waitMax)
-	if alice.saw("alice  open") || alice.saw("alice  sesame") {
-		t.Errorf("the chat has a part of the passphrase:\n%s", alice.text())
+	alice.typeKeys("sesame\r")
+	alice.waitFor("#lobby alice>", waitTimeout)
+	alice.sendLine("hello")
+	alice.waitForMessage("alice", "hello", waitTimeout)
+	if alice.transcriptContains("alice  open") || alice.transcriptContains("alice  sesame") {
+		t.Errorf("the chat has a part of the passphrase:\n%s", alice.screenText())
 	}
 }
 
-func TestBastionPassesOverASilentFirstNodeWithoutAQuestion(t *testing.T) {
+func TestBastionClientSkipsUnresponsiveNodeWithoutPrompt(t *testing.T) {
 	d, b := startDemo(t), startBastion(t)
 	silent, err := net.Listen("tcp", ports.FreeAddr(t))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer silent.Close()
-	config := b.config(t, d, "plain", "Host 127.0.0.1", "ConnectTimeout 2", "Host 127.0.0.1 n2", "ProxyJump bastion",
+	config := b.writeSSHConfig(t, d, "plain", "Host 127.0.0.1", "ConnectTimeout 2", "Host 127.0.0.1 n2", "ProxyJump bastion",
 		"Host bastion", "StrictHostKeyChecking accept-new")
-	alice := newPerson(t, "alice", d.env, program, "chat", "-F", config, "alice@"+silent.Addr().String()+",n2")
-	alice.waitFor("#lobby alice>", waitMax)
+	alice := newTerminal(t, "alice", d.env, program, "chat", "-F", config, "alice@"+silent.Addr().String()+",n2")
+	alice.waitFor("#lobby alice>", waitTimeout)
 	b.awaitProxies(t, 1)
 }
 
-func TestBastionCarriesIRCAndWebhookWhileANodeIsKilled(t *testing.T) {
+func TestIRCAndWebhookFailOverThroughBastion(t *testing.T) {
 	d, b := startDemo(t), startBastion(t)
 	jump := "Host n1\nProxyJump outer,bastion"
-	config, address := b.config(t, d, "plain", jump), ports.FreeAddr(t)
-	line := []string{"webhook", "alerts@n1", "-F", config, "-i", d.key(t, "alerts"),
+	config, address := b.writeSSHConfig(t, d, "plain", jump), ports.FreeAddr(t)
+	line := []string{"webhook", "alerts@n1", "-F", config, "-i", d.keyPath(t, "alerts"),
 		"--room", "lobby", "--listen", address, "--secret-file", b.dir + "/secret"}
-	moniker(t, d.env, line...).Want(t, 1, "n1: ProxyJump: Host key verification failed")
+	runMoniker(t, d.env, line...).Want(t, 1, "n1: ProxyJump: Host key verification failed")
 
-	b.config(t, d, "plain", jump, "Host bastion outer", "StrictHostKeyChecking accept-new")
-	hook := d.startNode(t, "Listening on", append([]string{program}, line...)...)
+	b.writeSSHConfig(t, d, "plain", jump, "Host bastion outer", "StrictHostKeyChecking accept-new")
+	hook := d.launchAndAwaitOutput(t, "Listening on", append([]string{program}, line...)...)
 	secret, _ := os.ReadFile(b.dir + "/secret")
-	irc, in := startPiped(t, command(d.env, program, "irc", "--stdio", "-F", config, "alice@n1"))
+	irc, in := startPiped(t, newCommand(d.env, program, "irc", "--stdio", "-F", config, "alice@n1"))
 	t.Cleanup(irc.Kill)
 	fmt.Fprint(in, "NICK alice\r\nUSER alice 0 * :alice\r\nJOIN #lobby\r\n")
 	irc.Out.Await(t, " 366 ")
 	d.kill(t, "n1", syscall.SIGKILL)
-	rig.Eventually(t, waitMax, "the webhook posts", func() bool {
+	rig.Eventually(t, waitTimeout, "the webhook posts", func() bool {
 		return postJSON("http://"+address+"/"+strings.TrimSpace(string(secret)), `{"text":"n1 is down"}`) == http.StatusOK
 	})
 	irc.Out.Await(t, "n1 is down")

@@ -12,100 +12,99 @@ import (
 	"moniker/test/rig"
 )
 
-// step is a command as a user types it, and a pattern of what it shows at its end.
-type step struct{ line, shows string }
+// commandStep is a command line that a user types, and a pattern that matches the end of its output.
+type commandStep struct{ line, wantPattern string }
 
-// TestEveryListedCommandRuns runs every command that the help of the chat, of ssh or of the demo
-// lists. The commands come from the texts, so one that is added there and not here fails the test.
-// The scripts in cmd/moniker/testdata/script run the commands of the program itself.
+// TestEveryListedCommandRuns runs every command listed by /help, by `ssh HOST help` and by the demo's help. It parses
+// the help texts, so a command that is added there without a step here fails the test. The scripts in
+// cmd/moniker/testdata/script cover the subcommands of moniker itself.
 func TestEveryListedCommandRuns(t *testing.T) {
-	d := unstartedDemo(t)
+	d := prepareDemo(t)
 	prompt := d.startOnTerminal(t)
-	t.Run("first screen", func(t *testing.T) { runFirstScreen(t, d, prompt) })
-	t.Run("ssh host help", func(t *testing.T) { runSSHHelp(t, d) })
-	t.Run("chat help", func(t *testing.T) { runChatHelp(t, d) })
-	t.Run("demo help", func(t *testing.T) { runDemoHelp(t, prompt) })
-	prompt.press("\x03")
-	prompt.waitFor("stopped. To continue, run the same command again.", waitMax)
-	if exit := prompt.gone(); exit != 0 {
+	t.Run("first screen", func(t *testing.T) { runStartupScreenCommands(t, d, prompt) })
+	t.Run("ssh host help", func(t *testing.T) { runSSHHelpCommands(t, d) })
+	t.Run("chat help", func(t *testing.T) { runChatHelpCommands(t, d) })
+	t.Run("demo help", func(t *testing.T) { runDemoHelpCommands(t, prompt) })
+	prompt.typeKeys("\x03")
+	prompt.waitFor("stopped. To continue, run the same command again.", waitTimeout)
+	if exit := prompt.waitForExit(); exit != 0 {
 		t.Errorf("the demo ended with status %d", exit)
 	}
 }
 
-// startOnTerminal starts the demo with a prompt, and waits for it.
-func (d *demo) startOnTerminal(t *testing.T) *terminal {
+// startOnTerminal starts the demo in a terminal and waits for its prompt.
+func (d *demoCluster) startOnTerminal(t *testing.T) *terminal {
 	t.Helper()
 	var err error
-	if d.port, d.free, err = ports.Take(); err != nil {
+	if d.port, d.releasePorts, err = ports.Reserve(); err != nil {
 		t.Fatal(err)
 	}
-	p := newPerson(t, "the demo's user", d.env, program, "demo", "--dir", d.dir, "--ssh-port", strconv.Itoa(d.port))
-	p.shows(0, `n1( leader)?, n2( leader)?, n3( leader)?> `, readyWithin)
+	p := newTerminal(t, "the demo's user", d.env, program, "demo", "--dir", d.dir, "--ssh-port", strconv.Itoa(d.port))
+	p.waitForMatch(0, `n1( leader)?, n2( leader)?, n3( leader)?> `, readyTimeout)
 	return p
 }
 
-// shows waits until text that matches the pattern was shown after a position in shown, and returns
-// the match.
-func (p *terminal) shows(behind int, pattern string, within time.Duration) string {
+// waitForMatch waits until the terminal's output after the given offset matches pattern, and returns the match.
+func (p *terminal) waitForMatch(offset int, pattern string, within time.Duration) string {
 	p.t.Helper()
 	re, found := regexp.MustCompile(pattern), ""
-	if !rig.Holds(within, func() bool {
-		found = re.FindString(p.shown()[behind:])
+	if !rig.WaitUntil(within, func() bool {
+		found = re.FindString(p.transcript()[offset:])
 		return found != ""
 	}) {
-		p.t.Errorf("%s is not shown %q within %s, but\n%s", p.name, pattern, within, p.shown()[behind:])
+		p.t.Errorf("%s is not shown %q within %s, but\n%s", p.name, pattern, within, p.transcript()[offset:])
 	}
 	return found
 }
 
-// does types a step's command and waits for its output.
-func (p *terminal) does(s step) string {
+// runStep types a step's command and waits for its output.
+func (p *terminal) runStep(s commandStep) string {
 	p.t.Helper()
-	begin := len(p.shown())
-	p.say(s.line)
-	return p.shows(begin, s.shows, waitMax)
+	begin := len(p.transcript())
+	p.sendLine(s.line)
+	return p.waitForMatch(begin, s.wantPattern, waitTimeout)
 }
 
-// covers checks that there is a step for each command that a text shows.
-func covers(t *testing.T, steps []step, shown []string) {
+// assertStepsCover checks that steps contains a step for each of the listed commands.
+func assertStepsCover(t *testing.T, steps []commandStep, shown []string) {
 	t.Helper()
 	if len(shown) == 0 {
 		t.Error("no command was found in the help text")
 	}
 	for _, command := range shown {
-		if !slices.ContainsFunc(steps, func(s step) bool { return s.line == command || strings.HasPrefix(s.line, command+" ") }) {
+		if !slices.ContainsFunc(steps, func(s commandStep) bool { return s.line == command || strings.HasPrefix(s.line, command+" ") }) {
 			t.Errorf("no test runs %q, which the help text shows", command)
 		}
 	}
 }
 
-// runFirstScreen runs the commands that the demo's first screen suggests.
-func runFirstScreen(t *testing.T, d *demo, prompt *terminal) {
-	for _, n := range nodes() {
-		line := regexp.MustCompile(`ssh -F \S+ alice@` + n).FindString(prompt.shown())
+// runStartupScreenCommands runs the commands that the demo's first screen suggests.
+func runStartupScreenCommands(t *testing.T, d *demoCluster, prompt *terminal) {
+	for _, n := range nodeNames() {
+		line := regexp.MustCompile(`ssh -F \S+ alice@` + n).FindString(prompt.transcript())
 		words := strings.Fields(line)
 		if len(words) == 0 {
-			t.Fatalf("the first screen does not tell how to reach %s:\n%s", n, prompt.shown())
+			t.Fatalf("the first screen does not tell how to reach %s:\n%s", n, prompt.transcript())
 		}
-		run(t, d.env, "hello\n", words[0], words[1:]...).Want(t, exitDone, "hello")
+		run(t, d.env, "hello\n", words[0], words[1:]...).Want(t, exitOK, "hello")
 	}
-	look := regexp.MustCompile(`moniker (admin --dir \S+ status)`).FindStringSubmatch(prompt.shown())
-	if look == nil {
-		t.Fatalf("the first screen does not tell how to look:\n%s", prompt.shown())
+	statusCommand := regexp.MustCompile(`moniker (admin --dir \S+ status)`).FindStringSubmatch(prompt.transcript())
+	if statusCommand == nil {
+		t.Fatalf("the first screen does not tell how to look:\n%s", prompt.transcript())
 	}
-	moniker(t, d.env, strings.Fields(look[1])...).Want(t, exitDone, "leader n")
+	runMoniker(t, d.env, strings.Fields(statusCommand[1])...).Want(t, exitOK, "leader n")
 }
 
-// runSSHHelp runs what `ssh HOST help` lists.
-func runSSHHelp(t *testing.T, d *demo) {
-	help := d.pipe(t, "alice", "alice", "n1", "", "help").Want(t, exitDone)
+// runSSHHelpCommands runs every command that `ssh HOST help` lists.
+func runSSHHelpCommands(t *testing.T, d *demoCluster) {
+	help := d.runSSH(t, "alice", "alice", "n1", "", "help").Want(t, exitOK)
 	key := fingerprint(t, d.path("keys", "alice.pub"))
-	d.change(t, "operator", "add", key)
+	d.mustAdmin(t, "operator", "add", key)
 	answers := func(want string, args ...string) func() {
-		return func() { d.pipe(t, "alice", "alice", "n2", "", args...).Want(t, exitDone, want) }
+		return func() { d.runSSH(t, "alice", "alice", "n2", "", args...).Want(t, exitOK, want) }
 	}
 	commands := map[string]func(){
-		"NAME@HOST":                   func() { d.pipe(t, "alice", "alice", "n2", "by ssh\n").Want(t, exitDone, "by ssh") },
+		"NAME@HOST":                   func() { d.runSSH(t, "alice", "alice", "n2", "by ssh\n").Want(t, exitOK, "by ssh") },
 		"HOST send ROOM [TEXT]":       answers(`"text":"by a script"`, "send", "--json", "lobby", "by a script"),
 		"HOST join ROOM":              answers("", "join", "scripts"),
 		"HOST part ROOM":              answers("", "part", "scripts"),
@@ -118,7 +117,7 @@ func runSSHHelp(t *testing.T, d *demo) {
 		"HOST whois [--json] NAME":    answers(`"nick":"alice"`, "whois", "--json", "alice"),
 		"HOST export":                 answers(`"text":"by ssh"`, "export"),
 		"HOST help [COMMAND]":         answers("--after ID", "help", "tail"),
-		"HOST admin ...":              func() { d.pipe(t, "alice", "alice", "n1", "", "admin", "nick", "list").Want(t, exitDone, "alice") },
+		"HOST admin ...":              func() { d.runSSH(t, "alice", "alice", "n1", "", "admin", "nick", "list").Want(t, exitOK, "alice") },
 	}
 	found := regexp.MustCompile(`(?m)^  ssh (.+?)   `).FindAllStringSubmatch(help.Out, -1)
 	if len(found) < len(commands) {
@@ -131,13 +130,13 @@ func runSSHHelp(t *testing.T, d *demo) {
 		}
 		commands[m[1]]()
 	}
-	d.change(t, "operator", "remove", key)
+	d.mustAdmin(t, "operator", "remove", key)
 }
 
 // chatSteps returns a step for each command that /help lists. Bob types the lines that begin with
 // "bob: ".
-func chatSteps() []step {
-	return []step{
+func chatSteps() []commandStep {
+	return []commandStep{
 		{"/help", `Ctrl-D leaves`},
 		{"/me waves", `alice waves`},
 		{"/msg bob hello", `\[to bob\]  hello`},
@@ -212,12 +211,12 @@ func chatSteps() []step {
 	}
 }
 
-// runChatHelp lets alice type every command that /help lists. Bob answers where a command needs
-// another user.
-func runChatHelp(t *testing.T, d *demo) {
-	d.change(t, "setting", "set", "rate.lines", "60000") // otherwise only one line per second is sent
-	alice, bob := d.person(t, "alice", "n1"), d.person(t, "bob", "n2")
-	alice.shows(0, `bob joined`, waitMax)
+// runChatHelpCommands runs every command that /help lists as alice. Bob takes part where a command needs a second
+// user.
+func runChatHelpCommands(t *testing.T, d *demoCluster) {
+	d.mustAdmin(t, "setting", "set", "rate.lines", "60000") // otherwise only one line per second is sent
+	alice, bob := d.logIn(t, "alice", "n1"), d.logIn(t, "bob", "n2")
+	alice.waitForMatch(0, `bob joined`, waitTimeout)
 	steps := chatSteps()
 	var shown []string
 	for _, s := range steps {
@@ -225,21 +224,20 @@ func runChatHelp(t *testing.T, d *demo) {
 		if line, ok := strings.CutPrefix(s.line, "bob: "); ok {
 			who, s.line = bob, line
 		}
-		who.does(s)
+		who.runStep(s)
 		if s.line == "/help" {
-			shown = regexp.MustCompile(`/[a-z]+`).FindAllString(alice.shown(), -1)
+			shown = regexp.MustCompile(`/[a-z]+`).FindAllString(alice.transcript(), -1)
 		}
 	}
-	covers(t, steps, shown)
-	if exit := alice.gone(); exit != exitDone {
+	assertStepsCover(t, steps, shown)
+	if exit := alice.waitForExit(); exit != exitOK {
 		t.Errorf("/quit ended ssh with status %d", exit)
 	}
 }
 
-// demoSteps returns a step for each command that help lists at the demo's prompt. The last one is
-// chaos.
-func demoSteps() []step {
-	return []step{
+// demoSteps returns a step for each command that help lists at the demo's prompt. The last step is the chaos command.
+func demoSteps() []commandStep {
+	return []commandStep{
 		{"help", `(?s)Ctrl-C stops the demo.*> `},
 		{"kill 1", `n1 killed\. .*leader`},
 		{"start 1", `n1 is back after \d`},
@@ -249,33 +247,33 @@ func demoSteps() []step {
 		{"cut 2", `n2 cut off from all others\. .*leader`},
 		{"heal", `healed\. All running nodes are connected after`},
 		{"status", `leader n\d   term`},
-		{"chaos 2s 2", `chaos requires|chaos for 2 s`}, // this seed begins with a cut
+		{"chaos 2s 2", `chaos requires|chaos for 2 s`}, // With seed 2, the first fault is a partition.
 	}
 }
 
-// runDemoHelp types every command that help lists at the demo's prompt.
-func runDemoHelp(t *testing.T, prompt *terminal) {
-	begin := len(prompt.shown())
+// runDemoHelpCommands types every command that help lists at the demo's prompt.
+func runDemoHelpCommands(t *testing.T, prompt *terminal) {
+	begin := len(prompt.transcript())
 	steps := demoSteps()
 	last := len(steps) - 1
 	for _, s := range steps[:last] {
-		prompt.does(s)
+		prompt.runStep(s)
 	}
-	rig.Eventually(t, waitMax, "chaos begins", func() bool { // there may be no leader for a moment
-		return prompt.does(steps[last]) != "chaos requires"
+	rig.Eventually(t, waitTimeout, "chaos begins", func() bool { // there may be no leader for a moment
+		return prompt.runStep(steps[last]) != "chaos requires"
 	})
-	prompt.shows(begin, `(?s)n3 cut off.*n3 reconnected.*chaos is over, and all nodes are connected`, 2*waitMax)
+	prompt.waitForMatch(begin, `(?s)n3 cut off.*n3 reconnected.*chaos is over, and all nodes are connected`, 2*waitTimeout)
 	var shown []string
-	for _, m := range regexp.MustCompile(`(?m)^([a-z]+)( \S+)* {2,}\S`).FindAllStringSubmatch(prompt.shown()[begin:], -1) {
+	for _, m := range regexp.MustCompile(`(?m)^([a-z]+)( \S+)* {2,}\S`).FindAllStringSubmatch(prompt.transcript()[begin:], -1) {
 		shown = append(shown, m[1])
 	}
-	covers(t, steps, shown)
+	assertStepsCover(t, steps, shown)
 }
 
-// TestReadmeTextNamesTestedCommands checks that TestEveryListedCommandRuns runs every command of the
-// chat and the demo that the README mentions in a sentence or on a screen.
-func TestReadmeTextNamesTestedCommands(t *testing.T) {
-	text := readme(t)
+// TestCommandsMentionedInReadmeAreTested checks that TestEveryListedCommandRuns covers every chat and demo command
+// that the README mentions in prose or in a sample screen.
+func TestCommandsMentionedInReadmeAreTested(t *testing.T) {
+	text := readDocs(t)
 	var shown []string
 	for _, m := range regexp.MustCompile("`([^`\n]+)`").FindAllStringSubmatch(text, -1) {
 		shown = append(shown, m[1])
@@ -285,22 +283,22 @@ func TestReadmeTextNamesTestedCommands(t *testing.T) {
 	}
 	found := map[string]int{}
 	for _, command := range shown {
-		kind, name := commandIn(command)
-		steps := map[string]func() []step{"chat": chatSteps, "demo": demoSteps}[kind]
-		if steps == nil || name == "/readyz" || name == "/healthz" { // pages of the port for metrics
+		kind, name := classifyCommand(command)
+		steps := map[string]func() []commandStep{"chat": chatSteps, "demo": demoSteps}[kind]
+		if steps == nil || name == "/readyz" || name == "/healthz" { // These are HTTP paths, not slash commands.
 			continue
 		}
 		found[kind]++
-		covers(t, steps(), []string{name})
+		assertStepsCover(t, steps(), []string{name})
 	}
 	if len(found) < 2 {
 		t.Errorf("README.md names commands of these kinds only: %v", found)
 	}
 }
 
-// commandIn returns which list of steps has a command, and its name there without arguments. kind
-// is empty if the text is no command of the chat or the demo.
-func commandIn(text string) (kind, name string) {
+// classifyCommand returns the kind of the command in text, "chat" or "demo", and its name without arguments. kind is
+// empty if text is neither kind of command.
+func classifyCommand(text string) (kind, name string) {
 	words := strings.Fields(text)
 	if i := slices.Index(words, "admin"); i >= 0 {
 		words = words[i+1:]

@@ -11,62 +11,62 @@ import (
 
 func TestKilledLeaderIsReplacedQuickly(t *testing.T) {
 	d := startDemo(t)
-	leader := d.status(t).Leader
-	rest := others(leader)
-	bob, alice := d.person(t, "bob", rest[0]), d.person(t, "alice", leader)
-	alice.say("first of all")
-	bob.hears("alice", "first of all", waitMax)
-	bob.say("are you there")
-	alice.hears("bob", "are you there", waitMax)
-	alice.say("yes")
-	bob.hears("alice", "yes", waitMax)
-	before := ask[nickAnswer](t, d, "nick", "show", "alice")
-	// A node sends read positions with its lease renewals, every 3.3 s. It knows them after the
-	// client has answered a keepalive, which is sent after 3 s.
-	const renewed = 8000 // in cluster time
-	told := d.status(t).ClusterTime + renewed
-	rig.Eventually(t, waitMax, "her node's lease is renewed", func() bool { return d.status(t).ClusterTime > told })
+	leader := d.awaitLeaderStatus(t).Leader
+	rest := otherNodes(leader)
+	bob, alice := d.logIn(t, "bob", rest[0]), d.logIn(t, "alice", leader)
+	alice.sendLine("first of all")
+	bob.waitForMessage("alice", "first of all", waitTimeout)
+	bob.sendLine("are you there")
+	alice.waitForMessage("bob", "are you there", waitTimeout)
+	alice.sendLine("yes")
+	bob.waitForMessage("alice", "yes", waitTimeout)
+	before := adminJSON[nickJSON](t, d, "nick", "show", "alice")
+	// A node sends read positions with its lease renewals, every 3.3 s. It learns a client's read position when the
+	// client answers a keepalive, which is sent after 3 s.
+	const renewed = 8000 // milliseconds of cluster time
+	positionSavedAt := d.awaitLeaderStatus(t).ClusterTime + renewed
+	rig.Eventually(t, waitTimeout, "her node's lease is renewed", func() bool { return d.awaitLeaderStatus(t).ClusterTime > positionSavedAt })
 
-	bob.press("the leader is gone")
+	bob.typeKeys("the leader is gone")
 	bob.waitForPrompt("#lobby bob> the leader is gone")
 	d.kill(t, leader, syscall.SIGKILL)
 	killed := time.Now()
-	bob.press("\r")
-	bob.hears("bob", "the leader is gone", 2*time.Second*leeway)
+	bob.typeKeys("\r")
+	bob.waitForMessage("bob", "the leader is gone", 2*time.Second*leeway)
 	t.Logf("the next message after the leader's death was accepted after %s", time.Since(killed))
-	rig.Eventually(t, waitMax, "the demo tells of the death", func() bool { return d.main.Out.Has(leader + " killed.\n") })
-	alice.gone()
+	rig.Eventually(t, waitTimeout, "the demo tells of the death", func() bool { return d.main.Out.Has(leader + " killed.\n") })
+	alice.waitForExit()
 
 	killed = time.Now()
-	alice = d.terminal(t, "alice", "alice", rest[1])
+	alice = d.openTerminal(t, "alice", "alice", rest[1])
 	alice.waitForPrompt("#lobby alice>")
 	t.Logf("alice was back after %s", time.Since(killed))
-	alice.wants("Welcome back, alice.")
-	after := ask[nickAnswer](t, d, "nick", "show", "alice")
+	alice.assertShown("Welcome back, alice.")
+	after := adminJSON[nickJSON](t, d, "nick", "show", "alice")
 	if after.Token != before.Token || after.State != "held" {
 		t.Errorf("alice was %+v, and is %+v", before, after)
 	}
-	for _, said := range [][2]string{{"alice", "first of all"}, {"bob", "are you there"}, {"alice", "yes"}, {"bob", "the leader is gone"}} {
-		alice.heardOnce(said[0], said[1])
+	for _, message := range [][2]string{{"alice", "first of all"}, {"bob", "are you there"}, {"alice", "yes"}, {"bob", "the leader is gone"}} {
+		alice.assertMessageOnce(message[0], message[1])
 	}
-	marker, new, old := alice.row("-- 1 message "), alice.row("the leader is gone"), alice.row("first of all")
+	marker, new, old := alice.findRow("-- 1 message "), alice.findRow("the leader is gone"), alice.findRow("first of all")
 	if marker <= old || marker != new-1 {
-		t.Errorf("the marker is in row %d, between %d and %d wanted:\n%s", marker, old, new, alice.text())
+		t.Errorf("the marker is in row %d, between %d and %d wanted:\n%s", marker, old, new, alice.screenText())
 	}
-	alice.say("I am back")
-	bob.hears("alice", "I am back", waitMax)
-	bob.heardOnce("alice", "yes")
+	alice.sendLine("I am back")
+	bob.waitForMessage("alice", "I am back", waitTimeout)
+	bob.assertMessageOnce("alice", "yes")
 
-	d.serve(t, leader)
-	d.settled(t)
-	carol := d.person(t, "carol", leader)
-	carol.heardOnce("bob", "the leader is gone")
+	d.restartNode(t, leader)
+	d.awaitConvergence(t)
+	carol := d.logIn(t, "carol", leader)
+	carol.assertMessageOnce("bob", "the leader is gone")
 }
 
-// statusWithoutMajority checks what the only running node reports.
-func statusWithoutMajority(t *testing.T, d *demo, up string) {
-	d.admin(t, "status").Want(t, 0, "leader none ", "quorum no, 0 of 3 voters up", "n1    yes    unreachable")
-	s := ask[statusAnswer](t, d, "status")
+// checkStatusWithoutMajority checks what the only running node reports.
+func checkStatusWithoutMajority(t *testing.T, d *demoCluster, up string) {
+	d.runAdmin(t, "status").Want(t, 0, "leader none ", "quorum no, 0 of 3 voters up", "n1    yes    unreachable")
+	s := adminJSON[statusJSON](t, d, "status")
 	if s.Quorum || s.Leader != "" || len(s.Nodes) != 3 {
 		t.Errorf("status is %+v", s)
 	}
@@ -75,7 +75,7 @@ func statusWithoutMajority(t *testing.T, d *demo, up string) {
 			t.Errorf("status of %s is %+v", n.Name, n)
 		}
 	}
-	r := d.admin(t, "nick", "list", "--stale").Want(t, 0, "alice  held")
+	r := d.runAdmin(t, "nick", "list", "--stale").Want(t, 0, "alice  held")
 	if !strings.HasPrefix(r.Err, up+"'s own copy, up to ") || !strings.HasSuffix(r.Err, " old\n") {
 		t.Errorf("the age is told as %q", r.Err)
 	}
@@ -83,75 +83,75 @@ func statusWithoutMajority(t *testing.T, d *demo, up string) {
 
 func TestMinorityAcceptsNoPosts(t *testing.T) {
 	d := startDemo(t)
-	alice := d.person(t, "alice", "n2")
-	alice.say("accepted by all three")
-	alice.hears("alice", "accepted by all three", waitMax)
-	token := ask[nickAnswer](t, d, "nick", "show", "alice").Token
+	alice := d.logIn(t, "alice", "n2")
+	alice.sendLine("accepted by all three")
+	alice.waitForMessage("alice", "accepted by all three", waitTimeout)
+	token := adminJSON[nickJSON](t, d, "nick", "show", "alice").Token
 	d.kill(t, "n1", syscall.SIGKILL)
 	d.kill(t, "n3", syscall.SIGKILL)
 
-	alice.say("accepted by nobody")
-	alice.waitFor("cannot reach a majority", waitMax)
-	accepted := func() bool { return alice.said("alice", "accepted by nobody") > 0 }
-	t.Run("meanwhile", func(t *testing.T) { // each attempt waits as long as a user would
+	alice.sendLine("accepted by nobody")
+	alice.waitFor("cannot reach a majority", waitTimeout)
+	accepted := func() bool { return alice.countMessages("alice", "accepted by nobody") > 0 }
+	t.Run("meanwhile", func(t *testing.T) { // The subtests run in parallel, because each waits for a real timeout.
 		t.Run("a list is refused", func(t *testing.T) {
 			t.Parallel()
-			d.admin(t, "nick", "list").Want(t, 3, "moniker: no leader: n2 reaches 1 of 3 voters, and a majority is 2.\n"+
+			d.runAdmin(t, "nick", "list").Want(t, 3, "moniker: no leader: n2 reaches 1 of 3 voters, and a majority is 2.\n"+
 				"  Nothing was changed. To read n2's own copy, which may be out of date: add --stale\n")
 		})
 		t.Run("a change is refused", func(t *testing.T) {
 			t.Parallel()
-			d.admin(t, "setting", "set", "lease.ttl", "12s").Want(t, 3, "moniker: no leader: n2 reaches 1 of 3 voters, and a majority is 2.\n  Nothing was changed.")
+			d.runAdmin(t, "setting", "set", "lease.ttl", "12s").Want(t, 3, "moniker: no leader: n2 reaches 1 of 3 voters, and a majority is 2.\n  Nothing was changed.")
 		})
 		t.Run("somebody new is told", func(t *testing.T) {
 			t.Parallel()
-			bob := d.pipe(t, "bob", "bob", "n2", "let me in\n")
+			bob := d.runSSH(t, "bob", "bob", "n2", "let me in\n")
 			if bob.Exit != 3 || bob.Out != "" || !strings.Contains(bob.Err, "n2 has no answer from the other nodes, so it cannot give out names now.") {
 				t.Errorf("%s", bob)
 			}
 		})
 		t.Run("status answers", func(t *testing.T) {
 			t.Parallel()
-			statusWithoutMajority(t, d, "n2")
+			checkStatusWithoutMajority(t, d, "n2")
 		})
 		t.Run("a message is not accepted", func(t *testing.T) {
 			t.Parallel()
-			never(t, 3*time.Second, "accepted by one node of three", accepted)
+			assertNever(t, 3*time.Second, "accepted by one node of three", accepted)
 		})
 	})
 	if accepted() {
-		t.Fatalf("accepted:\n%s", alice.text())
+		t.Fatalf("accepted:\n%s", alice.screenText())
 	}
 
-	d.serve(t, "n3")
-	d.status(t)
-	rig.Eventually(t, waitMax, "what waited is sent, or said not to be", func() bool {
-		return accepted() || alice.sees("Not sent")
+	d.restartNode(t, "n3")
+	d.awaitLeaderStatus(t)
+	rig.Eventually(t, waitTimeout, "what waited is sent, or said not to be", func() bool {
+		return accepted() || alice.screenContains("Not sent")
 	})
 	sent := accepted()
-	if sent == alice.sees("Not sent") {
-		t.Fatalf("sent or not?\n%s", alice.text())
+	if sent == alice.screenContains("Not sent") {
+		t.Fatalf("sent or not?\n%s", alice.screenText())
 	}
 	t.Logf("what waited was sent: %v", sent)
 	if !sent {
-		alice.press("\x15") // the line has returned to the prompt
+		alice.typeKeys("\x15") // the line has returned to the prompt
 	}
 	alice.waitForPrompt("#lobby alice>")
-	alice.say("and on it goes")
-	alice.hears("alice", "and on it goes", waitMax)
+	alice.sendLine("and on it goes")
+	alice.waitForMessage("alice", "and on it goes", waitTimeout)
 	if sent {
-		alice.heardOnce("alice", "accepted by nobody")
+		alice.assertMessageOnce("alice", "accepted by nobody")
 	}
 
-	d.serve(t, "n1")
-	d.settled(t)
-	if now := ask[nickAnswer](t, d, "nick", "show", "alice"); now.Token != token || now.State != "held" {
+	d.restartNode(t, "n1")
+	d.awaitConvergence(t)
+	if now := adminJSON[nickJSON](t, d, "nick", "show", "alice"); now.Token != token || now.State != "held" {
 		t.Errorf("alice is %+v, want token %s", now, token)
 	}
-	bobThen := d.person(t, "bob", "n1")
-	bobThen.heardOnce("alice", "accepted by all three")
-	bobThen.heardOnce("alice", "and on it goes")
-	if got := bobThen.said("alice", "accepted by nobody") == 1; got != sent {
-		t.Errorf("alice's waiting line is in the history: %v, and she was told: %v\n%s", got, sent, bobThen.text())
+	bobThen := d.logIn(t, "bob", "n1")
+	bobThen.assertMessageOnce("alice", "accepted by all three")
+	bobThen.assertMessageOnce("alice", "and on it goes")
+	if got := bobThen.countMessages("alice", "accepted by nobody") == 1; got != sent {
+		t.Errorf("alice's waiting line is in the history: %v, and she was told: %v\n%s", got, sent, bobThen.screenText())
 	}
 }

@@ -22,10 +22,10 @@ import (
 
 func TestDemoStartsThreeNodes(t *testing.T) {
 	d := sharedDemo(t)
-	said := strings.TrimPrefix(d.main.Out.String(), "starting n1, n2, n3\n")
+	output := strings.TrimPrefix(d.main.Out.String(), "starting n1, n2, n3\n")
 	quoted := regexp.QuoteMeta(d.dir)
 	lines := []string{`Three nodes on this machine, data in ` + quoted + ` \(new\), ready in \d+\.\d s\.`}
-	for i, n := range nodes() {
+	for i, n := range nodeNames() {
 		lines = append(lines, fmt.Sprintf(`  %s   ssh -p %d alice@127\.0\.0\.1   pid (\d+)(   leader)?`, n, d.port+i))
 	}
 	lines = append(lines,
@@ -35,15 +35,15 @@ func TestDemoStartsThreeNodes(t *testing.T) {
 		`Break  kill -9 (\d+) +and back: moniker serve --dir `+quoted+`/n\d`,
 		`Stop   Ctrl-C +names, history and host key stay for next time`,
 		`Check  (SHA256:\S+)  host key of all three`)
-	m := regexp.MustCompile(`^` + strings.Join(lines, "\n") + "\n").FindStringSubmatch(said)
+	m := regexp.MustCompile(`^` + strings.Join(lines, "\n") + "\n").FindStringSubmatch(output)
 	if m == nil {
-		t.Fatalf("the first screen is\n%s\nwant\n%s", said, strings.Join(lines, "\n"))
+		t.Fatalf("the first screen is\n%s\nwant\n%s", output, strings.Join(lines, "\n"))
 	}
-	if n := strings.Count(said, "   leader\n"); n != 1 {
+	if n := strings.Count(output, "   leader\n"); n != 1 {
 		t.Errorf("%d leaders are shown", n)
 	}
 	pids := d.pids()
-	for i, n := range nodes() {
+	for i, n := range nodeNames() {
 		if got := strconv.Itoa(pids[n]); got != m[1+2*i] {
 			t.Errorf("%s has pid %s, the screen says %s", n, got, m[1+2*i])
 		}
@@ -97,7 +97,7 @@ func checkLoopbackOnly(t *testing.T, pids map[string]int) {
 	}
 }
 
-// checkPermissions checks that other users cannot read any file or enter the folder.
+// checkPermissions checks that other OS users cannot enter the directory or read any file in it.
 func checkPermissions(t *testing.T, dir string) {
 	t.Helper()
 	files := 0
@@ -110,7 +110,7 @@ func checkPermissions(t *testing.T, dir string) {
 			return nil
 		}
 		switch {
-		case e.Name() == "snapshots": // protected by its parent folder
+		case e.Name() == "snapshots": // protected by its parent directory
 		case e.IsDir() && info.Mode().Perm() != 0o700, !e.IsDir() && info.Mode().Perm() != 0o600:
 			t.Errorf("%s has mode %s", path, info.Mode())
 		}
@@ -122,15 +122,15 @@ func checkPermissions(t *testing.T, dir string) {
 	}
 }
 
-// checkSSHConfig checks that ssh -F connects to every node without a question, without output on
-// stderr, and without changing known_hosts.
-func checkSSHConfig(t *testing.T, d *demo, hosts string) {
+// checkSSHConfig checks that ssh -F connects to every node without a prompt, without output on stderr, and without
+// changing known_hosts.
+func checkSSHConfig(t *testing.T, d *demoCluster, hosts string) {
 	t.Helper()
 	before, err := os.ReadFile(hosts)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, n := range nodes() {
+	for _, n := range nodeNames() {
 		for _, who := range []string{"alice", "bob", "mallory"} {
 			r := run(t, d.env, "", "ssh", "-F", d.path("ssh_config"), "-o", "BatchMode=yes", who+"@"+n, "who").Want(t, 0, "NAME")
 			if r.Err != "" {
@@ -143,30 +143,30 @@ func checkSSHConfig(t *testing.T, d *demo, hosts string) {
 	}
 }
 
-func TestDemoRestartsOnItsData(t *testing.T) {
+func TestDemoKeepsDataAcrossRestart(t *testing.T) {
 	d := startDemo(t)
-	alice := d.person(t, "alice", "n1")
-	alice.say("this stays")
-	alice.hears("alice", "this stays", waitMax)
-	alice.press("\x04")
-	alice.waitFor("Bye. alice stays yours", waitMax)
-	alice.gone()
-	bob := d.person(t, "bob", "n2")
-	before := ask[nickAnswer](t, d, "nick", "show", "alice")
-	bobBefore := ask[nickAnswer](t, d, "nick", "show", "bob")
+	alice := d.logIn(t, "alice", "n1")
+	alice.sendLine("this stays")
+	alice.waitForMessage("alice", "this stays", waitTimeout)
+	alice.typeKeys("\x04")
+	alice.waitFor("Bye. alice stays yours", waitTimeout)
+	alice.waitForExit()
+	bob := d.logIn(t, "bob", "n2")
+	before := adminJSON[nickJSON](t, d, "nick", "show", "alice")
+	bobBefore := adminJSON[nickJSON](t, d, "nick", "show", "bob")
 	hostKey := fingerprint(t, d.path("known_hosts"))
 	ids, peers := map[string]string{}, map[string]string{}
-	for _, n := range d.status(t).Nodes {
+	for _, n := range d.awaitLeaderStatus(t).Nodes {
 		ids[n.Name], peers[n.Name] = n.ID, n.Peer
 	}
 	if exit := d.stop(t, syscall.SIGINT); exit != 0 || !d.main.Out.Has("stopped. To continue, run the same command again.") {
 		t.Errorf("exit %d, %s", exit, d.main.Out.String())
 	}
-	bob.waitFor(" is stopping. bob stays yours", waitMax)
-	bob.gone()
-	d.admin(t, "status").Want(t, 3, "moniker: none of the 3 nodes in "+d.dir+" is running.\n  Nothing was changed.")
+	bob.waitFor(" is stopping. bob stays yours", waitTimeout)
+	bob.waitForExit()
+	d.runAdmin(t, "status").Want(t, 3, "moniker: none of the 3 nodes in "+d.dir+" is running.\n  Nothing was changed.")
 
-	for _, addr := range peers { // all nodes have to move, and must find each other
+	for _, addr := range peers { // Occupy the old peer ports, so that the nodes must find each other on new ones.
 		l, err := net.Listen("tcp", addr)
 		if err != nil {
 			t.Fatal(err)
@@ -179,8 +179,8 @@ func TestDemoRestartsOnItsData(t *testing.T) {
 	if first, _, _ := strings.Cut(strings.TrimPrefix(d.main.Out.String(), "starting n1, n2, n3\n"), "\n"); !strings.Contains(first, "(2 names, 1 message, since ") {
 		t.Errorf("the first line is %q", first)
 	}
-	after := ask[nickAnswer](t, d, "nick", "show", "alice")
-	bobAfter := ask[nickAnswer](t, d, "nick", "show", "bob")
+	after := adminJSON[nickJSON](t, d, "nick", "show", "alice")
+	bobAfter := adminJSON[nickJSON](t, d, "nick", "show", "bob")
 	if after.Token != before.Token || after.Owner != before.Owner || after.State != "grace" {
 		t.Errorf("alice was %+v, and is %+v", before, after)
 	}
@@ -190,33 +190,33 @@ func TestDemoRestartsOnItsData(t *testing.T) {
 	if got := fingerprint(t, d.path("known_hosts")); got != hostKey {
 		t.Errorf("the host key was %s, and is %s", hostKey, got)
 	}
-	for _, n := range d.status(t).Nodes {
+	for _, n := range d.awaitLeaderStatus(t).Nodes {
 		if ids[n.Name] != n.ID || peers[n.Name] == n.Peer {
 			t.Errorf("%s was %s at %s, and is %s at %s", n.Name, ids[n.Name], peers[n.Name], n.ID, n.Peer)
 		}
 	}
-	alice = d.person(t, "alice", "n3")
-	alice.wants("Welcome back, alice.")
-	alice.heardOnce("alice", "this stays")
-	d.settled(t)
+	alice = d.logIn(t, "alice", "n3")
+	alice.assertShown("Welcome back, alice.")
+	alice.assertMessageOnce("alice", "this stays")
+	d.awaitConvergence(t)
 }
 
-func TestEndingTheDemoEndsAllNodes(t *testing.T) {
+func TestStoppingDemoStopsAllNodes(t *testing.T) {
 	d := startDemo(t)
 	end := func(t *testing.T, how func()) {
 		t.Helper()
 		pids := d.pids()
-		if len(pids) != len(nodes()) {
+		if len(pids) != len(nodeNames()) {
 			t.Fatalf("these run: %v", pids)
 		}
 		how()
 		for n, pid := range pids {
-			rig.Eventually(t, waitMax, fmt.Sprintf("%s (pid %d) is gone", n, pid), func() bool { return !alive(pid) })
+			rig.Eventually(t, waitTimeout, fmt.Sprintf("%s (pid %d) is gone", n, pid), func() bool { return !isAlive(pid) })
 		}
-		if _, ok := d.main.Wait(waitMax); !ok {
+		if _, ok := d.main.Wait(waitTimeout); !ok {
 			t.Error("the demo itself is still there")
 		}
-		d.scan()
+		d.scanLogs()
 	}
 	for _, sig := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGKILL} {
 		t.Run(sig.String(), func(t *testing.T) {
@@ -239,37 +239,37 @@ func TestEndingTheDemoEndsAllNodes(t *testing.T) {
 		}
 		d.main = c
 		// Linking the program takes longer on a busy machine.
-		if err := c.AwaitOutput("Check  ", 4*readyWithin); err != nil {
+		if err := c.AwaitOutput("Check  ", 4*readyTimeout); err != nil {
 			t.Fatal(err)
 		}
 		end(t, func() { c.Signal(syscall.SIGKILL) })
 	})
 }
 
-func TestPortInUse(t *testing.T) {
-	d := unstartedDemo(t)
+func TestStartFailsWhenPortIsInUse(t *testing.T) {
+	d := prepareDemo(t)
 	if err := d.start(); err != nil {
 		t.Fatal(err)
 	}
 	d.stop(t, syscall.SIGINT)
 	d.main = nil
-	before := digest(t, d.dir)
-	for i, n := range nodes() {
-		l := listen(t, d.port+i)
-		moniker(t, d.env, "demo", "--dir", d.dir).Want(t, 1,
+	before := hashFiles(t, d.dir)
+	for i, n := range nodeNames() {
+		l := occupyPort(t, d.port+i)
+		runMoniker(t, d.env, "demo", "--dir", d.dir).Want(t, 1,
 			fmt.Sprintf("moniker: 127.0.0.1:%d is in use by another program.\n  To use other ports: --ssh-port ", d.port+i))
-		moniker(t, d.env, "serve", "--dir", d.path(n)).Want(t, 1,
+		runMoniker(t, d.env, "serve", "--dir", d.path(n)).Want(t, 1,
 			fmt.Sprintf("moniker: 127.0.0.1:%d is in use by another program.\n  To use another address: --ssh HOST:PORT\n", d.port+i))
 		l.Close()
 	}
-	sameDigest(t, before, digest(t, d.dir))
+	assertFilesUnchanged(t, before, hashFiles(t, d.dir))
 
 	fresh := filepath.Join(d.base, "fresh")
-	l := listen(t, d.port)
-	moniker(t, d.env, "demo", "--dir", fresh, "--ssh-port", strconv.Itoa(d.port)).Want(t, 1,
+	l := occupyPort(t, d.port)
+	runMoniker(t, d.env, "demo", "--dir", fresh, "--ssh-port", strconv.Itoa(d.port)).Want(t, 1,
 		fmt.Sprintf("moniker: 127.0.0.1:%d is in use by another program.\n  To use other ports: --ssh-port ", d.port))
 	l.Close()
-	if left := digest(t, fresh); len(left) != 0 {
+	if left := hashFiles(t, fresh); len(left) != 0 {
 		t.Errorf("a demo that did not start left %v", left)
 	}
 	if err := d.start(); err != nil {
@@ -277,23 +277,23 @@ func TestPortInUse(t *testing.T) {
 	}
 }
 
-func TestFolderInUse(t *testing.T) {
+func TestStartFailsWhenDataDirIsInUse(t *testing.T) {
 	d := sharedDemo(t)
-	written := []string{"raft.db", "archive.db", "archive.db-wal", "archive.db-shm"} // also by an idle node
-	before := digest(t, d.dir, written...)
-	moniker(t, d.env, "demo", "--dir", d.dir).Want(t, 1,
+	written := []string{"raft.db", "archive.db", "archive.db-wal", "archive.db-shm"} // Even an idle node writes these files.
+	before := hashFiles(t, d.dir, written...)
+	runMoniker(t, d.env, "demo", "--dir", d.dir).Want(t, 1,
 		fmt.Sprintf("moniker: %s is in use by a running demo (pid %d).\n  Stop it with Ctrl-C there, or use another folder: --dir OTHER\n", d.dir, d.main.Pid()))
 	for n, pid := range d.pids() {
-		moniker(t, d.env, "serve", "--dir", d.path(n)).Want(t, 1,
+		runMoniker(t, d.env, "serve", "--dir", d.path(n)).Want(t, 1,
 			fmt.Sprintf("moniker: %s is in use by a running node (pid %d).\n", d.path(n), pid))
 	}
-	sameDigest(t, before, digest(t, d.dir, written...))
-	rig.Eventually(t, waitMax, "all three go on", func() bool {
-		return strings.Contains(d.admin(t, "status").Want(t, 0).Out, "quorum yes, 3 of 3 voters up")
+	assertFilesUnchanged(t, before, hashFiles(t, d.dir, written...))
+	rig.Eventually(t, waitTimeout, "all three go on", func() bool {
+		return strings.Contains(d.runAdmin(t, "status").Want(t, 0).Out, "quorum yes, 3 of 3 voters up")
 	})
 }
 
-func TestCorruptFolder(t *testing.T) {
+func TestStartFailsWhenDataDirIsCorrupt(t *testing.T) {
 	d := startDemo(t)
 	d.stop(t, syscall.SIGINT)
 	garbage := []byte(strings.Repeat("this is no database. ", 2000))
@@ -303,7 +303,7 @@ func TestCorruptFolder(t *testing.T) {
 		out[len(out)/2] ^= 0x11
 		return out
 	}
-	// Damage to n2. The demo prints the reason after "n2 ended while it was starting".
+	// Each case damages a file of n2. The demo prints the reason after "n2 ended while it was starting".
 	for _, c := range []struct {
 		name, file string
 		damage     func([]byte) []byte // nil: the file is deleted
@@ -313,7 +313,7 @@ func TestCorruptFolder(t *testing.T) {
 		{"record cut", "node.json", cut, "node.json is damaged", ""},
 		{"record of another kind", "node.json", func([]byte) []byte { return []byte(`{"name": 7}`) }, "node.json is damaged", ""},
 		{"store is garbage", "raft.db", func([]byte) []byte { return garbage }, "raft.db is damaged", ""},
-		{"store is empty", "raft.db", func([]byte) []byte { return nil }, "raft.db has lost its data", "raft.db"}, // the database fills an empty file
+		{"store is empty", "raft.db", func([]byte) []byte { return nil }, "raft.db has lost its data", "raft.db"}, // The database initializes an empty file.
 		{"store is gone", "raft.db", nil, "raft.db has lost its data", ""},
 		{"node key cut", "node.key", cut, "node.key is damaged", ""},
 		{"node key gone", "node.key", nil, "node.key is damaged: it is missing", ""},
@@ -325,44 +325,44 @@ func TestCorruptFolder(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			path := d.path("n2", c.file)
-			sound, err := os.ReadFile(path)
+			original, err := os.ReadFile(path)
 			if err != nil {
 				t.Fatal(err)
 			}
 			if c.damage == nil {
 				err = os.Remove(path)
 			} else {
-				err = os.WriteFile(path, c.damage(sound), 0o600)
+				err = os.WriteFile(path, c.damage(original), 0o600)
 			}
 			if err != nil {
 				t.Fatal(err)
 			}
-			before := digest(t, d.path("n2"), c.touched)
-			moniker(t, d.env, "serve", "--dir", d.path("n2")).Want(t, 1, "moniker: "+d.path("n2")+string(filepath.Separator)+c.want)
-			sameDigest(t, before, digest(t, d.path("n2"), c.touched))
-			moniker(t, d.env, "demo", "--dir", d.dir).Want(t, 1, "moniker: ", d.path("n2")+string(filepath.Separator)+c.want)
-			sameDigest(t, before, digest(t, d.path("n2"), c.touched))
+			before := hashFiles(t, d.path("n2"), c.touched)
+			runMoniker(t, d.env, "serve", "--dir", d.path("n2")).Want(t, 1, "moniker: "+d.path("n2")+string(filepath.Separator)+c.want)
+			assertFilesUnchanged(t, before, hashFiles(t, d.path("n2"), c.touched))
+			runMoniker(t, d.env, "demo", "--dir", d.dir).Want(t, 1, "moniker: ", d.path("n2")+string(filepath.Separator)+c.want)
+			assertFilesUnchanged(t, before, hashFiles(t, d.path("n2"), c.touched))
 			if pids := d.pids(); len(pids) > 0 {
 				t.Errorf("these were left running: %v", pids)
 			}
-			if err := os.WriteFile(path, sound, 0o600); err != nil {
+			if err := os.WriteFile(path, original, 0o600); err != nil {
 				t.Fatal(err)
 			}
 		})
 	}
 	t.Run("plan cut", func(t *testing.T) {
 		path := d.path("demo.json")
-		sound, err := os.ReadFile(path)
+		original, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(path, cut(sound), 0o600); err != nil {
+		if err := os.WriteFile(path, cut(original), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		before := digest(t, d.dir)
-		moniker(t, d.env, "demo", "--dir", d.dir).Want(t, 1, "moniker: "+path+" is damaged")
-		sameDigest(t, before, digest(t, d.dir))
-		if err := os.WriteFile(path, sound, 0o600); err != nil {
+		before := hashFiles(t, d.dir)
+		runMoniker(t, d.env, "demo", "--dir", d.dir).Want(t, 1, "moniker: "+path+" is damaged")
+		assertFilesUnchanged(t, before, hashFiles(t, d.dir))
+		if err := os.WriteFile(path, original, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -370,12 +370,12 @@ func TestCorruptFolder(t *testing.T) {
 		if err := d.start(); err != nil {
 			t.Fatal(err)
 		}
-		d.settled(t)
+		d.awaitConvergence(t)
 	})
 }
 
-// listen occupies a port until the test ends.
-func listen(t *testing.T, port int) net.Listener {
+// occupyPort occupies a port until the test ends.
+func occupyPort(t *testing.T, port int) net.Listener {
 	t.Helper()
 	l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
 	if err != nil {
@@ -385,9 +385,9 @@ func listen(t *testing.T, port int) net.Listener {
 	return l
 }
 
-// digest returns the hashes of the files in a folder, without the files that every start changes
-// and those that skip matches.
-func digest(t *testing.T, dir string, skip ...string) map[string]string {
+// hashFiles returns the size and hash of each file in dir. It omits the files that every start changes and the files
+// named in skip.
+func hashFiles(t *testing.T, dir string, skip ...string) map[string]string {
 	t.Helper()
 	skip = append(skip, "lock", "log", "stderr", "admin.sock")
 	sums := map[string]string{}
@@ -405,7 +405,7 @@ func digest(t *testing.T, dir string, skip ...string) map[string]string {
 	return sums
 }
 
-func sameDigest(t *testing.T, before, after map[string]string) {
+func assertFilesUnchanged(t *testing.T, before, after map[string]string) {
 	t.Helper()
 	for path, sum := range before {
 		if after[path] != sum {

@@ -18,100 +18,102 @@ import (
 )
 
 // restartOnSmallDisks stops the demo, moves each node to a file system of its own, and starts the demo again.
-func (d *demo) restartOnSmallDisks(t *testing.T, size string) {
+func (d *demoCluster) restartOnSmallDisks(t *testing.T, size string) {
 	t.Helper()
 	d.stop(t, syscall.SIGINT)
-	for _, node := range nodes() {
+	for _, node := range nodeNames() {
 		dir, old := d.path(node), filepath.Join(d.base, node)
 		if err := errors.Join(os.Rename(dir, old), os.Mkdir(dir, 0o700)); err != nil {
 			t.Fatal(err)
 		}
 		if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "mode=0700,size="+size); err != nil {
-			rig.Unavailable(t, "only root can mount a small file system: "+err.Error())
+			rig.SkipUnavailable(t, "only root can mount a small file system: "+err.Error())
 		}
 		t.Cleanup(func() {
 			if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
 				t.Error(err)
 			}
 		})
-		run(t, d.env, "", "cp", "-a", old+"/.", dir).Want(t, exitDone)
+		run(t, d.env, "", "cp", "-a", old+"/.", dir).Want(t, exitOK)
 	}
-	t.Cleanup(func() { // while the logs are still mounted
+	t.Cleanup(func() { // This cleanup runs before the file systems with the logs are unmounted.
 		d.stop(t, syscall.SIGINT)
-		d.report(t)
+		d.checkLogs(t)
 	})
 	if err := d.start(); err != nil {
 		t.Fatal(err)
 	}
 }
 
-const otherFile = "other-file"
+const ballastFile = "other-file"
 
-// fillDisks lets otherFile grow until each disk has some bytes more than its reserve. That is faster than messages.
-// The archive's write-ahead log counts as free, because a checkpoint may empty it at any time.
-func (d *demo) fillDisks(t *testing.T, beyondReserve int64) {
+// fillDisks grows ballastFile until the free space on each disk is the node's reserve plus beyondReserve bytes. This
+// is faster than posting messages. The archive's write-ahead log counts as free space, because a checkpoint may empty
+// it at any time.
+func (d *demoCluster) fillDisks(t *testing.T, beyondReserve int64) {
 	t.Helper()
-	for _, node := range nodes() {
+	for _, node := range nodeNames() {
 		var disk syscall.Statfs_t
 		if err := syscall.Statfs(d.path(node), &disk); err != nil {
 			t.Fatal(err)
 		}
 		space := store.Space{Size: int64(disk.Blocks) * int64(disk.Bsize), Copies: store.Copies(d.path(node))}
 		size := space.Size - space.Reserve() - beyondReserve
-		used := run(t, d.env, "", "du", "-sB1", "--exclude", otherFile, "--exclude", "*-wal", d.path(node)).Out
+		used := run(t, d.env, "", "du", "-sB1", "--exclude", ballastFile, "--exclude", "*-wal", d.path(node)).Out
 		var bytes int64
 		if _, err := fmt.Sscan(used, &bytes); err != nil {
 			t.Fatal(err)
 		}
-		run(t, d.env, "", "fallocate", "-l", fmt.Sprint(size-bytes), d.path(node, otherFile)).Want(t, exitDone)
+		run(t, d.env, "", "fallocate", "-l", fmt.Sprint(size-bytes), d.path(node, ballastFile)).Want(t, exitOK)
 	}
 }
 
-func TestOperatorFreesThreeFullDisksByTheManual(t *testing.T) {
+func TestRunbookRecoversFromFullDisksOnAllNodes(t *testing.T) {
 	if long.Race {
 		t.Skip("the race detector makes megabytes of messages slow, and test/sim has the same refusals")
 	}
 	const exitDegraded, kept = 6, 100
 	rig.RequireTools(t, "cp", "du", "fallocate")
 	d := startDemo(t)
-	d.change(t, "setting", "set", "rate.lines", "600000")
-	d.change(t, "setting", "set", "limit.history.bytes", "4096") // so that history needs the archive
+	d.mustAdmin(t, "setting", "set", "rate.lines", "600000")
+	d.mustAdmin(t, "setting", "set", "limit.history.bytes", "4096") // Force history to be read from the archive.
 	send := func(who, room, text string) rig.Result {
-		return d.pipe(t, who, who, "n1", text, "send", "--lines", room)
+		return d.runSSH(t, who, who, "n1", text, "send", "--lines", room)
 	}
 	checkHistory := func() {
 		t.Helper()
-		for _, node := range nodes() {
-			if r := d.pipe(t, "alice", "alice", node, "", "history", "team"); strings.Count(r.Out, "worth keeping") != kept {
+		for _, node := range nodeNames() {
+			if r := d.runSSH(t, "alice", "alice", node, "", "history", "team"); strings.Count(r.Out, "worth keeping") != kept {
 				t.Fatalf("history on %s: %s", node, r)
 			}
 		}
 	}
 	for room, who := range map[string]string{"team": "alice", "logs": "bob", "builds": "bob"} {
-		d.pipe(t, who, who, "n1", "", "join", room).Want(t, exitDone)
+		d.runSSH(t, who, who, "n1", "", "join", room).Want(t, exitOK)
 	}
-	send("alice", "team", strings.Repeat("worth keeping\n", kept)).Want(t, exitDone)
-	send("bob", "logs", "too little to make room\n").Want(t, exitDone)
-	longLine := strings.Repeat("x", 3868) + "\n" // adds almost nothing to the search index, which is built at any time
-	send("bob", "builds", strings.Repeat(longLine, 1400)).Want(t, exitDone)
+	send("alice", "team", strings.Repeat("worth keeping\n", kept)).Want(t, exitOK)
+	send("bob", "logs", "too little to make room\n").Want(t, exitOK)
+	longLine := strings.Repeat("x", 3868) + "\n" // This text barely grows the search index, which may be built at any time.
+	send("bob", "builds", strings.Repeat(longLine, 1400)).Want(t, exitOK)
 	checkHistory()
 
-	// A node that stops empties its write-ahead log. Erasing messages that are still there would gain nothing: see fillDisks.
+	// The restart empties each node's write-ahead log. Erasing messages that are still in that log would free
+	// nothing, because fillDisks already counts the log as free space.
 	d.restartOnSmallDisks(t, "128m")
 	checkHistory()
-	d.admin(t, "status", "--strict").Want(t, exitDone)
+	d.runAdmin(t, "status", "--strict").Want(t, exitOK)
 
-	// The warning comes first, and then the refusal.
+	// As the disks fill up, the nodes first warn and then reject messages.
 	awaitDegraded := func(text string) {
 		t.Helper()
-		rig.Eventually(t, waitMax, "status --strict fails with: "+text, func() bool {
-			r := d.admin(t, "n1", "status", "--strict")
+		rig.Eventually(t, waitTimeout, "status --strict fails with: "+text, func() bool {
+			r := d.runAdmin(t, "n1", "status", "--strict")
 			return r.Exit == exitDegraded && strings.Contains(r.Err, text)
 		})
 	}
 	d.fillDisks(t, 20e6)
 	awaitDegraded("the disk of n1 is almost full")
-	send("bob", "builds", "accepted\n").Want(t, exitDone)
+	send("bob", "builds", "accepted\n").Want(t, exitOK)
 	d.fillDisks(t, -1e6)
 	awaitDegraded("New messages are refused")
 	send("bob", "builds", "refused\n").Want(t, exitNoLeader, "disk is full")
@@ -121,41 +123,41 @@ func TestOperatorFreesThreeFullDisksByTheManual(t *testing.T) {
 		}
 	}
 
-	// New users get names, and each of their messages gets the reason.
+	// New users can still claim nicknames. Their messages are rejected with the reason.
 	checkHistory()
-	carol := d.person(t, "carol", "n1")
-	carol.say("is there room")
-	carol.waitFor("disk is full", waitMax)
+	carol := d.logIn(t, "carol", "n1")
+	carol.sendLine("is there room")
+	carol.waitFor("disk is full", waitTimeout)
 	addr, secretFile := ports.FreeAddr(t), filepath.Join(d.base, "secret")
-	d.startNode(t, "Listening on", program, "webhook", "alerts@n1", "-F", d.keylessConfig(t), "-i", d.key(t, "alerts"),
+	d.launchAndAwaitOutput(t, "Listening on", program, "webhook", "alerts@n1", "-F", d.keylessConfig(t), "-i", d.keyPath(t, "alerts"),
 		"--room", "ops", "--listen", addr, "--secret-file", secretFile)
 	secret, _ := os.ReadFile(secretFile)
 	if status := postJSON("http://"+addr+"/"+strings.TrimSpace(string(secret)), `{"text":"alert"}`); status != http.StatusServiceUnavailable {
 		t.Errorf("the webhook answers %d", status)
 	}
 
-	// The operator chooses a size for these disks, and agrees to each erasure.
+	// Adapt the runbook's commands to these small disks, and confirm each erasure with --yes.
 	typed := strings.NewReplacer("sudo moniker", program, "2GB", "1MB --yes", "delete logs", "delete logs --yes")
 	operate := func(line string) rig.Result {
 		return run(t, d.env, "", "sh", "-c", fmt.Sprintf("cd %s && MONIKER_DIR=%s %s", d.base, d.path("n1"), typed.Replace(line)))
 	}
 	steps := diskRunbook(t)
 	for _, line := range steps[:len(steps)-1] {
-		operate(line).Want(t, exitDone)
+		operate(line).Want(t, exitOK)
 	}
 	check := steps[len(steps)-1]
-	rig.Eventually(t, time.Minute+2*waitMax, "erasing has made room", func() bool {
+	rig.Eventually(t, time.Minute+2*waitTimeout, "erasing has made room", func() bool {
 		r := operate(check)
-		return strings.Count(r.Out, "almost full") == len(nodes()) && !strings.Contains(r.Out, "refused")
+		return strings.Count(r.Out, "almost full") == len(nodeNames()) && !strings.Contains(r.Out, "refused")
 	})
-	carol.press("\r")
-	carol.hears("carol", "is there room", waitMax)
+	carol.typeKeys("\r")
+	carol.waitForMessage("carol", "is there room", waitTimeout)
 	checkHistory()
 
-	for _, node := range nodes() {
-		if err := os.Remove(d.path(node, otherFile)); err != nil {
+	for _, node := range nodeNames() {
+		if err := os.Remove(d.path(node, ballastFile)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	rig.Eventually(t, waitMax, "the warning ends", func() bool { return operate(check).Exit == exitDone })
+	rig.Eventually(t, waitTimeout, "the warning ends", func() bool { return operate(check).Exit == exitOK })
 }

@@ -13,23 +13,23 @@ import (
 
 var faultRuns = flag.Int("fault.runs", 1, "how often each client is hurt; more than once also keeps the tests from each other's way, for measuring")
 
-// inParallel runs the test in parallel with others, unless it measures.
-func inParallel(t *testing.T) {
+// parallelUnlessMeasuring calls t.Parallel, unless -fault.runs requests a measurement run.
+func parallelUnlessMeasuring(t *testing.T) {
 	if *faultRuns == 1 {
 		t.Parallel()
 	}
 }
 
-// faults collects the measurements. A verbose run prints them at the end in the form that
+// faultMeasurements collects the measurements. A verbose run prints them at the end in the form that
 // docs/benchmarks.md shows.
-var faults measurements
+var faultMeasurements measurements
 
-// Columns of the table.
+// These are the column headings of the measurement table.
 const (
-	staysHeld  = "name stays `held`"
-	ghostBack  = "owner reconnects before the old session ends"
-	graceBack  = "owner reconnects after the old session ended"
-	othersLate = "others' lines late"
+	columnNickHeld       = "name stays `held`"
+	columnEarlyReconnect = "owner reconnects before the old session ends"
+	columnLateReconnect  = "owner reconnects after the old session ended"
+	columnOthersLatency  = "others' lines late"
 )
 
 // measurements collects durations by row and column.
@@ -39,52 +39,52 @@ type measurements struct {
 	samples map[string]map[string][]time.Duration
 }
 
-func (y *measurements) add(row, column string, took ...time.Duration) {
-	y.mu.Lock()
-	defer y.mu.Unlock()
-	if y.samples == nil {
-		y.samples = map[string]map[string][]time.Duration{}
+func (m *measurements) add(row, column string, took ...time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.samples == nil {
+		m.samples = map[string]map[string][]time.Duration{}
 	}
-	if y.samples[row] == nil {
-		y.samples[row] = map[string][]time.Duration{}
-		y.rows = append(y.rows, row)
+	if m.samples[row] == nil {
+		m.samples[row] = map[string][]time.Duration{}
+		m.rows = append(m.rows, row)
 	}
-	y.samples[row][column] = append(y.samples[row][column], took...)
+	m.samples[row][column] = append(m.samples[row][column], took...)
 }
 
 // String returns the table in Markdown, or "" if nothing was measured.
-func (y *measurements) String() string {
-	y.mu.Lock()
-	defer y.mu.Unlock()
-	if len(y.rows) == 0 {
+func (m *measurements) String() string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if len(m.rows) == 0 {
 		return ""
 	}
-	columns := []string{staysHeld, ghostBack, graceBack, othersLate}
+	columns := []string{columnNickHeld, columnEarlyReconnect, columnLateReconnect, columnOthersLatency}
 	var out strings.Builder
 	fmt.Fprintf(&out, "\n| what happens | %s |\n|---|---|---|---|---|\n", strings.Join(columns, " | "))
-	for _, row := range y.rows {
+	for _, row := range m.rows {
 		fmt.Fprintf(&out, "| %s ", row)
 		for _, c := range columns {
-			fmt.Fprintf(&out, "| %s ", cell(c, y.samples[row][c]))
+			fmt.Fprintf(&out, "| %s ", formatCell(c, m.samples[row][c]))
 		}
 		fmt.Fprintln(&out, "|")
 	}
 	return out.String()
 }
 
-func cell(column string, took []time.Duration) string {
+func formatCell(column string, took []time.Duration) string {
 	switch {
 	case len(took) == 0:
 		return "-"
-	case column == othersLate:
-		return spread(took)
+	case column == columnOthersLatency:
+		return formatPercentiles(took)
 	}
-	return fmt.Sprintf("%s, at most %s (%d)", short(quantile(took, 0.5)), short(slices.Max(took)), len(took))
+	return fmt.Sprintf("%s, at most %s (%d)", formatDuration(quantile(took, 0.5)), formatDuration(slices.Max(took)), len(took))
 }
 
-// spread formats the percentiles of message delays.
-func spread(took []time.Duration) string {
-	return fmt.Sprintf("p50 %s, p99 %s, max %s (%d lines)", short(quantile(took, 0.5)), short(quantile(took, 0.99)), short(slices.Max(took)), len(took))
+// formatPercentiles formats the percentiles of message delays.
+func formatPercentiles(took []time.Duration) string {
+	return fmt.Sprintf("p50 %s, p99 %s, max %s (%d lines)", formatDuration(quantile(took, 0.5)), formatDuration(quantile(took, 0.99)), formatDuration(slices.Max(took)), len(took))
 }
 
 func quantile(took []time.Duration, q float64) time.Duration {
@@ -95,7 +95,7 @@ func quantile(took []time.Duration, q float64) time.Duration {
 	return sorted[int(q*float64(len(sorted)-1)+0.5)]
 }
 
-func short(d time.Duration) string {
+func formatDuration(d time.Duration) string {
 	if d < time.Second {
 		return fmt.Sprintf("%d ms", d.Milliseconds())
 	}

@@ -14,38 +14,38 @@ import (
 )
 
 const (
-	ttl = 10 * time.Second // of node leases
-	// The names of a killed node are released within the first time, and within the second if it
-	// was the leader.
-	diesWithin, leaderDiesWithin = ttl + time.Second, 2*ttl + time.Second
-	// told is the time until clients are told that their node is cut off. The node waits for an
+	nodeLeaseTTL = 10 * time.Second
+	// The nicknames on a killed node are released within followerReleaseLimit, or within leaderReleaseLimit if the
+	// node was the leader.
+	followerReleaseLimit, leaderReleaseLimit = nodeLeaseTTL + time.Second, 2*nodeLeaseTTL + time.Second
+	// partitionNoticeLimit is the maximum time until a partitioned node notifies its clients. The node waits for an
 	// election first.
-	told = 4 * time.Second * leeway
+	partitionNoticeLimit = 4 * time.Second * leeway
 )
 
-// talker posts numbered lines until it is stopped.
-type talker struct {
+// periodicPoster posts numbered lines until it is stopped.
+type periodicPoster struct {
 	ending chan struct{}
 	last   chan int
 }
 
-// startTalker posts a line from time to time. The interval is so long that the lines missed while
-// a node saves its read positions still fit on a screen.
-func (w *faultCluster) startTalker(t *testing.T, from *machine, who, node string, every time.Duration) *talker {
+// startPeriodicPoster posts a numbered message at each interval. The interval must be long enough that the messages
+// posted between two saves of the read positions fit on one screen.
+func (w *faultCluster) startPeriodicPoster(t *testing.T, from *machine, who, node string, interval time.Duration) *periodicPoster {
 	t.Helper()
-	ssh, in := startPiped(t, command(w.env, w.ssh(t, from, who, node, "-T")...))
+	ssh, in := startPiped(t, newCommand(w.env, w.sshCommandLine(t, from, who, node, "-T")...))
 	t.Cleanup(ssh.Kill)
-	k := &talker{ending: make(chan struct{}), last: make(chan int, 1)}
+	k := &periodicPoster{ending: make(chan struct{}), last: make(chan int, 1)}
 	go func() {
-		beat := time.NewTicker(every)
-		defer beat.Stop()
+		ticker := time.NewTicker(interval)
+		defer ticker.Stop()
 		for i := 0; ; i++ {
 			if _, err := io.WriteString(in, numberedLine(i, "")+"\n"); err != nil {
 				k.last <- i - 1
 				return
 			}
 			select {
-			case <-beat.C:
+			case <-ticker.C:
 			case <-k.ending:
 				k.last <- i
 				return
@@ -55,112 +55,112 @@ func (w *faultCluster) startTalker(t *testing.T, from *machine, who, node string
 	return k
 }
 
-// stop stops the talker and returns the last number.
-func (k *talker) stop() int {
-	close(k.ending)
-	return <-k.last
+// stop stops posting and returns the last sequence number sent.
+func (p *periodicPoster) stop() int {
+	close(p.ending)
+	return <-p.last
 }
 
-func TestClientsOfKilledNodeLoseNothing(t *testing.T) {
-	inParallel(t)
-	for _, leads := range []bool{false, true} {
-		what := map[bool]string{false: "a follower", true: "the leader"}[leads]
+func TestClientsOfKilledNodeLoseNoMessages(t *testing.T) {
+	parallelUnlessMeasuring(t)
+	for _, isLeader := range []bool{false, true} {
+		what := map[bool]string{false: "a follower", true: "the leader"}[isLeader]
 		for n := range *faultRuns {
 			t.Run(fmt.Sprintf("%s/%d", what, n+1), func(t *testing.T) {
-				inParallel(t)
-				testKilledNode(t, leads)
+				parallelUnlessMeasuring(t)
+				testKilledNode(t, isLeader)
 			})
 		}
 	}
 }
 
-func testKilledNode(t *testing.T, leads bool) {
-	w := ownFaultCluster(t)
-	leader := w.status(t).Leader
-	rest := others(leader)
-	home, away, within, row := rest[0], rest[1], diesWithin, "the user's node is killed"
-	if leads {
-		home, away, within, row = leader, rest[0], leaderDiesWithin, "the user's node is killed while it leads"
+func testKilledNode(t *testing.T, isLeader bool) {
+	w := startDedicatedFaultCluster(t)
+	leader := w.awaitLeaderStatus(t).Leader
+	rest := otherNodes(leader)
+	home, away, within, row := rest[0], rest[1], followerReleaseLimit, "the user's node is killed"
+	if isLeader {
+		home, away, within, row = leader, rest[0], leaderReleaseLimit, "the user's node is killed while it leads"
 	}
-	at := w.net.machine(t, "people")
-	alice := w.startListener(t, at, "alice", home, "-tt")
-	w.startListener(t, at, "dora", home, "-T") // does not reconnect
-	bob := w.startTalker(t, w.net.machine(t, "bob"), "bob", away, time.Second)
+	at := w.net.addMachine(t, "people")
+	alice := w.startObserver(t, at, "alice", home, "-tt")
+	w.startObserver(t, at, "dora", home, "-T") // Dora never reconnects.
+	bob := w.startPeriodicPoster(t, w.net.addMachine(t, "bob"), "bob", away, time.Second)
 	// The read position is known after the client has answered a keepalive and its node has
 	// renewed its lease. That takes 6.4 s at most, and longer on a busy machine.
-	rig.Eventually(t, 2*waitMax, "alice hears some", func() bool { return len(alice.numbers()) >= 15 })
+	rig.Eventually(t, 2*waitTimeout, "alice hears some", func() bool { return len(alice.seqNumbers()) >= 15 })
 
-	term := w.status(t).Term
+	term := w.awaitLeaderStatus(t).Term
 	w.kill(t, home, syscall.SIGKILL)
 	killed := time.Now()
-	if _, ok := alice.Wait(waitMax); !ok {
+	if _, ok := alice.Wait(waitTimeout); !ok {
 		t.Fatal("her ssh has not noticed")
 	}
 	began := time.Now()
-	again := w.startListener(t, at, "alice", away, "-tt")
-	rig.Eventually(t, waitMax, "her prompt", func() bool { return again.Out.Has("#lobby alice>") })
+	reconnected := w.startObserver(t, at, "alice", away, "-tt")
+	rig.Eventually(t, waitTimeout, "her prompt", func() bool { return reconnected.Out.Has("#lobby alice>") })
 	took := time.Since(began)
-	faults.add(row, ghostBack, took)
+	faultMeasurements.add(row, columnEarlyReconnect, took)
 	t.Logf("alice was back in %s, %s after", took, time.Since(killed))
-	if limit := atOnce + time.Since(killed) - took; took > limit+leaderGone(leads) {
+	if limit := loginTimeLimit + time.Since(killed) - took; took > limit+electionAllowance(isLeader) {
 		t.Errorf("alice was back in %s", took)
 	}
-	shown := len(again.numbers())
-	rig.Eventually(t, waitMax, "she hears what is said now", func() bool { return len(again.numbers()) >= shown+3 })
+	shown := len(reconnected.seqNumbers())
+	rig.Eventually(t, waitTimeout, "she hears what is said now", func() bool { return len(reconnected.seqNumbers()) >= shown+3 })
 	last := bob.stop()
-	rig.Eventually(t, waitMax, "she hears the last", func() bool { return slices.Contains(again.numbers(), last) })
-	noGap(t, alice.numbers(), again.numbers(), aboveMarker(t, again), last)
+	rig.Eventually(t, waitTimeout, "she hears the last", func() bool { return slices.Contains(reconnected.seqNumbers(), last) })
+	checkNoGapAcrossReconnect(t, alice.seqNumbers(), reconnected.seqNumbers(), seqNumbersAboveUnreadMarker(t, reconnected), last)
 
-	m := w.until(t, 2*leaderDiesWithin, "dora is let go", func(names map[string]nickAnswer) bool { return names["dora"].State == "grace" })
-	most, proven := m.since(killed)
-	faults.add(row, staysHeld, most)
-	t.Logf("dora stayed held for %s", most)
-	if s := w.status(t, away); s.Term != term {
-		within = leaderDiesWithin // a busy machine may change its leader at any time
+	m := w.awaitNicks(t, 2*leaderReleaseLimit, "dora is let go", func(names map[string]nickJSON) bool { return names["dora"].State == "grace" })
+	upperBound, lowerBound := m.since(killed)
+	faultMeasurements.add(row, columnNickHeld, upperBound)
+	t.Logf("dora stayed held for %s", upperBound)
+	if s := w.awaitLeaderStatus(t, away); s.Term != term {
+		within = leaderReleaseLimit // On a busy machine, the leader may change at any time.
 	}
-	if proven > within+scheduling {
-		t.Errorf("dora stayed held for %s at least, want at most %s", proven, within)
+	if lowerBound > within+schedulingSlack {
+		t.Errorf("dora stayed held for %s at least, want at most %s", lowerBound, within)
 	}
-	if n := w.nextGlance(t).names["alice"]; n.State != "held" || len(n.Sessions) != 1 || n.Sessions[0].Node != away {
+	if n := w.mustSnapshotNicks(t).names["alice"]; n.State != "held" || len(n.Sessions) != 1 || n.Sessions[0].Node != away {
 		t.Errorf("alice is %+v", n)
 	}
 	w.serve(t, home)
-	w.settled(t)
+	w.awaitConvergence(t)
 }
 
-// leaderGone returns the additional time for electing a new leader.
-func leaderGone(leads bool) time.Duration {
-	if leads {
+// electionAllowance returns the extra time allowed for an election if the failed node was the leader.
+func electionAllowance(isLeader bool) time.Duration {
+	if isLeader {
 		return time.Second
 	}
 	return 0
 }
 
 var (
-	colours = regexp.MustCompile("\x1b\\[[0-9;?]*[a-zA-Z]")
-	marked  = regexp.MustCompile(`-- \d+ messages? (since you left|you have not seen)[^\r\n]*`)
+	ansiEscape   = regexp.MustCompile("\x1b\\[[0-9;?]*[a-zA-Z]")
+	unreadMarker = regexp.MustCompile(`-- \d+ messages? (since you left|you have not seen)[^\r\n]*`)
 )
 
-// aboveMarker returns the numbers that were shown above the marker for unread messages after
-// reconnecting.
-func aboveMarker(t *testing.T, e *listener) []int {
+// seqNumbersAboveUnreadMarker returns the sequence numbers of the messages shown above the unread marker after a
+// reconnect.
+func seqNumbersAboveUnreadMarker(t *testing.T, e *observerClient) []int {
 	t.Helper()
-	screen := colours.ReplaceAllString(e.Out.String(), "")
-	at := marked.FindStringIndex(screen)
+	screen := ansiEscape.ReplaceAllString(e.Out.String(), "")
+	at := unreadMarker.FindStringIndex(screen)
 	if at == nil {
 		t.Fatalf("no marker:\n%s", screen)
 	}
-	above := number6.FindAllString(screen[:at[0]], -1)
+	above := seqNumberPattern.FindAllString(screen[:at[0]], -1)
 	if strings.Contains(screen[at[0]:at[1]], "here the last") {
 		t.Fatalf("more was missed than is shown: %s", screen[at[0]:at[1]])
 	}
-	return e.numbers()[:len(above)]
+	return e.seqNumbers()[:len(above)]
 }
 
-// noGap checks what a user saw on two successive connections. Each one must be in order without
-// gaps and repeats, both together must be complete, and nothing above the second marker may be new
-// to the user.
-func noGap(t *testing.T, before, after, above []int, last int) {
+// checkNoGapAcrossReconnect checks the messages that a user saw on two successive connections. On each connection
+// they must be in order, without gaps or duplicates. Together the connections must show every message, and no unseen
+// message may appear above the second connection's unread marker.
+func checkNoGapAcrossReconnect(t *testing.T, before, after, above []int, last int) {
 	t.Helper()
 	for _, seen := range [][]int{before, after} {
 		for i := range seen {
@@ -183,10 +183,10 @@ func noGap(t *testing.T, before, after, above []int, last int) {
 }
 
 func TestStoppedNodeTellsClientsWhereToReconnect(t *testing.T) {
-	inParallel(t)
+	parallelUnlessMeasuring(t)
 	for n := range *faultRuns {
 		t.Run(fmt.Sprint(n+1), func(t *testing.T) {
-			inParallel(t)
+			parallelUnlessMeasuring(t)
 			testStoppedNode(t)
 		})
 	}
@@ -194,67 +194,67 @@ func TestStoppedNodeTellsClientsWhereToReconnect(t *testing.T) {
 
 func testStoppedNode(t *testing.T) {
 	const row = "the user's node is stopped (`SIGTERM`)"
-	w := ownFaultCluster(t)
-	leader := w.status(t).Leader
-	away := others(leader)[0]
-	at := w.net.machine(t, "people")
-	alice, _ := w.openPrompt(t, at, "alice", leader)
-	dora, _ := w.openPrompt(t, at, "dora", leader)
-	judge := w.startListener(t, w.net.machine(t, "judge"), "judge", away, "-T")
-	alice.say("before")
-	rig.Eventually(t, waitMax, "the judge hears alice", func() bool { return judge.count("alice", "before") == 1 })
-	alice.press("and if not, shall I")
+	w := startDedicatedFaultCluster(t)
+	leader := w.awaitLeaderStatus(t).Leader
+	away := otherNodes(leader)[0]
+	at := w.net.addMachine(t, "people")
+	alice, _ := w.logInTimed(t, at, "alice", leader)
+	dora, _ := w.logInTimed(t, at, "dora", leader)
+	observer := w.startObserver(t, w.net.addMachine(t, "judge"), "judge", away, "-T")
+	alice.sendLine("before")
+	rig.Eventually(t, waitTimeout, "the judge hears alice", func() bool { return observer.count("alice", "before") == 1 })
+	alice.typeKeys("and if not, shall I")
 	alice.waitForPrompt("#lobby alice> and if not, shall I")
-	token := w.nextGlance(t).names["alice"].Token
+	token := w.mustSnapshotNicks(t).names["alice"].Token
 
 	w.kill(t, leader, syscall.SIGTERM)
 	stopped := time.Now()
-	inGrace := func(names map[string]nickAnswer) bool {
+	inGrace := func(names map[string]nickJSON) bool {
 		return names["alice"].State == "grace" && names["dora"].State == "grace"
 	}
-	m := w.untilAt(t, away, stopped, waitMax, inGrace)
-	most, proven := m.since(stopped)
-	t.Logf("both were in grace after %s", most)
-	faults.add(row, staysHeld, most)
-	if proven > time.Second+scheduling {
-		t.Errorf("both were in grace after %s at least", proven)
+	m := w.awaitNicksOnNode(t, away, stopped, waitTimeout, inGrace)
+	upperBound, lowerBound := m.since(stopped)
+	t.Logf("both were in grace after %s", upperBound)
+	faultMeasurements.add(row, columnNickHeld, upperBound)
+	if lowerBound > time.Second+schedulingSlack {
+		t.Errorf("both were in grace after %s at least", lowerBound)
 	}
 	for _, p := range []*terminal{alice, dora} {
-		p.gone()
-		p.wants(leader + " is stopping. " + p.name + " stays yours for at least 10 min.")
-		for _, n := range others(leader) {
-			p.wants("    ssh -p " + peoplePort + " " + p.name + "@" + w.nodes[n].ip + "\n")
+		p.waitForExit()
+		p.assertShown(leader + " is stopping. " + p.name + " stays yours for at least 10 min.")
+		for _, n := range otherNodes(leader) {
+			p.assertShown("    ssh -p " + sshPort + " " + p.name + "@" + w.nodes[n].ip + "\n")
 		}
 	}
-	alice.wants("Not sent: and if not, shall I")
-	again, took := w.openPrompt(t, at, "alice", away)
-	faults.add(row, graceBack, took)
-	if took > atOnce {
+	alice.assertShown("Not sent: and if not, shall I")
+	reconnected, took := w.logInTimed(t, at, "alice", away)
+	faultMeasurements.add(row, columnLateReconnect, took)
+	if took > loginTimeLimit {
 		t.Errorf("alice was back in %s", took)
 	}
-	again.wants("Welcome back, alice.")
-	again.wants("#lobby alice> and if not, shall I")
-	again.heardOnce("alice", "before")
-	if now := w.nextGlance(t).names["alice"]; now.Token != token || now.State != "held" {
+	reconnected.assertShown("Welcome back, alice.")
+	reconnected.assertShown("#lobby alice> and if not, shall I")
+	reconnected.assertMessageOnce("alice", "before")
+	if now := w.mustSnapshotNicks(t).names["alice"]; now.Token != token || now.State != "held" {
 		t.Errorf("alice is %+v, want it under token %s", now, token)
 	}
-	again.say("after")
-	rig.Eventually(t, waitMax, "the judge hears alice again", func() bool { return judge.count("alice", "after") == 1 })
-	if judge.Out.Has("shall I") {
+	reconnected.sendLine("after")
+	rig.Eventually(t, waitTimeout, "the judge hears alice again", func() bool { return observer.count("alice", "after") == 1 })
+	if observer.Out.Has("shall I") {
 		t.Error("a draft was said")
 	}
 }
 
-// TestClientsOfIsolatedNodeWait cuts off one node from the others while its clients stay
-// connected. The front end must keep typed lines and explain the state.
-func TestClientsOfIsolatedNodeWait(t *testing.T) {
-	inParallel(t)
-	for _, leads := range []bool{false, true} {
-		what := map[bool]string{false: "a follower", true: "the leader"}[leads]
+// TestClientsOfIsolatedNodeKeepUnsentMessages partitions one node from the others while its clients stay connected.
+// The front end must keep the typed messages and explain why they are not sent.
+func TestClientsOfIsolatedNodeKeepUnsentMessages(t *testing.T) {
+	parallelUnlessMeasuring(t)
+	for _, isLeader := range []bool{false, true} {
+		what := map[bool]string{false: "a follower", true: "the leader"}[isLeader]
 		for n := range *faultRuns {
 			t.Run(fmt.Sprintf("%s/%d", what, n+1), func(t *testing.T) {
-				inParallel(t)
-				testIsolatedNode(t, leads)
+				parallelUnlessMeasuring(t)
+				testIsolatedNode(t, isLeader)
 			})
 		}
 	}
@@ -263,183 +263,183 @@ func TestClientsOfIsolatedNodeWait(t *testing.T) {
 // isolatedNode is a node that is cut off from the others, with its clients.
 type isolatedNode struct {
 	*faultCluster
-	term        int64 // at the time of the cut
-	leads       bool  // it was the leader at the time of the cut
-	home, away  string
-	row         string   // in the table of measurements
-	lost        []string // packets that the switch drops
-	at          *machine
-	judge       *listener
-	alice, dora *terminal
+	term          int64 // Raft term when the partition began
+	wasLeader     bool  // whether the node was the leader when the partition began
+	home, away    string
+	row           string   // row label in the table of measurements
+	dropRules     []string // rules for the packets that the switch drops
+	clientMachine *machine
+	observer      *observerClient
+	alice, dora   *terminal
 }
 
-func testIsolatedNode(t *testing.T, leads bool) {
-	w := ownFaultCluster(t)
-	leader := w.status(t).Leader
-	rest := others(leader)
-	c := &isolatedNode{faultCluster: w, leads: leads, home: rest[0], away: rest[1], row: "the user's node is cut off from the others", at: w.net.machine(t, "people")}
-	if leads {
+func testIsolatedNode(t *testing.T, isLeader bool) {
+	w := startDedicatedFaultCluster(t)
+	leader := w.awaitLeaderStatus(t).Leader
+	rest := otherNodes(leader)
+	c := &isolatedNode{faultCluster: w, wasLeader: isLeader, home: rest[0], away: rest[1], row: "the user's node is cut off from the others", clientMachine: w.net.addMachine(t, "people")}
+	if isLeader {
 		c.home, c.away, c.row = leader, rest[0], "the user's node is cut off while it leads"
 	}
-	for _, n := range others(c.home) {
-		c.lost = append(c.lost, between(w.nodes[c.home], w.nodes[n])...)
+	for _, n := range otherNodes(c.home) {
+		c.dropRules = append(c.dropRules, partitionRules(w.nodes[c.home], w.nodes[n])...)
 	}
-	c.judge = w.startListener(t, w.net.machine(t, "judge"), "judge", c.away, "-T")
-	c.alice, _ = w.openPrompt(t, c.at, "alice", c.home)
-	c.dora, _ = w.openPrompt(t, c.at, "dora", c.home) // stays
-	token := w.nextGlance(t).names["alice"].Token
+	c.observer = w.startObserver(t, w.net.addMachine(t, "judge"), "judge", c.away, "-T")
+	c.alice, _ = w.logInTimed(t, c.clientMachine, "alice", c.home)
+	c.dora, _ = w.logInTimed(t, c.clientMachine, "dora", c.home) // Dora stays on the isolated node.
+	token := w.mustSnapshotNicks(t).names["alice"].Token
 
-	c.shortCut(t)
-	if leads {
-		w.lead(t, c.home)
+	c.testShortPartition(t)
+	if isLeader {
+		w.makeLeader(t, c.home)
 	}
-	c.longCut(t)
+	c.testLongPartition(t)
 
-	w.settled(t)
-	if now := w.nextGlance(t).names["alice"]; now.Token != token || len(now.Sessions) != 2 {
+	w.awaitConvergence(t)
+	if now := w.mustSnapshotNicks(t).names["alice"]; now.Token != token || len(now.Sessions) != 2 {
 		t.Errorf("alice is %+v, want two sessions under token %s", now, token)
 	}
 }
 
-// longCut cuts the node off for longer than its lease. Waiting lines must return to the prompt and
-// be sent only if the author presses Enter.
-func (c *isolatedNode) longCut(t *testing.T) {
+// testLongPartition partitions the node for longer than its lease. Pending messages must return to the prompt and be
+// sent only if the author presses Enter.
+func (c *isolatedNode) testLongPartition(t *testing.T) {
 	t.Helper()
 	waiting := []string{"said while cut off", "typed under the banner"}
-	c.term = c.status(t).Term
-	cutOff := c.cutOff(t)
-	c.alice.say(waiting[0])
-	again, took := c.openPrompt(t, c.at, "alice", c.away)
-	faults.add(c.row, ghostBack, took)
+	c.term = c.awaitLeaderStatus(t).Term
+	cutOff := c.partition(t)
+	c.alice.sendLine(waiting[0])
+	reconnected, took := c.logInTimed(t, c.clientMachine, "alice", c.away)
+	faultMeasurements.add(c.row, columnEarlyReconnect, took)
 	t.Logf("alice was back on %s in %s, %s after", c.away, took, time.Since(cutOff))
-	if took > atOnce+leaderGone(c.leads) {
+	if took > loginTimeLimit+electionAllowance(c.wasLeader) {
 		t.Errorf("alice was back in %s", took)
 	}
-	again.wants("Welcome back, alice.")
-	again.say("I am on the other side")
-	rig.Eventually(t, waitMax, "the others go on", func() bool { return c.judge.count("alice", "I am on the other side") == 1 })
-	c.alice.waitFor(c.home+" cannot reach a majority. What you type waits here, unsent.", left(cutOff, told+took))
-	c.alice.waitFor(" | "+c.home+": no majority for ", waitMax)
-	c.alice.say(waiting[1])
-	c.alice.waitFor(" unsent  "+waiting[1], waitMax)
+	reconnected.assertShown("Welcome back, alice.")
+	reconnected.sendLine("I am on the other side")
+	rig.Eventually(t, waitTimeout, "the others go on", func() bool { return c.observer.count("alice", "I am on the other side") == 1 })
+	c.alice.waitFor(c.home+" cannot reach a majority. What you type waits here, unsent.", timeLeft(cutOff, partitionNoticeLimit+took))
+	c.alice.waitFor(" | "+c.home+": no majority for ", waitTimeout)
+	c.alice.sendLine(waiting[1])
+	c.alice.waitFor(" unsent  "+waiting[1], waitTimeout)
 
-	c.losesItsLease(t, cutOff)
+	c.checkLeaseExpiry(t, cutOff)
 	c.checkNotPosted(t, waiting, "said by a node that is cut off")
-	c.dora.press("nobody is to say this for me")
+	c.dora.typeKeys("nobody is to say this for me")
 
-	c.net.set(t, "delete", c.lost...)
+	c.net.updateDropRules(t, "delete", c.dropRules...)
 	healed := time.Now()
-	c.alice.waitFor(c.home+" has a majority again after ", waitMax)
+	c.alice.waitFor(c.home+" has a majority again after ", waitTimeout)
 	t.Logf("%s was with the others again after %s", c.home, time.Since(healed))
-	c.alice.waitFor("Not sent while "+c.home+" was cut off. Enter sends it, Ctrl-C drops it.", waitMax)
+	c.alice.waitFor("Not sent while "+c.home+" was cut off. Enter sends it, Ctrl-C drops it.", waitTimeout)
 	c.alice.waitForPrompt("#lobby alice> " + waiting[0])
 	c.dora.waitForPrompt("#lobby dora> nobody is to say this for me")
-	again.say("nothing went out by itself")
-	rig.Eventually(t, waitMax, "the others go on", func() bool { return c.judge.count("alice", "nothing went out by itself") == 1 })
+	reconnected.sendLine("nothing went out by itself")
+	rig.Eventually(t, waitTimeout, "the others go on", func() bool { return c.observer.count("alice", "nothing went out by itself") == 1 })
 	for i, line := range waiting {
 		c.checkNotPosted(t, waiting[i:], "it was of a session that had ended, and went out by itself")
 		c.alice.waitForPrompt("#lobby alice> " + line)
-		c.alice.press("\r")
-		rig.Eventually(t, waitMax, line+" is said now", func() bool { return c.judge.count("alice", line) == 1 })
+		c.alice.typeKeys("\r")
+		rig.Eventually(t, waitTimeout, line+" is said now", func() bool { return c.observer.count("alice", line) == 1 })
 	}
-	c.dora.press("\x15")
-	c.dora.say("dora goes on")
-	rig.Eventually(t, waitMax, "dora goes on", func() bool { return c.judge.count("dora", "dora goes on") == 1 })
-	for _, said := range append(waiting, "I am on the other side", "nothing went out by itself") {
-		c.checkPostedOnce(t, said)
-		c.alice.hears("alice", said, waitMax)
-		c.alice.heardOnce("alice", said)
+	c.dora.typeKeys("\x15")
+	c.dora.sendLine("dora goes on")
+	rig.Eventually(t, waitTimeout, "dora goes on", func() bool { return c.observer.count("dora", "dora goes on") == 1 })
+	for _, posted := range append(waiting, "I am on the other side", "nothing went out by itself") {
+		c.checkPostedOnce(t, posted)
+		c.alice.waitForMessage("alice", posted, waitTimeout)
+		c.alice.assertMessageOnce("alice", posted)
 	}
 	c.checkPostedOnce(t, "waits for a moment")
 }
 
-// losesItsLease waits until the other nodes release the name of dora, who stays on the isolated
-// node, and checks what its clients are told.
-func (c *isolatedNode) losesItsLease(t *testing.T, cutOff time.Time) {
+// checkLeaseExpiry waits until the other nodes release the nickname of dora, who stays on the isolated node. It then
+// checks the notice that the node shows to its clients.
+func (c *isolatedNode) checkLeaseExpiry(t *testing.T, cutOff time.Time) {
 	t.Helper()
-	within := diesWithin
-	m := c.untilAt(t, c.away, cutOff, 2*leaderDiesWithin, func(names map[string]nickAnswer) bool { return names["dora"].State == "grace" })
-	most, proven := m.since(cutOff)
-	faults.add(c.row, staysHeld, most)
-	if s := c.status(t, c.away); s.Term != c.term {
-		within = leaderDiesWithin // a busy machine may change its leader at any time
+	within := followerReleaseLimit
+	m := c.awaitNicksOnNode(t, c.away, cutOff, 2*leaderReleaseLimit, func(names map[string]nickJSON) bool { return names["dora"].State == "grace" })
+	upperBound, lowerBound := m.since(cutOff)
+	faultMeasurements.add(c.row, columnNickHeld, upperBound)
+	if s := c.awaitLeaderStatus(t, c.away); s.Term != c.term {
+		within = leaderReleaseLimit // On a busy machine, the leader may change at any time.
 	}
-	t.Logf("dora stayed held for %s", most)
-	if proven > within+scheduling {
-		t.Errorf("dora stayed held for %s at least, want at most %s", proven, within)
+	t.Logf("dora stayed held for %s", upperBound)
+	if lowerBound > within+schedulingSlack {
+		t.Errorf("dora stayed held for %s at least, want at most %s", lowerBound, within)
 	}
 	for _, p := range []*terminal{c.alice, c.dora} {
-		p.waitFor("Read-only. "+p.name+" stays yours for at least 10 min.", waitMax)
-		for _, n := range others(c.home) {
-			p.waitFor("    ssh -p "+peoplePort+" "+p.name+"@"+c.nodes[n].ip+"\n", waitMax)
+		p.waitFor("Read-only. "+p.name+" stays yours for at least 10 min.", waitTimeout)
+		for _, n := range otherNodes(c.home) {
+			p.waitFor("    ssh -p "+sshPort+" "+p.name+"@"+c.nodes[n].ip+"\n", waitTimeout)
 		}
 	}
 }
 
-// shortCut cuts the node off for less than its lease. Waiting lines must be sent automatically and
-// only once. It tries again if the machine was too slow.
-func (c *isolatedNode) shortCut(t *testing.T) {
+// testShortPartition partitions the node for less than its lease. Pending messages must be sent automatically and
+// only once. It retries if the machine was too slow.
+func (c *isolatedNode) testShortPartition(t *testing.T) {
 	t.Helper()
 	const tries = 3
-	for try := 1; !c.tryShortCut(t, "waits for a moment"); try++ {
+	for try := 1; !c.tryShortPartition(t, "waits for a moment"); try++ {
 		if try == tries {
 			t.Fatalf("%s lost its lease %d times", c.home, tries)
 		}
 	}
 }
 
-// tryShortCut reports whether the waiting line was sent. It may return to the prompt instead if
-// the cut took so long that the lease may have expired.
-func (c *isolatedNode) tryShortCut(t *testing.T, line string) bool {
+// tryShortPartition types a message during a brief partition and reports whether the message was sent afterwards. The
+// message may return to the prompt instead if the partition lasted long enough for the lease to expire.
+func (c *isolatedNode) tryShortPartition(t *testing.T, line string) bool {
 	t.Helper()
-	cutOff := c.cutOff(t)
-	c.alice.say(line)
-	c.alice.waitFor(c.home+" cannot reach a majority. What you type waits here, unsent.", left(cutOff, told))
+	cutOff := c.partition(t)
+	c.alice.sendLine(line)
+	c.alice.waitFor(c.home+" cannot reach a majority. What you type waits here, unsent.", timeLeft(cutOff, partitionNoticeLimit))
 	c.checkNotPosted(t, []string{line}, "said by a node that is cut off")
-	c.net.set(t, "delete", c.lost...)
-	c.alice.waitFor(c.home+" has a majority again after ", waitMax)
+	c.net.updateDropRules(t, "delete", c.dropRules...)
+	c.alice.waitFor(c.home+" has a majority again after ", waitTimeout)
 	took := time.Since(cutOff)
-	said := func() bool { return c.alice.said("alice", line) > 0 }
-	rig.Eventually(t, waitMax, "what waited goes out, or comes back", func() bool { return said() || c.alice.last() == "#lobby alice> "+line })
-	out := said()
+	posted := func() bool { return c.alice.countMessages("alice", line) > 0 }
+	rig.Eventually(t, waitTimeout, "what waited goes out, or comes back", func() bool { return posted() || c.alice.lastRow() == "#lobby alice> "+line })
+	out := posted()
 	switch {
 	case out:
-		c.alice.heardOnce("alice", line)
-		rig.Eventually(t, waitMax, "the others hear it", func() bool { return c.judge.count("alice", line) == 1 })
-	case took < ttl/2:
-		t.Fatalf("what waited for %s did not go out by itself; the screen is\n%s", took, c.alice.text())
+		c.alice.assertMessageOnce("alice", line)
+		rig.Eventually(t, waitTimeout, "the others hear it", func() bool { return c.observer.count("alice", line) == 1 })
+	case took < nodeLeaseTTL/2:
+		t.Fatalf("what waited for %s did not go out by itself; the screen is\n%s", took, c.alice.screenText())
 	default:
 		t.Logf("this machine is slow: %s was cut off for %s", c.home, took)
-		c.alice.press("\x15")
+		c.alice.typeKeys("\x15")
 	}
-	c.status(t, c.away)
-	c.settled(t)
-	// Wait until the screen shows the end of this cut before the next one.
-	c.alice.press("\x0c")
+	c.awaitLeaderStatus(t, c.away)
+	c.awaitConvergence(t)
+	// Clear the screen, so that the notices of this partition are not mistaken for those of the next.
+	c.alice.typeKeys("\x0c")
 	c.alice.waitForPrompt("#lobby alice>")
-	rig.Eventually(t, waitMax, "an empty screen", func() bool { return len(c.alice.rows()) == 1 })
+	rig.Eventually(t, waitTimeout, "an empty screen", func() bool { return len(c.alice.rows()) == 1 })
 	return out
 }
 
-func (c *isolatedNode) checkPostedOnce(t *testing.T, said string) {
+func (c *isolatedNode) checkPostedOnce(t *testing.T, posted string) {
 	t.Helper()
-	if n := c.judge.count("alice", said); n != 1 {
-		t.Errorf("%q was heard %d times", said, n)
+	if n := c.observer.count("alice", posted); n != 1 {
+		t.Errorf("%q was heard %d times", posted, n)
 	}
 }
 
-// checkNotPosted checks that no client received any of the lines.
-func (c *isolatedNode) checkNotPosted(t *testing.T, lines []string, why string) {
+// checkNotPosted checks that the observer has received none of the messages.
+func (c *isolatedNode) checkNotPosted(t *testing.T, lines []string, reason string) {
 	t.Helper()
 	for _, line := range lines {
-		if c.judge.count("alice", line) != 0 {
-			t.Errorf("%q was heard: %s", line, why)
+		if c.observer.count("alice", line) != 0 {
+			t.Errorf("%q was heard: %s", line, reason)
 		}
 	}
 }
 
-func (c *isolatedNode) cutOff(t *testing.T) time.Time {
+func (c *isolatedNode) partition(t *testing.T) time.Time {
 	t.Helper()
-	c.net.set(t, "add", c.lost...)
+	c.net.updateDropRules(t, "add", c.dropRules...)
 	return time.Now()
 }

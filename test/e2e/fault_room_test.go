@@ -20,71 +20,72 @@ import (
 )
 
 const (
-	roomLines = 1000
-	lineBytes = 1000
-	ahead     = 15 // lines that bob may be ahead of eve's screen
-	// pace is the interval of bob's lines on a fast enough machine. All lines are posted before
-	// the nodes close the faulty connections.
-	pace      = 8 * time.Millisecond
-	roomTries = 3
+	roomLines   = 1000
+	lineBytes   = 1000
+	maxInFlight = 15 // messages that bob may have sent and eve has not received
+	// postInterval is the time between bob's messages if the machine is fast enough. It is short enough that all
+	// messages are posted before the nodes close the faulty connections.
+	postInterval = 8 * time.Millisecond
+	roomTries    = 3
 	// A blocked write ends a connection after this time.
-	stuckWithin = 30 * time.Second
-	slowRow     = "the client reads 1 byte per second"
-	// mostGrowth limits the additional memory that faulty clients may cause.
-	mostGrowth = 64 << 20 * slower
+	blockedWriteTimeout = 30 * time.Second
+	slowRow             = "the client reads 1 byte per second"
+	// maxMemoryGrowth limits the additional memory that faulty clients may cause.
+	maxMemoryGrowth = 64 << 20 * slower
 )
 
-// roomTest is a room with one author and several listeners. The kernel's buffers are small, so
-// that a write to a client that does not read blocks at once and not only after megabytes.
-type roomTest struct {
+// roomLatencyTest measures latency in a room with one author and several observers. The kernel's socket buffers are
+// small, so that a write to a client that does not read blocks immediately instead of after megabytes.
+type roomLatencyTest struct {
 	*faultCluster
-	in   io.Writer // of bob's ssh
-	home string    // bob's node
-	said int       // number of the last line
-	ears map[string]*listener
-	// later has checks of faulty clients that do not affect the measurements.
-	later []func()
+	in        io.Writer // stdin of bob's ssh process
+	home      string    // bob's node
+	posted    int       // number of messages posted so far
+	observers map[string]*observerClient
+	// deferredChecks holds the checks of faulty clients that can wait until the measurements are done.
+	deferredChecks []func()
 }
 
 func TestBlockedClientDelaysNoOthers(t *testing.T) {
-	// By default a small node lets four times its heap gather as garbage. The history of these lines alone would
-	// then raise its RSS by about mostGrowth. Runs that measure delays keep the default and only log the memory.
+	// By default, a node with a small heap accumulates garbage up to four times its heap size. The history of these
+	// messages alone would then raise its RSS by about maxMemoryGrowth. Measurement runs keep the default and only
+	// log the memory usage.
 	var env []string
 	if *faultRuns == 1 {
 		env = []string{"GOGC=100"}
 	}
-	w := ownFaultCluster(t, env...)
+	w := startDedicatedFaultCluster(t, env...)
 	for _, m := range w.nodes {
-		m.smallBuffers(t)
+		m.shrinkSocketBuffers(t)
 	}
 	w.raiseRateLimits(t)
-	leader := w.status(t).Leader
-	rest := others(leader)
-	a := &roomTest{faultCluster: w, home: leader, ears: map[string]*listener{
-		"carol": w.startListener(t, w.net.machine(t, "carol"), "carol", rest[0], "-tt"),
-		"dave":  w.startListener(t, w.net.machine(t, "dave"), "dave", rest[1], "-T"),
-		"eve":   w.startListener(t, w.net.machine(t, "eve"), "eve", leader, "-T"),
+	leader := w.awaitLeaderStatus(t).Leader
+	rest := otherNodes(leader)
+	a := &roomLatencyTest{faultCluster: w, home: leader, observers: map[string]*observerClient{
+		"carol": w.startObserver(t, w.net.addMachine(t, "carol"), "carol", rest[0], "-tt"),
+		"dave":  w.startObserver(t, w.net.addMachine(t, "dave"), "dave", rest[1], "-T"),
+		"eve":   w.startObserver(t, w.net.addMachine(t, "eve"), "eve", leader, "-T"),
 	}}
-	bob, in := startPiped(t, command(w.env, w.ssh(t, w.net.machine(t, "bob"), "bob", leader, "-T")...))
+	bob, in := startPiped(t, newCommand(w.env, w.sshCommandLine(t, w.net.addMachine(t, "bob"), "bob", leader, "-T")...))
 	a.in = in
 	t.Cleanup(func() {
 		bob.Kill()
-		for _, e := range a.ears {
+		for _, e := range a.observers {
 			e.disconnect()
 		}
 	})
-	a.post(t, 20, 0) // warm up
+	a.postAndMeasure(t, 20, 0) // warm up
 	for run := range *faultRuns {
-		for _, h := range clientFaults() {
-			if h.room && *faultRuns > 1 {
-				a.withFault(t, h, run)
+		for _, fault := range clientFaults() {
+			if fault.measureLatency && *faultRuns > 1 {
+				a.measureWithFault(t, fault, run)
 			}
 		}
-		a.withDead(t, run)
-		a.withSlow(t, run)
+		a.measureWithDeadClients(t, run)
+		a.measureWithSlowReader(t, run)
 	}
-	inParallel(t) // the rest only waits
-	for _, end := range a.later {
+	parallelUnlessMeasuring(t) // The rest of the test only waits.
+	for _, end := range a.deferredChecks {
 		end()
 	}
 }
@@ -93,45 +94,45 @@ func TestBlockedClientDelaysNoOthers(t *testing.T) {
 func (w *faultCluster) raiseRateLimits(t *testing.T) {
 	t.Helper()
 	for _, set := range [][2]string{{"rate.lines", "600000"}, {"rate.burst", "10000"}} {
-		w.change(t, "setting", "set", set[0], set[1])
+		w.mustAdmin(t, "setting", "set", set[0], set[1])
 	}
 }
 
-// addedLate returns the delay that faulty clients may cause for others. The law allows 50 ms, and
-// the rest is for other load on the machine. With the race detector, the test only detects a room
-// that waits for a blocked client.
-func addedLate() time.Duration {
+// maxAddedLatency returns the latency that faulty clients may add for other users. The invariant allows 50 ms, and
+// the rest is slack for other load on the machine. With the race detector, the limit catches only a room that stalls
+// on a blocked client.
+func maxAddedLatency() time.Duration {
 	if long.Race {
 		return 15 * time.Second
 	}
 	return 50*time.Millisecond + 200*time.Millisecond*leeway
 }
 
-func (m *machine) smallBuffers(t *testing.T) {
+func (m *machine) shrinkSocketBuffers(t *testing.T) {
 	t.Helper()
-	line := m.on("sh", "-c", "echo 4096 16384 65536 >/proc/sys/net/ipv4/tcp_wmem && echo 4096 16384 65536 >/proc/sys/net/ipv4/tcp_rmem")
-	if said, err := exec.Command(line[0], line[1:]...).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, said)
+	line := m.wrapCommand("sh", "-c", "echo 4096 16384 65536 >/proc/sys/net/ipv4/tcp_wmem && echo 4096 16384 65536 >/proc/sys/net/ipv4/tcp_rmem")
+	if out, err := exec.Command(line[0], line[1:]...).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
 	}
 }
 
-// post lets bob post lines. It returns the delays at all listeners after each of them has received
-// all lines once and in order.
-func (a *roomTest) post(t *testing.T, lines int, every time.Duration) []time.Duration {
+// postAndMeasure posts messages as bob, checks that every observer receives each message once and in order, and
+// returns the delivery latencies.
+func (a *roomLatencyTest) postAndMeasure(t *testing.T, lines int, every time.Duration) []time.Duration {
 	t.Helper()
-	filler := strings.Repeat("abcdefg ", (lineBytes-numberLen)/8)
-	first := a.said
-	a.said += lines
+	filler := strings.Repeat("abcdefg ", (lineBytes-seqNumberLen)/8)
+	first := a.posted
+	a.posted += lines
 	at := make([]time.Time, lines)
 	tick := time.NewTicker(max(every, time.Microsecond))
 	defer tick.Stop()
 	for i := range lines {
 		<-tick.C
-		// On a slow machine bob posts less often. If the room waits for a blocked client, more
-		// than one percent of the lines are late.
-		if behind := first + i - ahead; behind >= first {
-			if !rig.HoldsEvery(3*waitMax, pace, func() bool { return len(a.ears["eve"].numbers()) > behind }) {
-				t.Fatalf("eve has not heard line %d within %s", behind, 3*waitMax)
+		// Limit the messages in flight, so that bob slows down on a slow machine. A room that stalls on a blocked
+		// client still delays more than one percent of the messages.
+		if behind := first + i - maxInFlight; behind >= first {
+			if !rig.WaitUntilWithInterval(3*waitTimeout, postInterval, func() bool { return len(a.observers["eve"].seqNumbers()) > behind }) {
+				t.Fatalf("eve has not heard line %d within %s", behind, 3*waitTimeout)
 			}
 		}
 		at[i] = time.Now()
@@ -139,102 +140,102 @@ func (a *roomTest) post(t *testing.T, lines int, every time.Duration) []time.Dur
 			t.Fatal(err)
 		}
 	}
-	var late []time.Duration
-	for name, e := range a.ears {
-		rig.Eventually(t, 3*waitMax, name+" has heard all", func() bool { return len(e.numbers()) >= first+lines })
-		for i, n := range e.numbers()[first:] {
+	var latencies []time.Duration
+	for name, e := range a.observers {
+		rig.Eventually(t, 3*waitTimeout, name+" has heard all", func() bool { return len(e.seqNumbers()) >= first+lines })
+		for i, n := range e.seqNumbers()[first:] {
 			if n != first+i {
 				t.Fatalf("%s heard number %d as the %dth", name, n, first+i)
 			}
 		}
 		e.mu.Lock()
 		for i := range lines {
-			late = append(late, e.at[first+i].Sub(at[i]))
+			latencies = append(latencies, e.arrivalTimes[first+i].Sub(at[i]))
 		}
 		e.mu.Unlock()
 	}
-	return late
+	return latencies
 }
 
-// compare measures delays without and with faulty clients. makeFaulty starts the faults and
-// returns a function that ends them. It tries again if the machine was busy.
-func (a *roomTest) compare(t *testing.T, row string, hurt func() (end func())) {
+// compareLatency measures latency without and with faulty clients. injectFaults starts the faults and returns a
+// function that ends them. The measurement is retried if the machine was busy.
+func (a *roomLatencyTest) compareLatency(t *testing.T, row string, injectFaults func() (end func())) {
 	t.Helper()
 	const alone = "nobody is hurt"
 	for try := 1; ; try++ {
-		a.lead(t, a.home) // bob's lines take longer if another node leads
-		without := a.post(t, roomLines, pace)
-		before := a.load(t)
-		end := hurt()
-		stop := a.watchLoad()
-		with := a.post(t, roomLines, pace)
-		most, kept := stop()
-		t.Logf("%s\nwithout: %s\nwith:    %s", row, spread(without), spread(with))
-		for n, l := range most {
+		a.makeLeader(t, a.home) // bob's lines take longer if another node leads
+		without := a.postAndMeasure(t, roomLines, postInterval)
+		before := a.readNodeUsage(t)
+		end := injectFaults()
+		stop := a.watchUsage()
+		with := a.postAndMeasure(t, roomLines, postInterval)
+		peak, retained := stop()
+		t.Logf("%s\nwithout: %s\nwith:    %s", row, formatPercentiles(without), formatPercentiles(with))
+		for n, l := range peak {
 			t.Logf("%s: %s, at most %s while they were hurt, then %s; %d files, then at most %d",
-				n, before[n].memory, l.memory, kept[n], before[n].files, l.files)
-			if *faultRuns == 1 && kept[n] > before[n].memory+mostGrowth {
-				t.Errorf("%s grew from %s to %s", n, before[n].memory, kept[n])
+				n, before[n].memory, l.memory, retained[n], before[n].files, l.files)
+			if *faultRuns == 1 && retained[n] > before[n].memory+maxMemoryGrowth {
+				t.Errorf("%s grew from %s to %s", n, before[n].memory, retained[n])
 			}
 		}
 		// On an overloaded machine all lines are late, by varying times.
 		added := quantile(with, 0.99) - 2*quantile(without, 0.99)
-		again := added > addedLate() && try < roomTries
-		if row == slowRow && *faultRuns == 1 && !again {
-			a.later = append(a.later, end)
+		retry := added > maxAddedLatency() && try < roomTries
+		if row == slowRow && *faultRuns == 1 && !retry {
+			a.deferredChecks = append(a.deferredChecks, end)
 		} else {
 			end()
 		}
-		if again {
+		if retry {
 			continue
 		}
-		faults.add(alone, othersLate, without...)
-		faults.add(row, othersLate, with...)
-		if added > addedLate() {
+		faultMeasurements.add(alone, columnOthersLatency, without...)
+		faultMeasurements.add(row, columnOthersLatency, with...)
+		if added > maxAddedLatency() {
 			t.Errorf("one line in a hundred was %s late with them, and %s without", quantile(with, 0.99), quantile(without, 0.99))
 		}
 		return
 	}
 }
 
-func (a *roomTest) withDead(t *testing.T, run int) {
+func (a *roomLatencyTest) measureWithDeadClients(t *testing.T, run int) {
 	round := 0
-	a.compare(t, "one suspended, one dark, on each node", func() func() {
+	a.compareLatency(t, "one suspended, one dark, on each node", func() func() {
 		round++
 		var dead []*terminal
-		for _, n := range nodes() {
+		for _, n := range nodeNames() {
 			name := fmt.Sprintf("%s-%d-%d", n, run, round)
-			still, _ := a.openPrompt(t, a.net.machine(t, "still"), "still-"+name, n)
-			far := a.net.machine(t, "far")
-			away, _ := a.openPrompt(t, far, "away-"+name, n)
+			still, _ := a.logInTimed(t, a.net.addMachine(t, "still"), "still-"+name, n)
+			far := a.net.addMachine(t, "far")
+			away, _ := a.logInTimed(t, far, "away-"+name, n)
 			dead = append(dead, still, away)
 			still.Signal(syscall.SIGSTOP)
-			far.lose(t, far.sends(), far.gets())
+			far.addDropRules(t, far.outboundRule(), far.inboundRule())
 		}
-		return func() { a.awaitRelease(t, dead, proofWithin) }
+		return func() { a.awaitRelease(t, dead, deadConnReleaseLimit) }
 	})
 }
 
-// withFault applies one fault to a client on each node.
-func (a *roomTest) withFault(t *testing.T, h clientFault, run int) {
+// measureWithFault measures latency while one client on each node has the given fault.
+func (a *roomLatencyTest) measureWithFault(t *testing.T, fault clientFault, run int) {
 	round := 0
-	a.compare(t, h.row, func() func() {
+	a.compareLatency(t, fault.row, func() func() {
 		round++
 		var clients []*terminal
-		for _, n := range nodes() {
-			m := a.net.machine(t, h.name)
-			p, _ := a.openPrompt(t, m, fmt.Sprintf("%s-%s-%d-%d", h.name, n, run, round), n)
-			h.strike(t, m, []*terminal{p})
+		for _, n := range nodeNames() {
+			m := a.net.addMachine(t, fault.name)
+			p, _ := a.logInTimed(t, m, fmt.Sprintf("%s-%s-%d-%d", fault.name, n, run, round), n)
+			fault.inject(t, m, []*terminal{p})
 			clients = append(clients, p)
 		}
-		return func() { a.awaitRelease(t, clients, h.within) }
+		return func() { a.awaitRelease(t, clients, fault.releaseLimit) }
 	})
 }
 
 // awaitRelease waits until the sessions of all these users have ended.
-func (a *roomTest) awaitRelease(t *testing.T, gone []*terminal, d time.Duration) {
+func (a *roomLatencyTest) awaitRelease(t *testing.T, gone []*terminal, d time.Duration) {
 	t.Helper()
-	a.until(t, d+scheduling, "they are gone", func(names map[string]nickAnswer) bool {
+	a.awaitNicks(t, d+schedulingSlack, "they are gone", func(names map[string]nickJSON) bool {
 		return !slices.ContainsFunc(gone, func(p *terminal) bool { return names[p.name].State == "held" })
 	})
 	for _, p := range gone {
@@ -242,41 +243,42 @@ func (a *roomTest) awaitRelease(t *testing.T, gone []*terminal, d time.Duration)
 	}
 }
 
-// withSlow adds a client that reads one byte per second.
-func (a *roomTest) withSlow(t *testing.T, run int) {
-	a.change(t, "setting", "set", "lease.grace", "2h") // the last check may run only after all serial tests
+// measureWithSlowReader measures latency while one client reads only one byte per second.
+func (a *roomLatencyTest) measureWithSlowReader(t *testing.T, run int) {
+	a.mustAdmin(t, "setting", "set", "lease.grace", "2h") // The deferred check may not run until all serial tests have finished.
 	round := 0
-	a.compare(t, slowRow, func() func() {
+	a.compareLatency(t, slowRow, func() func() {
 		round++
 		name := fmt.Sprintf("slow-%d-%d", run, round)
-		s := a.slow(t, name, a.home)
-		a.post(t, 1500, 0) // more than the client buffers
+		s := a.startSlowReader(t, name, a.home)
+		a.postAndMeasure(t, 1500, 0) // Post more than the client can buffer.
 		began := time.Now()
 		return func() {
-			m := a.until(t, stuckWithin+proofWithin+scheduling, "she is gone", func(names map[string]nickAnswer) bool {
+			m := a.awaitNicks(t, blockedWriteTimeout+deadConnReleaseLimit+schedulingSlack, "she is gone", func(names map[string]nickJSON) bool {
 				return names[name].State == "grace"
 			})
-			most, _ := m.since(began)
-			if *faultRuns > 1 { // there were no other operations in between
-				t.Logf("she was let go %s after 1,500 lines, having read %d bytes", most, s.read.Load())
-				faults.add(slowRow, staysHeld, most)
+			peak, _ := m.since(began)
+			if *faultRuns > 1 { // The time is meaningful only if this check was not deferred.
+				t.Logf("she was let go %s after 1,500 lines, having read %d bytes", peak, s.read.Load())
+				faultMeasurements.add(slowRow, columnNickHeld, peak)
 			}
-			faults.add(slowRow, graceBack, a.reconnect(t, name))
+			faultMeasurements.add(slowRow, columnLateReconnect, a.reconnect(t, name))
 			s.Kill()
 		}
 	})
 }
 
-// reconnect connects a user who has missed many lines to another node, and returns the time until the prompt. It emulates
-// no screen: with the race detector, drawing those lines would keep ssh from answering keepalives.
-func (a *roomTest) reconnect(t *testing.T, name string) time.Duration {
+// reconnect connects a user who has missed many messages to another node, and returns the time until the prompt. It
+// uses no terminal emulator, because with the race detector, rendering those messages would keep ssh from answering
+// keepalives.
+func (a *roomLatencyTest) reconnect(t *testing.T, name string) time.Duration {
 	t.Helper()
-	from, node := a.net.machine(t, "again"), others(a.home)[0]
+	from, node := a.net.addMachine(t, "again"), otherNodes(a.home)[0]
 	began := time.Now()
-	p, _ := startPiped(t, command(a.env, a.ssh(t, from, name, node, "-tt")...))
+	p, _ := startPiped(t, newCommand(a.env, a.sshCommandLine(t, from, name, node, "-tt")...))
 	defer p.Kill()
-	if !rig.HoldsEvery(waitMax, pace, func() bool { return strings.Contains(p.Out.Tail(), "#lobby "+name+">") }) {
-		t.Fatalf("%s has no prompt on %s within %s:\n%s%s", name, node, waitMax, p.Out.Tail(), &p.Err)
+	if !rig.WaitUntilWithInterval(waitTimeout, postInterval, func() bool { return strings.Contains(p.Out.Tail(), "#lobby "+name+">") }) {
+		t.Fatalf("%s has no prompt on %s within %s:\n%s%s", name, node, waitTimeout, p.Out.Tail(), &p.Err)
 	}
 	return time.Since(began)
 }
@@ -286,13 +288,13 @@ type slowReader struct {
 	read atomic.Int64
 }
 
-func (a *roomTest) slow(t *testing.T, name, node string) *slowReader {
+func (a *roomLatencyTest) startSlowReader(t *testing.T, name, node string) *slowReader {
 	t.Helper()
 	r, w, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := command(a.env, a.ssh(t, a.net.machine(t, "slow"), name, node, "-tt")...)
+	cmd := newCommand(a.env, a.sshCommandLine(t, a.net.addMachine(t, "slow"), name, node, "-tt")...)
 	cmd.Stdout = w
 	s := &slowReader{}
 	s.Process, _ = startPiped(t, cmd)
@@ -313,13 +315,13 @@ func (a *roomTest) slow(t *testing.T, name, node string) *slowReader {
 		r.Close()
 	})
 	go func() {
-		beat := time.NewTicker(time.Second)
-		defer beat.Stop()
+		ticker := time.NewTicker(time.Second)
+		defer ticker.Stop()
 		for {
 			select {
 			case <-stop:
 				return
-			case <-beat.C:
+			case <-ticker.C:
 			}
 			if n, err := r.Read(buf[:1]); err == nil {
 				s.read.Add(int64(n))
@@ -329,21 +331,21 @@ func (a *roomTest) slow(t *testing.T, name, node string) *slowReader {
 	return s
 }
 
-// load is the CPU time and memory of a node process.
-type load struct {
-	memory size
+// resourceUsage is the resident memory and the number of open files of a node process.
+type resourceUsage struct {
+	memory byteSize
 	files  int
 }
 
-type size int64
+type byteSize int64
 
-func (s size) String() string { return fmt.Sprintf("%.1f MiB", float64(s)/(1<<20)) }
+func (s byteSize) String() string { return fmt.Sprintf("%.1f MiB", float64(s)/(1<<20)) }
 
-func (a *roomTest) load(t *testing.T) map[string]load {
+func (a *roomLatencyTest) readNodeUsage(t *testing.T) map[string]resourceUsage {
 	t.Helper()
-	loads := map[string]load{}
+	loads := map[string]resourceUsage{}
 	for node, pid := range a.pids() {
-		l, err := loadOf(pid)
+		l, err := readProcessUsage(pid)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -352,7 +354,7 @@ func (a *roomTest) load(t *testing.T) map[string]load {
 	return loads
 }
 
-func loadOf(pid int) (l load, err error) {
+func readProcessUsage(pid int) (l resourceUsage, err error) {
 	files, err := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
 	if err != nil {
 		return l, err
@@ -364,43 +366,43 @@ func loadOf(pid int) (l load, err error) {
 	}
 	_, rest, _ := strings.Cut(string(status), "VmRSS:")
 	kb, err := strconv.ParseInt(strings.Fields(rest)[0], 10, 64)
-	l.memory = size(kb << 10)
+	l.memory = byteSize(kb << 10)
 	return l, err
 }
 
-// watchLoad polls the load of all nodes. The returned function ends that and returns the maximum,
-// and the memory still in use: the minimum of the last values, because each value may be from just
-// before a garbage collection.
-func (a *roomTest) watchLoad() func() (most map[string]load, kept map[string]size) {
+// watchUsage polls the resource usage of all nodes. The returned function stops polling and returns each node's peak
+// usage and retained memory. Retained memory is the minimum of the last samples, because any one sample may have been
+// taken just before a garbage collection.
+func (a *roomLatencyTest) watchUsage() func() (peak map[string]resourceUsage, retained map[string]byteSize) {
 	const lastLooks = 15
 	pids := a.pids()
-	most, stop, done := map[string]load{}, make(chan struct{}), make(chan struct{})
-	looks := map[string][]size{}
+	peak, stop, done := map[string]resourceUsage{}, make(chan struct{}), make(chan struct{})
+	samples := map[string][]byteSize{}
 	go func() {
 		defer close(done)
-		beat := time.NewTicker(200 * time.Millisecond)
-		defer beat.Stop()
+		ticker := time.NewTicker(200 * time.Millisecond)
+		defer ticker.Stop()
 		for {
 			for n, pid := range pids {
-				if l, err := loadOf(pid); err == nil {
-					most[n] = load{max(most[n].memory, l.memory), max(most[n].files, l.files)}
-					looks[n] = append(looks[n], l.memory)
+				if l, err := readProcessUsage(pid); err == nil {
+					peak[n] = resourceUsage{max(peak[n].memory, l.memory), max(peak[n].files, l.files)}
+					samples[n] = append(samples[n], l.memory)
 				}
 			}
 			select {
 			case <-stop:
 				return
-			case <-beat.C:
+			case <-ticker.C:
 			}
 		}
 	}()
-	return func() (map[string]load, map[string]size) {
+	return func() (map[string]resourceUsage, map[string]byteSize) {
 		close(stop)
 		<-done
-		kept := map[string]size{}
-		for n, all := range looks {
-			kept[n] = slices.Min(all[max(0, len(all)-lastLooks):])
+		retained := map[string]byteSize{}
+		for n, all := range samples {
+			retained[n] = slices.Min(all[max(0, len(all)-lastLooks):])
 		}
-		return most, kept
+		return peak, retained
 	}
 }

@@ -16,70 +16,71 @@ import (
 	"moniker/test/rig"
 )
 
-const readyWithin = 40 * time.Second * slower
+const readyTimeout = 40 * time.Second * slower
 
-// demo is a folder with nodes and their processes.
-type demo struct {
-	base   string // the test's folder
-	dir    string // the demo's folder
-	port   int    // SSH port of n1
-	free   func() // releases the ports; nil if there are none or the test releases them
-	env    []string
-	own    string       // path of the user's key; empty if there is none
-	main   *rig.Process // moniker demo
-	serves []*rig.Process
-	found  []string // errors found in logs
+// demoCluster is a local test cluster, usually started by `moniker demo`. It holds the cluster's directory and
+// processes.
+type demoCluster struct {
+	base         string // the test's temporary directory
+	dir          string // parent of the nodes' data directories
+	port         int    // SSH port of n1
+	releasePorts func() // nil if no ports are reserved or the test releases them
+	env          []string
+	operatorKey  string       // path of the local user's key, or empty
+	main         *rig.Process // the `moniker demo` process
+	processes    []*rig.Process
+	logErrors    []string // errors found in logs
 }
 
-// nodes returns the names of the demo's nodes.
-func nodes() []string { return []string{"n1", "n2", "n3"} }
+// nodeNames returns the names of the demo's nodes.
+func nodeNames() []string { return []string{"n1", "n2", "n3"} }
 
-// newDemo returns a demo that is not started yet. withKey gives the user a key, which makes them
-// an operator.
-func newDemo(base string, withKey bool) *demo {
-	d := &demo{base: base, dir: filepath.Join(base, "d")}
+// newDemo returns a demo that is not started yet. If withKey is set, it sets the path for the local user's SSH key,
+// which the demo registers as an operator.
+func newDemo(base string, withKey bool) *demoCluster {
+	d := &demoCluster{base: base, dir: filepath.Join(base, "d")}
 	home := filepath.Join(base, "home")
-	d.env = environment(home, filepath.Join(base, "race"))
+	d.env = isolatedEnv(home, filepath.Join(base, "race"))
 	if withKey {
-		d.own = filepath.Join(home, ".ssh", "id_ed25519")
+		d.operatorKey = filepath.Join(home, ".ssh", "id_ed25519")
 	}
 	return d
 }
 
-// startDemo starts a demo for one test, which runs in a lane from then on.
-func startDemo(t *testing.T) *demo {
+// startDemo waits for a free demo slot and starts a demo for one test. The test runs in parallel from then on.
+func startDemo(t *testing.T) *demoCluster {
 	t.Helper()
-	d := unstartedDemo(t)
+	d := prepareDemo(t)
 	if err := d.start(); err != nil {
 		t.Fatal(err)
 	}
 	return d
 }
 
-// unstartedDemo is startDemo for a test that starts the demo itself.
-func unstartedDemo(t *testing.T) *demo {
+// prepareDemo waits for a free demo slot and returns a demo that the test must start itself.
+func prepareDemo(t *testing.T) *demoCluster {
 	t.Helper()
 	rig.RequireTools(t, "ssh", "ssh-keygen")
-	inLane(t)
-	return demoOfTest(t)
+	acquireDemoSlot(t)
+	return newDemoWithCleanup(t)
 }
 
-// demoOfTest returns a demo that is not started yet, and ends with the test.
-func demoOfTest(t *testing.T) *demo {
+// newDemoWithCleanup returns a demo that is not started yet and is shut down when the test ends.
+func newDemoWithCleanup(t *testing.T) *demoCluster {
 	t.Helper()
 	d := newDemo(t.TempDir(), false)
 	t.Cleanup(func() {
-		if err := d.end(); err != nil {
+		if err := d.shutdown(); err != nil {
 			t.Error(err)
 		}
-		d.report(t)
+		d.checkLogs(t)
 	})
 	return d
 }
 
-// sharedDemo returns a demo that all tests share and must not damage. Its user has a key. These
-// tests run one after the other.
-func sharedDemo(t *testing.T) *demo {
+// sharedDemo returns a demo that several tests share. They run sequentially and must not damage it. The demo's local
+// user has an operator key.
+func sharedDemo(t *testing.T) *demoCluster {
 	t.Helper()
 	rig.RequireTools(t, "ssh", "ssh-keygen")
 	shared.once.Do(func() {
@@ -89,22 +90,22 @@ func sharedDemo(t *testing.T) *demo {
 			return
 		}
 		d := newDemo(base, true)
-		keygen(t, d.own)
+		keygen(t, d.operatorKey)
 		shared.demo, shared.err = d, d.start()
 	})
 	if shared.err != nil {
 		t.Fatal(shared.err)
 	}
-	t.Cleanup(func() { shared.demo.report(t) })
+	t.Cleanup(func() { shared.demo.checkLogs(t) })
 	return shared.demo
 }
 
-// start runs moniker demo and waits until it is ready. An existing folder keeps its ports.
-func (d *demo) start() error {
+// start runs `moniker demo` and waits until it is ready. A restarted demo keeps its ports.
+func (d *demoCluster) start() error {
 	args := []string{"demo", "--dir", d.dir}
 	if d.port == 0 {
 		var err error
-		if d.port, d.free, err = ports.Take(); err != nil {
+		if d.port, d.releasePorts, err = ports.Reserve(); err != nil {
 			return err
 		}
 		args = append(args, "--ssh-port", strconv.Itoa(d.port))
@@ -114,53 +115,53 @@ func (d *demo) start() error {
 		return err
 	}
 	d.main = c
-	if err := c.AwaitOutput("Check  ", readyWithin); err != nil || !c.Out.Has("ready in") {
-		return fmt.Errorf("the demo is not ready: %v\n%s\n%s", err, &c.Out, d.logs())
+	if err := c.AwaitOutput("Check  ", readyTimeout); err != nil || !c.Out.Has("ready in") {
+		return fmt.Errorf("the demo is not ready: %v\n%s\n%s", err, &c.Out, d.logTails())
 	}
 	return nil
 }
 
 // stop ends the demo with a signal and returns its exit status.
-func (d *demo) stop(t *testing.T, sig syscall.Signal) int {
+func (d *demoCluster) stop(t *testing.T, sig syscall.Signal) int {
 	t.Helper()
 	d.main.Signal(sig)
-	exit, ok := d.main.Wait(waitMax)
+	exit, ok := d.main.Wait(waitTimeout)
 	if !ok {
-		t.Fatalf("the demo did not end within %s of %v", waitMax, sig)
+		t.Fatalf("the demo did not end within %s of %v", waitTimeout, sig)
 	}
-	d.scan()
+	d.scanLogs()
 	return exit
 }
 
-// end stops all processes.
-func (d *demo) end() error {
+// shutdown stops all processes. It returns an error if a process does not stop or a log shows a crash or a data race.
+func (d *demoCluster) shutdown() error {
 	var errs []error
 	pids := d.pids()
-	for _, c := range d.serves {
+	for _, c := range d.processes {
 		errs = append(errs, interrupt(c))
 	}
 	if d.main != nil {
 		errs = append(errs, interrupt(d.main))
 	}
 	for node, pid := range pids {
-		if !rig.Holds(waitMax, func() bool { return !alive(pid) }) {
+		if !rig.WaitUntil(waitTimeout, func() bool { return !isAlive(pid) }) {
 			syscall.Kill(pid, syscall.SIGKILL)
 			errs = append(errs, fmt.Errorf("%s (pid %d) outlived the demo", node, pid))
 		}
 	}
-	if d.free != nil {
-		d.free()
+	if d.releasePorts != nil {
+		d.releasePorts()
 	}
-	d.scan()
-	for _, what := range d.found {
+	d.scanLogs()
+	for _, what := range d.logErrors {
 		errs = append(errs, errors.New(what))
 	}
-	d.found = nil
+	d.logErrors = nil
 	return errors.Join(errs...)
 }
 
-// scan searches the logs for panics and data races.
-func (d *demo) scan() {
+// scanLogs searches the logs for panics and data races.
+func (d *demoCluster) scanLogs() {
 	var files []string
 	for _, pattern := range []string{"d/n*/log", "d/n*/log.old", "d/n*/stderr", "race.*"} {
 		found, _ := filepath.Glob(filepath.Join(d.base, pattern))
@@ -168,44 +169,44 @@ func (d *demo) scan() {
 	}
 	for _, f := range files {
 		data, _ := os.ReadFile(f)
-		d.find(f, string(data))
+		d.scanLogText(f, string(data))
 	}
-	for _, c := range append(d.serves, d.main) {
+	for _, c := range append(d.processes, d.main) {
 		if c != nil {
-			d.find("a process", c.Err.String())
+			d.scanLogText("a process", c.Err.String())
 		}
 	}
 }
 
-func (d *demo) find(where, said string) {
+func (d *demoCluster) scanLogText(where, text string) {
 	for _, bad := range []string{"panic", "DATA RACE", "fatal error"} {
-		if i := strings.Index(said, bad); i >= 0 {
-			d.found = append(d.found, fmt.Sprintf("%s has %q:\n%s", where, bad, said[max(0, i-200):min(len(said), i+4000)]))
+		if i := strings.Index(text, bad); i >= 0 {
+			d.logErrors = append(d.logErrors, fmt.Sprintf("%s has %q:\n%s", where, bad, text[max(0, i-200):min(len(text), i+4000)]))
 			return
 		}
 	}
 }
 
-// report fails the test for errors in the nodes' logs, and prints the logs if the test failed.
-func (d *demo) report(t *testing.T) {
-	if d.free != nil {
-		d.free()
+// checkLogs fails the test for errors in the nodes' logs, and prints the logs if the test failed.
+func (d *demoCluster) checkLogs(t *testing.T) {
+	if d.releasePorts != nil {
+		d.releasePorts()
 	}
-	d.scan()
-	for _, what := range d.found {
+	d.scanLogs()
+	for _, what := range d.logErrors {
 		t.Error(what)
 	}
-	d.found = nil
+	d.logErrors = nil
 	if t.Failed() && d.main != nil {
-		t.Logf("demo:\n%s%s\n%s", d.main.Out.String(), d.main.Err.String(), d.logs())
+		t.Logf("demo:\n%s%s\n%s", d.main.Out.String(), d.main.Err.String(), d.logTails())
 	}
 }
 
-// logs returns the ends of the nodes' logs.
-func (d *demo) logs() string {
+// logTails returns the last lines of each node's logs.
+func (d *demoCluster) logTails() string {
 	const most = 25 // lines of each log
 	var out strings.Builder
-	for _, n := range nodes() {
+	for _, n := range nodeNames() {
 		for _, f := range []string{"log", "stderr"} {
 			data, _ := os.ReadFile(d.path(n, f))
 			lines := strings.Split(strings.TrimSpace(string(data)), "\n")
@@ -218,30 +219,30 @@ func (d *demo) logs() string {
 	return out.String()
 }
 
-func (d *demo) path(parts ...string) string {
+func (d *demoCluster) path(parts ...string) string {
 	return filepath.Join(append([]string{d.dir}, parts...)...)
 }
 
-// pids returns the recorded process ids of the nodes that run.
-func (d *demo) pids() map[string]int {
+// pids returns the process IDs of the running nodes, read from their pid files.
+func (d *demoCluster) pids() map[string]int {
 	pids := map[string]int{}
-	for _, n := range nodes() {
+	for _, n := range nodeNames() {
 		data, err := os.ReadFile(d.path(n, "pid"))
 		if err != nil {
 			continue
 		}
 		pid, err := strconv.Atoi(strings.TrimSpace(string(data)))
-		// Another process may have the number by now.
+		// The process ID may have been reused.
 		line, readErr := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
-		if err == nil && alive(pid) && (readErr != nil || strings.Contains(string(line), d.path(n))) {
+		if err == nil && isAlive(pid) && (readErr != nil || strings.Contains(string(line), d.path(n))) {
 			pids[n] = pid
 		}
 	}
 	return pids
 }
 
-// kill sends a signal to a node. For SIGKILL it waits for the end of the process.
-func (d *demo) kill(t *testing.T, node string, sig syscall.Signal) {
+// kill sends a signal to a node. For SIGKILL, it waits until the process has exited.
+func (d *demoCluster) kill(t *testing.T, node string, sig syscall.Signal) {
 	t.Helper()
 	pid, ok := d.pids()[node]
 	if !ok {
@@ -251,80 +252,81 @@ func (d *demo) kill(t *testing.T, node string, sig syscall.Signal) {
 		t.Fatal(err)
 	}
 	if sig == syscall.SIGKILL {
-		rig.Eventually(t, waitMax, node+" is dead", func() bool { return !alive(pid) })
+		rig.Eventually(t, waitTimeout, node+" is dead", func() bool { return !isAlive(pid) })
 	}
 }
 
-// serve restarts a killed node with only its folder as an argument, and waits until it serves
-// users.
-func (d *demo) serve(t *testing.T, node string) *rig.Process {
+// restartNode restarts a killed node with only --dir as an argument, and waits until it serves users.
+func (d *demoCluster) restartNode(t *testing.T, node string) *rig.Process {
 	t.Helper()
-	return d.startNode(t, node+" is ready", program, "serve", "--dir", d.path(node))
+	return d.launchAndAwaitOutput(t, node+" is ready", program, "serve", "--dir", d.path(node))
 }
 
-// launch starts a process that ends with the demo.
-func (d *demo) launch(t *testing.T, line ...string) *rig.Process {
+// launch starts a process that is stopped when the demo shuts down.
+func (d *demoCluster) launch(t *testing.T, line ...string) *rig.Process {
 	t.Helper()
-	p, err := rig.Start(command(d.env, line...))
+	p, err := rig.Start(newCommand(d.env, line...))
 	if err != nil {
 		t.Fatal(err)
 	}
-	d.serves = append(d.serves, p)
+	d.processes = append(d.processes, p)
 	return p
 }
 
-// startNode launches a node and waits until it has printed a text.
-func (d *demo) startNode(t *testing.T, ready string, line ...string) *rig.Process {
+// launchAndAwaitOutput starts a node or another process and waits until it has printed readyText.
+func (d *demoCluster) launchAndAwaitOutput(t *testing.T, readyText string, line ...string) *rig.Process {
 	t.Helper()
 	p := d.launch(t, line...)
-	if err := p.AwaitOutput(ready, readyWithin); err != nil {
+	if err := p.AwaitOutput(readyText, readyTimeout); err != nil {
 		t.Fatal(err)
 	}
 	return p
 }
 
-// admin runs an admin command on the demo or on one node, as in admin(t, "n2", ...).
-func (d *demo) admin(t *testing.T, args ...string) rig.Result {
+// runAdmin runs an admin command on the demo. If the first argument is a node name such as "n2", the command runs on
+// that node.
+func (d *demoCluster) runAdmin(t *testing.T, args ...string) rig.Result {
 	t.Helper()
 	dir := d.dir
 	if len(args) > 0 && len(args[0]) == 2 && args[0][0] == 'n' {
 		dir, args = d.path(args[0]), args[1:]
 	}
-	return moniker(t, d.env, append([]string{"admin", "--dir", dir}, args...)...)
+	return runMoniker(t, d.env, append([]string{"admin", "--dir", dir}, args...)...)
 }
 
-// change is admin with retries while there is no leader, which can happen on a busy machine.
-func (d *demo) change(t *testing.T, args ...string) rig.Result {
+// mustAdmin runs an admin command and fails the test unless it succeeds. It retries while there is no leader, which
+// can happen on a busy machine.
+func (d *demoCluster) mustAdmin(t *testing.T, args ...string) rig.Result {
 	t.Helper()
 	var r rig.Result
-	rig.Eventually(t, waitMax, "there is a leader", func() bool {
-		r = d.admin(t, args...)
+	rig.Eventually(t, waitTimeout, "there is a leader", func() bool {
+		r = d.runAdmin(t, args...)
 		return r.Exit != exitNoLeader
 	})
-	return r.Want(t, exitDone)
+	return r.Want(t, exitOK)
 }
 
-// lead makes a node the leader. It tries again if another node has become the leader meanwhile.
-func (d *demo) lead(t *testing.T, node string) {
+// makeLeader makes a node the leader. It tries again if another node has become the leader meanwhile.
+func (d *demoCluster) makeLeader(t *testing.T, node string) {
 	t.Helper()
-	rig.Eventually(t, waitMax, node+" leads", func() bool {
-		if d.status(t).Leader == node {
+	rig.Eventually(t, waitTimeout, node+" leads", func() bool {
+		if d.awaitLeaderStatus(t).Leader == node {
 			return true
 		}
-		d.admin(t, "node", "lead", node)
+		d.runAdmin(t, "node", "lead", node)
 		return false
 	})
 }
 
-// ask runs an admin command and decodes its JSON output.
-func ask[T any](t *testing.T, d *demo, args ...string) T {
+// adminJSON runs an admin command and decodes its JSON output.
+func adminJSON[T any](t *testing.T, d *demoCluster, args ...string) T {
 	t.Helper()
-	r := d.admin(t, append(args, "-o", "json")...).Want(t, 0)
-	return decode[T](t, r.Out)
+	r := d.runAdmin(t, append(args, "-o", "json")...).Want(t, 0)
+	return decodeStrictJSON[T](t, r.Out)
 }
 
-// decode decodes one JSON value and fails on unknown fields.
-func decode[T any](t *testing.T, s string) T {
+// decodeStrictJSON decodes one JSON value and fails on unknown fields.
+func decodeStrictJSON[T any](t *testing.T, s string) T {
 	t.Helper()
 	var v T
 	dec := json.NewDecoder(strings.NewReader(s))
@@ -338,26 +340,26 @@ func decode[T any](t *testing.T, s string) T {
 	return v
 }
 
-// Answers of admin -o json, as the contract has them.
+// These types mirror the documented output of `admin -o json`.
 type (
-	statusAnswer struct {
-		Leader      string       `json:"leader"`
-		Term        int64        `json:"term"`
-		Quorum      bool         `json:"quorum"`
-		ClusterTime int64        `json:"cluster_time_ms"`
-		Nodes       []nodeAnswer `json:"nodes"`
-		Level       int          `json:"feature_level"`
-		Next        int          `json:"possible_feature_level"`
-		Behind      []string     `json:"held_back_by"`
-		Cluster     string       `json:"cluster_id"`
-		Calls       any          `json:"other_cluster_calls"`
-		Taken       any          `json:"other_cluster_addresses"`
-		Slow        any          `json:"slow"`
-		Degraded    bool         `json:"degraded"`
-		Refuses     bool         `json:"refuses_messages"`
-		Waits       string       `json:"waits_for_leader"`
+	statusJSON struct {
+		Leader      string     `json:"leader"`
+		Term        int64      `json:"term"`
+		Quorum      bool       `json:"quorum"`
+		ClusterTime int64      `json:"cluster_time_ms"`
+		Nodes       []nodeJSON `json:"nodes"`
+		Level       int        `json:"feature_level"`
+		Next        int        `json:"possible_feature_level"`
+		Behind      []string   `json:"held_back_by"`
+		Cluster     string     `json:"cluster_id"`
+		Calls       any        `json:"other_cluster_calls"`
+		Taken       any        `json:"other_cluster_addresses"`
+		Slow        any        `json:"slow"`
+		Degraded    bool       `json:"degraded"`
+		Refuses     bool       `json:"refuses_messages"`
+		Waits       string     `json:"waits_for_leader"`
 	}
-	nodeAnswer struct {
+	nodeJSON struct {
 		Name      string `json:"name"`
 		ID        string `json:"id"`
 		Leader    bool   `json:"leader"`
@@ -381,26 +383,26 @@ type (
 		ErasedSince   *string `json:"erased_text_since"`
 		ErasedOverdue bool    `json:"erased_text_overdue"`
 	}
-	nickAnswer struct {
-		Nick       string       `json:"nick"`
-		Owner      string       `json:"owner"`
-		State      string       `json:"state"`
-		Registered bool         `json:"registered"`
-		Team       bool         `json:"team"`
-		Token      string       `json:"token"`
-		Expires    *int64       `json:"expires_in_ms"`
-		Sessions   []seatAnswer `json:"sessions"`
+	nickJSON struct {
+		Nick       string     `json:"nick"`
+		Owner      string     `json:"owner"`
+		State      string     `json:"state"`
+		Registered bool       `json:"registered"`
+		Team       bool       `json:"team"`
+		Token      string     `json:"token"`
+		Expires    *int64     `json:"expires_in_ms"`
+		Sessions   []seatJSON `json:"sessions"`
 	}
-	seatAnswer struct {
+	seatJSON struct {
 		ID    string    `json:"id"`
 		Node  string    `json:"node"`
 		Since time.Time `json:"since"`
 	}
-	sessionAnswer struct {
+	sessionJSON struct {
 		ID       string    `json:"id"`
 		Nick     string    `json:"nick"`
 		Identity string    `json:"identity"`
-		Key      string    `json:"key"` // by which it came: one of the identity\'s
+		Key      string    `json:"key"` // the identity's key that the session logged in with
 		Node     string    `json:"node"`
 		Since    time.Time `json:"since"`
 		Heard    int64     `json:"last_heard_ms"`
@@ -410,21 +412,21 @@ type (
 	}
 )
 
-// status polls until there is a leader.
-func (d *demo) status(t *testing.T, args ...string) statusAnswer {
+// awaitLeaderStatus polls `admin status` until there is a leader with a quorum, and returns that status.
+func (d *demoCluster) awaitLeaderStatus(t *testing.T, args ...string) statusJSON {
 	t.Helper()
-	var s statusAnswer
-	rig.Eventually(t, waitMax, "there is a leader", func() bool {
-		s = ask[statusAnswer](t, d, append(args, "status")...)
+	var s statusJSON
+	rig.Eventually(t, waitTimeout, "there is a leader", func() bool {
+		s = adminJSON[statusJSON](t, d, append(args, "status")...)
 		return s.Leader != "" && s.Quorum
 	})
 	return s
 }
 
-// others returns all nodes except one.
-func others(node string) []string {
+// otherNodes returns the names of all nodes except the given one.
+func otherNodes(node string) []string {
 	var rest []string
-	for _, n := range nodes() {
+	for _, n := range nodeNames() {
 		if n != node {
 			rest = append(rest, n)
 		}
@@ -432,52 +434,51 @@ func others(node string) []string {
 	return rest
 }
 
-// settled waits until all nodes run and have applied the same entries, and no name differs between
-// them.
-func (d *demo) settled(t *testing.T) {
+// awaitConvergence waits until all nodes are running, have applied the same log entries and agree on all nicknames.
+func (d *demoCluster) awaitConvergence(t *testing.T) {
 	t.Helper()
-	rig.Eventually(t, waitMax, "all nodes have the same", func() bool {
-		s := ask[statusAnswer](t, d, "status")
+	rig.Eventually(t, waitTimeout, "all nodes have the same", func() bool {
+		s := adminJSON[statusJSON](t, d, "status")
 		for _, n := range s.Nodes {
 			if !n.Reachable || n.Applied == nil || *n.Applied != *s.Nodes[0].Applied {
 				return false
 			}
 		}
-		return len(s.Nodes) == len(nodes()) && s.Quorum
+		return len(s.Nodes) == len(nodeNames()) && s.Quorum
 	})
-	// The nodes are asked one after the other, and names may change meanwhile.
+	// Retry, because the nodes are queried one after another and nicknames may change in between.
 	names := map[string]string{}
 	same := func() bool {
-		for _, n := range nodes() {
+		for _, n := range nodeNames() {
 			var got strings.Builder
-			for _, name := range ask[[]nickAnswer](t, d, n, "nick", "list", "--stale") {
+			for _, name := range adminJSON[[]nickJSON](t, d, n, "nick", "list", "--stale") {
 				fmt.Fprintln(&got, name.Nick, name.Owner, name.State, name.Token)
 			}
 			names[n] = got.String()
 		}
 		return names["n2"] == names["n1"] && names["n3"] == names["n1"]
 	}
-	if !rig.Holds(waitMax, same) {
-		t.Fatalf("names differ for %s: %v", waitMax, names)
+	if !rig.WaitUntil(waitTimeout, same) {
+		t.Fatalf("names differ for %s: %v", waitTimeout, names)
 	}
 }
 
-// key returns the path of a user's private key and creates it if necessary.
-func (d *demo) key(t *testing.T, who string) string {
+// keyPath returns the path of a user's private key and creates it if necessary.
+func (d *demoCluster) keyPath(t *testing.T, keyOwner string) string {
 	t.Helper()
-	for _, path := range []string{d.path("keys", who), filepath.Join(d.base, "keys", who)} {
+	for _, path := range []string{d.path("keys", keyOwner), filepath.Join(d.base, "keys", keyOwner)} {
 		if _, err := os.Stat(path); err == nil {
 			return path
 		}
 	}
-	path := filepath.Join(d.base, "keys", who)
+	path := filepath.Join(d.base, "keys", keyOwner)
 	keygen(t, path)
 	return path
 }
 
-// keylessConfig returns the path of the demo's ssh_config without the keys of its users. Otherwise ssh
-// would offer these as well, and the owner of a name is found among all keys.
-func (d *demo) keylessConfig(t *testing.T) string {
+// keylessConfig returns the path of a copy of the demo's ssh_config without the demo users' keys. Otherwise ssh would
+// offer those keys too, and the server looks for a nickname's owner among all offered keys.
+func (d *demoCluster) keylessConfig(t *testing.T) string {
 	t.Helper()
 	data, err := os.ReadFile(d.path("ssh_config"))
 	if err != nil {
@@ -494,19 +495,19 @@ func (d *demo) keylessConfig(t *testing.T) string {
 	return path
 }
 
-// sshArgs returns the arguments for ssh to log in as name with the key of who.
-func (d *demo) sshArgs(t *testing.T, who, name, node string, more ...string) []string {
+// sshArgs returns the ssh arguments to log in to node with the given nickname, using the key of keyOwner.
+func (d *demoCluster) sshArgs(t *testing.T, keyOwner, name, node string, more ...string) []string {
 	t.Helper()
 	args := []string{"-F", d.path("ssh_config")}
-	if who != name || who != "alice" && who != "bob" && who != "mallory" {
-		args = []string{"-F", d.keylessConfig(t), "-i", d.key(t, who), "-o", "IdentitiesOnly=yes", "-o", "IdentityAgent=none"}
+	if keyOwner != name || keyOwner != "alice" && keyOwner != "bob" && keyOwner != "mallory" {
+		args = []string{"-F", d.keylessConfig(t), "-i", d.keyPath(t, keyOwner), "-o", "IdentitiesOnly=yes", "-o", "IdentityAgent=none"}
 	}
 	return append(append(args, "-l", name, node), more...)
 }
 
-// pipe connects without a terminal.
-func (d *demo) pipe(t *testing.T, who, name, node, stdin string, command ...string) rig.Result {
+// runSSH runs ssh without a terminal, with the given stdin and optional remote command, and waits for it to exit.
+func (d *demoCluster) runSSH(t *testing.T, keyOwner, name, node, stdin string, command ...string) rig.Result {
 	t.Helper()
-	args := append([]string{"-T"}, d.sshArgs(t, who, name, node, command...)...)
+	args := append([]string{"-T"}, d.sshArgs(t, keyOwner, name, node, command...)...)
 	return run(t, d.env, stdin, "ssh", args...)
 }

@@ -14,20 +14,20 @@ import (
 	"moniker/test/rig"
 )
 
-// sshUser has a home folder, and reaches each node by its port, without a HostKeyAlias.
+// sshUser is a user with a separate home directory, who reaches each node by its port and without a HostKeyAlias.
 type sshUser struct {
 	t          *testing.T
-	d          *demo
+	d          *demoCluster
 	name, home string
 }
 
-// sshUser returns a user who has logged in at some nodes. ssh does not look at $HOME, so the configuration names
-// known_hosts, and turns UpdateHostKeys on again.
-func (d *demo) sshUser(t *testing.T, name string, nodes ...int) sshUser {
+// newSSHUser returns a user who has logged in to the given nodes. Because ssh ignores $HOME, the configuration sets
+// the path of known_hosts. That setting disables UpdateHostKeys, so the configuration enables it again.
+func (d *demoCluster) newSSHUser(t *testing.T, name string, nodes ...int) sshUser {
 	t.Helper()
 	u := sshUser{t, d, name, t.TempDir()}
 	config := fmt.Sprintf("User %s\nIdentityFile %s\nUserKnownHostsFile %s/.ssh/known_hosts\nUpdateHostKeys yes\nHashKnownHosts yes\n"+
-		"StrictHostKeyChecking accept-new\nGlobalKnownHostsFile /dev/null\nIdentitiesOnly yes\nIdentityAgent none\n", name, d.key(t, name), u.home)
+		"StrictHostKeyChecking accept-new\nGlobalKnownHostsFile /dev/null\nIdentitiesOnly yes\nIdentityAgent none\n", name, d.keyPath(t, name), u.home)
 	if err := os.Mkdir(filepath.Join(u.home, ".ssh"), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -35,12 +35,12 @@ func (d *demo) sshUser(t *testing.T, name string, nodes ...int) sshUser {
 		t.Fatal(err)
 	}
 	for _, node := range nodes {
-		u.run(node, "send", "lobby", "hello").Want(t, exitDone)
+		u.run(node, "send", "lobby", "hello").Want(t, exitOK)
 	}
 	return u
 }
 
-// args returns the arguments of ssh or moniker chat for a node, which is counted from 1.
+// args returns the arguments that connect ssh or `moniker chat` to a node. Nodes are numbered from 1.
 func (u sshUser) args(node int) []string {
 	return []string{"-F", filepath.Join(u.home, "config"), "-p", strconv.Itoa(u.d.port + node - 1), "127.0.0.1"}
 }
@@ -50,93 +50,93 @@ func (u sshUser) run(node int, command ...string) rig.Result {
 	return run(u.t, u.d.env, "", "ssh", append(u.args(node), command...)...)
 }
 
-// open logs in at a terminal.
-func (u sshUser) open(node int, client ...string) *terminal {
+// logIn runs the given client in a terminal and waits for the chat prompt.
+func (u sshUser) logIn(node int, client ...string) *terminal {
 	u.t.Helper()
-	p := newPerson(u.t, u.name, u.d.env, append(client, u.args(node)...)...)
-	p.waitFor("#lobby "+u.name+">", waitMax)
+	p := newTerminal(u.t, u.name, u.d.env, append(client, u.args(node)...)...)
+	p.waitFor("#lobby "+u.name+">", waitTimeout)
 	return p
 }
 
-var addsHostKey = regexp.MustCompile(`(?m)^sed .*`)
+var addHostKeyCommand = regexp.MustCompile(`(?m)^sed .*`)
 
-// leavesUntold ends a session in which the command that adds a host key must not have been shown.
-func (p *terminal) leavesUntold() {
+// quitAndAssertNoHostKeyNotice ends the session and checks that it never showed the command for adding a host key.
+func (p *terminal) quitAndAssertNoHostKeyNotice() {
 	p.t.Helper()
-	p.does(step{"/hostkey " + p.name, `\[done\]`}) // by its answer the node has heard from the client
-	p.say("/quit")
-	if exit := p.gone(); exit != exitDone || p.saw("sed -i") {
-		p.t.Errorf("%s has the exit status %d and was shown\n%s", p.name, exit, p.shown())
+	p.runStep(commandStep{"/hostkey " + p.name, `\[done\]`}) // This round trip ensures that the node has received the client's earlier requests.
+	p.sendLine("/quit")
+	if exit := p.waitForExit(); exit != exitOK || p.transcriptContains("sed -i") {
+		p.t.Errorf("%s has the exit status %d and was shown\n%s", p.name, exit, p.transcript())
 	}
 }
 
-func TestUsersOfOneAndOfTwoNodesGetThroughAHostKeyRotation(t *testing.T) {
+func TestHostKeyRotationWorksForSingleAndMultiNodeUsers(t *testing.T) {
 	d := startDemo(t)
 	var (
-		two    = d.sshUser(t, "two", 1, 2)
-		one    = d.sshUser(t, "one", 1)
-		script = d.sshUser(t, "script", 1)
-		absent = d.sshUser(t, "absent", 1)
-		stays  = d.sshUser(t, "stays", 1)
-		chat   = d.sshUser(t, "chat", 3)
+		two    = d.newSSHUser(t, "two", 1, 2)
+		one    = d.newSSHUser(t, "one", 1)
+		script = d.newSSHUser(t, "script", 1)
+		absent = d.newSSHUser(t, "absent", 1)
+		stays  = d.newSSHUser(t, "stays", 1)
+		chat   = d.newSSHUser(t, "chat", 3)
 	)
 	wantPending := func(want ...string) {
 		t.Helper()
 		var got []string
-		rig.Holds(waitMax, func() bool {
+		rig.WaitUntil(waitTimeout, func() bool {
 			got = nil
-			for _, p := range ask[[]map[string]any](t, d, "n1", "hostkey", "pending") {
+			for _, p := range adminJSON[[]map[string]any](t, d, "n1", "hostkey", "pending") {
 				got = append(got, fmt.Sprint(p["nick"]))
 			}
 			return slices.Equal(got, want)
 		})
-		shown := d.change(t, "n1", "hostkey", "show").Out
+		shown := d.mustAdmin(t, "n1", "hostkey", "show").Out
 		if !slices.Equal(got, want) || !strings.Contains(shown, fmt.Sprintf("Of 6 users in the last 30 days, %d have", len(want))) {
 			t.Fatalf("%v are pending, want %v:\n%s", got, want, shown)
 		}
 	}
-	open, carried := stays.open(1, "ssh"), chat.open(3, program, "chat")
+	open, chatClient := stays.logIn(1, "ssh"), chat.logIn(3, program, "chat")
 
-	d.change(t, "n1", "hostkey", "rotate")
-	open.shows(0, `sed -i`, waitMax)
+	d.mustAdmin(t, "n1", "hostkey", "rotate")
+	open.waitForMatch(0, `sed -i`, waitTimeout)
 	wantPending("absent", "one", "script", "stays", "two")
 
-	script.run(1, "help").Want(t, exitDone)
-	one.open(1, "ssh").leavesUntold()
+	script.run(1, "help").Want(t, exitOK)
+	one.logIn(1, "ssh").quitAndAssertNoHostKeyNotice()
 	wantPending("absent", "stays", "two")
-	one.open(1, "ssh").leavesUntold() // now ssh asks for nothing
-	failedOver := one.open(2, "ssh")  // for which ssh records only the old key
-	failedOver.shows(0, `sed -i`, waitMax)
-	failedOver.say("/quit")
-	failedOver.gone()
+	one.logIn(1, "ssh").quitAndAssertNoHostKeyNotice() // This time ssh already knows the new key.
+	failedOver := one.logIn(2, "ssh")                  // For this node, ssh records only the old key.
+	failedOver.waitForMatch(0, `sed -i`, waitTimeout)
+	failedOver.sendLine("/quit")
+	failedOver.waitForExit()
 
-	narrow := d.paneWith(t, "two", 44, 50, two.args(1))
+	narrow := d.startTmuxPane(t, "two", 44, 50, two.args(1))
 	var command string
-	rig.Eventually(t, waitMax, "the user of two nodes is told", func() bool {
-		command = addsHostKey.FindString(narrow.captured("-J")) // as a selection copies it
+	rig.Eventually(t, waitTimeout, "the user of two nodes is told", func() bool {
+		command = addHostKeyCommand.FindString(narrow.capture("-J")) // Join wrapped lines, as copying a selection does.
 		return strings.Contains(command, "known_hosts")
 	})
 	wantPending("absent", "stays", "two")
 	if added := run(t, append(slices.Clip(d.env), "HOME="+two.home), "", "sh", "-c", command).Want(t, 0).Out; strings.Count(added, "\n") != 2 {
 		t.Fatalf("%s prints\n%s", command, added)
 	}
-	narrow.types("/hostkey done\r")
+	narrow.typeText("/hostkey done\r")
 	wantPending("absent", "stays")
-	two.open(2, "ssh").leavesUntold()
+	two.logIn(2, "ssh").quitAndAssertNoHostKeyNotice()
 
-	d.change(t, "n1", "hostkey", "rotate", "--finish").Want(t, exitDone, "2 have not learned", "absent")
+	d.mustAdmin(t, "n1", "hostkey", "rotate", "--finish").Want(t, exitOK, "2 have not learned", "absent")
 	for _, r := range []rig.Result{two.run(1, "help"), two.run(2, "help"), one.run(1, "help"), script.run(1, "help")} {
-		r.Want(t, exitDone)
+		r.Want(t, exitOK)
 	}
 	absent.run(1, "help").Want(t, 255, "HOST IDENTIFICATION HAS CHANGED")
-	lines := regexp.MustCompile(`(?m)^.* ssh-ed25519 .*`).FindAllString(d.change(t, "n1", "hostkey", "show").Out, -1)
+	lines := regexp.MustCompile(`(?m)^.* ssh-ed25519 .*`).FindAllString(d.mustAdmin(t, "n1", "hostkey", "show").Out, -1)
 	if err := os.WriteFile(filepath.Join(absent.home, ".ssh", "known_hosts"), []byte(strings.Join(lines, "\n")+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	absent.run(2, "-o", "StrictHostKeyChecking=yes", "help").Want(t, exitDone)
+	absent.run(2, "-o", "StrictHostKeyChecking=yes", "help").Want(t, exitOK)
 
 	d.kill(t, "n3", syscall.SIGKILL)
-	carried.say("at another node")
-	open.hears("chat", "at another node", waitMax)
-	carried.leavesUntold()
+	chatClient.sendLine("at another node")
+	open.waitForMessage("chat", "at another node", waitTimeout)
+	chatClient.quitAndAssertNoHostKeyNotice()
 }

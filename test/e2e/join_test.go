@@ -12,23 +12,23 @@ import (
 	"moniker/test/rig"
 )
 
-func TestJoinByHand(t *testing.T) {
-	d := unstartedDemo(t)
+func TestNodesJoinManuallyWithTokens(t *testing.T) {
+	d := prepareDemo(t)
 	port := ports.Free(t)
-	people := func(i int) string { return fmt.Sprintf("127.0.0.1:%d", port+i) }
-	peers := func(i int) string { return fmt.Sprintf("127.0.0.1:%d", port+ports.Offset+i) }
+	sshAddr := func(i int) string { return fmt.Sprintf("127.0.0.1:%d", port+i) }
+	peerAddr := func(i int) string { return fmt.Sprintf("127.0.0.1:%d", port+ports.PeerOffset+i) }
 	line := func(i int, more ...string) []string {
-		name := nodes()[i]
-		return append([]string{"serve", "--dir", d.path(name), "--name", name, "--ssh", people(i), "--peer", peers(i)}, more...)
+		name := nodeNames()[i]
+		return append([]string{"serve", "--dir", d.path(name), "--name", name, "--ssh", sshAddr(i), "--peer", peerAddr(i)}, more...)
 	}
 	start := func(i int, more ...string) *rig.Process {
 		t.Helper()
-		ready := fmt.Sprintf("%s is ready: ssh -p %d 127.0.0.1\n", nodes()[i], port+i)
-		return d.startNode(t, ready, append([]string{program}, line(i, more...)...)...)
+		ready := fmt.Sprintf("%s is ready: ssh -p %d 127.0.0.1\n", nodeNames()[i], port+i)
+		return d.launchAndAwaitOutput(t, ready, append([]string{program}, line(i, more...)...)...)
 	}
 	token := func(file string, more ...string) string {
 		t.Helper()
-		r := d.admin(t, append([]string{"n1", "token", "create"}, more...)...).Want(t, 0)
+		r := d.runAdmin(t, append([]string{"n1", "token", "create"}, more...)...).Want(t, 0)
 		if strings.Count(r.Out, "\n") != 1 || !strings.HasPrefix(r.Err, "One node can join with this token within ") {
 			t.Fatalf("%s", r)
 		}
@@ -40,23 +40,23 @@ func TestJoinByHand(t *testing.T) {
 	}
 	refused := func(i int, file string) {
 		t.Helper()
-		moniker(t, d.env, line(i, "--join", peers(0), "--token", "@"+file)...).Want(t, 1,
-			"moniker: "+peers(0)+" does not ", "token", "used", "expired", "admin token create")
+		runMoniker(t, d.env, line(i, "--join", peerAddr(0), "--token", "@"+file)...).Want(t, 1,
+			"moniker: "+peerAddr(0)+" does not ", "token", "used", "expired", "admin token create")
 	}
 
-	moniker(t, d.env, line(0)...).Want(t, 2, "moniker: n1 is not in a cluster yet.\n  To make a new cluster: --init\n")
+	runMoniker(t, d.env, line(0)...).Want(t, 2, "moniker: n1 is not in a cluster yet.\n  To make a new cluster: --init\n")
 	n1 := start(0, "--init")
 	first := token("first")
-	n2 := start(1, "--join", peers(0), "--token", "@"+first)
-	rig.Eventually(t, waitMax, "n2 counts", func() bool {
-		s := ask[statusAnswer](t, d, "n1", "status")
+	n2 := start(1, "--join", peerAddr(0), "--token", "@"+first)
+	rig.Eventually(t, waitTimeout, "n2 counts", func() bool {
+		s := adminJSON[statusJSON](t, d, "n1", "status")
 		return len(s.Nodes) == 2 && s.Nodes[1].Voter && s.Nodes[1].Reachable
 	})
 
 	refused(2, first)
 	expired := token("expired", "--ttl", "1s")
-	rig.Eventually(t, waitMax, "the token has expired", func() bool {
-		return len(ask[[]map[string]any](t, d, "n1", "token", "list")) == 1
+	rig.Eventually(t, waitTimeout, "the token has expired", func() bool {
+		return len(adminJSON[[]map[string]any](t, d, "n1", "token", "list")) == 1
 	})
 	refused(2, expired)
 	good := token("good")
@@ -68,16 +68,16 @@ func TestJoinByHand(t *testing.T) {
 	if err := os.WriteFile(mistyped, swapCharacters(data), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	moniker(t, d.env, line(2, "--join", peers(0), "--token", "@"+mistyped)...).Want(t, 1, "mistyped is mistyped or incomplete.", "admin token create")
-	moniker(t, d.env, line(2, "--join", peers(0), "--token", "@"+filepath.Join(d.base, "none"))...).Want(t, 1, "cannot read ", "none: no such file or directory.")
-	moniker(t, d.env, line(2, "--join", peers(0), "--token", strings.TrimSpace(string(data)))...).Want(t, 2, "moniker: --token requires a file: --token @FILE.\n")
-	moniker(t, d.env, line(2, "--join", peers(0))...).Want(t, 2, "moniker: --join requires a token.\n")
-	moniker(t, d.env, line(2, "--advertise-peer", "127.0.0.1:1", "--join", peers(0), "--token", "@"+good)...).Want(t, 1,
-		"moniker: "+peers(0)+" refused the join: n1 cannot reach n3 at 127.0.0.1:1; ", "use the same token")
-	// After the refusals, the folder and the valid token can still be used.
-	n3 := start(2, "--join", peers(0), "--token", "@"+good)
-	d.settled(t)
-	for _, n := range nodes() {
+	runMoniker(t, d.env, line(2, "--join", peerAddr(0), "--token", "@"+mistyped)...).Want(t, 1, "mistyped is mistyped or incomplete.", "admin token create")
+	runMoniker(t, d.env, line(2, "--join", peerAddr(0), "--token", "@"+filepath.Join(d.base, "none"))...).Want(t, 1, "cannot read ", "none: no such file or directory.")
+	runMoniker(t, d.env, line(2, "--join", peerAddr(0), "--token", strings.TrimSpace(string(data)))...).Want(t, 2, "moniker: --token requires a file: --token @FILE.\n")
+	runMoniker(t, d.env, line(2, "--join", peerAddr(0))...).Want(t, 2, "moniker: --join requires a token.\n")
+	runMoniker(t, d.env, line(2, "--advertise-peer", "127.0.0.1:1", "--join", peerAddr(0), "--token", "@"+good)...).Want(t, 1,
+		"moniker: "+peerAddr(0)+" refused the join: n1 cannot reach n3 at 127.0.0.1:1; ", "use the same token")
+	// After the failed joins, the data directory and the valid token can still be used.
+	n3 := start(2, "--join", peerAddr(0), "--token", "@"+good)
+	d.awaitConvergence(t)
+	for _, n := range nodeNames() {
 		if got, want := fingerprint(t, d.path(n, "ssh_host_key")), fingerprint(t, d.path("n1", "ssh_host_key")); got != want {
 			t.Errorf("%s shows the host key %s, want %s", n, got, want)
 		}
@@ -88,20 +88,20 @@ func TestJoinByHand(t *testing.T) {
 		c.Signal(syscall.SIGTERM)
 	}
 	for _, c := range []*rig.Process{n1, n2, n3} {
-		if exit, ok := c.Wait(waitMax); !ok || exit != 0 {
+		if exit, ok := c.Wait(waitTimeout); !ok || exit != 0 {
 			t.Fatalf("exit %d, %v: %s", exit, ok, c.Err.String())
 		}
 	}
-	again := make([]*rig.Process, 3)
-	for i, more := range [][]string{{"--init"}, {"--join", peers(0), "--token", "@" + first}, {"--join", peers(0), "--token", "@" + good}} {
-		again[i] = d.launch(t, append([]string{program}, line(i, more...)...)...)
+	restarted := make([]*rig.Process, 3)
+	for i, more := range [][]string{{"--init"}, {"--join", peerAddr(0), "--token", "@" + first}, {"--join", peerAddr(0), "--token", "@" + good}} {
+		restarted[i] = d.launch(t, append([]string{program}, line(i, more...)...)...)
 	}
-	for i, c := range again {
-		if err := c.AwaitOutput(nodes()[i]+" is ready", readyWithin); err != nil {
+	for i, c := range restarted {
+		if err := c.AwaitOutput(nodeNames()[i]+" is ready", readyTimeout); err != nil {
 			t.Fatal(err)
 		}
 	}
-	d.settled(t)
+	d.awaitConvergence(t)
 }
 
 // swapCharacters returns a token with two characters exchanged.

@@ -16,31 +16,31 @@ import (
 // program is the path of the binary under test. Only TestMain sets it.
 var program string
 
-// shared is a demo for tests that do not harm its nodes.
+// shared holds the demo for the tests that do not disrupt its nodes.
 var shared struct {
 	once sync.Once
-	demo *demo
+	demo *demoCluster
 	err  error
 }
 
-// lanes has an element for each test that runs a demo beside other tests. A demo is idle for much of
-// its test, but more of them would take the CPU from the tests of faults, which check time limits.
-var lanes = make(chan struct{}, 3)
+// demoSlots is a semaphore that limits how many tests run their own demo at the same time. A demo is mostly idle, but
+// more demos would take CPU time from the fault tests, which check time limits.
+var demoSlots = make(chan struct{}, 3)
 
-// inLane runs the test in parallel with others once a lane is free. With the race detector the test
-// runs alone.
-func inLane(t *testing.T) {
+// acquireDemoSlot marks the test as parallel and waits for a free demo slot. With the race detector or in a
+// measurement run, the test runs alone.
+func acquireDemoSlot(t *testing.T) {
 	if long.Race || *faultRuns > 1 {
 		return
 	}
 	t.Parallel()
-	lanes <- struct{}{}
-	t.Cleanup(func() { <-lanes })
+	demoSlots <- struct{}{}
+	t.Cleanup(func() { <-demoSlots })
 }
 
-func TestMain(m *testing.M) { os.Exit(runAll(m)) }
+func TestMain(m *testing.M) { os.Exit(buildAndRunTests(m)) }
 
-func runAll(m *testing.M) int {
+func buildAndRunTests(m *testing.M) int {
 	dir, err := os.MkdirTemp("", "e2e-")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -56,21 +56,21 @@ func runAll(m *testing.M) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	long.Parallel(100) // more than there are, because tests that wait for one of the lanes count, too
+	long.Parallel(100) // The limit must cover all tests, because tests that wait for a demo slot count as running.
 	exit := sources.Run(m, rig.Moniker, "moniker/test/chaos/node")
 	if shared.demo != nil {
-		if err := shared.demo.end(); err != nil {
+		if err := shared.demo.shutdown(); err != nil {
 			fmt.Fprintln(os.Stderr, "the shared demo:", err)
 			exit = max(exit, 1)
 		}
 		os.RemoveAll(shared.demo.base)
 	}
-	if err := endFaults(); err != nil {
+	if err := shutDownSharedCluster(); err != nil {
 		fmt.Fprintln(os.Stderr, "the cluster that clients were hurt on:", err)
 		exit = max(exit, 1)
 	}
 	if testing.Verbose() {
-		fmt.Print(faults.String())
+		fmt.Print(faultMeasurements.String())
 	}
 	return exit
 }

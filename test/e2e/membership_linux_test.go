@@ -18,27 +18,27 @@ import (
 
 const (
 	exitRemoved = 5
-	stepWithin  = 3 * waitMax // for what takes elections, or several of the nodes' periodic checks
+	stepTimeout = 3 * waitTimeout // allows for elections and for several of the nodes' periodic checks
 )
 
-// fleet is a cluster whose nodes come, go and move between machines.
+// fleet is a cluster whose nodes join, leave and move between machines.
 type fleet struct {
 	*faultCluster
-	t       *testing.T
-	lines   map[string][]string // the command line of each member
-	running map[string]*rig.Process
-	doors   map[string]string // where users reach each member
-	router  *router
-	desk    *machine // of the users
-	posted  []string
+	t             *testing.T
+	commandLines  map[string][]string // the command line of each member
+	running       map[string]*rig.Process
+	sshAddrs      map[string]string // the address at which users reach each member
+	router        *router
+	clientMachine *machine // the machine that users connect from
+	posted        []string
 }
 
-// TestFiveNodesComeMoveAndGo takes one cluster through all that happens to nodes over the years.
-// After each step every node accepts a message and has all earlier ones.
-func TestFiveNodesComeMoveAndGo(t *testing.T) {
+// TestFiveNodesJoinMoveAndLeave takes one cluster through the membership changes and maintenance of a long-lived
+// deployment. After each step, every node must accept a message and have all earlier messages.
+func TestFiveNodesJoinMoveAndLeave(t *testing.T) {
 	rig.RequireTools(t, "strace")
 	if !long.Race {
-		inParallel(t) // not in a lane, because the longest test must start at once
+		parallelUnlessMeasuring(t) // Do not wait for a demo slot, because the longest test must start immediately.
 	}
 	f := newFleet(t)
 	for _, step := range []struct {
@@ -46,17 +46,17 @@ func TestFiveNodesComeMoveAndGo(t *testing.T) {
 		run  func()
 	}{
 		{"join", f.joinAndPromote},
-		{"twin", f.startTwin},
-		{"move one", f.moveOne},
+		{"twin", f.checkClonedNodeIsRejected},
+		{"move one", f.moveOneNode},
 		{"rotate", f.rotateSecrets},
-		{"replace", f.replaceFounder},
-		{"move all", f.moveAllFarApart},
-		{"slow disk", f.slowDisk},
-		{"clock", f.wrongClock},
+		{"replace", f.replaceBootstrapNode},
+		{"move all", f.moveAllBehindSlowNAT},
+		{"slow disk", f.checkSlowDiskIsReported},
+		{"clock", f.checkClockSkewIsReported},
 	} {
 		began := time.Now()
 		step.run()
-		f.talk()
+		f.checkAllNodesServe()
 		t.Logf("%s: %s", step.name, time.Since(began).Round(time.Second/10))
 	}
 }
@@ -64,30 +64,30 @@ func TestFiveNodesComeMoveAndGo(t *testing.T) {
 func newFleet(t *testing.T) *fleet {
 	n := newNetwork(t)
 	f := &fleet{
-		faultCluster: &faultCluster{demo: newDemo(n.dir, false), net: n, nodes: map[string]*machine{}},
-		t:            t, lines: map[string][]string{}, running: map[string]*rig.Process{}, doors: map[string]string{},
+		faultCluster: &faultCluster{demoCluster: newDemo(n.dir, false), net: n, nodes: map[string]*machine{}},
+		t:            t, commandLines: map[string][]string{}, running: map[string]*rig.Process{}, sshAddrs: map[string]string{},
 	}
 	t.Cleanup(func() {
-		f.report(t)
+		f.checkLogs(t)
 		for _, p := range f.running {
 			p.Kill() // a graceful stop waits for a majority
 		}
-		if err := f.end(); err != nil {
+		if err := f.shutdown(); err != nil {
 			t.Error(err)
 		}
 	})
-	f.router, f.desk = &router{machine: n.machine(t, "router")}, n.machine(t, "desk")
+	f.router, f.clientMachine = &router{machine: n.addMachine(t, "router")}, n.addMachine(t, "desk")
 	return f
 }
 
-func (f *fleet) names() []string { return slices.Sorted(maps.Keys(f.lines)) }
+func (f *fleet) memberNames() []string { return slices.Sorted(maps.Keys(f.commandLines)) }
 
-func (f *fleet) peer(name string) string { return f.nodes[name].ip + ":" + peersPort }
+func (f *fleet) peerAddr(name string) string { return f.nodes[name].ip + ":" + peerPort }
 
 func (f *fleet) await(what string, ok func() bool) {
 	f.t.Helper()
-	if !rig.Holds(stepWithin, ok) {
-		f.t.Fatalf("not within %s: %s\n%s", stepWithin, what, f.admin(f.t, "n2", "status"))
+	if !rig.WaitUntil(stepTimeout, ok) {
+		f.t.Fatalf("not within %s: %s\n%s", stepTimeout, what, f.runAdmin(f.t, "n2", "status"))
 	}
 }
 
@@ -95,25 +95,25 @@ func (f *fleet) await(what string, ok func() bool) {
 // at any time.
 func (f *fleet) retry(command func() rig.Result, ok func(rig.Result) bool) (r rig.Result) {
 	f.t.Helper()
-	if !rig.Holds(stepWithin, func() bool { r = command(); return ok(r) }) {
-		f.t.Fatalf("after %s the result is still %s", stepWithin, r)
+	if !rig.WaitUntil(stepTimeout, func() bool { r = command(); return ok(r) }) {
+		f.t.Fatalf("after %s the result is still %s", stepTimeout, r)
 	}
 	return r
 }
 
-// says repeats an admin command until it prints a text.
-func (f *fleet) says(text string, args ...string) {
+// awaitAdminOutput repeats an admin command until its output contains text.
+func (f *fleet) awaitAdminOutput(text string, args ...string) {
 	f.t.Helper()
-	f.retry(func() rig.Result { return f.admin(f.t, args...) }, func(r rig.Result) bool { return strings.Contains(r.Out+r.Err, text) })
+	f.retry(func() rig.Result { return f.runAdmin(f.t, args...) }, func(r rig.Result) bool { return strings.Contains(r.Out+r.Err, text) })
 }
 
-// do repeats an admin command until it succeeds, and returns its output.
-func (f *fleet) do(args ...string) string {
+// retryAdmin repeats an admin command until it succeeds, and returns its output.
+func (f *fleet) retryAdmin(args ...string) string {
 	f.t.Helper()
-	return f.retry(func() rig.Result { return f.admin(f.t, args...) }, func(r rig.Result) bool { return r.Exit == exitDone }).Out
+	return f.retry(func() rig.Result { return f.runAdmin(f.t, args...) }, func(r rig.Result) bool { return r.Exit == exitOK }).Out
 }
 
-func (f *fleet) logged(name, text string) {
+func (f *fleet) awaitLogLine(name, text string) {
 	f.t.Helper()
 	f.await(name+" logs: "+text, func() bool {
 		log, _ := os.ReadFile(f.path(name, "log"))
@@ -121,8 +121,8 @@ func (f *fleet) logged(name, text string) {
 	})
 }
 
-// write writes a file of the test and returns its path.
-func (f *fleet) write(name, text string) string {
+// writeFile writes a file in the test's directory and returns its path.
+func (f *fleet) writeFile(name, text string) string {
 	path := filepath.Join(f.base, name)
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		f.t.Fatal(err)
@@ -130,30 +130,30 @@ func (f *fleet) write(name, text string) string {
 	return path
 }
 
-// place gives a node a new machine and a command line for it.
-func (f *fleet) place(name string, more ...string) {
-	m := f.net.machine(f.t, name)
-	f.nodes[name], f.doors[name] = m, m.ip+":"+peoplePort
-	f.lines[name] = append(m.on(program, "serve", "--dir", f.path(name), "--name", name, "--ssh", f.doors[name], "--peer", f.peer(name)), more...)
+// assignMachine creates a new machine for a node and builds the node's command line.
+func (f *fleet) assignMachine(name string, more ...string) {
+	m := f.net.addMachine(f.t, name)
+	f.nodes[name], f.sshAddrs[name] = m, m.ip+":"+sshPort
+	f.commandLines[name] = append(m.wrapCommand(program, "serve", "--dir", f.path(name), "--name", name, "--ssh", f.sshAddrs[name], "--peer", f.peerAddr(name)), more...)
 }
 
-// invitation returns the options with which a new node joins.
-func (f *fleet) invitation(through string, options ...string) []string {
-	token := f.do(append([]string{through, "token", "create"}, options...)...)
-	return []string{"--join", f.peer(through), "--token", "@" + f.write("token", token)}
+// joinFlags creates a join token on member and returns the flags that a new node needs to join.
+func (f *fleet) joinFlags(member string, options ...string) []string {
+	token := f.retryAdmin(append([]string{member, "token", "create"}, options...)...)
+	return []string{"--join", f.peerAddr(member), "--token", "@" + f.writeFile("token", token)}
 }
 
 func (f *fleet) run(line ...string) rig.Result { return run(f.t, f.env, "", line[0], line[1:]...) }
 
-func (f *fleet) start(name string) { f.running[name] = f.launch(f.t, f.lines[name]...) }
+func (f *fleet) start(name string) { f.running[name] = f.launch(f.t, f.commandLines[name]...) }
 
 func (f *fleet) crash(name string) {
 	f.running[name].Kill()
 }
 
-// admit starts a new node and waits until it serves. A join fails during an election, and the same
-// command line continues it.
-func (f *fleet) admit(name string) {
+// startAndJoin starts a new node and waits until it serves. It restarts the node if it exits, because a join can fail
+// during an election and the same command line resumes it.
+func (f *fleet) startAndJoin(name string) {
 	f.start(name)
 	f.await(name+" is ready", func() bool {
 		if p := f.running[name]; p.Ended() {
@@ -164,167 +164,176 @@ func (f *fleet) admit(name string) {
 	})
 }
 
-// awaitVoters waits until all members vote and have told the cluster where users reach them.
+// awaitVoters waits until all members are voters and have advertised their SSH addresses.
 func (f *fleet) awaitVoters() {
 	f.t.Helper()
 	f.await("all nodes vote", func() bool {
-		s := decode[statusAnswer](f.t, f.do("n2", "status", "-o", "json"))
-		return s.Quorum && len(s.Nodes) == len(f.lines) &&
-			!slices.ContainsFunc(s.Nodes, func(n nodeAnswer) bool { return !n.Voter || !n.Reachable || n.SSH != f.doors[n.Name] })
+		s := decodeStrictJSON[statusJSON](f.t, f.retryAdmin("n2", "status", "-o", "json"))
+		return s.Quorum && len(s.Nodes) == len(f.commandLines) &&
+			!slices.ContainsFunc(s.Nodes, func(n nodeJSON) bool { return !n.Voter || !n.Reachable || n.SSH != f.sshAddrs[n.Name] })
 	})
 }
 
-// login returns the command line of a user who accepts only known host keys, and learns new ones.
-func (f *fleet) login(who, node string, command ...string) []string {
-	host, port, _ := net.SplitHostPort(f.doors[node])
-	return append(f.desk.on("ssh", "-F", f.path("ssh_config"), "-o", "UpdateHostKeys=yes", "-i", f.key(f.t, who), "-p", port, who+"@"+host), command...)
+// clientCommandLine returns an ssh command line that accepts only known host keys and learns new ones through
+// UpdateHostKeys.
+func (f *fleet) clientCommandLine(who, node string, command ...string) []string {
+	host, port, _ := net.SplitHostPort(f.sshAddrs[node])
+	return append(f.clientMachine.wrapCommand("ssh", "-F", f.path("ssh_config"), "-o", "UpdateHostKeys=yes", "-i", f.keyPath(f.t, who), "-p", port, who+"@"+host), command...)
 }
 
 // post sends a message through a node.
 func (f *fleet) post(node string) (text string) {
 	f.t.Helper()
 	text = fmt.Sprintf("message %d through %s", len(f.posted), node)
-	f.retry(func() rig.Result { return f.run(f.login("alice", node, "send", "lobby", text)...) }, func(r rig.Result) bool { return r.Exit == exitDone })
+	f.retry(func() rig.Result { return f.run(f.clientCommandLine("alice", node, "send", "lobby", text)...) }, func(r rig.Result) bool { return r.Exit == exitOK })
 	f.posted = append(f.posted, text)
 	return text
 }
 
-func (f *fleet) talk() {
+func (f *fleet) checkAllNodesServe() {
 	f.t.Helper()
 	f.awaitVoters()
-	for _, node := range f.names() {
+	for _, node := range f.memberNames() {
 		f.post(node)
-		f.retry(func() rig.Result { return f.run(f.login("alice", node, "history", "-n", "200", "lobby")...) },
-			func(r rig.Result) bool { return r.Exit == exitDone }).Want(f.t, exitDone, f.posted...)
+		f.retry(func() rig.Result {
+			return f.run(f.clientCommandLine("alice", node, "history", "-n", "200", "lobby")...)
+		},
+			func(r rig.Result) bool { return r.Exit == exitOK }).Want(f.t, exitOK, f.posted...)
 	}
 }
 
-// joinAndPromote adds four non-voters, so that they get the key of the CA only by their promotion.
+// joinAndPromote bootstraps the cluster, adds four nodes and promotes them. They join as non-voters, so that they
+// receive the CA key only on promotion.
 func (f *fleet) joinAndPromote() {
-	f.place("n1", "--init")
-	f.admit("n1")
-	f.do("n1", "setting", "set", "rate.lines", "60000")
+	f.assignMachine("n1", "--init")
+	f.startAndJoin("n1")
+	f.retryAdmin("n1", "setting", "set", "rate.lines", "60000")
 	for _, name := range []string{"n2", "n3", "n4", "n5"} {
-		f.place(name, f.invitation("n1", "--non-voter")...)
+		f.assignMachine(name, f.joinFlags("n1", "--non-voter")...)
 		wrong := f.router.ip + ":1"
-		f.retry(func() rig.Result { return f.run(slices.Concat(f.lines[name], []string{"--advertise-peer", wrong})...) },
+		f.retry(func() rig.Result {
+			return f.run(slices.Concat(f.commandLines[name], []string{"--advertise-peer", wrong})...)
+		},
 			func(r rig.Result) bool { return strings.Contains(r.Err, "n1 cannot reach "+name+" at "+wrong) })
-		f.admit(name) // with the same token
+		f.startAndJoin(name) // The failed join did not use up the token.
 	}
-	f.writeConfig(f.t)
-	for _, name := range f.names()[1:] {
-		f.do("n1", "node", "promote", name)
+	f.writeSSHConfig(f.t)
+	for _, name := range f.memberNames()[1:] {
+		f.retryAdmin("n1", "node", "promote", name)
 	}
 }
 
-// startTwin starts a copy of a node's folder on another machine.
-func (f *fleet) startTwin() {
+// checkClonedNodeIsRejected checks that a copy of a running node's data directory cannot be started on another
+// machine.
+func (f *fleet) checkClonedNodeIsRejected() {
 	f.crash("n5")
 	f.run("cp", "-a", f.path("n5"), f.path("twin")).Want(f.t, 0)
 	f.start("n5")
 	f.post("n5")
 	f.awaitVoters()
-	m := f.net.machine(f.t, "twin")
-	f.run(m.on(program, "serve", "--dir", f.path("twin"), "--ssh", m.ip+":"+peoplePort, "--peer", m.ip+":"+peersPort)...).
+	m := f.net.addMachine(f.t, "twin")
+	f.run(m.wrapCommand(program, "serve", "--dir", f.path("twin"), "--ssh", m.ip+":"+sshPort, "--peer", m.ip+":"+peerPort)...).
 		Want(f.t, exitRefused, "another process runs with the key of this node")
 }
 
-func (f *fleet) moveOne() {
+func (f *fleet) moveOneNode() {
 	f.crash("n3")
-	f.place("n3")
+	f.assignMachine("n3")
 	f.start("n3")
 }
 
-// rotateSecrets changes the host key, and the CA while a node is down. A user stays connected.
+// rotateSecrets rotates the host key, and then rotates the CA while a node is down. A user stays connected
+// throughout.
 func (f *fleet) rotateSecrets() {
-	bob := newPerson(f.t, "bob", f.env, f.login("bob", "n3")...)
+	bob := newTerminal(f.t, "bob", f.env, f.clientCommandLine("bob", "n3")...)
 	defer bob.Close()
 	bob.waitForPrompt("#lobby bob>")
 	old := fingerprint(f.t, f.path("n2", "ssh_host_key"))
-	f.says("there is a new host key already", "n2", "hostkey", "rotate")
+	f.awaitAdminOutput("there is a new host key already", "n2", "hostkey", "rotate")
 	f.await("OpenSSH has learned the new host key", func() bool {
 		f.post("n2")
 		known, _ := os.ReadFile(filepath.Join(f.base, "known_hosts"))
 		return strings.Count(string(known), "ssh-ed25519") == 2
 	})
-	f.says("there is no new host key yet", "n2", "hostkey", "rotate", "--finish")
+	f.awaitAdminOutput("there is no new host key yet", "n2", "hostkey", "rotate", "--finish")
 
 	f.crash("n4")
-	ca := decode[struct {
+	ca := decodeStrictJSON[struct {
 		Fingerprint string   `json:"fingerprint"`
 		NotReached  []string `json:"not_reached"`
-	}](f.t, f.do("n2", "ca", "rotate", "-o", "json"))
+	}](f.t, f.retryAdmin("n2", "ca", "rotate", "-o", "json"))
 	if !slices.Contains(ca.NotReached, "n4") {
 		f.t.Errorf("n4 is down, and the answer is %+v", ca)
 	}
 	f.start("n4")
-	f.await("all nodes have the new CA", func() bool { return strings.Count(f.do("n2", "ca", "show", "-o", "json"), ca.Fingerprint) == 5 })
-	for _, name := range f.names() {
+	f.await("all nodes have the new CA", func() bool { return strings.Count(f.retryAdmin("n2", "ca", "show", "-o", "json"), ca.Fingerprint) == 5 })
+	for _, name := range f.memberNames() {
 		f.await(name+" has the new host key", func() bool { return fingerprint(f.t, f.path(name, "ssh_host_key")) != old })
 	}
-	bob.waitFor(f.post("n4"), stepWithin)
+	bob.waitFor(f.post("n4"), stepTimeout)
 }
 
-// replaceFounder removes n1. A node that was promoted and missed the rotation admits its successor.
-func (f *fleet) replaceFounder() {
+// replaceBootstrapNode removes n1 and joins a new n1. The join goes through n4, which started as a non-voter and was
+// down during the CA rotation.
+func (f *fleet) replaceBootstrapNode() {
 	f.retry(func() rig.Result {
-		f.admin(f.t, "n2", "node", "lead", "n2")
-		return f.admin(f.t, "n2", "node", "remove", "n1")
-	}, func(r rig.Result) bool { return r.Exit == exitDone || strings.Contains(r.Err, "there is no node") })
-	if exit, ok := f.running["n1"].Wait(stepWithin); !ok || exit != exitRemoved {
+		f.runAdmin(f.t, "n2", "node", "lead", "n2")
+		return f.runAdmin(f.t, "n2", "node", "remove", "n1")
+	}, func(r rig.Result) bool { return r.Exit == exitOK || strings.Contains(r.Err, "there is no node") })
+	if exit, ok := f.running["n1"].Wait(stepTimeout); !ok || exit != exitRemoved {
 		f.t.Fatalf("the removed node has ended: %t, with status %d", ok, exit)
 	}
-	f.run(f.lines["n1"]...).Want(f.t, exitRemoved, "removed")
+	f.run(f.commandLines["n1"]...).Want(f.t, exitRemoved, "removed")
 	if err := os.RemoveAll(f.path("n1")); err != nil {
 		f.t.Fatal(err)
 	}
-	f.place("n1", f.invitation("n4")...)
-	f.admit("n1")
+	f.assignMachine("n1", f.joinFlags("n4")...)
+	f.startAndJoin("n1")
 }
 
-// moveAllFarApart starts all nodes on new machines behind NAT, with round trips of 300 ms.
-func (f *fleet) moveAllFarApart() {
+// moveAllBehindSlowNAT starts all nodes on new machines behind NAT, with round trips of 300 ms.
+func (f *fleet) moveAllBehindSlowNAT() {
 	hint := ""
-	for _, name := range f.names() {
+	for _, name := range f.memberNames() {
 		f.crash(name)
-		f.place(name)
-		peer := f.router.forward(f.t, f.peer(name))
+		f.assignMachine(name)
+		peer := f.router.forwardPort(f.t, f.peerAddr(name))
 		if name == "n1" {
 			hint = peer
 		}
-		f.doors[name] = f.router.forward(f.t, f.doors[name])
-		f.lines[name] = append(f.lines[name], "--advertise-peer", peer, "--advertise-ssh", f.doors[name], "--join", hint)
+		f.sshAddrs[name] = f.router.forwardPort(f.t, f.sshAddrs[name])
+		f.commandLines[name] = append(f.commandLines[name], "--advertise-peer", peer, "--advertise-ssh", f.sshAddrs[name], "--join", hint)
 	}
 	f.router.delay.Store(int64(150 * time.Millisecond))
 	defer f.router.delay.Store(0)
 	f.start("n1")
-	f.logged("n1", "this node waits for a leader: no other node answers")
-	for _, name := range f.names()[1:] {
+	f.awaitLogLine("n1", "this node waits for a leader: no other node answers")
+	for _, name := range f.memberNames()[1:] {
 		f.start(name)
 	}
 	f.awaitVoters()
 	f.post("n3")
-	f.logged("n2", "lines take long to be accepted")
-	f.says("and back takes", "n2", "status")
+	f.awaitLogLine("n2", "lines take long to be accepted")
+	f.awaitAdminOutput("and back takes", "n2", "status")
 }
 
-// slowDisk delays each fsync of a node.
-func (f *fleet) slowDisk() {
+// checkSlowDiskIsReported delays each fsync of a node and waits until `admin status` reports the slow disk.
+func (f *fleet) checkSlowDiskIsReported() {
 	tracer := f.launch(f.t, "strace", "-f", "-qq", "-o", "/dev/null", "-e", "trace=fdatasync,fsync", "-e", "inject=fdatasync,fsync:delay_enter=200000",
 		"-p", strconv.Itoa(f.running["n5"].Pid()))
 	f.await("status names the disk", func() bool {
 		f.post("n5")
-		return strings.Contains(f.do("n5", "status"), "the disk of n5 takes")
+		return strings.Contains(f.retryAdmin("n5", "status"), "the disk of n5 takes")
 	})
 	tracer.Kill()
 }
 
-// wrongClock runs a node with the program of test/chaos, whose clock can be set. That program ends
-// with its input, so it gets a terminal.
-func (f *fleet) wrongClock() {
-	node := rig.Program(f.t, "moniker/test/chaos/node")
+// checkClockSkewIsReported restarts a node with a skewed clock, using the binary from test/chaos, and waits for the
+// warnings. The binary runs in a terminal, because it exits when its stdin is closed.
+func (f *fleet) checkClockSkewIsReported() {
+	node := rig.BuildForTest(f.t, "moniker/test/chaos/node")
 	f.crash("n4")
-	newPerson(f.t, "n4", f.env, f.nodes["n4"].on("env", "MONIKER_CHAOS_CLOCK="+f.write("clock", "1h"), node, "--dir", f.path("n4"))...)
-	f.logged("n4", "the clock of this node differs")
-	f.says("The clock of n4 is ", "n4", "status")
+	newTerminal(f.t, "n4", f.env, f.nodes["n4"].wrapCommand("env", "MONIKER_CHAOS_CLOCK="+f.writeFile("clock", "1h"), node, "--dir", f.path("n4"))...)
+	f.awaitLogLine("n4", "the clock of this node differs")
+	f.awaitAdminOutput("The clock of n4 is ", "n4", "status")
 }

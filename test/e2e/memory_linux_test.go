@@ -23,21 +23,21 @@ import (
 )
 
 const (
-	memoryCap    = 512 << 20
-	greedyCount  = 200
-	channelCount = 10      // of a connection
-	sshWindow    = 2 << 20 // bytes that a channel takes without being read
+	memoryCap        = 512 << 20
+	floodClientCount = 200
+	channelCount     = 10      // channels per connection
+	sshWindow        = 2 << 20 // bytes that a channel buffers before the node reads them
 )
 
-// greedy is the worst input of one kind. start makes the requests of a channel, and input is what the
-// client then writes to it, in packets of packet bytes.
-type greedy struct {
-	start  func(*ssh.Session) error
-	input  []byte
-	packet int
+// floodPattern is one kind of worst-case client input. start sends the channel's requests. The client then writes
+// input to the channel in chunks of packetSize bytes.
+type floodPattern struct {
+	start      func(*ssh.Session) error
+	input      []byte
+	packetSize int
 }
 
-func greedyKinds() []greedy {
+func floodPatterns() []floodPattern {
 	fill := func(head, line string) []byte {
 		return []byte(head + strings.Repeat(line, sshWindow/len(line)+1))[:sshWindow]
 	}
@@ -47,7 +47,7 @@ func greedyKinds() []greedy {
 		return func(s *ssh.Session) error {
 			err := terminal(s)
 			for piece := range slices.Chunk(state, 200<<10) {
-				_, _ = s.SendRequest(resume.StateRequest, false, piece) // the last request fails, too
+				_, _ = s.SendRequest(resume.StateRequest, false, piece) // If this request fails, the resume request below fails too.
 			}
 			if err == nil {
 				_, err = s.SendRequest(resume.ResumeRequest, true, nil)
@@ -56,7 +56,7 @@ func greedyKinds() []greedy {
 		}
 	}
 	long := strings.Repeat("🎉", 4000)
-	return []greedy{
+	return []floodPattern{
 		{func(s *ssh.Session) error { return s.Start("send --lines lobby") }, fill("", "y\n"), sshWindow},
 		{func(*ssh.Session) error { return nil }, fill("", "y"), sshWindow},
 		{func(*ssh.Session) error { return nil }, fill("", "y")[:1000], 1},
@@ -73,27 +73,27 @@ func greedyKinds() []greedy {
 	}
 }
 
-// attack fills all channels of a connection, and returns when the node has read the input or has
-// ended them. refused counts the channels that got the reason.
-func (g greedy) attack(c *ssh.Client, refused *atomic.Int64) {
+// floodChannels fills all channels of a connection, and returns when the node has read the input or closed the
+// channels. It increments refused for each channel that receives the out-of-memory message.
+func (p floodPattern) floodChannels(c *ssh.Client, refused *atomic.Int64) {
 	var writers sync.WaitGroup
 	for range channelCount {
 		s, err := c.NewSession()
 		if err != nil {
 			break
 		}
-		in, _ := s.StdinPipe() // these fail only after the start
+		in, _ := s.StdinPipe() // The pipe methods fail only after the session has started.
 		errs, _ := s.StderrPipe()
-		go func() { // it ends with the connection
-			if said, _ := io.ReadAll(errs); bytes.Contains(said, []byte("is short of memory")) {
+		go func() { // The goroutine exits when the connection closes.
+			if stderr, _ := io.ReadAll(errs); bytes.Contains(stderr, []byte("is short of memory")) {
 				refused.Add(1)
 			}
 		}()
-		if g.start(s) != nil {
+		if p.start(s) != nil {
 			continue
 		}
 		writers.Go(func() {
-			for packet := range slices.Chunk(g.input, g.packet) {
+			for packet := range slices.Chunk(p.input, p.packetSize) {
 				if _, err := in.Write(packet); err != nil {
 					return
 				}
@@ -104,42 +104,42 @@ func (g greedy) attack(c *ssh.Client, refused *atomic.Int64) {
 	_, _, _ = c.SendRequest("keepalive@openssh.com", true, nil)
 }
 
-// startCapped starts a node that cannot get more than memoryCap.
-func startCapped(t *testing.T, d *demo, port int) *rig.Process {
+// startMemoryCappedNode starts a node whose memory is limited to memoryCap.
+func startMemoryCappedNode(t *testing.T, d *demoCluster, port int) *rig.Process {
 	path := program
-	if long.Race { // it needs many times the memory
-		path = rig.Program(t, rig.Moniker)
+	if long.Race { // A race build would need many times more memory.
+		path = rig.BuildForTest(t, rig.Moniker)
 	}
-	// The stack of each thread counts against the cap, so their number must not depend on the machine.
-	return d.startNode(t, "n1 is ready", "env", "GOMAXPROCS=2", "GOMEMLIMIT=", "GOGC=",
+	// Each thread's stack counts against the cap, so the number of threads must not depend on the machine.
+	return d.launchAndAwaitOutput(t, "n1 is ready", "env", "GOMAXPROCS=2", "GOMEMLIMIT=", "GOGC=",
 		"sh", "-c", fmt.Sprintf(`ulimit -d %d && exec "$0" "$@"`, memoryCap>>10), path,
 		"serve", "--init", "--dir", d.path("n1"), "--name", "n1",
-		"--ssh", fmt.Sprint("127.0.0.1:", port), "--peer", fmt.Sprint("127.0.0.1:", port+ports.Offset))
+		"--ssh", fmt.Sprint("127.0.0.1:", port), "--peer", fmt.Sprint("127.0.0.1:", port+ports.PeerOffset))
 }
 
-// The test does not run beside others, because it takes all the CPU that it gets.
-func TestCappedNodeSurvivesTheWorstInput(t *testing.T) {
+// This test does not run in parallel, because it uses all available CPU.
+func TestMemoryCappedNodeSurvivesWorstCaseInput(t *testing.T) {
 	rig.RequireTools(t, "ssh", "ssh-keygen")
-	d, port := demoOfTest(t), ports.Free(t)
-	node := startCapped(t, d, port)
-	alice := newPerson(t, "alice", d.env, "ssh", "-F", "/dev/null", "-i", d.key(t, "alice"), "-o", "IdentitiesOnly=yes",
+	d, port := newDemoWithCleanup(t), ports.Free(t)
+	node := startMemoryCappedNode(t, d, port)
+	alice := newTerminal(t, "alice", d.env, "ssh", "-F", "/dev/null", "-i", d.keyPath(t, "alice"), "-o", "IdentitiesOnly=yes",
 		"-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", "-p", strconv.Itoa(port), "alice@127.0.0.1")
-	alice.waitFor("#lobby alice>", waitMax)
-	alice.say("/join #quiet")
-	alice.waitFor("#quiet alice>", waitMax)
+	alice.waitFor("#lobby alice>", waitTimeout)
+	alice.sendLine("/join #quiet")
+	alice.waitFor("#quiet alice>", waitTimeout)
 	chats := func(text string) {
 		t.Helper()
-		alice.say(text)
-		rig.Holds(waitMax, func() bool { return node.Ended() || alice.said("alice", text) > 0 })
+		alice.sendLine(text)
+		rig.WaitUntil(waitTimeout, func() bool { return node.Ended() || alice.countMessages("alice", text) > 0 })
 		if node.Ended() {
 			t.Fatalf("the node has ended: %.300s", node.Err.String())
 		}
-		alice.heardOnce("alice", text)
+		alice.assertMessageOnce("alice", text)
 	}
 
 	var clients []*ssh.Client
-	for i := range greedyCount {
-		c, err := rig.Dial(fmt.Sprint("127.0.0.1:", port), fmt.Sprint("greedy", i), waitMax)
+	for i := range floodClientCount {
+		c, err := rig.Dial(fmt.Sprint("127.0.0.1:", port), fmt.Sprint("greedy", i), waitTimeout)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -147,15 +147,15 @@ func TestCappedNodeSurvivesTheWorstInput(t *testing.T) {
 		clients = append(clients, c)
 	}
 	var done, refused atomic.Int64
-	kinds := greedyKinds()
+	kinds := floodPatterns()
 	for i, c := range clients {
-		go func() { // it ends with the connection
-			kinds[i%len(kinds)].attack(c, &refused)
+		go func() { // The goroutine exits when the connection closes.
+			kinds[i%len(kinds)].floodChannels(c, &refused)
 			done.Add(1)
 		}()
 	}
-	for _, n := range []int64{1, greedyCount / 2, greedyCount} {
-		rig.Eventually(t, 3*waitMax, fmt.Sprint(n, " clients have sent their input"), func() bool { return done.Load() >= n })
+	for _, n := range []int64{1, floodClientCount / 2, floodClientCount} {
+		rig.Eventually(t, 3*waitTimeout, fmt.Sprint(n, " clients have sent their input"), func() bool { return done.Load() >= n })
 		chats(fmt.Sprint("hello beside ", n))
 	}
 	for _, c := range clients {

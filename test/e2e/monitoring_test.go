@@ -22,7 +22,7 @@ import (
 // prometheus is the address of a real Prometheus.
 type prometheus string
 
-func readShipped(t *testing.T, name string) string {
+func readRepoFile(t *testing.T, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("..", "..", name))
 	if err != nil {
@@ -33,15 +33,15 @@ func readShipped(t *testing.T, name string) string {
 
 // startPrometheus starts Prometheus with the configuration of the manual and the shipped rules. Only
 // the targets, the intervals and the waiting times differ.
-func startPrometheus(t *testing.T, d *demo, targets []string) prometheus {
+func startPrometheus(t *testing.T, d *demoCluster, targets []string) prometheus {
 	t.Helper()
 	rig.RequireTools(t, "prometheus")
-	_, config, _ := strings.Cut(readShipped(t, "docs/troubleshooting.md"), "```yaml\nrule_files")
+	_, config, _ := strings.Cut(readRepoFile(t, "docs/troubleshooting.md"), "```yaml\nrule_files")
 	config, _, _ = strings.Cut(config, "```")
 	config = strings.NewReplacer("15s", "1s", "chat1:7202", targets[0], "chat2:7202", targets[1], "chat3:7202", targets[2]).Replace(config)
 	for name, text := range map[string]string{
 		"prometheus.yml": "global: {evaluation_interval: 500ms}\nrule_files" + config,
-		"alerts.yml":     regexp.MustCompile(`(?m)^( +for:) \w+$`).ReplaceAllString(readShipped(t, "cmd/moniker/package/alerts.yml"), "$1 500ms"),
+		"alerts.yml":     regexp.MustCompile(`(?m)^( +for:) \w+$`).ReplaceAllString(readRepoFile(t, "cmd/moniker/package/alerts.yml"), "$1 500ms"),
 	} {
 		if err := os.WriteFile(filepath.Join(d.base, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -72,18 +72,18 @@ func (p prometheus) query(expr string) ([]sample, error) {
 	return body.Data.Result, err
 }
 
-// await waits until the results of a query, as show writes them, match a pattern.
-func (p prometheus) await(t *testing.T, expr, pattern string, show func(sample) string) {
+// await waits until the results of a query, formatted by the format function, match a pattern.
+func (p prometheus) await(t *testing.T, expr, pattern string, format func(sample) string) {
 	t.Helper()
 	var got []string
 	var err error
 	want := regexp.MustCompile("^(" + pattern + ")$")
-	if !rig.HoldsEvery(2*waitMax, 100*time.Millisecond, func() bool {
+	if !rig.WaitUntilWithInterval(2*waitTimeout, 100*time.Millisecond, func() bool {
 		var samples []sample
 		samples, err = p.query(expr)
 		got = nil
 		for _, s := range samples {
-			got = append(got, show(s))
+			got = append(got, format(s))
 		}
 		slices.Sort(got)
 		return err == nil && want.MatchString(strings.Join(got, ", "))
@@ -92,8 +92,7 @@ func (p prometheus) await(t *testing.T, expr, pattern string, show func(sample) 
 	}
 }
 
-// awaitAlerts waits until exactly these alerts fire. It leaves out those that depend on the machine
-// of the test.
+// awaitAlerts waits until exactly the given alerts are firing. It ignores alerts that depend on the test machine.
 func (p prometheus) awaitAlerts(t *testing.T, want ...string) {
 	t.Helper()
 	const firing = `ALERTS{alertstate="firing", alertname!~"MonikerDiskAlmostFull|MonikerSlow.*|Moniker.*Flapping"}`
@@ -102,7 +101,7 @@ func (p prometheus) awaitAlerts(t *testing.T, want ...string) {
 	})
 }
 
-// panel is a panel of the dashboard for Grafana.
+// panel is a panel of the Grafana dashboard.
 type panel struct {
 	Title   string
 	Targets []struct {
@@ -125,8 +124,9 @@ type panel struct {
 	}
 }
 
-// show returns the text of a sample in the panel, and its colour if the panel has thresholds.
-func (p panel) show(s sample) string {
+// formatSample returns the text that the panel displays for a sample, followed by its colour if the panel has
+// thresholds.
+func (p panel) formatSample(s sample) string {
 	text, color := fmt.Sprint(s.Value[1]), ""
 	value, _ := strconv.ParseFloat(text, 64)
 	for _, step := range p.FieldConfig.Defaults.Thresholds.Steps {
@@ -149,12 +149,12 @@ func (p panel) show(s sample) string {
 func (p prometheus) awaitPanels(t *testing.T, want map[string]string) {
 	t.Helper()
 	var dashboard struct{ Panels []panel }
-	if err := json.Unmarshal([]byte(readShipped(t, "cmd/moniker/package/grafana.json")), &dashboard); err != nil {
+	if err := json.Unmarshal([]byte(readRepoFile(t, "cmd/moniker/package/grafana.json")), &dashboard); err != nil {
 		t.Fatal(err)
 	}
 	for _, panel := range dashboard.Panels {
 		if pattern, ok := want[panel.Title]; ok {
-			p.await(t, panel.Targets[0].Expr, pattern, panel.show)
+			p.await(t, panel.Targets[0].Expr, pattern, panel.formatSample)
 			delete(want, panel.Title)
 		}
 		for _, q := range panel.Targets {
@@ -171,37 +171,37 @@ func (p prometheus) awaitPanels(t *testing.T, want map[string]string) {
 	}
 }
 
-func TestPrometheusNoticesDeadNodes(t *testing.T) {
-	d := unstartedDemo(t)
+func TestPrometheusAlertsOnDeadNodes(t *testing.T) {
+	d := prepareDemo(t)
 	targets := []string{ports.FreeAddr(t), ports.FreeAddr(t), ports.FreeAddr(t)}
 	slices.Sort(targets)
 	p := startPrometheus(t, d, targets)
 	first, how := ports.FreeAddr(t), []string{"--init"}
-	for i, name := range nodes() {
+	for i, name := range nodeNames() {
 		peer := first
 		if i > 0 {
 			token := filepath.Join(d.base, name+".token")
-			if err := os.WriteFile(token, []byte(d.change(t, "n1", "token", "create").Out), 0o600); err != nil {
+			if err := os.WriteFile(token, []byte(d.mustAdmin(t, "n1", "token", "create").Out), 0o600); err != nil {
 				t.Fatal(err)
 			}
 			peer, how = ports.FreeAddr(t), []string{"--join", first, "--token", "@" + token}
 		}
 		line := []string{program, "serve", "--dir", d.path(name), "--name", name, "--ssh", ports.FreeAddr(t), "--peer", peer, "--metrics", targets[i]}
-		d.startNode(t, name+" is ready", append(line, how...)...)
+		d.launchAndAwaitOutput(t, name+" is ready", append(line, how...)...)
 	}
-	p.await(t, "min(moniker_voters_up)", "3", panel{}.show)
+	p.await(t, "min(moniker_voters_up)", "3", panel{}.formatSample)
 	p.awaitPanels(t, map[string]string{
 		"Leader": `127\S+ green`, "Nodes that serve": "3 green", "Voters down": "0 green", "Lag": `\S+ green`, "Age of the last backup": "none red",
 	})
 	p.awaitAlerts(t, "BackupOld")
-	d.change(t, "n3", "backup")
+	d.mustAdmin(t, "n3", "backup")
 	p.awaitPanels(t, map[string]string{"Age of the last backup": `\S+ green`})
 	p.awaitAlerts(t)
 
 	d.kill(t, "n3", syscall.SIGKILL)
 	p.awaitAlerts(t, "NodeDown "+targets[2], "VoterUnreachable")
-	d.change(t, "n2", "status", "--check")
-	d.admin(t, "n2", "status", "--strict").Want(t, 6, "n3 is unreachable")
+	d.mustAdmin(t, "n2", "status", "--check")
+	d.runAdmin(t, "n2", "status", "--strict").Want(t, 6, "n3 is unreachable")
 
 	d.kill(t, "n2", syscall.SIGKILL)
 	p.awaitAlerts(t, "NoLeader", "NoMajority", "NodeDown "+targets[1], "NodeDown "+targets[2], "NodeNotServing "+targets[0], "VoterUnreachable")
@@ -211,6 +211,6 @@ func TestPrometheusNoticesDeadNodes(t *testing.T) {
 	})
 
 	d.launch(t, program, "serve", "--dir", d.path("n2"))
-	d.serve(t, "n3")
+	d.restartNode(t, "n3")
 	p.awaitAlerts(t)
 }

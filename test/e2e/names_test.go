@@ -5,69 +5,69 @@ import (
 	"testing"
 )
 
-// enters types a line and waits until a text is on the screen.
-func (p *pane) enters(line, want string) {
+// sendLineAndWait types a line, presses Enter and waits until want is on the screen.
+func (p *tmuxPane) sendLineAndWait(line, want string) {
 	p.t.Helper()
-	p.types(line)
-	p.keys("Enter")
-	p.has(want)
+	p.typeText(line)
+	p.pressKeys("Enter")
+	p.waitFor(want)
 }
 
-func TestQuitAndNickKeepANameAndReleaseFreesIt(t *testing.T) {
+func TestNicknameIsFreedByReleaseButNotByQuitOrRename(t *testing.T) {
 	d := startDemo(t)
-	frank := d.pane(t, "frank", "n1", 80, 24)
-	frank.enters("/nick frank-lunch", "#lobby frank-lunch>")
-	frank.enters("/quit", "Bye. frank-lunch stays yours")
-	frank.gone()
-	d.settled(t)
+	frank := d.logInWithTmux(t, "frank", "n1", 80, 24)
+	frank.sendLineAndWait("/nick frank-lunch", "#lobby frank-lunch>")
+	frank.sendLineAndWait("/quit", "Bye. frank-lunch stays yours")
+	frank.waitForExit()
+	d.awaitConvergence(t)
 	for _, name := range []string{"frank", "frank-lunch"} {
-		// The input of this terminal ends before the name is refused.
+		// This terminal's input reaches EOF before the nickname is refused.
 		r := run(t, d.env, "", "ssh", append([]string{"-tt"}, d.sshArgs(t, "mallory", name, "n2")...)...).Want(t, 1)
 		if !strings.Contains(r.Out, name+" belongs to another key") {
 			t.Errorf("%s: %s", name, r)
 		}
 	}
-	frank = d.pane(t, "frank", "n3", 80, 24)
-	frank.enters("/release", "frank is free")
-	frank.gone()
-	d.settled(t)
-	d.terminal(t, "mallory", "frank", "n2").waitForPrompt("#lobby frank>")
+	frank = d.logInWithTmux(t, "frank", "n3", 80, 24)
+	frank.sendLineAndWait("/release", "frank is free")
+	frank.waitForExit()
+	d.awaitConvergence(t)
+	d.openTerminal(t, "mallory", "frank", "n2").waitForPrompt("#lobby frank>")
 }
 
-func TestPrivateRoomTellsTheOwnersOfANameApart(t *testing.T) {
+func TestPrivateRoomDistinguishesOldAndNewNickOwner(t *testing.T) {
 	d := startDemo(t)
-	alice, former := d.pane(t, "alice", "n1", 200, 50), d.pane(t, "lena", "n2", 80, 24)
-	alice.enters("/join crew", "#crew alice>")
-	former.enters("/join crew", "#crew lena>")
-	alice.enters("/private", "alice made #crew private")
-	former.enters("/release", "lena is free")
-	former.gone()
-	d.settled(t)
-	lena := d.terminal(t, "mallory", "lena", "n3")
+	alice, former := d.logInWithTmux(t, "alice", "n1", 200, 50), d.logInWithTmux(t, "lena", "n2", 80, 24)
+	alice.sendLineAndWait("/join crew", "#crew alice>")
+	former.sendLineAndWait("/join crew", "#crew lena>")
+	alice.sendLineAndWait("/private", "alice made #crew private")
+	former.sendLineAndWait("/release", "lena is free")
+	former.waitForExit()
+	d.awaitConvergence(t)
+	lena := d.openTerminal(t, "mallory", "lena", "n3")
 	lena.waitForPrompt("#lobby lena>")
-	lena.say("/join crew")
-	lena.waitFor("That room is private.", waitMax)
-	d.settled(t)
-	alice.enters("/kick lena", "A member who was lena before has the key "+fingerprint(t, d.key(t, "lena")+".pub")[:15])
-	alice.enters("/invite lena", "lena is invited to #crew")
-	lena.waitFor("alice invites you to #crew", waitMax)
-	lena.say("/join crew")
+	lena.sendLine("/join crew")
+	lena.waitFor("That room is private.", waitTimeout)
+	d.awaitConvergence(t)
+	alice.sendLineAndWait("/kick lena", "A member who was lena before has the key "+fingerprint(t, d.keyPath(t, "lena")+".pub")[:15])
+	alice.sendLineAndWait("/invite lena", "lena is invited to #crew")
+	lena.waitFor("alice invites you to #crew", waitTimeout)
+	lena.sendLine("/join crew")
 	lena.waitForPrompt("#crew lena>")
 }
 
-func TestKeyFromAnOperatorBringsRoomsMessagesAndSettings(t *testing.T) {
+func TestKeyAddedByOperatorInheritsRoomsMessagesAndSettings(t *testing.T) {
 	d := startDemo(t)
-	nora := d.pane(t, "nora", "n1", 80, 24)
-	nora.enters("/set tz Europe/Berlin", " there\n")
-	nora.enters("/join den", "#den nora>")
-	nora.enters("/private", "nora made #den private")
-	nora.enters("the plan", "nora  the plan")
-	d.settled(t)
-	d.pipe(t, "bob", "bob", "n2", "", "send", "@nora", "between us").Want(t, exitDone)
-	nora.enters("/quit", "Bye.")
-	nora.gone()
-	d.change(t, "key", "add", "nora", fingerprint(t, d.key(t, "nora-new")+".pub"))
-	d.settled(t)
-	d.pipe(t, "nora-new", "nora", "n3", "", "history", "den").Want(t, exitDone, "the plan")
-	d.pipe(t, "nora-new", "nora", "n3", "/query bob\n/set tz\n").Want(t, exitDone, "between us", "Europe/Berlin")
+	nora := d.logInWithTmux(t, "nora", "n1", 80, 24)
+	nora.sendLineAndWait("/set tz Europe/Berlin", " there\n")
+	nora.sendLineAndWait("/join den", "#den nora>")
+	nora.sendLineAndWait("/private", "nora made #den private")
+	nora.sendLineAndWait("the plan", "nora  the plan")
+	d.awaitConvergence(t)
+	d.runSSH(t, "bob", "bob", "n2", "", "send", "@nora", "between us").Want(t, exitOK)
+	nora.sendLineAndWait("/quit", "Bye.")
+	nora.waitForExit()
+	d.mustAdmin(t, "key", "add", "nora", fingerprint(t, d.keyPath(t, "nora-new")+".pub"))
+	d.awaitConvergence(t)
+	d.runSSH(t, "nora-new", "nora", "n3", "", "history", "den").Want(t, exitOK, "the plan")
+	d.runSSH(t, "nora-new", "nora", "n3", "/query bob\n/set tz\n").Want(t, exitOK, "between us", "Europe/Berlin")
 }

@@ -24,13 +24,13 @@ import (
 // another namespace. Nothing is created in the namespace of the test, so several networks can
 // exist side by side.
 //
-// Packets are dropped silently in the switch. ARP is never dropped, because an unknown neighbour
-// would cause an error at once.
+// The switch drops packets silently. It never drops ARP, because a failed neighbour lookup would give the sender an
+// immediate error.
 type network struct {
-	prefix  string
-	dir     string // deleted with the network
-	janitor *exec.Cmd
-	hold    io.Closer // the network exists while this is open
+	prefix       string
+	dir          string // temporary directory that is deleted with the network
+	janitor      *exec.Cmd
+	janitorStdin io.Closer // closing it removes the network
 
 	mu    sync.Mutex
 	ports int
@@ -45,10 +45,9 @@ type machine struct {
 	mac  string
 }
 
-// janitor waits for the end of its standard input, which is the end of the test even if that
-// panics or is killed. Then it ends all processes in the namespaces whose names begin with $0, and
-// deletes these namespaces and the folder $1.
-const janitor = `trap '' INT TERM HUP; cat >/dev/null
+// janitorScript waits for EOF on its stdin, which arrives even if the test panics or is killed. It then kills all
+// processes in the namespaces whose names begin with $0, and deletes those namespaces and the directory $1.
+const janitorScript = `trap '' INT TERM HUP; cat >/dev/null
 for ns in $(ip netns list | cut -d' ' -f1); do
   case $ns in "$0"*) ;; *) continue ;; esac
   for pid in $(ip netns pids "$ns"); do kill -9 "$pid"; done
@@ -56,7 +55,7 @@ for ns in $(ip netns list | cut -d' ' -f1); do
 done
 rm -rf "$1"`
 
-const chaos = `table bridge chaos {
+const packetDropRuleset = `table bridge chaos {
   set mute { type ifname; }
   set deaf { type ifname; }
   set cut { type ifname . ifname; }
@@ -70,25 +69,25 @@ const chaos = `table bridge chaos {
 }
 `
 
-// newNetwork creates a network. It skips the test if that is not possible, and fails in CI.
+// newNetwork creates a network. If network namespaces are unavailable, it skips the test, or fails the test in CI.
 func newNetwork(t *testing.T) *network {
 	t.Helper()
-	needsNetworks(t)
+	requireNetworkNamespaces(t)
 	n, err := openNetwork()
 	if err != nil {
-		rig.Unavailable(t, "no network namespaces: "+err.Error())
+		rig.SkipUnavailable(t, "no network namespaces: "+err.Error())
 	}
 	return n
 }
 
-func needsNetworks(t *testing.T) {
+func requireNetworkNamespaces(t *testing.T) {
 	t.Helper()
 	rig.RequireTools(t, "ssh", "ssh-keygen", "sh", "ip", "nft")
 	switch {
 	case runtime.GOOS != "linux":
-		rig.Unavailable(t, "network namespaces are Linux's")
+		rig.SkipUnavailable(t, "network namespaces are Linux's")
 	case os.Geteuid() != 0:
-		rig.Unavailable(t, "network namespaces want root")
+		rig.SkipUnavailable(t, "network namespaces want root")
 	}
 }
 
@@ -100,20 +99,20 @@ func openNetwork() (*network, error) {
 	if n.dir, err = os.MkdirTemp("", "e2e-"); err != nil {
 		return nil, err
 	}
-	n.janitor = exec.Command("sh", "-c", janitor, n.prefix, n.dir)
+	n.janitor = exec.Command("sh", "-c", janitorScript, n.prefix, n.dir)
 	n.janitor.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if n.hold, err = n.janitor.StdinPipe(); err != nil {
+	if n.janitorStdin, err = n.janitor.StdinPipe(); err != nil {
 		return nil, err
 	}
 	if err := n.janitor.Start(); err != nil {
 		return nil, err
 	}
 	err = errors.Join(
-		ip("netns", "add", n.sw()),
-		ip("-n", n.sw(), "link", "set", "lo", "up"),
-		ip("-n", n.sw(), "link", "add", "switch", "type", "bridge"),
-		ip("-n", n.sw(), "link", "set", "switch", "up"),
-		n.nft(chaos))
+		runIP("netns", "add", n.switchNamespace()),
+		runIP("-n", n.switchNamespace(), "link", "set", "lo", "up"),
+		runIP("-n", n.switchNamespace(), "link", "add", "switch", "type", "bridge"),
+		runIP("-n", n.switchNamespace(), "link", "set", "switch", "up"),
+		n.runNFT(packetDropRuleset))
 	if err != nil {
 		return nil, errors.Join(err, n.close())
 	}
@@ -122,31 +121,31 @@ func openNetwork() (*network, error) {
 
 // close ends all processes on the network and removes it.
 func (n *network) close() error {
-	n.hold.Close()
+	n.janitorStdin.Close()
 	return n.janitor.Wait()
 }
 
-func (n *network) sw() string { return n.prefix + "switch" }
+func (n *network) switchNamespace() string { return n.prefix + "switch" }
 
-func (n *network) nft(rules string) error {
-	cmd := exec.Command("ip", "netns", "exec", n.sw(), "nft", "-f", "-")
+func (n *network) runNFT(rules string) error {
+	cmd := exec.Command("ip", "netns", "exec", n.switchNamespace(), "nft", "-f", "-")
 	cmd.Stdin = strings.NewReader(rules)
-	if said, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("nft: %w: %s", err, said)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("nft: %w: %s", err, out)
 	}
 	return nil
 }
 
-// ip runs the ip command.
-func ip(args ...string) error {
-	if said, err := exec.Command("ip", args...).CombinedOutput(); err != nil {
-		return fmt.Errorf("ip %s: %w: %s", strings.Join(args, " "), err, said)
+// runIP runs the ip command.
+func runIP(args ...string) error {
+	if out, err := exec.Command("ip", args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("ip %s: %w: %s", strings.Join(args, " "), err, out)
 	}
 	return nil
 }
 
-// machine adds a machine to the network.
-func (n *network) machine(t *testing.T, name string) *machine {
+// addMachine adds a machine to the network.
+func (n *network) addMachine(t *testing.T, name string) *machine {
 	t.Helper()
 	n.mu.Lock()
 	n.ports++
@@ -163,85 +162,92 @@ func (n *network) machine(t *testing.T, name string) *machine {
 
 func (m *machine) start(t *testing.T) {
 	t.Helper()
-	sw := m.net.sw()
+	sw := m.net.switchNamespace()
 	err := errors.Join(
-		ip("netns", "add", m.ns),
-		ip("-n", sw, "link", "add", m.port, "type", "veth", "peer", "name", "eth0", "address", m.mac, "netns", m.ns),
-		ip("-n", sw, "link", "set", m.port, "master", "switch", "up"),
-		ip("-n", m.ns, "link", "set", "lo", "up"),
-		ip("-n", m.ns, "addr", "add", m.ip+"/16", "dev", "eth0"),
-		ip("-n", m.ns, "link", "set", "eth0", "up"))
+		runIP("netns", "add", m.ns),
+		runIP("-n", sw, "link", "add", m.port, "type", "veth", "peer", "name", "eth0", "address", m.mac, "netns", m.ns),
+		runIP("-n", sw, "link", "set", m.port, "master", "switch", "up"),
+		runIP("-n", m.ns, "link", "set", "lo", "up"),
+		runIP("-n", m.ns, "addr", "add", m.ip+"/16", "dev", "eth0"),
+		runIP("-n", m.ns, "link", "set", "eth0", "up"))
 	if err != nil {
 		t.Fatal(err)
 	}
 }
 
-// on returns a command line that runs a command on the machine. The process id is the command's
-// own, because ip replaces itself by it.
-func (m *machine) on(command ...string) []string {
+// wrapCommand returns a command line that runs command in the machine's namespace. The started process has the
+// command's own process ID, because ip execs the command.
+func (m *machine) wrapCommand(command ...string) []string {
 	return append([]string{"ip", "netns", "exec", m.ns}, command...)
 }
 
-// set adds elements to sets of the switch, or deletes them.
-func (n *network) set(t *testing.T, how string, elements ...string) {
+// updateDropRules changes the nftables sets that determine which packets the switch drops. op is "add" or "delete".
+func (n *network) updateDropRules(t *testing.T, op string, elements ...string) {
 	t.Helper()
 	var rules strings.Builder
 	for _, e := range elements {
 		set, ports, _ := strings.Cut(e, " ")
-		fmt.Fprintf(&rules, "%s element bridge chaos %s { %s }\n", how, set, ports)
+		fmt.Fprintf(&rules, "%s element bridge chaos %s { %s }\n", op, set, ports)
 	}
-	if err := n.nft(rules.String()); err != nil {
+	if err := n.runNFT(rules.String()); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// sends, gets and between name the packets that lose can drop: those that a machine sends, those
-// that it receives, and those between two machines.
-func (m *machine) sends() string { return fmt.Sprintf("mute %q", m.port) }
-func (m *machine) gets() string  { return fmt.Sprintf("deaf %q", m.port) }
-func between(a, b *machine) []string {
+// outboundRule returns the drop rule for the packets that the machine sends.
+func (m *machine) outboundRule() string { return fmt.Sprintf("mute %q", m.port) }
+func (m *machine) inboundRule() string  { return fmt.Sprintf("deaf %q", m.port) }
+
+// partitionRules returns the drop rules for all packets between two machines.
+func partitionRules(a, b *machine) []string {
 	return []string{fmt.Sprintf("cut %q . %q", a.port, b.port), fmt.Sprintf("cut %q . %q", b.port, a.port)}
 }
 
-func (m *machine) lose(t *testing.T, what ...string) { t.Helper(); m.net.set(t, "add", what...) }
-func (m *machine) heal(t *testing.T, what ...string) { t.Helper(); m.net.set(t, "delete", what...) }
-
-// unplug disables the machine's own network device, which the machine notices. plug enables it
-// again.
-func (m *machine) unplug(t *testing.T) { t.Helper(); m.link(t, "down") }
-func (m *machine) plug(t *testing.T)   { t.Helper(); m.link(t, "up") }
-
-func (m *machine) link(t *testing.T, state string) {
+func (m *machine) addDropRules(t *testing.T, rules ...string) {
 	t.Helper()
-	if err := ip("-n", m.ns, "link", "set", "eth0", state); err != nil {
+	m.net.updateDropRules(t, "add", rules...)
+}
+func (m *machine) removeDropRules(t *testing.T, rules ...string) {
+	t.Helper()
+	m.net.updateDropRules(t, "delete", rules...)
+}
+
+// unplug takes the machine's network interface down. Unlike packet loss, this is visible to the machine. plug brings
+// the interface up again.
+func (m *machine) unplug(t *testing.T) { t.Helper(); m.setLinkState(t, "down") }
+func (m *machine) plug(t *testing.T)   { t.Helper(); m.setLinkState(t, "up") }
+
+func (m *machine) setLinkState(t *testing.T, state string) {
+	t.Helper()
+	if err := runIP("-n", m.ns, "link", "set", "eth0", state); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// cutPower ends everything on the machine without the others noticing: first the network link,
-// then processes and connections. start boots the machine at its old address.
+// cutPower simulates a power failure. It removes the network link before killing the machine's processes, so that
+// peers do not see the connections close. Call start to boot the machine again at its old address.
 func (m *machine) cutPower(t *testing.T) {
 	t.Helper()
-	if err := ip("-n", m.net.sw(), "link", "del", m.port); err != nil {
+	if err := runIP("-n", m.net.switchNamespace(), "link", "del", m.port); err != nil {
 		t.Fatal(err)
 	}
-	said, err := exec.Command("ip", "netns", "pids", m.ns).Output()
+	out, err := exec.Command("ip", "netns", "pids", m.ns).Output()
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, f := range strings.Fields(string(said)) {
+	for _, f := range strings.Fields(string(out)) {
 		if pid, err := strconv.Atoi(f); err == nil {
 			syscall.Kill(pid, syscall.SIGKILL)
 		}
 	}
-	if err := ip("netns", "del", m.ns); err != nil {
+	if err := runIP("netns", "del", m.ns); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// connections returns how many connections a process has open to a machine. Closed connections
+// countConnections returns how many connections a process has open to a machine. Closed connections
 // that the kernel still lists have no inode and do not count.
-func connections(t *testing.T, pid int, to *machine) int {
+func countConnections(t *testing.T, pid int, to *machine) int {
 	t.Helper()
 	f, err := os.Open(fmt.Sprintf("/proc/%d/net/tcp", pid))
 	if err != nil {
@@ -263,19 +269,19 @@ func connections(t *testing.T, pid int, to *machine) int {
 func TestNetworkIsRemovedAfterTest(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t)
-	a, b := n.machine(t, "a"), n.machine(t, "b")
-	sleeper, err := spawn("ip", os.Environ(), a.on("sleep", "1000")[1:]...)
+	a, b := n.addMachine(t, "a"), n.addMachine(t, "b")
+	sleeper, err := spawn("ip", os.Environ(), a.wrapCommand("sleep", "1000")[1:]...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	listener, err := spawn("ip", os.Environ(), b.on("sleep", "1000")[1:]...)
+	listener, err := spawn("ip", os.Environ(), b.wrapCommand("sleep", "1000")[1:]...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	rig.Eventually(t, waitMax, "both run", func() bool {
+	rig.Eventually(t, waitTimeout, "both run", func() bool {
 		for m, c := range map[*machine]*rig.Process{a: sleeper, b: listener} {
-			said, _ := exec.Command("ip", "netns", "pids", m.ns).Output()
-			if strings.TrimSpace(string(said)) != strconv.Itoa(c.Pid()) {
+			out, _ := exec.Command("ip", "netns", "pids", m.ns).Output()
+			if strings.TrimSpace(string(out)) != strconv.Itoa(c.Pid()) {
 				return false
 			}
 		}
@@ -285,13 +291,13 @@ func TestNetworkIsRemovedAfterTest(t *testing.T) {
 		t.Error(err)
 	}
 	for _, c := range []*rig.Process{sleeper, listener} {
-		if _, ok := c.Wait(waitMax); !ok {
+		if _, ok := c.Wait(waitTimeout); !ok {
 			t.Errorf("process %d outlived its machine", c.Pid())
 		}
 	}
-	said, err := exec.Command("ip", "netns", "list").Output()
-	if err != nil || strings.Contains(string(said), n.prefix) {
-		t.Errorf("%v, and there is still\n%s", err, said)
+	out, err := exec.Command("ip", "netns", "list").Output()
+	if err != nil || strings.Contains(string(out), n.prefix) {
+		t.Errorf("%v, and there is still\n%s", err, out)
 	}
 	if _, err := os.Stat(n.dir); err == nil {
 		t.Errorf("%s is still there", n.dir)

@@ -4,5 +4,5 @@ package e2e
 
 const (
 	slower = 1
-	leeway = 3 // factor for measurements without a limit in a law, because the tests run in parallel
+	leeway = 3 // multiplier for time limits that no invariant specifies, because the tests run in parallel
 )

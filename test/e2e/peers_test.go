@@ -12,51 +12,51 @@ import (
 	"moniker/test/rig"
 )
 
-// equals are three nodes that get the same list and secret by their environment.
-type equals struct {
-	*demo
-	first int // the port of n1 for users
-	runs  map[string]*rig.Process
+// peerListCluster has three nodes that get the same peer list and shared secret from their environment.
+type peerListCluster struct {
+	*demoCluster
+	basePort int // SSH port of n1
+	running  map[string]*rig.Process
 }
 
-func newEquals(t *testing.T) *equals {
-	e := &equals{demo: unstartedDemo(t), first: ports.Free(t), runs: map[string]*rig.Process{}}
-	e.env = append(e.env, "MONIKER_PEERS="+e.peer("n2")+","+e.peer("n3")+","+e.peer("n1"), "MONIKER_SECRET="+strings.Repeat("a test ", 8))
+func newPeerListCluster(t *testing.T) *peerListCluster {
+	e := &peerListCluster{demoCluster: prepareDemo(t), basePort: ports.Free(t), running: map[string]*rig.Process{}}
+	e.env = append(e.env, "MONIKER_PEERS="+e.peerAddr("n2")+","+e.peerAddr("n3")+","+e.peerAddr("n1"), "MONIKER_SECRET="+strings.Repeat("a test ", 8))
 	return e
 }
 
-func (e *equals) port(node string) int { return e.first + slices.Index(nodes(), node) }
+func (c *peerListCluster) port(node string) int { return c.basePort + slices.Index(nodeNames(), node) }
 
-func (e *equals) peer(node string) string {
-	return fmt.Sprintf("127.0.0.1:%d", e.port(node)+ports.Offset)
+func (c *peerListCluster) peerAddr(node string) string {
+	return fmt.Sprintf("127.0.0.1:%d", c.port(node)+ports.PeerOffset)
 }
 
-// begin starts each node when the one before it runs.
-func (e *equals) begin(t *testing.T, order ...string) {
+// startNodes starts the nodes in the given order, and waits for each process to run before starting the next.
+func (c *peerListCluster) startNodes(t *testing.T, order ...string) {
 	t.Helper()
 	for _, node := range order {
-		e.runs[node] = e.startNode(t, node+" is starting", program, "serve",
-			"--dir", e.path(node), "--name", node, "--ssh", fmt.Sprintf("127.0.0.1:%d", e.port(node)), "--peer", e.peer(node))
+		c.running[node] = c.launchAndAwaitOutput(t, node+" is starting", program, "serve",
+			"--dir", c.path(node), "--name", node, "--ssh", fmt.Sprintf("127.0.0.1:%d", c.port(node)), "--peer", c.peerAddr(node))
 	}
 }
 
-func (e *equals) await(t *testing.T, node, text string) {
+func (c *peerListCluster) awaitOutput(t *testing.T, node, text string) {
 	t.Helper()
-	if err := e.runs[node].AwaitOutput(text, readyWithin); err != nil {
+	if err := c.running[node].AwaitOutput(text, readyTimeout); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// wantOneCluster waits until all nodes are ready, and returns the id of their cluster. A node is ready only
-// when it votes, so the count needs no waiting.
-func (e *equals) wantOneCluster(t *testing.T) (id string) {
+// awaitSingleCluster waits until all nodes are ready, checks that they are the three voters of one cluster, and
+// returns the cluster ID. It need not poll for the voter count, because a node is ready only once it is a voter.
+func (c *peerListCluster) awaitSingleCluster(t *testing.T) (id string) {
 	t.Helper()
-	for _, node := range nodes() {
-		e.await(t, node, node+" is ready")
+	for _, node := range nodeNames() {
+		c.awaitOutput(t, node, node+" is ready")
 	}
-	for _, node := range nodes() {
-		s := e.status(t, node)
-		if len(s.Nodes) != 3 || slices.ContainsFunc(s.Nodes, func(n nodeAnswer) bool { return !n.Voter }) || id != "" && s.Cluster != id {
+	for _, node := range nodeNames() {
+		s := c.awaitLeaderStatus(t, node)
+		if len(s.Nodes) != 3 || slices.ContainsFunc(s.Nodes, func(n nodeJSON) bool { return !n.Voter }) || id != "" && s.Cluster != id {
 			t.Fatalf("%s is not one of three voters of cluster %q: %+v", node, id, s)
 		}
 		id = s.Cluster
@@ -64,79 +64,80 @@ func (e *equals) wantOneCluster(t *testing.T) (id string) {
 	return id
 }
 
-// halt ends nodes with a signal.
-func (e *equals) halt(t *testing.T, sig syscall.Signal, which ...string) {
+// stopNodes sends a signal to the given nodes and waits for them to exit.
+func (c *peerListCluster) stopNodes(t *testing.T, sig syscall.Signal, which ...string) {
 	t.Helper()
 	for _, node := range which {
-		e.runs[node].Signal(sig)
+		c.running[node].Signal(sig)
 	}
 	for _, node := range which {
-		if _, ok := e.runs[node].Wait(waitMax); !ok {
+		if _, ok := c.running[node].Wait(waitTimeout); !ok {
 			t.Fatalf("%s does not end", node)
 		}
 	}
 }
 
-func (e *equals) wipe(t *testing.T, node string) {
+func (c *peerListCluster) wipeDataDir(t *testing.T, node string) {
 	t.Helper()
-	if err := os.RemoveAll(e.path(node)); err != nil {
+	if err := os.RemoveAll(c.path(node)); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func TestEqualNodesStartInEachOrderTwice(t *testing.T) {
+func TestPeerListClusterBootstrapsAndRestartsInAnyOrder(t *testing.T) {
 	t.Parallel()
 	for _, order := range []string{"n1 n2 n3", "n1 n3 n2", "n2 n1 n3", "n2 n3 n1", "n3 n1 n2", "n3 n2 n1"} {
 		t.Run(order, func(t *testing.T) {
-			e := newEquals(t)
-			e.begin(t, strings.Fields(order)...)
-			id := e.wantOneCluster(t)
-			e.halt(t, syscall.SIGKILL, nodes()...)
-			e.begin(t, strings.Fields(order)...)
-			if again := e.wantOneCluster(t); again != id {
+			e := newPeerListCluster(t)
+			e.startNodes(t, strings.Fields(order)...)
+			id := e.awaitSingleCluster(t)
+			e.stopNodes(t, syscall.SIGKILL, nodeNames()...)
+			e.startNodes(t, strings.Fields(order)...)
+			if again := e.awaitSingleCluster(t); again != id {
 				t.Errorf("cluster %s has become %s", id, again)
 			}
-			e.halt(t, syscall.SIGKILL, nodes()...)
+			e.stopNodes(t, syscall.SIGKILL, nodeNames()...)
 		})
 	}
 }
 
-func TestEqualNodesAreWipedInTurn(t *testing.T) {
-	e := newEquals(t)
-	e.begin(t, nodes()...)
-	id := e.wantOneCluster(t)
-	e.change(t, "n1", "motd", "set", "before the first wipe")
-	hostKey := e.admin(t, "n1", "hostkey", "show").Want(t, exitDone).Out
+func TestPeerListClusterSurvivesRollingDiskWipe(t *testing.T) {
+	e := newPeerListCluster(t)
+	e.startNodes(t, nodeNames()...)
+	id := e.awaitSingleCluster(t)
+	e.mustAdmin(t, "n1", "motd", "set", "before the first wipe")
+	hostKey := e.runAdmin(t, "n1", "hostkey", "show").Want(t, exitOK).Out
 
-	// The next disk is lost as soon as the last node is ready, as in a rolling replacement.
-	for i, node := range slices.Concat(nodes(), []string{"n1"}) {
-		e.halt(t, []syscall.Signal{syscall.SIGTERM, syscall.SIGTERM, syscall.SIGTERM, syscall.SIGKILL}[i], node)
-		e.wipe(t, node)
-		e.begin(t, node)
-		e.await(t, node, node+" is ready")
+	// Wipe each node as soon as the previous one is ready, as in a rolling replacement.
+	for i, node := range slices.Concat(nodeNames(), []string{"n1"}) {
+		e.stopNodes(t, []syscall.Signal{syscall.SIGTERM, syscall.SIGTERM, syscall.SIGTERM, syscall.SIGKILL}[i], node)
+		e.wipeDataDir(t, node)
+		e.startNodes(t, node)
+		e.awaitOutput(t, node, node+" is ready")
 	}
-	if now := e.wantOneCluster(t); now != id {
+	if now := e.awaitSingleCluster(t); now != id {
 		t.Fatalf("cluster %s has become %s", id, now)
 	}
-	e.change(t, "n3", "motd", "show").Want(t, exitDone, "before the first wipe")
-	e.change(t, "n3", "audit").Want(t, exitDone, "the secret", "replace n1", "replace n2", "replace n3")
-	e.admin(t, "n2", "hostkey", "show").Want(t, exitDone, hostKey)
+	e.mustAdmin(t, "n3", "motd", "show").Want(t, exitOK, "before the first wipe")
+	e.mustAdmin(t, "n3", "audit").Want(t, exitOK, "the secret", "replace n1", "replace n2", "replace n3")
+	e.runAdmin(t, "n2", "hostkey", "show").Want(t, exitOK, hostKey)
 
-	// The node that would found a cluster waits while the others are down, and so do two nodes beside a third.
-	e.halt(t, syscall.SIGTERM, "n1")
-	e.halt(t, syscall.SIGKILL, "n2", "n3")
-	e.wipe(t, "n1")
-	e.begin(t, "n1")
-	e.await(t, "n1", "a new cluster needs all 3 peers")
-	e.begin(t, "n2", "n3")
-	if now := e.wantOneCluster(t); now != id {
+	// A wiped n1 must not bootstrap a new cluster while the other nodes are down. Two wiped nodes must not bootstrap
+	// one either while the third still has its data.
+	e.stopNodes(t, syscall.SIGTERM, "n1")
+	e.stopNodes(t, syscall.SIGKILL, "n2", "n3")
+	e.wipeDataDir(t, "n1")
+	e.startNodes(t, "n1")
+	e.awaitOutput(t, "n1", "a new cluster needs all 3 peers")
+	e.startNodes(t, "n2", "n3")
+	if now := e.awaitSingleCluster(t); now != id {
 		t.Fatalf("cluster %s has become %s", id, now)
 	}
-	e.halt(t, syscall.SIGKILL, nodes()...)
-	e.wipe(t, "n1")
-	e.wipe(t, "n2")
-	e.begin(t, nodes()...)
-	e.await(t, "n1", "waiting to join cluster "+id+" at "+e.peer("n3")+": n3 knows no leader")
-	e.admin(t, "n2", "status").Want(t, exitNoLeader, "n2 is in no cluster yet.")
-	e.halt(t, syscall.SIGKILL, nodes()...)
+	e.stopNodes(t, syscall.SIGKILL, nodeNames()...)
+	e.wipeDataDir(t, "n1")
+	e.wipeDataDir(t, "n2")
+	e.startNodes(t, nodeNames()...)
+	e.awaitOutput(t, "n1", "waiting to join cluster "+id+" at "+e.peerAddr("n3")+": n3 knows no leader")
+	e.runAdmin(t, "n2", "status").Want(t, exitNoLeader, "n2 is in no cluster yet.")
+	e.stopNodes(t, syscall.SIGKILL, nodeNames()...)
 }

@@ -5,28 +5,29 @@ import (
 	"testing"
 )
 
-// bob has OpenSSH and alice moniker chat, whose node dies while she types a reply.
-func TestCommandsAndRepliesLandOnTheMessageThatWasMeant(t *testing.T) {
+// Bob, using OpenSSH, types a reaction while a newer message arrives. Alice, using `moniker chat`, types a reply
+// while her node is killed. Both must still refer to the original message.
+func TestReactionAndReplyTargetIntendedMessage(t *testing.T) {
 	d := startDemo(t)
-	bob := d.person(t, "bob", "n3")
-	alice := newPerson(t, "alice", d.env, program, "chat", "-F", d.path("ssh_config"), "alice@n1,n2")
-	alice.waitFor("#lobby alice>", waitMax)
-	alice.say("I did, sorry")
-	bob.hears("alice", "I did, sorry", waitMax)
-	bob.press("/react +")
-	bob.waitFor("bob> /react +", waitMax)
-	alice.say("my cat died")
-	bob.hears("alice", "my cat died", waitMax)
-	bob.press("1\r")
-	alice.waitFor("bob +1 to alice: I did, sorry", waitMax)
+	bob := d.logIn(t, "bob", "n3")
+	alice := newTerminal(t, "alice", d.env, program, "chat", "-F", d.path("ssh_config"), "alice@n1,n2")
+	alice.waitFor("#lobby alice>", waitTimeout)
+	alice.sendLine("I did, sorry")
+	bob.waitForMessage("alice", "I did, sorry", waitTimeout)
+	bob.typeKeys("/react +")
+	bob.waitFor("bob> /react +", waitTimeout)
+	alice.sendLine("my cat died")
+	bob.waitForMessage("alice", "my cat died", waitTimeout)
+	bob.typeKeys("1\r")
+	alice.waitFor("bob +1 to alice: I did, sorry", waitTimeout)
 
-	bob.say("Friday?")
-	alice.hears("bob", "Friday?", waitMax)
-	alice.press("\x1b[1;3Ayes, ")
-	alice.waitFor("replying to bob", waitMax)
+	bob.sendLine("Friday?")
+	alice.waitForMessage("bob", "Friday?", waitTimeout)
+	alice.typeKeys("\x1b[1;3Ayes, ")
+	alice.waitFor("replying to bob", waitTimeout)
 	d.kill(t, "n1", syscall.SIGKILL)
-	alice.press("fine\r")
-	bob.waitFor("yes, fine", waitMax)
-	bob.wants("↳  bob: Friday?")
-	bob.wants(">   alice  yes, fine")
+	alice.typeKeys("fine\r")
+	bob.waitFor("yes, fine", waitTimeout)
+	bob.assertShown("↳  bob: Friday?")
+	bob.assertShown(">   alice  yes, fine")
 }

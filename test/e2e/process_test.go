@@ -15,28 +15,28 @@ import (
 	"moniker/test/rig"
 )
 
-// waitMax is the deadline for things that a healthy cluster does in less than a second. The machine
-// also runs other tests.
-const waitMax = 20 * time.Second * slower
+// waitTimeout limits the wait for anything that a healthy cluster does in under a second. It is generous, because
+// other tests share the machine.
+const waitTimeout = 20 * time.Second * slower
 
-// never checks for a while that something does not happen.
-func never(t *testing.T, during time.Duration, what string, happened func() bool) {
+// assertNever fails the test if the condition becomes true within the given duration.
+func assertNever(t *testing.T, during time.Duration, what string, happened func() bool) {
 	t.Helper()
-	if rig.Holds(during, happened) {
+	if rig.WaitUntil(during, happened) {
 		t.Fatalf("within %s: %s", during, what)
 	}
 }
 
-// command returns a command line with an environment.
-func command(env []string, line ...string) *exec.Cmd {
+// newCommand returns an exec.Cmd for the given command line and environment.
+func newCommand(env []string, line ...string) *exec.Cmd {
 	cmd := exec.Command(line[0], line[1:]...)
 	cmd.Env = env
 	return cmd
 }
 
-// spawn starts a process, which the caller must end.
+// spawn starts a process, which the caller must stop.
 func spawn(name string, env []string, args ...string) (*rig.Process, error) {
-	return rig.Start(command(env, append([]string{name}, args...)...))
+	return rig.Start(newCommand(env, append([]string{name}, args...)...))
 }
 
 // startPiped starts a command whose input stays open until the caller closes it.
@@ -53,26 +53,26 @@ func startPiped(t *testing.T, cmd *exec.Cmd) (*rig.Process, io.WriteCloser) {
 	return p, in
 }
 
-// interrupt ends a process as Ctrl-C does, and kills it if that takes too long.
-func interrupt(p *rig.Process) error { return p.Stop(os.Interrupt, waitMax) }
+// interrupt sends SIGINT to a process, and kills the process if it does not exit in time.
+func interrupt(p *rig.Process) error { return p.Stop(os.Interrupt, waitTimeout) }
 
-// run runs a short command to its end.
+// run runs a short-lived command and waits for it to exit.
 func run(t *testing.T, env []string, stdin, name string, args ...string) rig.Result {
 	t.Helper()
-	cmd := command(env, append([]string{name}, args...)...)
+	cmd := newCommand(env, append([]string{name}, args...)...)
 	cmd.Stdin = strings.NewReader(stdin)
-	return rig.Run(t, cmd, 2*waitMax)
+	return rig.Run(t, cmd, 2*waitTimeout)
 }
 
-// moniker runs the program.
-func moniker(t *testing.T, env []string, args ...string) rig.Result {
+// runMoniker runs the binary under test and waits for it to exit.
+func runMoniker(t *testing.T, env []string, args ...string) rig.Result {
 	t.Helper()
 	return run(t, env, "", program, args...)
 }
 
-// environment returns environment variables without the user's keys and agent, and with a file for
-// the reports of the race detector.
-func environment(home, races string, more ...string) []string {
+// isolatedEnv returns an environment that hides the developer's SSH keys and agent, and sends race detector reports
+// to raceLogPath.
+func isolatedEnv(home, raceLogPath string, more ...string) []string {
 	var env []string
 	for _, v := range os.Environ() {
 		name, _, _ := strings.Cut(v, "=")
@@ -83,21 +83,21 @@ func environment(home, races string, more ...string) []string {
 		env = append(env, v)
 	}
 	env = append(env, "LC_MESSAGES=C")       // the tests expect English
-	env = append(env, "MONIKER_INIT_WAIT=0") // no other cluster knows the ports of a test
+	env = append(env, "MONIKER_INIT_WAIT=0") // No existing cluster uses the test's ports.
 	// The go command needs its usual caches.
 	for _, v := range []string{"GOCACHE", "GOMODCACHE", "GOPATH"} {
 		if os.Getenv(v) != "" {
 			continue
 		}
-		if said, err := exec.Command("go", "env", v).Output(); err == nil {
-			env = append(env, v+"="+strings.TrimSpace(string(said)))
+		if out, err := exec.Command("go", "env", v).Output(); err == nil {
+			env = append(env, v+"="+strings.TrimSpace(string(out)))
 		}
 	}
-	return append(append(env, "HOME="+home, "TERM=xterm-256color", "GORACE=atexit_sleep_ms=20 log_path="+races), more...)
+	return append(append(env, "HOME="+home, "TERM=xterm-256color", "GORACE=atexit_sleep_ms=20 log_path="+raceLogPath), more...)
 }
 
-// alive reports whether a process runs. Zombies do not count.
-func alive(pid int) bool {
+// isAlive reports whether a process runs. Zombies do not count.
+func isAlive(pid int) bool {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		if _, noProc := os.Stat("/proc/self/stat"); noProc == nil {

@@ -11,45 +11,47 @@ import (
 	"moniker/test/rig"
 )
 
-// The rules are tested in sshfront. This is the program with OpenSSH, and the script of the users' page.
-func TestReadIsReadAndMentionsReachAPhone(t *testing.T) {
+// This test checks read positions with the real binary and OpenSSH, and runs the push notification script from
+// docs/scripts.md. The detailed rules are tested in sshfront.
+func TestReadPositionsSyncAndScriptForwardsMentions(t *testing.T) {
 	d := startDemo(t)
-	d.pipe(t, "bob", "bob", "n3", "", "join", "ops").Want(t, exitDone)
-	d.pipe(t, "bob", "bob", "n3", "", "join", "desk").Want(t, exitDone) // where his terminals begin
-	says := func(text string) { d.pipe(t, "alice", "alice", "n3", "", "send", "ops", text).Want(t, exitDone) }
-	says("an unread line, which keeps the mention unread at a login")
-	says("bob: one")
-	phone, _ := startPiped(t, command(d.env, "sh", "-c", phoneScript(t, d)))
-	reaches := func(text string) {
+	d.runSSH(t, "bob", "bob", "n3", "", "join", "ops").Want(t, exitOK)
+	d.runSSH(t, "bob", "bob", "n3", "", "join", "desk").Want(t, exitOK) // Bob's terminals open in the room that he joined last.
+	post := func(text string) { d.runSSH(t, "alice", "alice", "n3", "", "send", "ops", text).Want(t, exitOK) }
+	post("an unread line, which keeps the mention unread at a login")
+	post("bob: one")
+	phone, _ := startPiped(t, newCommand(d.env, "sh", "-c", pushNotificationScript(t, d)))
+	awaitNotification := func(text string) {
 		t.Helper()
-		rig.Eventually(t, waitMax, text+" reaches the phone", func() bool { return strings.Contains(phone.Out.String(), text) })
+		rig.Eventually(t, waitTimeout, text+" reaches the phone", func() bool { return strings.Contains(phone.Out.String(), text) })
 	}
-	reaches("bob: one")
-	if who := d.pipe(t, "alice", "alice", "n3", "", "who").Want(t, exitDone).Out; strings.Contains(who, "bob") {
+	awaitNotification("bob: one")
+	if who := d.runSSH(t, "alice", "alice", "n3", "", "who").Want(t, exitOK).Out; strings.Contains(who, "bob") {
 		t.Errorf("bob looks present:\n%s", who)
 	}
 
-	other := d.terminal(t, "bob", "bob", "n3")
-	other.waitFor("#ops 2>", waitMax)
-	bob := newPerson(t, "bob", d.env, program, "chat", "-F", d.path("ssh_config"), "bob@n2")
-	bob.waitFor("#desk bob>", waitMax)
-	bob.say("/join #ops")
-	rig.Eventually(t, waitMax, "the other terminal follows", func() bool { return !other.sees("#ops 2>") })
-	if unread := d.pipe(t, "bob", "bob", "n3", "", "mentions").Want(t, exitDone).Out; unread != "" {
+	other := d.openTerminal(t, "bob", "bob", "n3")
+	other.waitFor("#ops 2>", waitTimeout)
+	bob := newTerminal(t, "bob", d.env, program, "chat", "-F", d.path("ssh_config"), "bob@n2")
+	bob.waitFor("#desk bob>", waitTimeout)
+	bob.sendLine("/join #ops")
+	rig.Eventually(t, waitTimeout, "the other terminal follows", func() bool { return !other.screenContains("#ops 2>") })
+	if unread := d.runSSH(t, "bob", "bob", "n3", "", "mentions").Want(t, exitOK).Out; unread != "" {
 		t.Errorf("this is still unread:\n%s", unread)
 	}
 
 	d.kill(t, "n1", syscall.SIGKILL)
-	says("bob: two")
-	reaches("bob: two")
+	post("bob: two")
+	awaitNotification("bob: two")
 	if got, want := phone.Out.String(), "#ops alice: bob: one\n#ops alice: bob: two\n"; got != want {
 		t.Errorf("the phone got\n%s\nwant\n%s", got, want)
 	}
-	d.kill(t, "n2", syscall.SIGKILL) // which ends the script
+	d.kill(t, "n2", syscall.SIGKILL) // Killing its last node ends the script.
 }
 
-// phoneScript returns the script of the users' page for one round over n1 and n2. Its curl only prints.
-func phoneScript(t *testing.T, d *demo) string {
+// pushNotificationScript returns the script from docs/scripts.md, changed to try n1 and n2 once each. Its curl is
+// replaced by a stub that prints the message.
+func pushNotificationScript(t *testing.T, d *demoCluster) string {
 	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "scripts.md"))
 	if err != nil {
 		t.Fatal(err)

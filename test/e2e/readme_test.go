@@ -14,23 +14,23 @@ import (
 	"moniker/test/rig"
 )
 
-// TestReadmeCommands runs every command line in the README's sh blocks against a demo, except
-// those that are known to run elsewhere. Unknown lines fail the test.
+// TestReadmeCommands runs every command line in the sh blocks of the README and the manuals against a demo, except
+// the lines that are known to be tested elsewhere. An unknown line fails the test.
 func TestReadmeCommands(t *testing.T) {
 	rig.RequireTools(t, "ssh", "ssh-keygen")
-	text := readme(t)
+	text := readDocs(t)
 	lines := shellLines(text)
 	if len(lines) < 2 {
 		t.Fatalf("only %d commands found in README.md", len(lines))
 	}
 	d := startDemo(t)
-	own := newHandmade(t, d)
-	// Commands that only connect run first, so that the others have sessions to show.
+	manual := newReadmeCluster(t, d)
+	// The ssh commands run first, so that the other commands have sessions to show.
 	seen := map[string]bool{}
-	for _, talk := range []bool{true, false} {
+	for _, isSSH := range []bool{true, false} {
 		for _, l := range lines {
-			if strings.HasPrefix(l, "ssh ") == talk {
-				seen[kindOf(t, d, own, l)] = true
+			if strings.HasPrefix(l, "ssh ") == isSSH {
+				seen[runReadmeCommand(t, d, manual, l)] = true
 			}
 		}
 	}
@@ -44,21 +44,21 @@ func TestReadmeCommands(t *testing.T) {
 	}
 }
 
-// kindOf runs one command line of the README and returns its kind.
-func kindOf(t *testing.T, d *demo, own *handmade, l string) string {
+// runReadmeCommand runs one command line of the README and returns its kind.
+func runReadmeCommand(t *testing.T, d *demoCluster, manual *readmeCluster, l string) string {
 	t.Helper()
 	words := strings.Fields(l)
 	switch short := strings.TrimPrefix(l, "go run ./cmd/moniker "); {
 	case l == "go run ./cmd/moniker demo": // CI runs this command
 		return "demo"
-	case l == "moniker serve --init": // TestOneLineRunsAChat runs it
+	case l == "moniker serve --init": // TestServeInitAloneStartsUsableServer runs it
 		return "one server"
-	case slices.Contains(diskRunbook(t), l): // TestOperatorFreesThreeFullDisksByTheManual runs these
+	case slices.Contains(diskRunbook(t), l): // TestRunbookRecoversFromFullDisksOnAllNodes runs these
 		return "package"
-	case regexp.MustCompile(`^sudo .*moniker (admin backup|restore|recover) `).MatchString(l): // TestRunbookWorksOnAPackagedMachine runs these
+	case regexp.MustCompile(`^sudo .*moniker (admin backup|restore|recover) `).MatchString(l): // TestRunbookWorksOnPackagedInstall runs these
 		return "package"
 	case l == "moniker admin team sync team":
-		d.admin(t, "team", "sync", d.teamFile(t, "alice", "bob")).Want(t, 0, "2 users with 2 keys")
+		d.runAdmin(t, "team", "sync", d.writeTeamFile(t, "alice", "bob")).Want(t, 0, "2 users with 2 keys")
 		return "admin"
 	case strings.Contains(l, " admin archive "):
 		runArchiveCommand(t, d, l)
@@ -78,12 +78,12 @@ func kindOf(t *testing.T, d *demo, own *handmade, l string) string {
 			t.Error(err)
 		}
 		return "install"
-	case strings.HasPrefix(l, "go run ./test/"): // where there is such a program
+	case strings.HasPrefix(l, "go run ./test/"): // Only check that the program exists.
 		if found, _ := filepath.Glob(filepath.Join("..", "..", words[2], "*.go")); len(found) == 0 {
 			t.Errorf("%s: there is no such program", l)
 		}
 		return "bench"
-	case l == "cmd/moniker/package/build", l == "CGO_ENABLED=0 go install ./cmd/moniker", strings.HasPrefix(l, "sudo systemctl "): // .ci/package builds, installs and checks what they need
+	case l == "cmd/moniker/package/build", l == "CGO_ENABLED=0 go install ./cmd/moniker", strings.HasPrefix(l, "sudo systemctl "): // .ci/package tests building and installing the package.
 		return "package"
 	case strings.HasPrefix(l, "ssh -F moniker-demo/ssh_config "):
 		args := strings.Fields(strings.ReplaceAll(l, "moniker-demo/", d.dir+"/"))
@@ -91,22 +91,22 @@ func kindOf(t *testing.T, d *demo, own *handmade, l string) string {
 		p.Want(t, 0)
 		return "ssh"
 	case strings.HasPrefix(l, "moniker chat --print-config "):
-		moniker(t, d.env, strings.Fields(strings.Split(l, " > ")[0])[1:]...).Want(t, 0, "Host chat1", "ConnectTimeout")
+		runMoniker(t, d.env, strings.Fields(strings.Split(l, " > ")[0])[1:]...).Want(t, 0, "Host chat1", "ConnectTimeout")
 		return "ssh"
 	case l == "ssh -F moniker.conf chat2":
 		run(t, d.env, "hello from n2\n", "ssh", "-T", "-F", d.path("ssh_config"), "alice@n2").Want(t, 0, "hello from n2")
 		return "ssh"
 	case regexp.MustCompile(`^(moniker (serve|admin) --dir data |head .* > secret$)`).MatchString(l):
-		own.run(t, l)
+		manual.run(t, l)
 		return "by hand"
 	case short != l && strings.HasPrefix(short, "admin "), strings.HasPrefix(l, "moniker admin "):
 		args := strings.Fields(strings.TrimPrefix(short, "moniker "))
-		for i, a := range args { // the demo's keys stand for the files of the page
+		for i, a := range args { // Replace the documented key files with the demo's keys.
 			if name := filepath.Base(strings.Replace(a, "authorized_keys", "alice.pub", 1)); strings.HasSuffix(name, ".pub") {
 				args[i] = d.path("keys", name)
 			}
 		}
-		r := moniker(t, d.env, inDemo(d, args)...)
+		r := runMoniker(t, d.env, withDemoDir(d, args)...)
 		if r.Exit != 0 {
 			t.Errorf("%s: %s", l, r)
 		}
@@ -116,22 +116,22 @@ func kindOf(t *testing.T, d *demo, own *handmade, l string) string {
 	return "unknown"
 }
 
-// runArchiveCommand runs a command of `admin archive` on the demo, with a backup of it.
-func runArchiveCommand(t *testing.T, d *demo, l string) {
+// runArchiveCommand takes a backup of the demo and runs a documented `admin archive` command with that backup.
+func runArchiveCommand(t *testing.T, d *demoCluster, l string) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "moniker.backup")
-	moniker(t, d.env, "admin", "--dir", d.dir, "backup", "--to", file).Want(t, 0)
+	runMoniker(t, d.env, "admin", "--dir", d.dir, "backup", "--to", file).Want(t, 0)
 	l = strings.NewReplacer("moniker.backup", file, "HOST", "-F "+d.path("ssh_config")+" alice@n1").Replace(l)
 	if local, is := strings.CutPrefix(l, "sudo moniker "); is {
-		moniker(t, d.env, inDemo(d, strings.Fields(local))...).Want(t, 0, "is complete")
+		runMoniker(t, d.env, withDemoDir(d, strings.Fields(local))...).Want(t, 0, "is complete")
 		return
 	}
-	moniker(t, d.env, "admin", "--dir", d.dir, "operator", "add", d.path("keys", "alice.pub")).Want(t, 0)
+	runMoniker(t, d.env, "admin", "--dir", d.dir, "operator", "add", d.path("keys", "alice.pub")).Want(t, 0)
 	run(t, d.env, "", "sh", "-c", l).Want(t, 0, "is complete")
 }
 
-// inDemo adds the demo's folder to the arguments of an admin command.
-func inDemo(d *demo, args []string) []string {
+// withDemoDir returns the arguments of an admin command with --dir set to the demo's directory.
+func withDemoDir(d *demoCluster, args []string) []string {
 	for i, a := range args {
 		if a == "--dir" && i+1 < len(args) {
 			args[i+1] = d.dir
@@ -141,66 +141,68 @@ func inDemo(d *demo, args []string) []string {
 	return append([]string{args[0], "--dir", d.dir}, args[1:]...)
 }
 
-// handmade is the cluster that the README builds step by step, on three machines with one folder for the secret.
-type handmade struct {
-	demo *demo // ends its nodes
+// readmeCluster is the three-node cluster that the README sets up by hand. The nodes share one working directory,
+// which holds the secret.
+type readmeCluster struct {
+	demo *demoCluster // stops the nodes when the test ends
 	dir  string
 	port int
 }
 
-func newHandmade(t *testing.T, d *demo) *handmade {
-	return &handmade{demo: d, dir: t.TempDir(), port: ports.Free(t)}
+func newReadmeCluster(t *testing.T, d *demoCluster) *readmeCluster {
+	return &readmeCluster{demo: d, dir: t.TempDir(), port: ports.Free(t)}
 }
 
-// run runs serve on all machines and waits until they are ready, or another line on the first.
-func (h *handmade) run(t *testing.T, line string) {
+// run runs a command line from the README. It runs a `moniker serve` line for all three nodes and waits until they
+// are ready. It runs any other line for the first node only.
+func (c *readmeCluster) run(t *testing.T, line string) {
 	t.Helper()
 	on := func(machine int, line string) []string {
 		line = strings.NewReplacer("moniker ", program+" ", "--dir data", fmt.Sprint("--dir data", machine)).Replace(line)
-		return []string{"sh", "-c", "cd " + h.dir + " && exec " + line}
+		return []string{"sh", "-c", "cd " + c.dir + " && exec " + line}
 	}
 	if !strings.HasPrefix(line, "moniker serve ") {
-		run(t, h.demo.env, "", "sh", on(0, line)[1:]...).Want(t, exitDone)
+		run(t, c.demo.env, "", "sh", on(0, line)[1:]...).Want(t, exitOK)
 		return
 	}
-	peer := func(machine int) string { return fmt.Sprintf("127.0.0.1:%d", h.port+ports.Offset+machine) }
+	peer := func(machine int) string { return fmt.Sprintf("127.0.0.1:%d", c.port+ports.PeerOffset+machine) }
 	line = strings.NewReplacer("chat1:7201", peer(0), "chat2:7201", peer(1), "chat3:7201", peer(2)).Replace(line)
 	var all []*rig.Process
 	for i := range 3 {
-		all = append(all, h.demo.launch(t, on(i, fmt.Sprintf("%s --name chat%d --ssh 127.0.0.1:%d --peer %s", line, i+1, h.port+i, peer(i)))...))
+		all = append(all, c.demo.launch(t, on(i, fmt.Sprintf("%s --name chat%d --ssh 127.0.0.1:%d --peer %s", line, i+1, c.port+i, peer(i)))...))
 	}
 	for _, node := range all {
-		if err := node.AwaitOutput(" is ready", readyWithin); err != nil {
+		if err := node.AwaitOutput(" is ready", readyTimeout); err != nil {
 			t.Fatal(err)
 		}
 	}
 }
 
-// readme returns the text of the README and of the manuals for users and for operators.
-func readme(t *testing.T) string {
+// readDocs returns the text of the README and of the manuals for users and for operators.
+func readDocs(t *testing.T) string {
 	t.Helper()
-	all := readShipped(t, "README.md")
+	all := readRepoFile(t, "README.md")
 	all += strings.NewReplacer( // TestOneServerGrowsToThree runs these sections
 		installSection(t, "One server"), "", installSection(t, "Grow to three nodes"), "",
-	).Replace(readShipped(t, "docs/install.md"))
+	).Replace(readRepoFile(t, "docs/install.md"))
 	for _, topic := range []string{
 		"reference", "troubleshooting", "access", "nodes", "keys", "retention", "backup", "upgrade",
 		"chat", "unread", "search", "rooms", "connect", "scripts",
 	} {
-		all += readShipped(t, "docs/"+topic+".md")
+		all += readRepoFile(t, "docs/"+topic+".md")
 	}
-	// The sections before this one need Docker or Kubernetes.
-	_, balancers, found := strings.Cut(readShipped(t, "docs/deploy.md"), "\n## Load balancers\n")
+	// Skip the earlier sections of deploy.md, which need Docker or Kubernetes.
+	_, balancers, found := strings.Cut(readRepoFile(t, "docs/deploy.md"), "\n## Load balancers\n")
 	if !found {
 		t.Fatal("docs/deploy.md has no section about load balancers")
 	}
 	return all + balancers
 }
 
-// diskRunbook returns the commands that the manual has for full disks.
+// diskRunbook returns the commands that docs/troubleshooting.md gives for a full disk.
 func diskRunbook(t *testing.T) []string {
 	t.Helper()
-	_, section, _ := strings.Cut(readShipped(t, "docs/troubleshooting.md"), "\n## A disk fills\n")
+	_, section, _ := strings.Cut(readRepoFile(t, "docs/troubleshooting.md"), "\n## A disk fills\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	return shellLines(section)
 }

@@ -15,18 +15,18 @@ import (
 	"moniker/test/rig"
 )
 
-// addresses returns the --ssh and --peer options of the demo's node with a number, so that
-// ssh_config reaches a new node in its place.
-func (d *demo) addresses(number int) []string {
+// addressFlags returns the --ssh and --peer flags of the demo node with the given number. A replacement node that
+// uses them is reachable through the demo's ssh_config.
+func (d *demoCluster) addressFlags(number int) []string {
 	at := d.port + number - 1
-	return []string{"--ssh", fmt.Sprintf("127.0.0.1:%d", at), "--peer", fmt.Sprintf("127.0.0.1:%d", at+ports.Offset)}
+	return []string{"--ssh", fmt.Sprintf("127.0.0.1:%d", at), "--peer", fmt.Sprintf("127.0.0.1:%d", at+ports.PeerOffset)}
 }
 
-// joins starts a node with an empty folder, which joins the cluster of another one.
-func (d *demo) joins(t *testing.T, node string, number int, member string) {
+// joinFreshNode starts a node with an empty data directory and joins it to the cluster through member.
+func (d *demoCluster) joinFreshNode(t *testing.T, node string, number int, member string) {
 	t.Helper()
 	token := filepath.Join(d.base, "token")
-	if err := os.WriteFile(token, []byte(d.admin(t, member, "token", "create").Want(t, exitDone).Out), 0o600); err != nil {
+	if err := os.WriteFile(token, []byte(d.runAdmin(t, member, "token", "create").Want(t, exitOK).Out), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.RemoveAll(d.path(node)); err != nil {
@@ -34,133 +34,135 @@ func (d *demo) joins(t *testing.T, node string, number int, member string) {
 	}
 	var at int
 	fmt.Sscanf(member, "n%d", &at)
-	line := []string{program, "serve", "--dir", d.path(node), "--name", node, "--join", d.addresses(at)[3], "--token", "@" + token}
-	d.startNode(t, node+" is ready", append(line, d.addresses(number)...)...)
+	line := []string{program, "serve", "--dir", d.path(node), "--name", node, "--join", d.addressFlags(at)[3], "--token", "@" + token}
+	d.launchAndAwaitOutput(t, node+" is ready", append(line, d.addressFlags(number)...)...)
 }
 
 // awaitVoters waits until all n nodes of the cluster vote.
-func (d *demo) awaitVoters(t *testing.T, node string, n int) {
+func (d *demoCluster) awaitVoters(t *testing.T, node string, n int) {
 	t.Helper()
-	rig.Eventually(t, waitMax, fmt.Sprintf("%d nodes vote", n), func() bool {
-		return strings.Contains(d.admin(t, node, "status").Out, fmt.Sprintf("%d of %d voters up", n, n))
+	rig.Eventually(t, waitTimeout, fmt.Sprintf("%d nodes vote", n), func() bool {
+		return strings.Contains(d.runAdmin(t, node, "status").Out, fmt.Sprintf("%d of %d voters up", n, n))
 	})
 }
 
-// talk has alice and bob say things that must outlive the cluster. It returns alice's token.
-func talk(t *testing.T, d *demo) uint64 {
+// seedChatData posts messages as alice and bob that must survive the loss of the cluster. It returns the fencing
+// token of alice's nickname.
+func seedChatData(t *testing.T, d *demoCluster) uint64 {
 	t.Helper()
-	alice, bob := d.person(t, "alice", "n1"), d.person(t, "bob", "n2")
-	alice.say("hello from before")
-	bob.hears("alice", "hello from before", waitMax)
-	bob.say("/msg alice between us")
-	alice.waitFor("between us", waitMax)
-	alice.say("/set clock seconds")
+	alice, bob := d.logIn(t, "alice", "n1"), d.logIn(t, "bob", "n2")
+	alice.sendLine("hello from before")
+	bob.waitForMessage("alice", "hello from before", waitTimeout)
+	bob.sendLine("/msg alice between us")
+	alice.waitFor("between us", waitTimeout)
+	alice.sendLine("/set clock seconds")
 	alice.waitForPrompt("#lobby alice>")
-	return number(t, ask[nickAnswer](t, d, "nick", "show", "alice").Token)
+	return parseFencingToken(t, adminJSON[nickJSON](t, d, "nick", "show", "alice").Token)
 }
 
-// goesOn checks that alice finds her name and what was said, with the known_hosts of before, and
-// that nobody else can have the name.
-func goesOn(t *testing.T, d *demo, node string, before uint64) {
+// checkChatDataRecovered checks that alice can log in with her old known_hosts and still has her nickname and
+// messages. No other user may claim the nickname, and its fencing token must be greater than oldToken.
+func checkChatDataRecovered(t *testing.T, d *demoCluster, node string, oldToken uint64) {
 	t.Helper()
-	if r := d.pipe(t, "mallory", "alice", node, "me\n"); r.Exit == exitDone {
+	if r := d.runSSH(t, "mallory", "alice", node, "me\n"); r.Exit == exitOK {
 		t.Errorf("mallory is alice: %s", r)
 	}
-	alice := d.terminal(t, "alice", "alice", node)
+	alice := d.openTerminal(t, "alice", "alice", node)
 	alice.waitForPrompt("#lobby alice>")
-	alice.wants("Welcome back, alice.")
-	alice.wants("hello from before")
-	alice.say("/query bob")
-	alice.waitFor("between us", waitMax)
-	alice.say("/query")
-	alice.say("hello from after")
-	rig.Eventually(t, waitMax, "alice is heard", func() bool {
-		return regexp.MustCompile(`\d\d:\d\d:\d\d[ >] *alice  hello from after`).MatchString(alice.text())
+	alice.assertShown("Welcome back, alice.")
+	alice.assertShown("hello from before")
+	alice.sendLine("/query bob")
+	alice.waitFor("between us", waitTimeout)
+	alice.sendLine("/query")
+	alice.sendLine("hello from after")
+	rig.Eventually(t, waitTimeout, "alice is heard", func() bool {
+		return regexp.MustCompile(`\d\d:\d\d:\d\d[ >] *alice  hello from after`).MatchString(alice.screenText())
 	})
-	if token := number(t, ask[nickAnswer](t, d, node, "nick", "show", "alice").Token); token <= before {
-		t.Errorf("alice has token %d, and had %d", token, before)
+	if token := parseFencingToken(t, adminJSON[nickJSON](t, d, node, "nick", "show", "alice").Token); token <= oldToken {
+		t.Errorf("alice has token %d, and had %d", token, oldToken)
 	}
 }
 
-// TestBackupIsRestoredAfterTheLossOfAllNodes takes the backup by SSH, as an operator does.
+// TestBackupIsRestoredAfterTheLossOfAllNodes takes a backup over SSH as an operator, deletes all nodes, and rebuilds
+// the cluster from the backup.
 func TestBackupIsRestoredAfterTheLossOfAllNodes(t *testing.T) {
 	d := startDemo(t)
-	token := talk(t, d)
-	d.change(t, "operator", "add", fingerprint(t, d.path("keys", "bob.pub")))
+	token := seedChatData(t, d)
+	d.mustAdmin(t, "operator", "add", fingerprint(t, d.path("keys", "bob.pub")))
 	backup := filepath.Join(d.base, "moniker.backup")
-	saved := d.pipe(t, "bob", "bob", "n2", "", "admin", "backup").Want(t, exitDone)
+	saved := d.runSSH(t, "bob", "bob", "n2", "", "admin", "backup").Want(t, exitOK)
 	if !strings.HasPrefix(saved.Err, "Keep this backup secret") {
 		t.Errorf("stderr is %q", saved.Err)
 	}
 	if err := os.WriteFile(backup, []byte(saved.Out), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if exit := d.stop(t, syscall.SIGTERM); exit != exitDone {
+	if exit := d.stop(t, syscall.SIGTERM); exit != exitOK {
 		t.Errorf("the demo ended with status %d", exit)
 	}
-	for _, n := range nodes() {
+	for _, n := range nodeNames() {
 		if err := os.RemoveAll(d.path(n)); err != nil {
 			t.Fatal(err)
 		}
 	}
 
-	restore := append([]string{"restore", "--dir", d.path("n1"), "--from", backup, "--name", "n1"}, d.addresses(1)...)
-	moniker(t, d.env, restore...).Want(t, exitDone, "Restored the backup that n2 made on ", "moniker serve --dir ")
-	moniker(t, d.env, restore...).Want(t, exitRefused, "n1 is not empty.")
-	d.serve(t, "n1")
-	goesOn(t, d, "n1", token)
-	d.joins(t, "n2", 2, "n1")
-	d.joins(t, "n3", 3, "n1")
+	restore := append([]string{"restore", "--dir", d.path("n1"), "--from", backup, "--name", "n1"}, d.addressFlags(1)...)
+	runMoniker(t, d.env, restore...).Want(t, exitOK, "Restored the backup that n2 made on ", "moniker serve --dir ")
+	runMoniker(t, d.env, restore...).Want(t, exitRefused, "n1 is not empty.")
+	d.restartNode(t, "n1")
+	checkChatDataRecovered(t, d, "n1", token)
+	d.joinFreshNode(t, "n2", 2, "n1")
+	d.joinFreshNode(t, "n3", 3, "n1")
 	d.awaitVoters(t, "n3", 3)
-	bob := d.person(t, "bob", "n2")
-	bob.heardOnce("alice", "hello from before")
-	bob.heardOnce("alice", "hello from after")
-	d.pipe(t, "bob", "bob", "n2", "", "admin", "status").Want(t, exitDone, "quorum yes")
+	bob := d.logIn(t, "bob", "n2")
+	bob.assertMessageOnce("alice", "hello from before")
+	bob.assertMessageOnce("alice", "hello from after")
+	d.runSSH(t, "bob", "bob", "n2", "", "admin", "status").Want(t, exitOK, "quorum yes")
 }
 
-// TestSurvivorOfThreeIsRecovered answers the command's question in a terminal. Another node of the
-// old cluster starts again later, and harms nobody.
-func TestSurvivorOfThreeIsRecovered(t *testing.T) {
+// TestClusterIsRecoveredFromSingleSurvivingNode runs `moniker recover` in a terminal and confirms its prompt. Another
+// node of the old cluster restarts later and must not affect the new cluster.
+func TestClusterIsRecoveredFromSingleSurvivingNode(t *testing.T) {
 	d := startDemo(t)
-	token := talk(t, d)
-	moniker(t, d.env, "recover", "--dir", d.path("n2"), "--yes").Want(t, exitRefused, "n2 is in use by a running node")
+	token := seedChatData(t, d)
+	runMoniker(t, d.env, "recover", "--dir", d.path("n2"), "--yes").Want(t, exitRefused, "n2 is in use by a running node")
 	d.stop(t, syscall.SIGTERM)
 	if err := os.RemoveAll(d.path("n3")); err != nil {
 		t.Fatal(err)
 	}
 
-	operator := newPerson(t, "the operator", d.env, program, "recover", "--dir", d.path("n2"))
-	operator.waitFor("Type yes to go on:", waitMax)
-	operator.wants("The data of n2 ends at entry ")
-	operator.say("yes")
-	operator.waitFor("n2 is a cluster of its own now.", waitMax)
-	if exit := operator.gone(); exit != exitDone {
-		t.Fatalf("exit status %d:\n%s", exit, operator.text())
+	operator := newTerminal(t, "the operator", d.env, program, "recover", "--dir", d.path("n2"))
+	operator.waitFor("Type yes to go on:", waitTimeout)
+	operator.assertShown("The data of n2 ends at entry ")
+	operator.sendLine("yes")
+	operator.waitFor("n2 is a cluster of its own now.", waitTimeout)
+	if exit := operator.waitForExit(); exit != exitOK {
+		t.Fatalf("exit status %d:\n%s", exit, operator.screenText())
 	}
-	d.serve(t, "n2")
-	goesOn(t, d, "n2", token)
+	d.restartNode(t, "n2")
+	checkChatDataRecovered(t, d, "n2", token)
 
 	old := d.launch(t, program, "serve", "--dir", d.path("n1"))
-	rig.Eventually(t, waitMax, "n1 runs alone", func() bool {
-		return strings.Contains(d.admin(t, "n1", "status").Out, "quorum no")
+	rig.Eventually(t, waitTimeout, "n1 runs alone", func() bool {
+		return strings.Contains(d.runAdmin(t, "n1", "status").Out, "quorum no")
 	})
-	d.joins(t, "n3", 3, "n2")
-	if s := d.status(t, "n2"); len(s.Nodes) != 2 {
+	d.joinFreshNode(t, "n3", 3, "n2")
+	if s := d.awaitLeaderStatus(t, "n2"); len(s.Nodes) != 2 {
 		t.Errorf("the new cluster has %+v", s.Nodes)
 	}
 	if old.Out.Has("n1 is ready") {
 		t.Error("a node of the old cluster serves users")
 	}
 	old.Signal(syscall.SIGTERM)
-	old.Wait(waitMax)
-	d.joins(t, "n1", 1, "n2")
+	old.Wait(waitTimeout)
+	d.joinFreshNode(t, "n1", 1, "n2")
 	d.awaitVoters(t, "n1", 3)
-	d.person(t, "bob", "n1").heardOnce("alice", "hello from after")
+	d.logIn(t, "bob", "n1").assertMessageOnce("alice", "hello from after")
 }
 
-// killed runs a command again and again until it ends by itself, and kills it a little later each
-// time. before runs before each try, and after runs after it.
-func (d *demo) killed(t *testing.T, args []string, before, after func()) {
+// killAtIncreasingDelays runs a moniker command repeatedly and kills it after a longer delay each time, until the
+// command finishes on its own. The callbacks before and after run around each attempt.
+func (d *demoCluster) killAtIncreasingDelays(t *testing.T, args []string, before, after func()) {
 	t.Helper()
 	for ended, delay := false, time.Duration(0); !ended; delay += delay/4 + 5*time.Millisecond*slower {
 		before()
@@ -174,13 +176,13 @@ func (d *demo) killed(t *testing.T, args []string, before, after func()) {
 	}
 }
 
-// TestKilledRecoveryCanBeRepeated kills recover and restore after different times. The folder can
-// always be recovered or restored, and has everything.
+// TestKilledRecoveryCanBeRepeated kills `moniker recover` and `moniker restore` at various points. Running the
+// command again must always work and lose no data.
 func TestKilledRecoveryCanBeRepeated(t *testing.T) {
 	d := startDemo(t)
-	token := talk(t, d)
+	token := seedChatData(t, d)
 	saved, backup := filepath.Join(d.base, "saved"), filepath.Join(d.base, "backup")
-	if err := os.WriteFile(backup, []byte(d.admin(t, "n1", "backup").Want(t, exitDone).Out), 0o600); err != nil {
+	if err := os.WriteFile(backup, []byte(d.runAdmin(t, "n1", "backup").Want(t, exitOK).Out), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	d.stop(t, syscall.SIGTERM)
@@ -193,25 +195,25 @@ func TestKilledRecoveryCanBeRepeated(t *testing.T) {
 		}
 	}
 
-	again := []string{"recover", "--dir", d.path("n2"), "--yes"}
-	d.killed(t, again, func() {
+	recoverArgs := []string{"recover", "--dir", d.path("n2"), "--yes"}
+	d.killAtIncreasingDelays(t, recoverArgs, func() {
 		remove("n2")
 		if out, err := exec.Command("cp", "-a", saved, d.path("n2")).CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
 	}, func() {
-		moniker(t, d.env, again...).Want(t, exitDone, "\n  moniker serve --dir ")
+		runMoniker(t, d.env, recoverArgs...).Want(t, exitOK, "\n  moniker serve --dir ")
 	})
-	d.serve(t, "n2")
-	goesOn(t, d, "n2", token)
+	d.restartNode(t, "n2")
+	checkChatDataRecovered(t, d, "n2", token)
 
-	restore := append([]string{"restore", "--dir", d.path("n1"), "--from", backup, "--name", "n1"}, d.addresses(1)...)
-	d.killed(t, restore, func() { remove("n1") }, func() {
-		if r := moniker(t, d.env, restore...); r.Exit == exitRefused { // it was done already
+	restore := append([]string{"restore", "--dir", d.path("n1"), "--from", backup, "--name", "n1"}, d.addressFlags(1)...)
+	d.killAtIncreasingDelays(t, restore, func() { remove("n1") }, func() {
+		if r := runMoniker(t, d.env, restore...); r.Exit == exitRefused { // The killed restore had already finished.
 			r.Want(t, exitRefused, "n1 is not empty.")
-			moniker(t, d.env, "recover", "--dir", d.path("n1")).Want(t, exitDone, "n1 needs no other node for a majority.")
+			runMoniker(t, d.env, "recover", "--dir", d.path("n1")).Want(t, exitOK, "n1 needs no other node for a majority.")
 		}
 	})
-	d.serve(t, "n1")
-	goesOn(t, d, "n1", token)
+	d.restartNode(t, "n1")
+	checkChatDataRecovered(t, d, "n1", token)
 }

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// inside calls f in the network namespace of the machine. Sockets that f opens stay there.
-func (m *machine) inside(f func() error) error {
+// runInNamespace calls f in the network namespace of the machine. Sockets that f opens stay there.
+func (m *machine) runInNamespace(f func() error) error {
 	ns, err := os.Open("/run/netns/" + m.ns)
 	if err != nil {
 		return err
@@ -24,17 +24,17 @@ func (m *machine) inside(f func() error) error {
 	go func() {
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
-		if unix.Gettid() == unix.Getpid() { // the janitor ends processes whose main thread is on a machine
-			done <- m.inside(f)
+		if unix.Gettid() == unix.Getpid() { // Avoid the main thread, because the janitor kills any process whose main thread is in a machine's namespace.
+			done <- m.runInNamespace(f)
 			return
 		}
-		done <- visit(ns, f)
+		done <- withThreadNamespace(ns, f)
 	}()
 	return <-done
 }
 
-// visit moves the locked thread to a network namespace while f runs.
-func visit(ns *os.File, f func() error) error {
+// withThreadNamespace moves the locked thread to a network namespace while f runs.
+func withThreadNamespace(ns *os.File, f func() error) error {
 	home, err := os.Open("/proc/thread-self/ns/net")
 	if err != nil {
 		return err
@@ -51,18 +51,19 @@ func visit(ns *os.File, f func() error) error {
 	return f()
 }
 
-// router is a machine that forwards ports, as in front of nodes behind NAT. It also delays data,
+// router is a machine that forwards ports, like a NAT gateway in front of the nodes. It also adds latency itself,
 // because not every kernel has netem.
 type router struct {
 	*machine
-	delay atomic.Int64 // in each direction, a time.Duration
+	delay atomic.Int64 // one-way delay, as a time.Duration
 }
 
-// forward returns an address of the router that leads to another address until the test ends.
-func (r *router) forward(t *testing.T, to string) string {
+// forwardPort opens a port on the router that forwards to the given address until the test ends, and returns the
+// port's address.
+func (r *router) forwardPort(t *testing.T, dst string) string {
 	t.Helper()
 	var l net.Listener
-	if err := r.inside(func() (err error) { l, err = net.Listen("tcp4", r.ip+":0"); return err }); err != nil {
+	if err := r.runInNamespace(func() (err error) { l, err = net.Listen("tcp4", r.ip+":0"); return err }); err != nil {
 		t.Fatal(err)
 	}
 	var running sync.WaitGroup
@@ -72,7 +73,7 @@ func (r *router) forward(t *testing.T, to string) string {
 			if err != nil {
 				return
 			}
-			running.Go(func() { r.connect(t.Context(), in, to) })
+			running.Go(func() { r.proxyConn(t.Context(), in, dst) })
 		}
 	})
 	t.Cleanup(func() {
@@ -82,40 +83,40 @@ func (r *router) forward(t *testing.T, to string) string {
 	return l.Addr().String()
 }
 
-func (r *router) connect(ctx context.Context, in net.Conn, to string) {
+func (r *router) proxyConn(ctx context.Context, in net.Conn, dst string) {
 	defer in.Close()
 	defer context.AfterFunc(ctx, func() { in.Close() })()
 	var out net.Conn
-	if r.inside(func() (err error) { out, err = new(net.Dialer).DialContext(ctx, "tcp4", to); return err }) != nil {
+	if r.runInNamespace(func() (err error) { out, err = new(net.Dialer).DialContext(ctx, "tcp4", dst); return err }) != nil {
 		return
 	}
 	var both sync.WaitGroup
-	both.Go(func() { r.carry(in, out) })
-	both.Go(func() { r.carry(out, in) })
+	both.Go(func() { r.copyWithDelay(in, out) })
+	both.Go(func() { r.copyWithDelay(out, in) })
 	both.Wait()
 }
 
-// carry copies one direction of a connection with the router's delay, and then closes to.
-func (r *router) carry(from, to net.Conn) {
-	defer to.Close()
+// copyWithDelay copies from src to dst with the router's delay, and then closes dst.
+func (r *router) copyWithDelay(src, dst net.Conn) {
+	defer dst.Close()
 	type packet struct {
 		data []byte
 		due  <-chan time.Time
 	}
-	way := make(chan packet, 1024)
+	queue := make(chan packet, 1024)
 	go func() {
-		defer close(way)
+		defer close(queue)
 		for {
 			data := make([]byte, 4096)
-			n, err := from.Read(data)
+			n, err := src.Read(data)
 			if err != nil {
 				return
 			}
-			way <- packet{data[:n], time.After(time.Duration(r.delay.Load()))}
+			queue <- packet{data[:n], time.After(time.Duration(r.delay.Load()))}
 		}
 	}()
-	for p := range way {
+	for p := range queue {
 		<-p.due
-		to.Write(p.data) // if it fails, the other direction closes from
+		dst.Write(p.data) // If the write fails, the copy in the other direction closes src.
 	}
 }

@@ -10,10 +10,10 @@ import (
 	"moniker/test/rig"
 )
 
-// wordsAt returns the files of a node that have each word.
-func (d *demo) wordsAt(t *testing.T, node string, words ...string) (found map[string][]string) {
+// findWordsOnDisk returns, for each word, the files in a node's data directory that contain it.
+func (d *demoCluster) findWordsOnDisk(t *testing.T, node string, words ...string) (found map[string][]string) {
 	t.Helper()
-	rig.Eventually(t, waitMax, "all files of "+node+" are read", func() bool {
+	rig.Eventually(t, waitTimeout, "all files of "+node+" are read", func() bool {
 		var err error
 		found, err = autopsy.FindWords(d.path(node), words...)
 		return err == nil
@@ -21,45 +21,46 @@ func (d *demo) wordsAt(t *testing.T, node string, words ...string) (found map[st
 	return found
 }
 
-// awaitScrubbed waits until some nodes have applied all entries and report that they have no erased text.
-func (d *demo) awaitScrubbed(t *testing.T, nodes ...string) {
+// awaitScrubbed waits until the given nodes have applied all log entries and report that no erased text remains on
+// disk.
+func (d *demoCluster) awaitScrubbed(t *testing.T, nodes ...string) {
 	t.Helper()
 	for _, node := range nodes {
-		d.change(t, node, "room", "list") // a linearizable read
-		rig.Eventually(t, 2*waitMax, node+" has scrubbed", func() bool {
-			return slices.ContainsFunc(d.status(t, node).Nodes, func(n nodeAnswer) bool {
+		d.mustAdmin(t, node, "room", "list") // a linearizable read
+		rig.Eventually(t, 2*waitTimeout, node+" has scrubbed", func() bool {
+			return slices.ContainsFunc(d.awaitLeaderStatus(t, node).Nodes, func(n nodeJSON) bool {
 				return n.Name == node && n.Reachable && n.ErasedSince == nil
 			})
 		})
 	}
 }
 
-func TestErasedWordsLeaveAllFolders(t *testing.T) {
+func TestErasedTextIsScrubbedFromAllDataDirs(t *testing.T) {
 	d := startDemo(t)
 	const kept, edited, deleted, forgotten, closed, expired = "keptqzx", "editedqzx", "deletedqzx", "forgottenqzx", "closedqzx", "expiredqzx"
 	gone := []string{edited, deleted, forgotten, closed, expired}
 	send := func(who, room, word string) {
-		d.pipe(t, who, who, "n1", "", "join", room).Want(t, exitDone)
-		d.pipe(t, who, who, "n1", "", "send", room, word).Want(t, exitDone)
+		d.runSSH(t, who, who, "n1", "", "join", room).Want(t, exitOK)
+		d.runSSH(t, who, who, "n1", "", "send", room, word).Want(t, exitOK)
 	}
 	send("erwin", "lobby", forgotten)
 	send("frida", "cellar", closed)
 	send("frida", "attic", expired)
-	gina, hugo := d.person(t, "gina", "n1"), d.person(t, "hugo", "n2")
+	gina, hugo := d.logIn(t, "gina", "n1"), d.logIn(t, "hugo", "n2")
 	for p, words := range map[*terminal][]string{gina: {kept, edited}, hugo: {deleted}} {
 		for _, word := range words {
-			p.say(word)
-			p.hears(p.name, word, waitMax)
+			p.sendLine(word)
+			p.waitForMessage(p.name, word, waitTimeout)
 		}
 	}
 
-	// A round for a first erasure puts the words into the snapshots too.
-	d.change(t, "n1", "setting", "set", "erase.within", "5s")
-	d.change(t, "n1", "motd", "set", "one")
-	d.change(t, "n1", "motd", "set", "two")
-	d.awaitScrubbed(t, nodes()...)
-	for _, node := range nodes() {
-		found := d.wordsAt(t, node, gone...)
+	// Trigger a scrub with an unrelated erasure, so that the words are also written to the snapshots.
+	d.mustAdmin(t, "n1", "setting", "set", "erase.within", "5s")
+	d.mustAdmin(t, "n1", "motd", "set", "one")
+	d.mustAdmin(t, "n1", "motd", "set", "two")
+	d.awaitScrubbed(t, nodeNames()...)
+	for _, node := range nodeNames() {
+		found := d.findWordsOnDisk(t, node, gone...)
 		for _, word := range gone {
 			if files := strings.Join(found[word], " "); !strings.Contains(files, "state.bin") || !strings.Contains(files, "archive") {
 				t.Fatalf("before it is erased, %s has %s only in: %s", node, word, files)
@@ -67,36 +68,36 @@ func TestErasedWordsLeaveAllFolders(t *testing.T) {
 		}
 	}
 
-	const late = "lateqzx" // is in the log of n3
-	hugo.say(late)
-	hugo.hears("hugo", late, waitMax)
-	d.change(t, "n3", "room", "list")
+	const late = "lateqzx" // This word will be in n3's Raft log.
+	hugo.sendLine(late)
+	hugo.waitForMessage("hugo", late, waitTimeout)
+	d.mustAdmin(t, "n3", "room", "list")
 	d.kill(t, "n3", syscall.SIGKILL)
-	if files := strings.Join(d.wordsAt(t, "n3", late)[late], " "); !strings.Contains(files, "raft.db") {
+	if files := strings.Join(d.findWordsOnDisk(t, "n3", late)[late], " "); !strings.Contains(files, "raft.db") {
 		t.Fatalf("n3 has %s only in: %s", late, files)
 	}
-	history := func(room string) string { return d.pipe(t, "frida", "frida", "n1", "", "history", room).Out }
-	d.pipe(t, "frida", "frida", "n1", "", "join", "lobby").Want(t, exitDone)
+	history := func(room string) string { return d.runSSH(t, "frida", "frida", "n1", "", "history", room).Out }
+	d.runSSH(t, "frida", "frida", "n1", "", "join", "lobby").Want(t, exitOK)
 	for _, step := range []struct {
 		by         *terminal
 		line, word string
 	}{{gina, "/edit something else", edited}, {hugo, "/delete", late}, {hugo, "/delete", deleted}} {
-		step.by.say(step.line)
-		rig.Eventually(t, waitMax, step.word+" is hidden", func() bool {
+		step.by.sendLine(step.line)
+		rig.Eventually(t, waitTimeout, step.word+" is hidden", func() bool {
 			lobby := history("lobby")
 			return strings.Contains(lobby, kept) && !strings.Contains(lobby, step.word)
 		})
 	}
-	d.change(t, "n1", "person", "forget", "erwin", "--yes")
-	d.change(t, "n1", "room", "delete", "cellar", "--yes")
-	d.change(t, "n1", "room", "keep", "attic", "nothing", "--yes")
-	rig.Eventually(t, waitMax, expired+" has expired", func() bool { return !strings.Contains(history("attic"), expired) })
+	d.mustAdmin(t, "n1", "person", "forget", "erwin", "--yes")
+	d.mustAdmin(t, "n1", "room", "delete", "cellar", "--yes")
+	d.mustAdmin(t, "n1", "room", "keep", "attic", "nothing", "--yes")
+	rig.Eventually(t, waitTimeout, expired+" has expired", func() bool { return !strings.Contains(history("attic"), expired) })
 
 	d.awaitScrubbed(t, "n1", "n2")
-	d.serve(t, "n3")
+	d.restartNode(t, "n3")
 	d.awaitScrubbed(t, "n3")
-	for _, node := range nodes() {
-		if found := d.wordsAt(t, node, append(gone, late, kept)...); len(found) != 1 || found[kept] == nil {
+	for _, node := range nodeNames() {
+		if found := d.findWordsOnDisk(t, node, append(gone, late, kept)...); len(found) != 1 || found[kept] == nil {
 			t.Errorf("%s has %v, want only %s", node, found, kept)
 		}
 	}

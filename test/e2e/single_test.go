@@ -13,32 +13,34 @@ import (
 	"moniker/test/rig"
 )
 
-// installSection returns a section of the page on installing.
+// installSection returns the section of docs/install.md with the given heading.
 func installSection(t *testing.T, heading string) string {
 	t.Helper()
-	_, section, _ := strings.Cut(readShipped(t, "docs/install.md"), "\n## "+heading+"\n")
+	_, section, _ := strings.Cut(readRepoFile(t, "docs/install.md"), "\n## "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	return section
 }
 
-// namedHost is a machine with a host name and a user, on which the commands of a page run as they stand.
+// namedHost is a machine with its own host name and home directory, so that documented commands can run on it
+// unmodified.
 type namedHost struct {
 	t          *testing.T
-	demo       *demo // ends the processes
+	demo       *demoCluster // stops the processes when the test ends
 	machine    *machine
 	name, home string
 }
 
-// namedHosts returns machines that know each other by name. A machine's own name is on loopback, as in Debian.
-func namedHosts(t *testing.T, names ...string) (all []*namedHost) {
+// newNamedHosts returns machines that can resolve each other's names. A machine's own name resolves to a loopback
+// address, as on Debian.
+func newNamedHosts(t *testing.T, names ...string) (all []*namedHost) {
 	t.Helper()
 	rig.RequireTools(t, "unshare", "mount")
-	inLane(t)
+	acquireDemoSlot(t)
 	n := newNetwork(t)
 	t.Cleanup(func() { n.close() })
-	d := demoOfTest(t)
+	d := newDemoWithCleanup(t)
 	for _, name := range names {
-		all = append(all, &namedHost{t: t, demo: d, machine: n.machine(t, name), name: name, home: filepath.Join(d.base, name)})
+		all = append(all, &namedHost{t: t, demo: d, machine: n.addMachine(t, name), name: name, home: filepath.Join(d.base, name)})
 	}
 	for _, h := range all {
 		keygen(t, filepath.Join(h.home, ".ssh", "id_ed25519"))
@@ -48,49 +50,49 @@ func namedHosts(t *testing.T, names ...string) (all []*namedHost) {
 				hosts += other.machine.ip + " " + other.name + "\n"
 			}
 		}
-		h.write("hosts", hosts)
-		h.write("ssh_config", "IdentityFile .ssh/id_ed25519\nUserKnownHostsFile known_hosts\nStrictHostKeyChecking accept-new\n")
+		h.writeFile("hosts", hosts)
+		h.writeFile("ssh_config", "IdentityFile .ssh/id_ed25519\nUserKnownHostsFile known_hosts\nStrictHostKeyChecking accept-new\n")
 	}
 	return all
 }
 
-func (h *namedHost) write(file, text string) {
+func (h *namedHost) writeFile(file, text string) {
 	h.t.Helper()
 	if err := os.WriteFile(filepath.Join(h.home, file), []byte(text), 0o600); err != nil {
 		h.t.Fatal(err)
 	}
 }
 
-// shell returns the command that runs a line in the user's home.
-func (h *namedHost) shell(line string) []string {
+// shellCommandLine returns the arguments that run a shell command in the host's home directory.
+func (h *namedHost) shellCommandLine(line string) []string {
 	if rest, is := strings.CutPrefix(line, "ssh "); is { // ssh ignores HOME
 		line = "ssh -F ssh_config " + rest
 	}
 	const prepare = `unset MONIKER_INIT_WAIT; HOME=$1; PATH=$2:$PATH; cd; echo "$0" >/proc/sys/kernel/hostname; mount --bind hosts /etc/hosts; exec `
-	return h.machine.on("unshare", "--uts", "--mount", "sh", "-ec", prepare+line, h.name, h.home, filepath.Dir(program))
+	return h.machine.wrapCommand("unshare", "--uts", "--mount", "sh", "-ec", prepare+line, h.name, h.home, filepath.Dir(program))
 }
 
 func (h *namedHost) run(line, input string) rig.Result {
 	h.t.Helper()
-	words := h.shell(line)
+	words := h.shellCommandLine(line)
 	return run(h.t, h.demo.env, input, words[0], words[1:]...)
 }
 
 func (h *namedHost) start(line, awaited string) *rig.Process {
 	h.t.Helper()
-	return h.demo.startNode(h.t, awaited, h.shell(line)...)
+	return h.demo.launchAndAwaitOutput(h.t, awaited, h.shellCommandLine(line)...)
 }
 
 func stopNode(t *testing.T, node *rig.Process, sig syscall.Signal) {
 	t.Helper()
 	node.Signal(sig)
-	if _, ok := node.Wait(waitMax); !ok {
+	if _, ok := node.Wait(waitTimeout); !ok {
 		t.Fatalf("the node does not end at %v", sig)
 	}
 }
 
-// printed returns the match of a pattern in the output of a process.
-func printed(t *testing.T, output, pattern string) string {
+// mustFindInOutput returns the first match of pattern in output, and fails the test if there is none.
+func mustFindInOutput(t *testing.T, output, pattern string) string {
 	t.Helper()
 	found := regexp.MustCompile(pattern).FindString(output)
 	if found == "" {
@@ -99,19 +101,19 @@ func printed(t *testing.T, output, pattern string) string {
 	return found
 }
 
-func TestOneLineRunsAChat(t *testing.T) {
-	hosts := namedHosts(t, "chat1", "chat2")
+func TestServeInitAloneStartsUsableServer(t *testing.T) {
+	hosts := newNamedHosts(t, "chat1", "chat2")
 	server, friend := hosts[0], hosts[1]
 	line := shellLines(installSection(t, "One server"))[0]
-	if !slices.Contains(shellLines(readShipped(t, "README.md")), line) {
+	if !slices.Contains(shellLines(readRepoFile(t, "README.md")), line) {
 		t.Errorf("the README lacks %s", line)
 	}
 	server.run("moniker serve", "").Want(t, 2, line)
 	node := server.start(line, "id_ed25519.pub\n")
-	login := strings.Replace(printed(t, node.Out.String(), "ssh .*NAME@.*"), "NAME", "bob", 1)
-	friend.run(login, "hello\n").Want(t, exitDone, "bob  hello")
-	server.run(printed(t, node.Out.String(), "moniker admin .*"), "").Want(t, exitDone)
-	server.run(printed(t, node.Out.String(), "ssh -p .*")+" admin status", "").Want(t, exitDone, "1 of 1 voters")
+	login := strings.Replace(mustFindInOutput(t, node.Out.String(), "ssh .*NAME@.*"), "NAME", "bob", 1)
+	friend.run(login, "hello\n").Want(t, exitOK, "bob  hello")
+	server.run(mustFindInOutput(t, node.Out.String(), "moniker admin .*"), "").Want(t, exitOK)
+	server.run(mustFindInOutput(t, node.Out.String(), "ssh -p .*")+" admin status", "").Want(t, exitOK, "1 of 1 voters")
 	server.run(line, "").Want(t, exitRefused, "in use by a running node")
 	server.run(line+" --dir other", "").Want(t, exitRefused, ":2222 is in use", "--ssh")
 
@@ -119,27 +121,28 @@ func TestOneLineRunsAChat(t *testing.T) {
 	for _, again := range []string{line, "moniker serve"} {
 		stopNode(t, node, syscall.SIGKILL)
 		node = server.start(again, "NAME@renamed")
-		friend.run(login+" history lobby", "").Want(t, exitDone, "hello")
+		friend.run(login+" history lobby", "").Want(t, exitOK, "hello")
 	}
-	server.run("mkdir moniker-demo", "").Want(t, exitDone)
-	status := server.run("moniker admin status", "").Want(t, exitDone, "leader chat1")
-	printed(t, status.Err, "Using .*/chat1/.local/share/moniker/node")
+	server.run("mkdir moniker-demo", "").Want(t, exitOK)
+	status := server.run("moniker admin status", "").Want(t, exitOK, "leader chat1")
+	mustFindInOutput(t, status.Err, "Using .*/chat1/.local/share/moniker/node")
 
-	// A token works on another machine after the restart that its notice asks for.
-	token := server.run("moniker admin token create", "").Want(t, exitDone)
-	friend.write("token", token.Out)
+	// Another machine can use a join token only after the server restarts with the flags that `token create`
+	// suggests.
+	token := server.run("moniker admin token create", "").Want(t, exitOK)
+	friend.writeFile("token", token.Out)
 	const join = "moniker serve --dir data --name chat2 --ssh :2222 --peer :7201 --advertise-peer chat2:7201 --join chat1:7201 --token @token"
 	friend.run(join, "").Want(t, exitRefused, "connection refused")
 	stopNode(t, node, syscall.SIGINT)
 	if node.Out.Has("To become an operator") {
 		t.Errorf("a server with an operator says\n%s", &node.Out)
 	}
-	server.start(line+strings.Replace(printed(t, token.Err, " --peer .*"), "HOST", "chat1", 1), " is ready")
+	server.start(line+strings.Replace(mustFindInOutput(t, token.Err, " --peer .*"), "HOST", "chat1", 1), " is ready")
 	friend.start(join, " is ready")
 }
 
 func TestOneServerGrowsToThree(t *testing.T) {
-	hosts := namedHosts(t, "chat1", "chat2", "chat3", "laptop")
+	hosts := newNamedHosts(t, "chat1", "chat2", "chat3", "laptop")
 	first, laptop := hosts[0], hosts[3]
 	one, grow := shellLines(installSection(t, "One server")), shellLines(installSection(t, "Grow to three nodes"))
 	if len(one) != 4 || len(grow) != 4 {
@@ -147,39 +150,39 @@ func TestOneServerGrowsToThree(t *testing.T) {
 	}
 	node := first.start(one[0], " is ready")
 	for _, line := range one[2:] {
-		first.run(line, "").Want(t, exitDone)
+		first.run(line, "").Want(t, exitOK)
 	}
-	laptop.run(one[1], "said on one server\n").Want(t, exitDone)
-	first.run("moniker admin nick list --json", "").Want(t, exitDone, `"registered":true`)
-	hostKey := printed(t, laptop.run("cat known_hosts", "").Out, "ssh-ed25519 .*")
+	laptop.run(one[1], "said on one server\n").Want(t, exitOK)
+	first.run("moniker admin nick list --json", "").Want(t, exitOK, `"registered":true`)
+	hostKey := mustFindInOutput(t, laptop.run("cat known_hosts", "").Out, "ssh-ed25519 .*")
 
-	first.run(grow[0], "").Want(t, exitDone)
+	first.run(grow[0], "").Want(t, exitOK)
 	stopNode(t, node, syscall.SIGINT)
 	node = first.start(grow[1], "chat1 is ready: ssh -p 2222 chat1\n")
 	for _, h := range hosts[1:3] {
-		h.write("secret", first.run("cat secret", "").Out)
+		h.writeFile("secret", first.run("cat secret", "").Out)
 		h.start(grow[2], h.name+" is ready")
 	}
-	first.run(grow[3], "").Want(t, exitDone, "3 of 3 voters up", "chat1:2222")
+	first.run(grow[3], "").Want(t, exitOK, "3 of 3 voters up", "chat1:2222")
 	if node.Err.Has("--peer 127.0.0.1") {
 		t.Errorf("the node misses its address on loopback:\n%s", &node.Err)
 	}
 
 	stopNode(t, node, syscall.SIGKILL)
-	laptop.write("known_hosts", "* "+hostKey+"\n")
+	laptop.writeFile("known_hosts", "* "+hostKey+"\n")
 	const login = "ssh -o StrictHostKeyChecking=yes -p 2222 alice@chat%d %s"
-	laptop.run(fmt.Sprintf(login, 2, "send lobby said without chat1"), "").Want(t, exitDone)
-	laptop.run(fmt.Sprintf(login, 3, "history lobby"), "").Want(t, exitDone, "said on one server")
-	first.start(one[0], "chat1 is ready: ssh -p 2222 chat1\n") // the old line makes no second cluster
-	laptop.run(fmt.Sprintf(login, 1, "history lobby"), "").Want(t, exitDone, "said on one server", "said without chat1")
+	laptop.run(fmt.Sprintf(login, 2, "send lobby said without chat1"), "").Want(t, exitOK)
+	laptop.run(fmt.Sprintf(login, 3, "history lobby"), "").Want(t, exitOK, "said on one server")
+	first.start(one[0], "chat1 is ready: ssh -p 2222 chat1\n") // The original --init command must not bootstrap a second cluster.
+	laptop.run(fmt.Sprintf(login, 1, "history lobby"), "").Want(t, exitOK, "said on one server", "said without chat1")
 }
 
-func TestServerBehindNATSaysHowToLeaveLoopback(t *testing.T) {
-	hosts := namedHosts(t, "chat1", "router")
+func TestServerBehindNATSuggestsAdvertisePeerFlag(t *testing.T) {
+	hosts := newNamedHosts(t, "chat1", "router")
 	server := hosts[0]
-	server.write("hosts", hosts[1].machine.ip+" chat1 chat2 chat3\n")
+	server.writeFile("hosts", hosts[1].machine.ip+" chat1 chat2 chat3\n")
 	grow := shellLines(installSection(t, "Grow to three nodes"))
-	server.run(grow[0], "").Want(t, exitDone)
+	server.run(grow[0], "").Want(t, exitOK)
 	stopNode(t, server.start("moniker serve --init --init-wait 0", " is ready"), syscall.SIGINT)
 	short, _, _ := strings.Cut(grow[1], " --advertise-peer")
 	server.start(short, " is starting").Err.Await(t, "its address stays 127.0.0.1:7201. To name its entry: --advertise-peer")

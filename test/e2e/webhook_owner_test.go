@@ -12,118 +12,118 @@ import (
 	"moniker/test/rig"
 )
 
-// opsHook starts and stops a webhook for #ops, always with the same key.
-type opsHook struct {
+// opsWebhook starts and stops a webhook for #ops, always with the same key.
+type opsWebhook struct {
 	*rig.Process
 	t    *testing.T
-	d    *demo
+	d    *demoCluster
 	addr string
 }
 
-func (h *opsHook) args(name string) []string {
-	return []string{"webhook", name + "@n1,n2,n3", "-F", h.d.keylessConfig(h.t), "-i", h.d.key(h.t, "alerts"),
-		"--room", "ops", "--listen", h.addr, "--secret-file", filepath.Join(h.d.base, "secret")}
+func (w *opsWebhook) args(name string) []string {
+	return []string{"webhook", name + "@n1,n2,n3", "-F", w.d.keylessConfig(w.t), "-i", w.d.keyPath(w.t, "alerts"),
+		"--room", "ops", "--listen", w.addr, "--secret-file", filepath.Join(w.d.base, "secret")}
 }
 
-func (h *opsHook) start(name string) {
-	h.t.Helper()
-	h.Process = h.d.startNode(h.t, "Listening on", append([]string{program}, h.args(name)...)...)
+func (w *opsWebhook) start(name string) {
+	w.t.Helper()
+	w.Process = w.d.launchAndAwaitOutput(w.t, "Listening on", append([]string{program}, w.args(name)...)...)
 }
 
-func (h *opsHook) stop() {
-	h.t.Helper()
-	if err := h.Stop(syscall.SIGTERM, waitMax); err != nil {
-		h.t.Fatal(err)
+func (w *opsWebhook) stop() {
+	w.t.Helper()
+	if err := w.Stop(syscall.SIGTERM, waitTimeout); err != nil {
+		w.t.Fatal(err)
 	}
 }
 
-func (h *opsHook) posts(text string, reader *terminal) {
-	h.t.Helper()
-	secret, _ := os.ReadFile(filepath.Join(h.d.base, "secret"))
-	if status := postJSON("http://"+h.addr+"/"+strings.TrimSpace(string(secret)), `{"text":"`+text+`"}`); status != http.StatusOK {
-		h.t.Fatalf("the post has the status %d: %s", status, &h.Err)
+func (w *opsWebhook) postAndAwaitDelivery(text string, reader *terminal) {
+	w.t.Helper()
+	secret, _ := os.ReadFile(filepath.Join(w.d.base, "secret"))
+	if status := postJSON("http://"+w.addr+"/"+strings.TrimSpace(string(secret)), `{"text":"`+text+`"}`); status != http.StatusOK {
+		w.t.Fatalf("the post has the status %d: %s", status, &w.Err)
 	}
-	reader.waitFor(text, waitMax)
+	reader.waitFor(text, waitTimeout)
 }
 
-func (h *opsHook) logs(text string) {
-	h.t.Helper()
-	rig.Eventually(h.t, waitMax, "the webhook logs "+text, func() bool { return h.Err.Has(text) })
+func (w *opsWebhook) awaitLog(text string) {
+	w.t.Helper()
+	rig.Eventually(w.t, waitTimeout, "the webhook logs "+text, func() bool { return w.Err.Has(text) })
 }
 
-func TestPeopleRunTheRoomThatAWebhookHasMade(t *testing.T) {
+func TestUsersBecomeOperatorsOfRoomCreatedByWebhook(t *testing.T) {
 	d := startDemo(t)
-	hook := opsHook{t: t, d: d, addr: ports.FreeAddr(t)}
+	hook := opsWebhook{t: t, d: d, addr: ports.FreeAddr(t)}
 	hook.start("alerts")
 	hook.stop()
-	alice, bob := d.person(t, "alice", "n2"), d.person(t, "bob", "n3")
-	bob.say("/join #ops")
+	alice, bob := d.logIn(t, "alice", "n2"), d.logIn(t, "bob", "n3")
+	bob.sendLine("/join #ops")
 	bob.waitForPrompt("#ops bob>")
-	alice.say("/join #ops")
+	alice.sendLine("/join #ops")
 	alice.waitForPrompt("#ops alice>")
 
 	hook.start("alerts")
-	bob.waitFor("bob is an operator", waitMax)
-	bob.say("/readonly")
-	alice.waitFor("read-only", waitMax)
-	hook.posts("the bot still writes", alice)
-	alice.say("/private")
-	alice.waitFor("run by", waitMax)
+	bob.waitFor("bob is an operator", waitTimeout)
+	bob.sendLine("/readonly")
+	alice.waitFor("read-only", waitTimeout)
+	hook.postAndAwaitDelivery("the bot still writes", alice)
+	alice.sendLine("/private")
+	alice.waitFor("run by", waitTimeout)
 
-	bob.say("/part")
-	alice.waitFor("alice is an operator", waitMax)
-	alice.say("/private")
-	alice.say("/part")
-	hook.logs("#ops is private, and the bot is its only member")
+	bob.sendLine("/part")
+	alice.waitFor("alice is an operator", waitTimeout)
+	alice.sendLine("/private")
+	alice.sendLine("/part")
+	hook.awaitLog("#ops is private, and the bot is its only member")
 }
 
-func TestWebhookKeepsItsNameAndItsPrivateRoom(t *testing.T) {
+func TestWebhookKeepsNicknameAndPrivateRoomAfterOutage(t *testing.T) {
 	d := startDemo(t)
-	d.change(t, "setting", "set", "lease.grace", "0")
-	d.change(t, "setting", "set", "limit.names", "2")
-	alice := d.person(t, "alice", "n2")
-	alice.say("/join #ops")
+	d.mustAdmin(t, "setting", "set", "lease.grace", "0")
+	d.mustAdmin(t, "setting", "set", "limit.names", "2")
+	alice := d.logIn(t, "alice", "n2")
+	alice.sendLine("/join #ops")
 	alice.waitForPrompt("#ops alice>")
-	alice.say("/private")
-	alice.say("/registered")
-	alice.waitFor("registered users", waitMax)
-	graceEnds := func() {
-		rig.Eventually(t, waitMax, "the name is reserved", func() bool {
-			return ask[map[string]any](t, d, "nick", "show", "alerts")["state"] == "reserved"
+	alice.sendLine("/private")
+	alice.sendLine("/registered")
+	alice.waitFor("registered users", waitTimeout)
+	awaitGraceExpiry := func() {
+		rig.Eventually(t, waitTimeout, "the name is reserved", func() bool {
+			return adminJSON[map[string]any](t, d, "nick", "show", "alerts")["state"] == "reserved"
 		})
 	}
 
-	hook := opsHook{t: t, d: d, addr: ports.FreeAddr(t)}
-	moniker(t, d.env, hook.args("alerts")...).Want(t, 1, "type /invite alerts there")
-	graceEnds()
-	alice.say("/invite alerts")
-	alice.waitFor("alerts is invited", waitMax)
+	hook := opsWebhook{t: t, d: d, addr: ports.FreeAddr(t)}
+	runMoniker(t, d.env, hook.args("alerts")...).Want(t, 1, "type /invite alerts there")
+	awaitGraceExpiry()
+	alice.sendLine("/invite alerts")
+	alice.waitFor("alerts is invited", waitTimeout)
 	hook.start("alerts")
 
 	if err := hook.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
 	d.kill(t, "n1", syscall.SIGKILL)
-	d.serve(t, "n1")
-	graceEnds()
+	d.restartNode(t, "n1")
+	awaitGraceExpiry()
 	if err := hook.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
-	hook.posts("after the outage", alice)
+	hook.postAndAwaitDelivery("after the outage", alice)
 
 	for _, name := range []string{"second", "third"} {
 		hook.stop()
 		hook.start(name)
-		hook.logs("limit.names")
-		hook.posts("under a "+name+" name", alice)
+		hook.awaitLog("limit.names")
+		hook.postAndAwaitDelivery("under a "+name+" name", alice)
 	}
 }
 
-func TestWebhookThatIsNotLetInGivesOnlyThatReason(t *testing.T) {
+func TestRejectedWebhookReportsOnlyLoginError(t *testing.T) {
 	d := startDemo(t)
-	d.change(t, "setting", "set", "registered", "1")
-	hook := opsHook{t: t, d: d, addr: ports.FreeAddr(t)}
-	r := moniker(t, d.env, hook.args("alerts")...).Want(t, 1, "Only users with a registered name")
+	d.mustAdmin(t, "setting", "set", "registered", "1")
+	hook := opsWebhook{t: t, d: d, addr: ports.FreeAddr(t)}
+	r := runMoniker(t, d.env, hook.args("alerts")...).Want(t, 1, "Only users with a registered name")
 	if strings.Contains(r.Err, "cannot register") {
 		t.Errorf("got %s", r)
 	}

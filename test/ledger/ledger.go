@@ -1,17 +1,17 @@
-// Package ledger judges the two laws of the archive for test/linear, test/year and test/chaos:
+// Package ledger checks the two invariants of the archive for test/linear, test/year and test/chaos:
 //
 //   - History is kept. Every acknowledged message is in every complete archive, once and with its newest
 //     text, until it is deleted or expires.
 //   - Nothing erased comes back. A node that has applied an erasure, a deletion or an edit does not show
 //     the old text.
 //
-// It compares what clients were told with what readers were shown, and imports nothing of the product. An
-// act without an answer allows both outcomes, until a reader is shown its text.
+// It compares the responses that clients received with the messages that readers observed, and imports no product
+// code. An operation without a response may or may not have taken effect, until a reader observes its text.
 //
-// Acts and looks lie on one axis. That is the index of the log in a simulation, and real time for
-// processes. One comes before another for certain if its To is less than the other's From.
+// Operations and observations share one timeline, which is the log index in a simulation and real time for real
+// processes. One definitely precedes another if its To is less than the other's From.
 //
-// Package scribe is the load for simulated nodes, and package faulty has archives with planted faults.
+// Package scribe generates the workload for simulated nodes, and package faulty provides archives with injected bugs.
 package ledger
 
 import (
@@ -20,90 +20,90 @@ import (
 	"slices"
 )
 
-// The laws.
+// These are the names of the invariants.
 const (
 	Kept   = "History is kept"
 	Erased = "Nothing erased comes back"
 )
 
-// Never is the To of an act without an answer.
+// Never is the end time (Span.To) of an operation that received no response.
 const Never = math.MaxInt64
 
-// Kind is what an act does.
+// Kind is the type of an operation.
 type Kind string
 
-// Kinds of acts.
+// These are the kinds of operations.
 const (
-	Post       Kind = "post"        // Who says Text in Place; Partner is set in private
-	Edit       Kind = "edit"        // the message that was posted as Of gets Text
-	Delete     Kind = "delete"      // the message that was posted as Of is deleted
-	Clear      Kind = "clear"       // the messages of Who in Place are deleted; those up to After may be of a closed room, and stay
+	Post       Kind = "post"        // Who posts Text in Place; Partner is set for a direct message
+	Edit       Kind = "edit"        // the message whose original text is Op.Of is changed to Text
+	Delete     Kind = "delete"      // the message whose original text is Op.Of is deleted
+	Clear      Kind = "clear"       // Who's messages in Place are deleted; those up to Op.After may belong to a closed room, and may remain
 	Forget     Kind = "forget"      // the messages and conversations of Who are erased
 	DeleteRoom Kind = "delete room" // the messages of Place are erased
 	Expire     Kind = "expire"      // the messages up to Through expire, in Place or everywhere
 )
 
-// Kinds returns all kinds of acts.
+// Kinds returns all kinds of operations.
 func Kinds() []Kind { return []Kind{Post, Edit, Delete, Clear, Forget, DeleteRoom, Expire} }
 
-// Outcome is what the client of an act was told.
+// Outcome is the result of an operation as seen by its client.
 type Outcome string
 
-// Outcomes.
+// These are the possible outcomes.
 const (
 	Unknown Outcome = ""
 	Done    Outcome = "done"
-	Refused Outcome = "refused" // or not sent
+	Refused Outcome = "refused" // rejected or never sent
 )
 
-// Span is a part of the axis, with both ends.
+// Span is a closed interval on the timeline.
 type Span struct{ From, To int64 }
 
 func (s Span) before(o Span) bool { return s.To < o.From }
 
-// Act is a request of a client. If it has taken effect, it did so within its Span.
-type Act struct {
+// Op is an operation that a client requested. If it took effect, it did so within its Span.
+type Op struct {
 	Span
 	Kind    Kind
 	Outcome Outcome `json:",omitempty"`
 	Who     string  `json:",omitempty"`
 	Partner string  `json:",omitempty"`
 	Place   string  `json:",omitempty"`
-	Text    string  `json:",omitempty"` // no other act has the same
+	Text    string  `json:",omitempty"` // unique among all operations
 	Of      string  `json:",omitempty"`
 	After   int64   `json:",omitempty"`
 	Through int64   `json:",omitempty"`
 }
 
-func (a *Act) String() string {
-	return fmt.Sprintf("%s %q from %d to %d", a.Kind, slices.DeleteFunc([]string{a.Who, a.Place, a.Of, a.Text}, func(s string) bool { return s == "" }), a.From, a.To)
+func (o *Op) String() string {
+	return fmt.Sprintf("%s %q from %d to %d", o.Kind, slices.DeleteFunc([]string{o.Who, o.Place, o.Of, o.Text}, func(s string) bool { return s == "" }), o.From, o.To)
 }
 
-// Look is what a node has shown to a reader. The node had applied all acts before From, and knew none
-// after To.
-type Look struct {
+// Observation is the result of reading messages from a node. The node had applied all operations before From, and
+// none after To.
+type Observation struct {
 	Span
 	Node  string
-	Way   string   // how it was asked
+	Way   string   // the interface through which the node was queried
 	Place string   `json:",omitempty"` // empty for all places
-	Whole bool     // the answer claims to have all messages of Place
-	Texts []string // without deleted messages
-	Lost  []Span   `json:",omitempty"` // faults have destroyed every copy of the acts in these
+	Whole bool     // the result claims to include all messages of Place
+	Texts []string // excludes deleted messages
+	Lost  []Span   `json:",omitempty"` // intervals in which faults destroyed every copy of the operations
 }
 
-// lacks reports whether every copy of an act may have been destroyed.
-func (l *Look) lacks(a *Act) bool {
-	return slices.ContainsFunc(l.Lost, func(s Span) bool { return !s.before(a.Span) && !a.before(s) })
+// mayHaveLost reports whether faults may have destroyed every copy of the operation.
+func (o *Observation) mayHaveLost(a *Op) bool {
+	return slices.ContainsFunc(o.Lost, func(s Span) bool { return !s.before(a.Span) && !a.before(s) })
 }
 
-// Ledger is the record of a run.
+// Ledger records the operations and observations of a test run.
 type Ledger struct {
-	Acts  []Act
-	Looks []Look
+	Acts  []Op
+	Looks []Observation
 }
 
-// DropAfter removes what was done after a point, because a new cluster continues from there. It also
-// removes the looks, which were those of the old cluster.
+// DropAfter removes the operations that began after the given time, from which a new cluster continues. It also
+// removes all observations, because they belong to the old cluster.
 func (l *Ledger) DropAfter(at int64) {
-	l.Acts, l.Looks = slices.DeleteFunc(l.Acts, func(a Act) bool { return a.From > at }), nil
+	l.Acts, l.Looks = slices.DeleteFunc(l.Acts, func(a Op) bool { return a.From > at }), nil
 }

@@ -18,127 +18,130 @@ import (
 )
 
 const (
-	// fillTime is the time within which every archive must be complete, after all faults have ended.
-	fillTime = 60 * time.Second
-	minKept  = 100 // messages that the archives of a conclusive run had to keep
+	// backfillTimeout is the time within which every archive must be complete after all faults have ended.
+	backfillTimeout     = 60 * time.Second
+	minRetainedMessages = 100 // a run is inconclusive if the archives had to retain fewer messages
 )
 
-// checkArchives checks the laws "History is kept" and "Nothing erased comes back".
+// checkArchives checks the invariants "History is kept" and "Nothing erased comes back".
 func checkArchives(h *History) (found []Finding) {
-	v := h.judgeArchives()
-	for _, law := range []string{ledger.Kept, ledger.Erased} {
-		for _, breach := range v.Breaches[law] {
-			found = append(found, Finding{By: law, What: breach})
+	v := h.archiveVerdict()
+	for _, invariant := range []string{ledger.Kept, ledger.Erased} {
+		for _, violation := range v.Breaches[invariant] {
+			found = append(found, Finding{Checker: invariant, Message: violation})
 		}
 	}
 	for _, what := range h.Incomplete {
-		found = append(found, Finding{By: ledger.Kept, What: what})
+		found = append(found, Finding{Checker: ledger.Kept, Message: what})
 	}
-	if err := v.Enough(minKept, ledger.Kinds()...); err != nil {
-		found = append(found, Finding{By: "effort", What: fmt.Sprintf("%v: the run is inconclusive", err)})
+	if err := v.RequireCoverage(minRetainedMessages, ledger.Kinds()...); err != nil {
+		found = append(found, Finding{Checker: "effort", Message: fmt.Sprintf("%v: the run is inconclusive", err)})
 	}
 	return found
 }
 
-// judgeArchives judges the acts of the writers together with the posts of the other clients.
-func (h *History) judgeArchives() ledger.Verdict {
+// archiveVerdict checks the archive reads against the archive writers' actions and the other clients' posts.
+func (h *History) archiveVerdict() ledger.Verdict {
 	l := ledger.Ledger{Acts: slices.Clone(h.Archives.Acts), Looks: h.Archives.Looks}
 	for _, op := range h.Ops {
-		a := ledger.Act{Span: ledger.Span{To: ledger.Never}, Kind: ledger.Post, Who: string(op.Who), Place: room, Text: op.Text}
+		a := ledger.Op{Span: ledger.Span{To: ledger.Never}, Kind: ledger.Post, Who: string(op.Identity), Place: room, Text: op.Text}
 		if op.Outcome == OK {
-			a.Span, a.Outcome = scribe.At(op.Event.Index), ledger.Done
+			a.Span, a.Outcome = scribe.SpanAt(op.Event.Index), ledger.Done
 		}
 		if op.Kind == Post && (op.Outcome == OK || op.Outcome == Unknown) {
 			l.Acts = append(l.Acts, a)
 		}
 	}
-	return l.Judge()
+	return l.Check()
 }
 
-// archives has the load and the faults of the nodes' archives.
-type archives struct {
-	w    *testCluster
-	book *scribe.Book
+// archiveWorkload generates load on the nodes' archives and injects faults into them.
+type archiveWorkload struct {
+	w        *testCluster
+	recorder *scribe.Recorder
 
 	mu        sync.Mutex
-	processes []*cluster.Node // all that have ever run
-	destroyed archival.Ranges // entries of which a fault has destroyed the last copy
+	processes []*cluster.Node // every process that was ever started
+	destroyed archival.Ranges // log entries whose last archived copy a fault has destroyed
 
-	copies map[*hostNode]sim.ArchiveCopy // only the goroutine that injects faults uses it
+	backups map[*hostNode]sim.ArchiveCopy // used only by the goroutine that injects faults
 }
 
-func newArchives(w *testCluster) *archives {
-	a := &archives{w: w, copies: map[*hostNode]sim.ArchiveCopy{}}
-	a.book = scribe.NewBook(a.newest)
+func newArchiveWorkload(w *testCluster) *archiveWorkload {
+	a := &archiveWorkload{w: w, backups: map[*hostNode]sim.ArchiveCopy{}}
+	a.recorder = scribe.NewRecorder(a.maxAppliedIndex)
 	return a
 }
 
-func (a *archives) processStarted(n *cluster.Node) {
+func (a *archiveWorkload) processStarted(n *cluster.Node) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.processes = append(a.processes, n)
 }
 
-// newest returns the newest entry that any process has applied.
-func (a *archives) newest() (at id.Index) {
+// maxAppliedIndex returns the highest log index that any process has applied.
+func (a *archiveWorkload) maxAppliedIndex() (at id.Index) {
 	a.mu.Lock()
 	all := a.processes
 	a.mu.Unlock()
 	for _, n := range all {
-		at = max(at, scribe.Applied(n))
+		at = max(at, scribe.AppliedIndex(n))
 	}
 	return at
 }
 
-// startClients starts two writers, a reader that also asks nodes that are cut off or behind, and an operator.
-func (a *archives) startClients(all *sync.WaitGroup, seed uint64) {
-	every := func(lane uint64, least, most int, do func(*cluster.Node), end func()) {
-		c := &client{w: a.w, rand: rand.New(rand.NewPCG(seed, 200+lane))}
+// startClients starts two writers, a reader, and an operator who accepts data loss. The reader also queries nodes
+// that are isolated or lagging.
+func (a *archiveWorkload) startClients(all *sync.WaitGroup, seed uint64) {
+	every := func(clientID uint64, minPause, maxPause int, do func(*cluster.Node), end func()) {
+		c := &client{w: a.w, rand: rand.New(rand.NewPCG(seed, 200+clientID))}
 		all.Go(func() {
 			defer end()
-			for ; a.w.running(); c.sleep(least, most) {
-				if at, ok := a.w.pick(c.rand); ok {
+			for ; a.w.isRunning(); c.sleep(minPause, maxPause) {
+				if at, ok := a.w.randomProcess(c.rand); ok {
 					do(at.node)
 				}
 			}
 		})
 	}
-	for lane := range uint64(2) {
-		writer := a.book.NewWriter(rand.New(rand.NewPCG(seed, 300+lane)))
-		every(lane, 20, 200, writer.Act, writer.Leave)
+	for clientID := range uint64(2) {
+		writer := a.recorder.NewWriter(rand.New(rand.NewPCG(seed, 300+clientID)))
+		every(clientID, 20, 200, writer.DoRandom, writer.Leave)
 	}
-	every(2, 100, 900, func(n *cluster.Node) { _ = a.book.Look(n, a.lost) }, func() {})
+	every(2, 100, 900, func(n *cluster.Node) { _ = a.recorder.ObserveArchive(n, a.permittedLoss) }, func() {})
 	every(3, 1000, 5000, a.acceptLoss, func() {})
 }
 
-// acceptLoss gives up those gaps of a node in which a fault has destroyed a last copy.
-func (a *archives) acceptLoss(n *cluster.Node) {
+// acceptLoss tells n to accept the loss of each unfillable archive gap that contains an entry whose last copy a fault
+// has destroyed.
+func (a *archiveWorkload) acceptLoss(n *cluster.Node) {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
 	for _, gap := range n.Archive().Report().Unfillable {
 		entries := archival.Ranges{gap}
-		if len(entries.Within(a.lost())) > 0 && n.Archive().AcceptLoss(ctx, entries) == nil {
-			a.w.rec.note("the loss of %v is accepted on %s", entries, n.Name())
+		if len(entries.Within(a.permittedLoss())) > 0 && n.Archive().AcceptLoss(ctx, entries) == nil {
+			a.w.rec.annotate("the loss of %v is accepted on %s", entries, n.Name())
 		}
 	}
 }
 
-// didEnough reports whether the writers have done every kind of act.
-func (a *archives) didEnough() bool {
-	acts := a.book.Ledger().Acts
+// hasEnoughActivity reports whether the writers have completed at least one action of every kind.
+func (a *archiveWorkload) hasEnoughActivity() bool {
+	acts := a.recorder.Ledger().Acts
 	return !slices.ContainsFunc(ledger.Kinds(), func(k ledger.Kind) bool {
-		return !slices.ContainsFunc(acts, func(a ledger.Act) bool { return a.Kind == k && a.Outcome == ledger.Done })
+		return !slices.ContainsFunc(acts, func(a ledger.Op) bool { return a.Kind == k && a.Outcome == ledger.Done })
 	})
 }
 
-// onlyIn returns the entries that the archives of some hosts have, and those of no host that stays.
-func (a *archives) onlyIn(gone func(*hostNode) bool) (only archival.Ranges) {
+// exclusiveEntries returns the log entries that are archived on the selected hosts and on no other host. Copies on
+// other hosts that are being removed do not count.
+func (a *archiveWorkload) exclusiveEntries(selected func(*hostNode) bool) (only archival.Ranges) {
 	var others []archival.Range
 	a.w.mu.Lock()
 	defer a.w.mu.Unlock()
 	for _, h := range a.w.hosts {
-		for _, r := range h.ArchiveFile.Has() {
-			if gone(h) {
+		for _, r := range h.ArchiveFile.AvailableRanges() {
+			if selected(h) {
 				only = only.With(r)
 			} else if !h.removed {
 				others = append(others, r)
@@ -148,9 +151,10 @@ func (a *archives) onlyIn(gone func(*hostNode) bool) (only archival.Ranges) {
 	return only.Without(others...)
 }
 
-// lost returns the entries that the laws allow to be lost.
-func (a *archives) lost() archival.Ranges {
-	lost := a.onlyIn(func(h *hostNode) bool { return h.removed })
+// permittedLoss returns the log entries that may be missing without violating an invariant, because their last copy
+// was destroyed or is on a removed host.
+func (a *archiveWorkload) permittedLoss() archival.Ranges {
+	lost := a.exclusiveEntries(func(h *hostNode) bool { return h.removed })
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, r := range a.destroyed {
@@ -159,121 +163,123 @@ func (a *archives) lost() archival.Ranges {
 	return lost
 }
 
-// harm destroys the archives of some hosts, and records what no other host has.
-func (a *archives) harm(destroy func(*hostNode), hosts ...*hostNode) {
-	only := a.onlyIn(func(h *hostNode) bool { return slices.Contains(hosts, h) })
+// destroyArchives calls destroy for each host, and records the entries whose last copy is lost as a result.
+func (a *archiveWorkload) destroyArchives(destroy func(*hostNode), hosts ...*hostNode) {
+	only := a.exclusiveEntries(func(h *hostNode) bool { return slices.Contains(hosts, h) })
 	a.mu.Lock()
 	for _, r := range only {
 		a.destroyed = a.destroyed.With(r)
 	}
 	a.mu.Unlock()
 	if len(only) > 0 {
-		a.w.rec.note("the last copy of %v is destroyed", only)
+		a.w.rec.annotate("the last copy of %v is destroyed", only)
 	}
 	for _, h := range hosts {
 		destroy(h)
 	}
 }
 
-// finish waits until the archives of the hosts are complete, and reads them. It returns how they break the
-// law.
-func (a *archives) finish(hosts []*hostNode) (broken []string) {
-	end := time.Now().Add(fillTime)
+// awaitComplete waits until the hosts' archives are complete and reads them. It returns a violation for each archive
+// that remains incomplete or reports an unexplained loss.
+func (a *archiveWorkload) awaitComplete(hosts []*hostNode) (violations []string) {
+	end := time.Now().Add(backfillTimeout)
 	for _, h := range hosts {
 		var err error
 		a.w.await(max(time.Until(end), time.Second), func() bool {
 			a.acceptLoss(h.Node.Node)
-			err = a.book.Look(h.Node.Node, a.lost)
+			err = a.recorder.ObserveArchive(h.Node.Node, a.permittedLoss)
 			return err == nil
 		})
 		r := h.Archive().Report()
-		// A gap that no member has stays open while a member gives no answer, such as one that has never run.
-		waits := len(r.Gaps) > 0 && len(r.Gaps.Without(a.lost()...)) == 0 && len(a.w.c.Nodes) > len(a.w.all())
+		// A gap that no member can backfill remains open as long as some member does not respond, for example a
+		// member that was never started.
+		waits := len(r.Gaps) > 0 && len(r.Gaps.Without(a.permittedLoss()...)) == 0 && len(a.w.c.Nodes) > len(a.w.allHosts())
 		if err != nil && !waits {
-			broken = append(broken, fmt.Sprintf("the archive of %s is not complete %v after all faults ended: %v; %+v", h.Name, fillTime, err, r))
+			violations = append(violations, fmt.Sprintf("the archive of %s is not complete %v after all faults ended: %v; %+v", h.Name, backfillTimeout, err, r))
 		}
-		if len(r.Lost) > 0 && len(a.lost()) == 0 {
-			broken = append(broken, fmt.Sprintf("the archive of %s calls %v lost, and no fault has destroyed the last copy of an entry", h.Name, r.Lost))
+		if len(r.Lost) > 0 && len(a.permittedLoss()) == 0 {
+			violations = append(violations, fmt.Sprintf("the archive of %s calls %v lost, and no fault has destroyed the last copy of an entry", h.Name, r.Lost))
 		}
 	}
-	return broken
+	return violations
 }
 
-// whileDown returns a fault that harms the archive of a host while it is down.
-func whileDown(what string, destroy func(*archives, *hostNode)) func(*testCluster, *rand.Rand, time.Duration) (string, func()) {
+// offlineArchiveFault returns a fault that crashes a host and calls destroy on its archive before restarting the
+// host.
+func offlineArchiveFault(what string, destroy func(*archiveWorkload, *hostNode)) func(*testCluster, *rand.Rand, time.Duration) (string, func()) {
 	return func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
-		h := w.randomIdle(r)
-		did, restart := w.crash(h)
-		if did == "" {
+		h := w.randomAvailableHost(r)
+		desc, restart := w.crash(h)
+		if desc == "" {
 			return "", nil
 		}
-		return did + ", and its archive " + what, func() {
+		return desc + ", and its archive " + what, func() {
 			if !h.Running() {
-				w.archives.harm(func(h *hostNode) { destroy(w.archives, h) }, h)
+				w.archives.destroyArchives(func(h *hostNode) { destroy(w.archives, h) }, h)
 			}
 			restart()
 		}
 	}
 }
 
-func (*archives) delete(h *hostNode) { h.ArchiveFile.Delete() }
-func (*archives) damage(h *hostNode) { h.ArchiveFile.Damage() }
+func (*archiveWorkload) delete(h *hostNode) { h.ArchiveFile.Delete() }
+func (*archiveWorkload) damage(h *hostNode) { h.ArchiveFile.Damage() }
 
-// putBack replaces an archive by the last copy of it.
-func (a *archives) putBack(h *hostNode) { h.ArchiveFile.Put(a.copies[h]) }
+// restoreBackup replaces the host's archive with its latest backup.
+func (a *archiveWorkload) restoreBackup(h *hostNode) { h.ArchiveFile.Restore(a.backups[h]) }
 
-// copyAll copies the archives of the hosts that run.
-func (a *archives) copyAll() {
-	for _, h := range a.w.idle() {
+// backUpAll backs up the archives of all available hosts.
+func (a *archiveWorkload) backUpAll() {
+	for _, h := range a.w.availableHosts() {
 		if c, err := h.ArchiveFile.Copy(); err == nil {
-			a.copies[h] = c
+			a.backups[h] = c
 		}
 	}
 }
 
 func damageArchive(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
-	h := w.randomIdle(r)
+	h := w.randomAvailableHost(r)
 	if h == nil {
 		return "", nil
 	}
-	w.archives.harm(w.archives.damage, h)
+	w.archives.destroyArchives(w.archives.damage, h)
 	return "the archive of " + h.Name + " is damaged", nil
 }
 
-// deleteAllArchives destroys every copy, unless a host is away.
-func deleteAllArchives(w *testCluster, r *rand.Rand, long time.Duration) (string, func()) {
-	hosts := w.idle()
-	did, restart := crashAll(w, r, long)
-	w.archives.harm(w.archives.delete, hosts...)
-	return did + ", and the archives of " + namesOf(hosts) + " are deleted", restart
+// deleteAllArchives crashes all available hosts and deletes their archives. Only unavailable hosts retain a copy.
+func deleteAllArchives(w *testCluster, r *rand.Rand, duration time.Duration) (string, func()) {
+	hosts := w.availableHosts()
+	desc, restart := crashAll(w, r, duration)
+	w.archives.destroyArchives(w.archives.delete, hosts...)
+	return desc + ", and the archives of " + formatHostNames(hosts) + " are deleted", restart
 }
 
-// someIdle returns one idle host or all of them.
-func someIdle(w *testCluster, r *rand.Rand) []*hostNode {
-	if h := w.randomIdle(r); h != nil && r.IntN(3) > 0 {
+// oneOrAllAvailableHosts randomly returns either a single available host or all available hosts.
+func oneOrAllAvailableHosts(w *testCluster, r *rand.Rand) []*hostNode {
+	if h := w.randomAvailableHost(r); h != nil && r.IntN(3) > 0 {
 		return []*hostNode{h}
 	}
-	return w.idle()
+	return w.availableHosts()
 }
 
 func failArchives(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
-	hosts := someIdle(w, r)
+	hosts := oneOrAllAvailableHosts(w, r)
 	set := func(err error) {
 		for _, h := range hosts {
-			h.ArchiveFile.Fail(err)
+			h.ArchiveFile.FailWrites(err)
 		}
 	}
 	set(syscall.ENOSPC)
-	return "writes to the archives of " + namesOf(hosts) + " fail", func() { set(nil) }
+	return "writes to the archives of " + formatHostNames(hosts) + " fail", func() { set(nil) }
 }
 
 func slowArchives(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
-	hosts, write := someIdle(w, r), time.Duration(100+r.IntN(2000))*time.Millisecond
+	hosts, write := oneOrAllAvailableHosts(w, r), time.Duration(100+r.IntN(2000))*time.Millisecond
 	set := func(d time.Duration) {
 		for _, h := range hosts {
-			h.ArchiveFile.Slow(d)
+			h.ArchiveFile.SetWriteLatency(d)
 		}
 	}
 	set(write)
-	return fmt.Sprintf("writes to the archives of %s take %v", namesOf(hosts), write), func() { set(0) }
+	return fmt.Sprintf("writes to the archives of %s take %v", formatHostNames(hosts), write), func() { set(0) }
 }

@@ -8,39 +8,39 @@ import (
 	"moniker/fsm/id"
 )
 
-// bounds computes how long each incarnation lives at least, as far as the clients can know.
-type bounds struct {
+// lifetimeBounds computes a lower bound on the lifetime of each incarnation from the clients' observations.
+type lifetimeBounds struct {
 	h            *History
-	incarnations map[id.Incarnation]incarnationLife
-	answered     []Op // operations that the state machine answered, ordered by return
+	incarnations map[id.Incarnation]incarnationLifetime
+	executed     []Op // operations that the state machine executed, ordered by Op.Return
 }
 
-// incarnationLife is what is known about one incarnation.
-type incarnationLife struct {
+// incarnationLifetime holds the known bounds on the lifetime of one incarnation.
+type incarnationLifetime struct {
 	node        string
 	process     int
-	lastSign    time.Duration // when its last accepted sign of life was sent, at the earliest
-	earliestEnd time.Duration // it did not end before
+	lastRenewal time.Duration // lower bound on when the last command that renewed the lease was sent
+	earliestEnd time.Duration // lower bound on when the incarnation ended
 }
 
-func newBounds(h *History) *bounds {
-	b := &bounds{h: h, incarnations: map[id.Incarnation]incarnationLife{}}
+func newLifetimeBounds(h *History) *lifetimeBounds {
+	b := &lifetimeBounds{h: h, incarnations: map[id.Incarnation]incarnationLifetime{}}
 	for _, op := range h.Ops {
-		if !op.answered() {
+		if !op.wasExecuted() {
 			continue
 		}
-		b.answered = append(b.answered, op)
+		b.executed = append(b.executed, op)
 		l, known := b.incarnations[op.Inc]
 		if !known {
-			l = incarnationLife{node: op.Node, process: op.Process, lastSign: op.At}
+			l = incarnationLifetime{node: op.Node, process: op.Process, lastRenewal: op.At}
 		}
-		l.lastSign = max(l.lastSign, op.At)
+		l.lastRenewal = max(l.lastRenewal, op.At)
 		b.incarnations[op.Inc] = l
 	}
-	slices.SortFunc(b.answered, func(x, y Op) int { return cmp.Compare(x.Return, y.Return) })
+	slices.SortFunc(b.executed, func(x, y Op) int { return cmp.Compare(x.Return, y.Return) })
 	for inc, l := range b.incarnations {
-		l.earliestEnd = l.lastSign + h.TTL
-		for _, e := range h.Endings {
+		l.earliestEnd = l.lastRenewal + h.TTL
+		for _, e := range h.Terminations {
 			if e.Node == l.node && e.Process == l.process {
 				l.earliestEnd = min(l.earliestEnd, e.At)
 			}
@@ -50,18 +50,18 @@ func newBounds(h *History) *bounds {
 	return b
 }
 
-// answered reports whether the state machine executed the operation in the stream of its
-// incarnation, so that it counted as a sign of life.
-func (op Op) answered() bool {
+// wasExecuted reports whether the state machine executed the operation in its incarnation's stream, which renews the
+// node's lease.
+func (op Op) wasExecuted() bool {
 	return op.Inc != 0 && op.Kind != Read && (op.Outcome == OK || op.Outcome == Refused)
 }
 
-// earliestEnd returns the earliest time at which a session created by op can have expired: one TTL
-// after the last accepted sign of life of its node. Creating the session is the first sign of
-// life.
-func (b *bounds) earliestEnd(op Op) time.Duration {
+// earliestEnd returns the earliest time at which a session created by op can have expired. This is one TTL after its
+// node's last lease renewal, unless the node was restarted, stopped or removed sooner. Creating the session counts as
+// a renewal.
+func (b *lifetimeBounds) earliestEnd(op Op) time.Duration {
 	own := op.At + b.h.TTL
-	for _, e := range b.h.Endings {
+	for _, e := range b.h.Terminations {
 		if e.Node == op.Node && e.Process == op.Process && e.At < own {
 			own = max(op.At, e.At)
 		}
@@ -72,19 +72,19 @@ func (b *bounds) earliestEnd(op Op) time.Duration {
 	return own
 }
 
-// settledAt returns the order and the time from which an unknown operation can no longer take
-// effect. That is the case when a later command in its node's stream was executed, when its seat
-// was left, or when the node's next process has registered.
-func (b *bounds) settledAt(op Op) (int64, time.Duration) {
-	at, when := b.h.Settled, b.h.SettledAt
-	for _, o := range b.answered {
+// effectDeadline returns the sequence number and the time after which an operation with an unknown outcome can no
+// longer take effect. The deadline passes when a later command in the node's stream is executed, when the client
+// leaves the seat, or when the node's next process registers.
+func (b *lifetimeBounds) effectDeadline(op Op) (int64, time.Duration) {
+	at, when := b.h.Quiesced, b.h.QuiescedAt
+	for _, o := range b.executed {
 		if o.Return >= at {
 			break
 		}
-		behind := op.Kind != Again && o.Node == op.Node && o.Process == op.Process && o.Call > op.GaveUp
-		later := o.Node == op.Node && o.Process > op.Process // registering ended the previous process's commands
+		laterInStream := op.Kind != Reattach && o.Node == op.Node && o.Process == op.Process && o.Call > op.Abandoned
+		laterProcess := o.Node == op.Node && o.Process > op.Process // registering a new process invalidates the previous process's commands
 		left := o.Kind == Leave && o.Seat == op.Seat && o.Call > op.Call
-		if behind || later || left {
+		if laterInStream || laterProcess || left {
 			return o.Return, o.Done
 		}
 	}

@@ -7,19 +7,19 @@ import (
 	"moniker/fsm/member"
 )
 
-// playBursts executes bursts, with clients that are slow so that an election costs little. It returns false
-// if the cluster did not recover from one.
-func (w *testCluster) playBursts(bursts []Burst) bool {
-	w.quiet.Store(true)
-	defer w.quiet.Store(false)
+// runBursts executes the bursts and reports whether the cluster recovered from all of them. It throttles the clients
+// meanwhile, so that elections are cheap to simulate.
+func (w *testCluster) runBursts(bursts []Burst) bool {
+	w.throttled.Store(true)
+	defer w.throttled.Store(false)
 	for _, b := range bursts {
-		w.strike(b)
-		progress := w.askProgress()
-		w.askStatus()
+		w.injectBurst(b)
+		progress := w.probeProgress()
+		w.probeStrictStatus()
 		if progress && b.CountsElections {
 			w.countElections()
 		}
-		w.endLasting()
+		w.endPersistentFaults()
 		if !progress || !w.heal() {
 			return false
 		}
@@ -29,16 +29,16 @@ func (w *testCluster) playBursts(bursts []Burst) bool {
 	return true
 }
 
-// strike begins the steps of a burst, and ends the faults that do not stay.
-func (w *testCluster) strike(b Burst) {
+// injectBurst injects the faults of a burst, and ends the non-persistent faults before it returns.
+func (w *testCluster) injectBurst(b Burst) {
 	var ends schedule
 	for _, s := range b.Steps {
 		w.runUntil(&ends, w.rec.now()+s.At)
-		did, end := w.begin(s)
+		desc, end := w.injectFault(s)
 		switch {
 		case end == nil:
-		case s.Stays:
-			w.lasting = append(w.lasting, lastingFault{did, end})
+		case s.Persistent:
+			w.persistent = append(w.persistent, persistentFault{desc, end})
 		default:
 			ends.add(w.rec.now()+s.For, end)
 		}
@@ -49,15 +49,15 @@ func (w *testCluster) strike(b Burst) {
 	}
 }
 
-// promoteAll makes the hosts voters again that a burst has demoted.
+// promoteAll promotes the hosts that a burst has demoted back to voters.
 func (w *testCluster) promoteAll() {
-	w.settle()
+	w.awaitMembership()
 	voters := w.voters()
-	for _, h := range w.idle() {
+	for _, h := range w.availableHosts() {
 		if !slices.Contains(voters, h) {
-			w.proposeLater(h, fsm.SetRole{Node: h.ID, Role: member.Voter}, nil)
+			w.proposeAsync(h, fsm.SetRole{Node: h.ID, Role: member.Voter}, nil)
 		}
 	}
 	w.background.Wait()
-	w.settle()
+	w.awaitMembership()
 }

@@ -13,28 +13,28 @@ import (
 
 const room = "#lobby"
 
-// quietFactor is how much longer clients pause during rounds.
-const quietFactor = 12
+// throttleFactor multiplies the clients' pauses during rounds and bursts.
+const throttleFactor = 12
 
-// client is one simulated user who claims names, posts, reads and leaves, through any node.
+// client is a simulated user who claims nicknames, posts, reads and leaves through random nodes.
 type client struct {
-	w     *testCluster
-	lane  int
-	who   id.Identity
-	rand  *rand.Rand
-	lines int
+	w        *testCluster
+	clientID int
+	identity id.Identity
+	rand     *rand.Rand
+	lines    int
 }
 
-// run uses one seat after the other until the cluster stops.
+// run repeatedly opens a seat, uses it and leaves it, until the run ends.
 func (c *client) run() {
-	for c.w.running() {
+	for c.w.isRunning() {
 		c.sleep(20, 300)
-		at, ok := c.w.pick(c.rand)
+		proc, ok := c.w.randomProcess(c.rand)
 		if !ok {
 			continue
 		}
-		s := c.w.open(c.lane, c.who, at)
-		if s.take(c.name(), c.timeout()) {
+		s := c.w.openSeat(c.clientID, c.identity, proc)
+		if s.claim(c.randomNick(), c.randomTimeout()) {
 			c.read()
 			c.useSeat(s)
 		}
@@ -43,11 +43,11 @@ func (c *client) run() {
 }
 
 // useSeat performs random actions until the client leaves or its session or node has ended.
-func (c *client) useSeat(s *seatClient) {
-	for c.w.running() && c.rand.IntN(9) > 0 {
+func (c *client) useSeat(s *recordingSeat) {
+	for c.w.isRunning() && c.rand.IntN(9) > 0 {
 		c.sleep(20, 260)
 		select {
-		case <-s.at.ended:
+		case <-s.proc.ended:
 			return
 		default:
 		}
@@ -59,10 +59,10 @@ func (c *client) useSeat(s *seatClient) {
 		}
 		switch n := c.rand.IntN(100); {
 		case n < 10:
-			had := s.seat.Holds()
-			if s.take(c.name(), c.timeout()) {
-				if now := s.seat.Holds(); had.Attached && now.Session == had.Session && now.Token != had.Token {
-					c.postStale(s.at, had)
+			held := s.seat.Holds()
+			if s.claim(c.randomNick(), c.randomTimeout()) {
+				if now := s.seat.Holds(); held.Attached && now.Session == held.Session && now.Token != held.Token {
+					c.postStale(s.proc, held)
 				}
 				c.read()
 			}
@@ -75,114 +75,116 @@ func (c *client) useSeat(s *seatClient) {
 }
 
 // leaveSeat leaves the seat and then tries to post with its old session.
-func (c *client) leaveSeat(s *seatClient) {
-	had, over := s.leave(c.rand.IntN(3) > 0, c.timeout())
-	if !over {
+func (c *client) leaveSeat(s *recordingSeat) {
+	held, ended := s.leave(c.rand.IntN(3) > 0, c.randomTimeout())
+	if !ended {
 		return
 	}
 	c.read()
-	if at, ok := c.w.pick(c.rand); ok && had.Attached && c.rand.IntN(2) == 0 {
-		c.postStale(at, had)
+	if proc, ok := c.w.randomProcess(c.rand); ok && held.Attached && c.rand.IntN(2) == 0 {
+		c.postStale(proc, held)
 	}
 }
 
-// post posts one to three lines at once and waits for the last answer for a while.
-func (c *client) post(s *seatClient) {
+// post sends one to three messages at once and waits, with a timeout, for the response to the last message.
+func (c *client) post(s *recordingSeat) {
 	var last chan struct{}
 	for range 1 + c.rand.IntN(3) {
-		last, _ = s.post(c.line())
+		last, _ = s.post(c.nextMessage())
 	}
-	limit := time.NewTimer(c.timeout())
+	limit := time.NewTimer(c.randomTimeout())
 	defer limit.Stop()
 	select {
 	case <-last:
 	case <-limit.C:
-	case <-s.at.ended:
+	case <-s.proc.ended:
 	}
 }
 
 // postStale posts with an ended session or an old token, which must be refused.
-func (c *client) postStale(at process, had cluster.Holding) {
+func (c *client) postStale(proc process, held cluster.Holding) {
 	op := c.w.rec.begin(&Op{
-		Kind: Stale, Lane: c.lane, Who: c.who, Node: at.name, Process: at.number,
-		Text: c.line(), Session: had.Session, Token: had.Token, Name: had.Nick.Key,
+		Kind: StalePost, ClientID: c.clientID, Identity: c.identity, Node: proc.name, Process: proc.number,
+		Text: c.nextMessage(), Session: held.Session, Token: held.Token, Name: held.Nick.Key,
 	})
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
-	a, err := at.node.Propose(ctx, fsm.Post{Session: had.Session, Token: had.Token, Room: room, Text: op.Text})
+	a, err := proc.node.Propose(ctx, fsm.Post{Session: held.Session, Token: held.Token, Room: room, Text: op.Text})
 	cancel()
 	c.w.rec.end(op, func(op *Op) { setOutcome(op, a, err) })
 }
 
-// read reads all names and the room through a random node.
+// read reads all nicknames and the room through a random node.
 func (c *client) read() {
-	if at, ok := c.w.pick(c.rand); ok {
-		c.w.read(c.lane, at, c.w.linearizable)
+	if proc, ok := c.w.randomProcess(c.rand); ok {
+		c.w.recordRead(c.clientID, proc, c.w.readBarrier)
 	}
 }
 
-func (c *client) line() string {
+func (c *client) nextMessage() string {
 	c.lines++
-	return fmt.Sprintf("%d/%d", c.lane, c.lines)
+	return fmt.Sprintf("%d/%d", c.clientID, c.lines)
 }
 
-func (c *client) name() string { return c.w.names[c.rand.IntN(len(c.w.names))] }
+func (c *client) randomNick() string { return c.w.names[c.rand.IntN(len(c.w.names))] }
 
-func (c *client) timeout() time.Duration {
+func (c *client) randomTimeout() time.Duration {
 	return []time.Duration{300 * time.Millisecond, 2 * time.Second, 8 * time.Second}[c.rand.IntN(3)]
 }
 
 func (c *client) sleep(from, to int) {
 	d := time.Duration(from+c.rand.IntN(to-from)) * time.Millisecond
-	if c.w.quiet.Load() {
-		d *= quietFactor
+	if c.w.throttled.Load() {
+		d *= throttleFactor
 	}
 	pause(d)
 }
 
-// readLoop only reads.
+// readLoop performs linearizable reads until the run ends.
 func (c *client) readLoop() {
-	for c.w.running() {
+	for c.w.isRunning() {
 		c.sleep(20, 200)
 		c.read()
 	}
 }
 
-// readStaleLoop reads without checking that the data is current. It is a planted error.
+// readStaleLoop reads without a read barrier until the run ends. This is a deliberate bug that the checkers must
+// detect.
 func (c *client) readStaleLoop() {
-	for c.w.running() {
+	for c.w.isRunning() {
 		c.sleep(10, 120)
-		if at, ok := c.w.pick(c.rand); ok {
-			c.w.read(c.lane, at, func(process) error { return nil })
+		if proc, ok := c.w.randomProcess(c.rand); ok {
+			c.w.recordRead(c.clientID, proc, func(process) error { return nil })
 		}
 	}
 }
 
-// linearizable waits until the node's state is at least as new as this call.
-func (w *testCluster) linearizable(at process) error {
+// readBarrier waits until the node has applied every entry that was committed before the call.
+func (w *testCluster) readBarrier(proc process) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	return at.node.Read(ctx)
+	return proc.node.Read(ctx)
 }
 
-// read records what a node shows after prepare.
-func (w *testCluster) read(lane int, at process, prepare func(process) error) {
-	op := w.rec.begin(&Op{Kind: Read, Lane: lane, Node: at.name, Process: at.number})
-	err := prepare(at)
-	var seen []Seen
-	var lines []Line
+// recordRead calls prepare, reads all nicknames and the room from the node's state, and records the result as a Read
+// operation.
+func (w *testCluster) recordRead(clientID int, proc process, prepare func(process) error) {
+	op := w.rec.begin(&Op{Kind: Read, ClientID: clientID, Node: proc.name, Process: proc.number})
+	err := prepare(proc)
+	var seen []ObservedNick
+	var lines []Message
 	var clock id.Time
-	at.node.View(func(st *fsm.State) {
+	proc.node.View(func(st *fsm.State) {
 		clock = st.Time()
 		for _, name := range w.names {
-			seen = append(seen, seenOf(name, st.Lease().Name(name), true))
+			seen = append(seen, newObservedNick(name, st.Lease().Name(name), true))
 		}
-		lines = linesOf(st)
+		lines = roomMessages(st)
 	})
 	w.rec.end(op, func(op *Op) {
 		if err != nil {
 			op.Outcome, op.Err = Unsent, err.Error()
 			return
 		}
-		op.Outcome, op.Seen, op.Lines, op.Clock = OK, seen, lines, clock
+		op.Outcome, op.Seen, op.Messages, op.Clock = OK, seen, lines, clock
 	})
 }

@@ -22,114 +22,114 @@ import (
 )
 
 const (
-	ttl   = 3 * time.Second
-	grace = 2 * time.Second
-	delay = time.Millisecond // latency of every link without faults
+	ttl         = 3 * time.Second
+	grace       = 2 * time.Second
+	baseLatency = time.Millisecond // latency of every link without faults
 
-	keeps = 20 // messages that the state keeps of a place, so that most are only in the archives
+	inMemoryMessages = 20 // per-place limit; low, so that most messages exist only in the archives
 
-	maxHosts = 10 // in one run, with those that were removed or not admitted
+	maxHosts = 10 // per run, including hosts that were removed or failed to join
 )
 
 // testCluster is a simulated cluster with its clients and everything that is recorded. It exists
 // inside a synctest bubble.
 type testCluster struct {
-	c        *sim.Cluster
-	rec      *recorder
-	log      nodeLog
-	archives *archives
-	names    []string
-	seats    atomic.Int64
-	stopped  atomic.Bool // tells the clients to stop
-	quiet    atomic.Bool // tells the clients to act less often
+	c         *sim.Cluster
+	rec       *recorder
+	log       nodeLog
+	archives  *archiveWorkload
+	names     []string
+	seats     atomic.Int64
+	stopped   atomic.Bool // tells the clients to stop
+	throttled atomic.Bool // tells the clients to act less often
 
-	lenientStatus bool // see Plan
+	lenientStatus bool // see Plan.LenientStatus
 
-	mu         sync.Mutex
-	hosts      []*hostNode
-	applied    []*Applied
-	silences   []Silence
-	endings    []Ending
-	faults     map[string]int
-	leaders    map[id.Event]bool
-	expiries   map[id.Event]bool
-	latestTime id.Time // newest cluster time seen
-	problems   []string
-	watchers   sync.WaitGroup
-	background sync.WaitGroup               // goroutines of faults
-	latencies  map[oneWayLink]time.Duration // delay if a link is missing
-	samples    []Sample
-	committed  sim.StoredConfiguration // the newest one that a sample shows as committed
+	mu           sync.Mutex
+	hosts        []*hostNode
+	applied      []*AppliedSegment
+	outages      []Outage
+	terminations []Termination
+	faults       map[string]int
+	leaders      map[id.Event]bool
+	expiries     map[id.Event]bool
+	latestTime   id.Time // newest cluster time seen
+	problems     []string
+	watchers     sync.WaitGroup
+	background   sync.WaitGroup               // goroutines started by faults
+	latencies    map[oneWayLink]time.Duration // links without an entry have baseLatency
+	samples      []RaftSample
+	committed    sim.StoredConfiguration // newest configuration that a sample shows as committed
 
-	// Only the goroutine that injects faults uses the rest.
+	// The remaining fields are used only by the goroutine that injects faults.
 	cuts          map[oneWayLink]int // number of faults that cut each link
-	holds         map[string]int     // number of faults that hold each key, see hold
-	lasting       []lastingFault     // the oldest first
+	faultRefs     map[string]int     // number of active faults per key; see refCountFault
+	persistent    []persistentFault  // active persistent faults, oldest first
 	absent        *hostNode          // the voter that misses the changes of this round; may be nil
 	changed       *hostNode          // the host that moved or joined last; may be nil
-	moves         int                // number of ports that were given out
-	lateUntil     time.Duration      // when the last late connection has had its effect
-	slowestWrite  time.Duration      // of any disk since all nodes last served
+	moves         int                // number of ports allocated by newPort
+	delayedUntil  time.Duration      // time by which all delayed connections have taken effect
+	slowestWrite  time.Duration      // highest write latency of any disk since the last recovery
 	probes        []Probe
-	calms         []Calm
-	healings      []Healing
-	falseStatuses []FalseStatus
+	stablePeriods []StablePeriod
+	recoveries    []Recovery
+	statusMisses  []StatusMiss
 }
 
-// hostNode is a node, whether it runs or not. The cluster's mutex guards its fields.
+// hostNode tracks one node across restarts. Its fields are guarded by testCluster.mu.
 type hostNode struct {
 	*sim.Node
 	process   int
-	node      *cluster.Node // of the current process; nil if none runs
+	node      *cluster.Node // the current process; nil if none is running
 	ended     chan struct{} // closed when the current process has ended
-	inspector sim.Inspector // of the newest process
-	busy      bool          // a fault is stopping it
-	removed   bool          // its removal was requested
+	inspector sim.Inspector // inspects the most recently started process
+	stopping  bool          // a fault is stopping the node gracefully
+	removed   bool          // the node's removal from the cluster was requested
 
-	// Only the goroutine that injects faults uses the rest.
-	formerPort int           // zero if it has never moved
-	hinted     []string      // the hints of the current process
-	write      time.Duration // how long its disk takes
-	heldUntil  time.Duration // when the last of its late connections flows
-	firewalled bool          // it cannot be dialled
+	// The remaining fields are used only by the goroutine that injects faults.
+	formerPort   int           // zero if the node has never changed its port
+	hinted       []string      // address hints that the current process was started with
+	writeLatency time.Duration // latency injected by the "slow disk" fault
+	stalledUntil time.Duration // when the node's last delayed connection resumes
+	firewalled   bool          // inbound connections are blocked
 }
 
-// play executes a plan and returns the history. It must be called in a bubble.
-func play(t *testing.T, p Plan) *History {
+// runPlan executes a plan and returns the history. It must be called in a synctest bubble.
+func runPlan(t *testing.T, p Plan) *History {
 	w := &testCluster{
 		names: []string{"ann", "bob", "cid", "dot"}, faults: map[string]int{}, cuts: map[oneWayLink]int{},
 		leaders: map[id.Event]bool{}, expiries: map[id.Event]bool{},
-		latencies: map[oneWayLink]time.Duration{}, holds: map[string]int{}, lenientStatus: p.LenientStatus,
+		latencies: map[oneWayLink]time.Duration{}, faultRefs: map[string]int{}, lenientStatus: p.LenientStatus,
 	}
-	w.archives = newArchives(w)
+	w.archives = newArchiveWorkload(w)
 	var clients sync.WaitGroup
 	h := &History{Seed: p.Seed, TTL: ttl, Grace: grace, Bursts: len(p.Bursts)}
 	func() {
 		defer func() {
 			if r := recover(); r != nil {
-				gave, ok := r.(aborted)
+				reason, ok := r.(abortReason)
 				if !ok {
 					panic(r)
 				}
-				w.addProblem("%s", string(gave))
+				w.addProblem("%s", string(reason))
 			}
 		}()
 		w.start(t, p)
 		w.startClients(&clients, p)
-		if !w.playBursts(p.Bursts) || !w.playRounds(p.Past) {
+		if !w.runBursts(p.Bursts) || !w.runRounds(p.InitialRounds) {
 			return
 		}
 		w.runFaults(p)
 		if !w.heal() {
 			return
 		}
-		w.await(10*time.Second, w.clientsDidEnough) // the faults may have left them little time
-		if !w.playRounds(p.Rounds) {
+		w.await(10*time.Second, w.hasEnoughActivity) // the faults may have left the clients too little time
+		if !w.runRounds(p.Rounds) {
 			return
 		}
 		w.stopped.Store(true)
 		clients.Wait()
-		w.finish(h)
+		w.checkFinalState(h)
 		h.Complete = true
 	}()
 	w.stopped.Store(true)
@@ -141,19 +141,21 @@ func play(t *testing.T, p Plan) *History {
 	return h
 }
 
-// aborted is the panic value of the harness's Fatal. It ends the run, but the history up to then
-// is still checked.
-type aborted string
+// abortReason is the value that abortingTB panics with. The panic ends the run, but the history recorded so far is
+// still checked.
+type abortReason string
 
 // abortingTB is a testing.TB whose Fatal ends the run and not the test.
 type abortingTB struct{ *testing.T }
 
-func (p abortingTB) Fatalf(format string, args ...any) { panic(aborted(fmt.Sprintf(format, args...))) }
-func (p abortingTB) Fatal(args ...any)                 { panic(aborted(fmt.Sprint(args...))) }
+func (p abortingTB) Fatalf(format string, args ...any) {
+	panic(abortReason(fmt.Sprintf(format, args...)))
+}
+func (p abortingTB) Fatal(args ...any) { panic(abortReason(fmt.Sprint(args...))) }
 
 // start creates the cluster with short leases.
 func (w *testCluster) start(t *testing.T, p Plan) {
-	o, scrubbing := sim.Options{Logger: w.log.logger, PlantInArchive: p.PlantInArchive}, time.Hour
+	o, scrubbing := sim.Options{Logger: w.log.logger, WrapArchive: p.WrapArchive}, time.Hour
 	if p.SQLite {
 		o.OpenArchive = func(dir, owner string) (cluster.ArchiveStore, error) {
 			return archive.Open(dir, owner, strings.ToLower, hclog.NewNullLogger())
@@ -169,29 +171,29 @@ func (w *testCluster) start(t *testing.T, p Plan) {
 		value int64
 	}{
 		{setting.KeepaliveInterval, int64(clusterDuration(time.Second))}, {setting.LeaseTTL, int64(clusterDuration(ttl))}, {setting.LeaseGrace, int64(clusterDuration(grace))},
-		{setting.LimitNames, 100}, {setting.LimitSessions, 1000}, {setting.LimitRoomMessages, keeps},
+		{setting.LimitNames, 100}, {setting.LimitSessions, 1000}, {setting.LimitRoomMessages, inMemoryMessages},
 		{setting.EraseWithin, int64(clusterDuration(scrubbing))},
 	} {
 		if err := first.Do(fsm.SetSetting{Name: s.name, Value: s.value}); err != nil {
-			panic(aborted(err.Error()))
+			panic(abortReason(err.Error()))
 		}
 	}
 	for _, a := range hostNames() {
 		for _, b := range hostNames() {
-			w.c.Net.SetLatency(a, b, delay)
+			w.c.Net.SetLatency(a, b, baseLatency)
 		}
 	}
-	pause(2 * ttl) // all leases have the new TTL now
+	pause(2 * ttl) // wait until all leases have the new TTL
 	w.rec = newRecorder()
-	w.log.begin(w.rec.start)
+	w.log.setStartTime(w.rec.start)
 	for _, n := range w.c.Nodes {
 		w.addNode(n)
 	}
-	w.settle()
+	w.awaitMembership()
 }
 
-// hostNames returns the names of all hosts that a run can have, so that a fault of the network
-// also holds for those that join later.
+// hostNames returns the names of all hosts that a run can have, so that network faults also apply to hosts that join
+// later.
 func hostNames() (names []string) {
 	for i := range maxHosts {
 		names = append(names, fmt.Sprint("n", i+1))
@@ -209,20 +211,19 @@ func (w *testCluster) addNode(n *sim.Node) *hostNode {
 	return h
 }
 
-// processStarted records a new process and starts recording what it applies, and its
-// configurations.
+// processStarted registers the host's new process and starts recording its applied messages and Raft configurations.
 func (w *testCluster) processStarted(h *hostNode) {
 	w.mu.Lock()
 	h.process++
 	h.node, h.ended = h.Node.Node, make(chan struct{})
-	tale := &Applied{Node: h.Name, Process: h.process}
-	w.applied = append(w.applied, tale)
-	at, inspector := process{h.node, h.Name, h.process, h.ended}, h.Inspector()
+	segment := &AppliedSegment{Node: h.Name, Process: h.process}
+	w.applied = append(w.applied, segment)
+	proc, inspector := process{h.node, h.Name, h.process, h.ended}, h.Inspector()
 	h.inspector = inspector
 	w.mu.Unlock()
-	w.archives.processStarted(at.node)
-	w.watchers.Go(func() { w.recordApplied(at.node, at.ended, tale) })
-	w.watchers.Go(func() { w.recordConfigurations(at, inspector) })
+	w.archives.processStarted(proc.node)
+	w.watchers.Go(func() { w.recordApplied(proc.node, proc.ended, segment) })
+	w.watchers.Go(func() { w.recordConfigurations(proc, inspector) })
 }
 
 // processEnded records that the process has ended or is about to.
@@ -235,8 +236,9 @@ func (w *testCluster) processEnded(h *hostNode) {
 	}
 }
 
-// recordApplied records what a process applies until it ends.
-func (w *testCluster) recordApplied(node *cluster.Node, ended <-chan struct{}, tale *Applied) {
+// recordApplied records the messages, leader changes and lease expiries that a process applies, until the process
+// ends.
+func (w *testCluster) recordApplied(node *cluster.Node, ended <-chan struct{}, segment *AppliedSegment) {
 	var after uint64
 	for last := false; !last; {
 		select {
@@ -247,15 +249,15 @@ func (w *testCluster) recordApplied(node *cluster.Node, ended <-chan struct{}, t
 		events, next, skipped := node.Feed().Next(after, 1<<20)
 		after = next
 		w.mu.Lock()
-		if skipped > 0 && len(tale.Lines) > 0 {
-			tale = &Applied{Node: tale.Node, Process: tale.Process}
-			w.applied = append(w.applied, tale)
+		if skipped > 0 && len(segment.Messages) > 0 {
+			segment = &AppliedSegment{Node: segment.Node, Process: segment.Process}
+			w.applied = append(w.applied, segment)
 		}
 		for _, e := range events {
 			w.latestTime = max(w.latestTime, e.At)
 			switch {
 			case e.Kind == turn.Said && e.Place == room:
-				tale.Lines = append(tale.Lines, Line{e.ID, e.Identity, e.Key, e.Text})
+				segment.Messages = append(segment.Messages, Message{e.ID, e.Identity, e.Key, e.Text})
 			case e.Kind == turn.LeaderStarted:
 				w.leaders[e.ID] = true
 			case e.Kind == turn.NodeDown && e.Why == turn.NodeExpired:
@@ -266,23 +268,23 @@ func (w *testCluster) recordApplied(node *cluster.Node, ended <-chan struct{}, t
 	}
 }
 
-// linesOf returns the lines that a state has of the room.
-func linesOf(s *fsm.State) (lines []Line) {
+// roomMessages returns the test room's messages that s holds in memory.
+func roomMessages(s *fsm.State) (lines []Message) {
 	for _, m := range s.History().Last(room, 1<<30) {
-		lines = append(lines, Line{m.ID, m.From, m.Nick, m.Text})
+		lines = append(lines, Message{m.ID, m.From, m.Nick, m.Text})
 	}
 	return lines
 }
 
-// startClients starts several identities with several sessions each, and readers.
+// startClients starts two clients for each of five identities, two read-only clients and the archive workload.
 func (w *testCluster) startClients(all *sync.WaitGroup, p Plan) {
 	ids := []id.Identity{"SHA256:amy", "SHA256:ben", "SHA256:cat", "SHA256:dan", "SHA256:eve"}
 	for i := range 10 {
-		c := &client{w: w, lane: i, who: ids[i%len(ids)], rand: rand.New(rand.NewPCG(p.Seed, uint64(i+1)))}
+		c := &client{w: w, clientID: i, identity: ids[i%len(ids)], rand: rand.New(rand.NewPCG(p.Seed, uint64(i+1)))}
 		all.Go(c.run)
 	}
 	for i := range 2 {
-		c := &client{w: w, lane: 10 + i, rand: rand.New(rand.NewPCG(p.Seed, uint64(100+i)))}
+		c := &client{w: w, clientID: 10 + i, rand: rand.New(rand.NewPCG(p.Seed, uint64(100+i)))}
 		if p.StaleReads {
 			all.Go(c.readStaleLoop)
 			continue
@@ -292,11 +294,10 @@ func (w *testCluster) startClients(all *sync.WaitGroup, p Plan) {
 	w.archives.startClients(all, p.Seed)
 }
 
-func (w *testCluster) running() bool { return !w.stopped.Load() }
+func (w *testCluster) isRunning() bool { return !w.stopped.Load() }
 
-// pick returns a random process. It returns false if that host does not run; the caller tries
-// again later.
-func (w *testCluster) pick(r *rand.Rand) (process, bool) {
+// randomProcess returns the process of a random host. It returns false if that host is not running.
+func (w *testCluster) randomProcess(r *rand.Rand) (process, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	h := w.hosts[r.IntN(len(w.hosts))]
@@ -317,13 +318,13 @@ func (w *testCluster) close() {
 	if w.c == nil {
 		return
 	}
-	for _, h := range w.all() {
+	for _, h := range w.allHosts() {
 		w.processEnded(h)
 	}
 	w.c.Close()
 }
 
-func (w *testCluster) all() []*hostNode {
+func (w *testCluster) allHosts() []*hostNode {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return append([]*hostNode(nil), w.hosts...)
@@ -332,32 +333,33 @@ func (w *testCluster) all() []*hostNode {
 // fillHistory copies everything recorded into the history.
 func (w *testCluster) fillHistory(h *History) {
 	if w.rec != nil {
-		h.Ops, h.Notes = w.rec.snapshot()
+		h.Ops, h.Annotations = w.rec.snapshot()
 	}
-	if h.Settled == 0 {
-		h.Settled, h.SettledAt = never, never
+	if h.Quiesced == 0 {
+		h.Quiesced, h.QuiescedAt = never, never
 	}
 	for _, t := range w.applied {
 		h.Applied = append(h.Applied, *t)
 	}
-	h.FinalRoom = roomOf(h.Applied)
-	h.countLines()
-	h.Archives = *w.archives.book.Ledger()
+	h.FinalRoom = mergeSegments(h.Applied)
+	h.setMessageCounts()
+	h.Archives = *w.archives.recorder.Ledger()
 	h.Log = w.log.String()
-	h.Silences, h.Endings, h.Problems = w.silences, w.endings, w.problems
+	h.Outages, h.Terminations, h.Problems = w.outages, w.terminations, w.problems
 	h.Samples, h.Probes = w.samples, w.probes
-	h.Calms = w.calms
-	h.Healings = w.healings
-	h.FalseStatuses = w.falseStatuses
-	h.Effort = Effort{Leaders: len(w.leaders), Expiries: len(w.expiries), Faults: w.faults}
-	h.Effort.Failovers = strings.Count(w.log.String(), "a majority has lost the leader") // counters end with their process
-	h.Effort.count(h)
+	h.StablePeriods = w.stablePeriods
+	h.Recoveries = w.recoveries
+	h.StatusMisses = w.statusMisses
+	h.Activity = Activity{Leaders: len(w.leaders), Expiries: len(w.expiries), Faults: w.faults}
+	h.Activity.Failovers = strings.Count(w.log.String(), "a majority has lost the leader") // counted in the log because a restart resets the node's counters
+	h.Activity.countOps(h)
 }
 
-// proposeLater proposes a command in the background and calls then with the answer.
-func (w *testCluster) proposeLater(on *hostNode, cmd fsm.Command, then func(fsm.Answer, error)) {
+// proposeAsync proposes cmd through a host in the background and passes the result to done, which may be nil. It does
+// nothing if the host is not running.
+func (w *testCluster) proposeAsync(via *hostNode, cmd fsm.Command, done func(fsm.Answer, error)) {
 	w.mu.Lock()
-	node := on.node
+	node := via.node
 	w.mu.Unlock()
 	if node == nil {
 		return
@@ -366,9 +368,9 @@ func (w *testCluster) proposeLater(on *hostNode, cmd fsm.Command, then func(fsm.
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
 		a, err := node.Propose(ctx, cmd)
-		w.rec.note("%s answers to %T: code %d, %v", on.Name, cmd, a.Code, err)
-		if then != nil {
-			then(a, err)
+		w.rec.annotate("%s answers to %T: code %d, %v", via.Name, cmd, a.Code, err)
+		if done != nil {
+			done(a, err)
 		}
 	})
 }

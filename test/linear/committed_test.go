@@ -12,12 +12,11 @@ import (
 	"moniker/test/sim"
 )
 
-// TestRestartedLeaderAppliesOnlyWhatWasCommitted reproduces a fault of hashicorp/raft v1.7.3. A
-// leader's disk hangs with an entry that no other node has, until the watchdog ends the process.
-// The entry still reaches the disk. The next leader's disk hangs at the start of its term, so it
-// tells the restarted old leader the commit index without sending the entries up to it. The old
-// leader has other entries at these positions and must not apply them.
-func TestRestartedLeaderAppliesOnlyWhatWasCommitted(t *testing.T) {
+// TestRestartedLeaderAppliesOnlyCommittedEntries reproduces a bug in hashicorp/raft v1.7.3. The leader's disk hangs
+// while writing an entry that no other node has, until the watchdog ends the process. The entry still reaches the
+// disk. The next leader's disk hangs at the start of its term, so it sends the restarted old leader the commit index
+// without the preceding entries. The old leader has different entries at these indexes and must not apply them.
+func TestRestartedLeaderAppliesOnlyCommittedEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := sim.New(t, 3)
 		defer c.Close()
@@ -26,34 +25,34 @@ func TestRestartedLeaderAppliesOnlyWhatWasCommitted(t *testing.T) {
 		seat := old.Open("SHA256:alice", "", func() {})
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
-		if a, err := seat.Take(ctx, sim.Name("alice")); err != nil || a.Code != fsm.OK {
+		if a, err := seat.Take(ctx, sim.Nick("alice")); err != nil || a.Code != fsm.OK {
 			t.Fatal(a, err)
 		}
 		pause(2 * time.Second)
-		written := old.HangDisk()
+		releaseOld := old.HangDisk()
 		seat.Do(func(s id.Session, token id.Token) fsm.Command {
 			return fsm.Post{Session: s, Token: token, Room: room, Text: "never committed"}
 		}, func(fsm.Answer, error) {})
 		pause(4 * time.Second)
-		var well []func()
+		var releases []func()
 		for _, o := range others {
-			well = append(well, o.HangDisk())
+			releases = append(releases, o.HangDisk())
 		}
-		pause(4500 * time.Millisecond) // the watchdog has ended the old leader, and another one is elected
-		written()
+		pause(4500 * time.Millisecond) // the watchdog stops the old leader, and a new leader is elected
+		releaseOld()
 		c.Await("the old leader has ended", func() bool { return !old.Running() })
 		old.Crash() // discards everything that was only in memory
 		old.Start()
-		for _, w := range well {
+		for _, w := range releases {
 			w()
 		}
 		applied := false
 		for range 500 {
 			pause(10 * time.Millisecond)
-			applied = applied || hasLine(old, "never committed")
+			applied = applied || hasMessage(old, "never committed")
 		}
 		for _, o := range others {
-			if hasLine(o, "never committed") {
+			if hasMessage(o, "never committed") {
 				t.Fatalf("%s has the entry, so it was committed and the test is inconclusive", o.Name)
 			}
 		}
@@ -69,8 +68,8 @@ func TestRestartedLeaderAppliesOnlyWhatWasCommitted(t *testing.T) {
 	})
 }
 
-// hasLine reports whether a node has applied a line of the room.
-func hasLine(n *sim.Node, text string) (has bool) {
+// hasMessage reports whether text is among the last ten messages of the room on node n.
+func hasMessage(n *sim.Node, text string) (has bool) {
 	n.View(func(s *fsm.State) {
 		for _, m := range s.History().Last(room, 10) {
 			has = has || m.Text == text

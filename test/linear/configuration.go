@@ -13,25 +13,26 @@ import (
 	"moniker/test/sim"
 )
 
-// sampleEvery is how often the configuration of each process is recorded.
-const sampleEvery = 500 * time.Millisecond
+// sampleInterval is how often the configuration of each process is recorded.
+const sampleInterval = 500 * time.Millisecond
 
-// Sample has raft's configuration and indexes on one process at one moment.
-type Sample struct {
+// RaftSample holds the Raft configuration and indexes of one process at one point in time.
+type RaftSample struct {
 	Node    string
 	Process int
 	At      time.Duration
-	Applied uint64                    // the entries up to here are committed
-	Used    []raft.Server             // what raft counts by
-	Stored  []sim.StoredConfiguration // in the snapshot and the log, the oldest first; never empty
+	Applied uint64                    // the state machine's applied index; entries up to it are committed
+	Used    []raft.Server             // the configuration that Raft is using
+	Stored  []sim.StoredConfiguration // configurations in the snapshot and log, oldest first; never empty
 
 	RaftApplied, RaftLast uint64 // raft's applied index and last index
 }
 
-func (s Sample) newest() sim.StoredConfiguration { return s.Stored[len(s.Stored)-1] }
+func (s RaftSample) newestConfiguration() sim.StoredConfiguration { return s.Stored[len(s.Stored)-1] }
 
-// committed returns the stored configurations as far as they are known to be committed.
-func (s Sample) committed() (all []sim.StoredConfiguration) {
+// committedConfigurations returns the stored configurations that are known to be committed, with their index ranges
+// capped at the applied index.
+func (s RaftSample) committedConfigurations() (all []sim.StoredConfiguration) {
 	for _, c := range s.Stored {
 		c.Through = min(c.Through, s.Applied)
 		if c.Index <= c.Through {
@@ -41,25 +42,25 @@ func (s Sample) committed() (all []sim.StoredConfiguration) {
 	return all
 }
 
-// recordConfigurations samples a process until it ends. It leaves out the moments of slow writes,
-// because raft takes the configuration of a snapshot only after the writes that follow it.
-func (w *testCluster) recordConfigurations(at process, in sim.Inspector) {
+// recordConfigurations samples a process until it ends. It skips samples during slow disk writes, because Raft adopts
+// a snapshot's configuration only after the writes that follow the snapshot have finished.
+func (w *testCluster) recordConfigurations(proc process, in sim.Inspector) {
 	for {
 		select {
-		case <-at.ended:
+		case <-proc.ended:
 			return
-		case <-time.After(sampleEvery):
+		case <-time.After(sampleInterval):
 		}
-		s := Sample{Node: at.name, Process: at.number, At: w.rec.now(), Applied: appliedIndex(at.node)}
+		s := RaftSample{Node: proc.name, Process: proc.number, At: w.rec.now(), Applied: appliedIndex(proc.node)}
 		s.Stored, s.Used = in.Configurations(), in.Raft.GetConfiguration().Configuration().Servers
 		s.RaftApplied = in.Raft.AppliedIndex()
 		s.RaftLast = in.Raft.LastIndex()
-		if len(s.Stored) == 0 || in.Writing() || in.Raft.State() == raft.Shutdown {
+		if len(s.Stored) == 0 || in.IsWriting() || in.Raft.State() == raft.Shutdown {
 			continue
 		}
 		w.mu.Lock()
 		w.samples = append(w.samples, s)
-		for _, c := range s.committed() {
+		for _, c := range s.committedConfigurations() {
 			if c.Index > w.committed.Index {
 				w.committed = c
 			}
@@ -73,36 +74,36 @@ func appliedIndex(n *cluster.Node) (index uint64) {
 	return index
 }
 
-// checkConfigurations checks the law "One configuration".
+// checkConfigurations checks the invariant "One configuration".
 func checkConfigurations(h *History) []Finding {
-	return append(checkUsed(h.Samples), checkAgreement(h.Samples)...)
+	return append(checkNewestConfigurationUsed(h.Samples), checkConfigurationsAgree(h.Samples)...)
 }
 
-// checkUsed reports the first process whose raft does not use the newest configuration that it
-// has stored. A sample is not atomic, so two in a row must show the same difference.
-func checkUsed(samples []Sample) []Finding {
-	previous := map[string]Sample{}
+// checkNewestConfigurationUsed reports the first process on which Raft does not use the newest stored configuration.
+// Samples are not atomic, so a mismatch counts only if two consecutive samples show it.
+func checkNewestConfigurationUsed(samples []RaftSample) []Finding {
+	previous := map[string]RaftSample{}
 	for _, s := range samples {
-		p, want := previous[s.Node], s.newest()
+		p, want := previous[s.Node], s.newestConfiguration()
 		previous[s.Node] = s
-		if p.Process == s.Process && p.newest().Index == want.Index && slices.Equal(p.Used, s.Used) && !slices.Equal(s.Used, want.Servers) {
-			return []Finding{{By: "configuration", What: fmt.Sprintf("at %.3fs raft on %s/%d uses %s, but entry %d of its data has %s",
+		if p.Process == s.Process && p.newestConfiguration().Index == want.Index && slices.Equal(p.Used, s.Used) && !slices.Equal(s.Used, want.Servers) {
+			return []Finding{{Checker: "configuration", Message: fmt.Sprintf("at %.3fs raft on %s/%d uses %s, but entry %d of its data has %s",
 				p.At.Seconds(), s.Node, s.Process, describeServers(s.Used), want.Index, describeServers(want.Servers))}}
 		}
 	}
 	return nil
 }
 
-// checkAgreement reports the first committed index for which two samples have different
+// checkConfigurationsAgree reports the first committed index for which two samples have different
 // configurations.
-func checkAgreement(samples []Sample) []Finding {
+func checkConfigurationsAgree(samples []RaftSample) []Finding {
 	type span struct {
 		sim.StoredConfiguration
-		node string // that had it in force for longest
+		node string // the node on which the configuration extends to the highest index
 	}
 	var spans []*span
 	for _, s := range samples {
-		for _, c := range s.committed() {
+		for _, c := range s.committedConfigurations() {
 			known := false
 			for _, o := range spans {
 				switch at := max(c.Index, o.Index); {
@@ -112,7 +113,7 @@ func checkAgreement(samples []Sample) []Finding {
 						o.Through, o.node = c.Through, s.Node
 					}
 				case at <= min(c.Through, o.Through):
-					return []Finding{{By: "configuration", What: fmt.Sprintf("at the committed index %d, %s has %s of entry %d (at %.3fs), and %s has %s of entry %d",
+					return []Finding{{Checker: "configuration", Message: fmt.Sprintf("at the committed index %d, %s has %s of entry %d (at %.3fs), and %s has %s of entry %d",
 						at, s.Node, describeServers(c.Servers), c.Index, s.At.Seconds(), o.node, describeServers(o.Servers), o.Index)}}
 				}
 			}

@@ -1,50 +1,49 @@
-// Package linear tests whole clusters under random faults in virtual time (package sim). Clients
-// claim and leave names, read and post through every node, and checkers look for histories that no
+// Package linear tests whole clusters under random faults in virtual time (package sim). Clients claim and release
+// nicknames, read and post through every node. Checkers then search the recorded history for behaviour that no
 // correct cluster can produce.
 //
 // # What is checked
 //
-//   - Ownership, with porcupine, one name at a time (model.go): a name has one owner. The owner
-//     returns under the same token, and another user gets the name only when it can be free. A lease
-//     ends at the earliest one TTL after the node sent its last accepted sign of life. Operations
-//     without an answer do not permit an earlier end.
-//   - Tokens increase with every grant, and none is granted twice (tokens.go).
-//   - No name is held or in grace for longer than the laws allow (expiry.go).
+//   - Ownership, checked with porcupine for one nickname at a time (model.go). A nickname has one owner. An owner who
+//     reconnects keeps the same fencing token, and another user is granted the nickname only when it can be free. A
+//     lease expires no earlier than one TTL after the node sent its last accepted renewal. Unanswered operations do
+//     not justify an earlier expiry.
+//   - Fencing tokens increase with every grant, and no token is granted twice (tokens.go).
+//   - Leases and grace periods expire on time (expiry.go).
 //   - The room: accepted posts are not lost, repeated or reordered on any node. Refused and unsent
 //     posts appear nowhere (room.go).
-//   - The archives keep history, and show nothing that was erased (archives.go, package ledger). They are
-//     complete within a minute after the last fault, and lose only what faults have destroyed on every node.
-//   - A majority makes progress (progress.go). While the other nodes stay dead, cut off, frozen or
-//     slow, each fast voter of the majority accepts a command within 30 s and 100 writes of the
-//     slowest disk. A node counts for the majority if it can be dialled and a write takes it at
-//     most 1 s. The only help is an operator's: a node that knows no live address is restarted with
-//     a hint (moves.go).
-//   - One configuration (configuration.go). Raft on each node uses the newest configuration in that
-//     node's log or snapshot, and all nodes have the same one at each committed index.
+//   - The archives retain the chat history and return nothing that was erased (archives.go, package ledger). They are
+//     complete within a minute after the last fault, and lose an entry only if faults have destroyed it on every
+//     node.
+//   - A majority makes progress (progress.go). While the other nodes remain crashed, isolated, frozen or slow, each
+//     voter of the majority that has a fast disk accepts a command within 30 s plus 100 writes of the slowest disk. A
+//     node counts towards the majority if it can be dialled and its disk writes take at most 1 s. The only operator
+//     intervention is to restart a node with an address hint if it knows no live peer address (moves.go).
+//   - Raft configurations agree (configuration.go). Raft on each node uses the newest configuration in that node's
+//     log or snapshot, and all nodes have the same configuration at each committed index.
 //   - Raft's last index does not stay below its applied index (indexes.go).
-//   - A healthy majority begins at most three terms in 20 s, also if some writes take 1 s. After all
-//     faults are repaired, the leader is a voter (elections.go).
+//   - A healthy majority starts at most three terms in 20 s, even if some writes take 1 s. After all faults are
+//     repaired, the leader is a voter (elections.go).
 //   - `status --strict` does not keep passing while a voter accepts no command (status.go).
-//   - After all faults are repaired, every replica has the same state and no name is held any more
-//     (recovery.go).
-//   - A run with too little activity is inconclusive and fails (effort.go).
+//   - After all faults are repaired and the clients have left, every replica has the same state and no nickname is
+//     held (recovery.go).
+//   - A run with too little activity is inconclusive and fails (activity.go).
 //
 // # Faults
 //
-// A seed determines a plan (plan.go). Half of the plans have steps and rounds. Steps are short faults that
-// overlap, while the clients are busy. Rounds have faults that stay until a majority has shown
-// progress. In a round a voter may go away, the others may take a snapshot, and nodes may move,
-// join or be replaced. Then the voter returns, perhaps over a connection that is late or whose
-// sender freezes, and the leader may be lost. So later faults meet a cluster with a past: its
-// snapshots are older than its members and addresses.
+// A seed determines a plan (plan.go). Half of the plans consist of steps and rounds. Steps are short, overlapping
+// faults under full client load. The faults of a round persist until a majority has made progress. In a round a voter
+// may go offline, the other nodes may take a snapshot, and nodes may change address, join or be replaced. Then the
+// voter returns, possibly over a connection that is delayed or whose sender freezes, and the leader may fail. Later
+// faults therefore hit a cluster whose snapshots contain outdated members and addresses.
 //
-// The other plans have bursts (burstplan.go) in clusters of two to five voters. A burst starts an
-// election, and further faults and changes of role follow 0 to 700 ms apart. They prefer the leader
-// and the candidates (roles.go). Often a minority is lost at the end, and the rest must make
-// progress. Faults of DNS stay only in these plans, because no node joins or moves in them.
+// The other plans consist of bursts (burstplan.go) in clusters of two to five voters. A burst triggers an election
+// and then injects further faults and role changes 0 to 700 ms apart, mostly aimed at the leader and the candidates
+// (rolefaults.go). A burst often ends with the loss of a minority, after which the remaining nodes must make
+// progress. Persistent DNS faults occur only in burst plans, because no node joins or changes address in these plans.
 //
-// A new fault is a function and a line in faults. A fault that stays must cut a node off from all
-// others or from none, because the law says nothing of other partitions.
+// To add a fault, write a function and register it in the faults map. A persistent fault must cut a node off either
+// from all other nodes or from none, because the progress invariant does not cover other partitions.
 //
 // # How to run it
 //
@@ -52,19 +51,18 @@
 //	go test ./test/linear -run Seeds -seeds 5000 -from 1 -timeout 0
 //	go test ./test/linear -run Seeds -seeds 1 -from 77 -v     one seed with its history
 //
-// A failing seed leaves its history, a picture by porcupine and the findings in a folder that the
-// test names. It is then run twenty more times: runs are not deterministic (see package sim), but
-// most failures happen again.
+// A failing seed writes its history, porcupine's visualization and the findings to a directory whose path the test
+// prints. The seed is then run twenty more times. Runs are not deterministic (see package sim), but most failures
+// reproduce.
 //
 // # Tests of the checkers
 //
-// saboteur_test.go plants each error that the checkers must find, either in recorded histories or
-// with a client that breaks the rules.
+// saboteur_test.go injects each bug that the checkers must detect, either by altering a recorded history or with a
+// client that breaks the rules.
 //
 // # Why there is a second checker
 //
-// Package test/chaos/verdict judges the same laws for runs with real processes. It knows only what
-// SSH clients saw, so its model works with bounds on when a session ended. This package knows the
-// incarnation, token and cluster time of every operation and has an exact model, which finds
-// errors that the other cannot see.
+// Package test/chaos/verdict checks the same invariants for runs with real processes. It knows only what SSH clients
+// saw, so its model works with bounds on when a session ended. This package knows the incarnation, fencing token and
+// cluster time of every operation, so its model is exact and finds bugs that verdict cannot detect.
 package linear

@@ -8,62 +8,63 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A healthy majority may begin maxTerms terms in calmTime. That allows one handover, as from a leader that
-// finds its disk slow, with two split votes.
+// A healthy majority may start at most maxTerms terms within stablePeriodLength. This allows for two split votes and
+// one leadership transfer, for example by a leader that detects that its disk is slow.
 const (
-	calmTime = 20 * time.Second
-	maxTerms = 3
+	stablePeriodLength = 20 * time.Second
+	maxTerms           = 3
 )
 
-// Calm is a period of calmTime in which a majority was healthy, and no fault began or ended.
-type Calm struct {
+// StablePeriod is a period of stablePeriodLength in which a majority was healthy and no fault started or ended.
+type StablePeriod struct {
 	At       time.Duration
-	Terms    uint64 // that began in it
+	Terms    uint64 // number of terms that started during the period
 	Majority string
-	Faults   string // that stayed meanwhile
+	Faults   string // persistent faults that were active during the period
 }
 
-// Healing has the leader after all faults had ended.
-type Healing struct {
+// Recovery records which node was the leader after all faults had ended.
+type Recovery struct {
 	At      time.Duration
-	Leader  string // empty if no node led
+	Leader  string // empty if there was no leader
 	ID      raft.ServerID
 	Servers []raft.Server // the leader's configuration
 }
 
-func (h Healing) leaderVotes() bool {
-	return slices.ContainsFunc(h.Servers, func(s raft.Server) bool { return s.ID == h.ID && s.Suffrage == raft.Voter })
+func (r Recovery) isLeaderVoter() bool {
+	return slices.ContainsFunc(r.Servers, func(s raft.Server) bool { return s.ID == r.ID && s.Suffrage == raft.Voter })
 }
 
 // checkElections checks that a healthy majority has few elections, and that a voter leads a healed cluster.
 func checkElections(h *History) (found []Finding) {
-	for _, c := range h.Calms {
+	for _, c := range h.StablePeriods {
 		if c.Terms > maxTerms {
-			found = append(found, Finding{By: "elections", What: fmt.Sprintf("%s are healthy since %.3fs, but begin %d terms in %v; faults that stay: %s",
-				c.Majority, c.At.Seconds(), c.Terms, calmTime, c.Faults)})
+			found = append(found, Finding{Checker: "elections", Message: fmt.Sprintf("%s are healthy since %.3fs, but begin %d terms in %v; faults that stay: %s",
+				c.Majority, c.At.Seconds(), c.Terms, stablePeriodLength, c.Faults)})
 		}
 	}
-	for _, healing := range h.Healings {
-		if !healing.leaderVotes() {
-			found = append(found, Finding{By: "leader", What: fmt.Sprintf("no voter leads at %.3fs, %v after all faults ended: the leader %q has %s",
-				healing.At.Seconds(), recoveryMax, healing.Leader, describeServers(healing.Servers))})
+	for _, recovery := range h.Recoveries {
+		if !recovery.isLeaderVoter() {
+			found = append(found, Finding{Checker: "leader", Message: fmt.Sprintf("no voter leads at %.3fs, %v after all faults ended: the leader %q has %s",
+				recovery.At.Seconds(), recoveryTimeout, recovery.Leader, describeServers(recovery.Servers))})
 		}
 	}
 	return found
 }
 
-// countElections records a Calm. It first waits for the handovers and changes of role that were requested.
+// countElections counts the terms that start within stablePeriodLength and records them as a StablePeriod. It first
+// waits for pending leadership transfers and role changes.
 func (w *testCluster) countElections() {
 	w.background.Wait()
-	w.settle()
-	working := w.working()
-	calm := Calm{At: w.rec.now(), Majority: namesOf(working), Faults: w.describeLasting()}
-	w.rec.note("the elections of %s are counted", calm.Majority)
+	w.awaitMembership()
+	working := w.healthyHosts()
+	period := StablePeriod{At: w.rec.now(), Majority: formatHostNames(working), Faults: w.describePersistentFaults()}
+	w.rec.annotate("the elections of %s are counted", period.Majority)
 	before := newestTerm(working)
-	pause(calmTime)
-	calm.Terms = newestTerm(working) - before
-	if w.isMajority(w.working()) {
-		w.calms = append(w.calms, calm)
+	pause(stablePeriodLength)
+	period.Terms = newestTerm(working) - before
+	if w.isMajority(w.healthyHosts()) {
+		w.stablePeriods = append(w.stablePeriods, period)
 	}
 }
 
@@ -74,18 +75,19 @@ func newestTerm(hosts []*hostNode) (term uint64) {
 	return term
 }
 
-// awaitVotingLeader records a Healing, and reports whether a voter leads within recoveryMax.
+// awaitVotingLeader reports whether a voter is the leader within recoveryTimeout. It records the result as a
+// Recovery.
 func (w *testCluster) awaitVotingLeader() bool {
-	var healing Healing
-	votes := w.await(recoveryMax, func() bool {
-		healing = Healing{At: w.rec.now()}
+	var recovery Recovery
+	votes := w.await(recoveryTimeout, func() bool {
+		recovery = Recovery{At: w.rec.now()}
 		if h := w.leader(); h != nil {
-			healing.Leader = h.Name
-			healing.ID = raft.ServerID(h.ID)
-			healing.Servers = h.Inspector().Raft.GetConfiguration().Configuration().Servers
+			recovery.Leader = h.Name
+			recovery.ID = raft.ServerID(h.ID)
+			recovery.Servers = h.Inspector().Raft.GetConfiguration().Configuration().Servers
 		}
-		return healing.leaderVotes()
+		return recovery.isLeaderVoter()
 	})
-	w.healings = append(w.healings, healing)
+	w.recoveries = append(w.recoveries, recovery)
 	return votes
 }

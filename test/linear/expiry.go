@@ -8,21 +8,21 @@ import (
 	"moniker/fsm/lease"
 )
 
-// expirySlack is the tolerance that the law "Never late" adds to leases and grace periods.
+// expirySlack is the tolerance that the invariant "Never late" adds to leases and grace periods.
 const expirySlack = time.Second
 
-// unappliedTime is how far a leader's cluster time may be ahead of all applied entries when a node
-// falls silent.
-const unappliedTime = 3 * time.Second
+// maxClusterTimeLead is how far the leader's cluster time may be ahead of all applied entries when a node's outage
+// starts.
+const maxClusterTimeLead = 3 * time.Second
 
 // clusterDuration converts a duration to cluster time.
 func clusterDuration(d time.Duration) id.Duration { return id.Duration(d / time.Microsecond) }
 
-// checkExpiry checks reads against the law "Never late", in cluster time. A name whose sessions
-// are all on silent nodes stops being held within two TTLs and a second. A grace period ends at
-// most a second late.
+// checkExpiry checks reads against the invariant "Never late", measured in cluster time. A nickname whose sessions
+// are all on unreachable nodes must stop being held within two TTLs plus one second. A grace period must end at most
+// one second late.
 func checkExpiry(h *History) []Finding {
-	b := newBounds(h)
+	b := newLifetimeBounds(h)
 	var found []Finding
 	for _, op := range h.Ops {
 		if op.Kind != Read || op.Outcome != OK {
@@ -30,12 +30,12 @@ func checkExpiry(h *History) []Finding {
 		}
 		for _, s := range op.Seen {
 			if s.State == lease.Grace && op.Clock > s.Until.Add(clusterDuration(expirySlack)) {
-				found = append(found, Finding{By: "late", Name: s.Name, What: fmt.Sprintf(
+				found = append(found, Finding{Checker: "late", Name: s.Name, Message: fmt.Sprintf(
 					"%s is in grace until %.3fs, and it is %.3fs (#%d)", s.Name, seconds(s.Until), seconds(op.Clock), op.ID)})
 			}
-			if why, dead := b.allOverdue(op, s); dead {
-				found = append(found, Finding{By: "late", Name: s.Name, What: fmt.Sprintf(
-					"%s is held at %.3fs (#%d), though %s", s.Name, seconds(op.Clock), op.ID, why)})
+			if reason, overdue := b.areAllSessionsOverdue(op, s); overdue {
+				found = append(found, Finding{Checker: "late", Name: s.Name, Message: fmt.Sprintf(
+					"%s is held at %.3fs (#%d), though %s", s.Name, seconds(op.Clock), op.ID, reason)})
 			}
 		}
 	}
@@ -44,27 +44,27 @@ func checkExpiry(h *History) []Finding {
 
 func seconds(t id.Time) float64 { return float64(t) / 1e6 }
 
-// allOverdue reports whether every session that holds the name should have expired.
-func (b *bounds) allOverdue(op Op, s Seen) (why string, dead bool) {
+// areAllSessionsOverdue reports whether every session that holds the nickname should have expired.
+func (b *lifetimeBounds) areAllSessionsOverdue(op Op, s ObservedNick) (reason string, overdue bool) {
 	for _, sid := range s.Live {
 		l, known := b.incarnations[sid.Incarnation]
 		if !known {
 			return "", false
 		}
-		why, dead = b.isOverdue(op, l)
-		if !dead {
+		reason, overdue = b.isLeaseOverdue(op, l)
+		if !overdue {
 			return "", false
 		}
 	}
-	return why, len(s.Live) > 0
+	return reason, len(s.Live) > 0
 }
 
-// isOverdue reports whether the node had been silent for so long at the time of the read that its
+// isLeaseOverdue reports whether, at the time of the read op, the node had been unreachable for so long that its
 // lease should have expired.
-func (b *bounds) isOverdue(op Op, l incarnationLife) (string, bool) {
-	for _, q := range b.h.Silences {
-		over := q.Clock.Add(clusterDuration(2*b.h.TTL + expirySlack + unappliedTime))
-		if q.Node == l.node && l.process <= q.Process && op.At >= q.From && op.Done <= q.To && op.Clock > over {
+func (b *lifetimeBounds) isLeaseOverdue(op Op, l incarnationLifetime) (string, bool) {
+	for _, q := range b.h.Outages {
+		deadline := q.Clock.Add(clusterDuration(2*b.h.TTL + expirySlack + maxClusterTimeLead))
+		if q.Node == l.node && l.process <= q.Process && op.At >= q.From && op.Done <= q.To && op.Clock > deadline {
 			return fmt.Sprintf("%s/%d can say nothing since %.3fs, when it was %.3fs at the latest", l.node, l.process, q.From.Seconds(), seconds(q.Clock)), true
 		}
 	}

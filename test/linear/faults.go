@@ -6,38 +6,44 @@ import (
 	"time"
 )
 
-// fault is a fault that can be injected. begin returns a description, which is empty if the fault
-// is not possible now, and a function that ends the fault, which may be nil.
+// fault is a failure that a plan can inject. Its inject function returns a description and a function that ends the
+// fault. The description is empty if the fault is currently impossible, and the end function may be nil.
 type fault struct {
-	weight int // among the steps that overlap; zero if only other parts of plans have the fault
-	begin  func(w *testCluster, r *rand.Rand, long time.Duration) (did string, end func())
+	weight int // selection weight in newSteps; zero if newSteps never selects the fault
+	inject func(w *testCluster, r *rand.Rand, duration time.Duration) (desc string, end func())
 }
 
 // faults holds all faults by name.
 var faults = map[string]fault{
 	"halves": {4, splitInTwo},
 	"isolate": {4, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
-		return w.isolate(w.randomIdle(r))
+		return w.isolate(w.randomAvailableHost(r))
 	}},
-	"isolate leader":     {4, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.isolate(w.leader()) }},
-	"mute":               {2, muteNode},
-	"deaf":               {2, deafenNode},
-	"one way":            {2, cutOneWay},
-	"flap":               {3, cutRepeatedly},
-	"crash":              {4, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) { return w.crash(w.randomIdle(r)) }},
-	"crash leader":       {3, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.crash(w.leader()) }},
-	"crash all":          {1, crashAll},
-	"slow":               {3, slowLinks},
-	"hang leader":        {3, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.hang(w.leader()) }},
-	"hang":               {2, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) { return w.hang(w.randomIdle(r)) }},
-	"freeze":             {3, freezeNode},
-	"wall clocks":        {2, skewClocks},
-	"stop":               {2, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) { return w.stop(w.randomIdle(r)) }},
+	"isolate leader": {4, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.isolate(w.leader()) }},
+	"mute":           {2, cutOutgoingLinks},
+	"deaf":           {2, cutIncomingLinks},
+	"one way":        {2, cutOneWay},
+	"flap":           {3, flapLinks},
+	"crash": {4, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
+		return w.crash(w.randomAvailableHost(r))
+	}},
+	"crash leader": {3, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.crash(w.leader()) }},
+	"crash all":    {1, crashAll},
+	"slow":         {3, slowLinks},
+	"hang leader":  {3, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.hangDisk(w.leader()) }},
+	"hang": {2, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
+		return w.hangDisk(w.randomAvailableHost(r))
+	}},
+	"freeze":      {3, freezeNode},
+	"wall clocks": {2, skewClocks},
+	"stop": {2, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
+		return w.stop(w.randomAvailableHost(r))
+	}},
 	"hand over":          {3, transferLeadership},
 	"join":               {2, joinNode},
 	"demote, promote":    {2, demoteVoter},
 	"remove":             {2, removeNode},
-	"replace a leader":   {2, transferAndCut},
+	"replace a leader":   {2, isolateDuringTransfer},
 	"replace":            {2, replaceVoter},
 	"snapshot":           {4, takeSnapshots},
 	"late connection":    {3, delayConnection},
@@ -46,64 +52,66 @@ var faults = map[string]fault{
 	"move":               {2, moveNode},
 	"move back":          {1, moveBack},
 	"move all":           {1, moveAll},
-	"uneven disks":       {3, unevenDisks},
-	"uneven links":       {2, unevenLinks},
-	"firewall":           {3, closeFirewall},
+	"uneven disks":       {3, addDiskJitter},
+	"uneven links":       {2, addLinkJitter},
+	"firewall":           {3, blockInbound},
 	"DNS down":           {1, stopDNS},
 	"DNS late":           {1, delayDNS},
-	"DNS wrong":          {1, misleadDNS},
+	"DNS wrong":          {1, misdirectDNS},
 	"frequent snapshots": {3, snapshotOften},
 	"power cut":          {2, cutPower},
 	"isolate candidate":  {0, isolateCandidate},
-	"isolate loser":      {0, isolateLoser},
+	"isolate loser":      {0, isolateElectionLoser},
 	"lose a minority":    {0, loseMinority},
 	"demote":             {0, demoteNode},
 	"promote":            {0, promoteNode},
-	"lead in turn":       {0, leadInTurn},
-	"two sites":          {0, moveOneAway},
-	"new speeds":         {0, drawSpeeds},
-	"archive deleted":    {0, whileDown("is deleted", (*archives).delete)},
-	"archive torn":       {0, whileDown("is damaged", (*archives).damage)},
-	"archive put back":   {0, whileDown("is replaced by an older copy", (*archives).putBack)},
+	"lead in turn":       {0, alternateLeaders},
+	"two sites":          {0, makeFollowerRemote},
+	"new speeds":         {0, randomizeSpeeds},
+	"archive deleted":    {0, offlineArchiveFault("is deleted", (*archiveWorkload).delete)},
+	"archive torn":       {0, offlineArchiveFault("is damaged", (*archiveWorkload).damage)},
+	"archive put back":   {0, offlineArchiveFault("is replaced by an older copy", (*archiveWorkload).restoreBackup)},
 	"archive damaged":    {0, damageArchive},
 	"archives deleted":   {0, deleteAllArchives},
 	"archives fail":      {0, failArchives},
 	"archives slow":      {0, slowArchives},
-	"absence":            {0, beginAbsence},
-	"return":             {0, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.endAbsence(), nil }},
+	"absence":            {0, beginVoterAbsence},
+	"return":             {0, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.endVoterAbsence(), nil }},
 }
 
-// idle returns the running hosts that no other fault stops.
-func (w *testCluster) idle() []*hostNode {
-	return slices.DeleteFunc(w.all(), func(h *hostNode) bool { return !w.isIdle(h) })
+// availableHosts returns the hosts that a fault can target. They are running and are not absent, stopping or being
+// removed.
+func (w *testCluster) availableHosts() []*hostNode {
+	return slices.DeleteFunc(w.allHosts(), func(h *hostNode) bool { return !w.isAvailable(h) })
 }
 
-// randomIdle returns one of the idle hosts, or nil.
-func (w *testCluster) randomIdle(r *rand.Rand) *hostNode {
-	free := w.idle()
+// randomAvailableHost returns a random host that a fault can target, or nil if there is none.
+func (w *testCluster) randomAvailableHost(r *rand.Rand) *hostNode {
+	free := w.availableHosts()
 	if len(free) == 0 {
 		return nil
 	}
 	return free[r.IntN(len(free))]
 }
 
-func (w *testCluster) isIdle(h *hostNode) bool {
+func (w *testCluster) isAvailable(h *hostNode) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return h != nil && h != w.absent && h.Running() && !h.busy && !h.removed && h.node != nil
+	return h != nil && h != w.absent && h.Running() && !h.stopping && !h.removed && h.node != nil
 }
 
 // oneWayLink is the link from one host to another.
 type oneWayLink struct{ from, to string }
 
-// cut stalls links and returns a function that heals those that no other fault cuts.
-func (w *testCluster) cut(wires []oneWayLink) (heal func()) {
-	for _, x := range wires {
+// cutLinks stalls the links and returns a function that heals them. A link remains cut while another fault also cuts
+// it.
+func (w *testCluster) cutLinks(links []oneWayLink) (heal func()) {
+	for _, x := range links {
 		w.cuts[x]++
 		w.c.Net.Cut(x.from, x.to)
 	}
 	return func() {
-		for _, x := range wires {
+		for _, x := range links {
 			w.cuts[x]--
 			if w.cuts[x] == 0 {
 				w.c.Net.Heal(x.from, x.to)
@@ -128,25 +136,25 @@ func (w *testCluster) linksTo(h *hostNode) (in []oneWayLink) {
 	return in
 }
 
-// isCutOff reports whether the host reaches no other.
-func (w *testCluster) isCutOff(h *hostNode) bool {
+// isIsolated reports whether all of the host's outgoing links are cut.
+func (w *testCluster) isIsolated(h *hostNode) bool {
 	return !slices.ContainsFunc(w.linksFrom(h), func(x oneWayLink) bool { return w.cuts[x] == 0 })
 }
 
-// beginSilence records that a host can send nothing from now on. It returns a function that
-// records the end of that.
-func (w *testCluster) beginSilence(h *hostNode) (over func()) {
+// recordOutage records that the host can send nothing from now on. It returns a function that records the end of the
+// outage.
+func (w *testCluster) recordOutage(h *hostNode) (end func()) {
 	w.mu.Lock()
-	i := len(w.silences)
-	w.silences = append(w.silences, Silence{Node: h.Name, Process: h.process, From: w.rec.now(), To: never})
+	i := len(w.outages)
+	w.outages = append(w.outages, Outage{Node: h.Name, Process: h.process, From: w.rec.now(), To: never})
 	w.mu.Unlock()
-	clock := w.clock()
+	clock := w.latestClusterTime()
 	w.mu.Lock()
-	w.silences[i].Clock = clock
+	w.outages[i].Clock = clock
 	w.mu.Unlock()
 	return func() {
 		w.mu.Lock()
-		w.silences[i].To = w.rec.now()
+		w.outages[i].To = w.rec.now()
 		w.mu.Unlock()
 	}
 }
@@ -155,65 +163,65 @@ func (w *testCluster) isolate(h *hostNode) (string, func()) {
 	if h == nil {
 		return "", nil
 	}
-	heal := w.cut(append(w.linksFrom(h), w.linksTo(h)...))
-	heard := w.beginSilence(h)
-	return h.Name + " is cut off from all others", func() { heard(); heal() }
+	heal := w.cutLinks(append(w.linksFrom(h), w.linksTo(h)...))
+	endOutage := w.recordOutage(h)
+	return h.Name + " is cut off from all others", func() { endOutage(); heal() }
 }
 
-func muteNode(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
-	h := w.randomIdle(r)
+func cutOutgoingLinks(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
+	h := w.randomAvailableHost(r)
 	if h == nil {
 		return "", nil
 	}
-	heal := w.cut(w.linksFrom(h))
-	heard := w.beginSilence(h)
-	return h.Name + " can only receive", func() { heard(); heal() }
+	heal := w.cutLinks(w.linksFrom(h))
+	endOutage := w.recordOutage(h)
+	return h.Name + " can only receive", func() { endOutage(); heal() }
 }
 
-func deafenNode(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
-	h := w.randomIdle(r)
+func cutIncomingLinks(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
+	h := w.randomAvailableHost(r)
 	if h == nil {
 		return "", nil
 	}
-	return h.Name + " can only send", w.cut(w.linksTo(h))
+	return h.Name + " can only send", w.cutLinks(w.linksTo(h))
 }
 
 func cutOneWay(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
-	all := w.all()
+	all := w.allHosts()
 	i, j := r.IntN(len(all)), r.IntN(len(all)-1)
 	if j >= i {
 		j++
 	}
-	return all[i].Name + " does not reach " + all[j].Name, w.cut([]oneWayLink{{all[i].Name, all[j].Name}})
+	return all[i].Name + " does not reach " + all[j].Name, w.cutLinks([]oneWayLink{{all[i].Name, all[j].Name}})
 }
 
 func splitInTwo(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
-	all := w.all()
+	all := w.allHosts()
 	r.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	some := 1 + r.IntN(len(all)-1)
-	var wires []oneWayLink
-	did := ""
+	var links []oneWayLink
+	desc := ""
 	for _, a := range all[:some] {
-		did += a.Name + " "
+		desc += a.Name + " "
 		for _, b := range all[some:] {
-			wires = append(wires, oneWayLink{a.Name, b.Name}, oneWayLink{b.Name, a.Name})
+			links = append(links, oneWayLink{a.Name, b.Name}, oneWayLink{b.Name, a.Name})
 		}
 	}
-	return did + "are cut off from the others", w.cut(wires)
+	return desc + "are cut off from the others", w.cutLinks(links)
 }
 
-// cutRepeatedly cuts a node off and reconnects it, again and again.
-func cutRepeatedly(w *testCluster, r *rand.Rand, long time.Duration) (string, func()) {
+// flapLinks repeatedly isolates and reconnects a node.
+func flapLinks(w *testCluster, r *rand.Rand, duration time.Duration) (string, func()) {
 	h := w.leader()
 	if r.IntN(2) == 0 {
-		h = w.randomIdle(r)
+		h = w.randomAvailableHost(r)
 	}
 	if h == nil {
 		return "", nil
 	}
 	var end func()
-	for left := long; left > 0; {
-		heal := w.cut(append(w.linksFrom(h), w.linksTo(h)...))
+	for left := duration; left > 0; {
+		heal := w.cutLinks(append(w.linksFrom(h), w.linksTo(h)...))
 		away := time.Duration(100+r.IntN(900)) * time.Millisecond
 		back := time.Duration(100+r.IntN(1200)) * time.Millisecond
 		pause(away)
@@ -225,8 +233,8 @@ func cutRepeatedly(w *testCluster, r *rand.Rand, long time.Duration) (string, fu
 }
 
 func slowLinks(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
-	all := w.all()
-	late := time.Duration(5+r.IntN(120)) * time.Millisecond
+	all := w.allHosts()
+	latency := time.Duration(5+r.IntN(120)) * time.Millisecond
 	set := func(d time.Duration) {
 		for _, a := range all {
 			for _, b := range all {
@@ -237,13 +245,13 @@ func slowLinks(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
 	if r.IntN(2) == 0 {
 		all = []*hostNode{all[r.IntN(len(all))], all[r.IntN(len(all))]}
 	}
-	set(late)
-	return "links take " + late.String(), func() { set(delay) }
+	set(latency)
+	return "links take " + latency.String(), func() { set(baseLatency) }
 }
 
-// hang stalls a host's disk. If that takes too long, the node's process ends.
-func (w *testCluster) hang(h *hostNode) (string, func()) {
-	if !w.isIdle(h) {
+// hangDisk blocks a host's disk writes. If they remain blocked for too long, the node's watchdog ends the process.
+func (w *testCluster) hangDisk(h *hostNode) (string, func()) {
+	if !w.isAvailable(h) {
 		return "", nil
 	}
 	release := h.HangDisk()
@@ -253,18 +261,18 @@ func (w *testCluster) hang(h *hostNode) (string, func()) {
 func freezeNode(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
 	h := w.leader()
 	if r.IntN(3) == 0 {
-		h = w.randomIdle(r)
+		h = w.randomAvailableHost(r)
 	}
 	return w.freeze(h, r)
 }
 
-// freeze stalls a host's disk and network. That is close to suspending its process.
+// freeze stalls a host's disk and network, which approximates suspending its process.
 func (w *testCluster) freeze(h *hostNode, r *rand.Rand) (string, func()) {
-	if !w.isIdle(h) {
+	if !w.isAvailable(h) {
 		return "", nil
 	}
 	release := h.HangDisk()
-	heal := w.cut(append(w.linksFrom(h), w.linksTo(h)...))
+	heal := w.cutLinks(append(w.linksFrom(h), w.linksTo(h)...))
 	return h.Name + " is frozen", func() {
 		if r.IntN(2) == 0 {
 			release()
@@ -276,9 +284,9 @@ func (w *testCluster) freeze(h *hostNode, r *rand.Rand) (string, func()) {
 	}
 }
 
-// skewClocks changes wall clocks by hours, by up to a minute, or by more and more.
-func skewClocks(w *testCluster, r *rand.Rand, long time.Duration) (string, func()) {
-	all := w.all()
+// skewClocks offsets random wall clocks by hours or by up to a minute, and makes one clock drift.
+func skewClocks(w *testCluster, r *rand.Rand, duration time.Duration) (string, func()) {
+	all := w.allHosts()
 	for _, h := range all {
 		switch r.IntN(3) {
 		case 0:
@@ -290,7 +298,7 @@ func skewClocks(w *testCluster, r *rand.Rand, long time.Duration) (string, func(
 	drifting := all[r.IntN(len(all))]
 	w.background.Go(func() {
 		skew := time.Duration(0)
-		for range 1 + int(long/(100*time.Millisecond)) {
+		for range 1 + int(duration/(100*time.Millisecond)) {
 			skew += 40 * time.Millisecond
 			drifting.Clock.Skew(skew)
 			pause(100 * time.Millisecond)

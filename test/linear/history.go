@@ -21,12 +21,12 @@ type Kind byte
 
 // Kinds of operations.
 const (
-	Take  Kind = iota + 1 // claim a name: Attach or Claim
-	Again                 // the seat attached itself again after its node's incarnation had changed
-	Leave                 // Detach, or Release if Quit is set
-	Post                  // post a line in the room
-	Stale                 // a post that must be refused, because its session or token is outdated
-	Read                  // a linearizable read of all names and the room
+	Claim     Kind = iota + 1 // claim a nickname with fsm.Attach or fsm.Claim
+	Reattach                  // the seat reattached itself after its node's incarnation had changed
+	Leave                     // leave the seat with fsm.Detach, or with fsm.Release if Op.Quit is set
+	Post                      // post a message in the room
+	StalePost                 // a post that must be refused, because its session or token is outdated
+	Read                      // a linearizable read of all nicknames and the room
 )
 
 func (k Kind) String() string {
@@ -38,7 +38,7 @@ type Outcome byte
 
 // Outcomes.
 const (
-	Unknown Outcome = iota // may take effect until Settled
+	Unknown Outcome = iota // may take effect at any time until History.Quiesced
 	OK
 	Refused // definitely refused by the state machine
 	Unsent  // definitely not executed, and never will be
@@ -46,83 +46,83 @@ const (
 
 func (o Outcome) String() string { return [...]string{"unknown", "ok", "refused", "unsent"}[o] }
 
-// never is the order and the time of an event that does not happen.
+// never is the sequence number and the time of an event that does not happen.
 const never = math.MaxInt64
 
-// Op is one operation. Call and Return order it among all others. At and Done are in virtual time
-// since the start of the recording.
+// Op is one client operation. Call and Return are sequence numbers that order its start and end relative to all other
+// operations. At and Done are the corresponding virtual times since the start of the recording.
 type Op struct {
 	ID           int
-	Lane         int // client number, for pictures
+	ClientID     int // identifies the client in porcupine's visualization
 	Kind         Kind
 	Call, Return int64
 	At, Done     time.Duration
-	GaveUp       int64 // when the client stopped waiting; the command was in its node's stream by then
+	Abandoned    int64 // sequence number at which the client stopped waiting; the command was already in its node's stream
 	Outcome      Outcome
-	Code         fsm.Code // of a refusal
+	Code         fsm.Code // the reason, if the operation was refused
 	Err          string   // why the operation is unsent or unknown
 
-	Seat    int // unique in the run; zero for a read
-	Who     id.Identity
-	Node    string
-	Process int            // counts the node's processes from 1
-	Inc     id.Incarnation // incarnation that executed it, if known
-	Session id.Session     // if known
-	Name    string         // Take, Again: the claimed name. Post, Stale: the author's name. Leave: the seat's name
-	From    []string       // Take: names that the seat may give up. Leave: names that it may have
-	Sure    bool           // Take: the seat certainly had the one name in From
-	Quit    bool
-	Text    string
-	Token   id.Token // granted, or used for posting
-	Event   id.Event // of an accepted post
-	Clock   id.Time  // cluster time that the node had applied on return; for a read, that of the data
+	Seat        int // unique in the run; zero for a read
+	Identity    id.Identity
+	Node        string
+	Process     int            // number of the node's process, starting at 1
+	Inc         id.Incarnation // incarnation that executed the operation, if known
+	Session     id.Session     // zero if unknown
+	Name        string         // the nickname claimed (Claim, Reattach), posted under (Post, StalePost) or held (Leave)
+	From        []string       // for Claim and Leave, the nicknames that the seat may have held beforehand
+	FromCertain bool           // for Claim, whether the seat certainly held the single nickname in From
+	Quit        bool
+	Text        string
+	Token       id.Token // fencing token that was granted or used for posting
+	Event       id.Event // event ID of an accepted post
+	Clock       id.Time  // the node's applied cluster time on return; for Read, the time of the state that was read
 
-	Seen  []Seen // Read: all names. Refused Take: the name as the refusal describes it
-	Lines []Line // Read: the newest lines of the room, which the state keeps
-	Said  int    // Read: how many lines the room has had up to the last of them
+	Seen         []ObservedNick // all nicknames for Read; the conflicting nickname for a refused Claim
+	Messages     []Message      // for Read, the room's in-memory messages
+	MessageCount int            // for Read, the total number of messages in the room up to the end of Messages
 }
 
-// Seen is the state of a name as a client saw it.
-type Seen struct {
-	Name  string
-	State lease.State
-	Owner id.Identity
-	Token id.Token
-	Until id.Time
-	Live  []id.Session
-	Whole bool // Live is complete
+// ObservedNick is the state of a nickname as a client saw it.
+type ObservedNick struct {
+	Name         string
+	State        lease.State
+	Owner        id.Identity
+	Token        id.Token
+	Until        id.Time
+	Live         []id.Session
+	LiveComplete bool // whether Live lists all live sessions
 }
 
-// Line is one message as a client saw it.
-type Line struct {
-	ID   id.Event
-	Who  id.Identity
-	Nick string
-	Text string
+// Message is a chat message as a client saw it.
+type Message struct {
+	ID       id.Event
+	Identity id.Identity
+	Nick     string
+	Text     string
 }
 
-// Silence is a time in which a node could send nothing.
-type Silence struct {
+// Outage is a period in which a node could send nothing.
+type Outage struct {
 	Node     string
-	Process  int           // the newest process that it concerns
-	From, To time.Duration // To is never if the node crashed
-	Clock    id.Time       // cluster time was at most this at its start
+	Process  int           // number of the newest affected process
+	From, To time.Duration // To is the constant never if the node crashed
+	Clock    id.Time       // upper bound on the cluster time at the start of the outage
 }
 
-// Ending is an event that may end an incarnation before its lease expires: the next process
+// Termination is an event that may end an incarnation before its lease expires: the next process
 // registers, or the node is stopped or removed.
-type Ending struct {
+type Termination struct {
 	Node    string
 	Process int
 	At      time.Duration
-	Why     string
+	Reason  string
 }
 
-// Applied is a gapless part of the room as one process applied it.
-type Applied struct {
-	Node    string
-	Process int
-	Lines   []Line
+// AppliedSegment is a contiguous sequence of the room's messages, in the order in which one process applied them.
+type AppliedSegment struct {
+	Node     string
+	Process  int
+	Messages []Message
 }
 
 // History is the complete record of a run.
@@ -130,30 +130,30 @@ type History struct {
 	Seed          uint64
 	TTL           time.Duration
 	Grace         time.Duration
-	Bursts        int // in the plan
+	Bursts        int // number of bursts in the plan
 	Ops           []Op
-	Silences      []Silence
-	Endings       []Ending
-	Applied       []Applied
-	Samples       []Sample
+	Outages       []Outage
+	Terminations  []Termination
+	Applied       []AppliedSegment
+	Samples       []RaftSample
 	Probes        []Probe
-	Calms         []Calm
-	Healings      []Healing
-	FalseStatuses []FalseStatus
-	Notes         []Note        // starts and ends of faults
-	Log           string        // of all nodes
-	FinalRoom     []Line        // all lines that any process has applied
-	Archives      ledger.Ledger // the acts of the writers, and what the archives have shown
+	StablePeriods []StablePeriod
+	Recoveries    []Recovery
+	StatusMisses  []StatusMiss
+	Annotations   []Annotation  // starts and ends of faults
+	Log           string        // combined log output of all nodes
+	FinalRoom     []Message     // all messages that any process has applied
+	Archives      ledger.Ledger // the archive writers' actions and the results of archive reads
 	Incomplete    []string      // archives that did not become complete
-	Settled       int64         // from this call on, no unknown operation can take effect
-	SettledAt     time.Duration
+	Quiesced      int64         // sequence number after which no operation with an unknown outcome can take effect
+	QuiescedAt    time.Duration
 	Complete      bool // the run was not aborted
-	Effort        Effort
+	Activity      Activity
 	Problems      []string // errors during the run, such as a node that did not recover or replicas that differ
 }
 
-// Note is an entry of the history that is no operation.
-type Note struct {
+// Annotation is a free-text entry in the history, such as the start of a fault.
+type Annotation struct {
 	At   time.Duration
 	Call int64
 	Text string
@@ -161,54 +161,55 @@ type Note struct {
 
 // recorder records operations from many goroutines.
 type recorder struct {
-	order atomic.Int64
-	start time.Time
-	mu    sync.Mutex
-	ops   []*Op
-	notes []Note
+	seq         atomic.Int64
+	start       time.Time
+	mu          sync.Mutex
+	ops         []*Op
+	annotations []Annotation
 }
 
 func newRecorder() *recorder { return &recorder{start: time.Now()} }
 
 func (r *recorder) now() time.Duration { return time.Since(r.start) }
 
-// begin records the call of an operation. Its outcome is unknown until end.
+// begin records the invocation of an operation. Its outcome is Unknown until end is called.
 func (r *recorder) begin(op *Op) *Op {
 	r.mu.Lock()
 	op.ID = len(r.ops)
 	r.ops = append(r.ops, op)
 	op.At, op.Done, op.Return = r.now(), never, never
-	op.Call = r.order.Add(1)
+	op.Call = r.seq.Add(1)
 	r.mu.Unlock()
 	return op
 }
 
-// end records the return of an operation. fill sets its result. Only the first call counts.
+// end records the return of an operation and calls fill to set its result. It does nothing if the operation has
+// already returned.
 func (r *recorder) end(op *Op, fill func(*Op)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if op.Return != never {
 		return
 	}
-	op.Return = r.order.Add(1)
+	op.Return = r.seq.Add(1)
 	op.Done = r.now()
 	fill(op)
 }
 
-func (r *recorder) note(format string, args ...any) {
+func (r *recorder) annotate(format string, args ...any) {
 	r.mu.Lock()
-	r.notes = append(r.notes, Note{r.now(), r.order.Add(1), fmt.Sprintf(format, args...)})
+	r.annotations = append(r.annotations, Annotation{r.now(), r.seq.Add(1), fmt.Sprintf(format, args...)})
 	r.mu.Unlock()
 }
 
-// snapshot returns a copy of the record.
-func (r *recorder) snapshot() (ops []Op, notes []Note) {
+// snapshot returns a copy of the recorded operations and annotations.
+func (r *recorder) snapshot() (ops []Op, notes []Annotation) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, op := range r.ops {
 		ops = append(ops, *op)
 	}
-	return ops, slices.Clone(r.notes)
+	return ops, slices.Clone(r.annotations)
 }
 
 // Text returns the history in readable form, in the order of calls.
@@ -218,7 +219,7 @@ func (h *History) Text() string {
 		text string
 	}
 	var lines []line
-	for _, n := range h.Notes {
+	for _, n := range h.Annotations {
 		lines = append(lines, line{n.Call, fmt.Sprintf("%8.3fs  ---- %s", n.At.Seconds(), n.Text)})
 	}
 	for _, op := range h.Ops {
@@ -226,13 +227,13 @@ func (h *History) Text() string {
 	}
 	slices.SortFunc(lines, func(a, b line) int { return int(a.call - b.call) })
 	var b strings.Builder
-	fmt.Fprintf(&b, "seed %d: %v\n\n", h.Seed, h.Effort)
+	fmt.Fprintf(&b, "seed %d: %v\n\n", h.Seed, h.Activity)
 	for _, l := range lines {
 		b.WriteString(l.text + "\n")
 	}
 	b.WriteString("\nthe room in the end:\n")
 	for i, l := range h.FinalRoom {
-		fmt.Fprintf(&b, "%5d  %d.%d  %s as %s: %s\n", i, l.ID.Index, l.ID.Sub, l.Who, l.Nick, l.Text)
+		fmt.Fprintf(&b, "%5d  %d.%d  %s as %s: %s\n", i, l.ID.Index, l.ID.Sub, l.Identity, l.Nick, l.Text)
 	}
 	b.WriteString("\nthe acts of the writers, between indexes of the log:\n")
 	for _, a := range h.Archives.Acts {
@@ -246,14 +247,14 @@ func (op Op) String() string {
 	if op.Return != never {
 		end = fmt.Sprintf("%d at %.3fs", op.Return, op.Done.Seconds())
 	}
-	return fmt.Sprintf("%8.3fs  #%d [%d, %s]  %s", op.At.Seconds(), op.ID, op.Call, end, op.brief())
+	return fmt.Sprintf("%8.3fs  #%d [%d, %s]  %s", op.At.Seconds(), op.ID, op.Call, end, op.summary())
 }
 
-// brief describes the operation without its times.
-func (op Op) brief() string {
+// summary describes the operation without its times.
+func (op Op) summary() string {
 	what := op.Kind.String()
 	switch op.Kind {
-	case Take, Again:
+	case Claim, Reattach:
 		what += " " + op.Name
 		if len(op.From) > 0 {
 			what += " from " + strings.Join(op.From, "|")
@@ -263,14 +264,14 @@ func (op Op) brief() string {
 			what = "quit"
 		}
 		what += " " + strings.Join(op.From, "|")
-	case Post, Stale:
+	case Post, StalePost:
 		what += fmt.Sprintf(" %q for %s under %d", op.Text, op.Name, op.Token)
 	}
 	result := op.Outcome.String()
 	switch {
 	case op.Outcome == Refused:
 		result += fmt.Sprintf(" with code %d", op.Code)
-	case op.Outcome == OK && (op.Kind == Take || op.Kind == Again):
+	case op.Outcome == OK && (op.Kind == Claim || op.Kind == Reattach):
 		result += fmt.Sprintf(", token %d", op.Token)
 	case op.Outcome == OK && op.Kind == Post:
 		result += fmt.Sprintf(", event %d.%d", op.Event.Index, op.Event.Sub)
@@ -281,28 +282,28 @@ func (op Op) brief() string {
 		result += fmt.Sprintf("; %s", s)
 	}
 	if op.Kind == Read {
-		result += fmt.Sprintf("; %d lines; cluster time %.3fs", op.Said, float64(op.Clock)/1e6)
+		result += fmt.Sprintf("; %d lines; cluster time %.3fs", op.MessageCount, float64(op.Clock)/1e6)
 	}
 	who := ""
 	if op.Seat != 0 {
-		who = fmt.Sprintf("%s in seat %d ", op.Who, op.Seat)
+		who = fmt.Sprintf("%s in seat %d ", op.Identity, op.Seat)
 	}
 	return fmt.Sprintf("%sthrough %s/%d: %s -> %s", who, op.Node, op.Process, what, result)
 }
 
-func (s Seen) String() string {
-	if s.State == lease.Free {
-		return s.Name + " is free"
+func (n ObservedNick) String() string {
+	if n.State == lease.Free {
+		return n.Name + " is free"
 	}
-	state := [...]string{"free", "held", "in grace", "reserved"}[s.State]
-	return fmt.Sprintf("%s is %s by %s under %d (%d live)", s.Name, state, s.Owner, s.Token, len(s.Live))
+	state := [...]string{"free", "held", "in grace", "reserved"}[n.State]
+	return fmt.Sprintf("%s is %s by %s under %d (%d live)", n.Name, state, n.Owner, n.Token, len(n.Live))
 }
 
-// stopWaiting records that the client stopped waiting for the answer.
-func (r *recorder) stopWaiting(op *Op) {
+// markAbandoned records that the client stopped waiting for the answer.
+func (r *recorder) markAbandoned(op *Op) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if op.GaveUp == 0 {
-		op.GaveUp = r.order.Add(1)
+	if op.Abandoned == 0 {
+		op.Abandoned = r.seq.Add(1)
 	}
 }

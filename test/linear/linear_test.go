@@ -25,8 +25,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// markRunning creates a file that exists while a seed runs. A panic in a node's goroutine ends the
-// process without telling which seed it was.
+// markRunning creates a marker file that exists while a seed is running. The file identifies the seed if a panic in a
+// node's goroutine kills the test process.
 func markRunning(t *testing.T, seed uint64) (done func()) {
 	if *seedCount < 100 {
 		return func() {}
@@ -38,7 +38,7 @@ func markRunning(t *testing.T, seed uint64) (done func()) {
 	return func() { os.Remove(path) }
 }
 
-// artifactDir returns a folder for findings, which outlives the test.
+// artifactDir returns a directory for findings that outlives the test.
 func artifactDir(t *testing.T, seed uint64) string {
 	if f := flag.Lookup("test.artifacts"); f != nil && f.Value.String() == "true" {
 		return t.ArtifactDir()
@@ -50,9 +50,9 @@ func artifactDir(t *testing.T, seed uint64) string {
 	return dir
 }
 
-// planOf returns the plan of a seed. Few have SQLite, because it takes real time. None has
-// it with the race detector, which makes SQLite twenty times slower.
-func planOf(seed uint64) Plan {
+// planForSeed returns the plan for a seed. Only a few plans use SQLite, because it costs real time. No plan uses it
+// under the race detector, which makes SQLite twenty times slower.
+func planForSeed(seed uint64) Plan {
 	p := newPlan(seed)
 	p.SQLite = !long.Race && seed%9 == 5
 	return p
@@ -61,7 +61,7 @@ func planOf(seed uint64) Plan {
 func TestSeeds(t *testing.T) {
 	*seedCount = cmp.Or(*seedCount, long.Size(1, 4, 24))
 	var mu sync.Mutex
-	var sum Effort
+	var sum Activity
 	var passed, done, undecided int
 	began := time.Now()
 	t.Run("all", func(t *testing.T) {
@@ -69,23 +69,23 @@ func TestSeeds(t *testing.T) {
 			t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 				t.Parallel()
 				defer markRunning(t, seed)()
-				h := Run(t, planOf(seed))
+				h := Run(t, planForSeed(seed))
 				if testing.Verbose() {
-					t.Log(h.Effort, "; archives:", h.judgeArchives())
+					t.Log(h.Activity, "; archives:", h.archiveVerdict())
 				}
 				found := Check(h)
-				open := len(found) > 0 && !slices.ContainsFunc(found, func(f Finding) bool { return !f.Undecided })
+				isUndecided := len(found) > 0 && !slices.ContainsFunc(found, func(f Finding) bool { return !f.Undecided })
 				switch {
-				case open:
+				case isUndecided:
 					fmt.Fprintf(os.Stderr, "seed %d: %v\n", h.Seed, found[0])
 				case len(found) > 0:
 					reportFailure(t, h, found)
 				}
 				mu.Lock()
 				defer mu.Unlock()
-				sum.Add(h.Effort)
+				sum.Add(h.Activity)
 				switch {
-				case open:
+				case isUndecided:
 					undecided++
 				case len(found) == 0:
 					passed++
@@ -98,7 +98,7 @@ func TestSeeds(t *testing.T) {
 		}
 	})
 	took := time.Since(began)
-	if undecided > 1+*seedCount/20 { // a busy machine reaches the time limit for a few percent
+	if undecided > 1+*seedCount/20 { // on a busy machine, a few percent of the seeds time out
 		t.Errorf("%d of %d seeds could not be decided in time", undecided, *seedCount)
 	}
 	t.Logf("%d of %d seeds passed, %.0f a minute: %v", passed, *seedCount, float64(*seedCount)/took.Minutes(), sum)
@@ -108,7 +108,7 @@ func TestSeeds(t *testing.T) {
 // often it fails.
 func reportFailure(t *testing.T, h *History, found []Finding) {
 	dir := artifactDir(t, h.Seed)
-	if err := Write(dir, h, found); err != nil {
+	if err := WriteArtifacts(dir, h, found); err != nil {
 		t.Error(err)
 	}
 	for _, f := range found {
@@ -117,14 +117,14 @@ func reportFailure(t *testing.T, h *History, found []Finding) {
 	fmt.Fprintf(os.Stderr, "seed %d: %v; see %s\n", h.Seed, found[0], dir) // print it now, because the test's own output comes at the end
 	bad := 0
 	for range *rerunsFlag {
-		h := Run(t, planOf(h.Seed))
+		h := Run(t, planForSeed(h.Seed))
 		found := Check(h)
 		if len(found) == 0 {
 			continue
 		}
 		bad++
 		if bad <= 3 {
-			if err := Write(filepath.Join(dir, fmt.Sprintf("again-%d", bad)), h, found); err != nil {
+			if err := WriteArtifacts(filepath.Join(dir, fmt.Sprintf("again-%d", bad)), h, found); err != nil {
 				t.Error(err)
 			}
 		}

@@ -15,27 +15,27 @@ import (
 	"moniker/fsm/lease"
 )
 
-// nameState is the state of one name in the model. It is compared with ==.
+// nameState is the state of one nickname in the model. It is compared with ==.
 type nameState struct {
-	owner     id.Identity // empty if the name is free
-	token     id.Token    // zero if the grant had no answer
-	lastToken id.Token    // every later grant has a larger one
+	owner     id.Identity // empty if the nickname is free
+	token     id.Token    // zero if the claim was unanswered, so that the token is unknown
+	lastToken id.Token    // every later grant must have a larger token
 	// operations that attached the live sessions
 	holders  opSet
-	earliest time.Duration // this state cannot exist earlier
-	// For a name that has an owner but no live session:
-	graceFrom time.Duration // its grace period began at this time or later
-	graceBy   id.Time       // and by this cluster time
+	earliest time.Duration // earliest time at which this state is possible
+	// The following fields apply to a nickname that has an owner but no live session.
+	graceFrom time.Duration // earliest start of the grace period, in virtual time
+	graceBy   id.Time       // latest start of the grace period, in cluster time
 }
 
 // opSet is a sorted set of operation ids in a comparable form.
 type opSet string
 
-const width = 4 // bytes per id in an opSet
+const opIDSize = 4 // bytes per id in an opSet
 
 func (s opSet) ids() []int {
 	var ids []int
-	for i := 0; i < len(s); i += width {
+	for i := 0; i < len(s); i += opIDSize {
 		ids = append(ids, int(s[i])<<24|int(s[i+1])<<16|int(s[i+2])<<8|int(s[i+3]))
 	}
 	return ids
@@ -50,39 +50,39 @@ func newOpSet(ids []int) opSet {
 	return opSet(b)
 }
 
-// role is what an operation does to one of its names.
-type role byte
+// effectKind is the way in which an operation affects one nickname.
+type effectKind byte
 
 const (
-	taking  role = iota + 1 // Take and Again, for the claimed name
-	leaving                 // Take, for the name that it leaves, and Leave
-	posting                 // Post
-	reading                 // Read
+	effectClaim   effectKind = iota + 1 // Claim and Reattach, for the claimed nickname
+	effectRelease                       // Leave, and Claim for the seat's previous nickname
+	effectPost                          // Post, for the author's nickname
+	effectRead                          // Read, for every nickname
 )
 
-// step is the effect of an operation on one name. It is the input of the model.
-type step struct {
-	op   Op
-	role role
-	seen *Seen
+// modelInput is the effect of an operation on one nickname.
+type modelInput struct {
+	op     Op
+	effect effectKind
+	seen   *ObservedNick
 }
 
-// ownershipModel is the model of ownership for one history.
+// ownershipModel is the porcupine model of nickname ownership for one history.
 type ownershipModel struct {
-	b   *bounds
+	b   *lifetimeBounds
 	ops map[int]Op
 }
 
-// checkNames checks the history of every name with porcupine and returns those that no correct
-// cluster can produce.
-func checkNames(h *History, limit time.Duration) []Finding {
-	m := &ownershipModel{b: newBounds(h), ops: map[int]Op{}}
+// checkOwnership checks the history of each nickname with porcupine. It returns a finding for each history that is
+// not linearizable or could not be checked within limit.
+func checkOwnership(h *History, limit time.Duration) []Finding {
+	m := &ownershipModel{b: newLifetimeBounds(h), ops: map[int]Op{}}
 	for _, op := range h.Ops {
 		m.ops[op.ID] = op
 	}
 	var found []Finding
 	for name, ops := range m.partition(h) {
-		model := m.model(name)
+		model := m.porcupineModel(name)
 		result, info := porcupine.CheckOperationsVerbose(model, ops, limit)
 		if result == porcupine.Ok {
 			continue
@@ -91,7 +91,7 @@ func checkNames(h *History, limit time.Duration) []Finding {
 		if result == porcupine.Unknown {
 			what = fmt.Sprintf("the %d operations on %s could not be checked within %v", len(ops), name, limit)
 		}
-		found = append(found, Finding{By: "names", What: what, Undecided: result == porcupine.Unknown, Draw: func(path string) error {
+		found = append(found, Finding{Checker: "names", Message: what, Undecided: result == porcupine.Unknown, Visualize: func(path string) error {
 			return porcupine.VisualizePath(model, info, path)
 		}, Name: name})
 	}
@@ -99,60 +99,60 @@ func checkNames(h *History, limit time.Duration) []Finding {
 	return found
 }
 
-// partition returns the operations on each name.
+// partition groups the operations by the nicknames that they affect.
 func (m *ownershipModel) partition(h *History) map[string][]porcupine.Operation {
-	parted := map[string][]porcupine.Operation{}
-	add := func(name string, op Op, r role, seen *Seen) {
+	byNick := map[string][]porcupine.Operation{}
+	add := func(name string, op Op, r effectKind, seen *ObservedNick) {
 		end := op.Return
 		if op.Outcome == Unknown {
-			end, op.Done = m.b.settledAt(op)
+			end, op.Done = m.b.effectDeadline(op)
 		}
-		parted[name] = append(parted[name], porcupine.Operation{
-			ClientId: op.Lane, Input: step{op, r, seen}, Call: op.Call, Return: max(end, op.Call),
+		byNick[name] = append(byNick[name], porcupine.Operation{
+			ClientId: op.ClientID, Input: modelInput{op, r, seen}, Call: op.Call, Return: max(end, op.Call),
 		})
 	}
 	for _, op := range h.Ops {
 		switch op.Kind {
-		case Take, Again:
+		case Claim, Reattach:
 			switch {
 			case op.Outcome == OK, op.Outcome == Unknown:
-				add(op.Name, op, taking, nil)
+				add(op.Name, op, effectClaim, nil)
 				for _, from := range op.From {
 					if from != op.Name {
-						add(from, op, leaving, nil)
+						add(from, op, effectRelease, nil)
 					}
 				}
 			case op.Code == fsm.Taken:
-				add(op.Name, op, taking, nil)
+				add(op.Name, op, effectClaim, nil)
 			}
 		case Leave:
 			for _, from := range op.From {
 				if op.Outcome == OK || op.Outcome == Unknown || op.Code == fsm.NoSession {
-					add(from, op, leaving, nil)
+					add(from, op, effectRelease, nil)
 				}
 			}
 		case Post:
 			if op.Name != "" && (op.Outcome == OK || op.Code == fsm.NoSession || op.Code == fsm.Fenced) {
-				add(op.Name, op, posting, nil)
+				add(op.Name, op, effectPost, nil)
 			}
 		case Read:
 			for i := range op.Seen {
 				if op.Outcome == OK {
-					add(op.Seen[i].Name, op, reading, &op.Seen[i])
+					add(op.Seen[i].Name, op, effectRead, &op.Seen[i])
 				}
 			}
 		}
 	}
-	return parted
+	return byNick
 }
 
-func (m *ownershipModel) model(name string) porcupine.Model {
+func (m *ownershipModel) porcupineModel(name string) porcupine.Model {
 	nm := porcupine.NondeterministicModel{
 		Init: func() []any { return []any{nameState{}} },
 		Step: func(state, input, _ any) []any {
 			var next []any
-			s := input.(step)
-			for _, h := range m.afterTime(state.(nameState), s.op.Done) {
+			s := input.(modelInput)
+			for _, h := range m.statesAfterExpiry(state.(nameState), s.op.Done) {
 				for _, after := range m.apply(h, s) {
 					after.earliest = max(after.earliest, s.op.At)
 					if after.earliest <= s.op.Done {
@@ -162,15 +162,15 @@ func (m *ownershipModel) model(name string) porcupine.Model {
 			}
 			return next
 		},
-		DescribeOperation: func(input, _ any) string { return input.(step).op.brief() },
+		DescribeOperation: func(input, _ any) string { return input.(modelInput).op.summary() },
 		DescribeState:     func(state any) string { return name + " " + m.describe(state.(nameState)) },
 	}
 	return nm.ToModel()
 }
 
-// afterTime returns the states that a name can reach until the given time without any operation:
-// leases expire, then grace periods end.
-func (m *ownershipModel) afterTime(h nameState, until time.Duration) []nameState {
+// statesAfterExpiry returns h and every state that the nickname can reach by the given time solely because leases and
+// grace periods expire.
+func (m *ownershipModel) statesAfterExpiry(h nameState, until time.Duration) []nameState {
 	all := []nameState{h}
 	for i := 0; i < len(all); i++ {
 		now := all[i]
@@ -190,8 +190,8 @@ func (m *ownershipModel) afterTime(h nameState, until time.Duration) []nameState
 				continue
 			}
 			tried[op.Inc] = true
-			after, low := m.expire(now, op)
-			if low <= until && !slices.Contains(all, after) {
+			after, earliest := m.expireIncarnation(now, op)
+			if earliest <= until && !slices.Contains(all, after) {
 				all = append(all, after)
 			}
 		}
@@ -199,55 +199,55 @@ func (m *ownershipModel) afterTime(h nameState, until time.Duration) []nameState
 	return all
 }
 
-// expire ends the incarnation of op's session. It also returns the earliest time at which that is
-// possible.
-func (m *ownershipModel) expire(h nameState, op Op) (nameState, time.Duration) {
-	var stay []int
-	low := time.Duration(0)
+// expireIncarnation returns the state after the incarnation of op's session has expired, and the earliest time at
+// which it can expire.
+func (m *ownershipModel) expireIncarnation(h nameState, op Op) (nameState, time.Duration) {
+	var remaining []int
+	earliest := time.Duration(0)
 	for _, seat := range h.holders.ids() {
 		if o := m.ops[seat]; seat == op.ID || (op.Inc != 0 && o.Inc == op.Inc) {
-			low = max(low, m.b.earliestEnd(o))
+			earliest = max(earliest, m.b.earliestEnd(o))
 			continue
 		}
-		stay = append(stay, seat)
+		remaining = append(remaining, seat)
 	}
-	h.holders = newOpSet(stay)
-	h.earliest = max(h.earliest, low)
-	h.graceFrom, h.graceBy = max(h.graceFrom, low), math.MaxInt64
-	return h, low
+	h.holders = newOpSet(remaining)
+	h.earliest = max(h.earliest, earliest)
+	h.graceFrom, h.graceBy = max(h.graceFrom, earliest), math.MaxInt64
+	return h, earliest
 }
 
 // apply returns the possible states after an operation, or none if its result is impossible.
-func (m *ownershipModel) apply(h nameState, s step) []nameState {
-	if s.op.answered() && slices.ContainsFunc(h.holders.ids(), func(i int) bool {
+func (m *ownershipModel) apply(h nameState, s modelInput) []nameState {
+	if s.op.wasExecuted() && slices.ContainsFunc(h.holders.ids(), func(i int) bool {
 		o := m.ops[i]
 		return o.Node == s.op.Node && o.Process < s.op.Process
 	}) {
-		return nil // the previous process had ended when this one registered
+		return nil // the previous process's sessions must have ended when this process registered
 	}
-	switch s.role {
-	case taking:
-		return m.applyTake(h, s.op)
-	case leaving:
+	switch s.effect {
+	case effectClaim:
+		return m.applyClaim(h, s.op)
+	case effectRelease:
 		return m.applyLeave(h, s.op)
-	case posting:
+	case effectPost:
 		return m.applyPost(h, s.op)
-	case reading:
+	case effectRead:
 		return m.applyRead(h, s.op, *s.seen)
 	}
 	return nil
 }
 
-func (m *ownershipModel) applyTake(h nameState, op Op) []nameState {
-	mine := h.owner == "" || h.owner == op.Who
+func (m *ownershipModel) applyClaim(h nameState, op Op) []nameState {
+	claimable := h.owner == "" || h.owner == op.Identity
 	switch op.Outcome {
 	case Unknown:
-		if !mine {
+		if !claimable {
 			return []nameState{h}
 		}
 		return []nameState{h, m.addHolder(h, op)}
 	case Refused:
-		if mine {
+		if claimable {
 			return nil
 		}
 		for _, seen := range op.Seen {
@@ -257,7 +257,7 @@ func (m *ownershipModel) applyTake(h nameState, op Op) []nameState {
 		}
 		return []nameState{h}
 	}
-	if !mine {
+	if !claimable {
 		return nil
 	}
 	was := h.owner
@@ -271,20 +271,21 @@ func (m *ownershipModel) applyTake(h nameState, op Op) []nameState {
 	return setToken(h, op.Token)
 }
 
-// addHolder attaches op's session to a name that is free or owned by the same identity. It
-// replaces an earlier session of the same seat.
+// addHolder attaches op's session to a nickname that is free or owned by the same identity. It replaces an earlier
+// session of the same seat.
 func (m *ownershipModel) addHolder(h nameState, op Op) nameState {
 	if h.owner == "" {
 		h.token = 0
 	}
-	h.owner = op.Who
-	stay := slices.DeleteFunc(h.holders.ids(), func(i int) bool { return m.ops[i].Seat == op.Seat })
-	h.holders = newOpSet(append(stay, op.ID))
+	h.owner = op.Identity
+	remaining := slices.DeleteFunc(h.holders.ids(), func(i int) bool { return m.ops[i].Seat == op.Seat })
+	h.holders = newOpSet(append(remaining, op.ID))
 	h.graceFrom, h.graceBy = 0, 0
 	return h
 }
 
-// setToken sets the token of a grant that had no answer.
+// setToken records a grant's fencing token when the token is first observed. It returns no state unless the token is
+// larger than all earlier tokens.
 func setToken(h nameState, token id.Token) []nameState {
 	if token <= h.lastToken {
 		return nil
@@ -295,7 +296,7 @@ func setToken(h nameState, token id.Token) []nameState {
 
 func (m *ownershipModel) applyLeave(h nameState, op Op) []nameState {
 	rest := slices.DeleteFunc(h.holders.ids(), func(i int) bool { return m.ops[i].Seat == op.Seat })
-	there := len(rest) < len(h.holders)/width
+	wasHolder := len(rest) < len(h.holders)/opIDSize
 	after := h
 	after.holders = newOpSet(rest)
 	if len(rest) == 0 {
@@ -308,20 +309,20 @@ func (m *ownershipModel) applyLeave(h nameState, op Op) []nameState {
 			}
 		}
 	}
-	sure := op.Sure || (op.Kind == Leave && len(op.From) == 1)
+	sure := op.FromCertain || (op.Kind == Leave && len(op.From) == 1)
 	switch {
-	case op.Outcome == Unknown && there:
+	case op.Outcome == Unknown && wasHolder:
 		return []nameState{h, after}
-	case op.Outcome == Unknown, op.Outcome == OK && !there && !sure, op.Outcome == Refused && !there:
+	case op.Outcome == Unknown, op.Outcome == OK && !wasHolder && !sure, op.Outcome == Refused && !wasHolder:
 		return []nameState{h}
-	case op.Outcome == OK && there:
+	case op.Outcome == OK && wasHolder:
 		return []nameState{after}
 	}
 	return nil
 }
 
-// applyPost checks a post. It must be accepted from a live session with the name's token, and only
-// from such a session.
+// applyPost checks that a post was accepted if and only if it came from a live session with the nickname's fencing
+// token.
 func (m *ownershipModel) applyPost(h nameState, op Op) []nameState {
 	at := slices.IndexFunc(h.holders.ids(), func(i int) bool {
 		o := m.ops[i]
@@ -336,7 +337,7 @@ func (m *ownershipModel) applyPost(h nameState, op Op) []nameState {
 	if at < 0 {
 		return nil
 	}
-	if ids := h.holders.ids(); m.ops[ids[at]].Inc == 0 { // the post tells the session's incarnation
+	if ids := h.holders.ids(); m.ops[ids[at]].Inc == 0 { // the post reveals the session's incarnation
 		ids[at] = op.ID
 		h.holders = newOpSet(ids)
 	}
@@ -349,19 +350,19 @@ func (m *ownershipModel) applyPost(h nameState, op Op) []nameState {
 	return []nameState{h}
 }
 
-// applyRead checks the state that a client was shown.
-func (m *ownershipModel) applyRead(h nameState, op Op, s Seen) []nameState {
+// applyRead checks that the nickname state that a client observed matches the model state h.
+func (m *ownershipModel) applyRead(h nameState, op Op, s ObservedNick) []nameState {
 	if s.State == lease.Free {
 		if h.owner != "" {
 			return nil
 		}
 		return []nameState{h}
 	}
-	live := len(h.holders) / width
+	live := len(h.holders) / opIDSize
 	switch {
 	case s.Owner != h.owner,
 		(s.State == lease.Held) != (live > 0),
-		s.Whole && len(s.Live) != live:
+		s.LiveComplete && len(s.Live) != live:
 		return nil
 	case s.State == lease.Grace && op.Kind == Read && h.graceBy != math.MaxInt64 && op.Clock > h.graceBy.Add(clusterDuration(m.b.h.Grace+expirySlack)):
 		return nil

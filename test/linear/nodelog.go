@@ -12,7 +12,7 @@ import (
 // nodeLog collects the logs of all nodes, with the virtual time of each line.
 type nodeLog struct {
 	mu    sync.Mutex
-	start time.Time // start of the recording; earlier lines have no time
+	start time.Time // start of the recording; earlier lines are stamped with zero
 	text  bytes.Buffer
 }
 
@@ -38,7 +38,7 @@ func (w nodeWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func (l *nodeLog) begin(at time.Time) {
+func (l *nodeLog) setStartTime(at time.Time) {
 	l.mu.Lock()
 	l.start = at
 	l.mu.Unlock()

@@ -13,69 +13,70 @@ import (
 	"moniker/fsm"
 )
 
-// The law "A majority makes progress" allows progressTime, and progressWrites times the slowest
-// write of any disk. The first covers a stalled stream (5 s), a search for addresses (11 s) and
-// raft's longest pause between two appends (10 s). The second covers the measuring of a slow disk,
-// and several elections at its pace.
+// The time limit of the invariant "A majority makes progress" is progressTimeout plus progressWrites times the
+// highest write latency of any disk. progressTimeout covers a stalled stream (5 s), address discovery (11 s) and
+// Raft's longest backoff between appends (10 s). progressWrites covers the detection of a slow disk and several
+// elections at that disk's speed.
 const (
-	progressTime   = 30 * time.Second
-	progressWrites = 100
+	progressTimeout = 30 * time.Second
+	progressWrites  = 100
 )
 
-// maxNeededWrite is the slowest write of a node that the law counts for a majority.
-const maxNeededWrite = time.Second
+// maxQuorumWriteLatency is the highest disk write latency at which a node still counts towards a majority.
+const maxQuorumWriteLatency = time.Second
 
-// Probe is a command that had to be accepted, because a majority ran and could talk.
+// Probe is a command that had to be accepted, because a majority was running and connected.
 type Probe struct {
-	Node        string        // through which it was proposed
-	At          time.Duration // since when the majority could talk
-	Took, Limit time.Duration // Took is never if it was not accepted
+	Node        string        // node through which the command was proposed
+	At          time.Duration // time since which the majority was connected
+	Took, Limit time.Duration // Took is the constant never if the command was not accepted
 	Majority    string
-	Faults      string // that stayed meanwhile
+	Faults      string // persistent faults that were active during the probe
 }
 
-// checkProgress checks the law "A majority makes progress".
+// checkProgress checks the invariant "A majority makes progress".
 func checkProgress(h *History) (found []Finding) {
 	for _, p := range h.Probes {
 		if p.Took > p.Limit {
-			found = append(found, Finding{By: "progress", What: fmt.Sprintf("%s run and can talk since %.3fs, but %s accepts no command within %v; faults that stay: %s",
+			found = append(found, Finding{Checker: "progress", Message: fmt.Sprintf("%s run and can talk since %.3fs, but %s accepts no command within %v; faults that stay: %s",
 				p.Majority, p.At.Seconds(), p.Node, p.Limit, p.Faults)})
 		}
 	}
 	return found
 }
 
-// askProgress proposes a command through each fast voter that works, while the lasting faults
-// stay. If they leave no majority, it first ends the oldest of them until there is one. It reports
-// whether the law held.
-func (w *testCluster) askProgress() bool {
-	pause(w.lateUntil - w.rec.now())
-	w.restartStopped()
-	for !w.isMajority(w.working()) {
-		if len(w.lasting) == 0 {
-			return true // heal reports the nodes that do not run
+// probeProgress proposes a command through each healthy voter with a fast disk while the persistent faults are
+// active. If the faults leave no majority, it first ends them, oldest first, until a majority is healthy. It reports
+// whether the progress invariant held.
+func (w *testCluster) probeProgress() bool {
+	pause(w.delayedUntil - w.rec.now())
+	w.restartExitedProcesses()
+	for !w.isMajority(w.healthyHosts()) {
+		if len(w.persistent) == 0 {
+			return true // heal will report the nodes that are not running
 		}
-		w.endOldest()
+		w.endOldestFault()
 	}
-	working := w.working()
-	w.introduce(working)
-	probe := Probe{At: w.rec.now(), Limit: progressTime + progressWrites*w.slowestWrite, Majority: namesOf(working), Faults: w.describeLasting()}
-	w.rec.note("%s must make progress", probe.Majority)
+	healthy := w.healthyHosts()
+	w.restartWithHints(healthy)
+	probe := Probe{At: w.rec.now(), Limit: progressTimeout + progressWrites*w.slowestWrite, Majority: formatHostNames(healthy), Faults: w.describePersistentFaults()}
+	w.rec.annotate("%s must make progress", probe.Majority)
 	voters := w.voters()
-	fast := slices.DeleteFunc(working, func(h *hostNode) bool { return h.write > 0 || !slices.Contains(voters, h) })
+	fast := slices.DeleteFunc(healthy, func(h *hostNode) bool { return h.writeLatency > 0 || !slices.Contains(voters, h) })
 	probes := w.probeAll(fast, probe)
-	if !w.isMajority(w.working()) {
-		return true // a change of members that was in flight has ended the majority
+	if !w.isMajority(w.healthyHosts()) {
+		return true // an in-flight membership change has left the healthy hosts without a majority
 	}
 	w.probes = append(w.probes, probes...)
 	stalled := slices.ContainsFunc(probes, func(p Probe) bool { return p.Took > p.Limit })
 	if stalled {
-		w.noteRaftStates()
+		w.recordRaftStates()
 	}
 	return !stalled
 }
 
-// probeAll returns a copy of p for each host, with the time that it took.
+// probeAll proposes a command through all hosts concurrently. It returns a copy of p for each host, with Node and
+// Took filled in.
 func (w *testCluster) probeAll(hosts []*hostNode, p Probe) []Probe {
 	ctx, cancel := context.WithTimeout(context.Background(), p.Limit)
 	defer cancel()
@@ -85,7 +86,7 @@ func (w *testCluster) probeAll(hosts []*hostNode, p Probe) []Probe {
 		probes[i] = p
 		probes[i].Node, probes[i].Took = h.Name, never
 		w.background.Go(func() {
-			if w.accepts(ctx, h) {
+			if w.proposeUntilAccepted(ctx, h) {
 				probes[i].Took = w.rec.now() - p.At
 			}
 			done.Add(1)
@@ -93,13 +94,13 @@ func (w *testCluster) probeAll(hosts []*hostNode, p Probe) []Probe {
 	}
 	for done.Load() < int64(len(hosts)) {
 		pause(50 * time.Millisecond)
-		w.restartStopped()
+		w.restartExitedProcesses()
 	}
 	return probes
 }
 
-// accepts proposes a command through the host until one is accepted or ctx ends.
-func (w *testCluster) accepts(ctx context.Context, h *hostNode) bool {
+// proposeUntilAccepted retries a command through the host and reports whether it was accepted before ctx was done.
+func (w *testCluster) proposeUntilAccepted(ctx context.Context, h *hostNode) bool {
 	for ; ctx.Err() == nil; pause(50 * time.Millisecond) {
 		w.mu.Lock()
 		node := h.node
@@ -114,27 +115,27 @@ func (w *testCluster) accepts(ctx context.Context, h *hostNode) bool {
 	return false
 }
 
-// working returns the hosts that run, can be dialled, are not cut off and are fast enough to count for a majority.
-// Lasting faults cut a host off from all others or from none, so these hosts can talk.
-func (w *testCluster) working() []*hostNode {
-	return slices.DeleteFunc(w.all(), func(h *hostNode) bool {
-		return !h.Running() || h.busy || h.firewalled || w.isCutOff(h) || h.write > maxNeededWrite || w.hasLeft(h)
+// healthyHosts returns the hosts that are running, can be dialled, are not isolated and are fast enough to count
+// towards a majority. These hosts can all reach each other, because persistent faults create no partial partitions.
+func (w *testCluster) healthyHosts() []*hostNode {
+	return slices.DeleteFunc(w.allHosts(), func(h *hostNode) bool {
+		return !h.Running() || h.stopping || h.firewalled || w.isIsolated(h) || h.writeLatency > maxQuorumWriteLatency || w.hasLeft(h)
 	})
 }
 
 // hasLeft reports whether the host was removed and raft cannot need its vote any more.
 func (w *testCluster) hasLeft(h *hostNode) bool {
-	return w.wasRemoved(h) && !slices.ContainsFunc(w.possibleConfigurations(), h.votesIn)
+	return w.wasRemoved(h) && !slices.ContainsFunc(w.possibleConfigurations(), h.isVoter)
 }
 
-// possibleConfigurations returns the newest configuration that is known to be committed, and all
-// later ones on any disk. An election may go by each of them.
+// possibleConfigurations returns the newest configuration that is known to be committed, and all later configurations
+// on any disk. An election may use any of them.
 func (w *testCluster) possibleConfigurations() [][]raft.Server {
 	w.mu.Lock()
 	committed := w.committed
 	w.mu.Unlock()
 	all := [][]raft.Server{committed.Servers}
-	for _, h := range w.all() {
+	for _, h := range w.allHosts() {
 		for _, c := range h.Inspector().Configurations() {
 			if c.Index > committed.Index {
 				all = append(all, c.Servers)
@@ -154,7 +155,7 @@ func (w *testCluster) isMajority(hosts []*hostNode) bool {
 			}
 		}
 		for _, h := range hosts {
-			if h.votesIn(servers) {
+			if h.isVoter(servers) {
 				present++
 			}
 		}
@@ -167,14 +168,14 @@ func (w *testCluster) isMajority(hosts []*hostNode) bool {
 
 // voters returns the voters of the committed configuration whose removal was not requested.
 func (w *testCluster) voters() []*hostNode {
-	all := w.all()
+	all := w.allHosts()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return slices.DeleteFunc(all, func(h *hostNode) bool { return h.removed || !h.votesIn(w.committed.Servers) })
+	return slices.DeleteFunc(all, func(h *hostNode) bool { return h.removed || !h.isVoter(w.committed.Servers) })
 }
 
-// serverIn returns the host's entry in a configuration.
-func (h *hostNode) serverIn(servers []raft.Server) (raft.Server, bool) {
+// findServer returns the host's entry in a configuration.
+func (h *hostNode) findServer(servers []raft.Server) (raft.Server, bool) {
 	i := slices.IndexFunc(servers, func(s raft.Server) bool { return s.ID == raft.ServerID(h.ID) })
 	if i < 0 {
 		return raft.Server{}, false
@@ -182,12 +183,12 @@ func (h *hostNode) serverIn(servers []raft.Server) (raft.Server, bool) {
 	return servers[i], true
 }
 
-func (h *hostNode) votesIn(servers []raft.Server) bool {
-	s, ok := h.serverIn(servers)
+func (h *hostNode) isVoter(servers []raft.Server) bool {
+	s, ok := h.findServer(servers)
 	return ok && s.Suffrage == raft.Voter
 }
 
-func namesOf(hosts []*hostNode) string {
+func formatHostNames(hosts []*hostNode) string {
 	var names []string
 	for _, h := range hosts {
 		names = append(names, h.Name)
@@ -195,12 +196,12 @@ func namesOf(hosts []*hostNode) string {
 	return strings.Join(names, ", ")
 }
 
-// noteRaftStates adds the state of raft on each host to the history, to explain a stall.
-func (w *testCluster) noteRaftStates() {
-	for _, h := range w.idle() {
+// recordRaftStates adds the state of raft on each host to the history, to explain a stall.
+func (w *testCluster) recordRaftStates() {
+	for _, h := range w.availableHosts() {
 		r := h.Inspector().Raft
 		leader, _ := r.LeaderWithID()
-		w.rec.note("raft on %s: %v, leader %q, term %d, last index %d, applied index %d, %s",
+		w.rec.annotate("raft on %s: %v, leader %q, term %d, last index %d, applied index %d, %s",
 			h.Name, r.State(), leader, r.CurrentTerm(), r.LastIndex(), r.AppliedIndex(), describeServers(r.GetConfiguration().Configuration().Servers))
 	}
 }

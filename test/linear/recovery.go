@@ -10,23 +10,23 @@ import (
 	"moniker/fsm/member"
 )
 
-// recoveryMax is the time within which every node must serve after all faults are repaired.
-const recoveryMax = 60 * time.Second
+// recoveryTimeout is the time within which every node must serve after all faults are repaired.
+const recoveryTimeout = 60 * time.Second
 
-// heal waits for the end of all faults and restarts the hosts that do not run. It reports whether
-// all of them serve in time, and a voter leads.
+// heal waits for all faults to end and restarts the hosts that are down. It reports whether all hosts serve in time
+// and the leader is a voter.
 func (w *testCluster) heal() bool {
 	w.background.Wait()
 	w.c.Net.HealAll()
-	w.rec.note("all faults ended")
-	for _, h := range w.all() {
+	w.rec.annotate("all faults ended")
+	for _, h := range w.allHosts() {
 		w.restart(h)
 	}
-	w.introduce(w.working())
-	for _, h := range w.all() {
-		if !w.await(recoveryMax, func() bool { w.restartStopped(); return w.wasRemoved(h) || (h.Running() && h.Serves()) }) {
-			w.addProblem("%s/%d does not serve %v after all faults ended: running %v, %v; %+v", h.Name, h.process, recoveryMax, h.Running(), h.Err, h.Health())
-			w.noteRaftStates()
+	w.restartWithHints(w.healthyHosts())
+	for _, h := range w.allHosts() {
+		if !w.await(recoveryTimeout, func() bool { w.restartExitedProcesses(); return w.wasRemoved(h) || (h.Running() && h.IsServing()) }) {
+			w.addProblem("%s/%d does not serve %v after all faults ended: running %v, %v; %+v", h.Name, h.process, recoveryTimeout, h.Running(), h.Err, h.Health())
+			w.recordRaftStates()
 			return false
 		}
 	}
@@ -34,7 +34,7 @@ func (w *testCluster) heal() bool {
 	return w.awaitVotingLeader()
 }
 
-// wasRemoved reports whether a node knows that the host was removed from the cluster.
+// wasRemoved reports whether any node has applied the host's removal from the cluster.
 func (w *testCluster) wasRemoved(h *hostNode) (gone bool) {
 	w.mu.Lock()
 	removed := h.removed
@@ -42,7 +42,7 @@ func (w *testCluster) wasRemoved(h *hostNode) (gone bool) {
 	if !removed {
 		return false
 	}
-	for _, o := range w.all() {
+	for _, o := range w.allHosts() {
 		if o.Node.Node == nil {
 			continue
 		}
@@ -63,25 +63,25 @@ func (w *testCluster) await(limit time.Duration, ok func() bool) bool {
 	return false
 }
 
-// finish waits until no unknown operation can take effect any more and all leases and grace
+// checkFinalState waits until no unknown operation can take effect any more and all leases and grace
 // periods have ended. Then it reads everything through every node and compares the replicas.
-func (w *testCluster) finish(h *History) {
+func (w *testCluster) checkFinalState(h *History) {
 	pause(2*ttl + grace + 5*time.Second)
-	h.Settled, h.SettledAt = w.rec.order.Add(1), w.rec.now()
-	w.rec.note("all activity ended")
-	var rest []*hostNode
-	for _, o := range w.all() {
+	h.Quiesced, h.QuiescedAt = w.rec.seq.Add(1), w.rec.now()
+	w.rec.annotate("all activity ended")
+	var members []*hostNode
+	for _, o := range w.allHosts() {
 		if !w.wasRemoved(o) {
-			rest = append(rest, o)
+			members = append(members, o)
 		}
 	}
-	for _, o := range rest {
-		w.read(-1, process{node: o.Node.Node, name: o.Name, number: o.process}, w.linearizable)
+	for _, o := range members {
+		w.recordRead(-1, process{node: o.Node.Node, name: o.Name, number: o.process}, w.readBarrier)
 	}
-	if !w.await(recoveryMax, func() bool { return same(rest) }) {
-		w.addProblem("%v after all activity ended, the replicas have different states", recoveryMax)
+	if !w.await(recoveryTimeout, func() bool { return haveSameState(members) }) {
+		w.addProblem("%v after all activity ended, the replicas have different states", recoveryTimeout)
 	}
-	for _, o := range rest {
+	for _, o := range members {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		if err := o.Node.Node.Read(ctx); err != nil {
 			w.addProblem("%s cannot read after all activity ended: %v", o.Name, err)
@@ -99,11 +99,11 @@ func (w *testCluster) finish(h *History) {
 			}
 		})
 	}
-	h.Incomplete = w.archives.finish(rest)
+	h.Incomplete = w.archives.awaitComplete(members)
 }
 
-// same reports whether all replicas have applied the same entries and have the same state.
-func same(all []*hostNode) bool {
+// haveSameState reports whether all replicas have applied the same entries and have the same state.
+func haveSameState(all []*hostNode) bool {
 	at, want := all[0].Digest()
 	for _, h := range all[1:] {
 		if i, d := h.Digest(); i != at || d != want {
@@ -113,12 +113,12 @@ func same(all []*hostNode) bool {
 	return true
 }
 
-// clock returns the newest cluster time that any process has applied. A restarted process is
-// behind for a while.
-func (w *testCluster) clock() id.Time {
-	for _, h := range w.all() {
+// latestClusterTime returns the newest cluster time that any process has applied. It remembers the maximum, because a
+// restarted process lags for a while.
+func (w *testCluster) latestClusterTime() id.Time {
+	for _, h := range w.allHosts() {
 		if h.Running() {
-			h.View(func(s *fsm.State) { w.noteTime(s.Time()) })
+			h.View(func(s *fsm.State) { w.observeClusterTime(s.Time()) })
 		}
 	}
 	w.mu.Lock()
@@ -126,7 +126,7 @@ func (w *testCluster) clock() id.Time {
 	return w.latestTime
 }
 
-func (w *testCluster) noteTime(now id.Time) {
+func (w *testCluster) observeClusterTime(now id.Time) {
 	w.mu.Lock()
 	w.latestTime = max(w.latestTime, now)
 	w.mu.Unlock()
@@ -136,12 +136,12 @@ func (w *testCluster) noteTime(now id.Time) {
 func (w *testCluster) leader() *hostNode {
 	votes := map[string]int{}
 	var best *hostNode
-	for _, h := range w.all() {
+	for _, h := range w.allHosts() {
 		if h.Running() && h.Health().Standing != cluster.Starting {
 			votes[h.Health().Leader]++
 		}
 	}
-	for _, h := range w.all() {
+	for _, h := range w.allHosts() {
 		if n := votes[h.Name]; n > 0 && h.Running() && (best == nil || n > votes[best.Name]) {
 			best = h
 		}

@@ -10,104 +10,106 @@ import (
 	"moniker/fsm/member"
 )
 
-// settleTime is how long a round waits for a change of members. The change may be impossible until
-// a fault ends.
-const settleTime = 8 * time.Second
+// membershipTimeout is how long a round waits for a membership change. The change may be impossible until a fault
+// ends.
+const membershipTimeout = 8 * time.Second
 
-// lastingFault is a fault of a round or a burst that has not ended.
-type lastingFault struct {
-	did string
-	end func()
+// persistentFault is a fault that remains active until its round or burst has checked for progress.
+type persistentFault struct {
+	desc string
+	end  func()
 }
 
-// playRounds executes rounds, with clients that are slow so that waiting costs little. It returns
-// false if a majority made no progress.
-func (w *testCluster) playRounds(rounds []Round) bool {
-	w.quiet.Store(true)
-	defer w.quiet.Store(false)
+// runRounds executes the rounds. It returns false if a majority made no progress or the cluster did not recover. It
+// throttles the clients meanwhile, so that waiting is cheap to simulate.
+func (w *testCluster) runRounds(rounds []Round) bool {
+	w.throttled.Store(true)
+	defer w.throttled.Store(false)
 	for _, round := range rounds {
 		for _, s := range round {
-			w.playStep(s)
+			w.runStep(s)
 		}
-		progress := w.askProgress()
-		w.askStatus()
-		w.endLasting()
+		progress := w.probeProgress()
+		w.probeStrictStatus()
+		w.endPersistentFaults()
 		if !progress || !w.heal() {
 			return false
 		}
-		w.settle()
+		w.awaitMembership()
 	}
 	return true
 }
 
-func (w *testCluster) playStep(s Step) {
-	w.restartStopped()
-	did, end := w.begin(s)
-	if did == "" {
+func (w *testCluster) runStep(s Step) {
+	w.restartExitedProcesses()
+	desc, end := w.injectFault(s)
+	if desc == "" {
 		return
 	}
 	pause(s.For)
 	switch {
 	case end == nil:
-	case s.Stays:
-		w.lasting = append(w.lasting, lastingFault{did, end})
+	case s.Persistent:
+		w.persistent = append(w.persistent, persistentFault{desc, end})
 	default:
 		end()
 	}
-	if s.Settles {
-		w.settle()
+	if s.AwaitsMembership {
+		w.awaitMembership()
 	}
 }
 
-func (w *testCluster) describeLasting() string {
+func (w *testCluster) describePersistentFaults() string {
 	var all []string
-	for _, f := range w.lasting {
-		all = append(all, f.did)
+	for _, f := range w.persistent {
+		all = append(all, f.desc)
 	}
 	return strings.Join(all, "; ")
 }
 
-func (w *testCluster) endLasting() {
-	for len(w.lasting) > 0 {
-		w.endOldest()
+func (w *testCluster) endPersistentFaults() {
+	for len(w.persistent) > 0 {
+		w.endOldestFault()
 	}
 }
 
-// endOldest ends the oldest lasting fault. While a host is absent, that is its absence.
-func (w *testCluster) endOldest() {
-	f := w.lasting[0]
-	w.lasting, w.absent = w.lasting[1:], nil
+// endOldestFault ends the oldest persistent fault. If a voter is absent, the voter returns, because its absence is
+// always the oldest fault.
+func (w *testCluster) endOldestFault() {
+	f := w.persistent[0]
+	w.persistent, w.absent = w.persistent[1:], nil
 	f.end()
 }
 
-// beginAbsence takes a voter away, so that it misses what follows. It must be the first lasting
-// fault of its round.
-func beginAbsence(w *testCluster, r *rand.Rand, _ time.Duration) (did string, end func()) {
-	voters := slices.DeleteFunc(w.voters(), func(h *hostNode) bool { return !w.isIdle(h) })
+// beginVoterAbsence crashes, stops or isolates a voter, so that it misses the following changes. It must be the first
+// persistent fault of its round.
+func beginVoterAbsence(w *testCluster, r *rand.Rand, _ time.Duration) (desc string, end func()) {
+	voters := slices.DeleteFunc(w.voters(), func(h *hostNode) bool { return !w.isAvailable(h) })
 	if len(voters) == 0 {
 		return "", nil
 	}
 	h := voters[r.IntN(len(voters))]
-	did, end = []func(*hostNode) (string, func()){w.crash, w.stop, w.isolate}[r.IntN(3)](h)
+	desc, end = []func(*hostNode) (string, func()){w.crash, w.stop, w.isolate}[r.IntN(3)](h)
 	w.absent = h
-	w.await(settleTime, func() bool { return w.leader() != nil && w.leader() != w.absent })
-	return did, end
+	w.await(membershipTimeout, func() bool { return w.leader() != nil && w.leader() != w.absent })
+	return desc, end
 }
 
-// endAbsence lets the absent host return, and describes that. It returns "" if none is absent.
-func (w *testCluster) endAbsence() string {
+// endVoterAbsence brings the absent voter back and returns a description of the event. It returns "" if no voter is
+// absent.
+func (w *testCluster) endVoterAbsence() string {
 	h := w.absent
 	if h == nil {
 		return ""
 	}
-	w.endOldest()
+	w.endOldestFault()
 	return h.Name + " returns"
 }
 
-// settle waits until the committed configuration has the members of the leader's state, and the
-// working hosts at their addresses.
-func (w *testCluster) settle() {
-	w.await(settleTime, func() bool {
+// awaitMembership waits until the committed Raft configuration matches the members in the leader's state and lists
+// the current address of every healthy host.
+func (w *testCluster) awaitMembership() {
+	w.await(membershipTimeout, func() bool {
 		leader := w.leader()
 		if leader == nil {
 			return false
@@ -115,15 +117,15 @@ func (w *testCluster) settle() {
 		w.mu.Lock()
 		servers := w.committed.Servers
 		w.mu.Unlock()
-		working := w.working()
-		return !slices.ContainsFunc(w.all(), func(h *hostNode) bool {
+		healthy := w.healthyHosts()
+		return !slices.ContainsFunc(w.allHosts(), func(h *hostNode) bool {
 			var m member.Member
 			leader.View(func(s *fsm.State) { m, _ = s.Members().Member(h.ID) })
-			s, in := h.serverIn(servers)
+			s, in := h.findServer(servers)
 			if m.Role == member.Removed {
 				return in
 			}
-			return slices.Contains(working, h) && (string(s.Address) != h.address() || h.votesIn(servers) != (m.Role == member.Voter))
+			return slices.Contains(healthy, h) && (string(s.Address) != h.address() || h.isVoter(servers) != (m.Role == member.Voter))
 		})
 	})
 }

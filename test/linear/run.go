@@ -8,18 +8,16 @@ import (
 	"time"
 )
 
-// Run executes a plan in a synctest bubble of its own and returns the recorded history. Check
-// judges it.
+// Run executes a plan in its own synctest bubble and returns the recorded history, which can be passed to Check.
 func Run(t *testing.T, p Plan) (h *History) {
 	defer func() {
 		if r := recover(); r != nil {
 			panic(fmt.Sprintf("seed %d: %v\n%s", p.Seed, r, debug.Stack()))
 		}
 	}()
-	synctest.Test(t, func(t *testing.T) { h = play(t, p) })
+	synctest.Test(t, func(t *testing.T) { h = runPlan(t, p) })
 	return h
 }
 
-// pause lets virtual time pass. Everything in this package that waits uses it, so it must run
-// inside a bubble.
+// pause sleeps in virtual time. It must be called inside a synctest bubble.
 func pause(d time.Duration) { time.Sleep(d) }

@@ -8,26 +8,26 @@ import (
 	"time"
 )
 
-// schedule has actions in the order of their times.
-type schedule []action
+// schedule is a list of actions sorted by time.
+type schedule []scheduledAction
 
-type action struct {
+type scheduledAction struct {
 	at  time.Duration
 	run func()
 }
 
 func (s *schedule) add(at time.Duration, run func()) {
-	*s = append(*s, action{at, run})
-	slices.SortStableFunc(*s, func(a, b action) int { return cmp.Compare(a.at, b.at) })
+	*s = append(*s, scheduledAction{at, run})
+	slices.SortStableFunc(*s, func(a, b scheduledAction) int { return cmp.Compare(a.at, b.at) })
 }
 
-// runUntil runs and removes the actions that are due until a time, and waits for that time.
+// runUntil runs and removes each action that is due by the given time, and then sleeps until that time.
 func (w *testCluster) runUntil(s *schedule, until time.Duration) {
 	for len(*s) > 0 && (*s)[0].at <= until {
 		next := (*s)[0]
 		*s = (*s)[1:]
 		pause(next.at - w.rec.now())
-		w.restartStopped()
+		w.restartExitedProcesses()
 		next.run()
 	}
 	pause(until - w.rec.now())
@@ -37,10 +37,10 @@ func (w *testCluster) runUntil(s *schedule, until time.Duration) {
 func (w *testCluster) runFaults(p Plan) {
 	var due schedule
 	began := w.rec.now()
-	due.add(began+p.Length/4, w.archives.copyAll)
+	due.add(began+p.Length/4, w.archives.backUpAll)
 	for _, s := range p.Steps {
 		due.add(began+s.At, func() {
-			if _, end := w.begin(s); end != nil {
+			if _, end := w.injectFault(s); end != nil {
 				due.add(max(began+s.At+s.For, w.rec.now()), end)
 			}
 		})
@@ -51,58 +51,60 @@ func (w *testCluster) runFaults(p Plan) {
 	pause(began + p.Length - w.rec.now())
 }
 
-// begin starts the fault of a step, like fault.begin, and records its start and its end.
-func (w *testCluster) begin(s Step) (did string, end func()) {
-	did, undo := faults[s.Fault].begin(w, rand.New(rand.NewPCG(s.Seed, 1)), s.For)
-	if did == "" {
+// injectFault starts a step's fault and records its start and end in the history. It returns a description, which is
+// empty if the fault is currently impossible, and a function that ends the fault, which may be nil.
+func (w *testCluster) injectFault(s Step) (desc string, end func()) {
+	desc, undo := faults[s.Fault].inject(w, rand.New(rand.NewPCG(s.Seed, 1)), s.For)
+	if desc == "" {
 		return "", nil
 	}
 	w.faults[s.Fault]++
-	w.rec.note("%s", did)
+	w.rec.annotate("%s", desc)
 	if undo == nil {
-		return did, nil
+		return desc, nil
 	}
-	return did, func() {
+	return desc, func() {
 		undo()
-		w.rec.note("ended: %s", did)
+		w.rec.annotate("ended: %s", desc)
 	}
 }
 
-// restartStopped restarts processes that ended by themselves, for example because their disk hung
+// restartExitedProcesses restarts processes that ended by themselves, for example because their disk hung
 // for too long.
-func (w *testCluster) restartStopped() {
-	for _, h := range w.all() {
+func (w *testCluster) restartExitedProcesses() {
+	for _, h := range w.allHosts() {
 		w.mu.Lock()
 		died := h.node != nil && !h.Running()
-		busy := h.busy
+		stopping := h.stopping
 		w.mu.Unlock()
-		if !died || busy {
+		if !died || stopping {
 			continue
 		}
-		w.rec.note("%s has stopped: %v", h.Name, h.Err)
+		w.rec.annotate("%s has stopped: %v", h.Name, h.Err)
 		w.processEnded(h)
 		w.restart(h)
 	}
 }
 
-// hold returns the end of a fault that may overlap with others of the same key. The last one to end calls undo.
-func (w *testCluster) hold(key string, undo func()) (end func()) {
-	w.holds[key]++
+// refCountFault registers a fault that may overlap with other faults of the same key, and returns a function that
+// ends it. undo is called only when the last of these faults ends.
+func (w *testCluster) refCountFault(key string, undo func()) (end func()) {
+	w.faultRefs[key]++
 	return func() {
-		w.holds[key]--
-		if w.holds[key] == 0 {
+		w.faultRefs[key]--
+		if w.faultRefs[key] == 0 {
 			undo()
 		}
 	}
 }
 
-// repeat calls act in the background, with a pause after each call, until stop is called or the run ends.
-func (w *testCluster) repeat(gap time.Duration, act func()) (stop func()) {
+// repeat calls fn in the background, with a pause after each call, until stop is called or the run ends.
+func (w *testCluster) repeat(interval time.Duration, fn func()) (stop func()) {
 	var stopped atomic.Bool
 	w.watchers.Go(func() {
-		for w.running() && !stopped.Load() {
-			act()
-			pause(gap)
+		for w.isRunning() && !stopped.Load() {
+			fn()
+			pause(interval)
 		}
 	})
 	return func() { stopped.Store(true) }

@@ -23,15 +23,14 @@ var correctHistories = map[uint64]*History{}
 
 // A test that needs more than one history takes them from consecutive seeds.
 const (
-	firstHistory = 7
-	histories    = 8
+	firstHistorySeed = 7
+	numHistories     = 8
 )
 
-// recorded returns a copy of a correct history in which two nodes were silent until their leases
-// expired.
-func recorded(t *testing.T) *History { return recordedBy(t, firstHistory) }
+// correctHistory returns a copy of a correct history in which two nodes were unreachable until their leases expired.
+func correctHistory(t *testing.T) *History { return correctHistoryForSeed(t, firstHistorySeed) }
 
-func recordedBy(t *testing.T, seed uint64) *History {
+func correctHistoryForSeed(t *testing.T, seed uint64) *History {
 	t.Helper()
 	long.SkipIfShort(t, "it simulates a cluster to test the checks")
 	h := correctHistories[seed]
@@ -41,7 +40,7 @@ func recordedBy(t *testing.T, seed uint64) *History {
 			{At: 19 * time.Second, For: 8 * time.Second, Fault: "isolate leader", Seed: 4},
 			{At: 30 * time.Second, For: 2 * time.Second, Fault: "flap", Seed: 5},
 		}})
-		found := checkFor(made, "names")
+		found := runCheckers(made, "names")
 		switch decided := func(f Finding) bool { return !f.Undecided }; {
 		case len(found) == 0:
 			h, correctHistories[seed] = made, made
@@ -54,41 +53,41 @@ func recordedBy(t *testing.T, seed uint64) *History {
 	c := *h
 	c.Ops, c.FinalRoom = slices.Clone(h.Ops), slices.Clone(h.FinalRoom)
 	for i := range c.Ops {
-		c.Ops[i].Seen, c.Ops[i].Lines = slices.Clone(c.Ops[i].Seen), slices.Clone(c.Ops[i].Lines)
+		c.Ops[i].Seen, c.Ops[i].Messages = slices.Clone(c.Ops[i].Seen), slices.Clone(c.Ops[i].Messages)
 	}
 	c.Applied = slices.Clone(h.Applied)
 	for i := range c.Applied {
-		c.Applied[i].Lines = slices.Clone(c.Applied[i].Lines)
+		c.Applied[i].Messages = slices.Clone(c.Applied[i].Messages)
 	}
 	return &c
 }
 
-// quickSearch returns porcupine's time limit for one name in these tests. A search usually takes a
-// tenth of a second, so it is faster to record another history than to wait for a long one.
-func quickSearch() time.Duration {
+// shortSearchTimeout returns porcupine's time limit for one nickname in these tests. A search usually takes a tenth
+// of a second, so recording another history is faster than waiting for a slow search.
+func shortSearchTimeout() time.Duration {
 	if long.Race {
-		return checkTime
+		return searchTimeout
 	}
-	return checkTime / 4
+	return searchTimeout / 4
 }
 
-// checkFor checks a history for a test of one checker. It leaves out porcupine's search unless that
-// checker is "names".
-func checkFor(h *History, by string) []Finding {
+// runCheckers runs the checkers on a history. It skips porcupine's slow search unless the checker under test is
+// "names".
+func runCheckers(h *History, checker string) []Finding {
 	found := checkWithoutSearch(h)
-	if by == "names" && h.Complete {
-		found = append(found, checkNames(h, quickSearch())...)
+	if checker == "names" && h.Complete {
+		found = append(found, checkOwnership(h, shortSearchTimeout())...)
 	}
 	return found
 }
 
-// finds reports whether the checker finds an error in the history. If it finds none, undecided reports
+// detectsViolation reports whether the checker finds an error in the history. If it finds none, undecided reports
 // whether a search has reached its time limit.
-func finds(t *testing.T, h *History, by string) (found, undecided bool) {
+func detectsViolation(t *testing.T, h *History, checker string) (found, undecided bool) {
 	t.Helper()
-	for _, f := range checkFor(h, by) {
+	for _, f := range runCheckers(h, checker) {
 		switch {
-		case f.By != by:
+		case f.Checker != checker:
 		case f.Undecided:
 			undecided = true
 		default:
@@ -99,24 +98,24 @@ func finds(t *testing.T, h *History, by string) (found, undecided bool) {
 	return false, undecided
 }
 
-// mustFind fails unless the checker finds an error in the history.
-func mustFind(t *testing.T, h *History, by string) {
+// mustDetect fails unless the checker finds an error in the history.
+func mustDetect(t *testing.T, h *History, checker string) {
 	t.Helper()
-	if found, undecided := finds(t, h, by); !found {
-		t.Errorf("%s found no error (undecided: %t); other findings: %v", by, undecided, checkWithoutSearch(h))
+	if found, undecided := detectsViolation(t, h, checker); !found {
+		t.Errorf("%s found no error (undecided: %t); other findings: %v", checker, undecided, checkWithoutSearch(h))
 	}
 }
 
-// mustFindInSome fails unless the checker finds an error in one of several histories. It is for
-// errors that not every history can show.
-func mustFindInSome(t *testing.T, by string, sabotage func(*History)) {
+// mustDetectInSomeHistory fails unless the checker finds an error in at least one of several sabotaged histories. Use
+// it for bugs that are not observable in every history.
+func mustDetectInSomeHistory(t *testing.T, checker string, sabotage func(*History)) {
 	t.Helper()
 	long.Only(t, "it plays many seeds")
 	timeouts := 0
-	for seed := range uint64(histories) {
-		h := recordedBy(t, firstHistory+seed)
+	for seed := range uint64(numHistories) {
+		h := correctHistoryForSeed(t, firstHistorySeed+seed)
 		sabotage(h)
-		found, undecided := finds(t, h, by)
+		found, undecided := detectsViolation(t, h, checker)
 		if found {
 			return
 		}
@@ -124,16 +123,17 @@ func mustFindInSome(t *testing.T, by string, sabotage func(*History)) {
 			timeouts++
 		}
 	}
-	t.Errorf("%s found no error in %d histories, of which %d were undecided", by, histories, timeouts)
+	t.Errorf("%s found no error in %d histories, of which %d were undecided", checker, numHistories, timeouts)
 }
 
-// mustFindInNames fails unless porcupine finds an error in the first history that it can decide.
-func mustFindInNames(t *testing.T, sabotage func(*History)) {
+// mustDetectOwnershipViolation fails unless porcupine finds an error in the first sabotaged history that it can check
+// without timing out.
+func mustDetectOwnershipViolation(t *testing.T, sabotage func(*History)) {
 	t.Helper()
-	for seed := range uint64(histories) {
-		h := recordedBy(t, firstHistory+seed)
+	for seed := range uint64(numHistories) {
+		h := correctHistoryForSeed(t, firstHistorySeed+seed)
 		sabotage(h)
-		found, undecided := finds(t, h, "names")
+		found, undecided := detectsViolation(t, h, "names")
 		if found {
 			return
 		}
@@ -141,15 +141,15 @@ func mustFindInNames(t *testing.T, sabotage func(*History)) {
 			t.Fatal("names found no error")
 		}
 	}
-	t.Errorf("none of %d histories could be decided in time", histories)
+	t.Errorf("none of %d histories could be decided in time", numHistories)
 }
 
-// middleOp returns the middle one of the operations that fit.
-func middleOp(t *testing.T, h *History, fits func(*Op) bool) *Op {
+// middleOp returns the operation in the middle of all operations that satisfy match.
+func middleOp(t *testing.T, h *History, match func(*Op) bool) *Op {
 	t.Helper()
 	var all []*Op
 	for i := range h.Ops {
-		if fits(&h.Ops[i]) {
+		if match(&h.Ops[i]) {
 			all = append(all, &h.Ops[i])
 		}
 	}
@@ -159,7 +159,7 @@ func middleOp(t *testing.T, h *History, fits func(*Op) bool) *Op {
 	return all[len(all)/2]
 }
 
-func acceptedPost(op *Op) bool { return op.Kind == Post && op.Outcome == OK }
+func isAcceptedPost(op *Op) bool { return op.Kind == Post && op.Outcome == OK }
 
 // TestSaboteurStaleRead uses clients that read without checking that the data is current, and
 // nodes that are cut off. It records a real run instead of changing a history.
@@ -170,114 +170,114 @@ func TestSaboteurStaleRead(t *testing.T) {
 		{At: 9 * time.Second, For: 6 * time.Second, Fault: "isolate leader", Seed: 2},
 		{At: 17 * time.Second, For: 8 * time.Second, Fault: "crash", Seed: 3},
 	}})
-	mustFind(t, h, "room")
-	// There is only this history, so the search gets its full time.
-	found := checkNames(h, checkTime)
+	mustDetect(t, h, "room")
+	// There is no other history to fall back on, so the search gets the full timeout.
+	found := checkOwnership(h, searchTimeout)
 	if !slices.ContainsFunc(found, func(f Finding) bool { return !f.Undecided }) {
 		t.Errorf("names found no error: %v", found)
 	}
 }
 
 func TestSaboteurLosesAcceptedPost(t *testing.T) {
-	h := recorded(t)
-	op := middleOp(t, h, acceptedPost)
-	lost := func(l Line) bool { return l.Text == op.Text }
+	h := correctHistory(t)
+	op := middleOp(t, h, isAcceptedPost)
+	lost := func(l Message) bool { return l.Text == op.Text }
 	h.FinalRoom = slices.DeleteFunc(h.FinalRoom, lost)
 	for i := range h.Applied {
-		h.Applied[i].Lines = slices.DeleteFunc(h.Applied[i].Lines, lost)
+		h.Applied[i].Messages = slices.DeleteFunc(h.Applied[i].Messages, lost)
 	}
-	mustFind(t, h, "room")
+	mustDetect(t, h, "room")
 }
 
-func TestSaboteurLosesPostFromOneState(t *testing.T) {
-	h := recorded(t)
-	read := middleOp(t, h, func(op *Op) bool { return len(op.Lines) == keeps })
-	read.Lines = slices.Delete(read.Lines, 3, 4)
-	mustFind(t, h, "room")
+func TestSaboteurLosesPostOnOneReplica(t *testing.T) {
+	h := correctHistory(t)
+	read := middleOp(t, h, func(op *Op) bool { return len(op.Messages) == inMemoryMessages })
+	read.Messages = slices.Delete(read.Messages, 3, 4)
+	mustDetect(t, h, "room")
 }
 
-// TestSaboteursInArchives records real runs. In each, a node returns with an older copy of its archive and a
-// newer snapshot.
-func TestSaboteursInArchives(t *testing.T) {
+// TestSaboteurFaultyArchiveStores records a real run for each faulty archive store. In each run, a node restarts with
+// an archive backup that is older than its snapshot.
+func TestSaboteurFaultyArchiveStores(t *testing.T) {
 	long.Only(t, "it simulates a cluster for each faulty archive")
 	for name, c := range map[string]struct {
-		plant func(cluster.ArchiveStore) cluster.ArchiveStore
-		laws  []string
+		wrap       func(cluster.ArchiveStore) cluster.ArchiveStore
+		invariants []string
 	}{
 		"drops rows":             {faulty.DropsRows, []string{ledger.Kept}},
-		"keeps older":            {faulty.KeepsOlder, []string{ledger.Kept, ledger.Erased}},
+		"keeps older":            {faulty.IgnoresRevisions, []string{ledger.Kept, ledger.Erased}},
 		"ignores erasures":       {faulty.IgnoresErasures, []string{ledger.Erased}},
-		"fills with nothing":     {faulty.FillsWithNothing, []string{ledger.Kept}},
-		"fills without erasures": {faulty.FillsWithoutErasures, []string{ledger.Erased}},
+		"fills with nothing":     {faulty.BackfillsWithoutRows, []string{ledger.Kept}},
+		"fills without erasures": {faulty.BackfillsWithoutErasures, []string{ledger.Erased}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			h := Run(t, Plan{Seed: 5, Nodes: 3, Length: 9 * time.Second, PlantInArchive: c.plant, Steps: []Step{
+			h := Run(t, Plan{Seed: 5, Nodes: 3, Length: 9 * time.Second, WrapArchive: c.wrap, Steps: []Step{
 				{At: 7 * time.Second, Fault: "snapshot"},
 				{At: 8 * time.Second, For: 100 * time.Millisecond, Fault: "archive put back", Seed: 1},
 			}})
-			for _, law := range c.laws {
-				if found := checkArchives(h); !slices.Contains(checkers(found), law) {
-					t.Errorf("%q is not found broken: %v", law, found)
+			for _, invariant := range c.invariants {
+				if found := checkArchives(h); !slices.Contains(failedCheckers(found), invariant) {
+					t.Errorf("%q is not found broken: %v", invariant, found)
 				}
 			}
 		})
 	}
 }
 
-func TestSaboteurReadsNoArchive(t *testing.T) {
-	h := recorded(t)
+func TestSaboteurRunWithoutArchiveReadsIsInconclusive(t *testing.T) {
+	h := correctHistory(t)
 	h.Archives.Looks = nil
-	mustFind(t, h, "effort")
+	mustDetect(t, h, "effort")
 }
 
-func TestSaboteurDoublesPost(t *testing.T) {
-	h := recorded(t)
+func TestSaboteurDuplicatesPost(t *testing.T) {
+	h := correctHistory(t)
 	l := h.FinalRoom[len(h.FinalRoom)/2]
 	l.ID = h.FinalRoom[len(h.FinalRoom)-1].ID
 	l.ID.Sub++
 	h.FinalRoom = append(h.FinalRoom, l)
-	mustFind(t, h, "room")
+	mustDetect(t, h, "room")
 }
 
 func TestSaboteurSwapsPostsOnOneNode(t *testing.T) {
-	h := recorded(t)
-	lines := h.Applied[1].Lines
+	h := correctHistory(t)
+	lines := h.Applied[1].Messages
 	lines[3], lines[4] = lines[4], lines[3]
-	mustFind(t, h, "room")
+	mustDetect(t, h, "room")
 }
 
-// TestSaboteurSwapsPostsOnAllNodes swaps two lines everywhere, so that only their times show the
-// error.
+// TestSaboteurSwapsPostsOnAllNodes swaps two messages on every node, so that only the real-time order of the posts
+// reveals the error.
 func TestSaboteurSwapsPostsOnAllNodes(t *testing.T) {
-	h := recorded(t)
-	i := slices.IndexFunc(h.FinalRoom, func(l Line) bool {
+	h := correctHistory(t)
+	i := slices.IndexFunc(h.FinalRoom, func(l Message) bool {
 		op := middleOp(t, h, func(op *Op) bool { return op.Kind == Post && op.Text == l.Text })
 		next := slices.IndexFunc(h.Ops, func(o Op) bool {
-			return o.Kind == Post && o.Outcome == OK && o.Call > op.Return && o.Who != op.Who && o.Text == after(h, l).Text
+			return o.Kind == Post && o.Outcome == OK && o.Call > op.Return && o.Identity != op.Identity && o.Text == messageAfter(h, l).Text
 		})
 		return op.Outcome == OK && next >= 0
 	})
 	a, b := h.FinalRoom[i], h.FinalRoom[i+1]
-	swap := func(l *Line) {
+	swap := func(l *Message) {
 		switch l.Text {
 		case a.Text:
-			*l = Line{a.ID, b.Who, b.Nick, b.Text}
+			*l = Message{a.ID, b.Identity, b.Nick, b.Text}
 		case b.Text:
-			*l = Line{b.ID, a.Who, a.Nick, a.Text}
+			*l = Message{b.ID, a.Identity, a.Nick, a.Text}
 		}
 	}
 	for i := range h.FinalRoom {
 		swap(&h.FinalRoom[i])
 	}
-	for _, tale := range h.Applied {
-		for i := range tale.Lines {
-			swap(&tale.Lines[i])
+	for _, segment := range h.Applied {
+		for i := range segment.Messages {
+			swap(&segment.Messages[i])
 		}
 	}
 	for i := range h.Ops {
-		for j := range h.Ops[i].Lines {
-			swap(&h.Ops[i].Lines[j])
+		for j := range h.Ops[i].Messages {
+			swap(&h.Ops[i].Messages[j])
 		}
 		switch op := &h.Ops[i]; op.Text {
 		case a.Text:
@@ -286,50 +286,51 @@ func TestSaboteurSwapsPostsOnAllNodes(t *testing.T) {
 			op.Event = a.ID
 		}
 	}
-	mustFind(t, h, "room")
+	mustDetect(t, h, "room")
 }
 
-// after returns the line of the room that follows l.
-func after(h *History, l Line) Line {
+// messageAfter returns the message that follows l in the room, or l if it is the last message.
+func messageAfter(h *History, l Message) Message {
 	i := slices.Index(h.FinalRoom, l)
 	return h.FinalRoom[min(i+1, len(h.FinalRoom)-1)]
 }
 
-func TestSaboteurGrantsWhatAnotherHolds(t *testing.T) {
-	mustFindInNames(t, func(h *History) {
+func TestSaboteurGrantsNickHeldByAnotherUser(t *testing.T) {
+	mustDetectOwnershipViolation(t, func(h *History) {
 		op := middleOp(t, h, func(op *Op) bool {
-			return op.Kind == Take && op.Code == fsm.Taken && len(op.Seen) == 1 && op.Seen[0].State == lease.Held
+			return op.Kind == Claim && op.Code == fsm.Taken && len(op.Seen) == 1 && op.Seen[0].State == lease.Held
 		})
 		op.Outcome, op.Code, op.Seen, op.Token = OK, 0, nil, 1_000_000
 	})
 }
 
-// handoverOp returns a grant of a name that another identity owned before, and the previous token.
-func handoverOp(t *testing.T, h *History) (op *Op, before id.Token) {
+// findOwnerChange returns a granted claim of a nickname that another identity owned before, and the previous owner's
+// token.
+func findOwnerChange(t *testing.T, h *History) (op *Op, before id.Token) {
 	t.Helper()
-	op = middleOp(t, h, func(op *Op) bool { return op.Kind == Take && op.Outcome == OK && previousToken(h, *op) != 0 })
+	op = middleOp(t, h, func(op *Op) bool { return op.Kind == Claim && op.Outcome == OK && previousToken(h, *op) != 0 })
 	return op, previousToken(h, *op)
 }
 
-// previousToken returns the newest token before op's that another identity got for the name, or
-// zero.
+// previousToken returns the token of the grant that preceded op for the same nickname. It returns zero if there is no
+// such grant or if it went to the same identity.
 func previousToken(h *History, op Op) (token id.Token) {
 	var who id.Identity
 	for _, o := range h.Ops {
-		if o.Kind == Take && o.Outcome == OK && o.Name == op.Name && o.Token < op.Token && o.Token > token {
-			token, who = o.Token, o.Who
+		if o.Kind == Claim && o.Outcome == OK && o.Name == op.Name && o.Token < op.Token && o.Token > token {
+			token, who = o.Token, o.Identity
 		}
 	}
-	if who == op.Who {
+	if who == op.Identity {
 		return 0
 	}
 	return token
 }
 
 // replaceTokens replaces tokens in all operations.
-func replaceTokens(h *History, by map[id.Token]id.Token) {
+func replaceTokens(h *History, replacements map[id.Token]id.Token) {
 	change := func(t *id.Token) {
-		if to, ok := by[*t]; ok {
+		if to, ok := replacements[*t]; ok {
 			*t = to
 		}
 	}
@@ -341,40 +342,41 @@ func replaceTokens(h *History, by map[id.Token]id.Token) {
 	}
 }
 
-func TestSaboteurRepeatsToken(t *testing.T) {
-	mustFindInNames(t, func(h *History) {
-		op, before := handoverOp(t, h)
+func TestSaboteurReusesFencingToken(t *testing.T) {
+	mustDetectOwnershipViolation(t, func(h *History) {
+		op, before := findOwnerChange(t, h)
 		replaceTokens(h, map[id.Token]id.Token{op.Token: before})
-		mustFind(t, h, "tokens")
+		mustDetect(t, h, "tokens")
 	})
 }
 
-// TestSaboteurGrantsTokensThatFall keeps the tokens of each name in order. Only a comparison
-// between names shows the error.
-func TestSaboteurGrantsTokensThatFall(t *testing.T) {
-	h := recorded(t)
-	first := middleOp(t, h, func(op *Op) bool { return op.Kind == Take && op.Outcome == OK })
+// TestSaboteurGrantsDecreasingTokens swaps the tokens of two nicknames. The tokens of each nickname remain in order,
+// so only a comparison across nicknames reveals the error.
+func TestSaboteurGrantsDecreasingTokens(t *testing.T) {
+	h := correctHistory(t)
+	first := middleOp(t, h, func(op *Op) bool { return op.Kind == Claim && op.Outcome == OK })
 	later := middleOp(t, h, func(op *Op) bool {
-		return op.Kind == Take && op.Outcome == OK && op.Name != first.Name && op.Token > first.Token+3
+		return op.Kind == Claim && op.Outcome == OK && op.Name != first.Name && op.Token > first.Token+3
 	})
 	replaceTokens(h, map[id.Token]id.Token{first.Token: later.Token, later.Token: first.Token})
-	mustFind(t, h, "tokens")
+	mustDetect(t, h, "tokens")
 }
 
-// TestSaboteurEndsLeasesEarly claims a longer TTL and grace period than the cluster had.
-func TestSaboteurEndsLeasesEarly(t *testing.T) {
-	mustFindInSome(t, "names", func(h *History) { h.TTL = 5 * time.Second })
-	mustFindInSome(t, "names", func(h *History) { h.Grace = 4 * time.Second })
+// TestSaboteurExpiresLeasesEarly gives the checker a longer TTL or grace period than the cluster used, so that
+// expiries appear to be early.
+func TestSaboteurExpiresLeasesEarly(t *testing.T) {
+	mustDetectInSomeHistory(t, "names", func(h *History) { h.TTL = 5 * time.Second })
+	mustDetectInSomeHistory(t, "names", func(h *History) { h.Grace = 4 * time.Second })
 }
 
-func TestSaboteurEndsLeaseLate(t *testing.T) {
-	h := recorded(t)
-	dead := h.Silences[0]
+func TestSaboteurExpiresLeaseLate(t *testing.T) {
+	h := correctHistory(t)
+	dead := h.Outages[0]
 	var session id.Session
-	var was Seen
+	var was ObservedNick
 	for _, op := range h.Ops {
-		if op.Kind == Take && op.Outcome == OK && op.Node == dead.Node && op.Process == dead.Process && op.Session.Incarnation != 0 {
-			session, was = op.Session, Seen{Name: op.Name, State: lease.Held, Owner: op.Who, Token: op.Token, Live: []id.Session{op.Session}, Whole: true}
+		if op.Kind == Claim && op.Outcome == OK && op.Node == dead.Node && op.Process == dead.Process && op.Session.Incarnation != 0 {
+			session, was = op.Session, ObservedNick{Name: op.Name, State: lease.Held, Owner: op.Identity, Token: op.Token, Live: []id.Session{op.Session}, LiveComplete: true}
 		}
 	}
 	read := middleOp(t, h, func(op *Op) bool {
@@ -383,41 +385,41 @@ func TestSaboteurEndsLeaseLate(t *testing.T) {
 	if session == (id.Session{}) {
 		t.Fatal("the crashed node had no session")
 	}
-	i := slices.IndexFunc(read.Seen, func(s Seen) bool { return s.Name == was.Name })
+	i := slices.IndexFunc(read.Seen, func(s ObservedNick) bool { return s.Name == was.Name })
 	read.Seen[i] = was
-	mustFind(t, h, "late")
+	mustDetect(t, h, "late")
 }
 
-func TestSaboteurKeepsGraceTooLong(t *testing.T) {
+func TestSaboteurEndsGracePeriodLate(t *testing.T) {
 	keep := func(h *History) {
 		read := middleOp(t, h, func(op *Op) bool {
-			return op.Kind == Read && op.Outcome == OK && slices.ContainsFunc(op.Seen, func(s Seen) bool { return s.State == lease.Grace })
+			return op.Kind == Read && op.Outcome == OK && slices.ContainsFunc(op.Seen, func(s ObservedNick) bool { return s.State == lease.Grace })
 		})
 		read.Clock = read.Clock.Add(clusterDuration(grace + expirySlack + time.Second))
 	}
-	h := recorded(t)
+	h := correctHistory(t)
 	keep(h)
-	mustFind(t, h, "late")
-	t.Run("names", func(t *testing.T) { mustFindInSome(t, "names", keep) })
+	mustDetect(t, h, "late")
+	t.Run("names", func(t *testing.T) { mustDetectInSomeHistory(t, "names", keep) })
 }
 
-func TestSaboteurAcceptsPostOfADeadSession(t *testing.T) {
-	h := recorded(t)
-	op := middleOp(t, h, func(op *Op) bool { return op.Kind == Stale && op.Outcome == Refused })
+func TestSaboteurAcceptsPostFromEndedSession(t *testing.T) {
+	h := correctHistory(t)
+	op := middleOp(t, h, func(op *Op) bool { return op.Kind == StalePost && op.Outcome == Refused })
 	op.Outcome, op.Code = OK, 0
-	mustFind(t, h, "room")
+	mustDetect(t, h, "room")
 
-	h = recorded(t)
-	op = middleOp(t, h, func(op *Op) bool { return op.Kind == Stale && op.Outcome == Refused })
+	h = correctHistory(t)
+	op = middleOp(t, h, func(op *Op) bool { return op.Kind == StalePost && op.Outcome == Refused })
 	last := h.FinalRoom[len(h.FinalRoom)-1].ID
 	last.Sub++
-	h.FinalRoom = append(h.FinalRoom, Line{last, op.Who, op.Name, op.Text})
-	mustFind(t, h, "room")
+	h.FinalRoom = append(h.FinalRoom, Message{last, op.Identity, op.Name, op.Text})
+	mustDetect(t, h, "room")
 }
 
-// TestSaboteurAcceptsPostAfterLeaving moves an accepted post behind the end of its session.
+// TestSaboteurAcceptsPostAfterLeaving moves an accepted post to after the end of its session.
 func TestSaboteurAcceptsPostAfterLeaving(t *testing.T) {
-	mustFindInNames(t, func(h *History) {
+	mustDetectOwnershipViolation(t, func(h *History) {
 		left := middleOp(t, h, func(op *Op) bool {
 			return op.Kind == Leave && op.Outcome == OK && len(op.From) == 1 &&
 				slices.ContainsFunc(h.Ops, func(o Op) bool { return o.Kind == Post && o.Outcome == OK && o.Seat == op.Seat && o.Name == op.From[0] })
@@ -430,17 +432,17 @@ func TestSaboteurAcceptsPostAfterLeaving(t *testing.T) {
 	})
 }
 
-func TestSaboteurDoesNothing(t *testing.T) {
+func TestSaboteurRunWithoutFaultsIsInconclusive(t *testing.T) {
 	long.SkipIfShort(t, "it simulates a cluster to test the checks")
-	mustFind(t, Run(t, Plan{Seed: 1, Nodes: 3, Length: 10 * time.Second}), "effort")
+	mustDetect(t, Run(t, Plan{Seed: 1, Nodes: 3, Length: 10 * time.Second}), "effort")
 }
 
-// TestSaboteurMakesNoProgress records a real run. Its second round keeps a partition, of which
-// askProgress does not know, so that one node seems to work and accepts nothing.
+// TestSaboteurMakesNoProgress records a real run. Its second round has a persistent partition that probeProgress does
+// not account for, so one node appears healthy but accepts no command.
 func TestSaboteurMakesNoProgress(t *testing.T) {
 	long.SkipIfShort(t, "it simulates a cluster to test the checks")
-	h := Run(t, Plan{Seed: 1, Nodes: 3, Past: []Round{{{Fault: "crash leader", Stays: true}}, {{Fault: "halves", Stays: true}}}})
-	mustFind(t, h, "progress")
+	h := Run(t, Plan{Seed: 1, Nodes: 3, InitialRounds: []Round{{{Fault: "crash leader", Persistent: true}}, {{Fault: "halves", Persistent: true}}}})
+	mustDetect(t, h, "progress")
 	if len(h.Probes) != 5 {
 		t.Fatalf("want probes through two nodes and then through three, got %+v", h.Probes)
 	}
@@ -449,64 +451,65 @@ func TestSaboteurMakesNoProgress(t *testing.T) {
 		t.Errorf("two of three nodes made no progress: %+v", h.Probes)
 	}
 	h.Probes[0].Took = h.Probes[0].Limit + time.Second
-	mustFind(t, h, "progress")
+	mustDetect(t, h, "progress")
 }
 
-// TestSaboteurPutsConfigurationBack lets raft on one node use an older configuration than its log
-// has, as after a snapshot that arrived late.
-func TestSaboteurPutsConfigurationBack(t *testing.T) {
-	h := recorded(t)
+// TestSaboteurRevertsRaftConfiguration makes Raft on one node appear to use an older configuration than its log
+// contains, as if it had installed a delayed snapshot.
+func TestSaboteurRevertsRaftConfiguration(t *testing.T) {
+	h := correctHistory(t)
 	h.Samples = slices.Clone(h.Samples)
 	for i, s := range h.Samples {
 		if s.Node == "n2" && s.At > 30*time.Second {
 			h.Samples[i].Used = s.Used[:2]
 		}
 	}
-	mustFind(t, h, "configuration")
+	mustDetect(t, h, "configuration")
 }
 
 // TestSaboteurStoresOldConfiguration gives one node a snapshot with the first configuration. Raft
 // uses that one, so only the comparison with other nodes shows the error.
 func TestSaboteurStoresOldConfiguration(t *testing.T) {
-	h := recorded(t)
+	h := correctHistory(t)
 	h.Samples = slices.Clone(h.Samples)
 	first, last := h.Samples[0].Stored[0], &h.Samples[len(h.Samples)-1]
 	first.Through = last.Applied
 	last.Stored, last.Used = []sim.StoredConfiguration{first}, first.Servers
-	mustFind(t, h, "configuration")
+	mustDetect(t, h, "configuration")
 }
 
-func TestSaboteurPutsLastIndexBack(t *testing.T) {
-	h := recorded(t)
+func TestSaboteurRewindsLastIndex(t *testing.T) {
+	h := correctHistory(t)
 	h.Samples = slices.Clone(h.Samples)
 	for i, s := range h.Samples {
 		if s.Node == "n2" && s.At > 35*time.Second {
 			h.Samples[i].RaftLast = h.Samples[0].RaftLast
 		}
 	}
-	mustFind(t, h, "indexes")
+	mustDetect(t, h, "indexes")
 }
 
-func TestSaboteurLeadsWithoutVote(t *testing.T) {
-	h := recorded(t)
-	healing := h.Healings[0]
-	healing.Servers = slices.Clone(healing.Servers)
-	leader := slices.IndexFunc(healing.Servers, func(s raft.Server) bool { return s.ID == healing.ID })
-	healing.Servers[leader].Suffrage = raft.Nonvoter
-	h.Healings = []Healing{healing}
-	mustFind(t, h, "leader")
+func TestSaboteurMakesNonVoterLeader(t *testing.T) {
+	h := correctHistory(t)
+	recovery := h.Recoveries[0]
+	recovery.Servers = slices.Clone(recovery.Servers)
+	leader := slices.IndexFunc(recovery.Servers, func(s raft.Server) bool { return s.ID == recovery.ID })
+	recovery.Servers[leader].Suffrage = raft.Nonvoter
+	h.Recoveries = []Recovery{recovery}
+	mustDetect(t, h, "leader")
 }
 
-// TestSaboteurElectsAgainAndAgain records a real run, in which healthy nodes take the leadership in turn.
-func TestSaboteurElectsAgainAndAgain(t *testing.T) {
+// TestSaboteurCausesRepeatedElections records a real run in which two healthy nodes keep transferring leadership to
+// each other.
+func TestSaboteurCausesRepeatedElections(t *testing.T) {
 	long.SkipIfShort(t, "it simulates a cluster to test the checks")
-	burst := Burst{Steps: []Step{{Fault: "lead in turn", Stays: true}}, CountsElections: true}
-	mustFind(t, Run(t, Plan{Seed: 1, Nodes: 2, Bursts: []Burst{burst}}), "elections")
+	burst := Burst{Steps: []Step{{Fault: "lead in turn", Persistent: true}}, CountsElections: true}
+	mustDetect(t, Run(t, Plan{Seed: 1, Nodes: 2, Bursts: []Burst{burst}}), "elections")
 }
 
-// TestSaboteurHidesVoterFromStatus records a real run, whose status overlooks a voter that is down.
+// TestSaboteurHidesVoterFromStatus records a real run in which `status --strict` ignores a voter that is down.
 func TestSaboteurHidesVoterFromStatus(t *testing.T) {
 	long.SkipIfShort(t, "it simulates a cluster to test the checks")
-	burst := Burst{Steps: []Step{{Fault: "crash", Stays: true}}}
-	mustFind(t, Run(t, Plan{Seed: 1, Nodes: 3, LenientStatus: true, Bursts: []Burst{burst}}), "status")
+	burst := Burst{Steps: []Step{{Fault: "crash", Persistent: true}}}
+	mustDetect(t, Run(t, Plan{Seed: 1, Nodes: 3, LenientStatus: true, Bursts: []Burst{burst}}), "status")
 }

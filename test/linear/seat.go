@@ -14,49 +14,49 @@ import (
 	"moniker/test/sim"
 )
 
-// process is one process of a node.
+// process is one run of a node, from its start until it stops or crashes.
 type process struct {
 	node *cluster.Node
 	name string
-	// counts the node's processes from 1
+	// number is 1 for the node's first process and increases with each restart.
 	number int
 	// closed when the process has ended
 	ended <-chan struct{}
 }
 
-// seatClient is a cluster.Seat with a record of everything that is done with it.
-type seatClient struct {
-	w      *testCluster
-	lane   int
-	who    id.Identity
-	number int
-	at     process
+// recordingSeat wraps a cluster.Seat and records all of its operations in the history.
+type recordingSeat struct {
+	w        *testCluster
+	clientID int
+	identity id.Identity
+	number   int
+	proc     process
 
 	mu            sync.Mutex
 	seat          *cluster.Seat
-	possibleNames []string // every name that it may have
-	name          string   // the name that it had at the last look
-	reattaching   *Op      // the operation by which the seat is attaching itself again
-	reattachments int      // how often that began
-	dead          bool     // it has no session and will not get one
+	possibleNames []string // every nickname that the seat may hold
+	name          string   // the nickname that the seat held when last checked
+	reattaching   *Op      // the Reattach operation in flight, if any
+	reattachments int      // number of Reattach operations started
+	dead          bool     // the seat has no session and will not get one
 	leaving       bool     // leave was called
 }
 
-func (w *testCluster) open(lane int, who id.Identity, at process) *seatClient {
-	s := &seatClient{w: w, lane: lane, who: who, number: int(w.seats.Add(1)), at: at}
+func (w *testCluster) openSeat(clientID int, identity id.Identity, proc process) *recordingSeat {
+	s := &recordingSeat{w: w, clientID: clientID, identity: identity, number: int(w.seats.Add(1)), proc: proc}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.seat = at.node.Open(who, "", s.woken)
+	s.seat = proc.node.Open(identity, "", s.onWake)
 	return s
 }
 
-func (s *seatClient) newOp(k Kind) *Op {
-	return &Op{Kind: k, Lane: s.lane, Seat: s.number, Who: s.who, Node: s.at.name, Process: s.at.number}
+func (s *recordingSeat) newOp(k Kind) *Op {
+	return &Op{Kind: k, ClientID: s.clientID, Seat: s.number, Identity: s.identity, Node: s.proc.name, Process: s.proc.number}
 }
 
-// woken is the seat's wake function. It records that the seat lost its session and is attaching
-// itself again, and the result. The node calls it before it proposes that.
-func (s *seatClient) woken() {
+// onWake is the seat's wake callback. It records the start and the result of the Reattach operation that follows the
+// loss of a session. The node calls onWake before it proposes the reattachment.
+func (s *recordingSeat) onWake() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.leaving {
@@ -79,7 +79,7 @@ func (s *seatClient) woken() {
 	case h.Attached:
 		s.name = h.Nick.Key
 	case s.name != "" && h.Refused == nil:
-		op := s.newOp(Again)
+		op := s.newOp(Reattach)
 		op.Name = s.name
 		s.reattaching = s.w.rec.begin(op)
 		s.reattachments++
@@ -91,12 +91,12 @@ func (s *seatClient) woken() {
 func setRefusal(op *Op, a fsm.Answer) {
 	op.Outcome, op.Code, op.Inc = Refused, a.Code, a.From
 	if a.Refusal != nil && a.Refusal.Rival.State != lease.Free {
-		op.Seen = []Seen{seenOf(a.Refusal.Rival.Nick.Key, a.Refusal.Rival, false)}
+		op.Seen = []ObservedNick{newObservedNick(a.Refusal.Rival.Nick.Key, a.Refusal.Rival, false)}
 	}
 }
 
-func seenOf(name string, st lease.Status, whole bool) Seen {
-	return Seen{Name: name, State: st.State, Owner: st.Owner, Token: st.Token, Until: st.Until, Live: slices.Clone(st.Live), Whole: whole}
+func newObservedNick(name string, st lease.Status, liveComplete bool) ObservedNick {
+	return ObservedNick{Name: name, State: st.State, Owner: st.Owner, Token: st.Token, Until: st.Until, Live: slices.Clone(st.Live), LiveComplete: liveComplete}
 }
 
 // setOutcome records an answer or an error.
@@ -108,39 +108,39 @@ func setOutcome(op *Op, a fsm.Answer, err error) {
 		setRefusal(op, a)
 	case errors.Is(err, cluster.ErrUnknown):
 		op.Outcome, op.Err = Unknown, err.Error()
-		op.GaveUp, op.Return, op.Done = op.Return, never, never
+		op.Abandoned, op.Return, op.Done = op.Return, never, never
 	default:
 		op.Outcome, op.Err = Unsent, err.Error()
 	}
 }
 
-// clock returns the cluster time that the process has applied.
-func (p process) clock() (now id.Time) {
+// clusterTime returns the cluster time that the process has applied.
+func (p process) clusterTime() (now id.Time) {
 	p.node.View(func(st *fsm.State) { now = st.Time() })
 	return now
 }
 
-// take claims a name and reports whether the seat has it now.
-func (s *seatClient) take(name string, patience time.Duration) bool {
-	op := s.newOp(Take)
+// claim claims a nickname and reports whether the claim was granted.
+func (s *recordingSeat) claim(name string, timeout time.Duration) bool {
+	op := s.newOp(Claim)
 	op.Name = name
 	s.mu.Lock()
-	turns := s.reattachments
+	reattachments := s.reattachments
 	op.From = slices.Clone(s.possibleNames)
 	sure := s.name != "" && len(s.possibleNames) == 1 && s.reattaching == nil
 	s.mu.Unlock()
 	s.w.rec.begin(op)
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	a, err := s.seat.Take(ctx, sim.Name(name))
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	a, err := s.seat.Take(ctx, sim.Nick(name))
 	cancel()
-	clock := s.at.clock()
+	clock := s.proc.clusterTime()
 	h := s.seat.Holds()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.w.rec.end(op, func(op *Op) {
 		setOutcome(op, a, err)
 		op.Clock = clock
-		op.Sure = sure && turns == s.reattachments
+		op.FromCertain = sure && reattachments == s.reattachments
 		if op.Outcome == OK {
 			op.Token = a.Token
 			if h.Session.Incarnation == a.From {
@@ -162,10 +162,10 @@ func (s *seatClient) take(name string, patience time.Duration) bool {
 	return false
 }
 
-// leave gives up the seat. It returns what the seat held, and whether its session has certainly
-// ended.
-func (s *seatClient) leave(quit bool, patience time.Duration) (had cluster.Holding, over bool) {
-	had = s.seat.Holds()
+// leave leaves the seat. It returns the session and nickname that the seat held, and whether the session has
+// certainly ended.
+func (s *recordingSeat) leave(quit bool, timeout time.Duration) (held cluster.Holding, ended bool) {
+	held = s.seat.Holds()
 	op := s.newOp(Leave)
 	op.Quit = quit
 	s.mu.Lock()
@@ -173,28 +173,28 @@ func (s *seatClient) leave(quit bool, patience time.Duration) (had cluster.Holdi
 	op.From, op.Name = slices.Clone(s.possibleNames), s.name
 	s.mu.Unlock()
 	select {
-	case <-s.at.ended:
-		return had, false
+	case <-s.proc.ended:
+		return held, false
 	default:
 	}
 	s.w.rec.begin(op)
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	how := fsm.LinkLost
 	if quit {
 		how = fsm.GaveUp
 	}
 	a, err := s.seat.Leave(ctx, how)
 	cancel()
-	clock := s.at.clock()
+	clock := s.proc.clusterTime()
 	s.w.rec.end(op, func(op *Op) {
 		setOutcome(op, a, err)
-		op.Clock, op.Session = clock, had.Session
+		op.Clock, op.Session = clock, held.Session
 	})
-	return had, op.Outcome == OK
+	return held, op.Outcome == OK
 }
 
-// post posts a line. done is closed when the outcome is known.
-func (s *seatClient) post(text string) (done chan struct{}, with cluster.Holding) {
+// post sends a message. done is closed when the outcome is known.
+func (s *recordingSeat) post(text string) (done chan struct{}, held cluster.Holding) {
 	done = make(chan struct{})
 	h := s.seat.Holds()
 	op := s.newOp(Post)
@@ -203,7 +203,7 @@ func (s *seatClient) post(text string) (done chan struct{}, with cluster.Holding
 	s.seat.Do(func(session id.Session, token id.Token) fsm.Command {
 		if session == h.Session && token == h.Token {
 			op.Name = h.Nick.Key
-			with = h
+			held = h
 		}
 		op.Session, op.Token = session, token
 		return fsm.Post{Session: session, Token: token, Room: room, Text: text}
@@ -211,6 +211,6 @@ func (s *seatClient) post(text string) (done chan struct{}, with cluster.Holding
 		s.w.rec.end(op, func(op *Op) { setOutcome(op, a, err) })
 		close(done)
 	})
-	s.w.rec.stopWaiting(op)
-	return done, with
+	s.w.rec.markAbandoned(op)
+	return done, held
 }

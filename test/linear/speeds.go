@@ -11,10 +11,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// maxUsualWrite is the slowest write of a disk without a fault.
-const maxUsualWrite = 30 * time.Millisecond
+// maxNormalWriteLatency is the highest write latency of a healthy disk.
+const maxNormalWriteLatency = 30 * time.Millisecond
 
-// setLatency sets the latency that a link has outside its spikes.
+// setLatency sets the normal latency of a link, to which spikes are added.
 func (w *testCluster) setLatency(x oneWayLink, d time.Duration) {
 	w.mu.Lock()
 	w.latencies[x] = d
@@ -22,28 +22,28 @@ func (w *testCluster) setLatency(x oneWayLink, d time.Duration) {
 	w.c.Net.SetLatency(x.from, x.to, d)
 }
 
-// setSpike adds to the latency of links, until the next call.
-func (w *testCluster) setSpike(links []oneWayLink, spike time.Duration) {
+// setLatencySpike adds spike to the normal latency of the links, replacing any previous spike.
+func (w *testCluster) setLatencySpike(links []oneWayLink, spike time.Duration) {
 	for _, x := range links {
 		w.mu.Lock()
-		usual := cmp.Or(w.latencies[x], delay)
+		usual := cmp.Or(w.latencies[x], baseLatency)
 		w.mu.Unlock()
 		w.c.Net.SetLatency(x.from, x.to, usual+spike)
 	}
 }
 
-// drawSpeeds gives each host a distance and a disk of ordinary speed until resetSpeeds, so that elections take
-// long enough for faults to meet them.
-func drawSpeeds(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
+// randomizeSpeeds gives each host a random but realistic network and disk latency until resetSpeeds is called, so
+// that elections last long enough for faults to hit them.
+func randomizeSpeeds(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
 	return w.setSpeeds(func(*hostNode) (distance, write time.Duration) {
-		return millis(oneOf(r, 1, 5, 15, 30)), oneOf(r, millis(1), millis(10), maxUsualWrite)
+		return millis(oneOf(r, 1, 5, 15, 30)), oneOf(r, millis(1), millis(10), maxNormalWriteLatency)
 	}), nil
 }
 
-// moveOneAway puts one follower at another site until resetSpeeds, so that it learns everything last. It
-// prefers the follower with the lowest id, which is the first choice of a failover.
-func moveOneAway(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
-	followers := w.inState(raft.Follower)
+// makeFollowerRemote raises one follower's network latency until resetSpeeds is called, so that the follower receives
+// every message last. It prefers the follower with the lowest ID, which is the first choice in a failover.
+func makeFollowerRemote(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
+	followers := w.hostsInState(raft.Follower)
 	if len(followers) == 0 {
 		return "", nil
 	}
@@ -55,55 +55,56 @@ func moveOneAway(w *testCluster, r *rand.Rand, _ time.Duration) (string, func())
 		if h == far {
 			return millis(8 + r.IntN(16)), millis(2)
 		}
-		return delay / 4, millis(2)
+		return baseLatency / 4, millis(2)
 	}), nil
 }
 
-// setSpeeds sets and describes the speeds of all hosts. A link has the larger distance of its ends as latency.
-func (w *testCluster) setSpeeds(of func(*hostNode) (distance, write time.Duration)) string {
+// setSpeeds sets the network and disk latency of every host and returns a description. A link's latency is the larger
+// of its two hosts' distances.
+func (w *testCluster) setSpeeds(speedsOf func(*hostNode) (distance, write time.Duration)) string {
 	distances := map[string]time.Duration{}
-	var did []string
-	for _, h := range w.all() {
-		distance, write := of(h)
-		h.SlowDisk(write)
+	var descs []string
+	for _, h := range w.allHosts() {
+		distance, write := speedsOf(h)
+		h.SetDiskLatency(write)
 		distances[h.Name] = distance
-		did = append(did, fmt.Sprintf("%s is %v away and writes in %v", h.Name, distance, write))
+		descs = append(descs, fmt.Sprintf("%s is %v away and writes in %v", h.Name, distance, write))
 	}
-	for _, h := range w.all() {
+	for _, h := range w.allHosts() {
 		for _, x := range w.linksFrom(h) {
 			w.setLatency(x, max(distances[x.from], distances[x.to]))
 		}
 	}
-	return strings.Join(did, ", ")
+	return strings.Join(descs, ", ")
 }
 
 func (w *testCluster) resetSpeeds() {
-	for _, h := range w.all() {
-		h.SlowDisk(0)
+	for _, h := range w.allHosts() {
+		h.SetDiskLatency(0)
 		for _, x := range w.linksFrom(h) {
-			w.setLatency(x, delay)
+			w.setLatency(x, baseLatency)
 		}
 	}
 }
 
-// unevenDisks makes some writes of all hosts slow. The hosts still count for a majority. If such faults
-// overlap, the newest one holds until all have ended.
-func unevenDisks(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
+// addDiskJitter slows down a fraction of the disk writes on all hosts. The hosts still count towards a majority. If
+// several of these faults overlap, the settings of the newest apply until all have ended.
+func addDiskJitter(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
 	oneIn := oneOf(r, 5, 10, 20)
-	tail := oneOf(r, millis(400), millis(600), maxNeededWrite-maxUsualWrite)
+	tail := oneOf(r, millis(400), millis(600), maxQuorumWriteLatency-maxNormalWriteLatency)
 	set := func(oneIn int) {
-		for _, h := range w.all() {
-			h.UnevenDisk(oneIn, tail)
+		for _, h := range w.allHosts() {
+			h.SetDiskJitter(oneIn, tail)
 		}
 	}
 	set(oneIn)
 	w.slowestWrite = max(w.slowestWrite, tail)
-	return fmt.Sprintf("one write in %d takes %v longer", oneIn, tail), w.hold("uneven disks", func() { set(0) })
+	return fmt.Sprintf("one write in %d takes %v longer", oneIn, tail), w.refCountFault("uneven disks", func() { set(0) })
 }
 
-// unevenLinks delays what a host sends and receives now and then, as lost packets do.
-func unevenLinks(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
-	h := w.likelyLeader(r)
+// addLinkJitter occasionally delays a host's traffic in both directions, to simulate packet loss.
+func addLinkJitter(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
+	h := w.leaderOrRandomHost(r)
 	if h == nil {
 		return "", nil
 	}
@@ -117,9 +118,9 @@ func unevenLinks(w *testCluster, r *rand.Rand, _ time.Duration) (string, func())
 				late = append(late, x)
 			}
 		}
-		w.setSpike(late, tail)
+		w.setLatencySpike(late, tail)
 		pause(period)
-		w.setSpike(late, 0)
+		w.setLatencySpike(late, 0)
 	})
 	return fmt.Sprintf("the links of %s take %v longer now and then", h.Name, tail), stop
 }

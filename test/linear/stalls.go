@@ -10,80 +10,80 @@ import (
 )
 
 const (
-	largeMessage = 3 << 10         // bytes; more than a handshake, and less than a snapshot
-	catchTime    = 3 * time.Second // how long a stall waits for a message
+	largeMessageSize  = 3 << 10         // bytes; more than a handshake, and less than a snapshot
+	stallMatchTimeout = 3 * time.Second // how long stallConnection waits for a matching message
 )
 
-// stall catches a connection to the absent host, which returns for that. It waits for a large
-// message there, such as the snapshot with which the host catches up. If no host is absent, it
-// takes the next message to any. from is nil if it has caught none.
-func (w *testCluster) stall(r *rand.Rand, halfway bool) (s *memnet.Stall, from, to *hostNode) {
-	to, burst := w.absent, largeMessage
+// stallConnection brings the absent voter back and stalls the first connection that sends it a large message, such as
+// a snapshot. If no voter is absent, it stalls the next message to a random host. The returned hosts are nil if no
+// connection was stalled.
+func (w *testCluster) stallConnection(r *rand.Rand, halfway bool) (s *memnet.Stall, from, to *hostNode) {
+	to, burst := w.absent, largeMessageSize
 	if to == nil {
-		to, burst = w.randomIdle(r), 1+r.IntN(300)
+		to, burst = w.randomAvailableHost(r), 1+r.IntN(300)
 	}
 	if to == nil {
 		return nil, nil, nil
 	}
 	s = w.c.Net.Stall(to.Name, burst, halfway)
-	w.endAbsence()
+	w.endVoterAbsence()
 	select {
 	case name := <-s.Caught():
-		all := w.all()
+		all := w.allHosts()
 		if i := slices.IndexFunc(all, func(h *hostNode) bool { return h.Name == name }); i >= 0 {
 			return s, all[i], to
 		}
-	case <-time.After(catchTime):
+	case <-time.After(stallMatchTimeout):
 	}
 	s.Release()
 	return nil, nil, nil
 }
 
-// delayConnection holds one connection back for longer than any time-out of a call, from the start
-// of a message or from its middle. The other connections of its link flow.
+// delayConnection stalls one connection, at the start or in the middle of a message, for longer than any RPC timeout.
+// Other connections on the same link are unaffected.
 func delayConnection(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
 	halfway := r.IntN(4) == 0
-	s, from, to := w.stall(r, halfway)
+	s, from, to := w.stallConnection(r, halfway)
 	if from == nil {
 		return "", nil
 	}
-	late := time.Duration(5500+r.IntN(3000)) * time.Millisecond
-	w.lateUntil = max(w.lateUntil, w.rec.now()+late+3*sampleEvery) // so that samples show what it did
-	from.heldUntil = max(from.heldUntil, w.rec.now()+late)
+	duration := time.Duration(5500+r.IntN(3000)) * time.Millisecond
+	w.delayedUntil = max(w.delayedUntil, w.rec.now()+duration+3*sampleInterval) // leave time for samples to capture the effect
+	from.stalledUntil = max(from.stalledUntil, w.rec.now()+duration)
 	w.background.Go(func() {
-		pause(late)
-		w.rec.note("the late connection from %s to %s flows", from.Name, to.Name)
+		pause(duration)
+		w.rec.annotate("the late connection from %s to %s flows", from.Name, to.Name)
 		s.Release()
 	})
-	return fmt.Sprintf("a connection from %s to %s is %v late (halfway: %v)", from.Name, to.Name, late, halfway), nil
+	return fmt.Sprintf("a connection from %s to %s is %v late (halfway: %v)", from.Name, to.Name, duration, halfway), nil
 }
 
 // freezeSender freezes a host in the middle of a message. Its connections stay open.
 func freezeSender(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
-	s, from, to := w.stall(r, true)
+	s, from, to := w.stallConnection(r, true)
 	if from == nil {
 		return "", nil
 	}
-	pause(2 * delay) // the first half arrives
-	did, thaw := w.freeze(from, r)
-	if did == "" {
+	pause(2 * baseLatency) // let the first half of the message arrive
+	desc, thaw := w.freeze(from, r)
+	if desc == "" {
 		s.Release()
 		return "", nil
 	}
-	return did + " in the middle of a message to " + to.Name, func() { s.Release(); thaw() }
+	return desc + " in the middle of a message to " + to.Name, func() { s.Release(); thaw() }
 }
 
-// slowDisk makes each write of the leader or another host take 100 ms to 4 s, which is less than
-// the watchdog allows. Most are fast enough to be needed for a majority.
+// slowDisk makes each disk write of a random host take 100 ms to 4 s, which is below the watchdog's limit. In most
+// cases the host remains fast enough to count towards a majority.
 func slowDisk(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
-	h := w.randomIdle(r)
-	if h == nil || h.write > 0 {
+	h := w.randomAvailableHost(r)
+	if h == nil || h.writeLatency > 0 {
 		return "", nil
 	}
 	write := time.Duration(100+r.IntN(400)) * time.Millisecond * []time.Duration{1, 1, 2, 8}[r.IntN(4)]
 	set := func(d time.Duration) {
-		h.write, w.slowestWrite = d, max(w.slowestWrite, d)
-		h.SlowDisk(d)
+		h.writeLatency, w.slowestWrite = d, max(w.slowestWrite, d)
+		h.SetDiskLatency(d)
 	}
 	set(write)
 	return fmt.Sprintf("the disk of %s takes %v for a write", h.Name, write), func() { set(0) }

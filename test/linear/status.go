@@ -8,49 +8,50 @@ import (
 	"time"
 )
 
-// The status has statusTime, and statusWrites times the slowest write of any disk, to notice a voter that
-// accepts no command. It calls a node behind after 10 s.
+// `status --strict` must detect a voter that accepts no command within statusTimeout plus statusWrites times the
+// highest write latency of any disk. It reports a node as lagging after 10 s.
 const (
-	statusTime   = 15 * time.Second
-	statusWrites = 20
+	statusTimeout = 15 * time.Second
+	statusWrites  = 20
 )
 
-// FalseStatus records that `status --strict` passed both before and after a voter failed a probe.
-type FalseStatus struct {
-	Asked string // the nodes on which it passed
-	Probe Probe
+// StatusMiss records that `status --strict` passed both before and after a voter failed a probe.
+type StatusMiss struct {
+	PassingNodes string // the nodes on which `status --strict` passed
+	Probe        Probe
 }
 
 // checkStatus checks that `status --strict` passes only if every voter accepts a command.
 func checkStatus(h *History) (found []Finding) {
-	for _, s := range h.FalseStatuses {
-		found = append(found, Finding{By: "status", What: fmt.Sprintf("status --strict passes on %s at %.3fs and %v later, but the voter %s accepts no command meanwhile; faults that stay: %s",
-			s.Asked, s.Probe.At.Seconds(), s.Probe.Limit, s.Probe.Node, s.Probe.Faults)})
+	for _, s := range h.StatusMisses {
+		found = append(found, Finding{Checker: "status", Message: fmt.Sprintf("status --strict passes on %s at %.3fs and %v later, but the voter %s accepts no command meanwhile; faults that stay: %s",
+			s.PassingNodes, s.Probe.At.Seconds(), s.Probe.Limit, s.Probe.Node, s.Probe.Faults)})
 	}
 	return found
 }
 
-// askStatus probes every voter if `status --strict` passes on any host, while the lasting faults stay.
-func (w *testCluster) askStatus() {
-	passing := w.passStrictStatus(w.idle())
+// probeStrictStatus probes every voter if `status --strict` passes on any host while the persistent faults are
+// active. It records a StatusMiss if a probe fails and the status still passes.
+func (w *testCluster) probeStrictStatus() {
+	passing := w.hostsPassingStrictStatus(w.availableHosts())
 	if len(passing) == 0 {
 		return
 	}
 	voters := w.voters()
-	probe := Probe{At: w.rec.now(), Limit: statusTime + statusWrites*w.slowestWrite, Faults: w.describeLasting()}
+	probe := Probe{At: w.rec.now(), Limit: statusTimeout + statusWrites*w.slowestWrite, Faults: w.describePersistentFaults()}
 	for i, p := range w.probeAll(voters, probe) {
 		if p.Took <= p.Limit || !slices.Contains(w.voters(), voters[i]) {
 			continue
 		}
-		passing = w.passStrictStatus(passing)
+		passing = w.hostsPassingStrictStatus(passing)
 		if len(passing) > 0 {
-			w.falseStatuses = append(w.falseStatuses, FalseStatus{namesOf(passing), p})
+			w.statusMisses = append(w.statusMisses, StatusMiss{formatHostNames(passing), p})
 		}
 	}
 }
 
-// passStrictStatus returns the hosts on which `status --strict` would exit with 0.
-func (w *testCluster) passStrictStatus(hosts []*hostNode) (passing []*hostNode) {
+// hostsPassingStrictStatus returns the hosts on which `status --strict` would exit with 0.
+func (w *testCluster) hostsPassingStrictStatus(hosts []*hostNode) (passing []*hostNode) {
 	passes := make([]bool, len(hosts))
 	var asking sync.WaitGroup
 	for i, h := range hosts {

@@ -1,6 +1,6 @@
-// Package long is the one switch for the long runs of the tests: MONIKER_LONG=1. A long run builds an
-// old release, plays many seeds, waits for real time-outs, or needs root or a program other than Go.
-// CI sets the switch. Without it, `go test ./...` passes on any machine in a few minutes.
+// Package long gates the long tests behind one environment variable, MONIKER_LONG=1. A long test builds an old
+// release, runs many seeds, waits for real timeouts, or needs root or a program other than Go. CI sets the variable.
+// Without it, `go test ./...` passes on any machine in a few minutes.
 package long
 
 import (
@@ -11,74 +11,74 @@ import (
 	"testing"
 )
 
-// Enabled reports whether the long runs are switched on. The flag -short switches them off.
+// Enabled reports whether long tests are enabled. The -short flag disables them.
 //
-// The cache of go test notices the switch only if a test reads it. It does not watch TestMain.
+// The go test cache tracks MONIKER_LONG only if a test reads it. A read in TestMain is not tracked.
 func Enabled() bool {
 	return os.Getenv("MONIKER_LONG") == "1" && !testing.Short()
 }
 
-// Only skips the test unless the long runs are switched on. why says what makes it a long run.
-func Only(t testing.TB, why string) {
+// Only skips the test unless long tests are enabled. The reason explains what makes the test long.
+func Only(t testing.TB, reason string) {
 	t.Helper()
 	if !Enabled() {
-		t.Skip("only with MONIKER_LONG=1: " + why)
+		t.Skip("only with MONIKER_LONG=1: " + reason)
 	}
 }
 
-// SkipIfShort skips the test under -short. why says what takes the time.
-func SkipIfShort(t testing.TB, why string) {
+// SkipIfShort skips the test under -short. The reason explains what makes the test slow.
+func SkipIfShort(t testing.TB, reason string) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("not with -short: " + why)
+		t.Skip("not with -short: " + reason)
 	}
 }
 
-// Size returns how much a test does, such as its number of seeds: short with the flag -short,
-// full in a long run, and usual otherwise. A long run with the race detector has the usual size,
-// because there each repetition takes ten times as long.
+// Size selects the size of a test's workload, such as its number of seeds. It returns the first argument under
+// -short, the third if long tests are enabled, and the second otherwise. With the race detector, long tests also get
+// the second, because each repetition takes ten times as long.
 func Size[T any](short, usual, full T) T {
 	switch {
 	case testing.Short():
 		return short
-	case fullSize():
+	case isFullSize():
 		return full
 	}
 	return usual
 }
 
-func fullSize() bool { return Enabled() && !Race }
+func isFullSize() bool { return Enabled() && !Race }
 
-// FewerRandomCases makes package rapid draw a quarter of its 100 cases, unless Size is the full one.
-// RAPID_CHECKS and the flag -rapid.checks override that. The number holds for the whole package,
-// so each random test calls this function at its top level, before t.Parallel.
+// FewerRandomCases reduces the number of cases that package rapid generates from 100 to 25, except in long runs
+// without the race detector. RAPID_CHECKS and the -rapid.checks flag take precedence. The number applies to the whole
+// package, so each property test must call this function at its top level, before t.Parallel.
 func FewerRandomCases() {
-	if !fullSize() && os.Getenv("RAPID_CHECKS") == "" {
-		setDefault("rapid.checks", 25)
+	if !isFullSize() && os.Getenv("RAPID_CHECKS") == "" {
+		setFlagDefault("rapid.checks", 25)
 	}
 }
 
-// Parallel lets n tests run at a time, for a package whose tests mostly wait. The flag -parallel
-// overrides that. TestMain calls it.
+// Parallel lets n tests run at a time, unless the -parallel flag is set. Call it from the TestMain of a package whose
+// tests mostly wait.
 //
 // With the race detector at most four run at a time, because more would starve each other.
 func Parallel(n int) {
 	if Race {
 		n = min(n, 4)
 	}
-	setDefault("test.parallel", n)
+	setFlagDefault("test.parallel", n)
 }
 
-// CollectGarbageLessOften speeds up tests that allocate much and keep little. GOGC overrides it.
-// TestMain calls it.
+// CollectGarbageLessOften raises the GC target, unless GOGC is set. This speeds up tests that allocate a lot of
+// short-lived memory. Call it from TestMain.
 func CollectGarbageLessOften() {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400)
 	}
 }
 
-// setDefault sets a flag unless it is set already, as by the command line.
-func setDefault(name string, value int) {
+// setFlagDefault sets a flag unless it has already been set, for example on the command line.
+func setFlagDefault(name string, value int) {
 	given := false
 	flag.Visit(func(f *flag.Flag) { given = given || f.Name == name })
 	if given {

@@ -1,5 +1,5 @@
-// Package memarchive is an archive in memory, for simulations and for the tests of readers. It does what
-// package archival says in the plainest way, so the tests of the SQLite archive compare with it.
+// Package memarchive provides an in-memory archive for simulations and for tests of code that reads archives. It is
+// the simplest implementation of package archival's rules, and serves as the reference model for the SQLite archive.
 package memarchive
 
 import (
@@ -15,7 +15,7 @@ import (
 
 // Archive implements cluster.ArchiveStore. Its zero value is empty. Close keeps its content, as a file would.
 type Archive struct {
-	// PageWork is how many rows one page looks at, so that tests meet short pages. Zero is no bound.
+	// PageWork limits how many rows are examined per page, so that tests encounter short pages. Zero means no limit.
 	PageWork int
 
 	mu       sync.Mutex
@@ -25,7 +25,7 @@ type Archive struct {
 	fault    error
 }
 
-// Fail makes every call return err, until it is called with nil. Rebuild ends archival.ErrDamaged too.
+// Fail makes the archive's operations return err, until Fail is called with nil. Rebuild also clears the error.
 func (a *Archive) Fail(err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -163,14 +163,14 @@ func (a *Archive) Places(context.Context) ([]archival.Usage, error) {
 	return slices.SortedFunc(maps.Values(all), func(a, b archival.Usage) int { return strings.Compare(a.Place, b.Place) }), a.fault
 }
 
-// Size implements cluster.ArchiveStore. It counts deleted messages too, because that takes no time.
+// Size implements cluster.ArchiveStore. To run in constant time, it includes deleted messages in the count.
 func (a *Archive) Size() archival.Size {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return archival.Size{Messages: int64(len(a.rows))}
 }
 
-// Work implements cluster.ArchiveStore. Write leaves nothing to do.
+// Work implements cluster.ArchiveStore. There is never any deferred work, because Write applies erasures immediately.
 func (a *Archive) Work(ctx context.Context) (more bool, err error) { return false, a.Scrub(ctx) }
 
 // Scrub implements cluster.ArchiveStore.
@@ -180,7 +180,7 @@ func (a *Archive) Scrub(context.Context) error {
 	return a.fault
 }
 
-// Rebuild implements cluster.ArchiveStore. It saves nothing, as if the file was deleted.
+// Rebuild implements cluster.ArchiveStore. It discards all content, as if the file had been deleted.
 func (a *Archive) Rebuild(context.Context) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -1,6 +1,6 @@
-// Package memlog is the core of the fake cluster: a real state machine and an archive in memory, behind
-// a log without Raft. It imports no layer above fsm, so the tests of every such layer can use it.
-// Package sshfront/internal/fakecluster adds nodes, seats and a replica that falls behind.
+// Package memlog is the core of the fake cluster. It drives a real state machine and an in-memory archive from a log
+// without Raft. It imports no layer above fsm, so the tests of all those layers can use it. Package
+// sshfront/internal/fakecluster adds nodes, seats and a lagging replica.
 package memlog
 
 import (
@@ -16,8 +16,8 @@ import (
 type Log struct {
 	State   *fsm.State
 	Archive memarchive.Archive
-	Index   id.Index                  // of the last entry
-	Numbers map[id.Incarnation]uint64 // of the last numbered proposal of each incarnation
+	Index   id.Index                  // index of the last entry
+	Numbers map[id.Incarnation]uint64 // the last proposal number of each incarnation
 	Now     id.Time                   // cluster time, which only the test advances
 	Start   time.Time                 // the wall clock at cluster time zero
 }
@@ -41,7 +41,8 @@ func (l *Log) Commit(from id.Incarnation, c fsm.Command) fsm.Outcome {
 	return l.Apply(l.Append(from, c))
 }
 
-// Append returns the next entry without applying it. A numbered command gets the next number of from.
+// Append returns the next entry without applying it. If the command needs a proposal number, it gets the next number
+// of the proposing incarnation.
 func (l *Log) Append(from id.Incarnation, c fsm.Command) Entry {
 	p := fsm.Proposal{From: from, Command: c}
 	if c.Kind() > fsm.KindExit && c.Kind() != fsm.KindRaiseLevel {
@@ -60,7 +61,8 @@ func (l *Log) Apply(e Entry) fsm.Outcome {
 	return out
 }
 
-// ApplyTo applies the entry to a state. It panics on an error, because any goroutine may call it.
+// ApplyTo applies the entry to st. It panics on error instead of failing the test, because it may be called from any
+// goroutine.
 func (e Entry) ApplyTo(st *fsm.State) fsm.Outcome {
 	out, err := st.Apply(e.index, 1, e.data)
 	if err != nil {

@@ -1,105 +1,105 @@
 package model
 
-// mono returns the node's monotonic clock, which stops while the machine sleeps.
-func (w *move) mono(n uint8) uint8 { return w.Real - w.Nodes[n].Slept }
+// monotonicTime returns the node's monotonic clock, which stops while the machine sleeps.
+func (w *transition) monotonicTime(n uint8) uint8 { return w.Real - w.Nodes[n].Slept }
 
-// running reports whether the node's process can act now.
-func (w *move) running(n uint8) bool {
+// isRunning reports whether the node's process can act now.
+func (w *transition) isRunning(n uint8) bool {
 	node := &w.Nodes[n]
 	return node.Alive && !node.Stopped && !node.Asleep
 }
 
-// leads reports whether there is a leader that has reached the phase and can act.
-func (w *move) leads(phase Phase) bool {
-	return w.Leader.Phase >= phase && w.running(w.Leader.Node)
+// hasActiveLeader reports whether the leader is running and has reached at least the given phase.
+func (w *transition) hasActiveLeader(phase LeaderPhase) bool {
+	return w.Leader.Phase >= phase && w.isRunning(w.Leader.Node)
 }
 
-// elect makes n the leader of a new term. The given number of the last leader's pending entries
+// electLeader makes n the leader of a new term. The given number of the last leader's pending entries
 // survive.
-func (w *move) elect(n, survive uint8) {
+func (w *transition) electLeader(n, survive uint8) {
 	last := w.Leader
 	for _, e := range last.Pending[:survive] {
 		w.log("an entry of term %d survives", w.Term)
 		w.commit(e, w.Term)
 	}
-	if survive < last.PendingN && w.Left[lateAppend] > 0 && w.Nodes[last.Node].Alive {
+	if survive < last.PendingN && w.MovesLeft[lateAppend] > 0 && w.Nodes[last.Node].Alive {
 		w.Old, w.OldBy = last.Pending[survive], last.Node
 	}
 	w.Term++
 	w.Stuck = false
 	w.Leader = Leadership{Node: n, Phase: elected}
-	if !w.on(AnchorAfterBarrier) {
-		w.Leader.Clock = w.anchor()
+	if !w.isEnabled(AnchorAfterBarrier) {
+		w.Leader.Clock = w.initialLeaderClock()
 	}
-	if !w.on(MarkAfterBarrier) {
-		w.Leader.Mark = w.mono(n)
+	if !w.isEnabled(MarkAfterBarrier) {
+		w.Leader.Mark = w.monotonicTime(n)
 	}
 	w.replicate()
 }
 
-// anchor returns the start of the new leader's clock, according to the entries that it has
-// applied.
-func (w *move) anchor() uint8 {
-	at := w.Nodes[w.Leader.Node].Sees.Now
-	if !w.on(TimeStandsStill) {
+// initialLeaderClock returns the cluster time at which a new leader starts its clock, based on the entries that it
+// has applied.
+func (w *transition) initialLeaderClock() uint8 {
+	at := w.Nodes[w.Leader.Node].Replica.Now
+	if !w.isEnabled(TimeStandsStill) {
 		at += w.Real - w.Stamped
 	}
 	return at
 }
 
-// barrier lets the new leader apply all committed entries, start its clock and propose
+// completeBarrier lets the new leader apply all committed entries, start its clock and propose
 // LeaderStart.
-func (w *move) barrier() {
+func (w *transition) completeBarrier() {
 	r := &w.Leader
 	w.applyAll(r.Node)
-	if w.on(AnchorAfterBarrier) {
-		r.Clock = w.anchor()
+	if w.isEnabled(AnchorAfterBarrier) {
+		r.Clock = w.initialLeaderClock()
 	}
-	if w.on(MarkAfterBarrier) {
-		r.Mark = w.mono(r.Node)
+	if w.isEnabled(MarkAfterBarrier) {
+		r.Mark = w.monotonicTime(r.Node)
 	}
 	w.log("its clock starts at %d", r.Clock)
 	r.Phase = starting
-	if !w.on(LeaderStartFirst) {
+	if !w.isEnabled(LeaderStartFirst) {
 		r.StartMissing = true
 		w.log("LeaderStart is still to come")
-		w.open(w.RenewTime)
+		w.startAcceptingCommands(w.RenewTime)
 		return
 	}
-	w.giveToRaft(Entry{N: 1, Cmds: [maxEntry]Cmd{{Verb: leaderStart}}})
+	w.submitToRaft(Entry{N: 1, Cmds: [maxEntry]Cmd{{Verb: leaderStart}}})
 }
 
-func (w *move) open(chances uint8) {
+func (w *transition) startAcceptingCommands(renewTime uint8) {
 	w.Leader.Phase = open
-	w.leaderOpened(chances)
+	w.recordLeaderReady(renewTime)
 	w.log("%n is open", w.Leader.Node)
 }
 
-// turn updates the leader's clock.
-func (w *move) turn() {
+// advanceLeaderClock updates the leader's clock.
+func (w *transition) advanceLeaderClock() {
 	r := &w.Leader
-	mono := w.mono(r.Node)
+	mono := w.monotonicTime(r.Node)
 	elapsed := mono - r.Mark
 	r.Mark = mono
 	stalled := r.PendingN > 0 && mono-r.Pending[0].At > 1
 	switch {
-	case !w.on(LeaderClock):
+	case !w.isEnabled(LeaderClock):
 		r.Clock = w.Real + w.Nodes[r.Node].Wall
 		return
-	case stalled && w.on(StallAddsNothing):
+	case stalled && w.isEnabled(StallAddsNothing):
 		return
-	case w.on(TurnCapped):
+	case w.isEnabled(TurnCapped):
 		elapsed = min(elapsed, 1)
 	}
 	r.Clock += elapsed
 }
 
-// giveToRaft stamps an entry and gives it to raft, which commits it at once if nothing prevents
-// that.
-func (w *move) giveToRaft(e Entry) {
+// submitToRaft timestamps an entry and submits it to Raft. The entry commits immediately unless Raft is stalled or
+// slow.
+func (w *transition) submitToRaft(e Entry) {
 	r := &w.Leader
-	w.turn()
-	e.Term, e.Now, e.At = w.Term, r.Clock, w.mono(r.Node)
+	w.advanceLeaderClock()
+	e.Term, e.Now, e.At = w.Term, r.Clock, w.monotonicTime(r.Node)
 	e.RenewTime, e.Gained = w.RenewTime, w.Gained
 	r.Pending[r.PendingN] = e
 	r.PendingN++
@@ -109,7 +109,7 @@ func (w *move) giveToRaft(e Entry) {
 }
 
 // commitOldest commits the oldest pending entry.
-func (w *move) commitOldest() {
+func (w *transition) commitOldest() {
 	r := &w.Leader
 	e := r.Pending[0]
 	copy(r.Pending[:], r.Pending[1:])
@@ -120,8 +120,8 @@ func (w *move) commitOldest() {
 		if r.StartMissing {
 			r.StartMissing = false
 		} else {
-			w.open(e.RenewTime)
-			if w.mono(r.Node) != r.Mark {
+			w.startAcceptingCommands(e.RenewTime)
+			if w.monotonicTime(r.Node) != r.Mark {
 				w.RenewTime++ // the commit took time, and up to a second of that may be lost
 			}
 		}
@@ -129,23 +129,23 @@ func (w *move) commitOldest() {
 	w.replicate()
 }
 
-// tickDue reports whether the leader would propose a Tick: something has expired, no other Tick is
-// pending, and no Renew waits.
-func (w *move) tickDue() bool {
+// isTickDue reports whether the leader should propose a Tick. It should if something has expired, no other Tick is
+// pending, and no Renew is queued.
+func (w *transition) isTickDue() bool {
 	r := &w.Leader
 	for _, e := range r.Pending[:r.PendingN] {
-		if e.Tick && w.on(OneTick) {
+		if e.Tick && w.isEnabled(OneTick) {
 			return false
 		}
 	}
-	if w.on(TickWaitsForRenew) && w.waiting() != 0 {
+	if w.isEnabled(TickWaitsForRenew) && w.queuedRenewalMask() != 0 {
 		return false
 	}
-	return w.due(&w.Nodes[r.Node].Sees, r.Clock)
+	return w.hasDueExpiry(&w.Nodes[r.Node].Replica, r.Clock)
 }
 
-// waiting returns the incarnations whose Renew waits at the leader, one bit each.
-func (w *move) waiting() (mask uint8) {
+// queuedRenewalMask returns a bitmask of the incarnations that have a Renew queued at the leader.
+func (w *transition) queuedRenewalMask() (mask uint8) {
 	r := &w.Leader
 	for _, c := range r.Batch[:r.BatchN] {
 		if c.Verb == renew && c.Num > w.Committed.Inc[c.Inc].Counter {
@@ -155,20 +155,20 @@ func (w *move) waiting() (mask uint8) {
 	return mask
 }
 
-// stampDue reports whether the leader would commit an entry only for its stamp.
-func (w *move) stampDue() bool {
-	sees := &w.Nodes[w.Leader.Node].Sees
-	return w.on(IdleStamps) && w.Leader.PendingN == 0 && w.Leader.Clock > sees.Now && w.needsStamp(sees)
+// isTimestampDue reports whether the leader should commit an empty entry just to advance cluster time.
+func (w *transition) isTimestampDue() bool {
+	sees := &w.Nodes[w.Leader.Node].Replica
+	return w.isEnabled(IdleStamps) && w.Leader.PendingN == 0 && w.Leader.Clock > sees.Now && w.needsTimestamp(sees)
 }
 
 // hasWork reports whether the leader has a reason to propose an entry.
-func (w *move) hasWork() bool {
-	return w.Leader.BatchN > 0 || w.tickDue() || w.stampDue()
+func (w *transition) hasWork() bool {
+	return w.Leader.BatchN > 0 || w.isTickDue() || w.isTimestampDue()
 }
 
 // proposeBatch proposes an entry with the waiting commands, Renews first, and a Tick if one is
 // due.
-func (w *move) proposeBatch(tickOnly bool) {
+func (w *transition) proposeBatch(tickOnly bool) {
 	r := &w.Leader
 	var e Entry
 	for !tickOnly && e.N < maxEntry && r.BatchN > 0 {
@@ -180,26 +180,26 @@ func (w *move) proposeBatch(tickOnly bool) {
 			}
 		}
 		e.Cmds[e.N] = r.Batch[at]
-		if w.story != nil {
-			w.log(w.command(r.Batch[at]))
+		if w.trace != nil {
+			w.log(w.describeCommand(r.Batch[at]))
 		}
 		e.N++
 		copy(r.Batch[at:], r.Batch[at+1:])
 		r.BatchN--
 		r.Batch[r.BatchN] = Cmd{}
 	}
-	e.Waiting = w.waiting()
-	e.Tick = tickOnly || w.tickDue()
+	e.Waiting = w.queuedRenewalMask()
+	e.Tick = tickOnly || w.isTickDue()
 	if e.Tick {
 		w.log("with a Tick")
 	}
-	w.giveToRaft(e)
+	w.submitToRaft(e)
 }
 
-// receive adds a command to the leader's batch. It returns false if no leader accepts it.
-func (w *move) receive(c Cmd) bool {
+// receiveCommand adds a command to the leader's batch. It returns false if no leader accepts it.
+func (w *transition) receiveCommand(c Cmd) bool {
 	r := &w.Leader
-	if !w.leads(open) || r.BatchN == maxBatch {
+	if !w.hasActiveLeader(open) || r.BatchN == maxBatch {
 		return false
 	}
 	r.Batch[r.BatchN] = c
@@ -207,25 +207,25 @@ func (w *move) receive(c Cmd) bool {
 	return true
 }
 
-// letTimePass advances real time by one unit.
-func (w *move) letTimePass() {
+// advanceRealTime advances real time by one unit.
+func (w *transition) advanceRealTime() {
 	r := &w.Leader
-	turns := w.leads(open)
-	works := turns && r.PendingN == 0
-	young := turns && r.PendingN > 0 && w.mono(r.Node) == r.Pending[0].At
+	leaderActive := w.hasActiveLeader(open)
+	works := leaderActive && r.PendingN == 0
+	justProposed := leaderActive && r.PendingN > 0 && w.monotonicTime(r.Node) == r.Pending[0].At
 	w.Real++
 	for n := range w.cfg.Nodes {
 		if w.Nodes[n].Asleep {
 			w.Nodes[n].Slept++
 		}
 	}
-	if turns && w.on(IdleTurns) {
-		w.turn()
+	if leaderActive && w.isEnabled(IdleTurns) {
+		w.advanceLeaderClock()
 	}
 	if works {
 		w.WorkedTime++
 	}
-	if works || young {
-		w.RenewTime++ // an entry that was unapplied for up to a second may still use up that second
+	if works || justProposed {
+		w.RenewTime++ // the first second that an entry is pending still counts against leases
 	}
 }

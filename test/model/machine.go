@@ -1,37 +1,37 @@
 package model
 
 // commit applies an entry to the replicated state. logTerm is the term of the entry in raft's log.
-func (w *move) commit(e Entry, logTerm uint8) {
-	w.entry, w.ran = e, 0
-	w.takeStamp(e, logTerm)
-	if !w.on(ExpiryOnlyInTick) {
-		w.expire()
+func (w *transition) commit(e Entry, logTerm uint8) {
+	w.entry, w.executed = e, 0
+	w.applyTimestamp(e, logTerm)
+	if !w.isEnabled(ExpiryOnlyInTick) {
+		w.expireLeases()
 	}
-	if e.Tick && !w.on(TickLast) {
+	if e.Tick && !w.isEnabled(TickLast) {
 		w.tick()
 	}
 	for _, c := range e.Cmds[:e.N] {
-		w.ran++
-		w.run(c)
+		w.executed++
+		w.runCommand(c)
 	}
-	if e.Tick && w.on(TickLast) {
+	if e.Tick && w.isEnabled(TickLast) {
 		w.tick()
 	}
-	w.checkTruth()
+	w.checkCommittedState()
 }
 
-// takeStamp advances cluster time if the stamp is valid.
-func (w *move) takeStamp(e Entry, logTerm uint8) {
+// applyTimestamp advances cluster time to the entry's timestamp, if the timestamp is valid.
+func (w *transition) applyTimestamp(e Entry, logTerm uint8) {
 	t := &w.Committed
 	switch {
-	case w.on(StampOfItsTerm) && e.Term != logTerm:
+	case w.isEnabled(StampOfItsTerm) && e.Term != logTerm:
 		w.log("its stamp is of term %d, but its term is %d: ignored", e.Term, logTerm)
 		return
-	case e.Now < t.Now && w.on(LaterStampsOnly):
+	case e.Now < t.Now && w.isEnabled(LaterStampsOnly):
 		w.log("its stamp %d is earlier than %d: ignored", e.Now, t.Now)
 		return
 	case e.Now < t.Now:
-		w.breakLaw(lawTime)
+		w.reportViolation(invMonotonicTime)
 	}
 	if t.Now != e.Now {
 		w.log("cluster time is %d", e.Now)
@@ -39,7 +39,7 @@ func (w *move) takeStamp(e Entry, logTerm uint8) {
 	t.Now, w.Stamped = e.Now, w.Real
 }
 
-func (w *move) run(c Cmd) {
+func (w *transition) runCommand(c Cmd) {
 	switch c.Verb {
 	case renew:
 		w.runRenew(c)
@@ -48,31 +48,31 @@ func (w *move) run(c Cmd) {
 	case leaderStart:
 		w.runLeaderStart()
 	case set:
-		w.Committed.Set ^= 1
-		w.log("ttl is %d, grace %d now", w.ttl(&w.Committed), w.grace(&w.Committed))
+		w.Committed.Settings ^= 1
+		w.log("ttl is %d, grace %d now", w.ttl(&w.Committed), w.gracePeriod(&w.Committed))
 	default:
-		w.runNumbered(c)
+		w.runStreamCommand(c)
 	}
 }
 
-// runNumbered executes a command of a stream if it is the next one.
-func (w *move) runNumbered(c Cmd) {
+// runStreamCommand executes a numbered command if it is the next one in its stream.
+func (w *transition) runStreamCommand(c Cmd) {
 	inc := &w.Committed.Inc[c.Inc]
 	if inc.Status != live {
 		w.log("%v of ended %i: refused", uint8(c.Verb), c.Inc)
 		return
 	}
 	switch {
-	case c.Num <= inc.Stream && w.on(OnceOnly):
+	case c.Num <= inc.Stream && w.isEnabled(OnceOnly):
 		w.log("%v number %d again: not executed", uint8(c.Verb), c.Num)
 		return
-	case c.Num > inc.Stream+1 && w.on(GapRefused):
+	case c.Num > inc.Stream+1 && w.isEnabled(GapRefused):
 		w.log("%v number %d, one before it is missing: refused", uint8(c.Verb), c.Num)
 		return
 	}
 	w.markExecuted(c)
 	inc.Stream = max(inc.Stream, c.Num)
-	w.renewed(c, true)
+	w.renewLease(c, true)
 	switch c.Verb {
 	case attach:
 		w.runAttach(c)
@@ -81,48 +81,48 @@ func (w *move) runNumbered(c Cmd) {
 	case post:
 		w.runPost(c)
 	default:
-		w.runLeave(c)
+		w.runDetachOrRelease(c)
 	}
 }
 
-func (w *move) runRenew(c Cmd) {
+func (w *transition) runRenew(c Cmd) {
 	inc := &w.Committed.Inc[c.Inc]
 	if inc.Status != live {
-		if w.on(EndIsFinal) {
+		if w.isEnabled(EndIsFinal) {
 			w.log("Renew of ended %i: refused", c.Inc)
 			return
 		}
 		inc.Status = live
-		w.breakLaw(lawFinal)
+		w.reportViolation(invEndIsFinal)
 	}
 	fresh := c.Num > inc.Counter
-	if !fresh && w.on(RenewCounter) {
+	if !fresh && w.isEnabled(RenewCounter) {
 		w.log("a late copy of %i's Renew %d: ignored", c.Inc, c.Num)
 		return
 	}
 	inc.Counter = max(inc.Counter, c.Num)
-	w.renewed(c, fresh)
+	w.renewLease(c, fresh)
 }
 
-// renewed extends the lease of the command's incarnation.
-func (w *move) renewed(c Cmd, fresh bool) {
+// renewLease extends the lease of the command's incarnation.
+func (w *transition) renewLease(c Cmd, fresh bool) {
 	t := &w.Committed
 	inc := &t.Inc[c.Inc]
 	inc.Renewed, inc.Extended = t.Now, false
 	to := t.Now + w.ttl(t)
-	if w.on(NeverShortens) {
+	if w.isEnabled(NeverShortens) {
 		to = max(to, inc.Deadline)
 	}
 	inc.Deadline = to
 	w.log("%i is renewed until %d", c.Inc, to)
 	if fresh {
-		w.promise(c)
+		w.recordLeaseGuarantee(c)
 	}
 }
 
-func (w *move) runRegister(c Cmd) {
+func (w *transition) runRegister(c Cmd) {
 	t := &w.Committed
-	n := w.IncOf[c.Inc]
+	n := w.NodeOfInc[c.Inc]
 	have := t.Member[n]
 	switch {
 	case have == c.Inc && t.Inc[have].Status == live:
@@ -130,35 +130,35 @@ func (w *move) runRegister(c Cmd) {
 	case have == c.Inc:
 		w.log("Register of ended %i: refused", c.Inc)
 		return
-	case have != c.Token && w.on(CompareAndSwap):
+	case have != c.Token && w.isEnabled(CompareAndSwap):
 		w.log("Register of %i would replace %i, but %n has %i: refused", c.Inc, c.Token, n, have)
 		return
 	}
 	if t.Inc[have].Status == live {
-		if w.Nodes[n].Alive && w.Nodes[n].Trying == have {
-			w.breakLaw(lawReplaced)
+		if w.Nodes[n].Alive && w.Nodes[n].Incarnation == have {
+			w.reportViolation(invNoStaleReplacement)
 		}
-		w.end(have)
+		w.endIncarnation(have)
 	}
 	if t.Inc[c.Inc].Status == ended {
-		w.breakLaw(lawFinal)
+		w.reportViolation(invEndIsFinal)
 	}
 	t.Member[n] = c.Inc
 	t.Inc[c.Inc] = Incarnation{Status: live, Renewed: t.Now, Deadline: t.Now + w.ttl(t)}
 	w.log("%i is live until %d", c.Inc, t.Now+w.ttl(t))
-	w.promise(c)
+	w.recordLeaseGuarantee(c)
 }
 
-func (w *move) runLeaderStart() {
+func (w *transition) runLeaderStart() {
 	t := &w.Committed
 	for i := uint8(1); i <= w.Incs; i++ {
 		inc := &t.Inc[i]
-		if inc.Status != live || (inc.Extended && w.on(OncePerRenewal)) || !w.on(LeaderStartExtends) {
+		if inc.Status != live || (inc.Extended && w.isEnabled(OncePerRenewal)) || !w.isEnabled(LeaderStartExtends) {
 			continue
 		}
 		if !inc.Extended {
-			w.Promises[i].Latest = max(w.Promises[i].Latest, t.Now+w.ttl(t)+1)
-			w.Promises[i].Need = w.ttl(t)
+			w.Guarantees[i].Latest = max(w.Guarantees[i].Latest, t.Now+w.ttl(t)+1)
+			w.Guarantees[i].Need = w.ttl(t)
 		}
 		inc.Extended = true
 		inc.Deadline = max(inc.Deadline, t.Now+w.ttl(t))
@@ -166,40 +166,40 @@ func (w *move) runLeaderStart() {
 	}
 }
 
-// expire ends the leases whose deadline has passed and checks them against their promises.
-func (w *move) expire() {
+// expireLeases expires the leases whose deadline has passed, and checks that none of them expires early.
+func (w *transition) expireLeases() {
 	t := &w.Committed
 	for i := uint8(1); i <= w.Incs; i++ {
-		if t.Inc[i].Status == live && w.deadline(t, i) <= t.Now {
+		if t.Inc[i].Status == live && w.leaseDeadline(t, i) <= t.Now {
 			w.checkExpiry(i)
-			w.end(i)
+			w.endIncarnation(i)
 		}
 	}
 }
 
-// tick ends leases first and grace periods second.
-func (w *move) tick() {
+// tick expires leases and then grace periods.
+func (w *transition) tick() {
 	t := &w.Committed
-	w.expire()
+	w.expireLeases()
 	for k := uint8(1); k <= w.cfg.Names; k++ {
-		if t.Name[k].Owner == 0 || w.until(t, k) > t.Now || t.held(k) {
+		if t.Name[k].Owner == 0 || w.graceDeadline(t, k) > t.Now || t.isHeld(k) {
 			continue
 		}
-		w.checkGrace(k)
+		w.checkGraceExpiry(k)
 		w.log("the grace of %k is over: it is free", k)
-		t.Name[k] = Name{}
+		t.Name[k] = NickLease{}
 	}
 }
 
-// end ends an incarnation and starts the grace periods of its names. The later cleanup is not
+// endIncarnation ends an incarnation and starts the grace periods of its nicknames. The deferred cleanup is not
 // modelled.
-func (w *move) end(i uint8) {
+func (w *transition) endIncarnation(i uint8) {
 	t := &w.Committed
 	t.Inc[i].Status = ended
 	w.log("%i ENDS", i)
 	for s := uint8(1); s <= w.Sess; s++ {
-		if w.SessionInc[s] == i && t.On[s] != 0 {
-			w.leave(s, false)
+		if w.SessionInc[s] == i && t.SessionNick[s] != 0 {
+			w.releaseNick(s, false)
 		}
 	}
 }

@@ -1,202 +1,202 @@
 package model
 
-// now returns the clock that a node uses to check its own lease.
-func (w *move) now(n uint8) uint8 {
-	if w.on(BootClock) {
+// leaseClock returns the current time on the clock that a node uses to check its own lease.
+func (w *transition) leaseClock(n uint8) uint8 {
+	if w.isEnabled(BootClock) {
 		return w.Real
 	}
-	return w.mono(n)
+	return w.monotonicTime(n)
 }
 
-// believes reports whether the node relies on its lease: it can act, its own replica shows the
-// lease, and its last confirmed sign of life is recent enough.
-func (w *move) believes(n uint8) bool {
+// trustsLease reports whether node n considers its lease valid. The node must be running, its replica must show the
+// lease as live, and its last confirmed renewal must be recent enough.
+func (w *transition) trustsLease(n uint8) bool {
 	node := &w.Nodes[n]
-	inc := &node.Sees.Inc[node.Trying]
-	if !w.running(n) || !node.Live || inc.Status != live {
+	inc := &node.Replica.Inc[node.Incarnation]
+	if !w.isRunning(n) || !node.Live || inc.Status != live {
 		return false
 	}
-	lease := w.ttl(&node.Sees)
-	if w.on(WorthApplied) {
+	lease := w.ttl(&node.Replica)
+	if w.isEnabled(WorthApplied) {
 		lease = min(lease, inc.Deadline-inc.Renewed)
 	}
-	if w.on(Margin) {
+	if w.isEnabled(Margin) {
 		lease -= margin
 	}
-	return w.now(n)-node.Sure < lease
+	return w.leaseClock(n)-node.ConfirmedAt < lease
 }
 
 // replicate lets the leader and all followers that do not lag apply the committed entries.
-func (w *move) replicate() {
+func (w *transition) replicate() {
 	for n := range w.cfg.Nodes {
 		leads := w.Leader.Node == n && w.Leader.Phase >= starting
-		if leads || (!w.cfg.Lag && w.running(n) && !w.Nodes[n].Cut) {
+		if leads || (!w.cfg.Lag && w.isRunning(n) && !w.Nodes[n].Partitioned) {
 			w.applyAll(n)
 		}
 	}
 }
 
 // applyAll lets a node apply all committed entries and react to them.
-func (w *move) applyAll(n uint8) {
+func (w *transition) applyAll(n uint8) {
 	node := &w.Nodes[n]
-	if node.Sees == w.Committed {
+	if node.Replica == w.Committed {
 		return
 	}
-	node.Sees = w.Committed
-	inc := &node.Sees.Inc[node.Trying]
-	w.confirm(n)
+	node.Replica = w.Committed
+	inc := &node.Replica.Inc[node.Incarnation]
+	w.confirmAppliedCommands(n)
 	switch {
 	case node.Live && inc.Status != live:
-		w.log("%n learns that %i has ended", n, node.Trying)
-		w.giveUp(n)
+		w.log("%n learns that %i has ended", n, node.Incarnation)
+		w.abandonIncarnation(n)
 	case !node.Live && inc.Status == live:
-		w.incarnationLive(n)
-	case !node.Live && node.Sees.Member[n] != node.Replaces:
+		w.markIncarnationLive(n)
+	case !node.Live && node.Replica.Member[n] != node.Replaces:
 		w.newIncarnation(n)
 	}
 	w.updateSeats(n)
 }
 
-// confirm records which of the node's own commands are applied. A sign of life counts from when it
-// was first sent.
-func (w *move) confirm(n uint8) {
+// confirmAppliedCommands records which of the node's own commands have been applied. Each of them counts as a lease
+// renewal as of the time when it was first sent.
+func (w *transition) confirmAppliedCommands(n uint8) {
 	node := &w.Nodes[n]
-	inc := &node.Sees.Inc[node.Trying]
-	sure := func(at uint8) {
-		if !w.on(FirstSending) {
-			at = w.now(n)
+	inc := &node.Replica.Inc[node.Incarnation]
+	confirmRenewal := func(at uint8) {
+		if !w.isEnabled(FirstSending) {
+			at = w.leaseClock(n)
 		}
-		node.Sure = max(node.Sure, at)
+		node.ConfirmedAt = max(node.ConfirmedAt, at)
 	}
 	for i, at := range node.SentAt {
-		if c := counterAt(uint8(i), node.Counter); at != none && c != 0 && c <= inc.Counter {
+		if c := counterInSlot(uint8(i), node.Counter); at != none && c != 0 && c <= inc.Counter {
 			node.SentAt[i] = none
-			sure(at)
+			confirmRenewal(at)
 		}
 	}
 	for node.OutN > 0 && node.Out[0].Num <= inc.Stream {
 		if c := node.Out[0]; c.Verb == post {
-			w.Lines[c.Post].Fate = settled
+			w.Messages[c.Post].Status = settled
 		}
-		sure(node.OutAt[0])
-		node.drop()
+		confirmRenewal(node.OutAt[0])
+		node.dequeueCommand()
 	}
 }
 
-// counterAt returns the newest counter up to last that is stored at that position.
-func counterAt(place, last uint8) uint8 {
-	for c := last; c > 0 && c+maxUnsure > last; c-- {
-		if c%maxUnsure == place {
+// counterInSlot returns the highest renewal counter, not above last, that maps to the given slot of Node.SentAt.
+func counterInSlot(slot, last uint8) uint8 {
+	for c := last; c > 0 && c+maxUnconfirmed > last; c-- {
+		if c%maxUnconfirmed == slot {
 			return c
 		}
 	}
 	return 0
 }
 
-// drop removes the first command from the stream.
-func (node *Node) drop() {
+// dequeueCommand removes the first command from the stream.
+func (node *Node) dequeueCommand() {
 	copy(node.Out[:], node.Out[1:])
 	copy(node.OutAt[:], node.OutAt[1:])
 	node.OutN--
 	node.Out[node.OutN], node.OutAt[node.OutN] = Cmd{}, 0
 }
 
-// giveUp ends the node's stream and starts a new incarnation. Unapplied posts are reported as
+// abandonIncarnation ends the node's stream and starts a new incarnation. Unapplied posts are reported as
 // unsent.
-func (w *move) giveUp(n uint8) {
+func (w *transition) abandonIncarnation(n uint8) {
 	node := &w.Nodes[n]
 	for node.OutN > 0 {
 		if c := node.Out[0]; c.Verb == post {
-			w.Lines[c.Post].Fate = unsent
+			w.Messages[c.Post].Status = unsent
 			w.log("line %d is shown as unsent", c.Post)
 		}
-		node.drop()
+		node.dequeueCommand()
 	}
 	for i := range w.Seats {
 		if s := &w.Seats[i]; s.Who != 0 && s.Node == n {
-			s.Attached, s.Asking, s.Sess = false, false, 0
+			s.Attached, s.ClaimPending, s.Sess = false, false, 0
 		}
 	}
 	w.newIncarnation(n)
 }
 
 // newIncarnation assigns a new incarnation to the node.
-func (w *move) newIncarnation(n uint8) {
+func (w *transition) newIncarnation(n uint8) {
 	node := &w.Nodes[n]
-	node.Live, node.Trying, node.Counter, node.Next = false, 0, 0, 0
-	node.SentAt = noneSent()
+	node.Live, node.Incarnation, node.Counter, node.Next = false, 0, 0, 0
+	node.SentAt = emptySendTimes()
 	if w.Incs == maxIncs {
-		return // the limit of the search is reached
+		return // the model's limit on incarnations has been reached
 	}
 	w.Incs++
-	w.IncOf[w.Incs] = n
-	node.Trying, node.Replaces, node.FirstTry = w.Incs, node.Sees.Member[n], w.now(n)
+	w.NodeOfInc[w.Incs] = n
+	node.Incarnation, node.Replaces, node.FirstTry = w.Incs, node.Replica.Member[n], w.leaseClock(n)
 }
 
-// incarnationLive records that the incarnation is live and attaches all clients again.
-func (w *move) incarnationLive(n uint8) {
+// markIncarnationLive records that the incarnation is live and attaches all clients again.
+func (w *transition) markIncarnationLive(n uint8) {
 	node := &w.Nodes[n]
-	node.Live, node.Sure = true, node.FirstTry
-	w.log("%n learns that %i is live", n, node.Trying)
+	node.Live, node.ConfirmedAt = true, node.FirstTry
+	w.log("%n learns that %i is live", n, node.Incarnation)
 	for i := range w.Seats {
-		if s := &w.Seats[i]; s.Who != 0 && s.Node == n && s.Wants != 0 {
-			w.takeSession(uint8(i))
+		if s := &w.Seats[i]; s.Who != 0 && s.Node == n && s.WantedNick != 0 {
+			w.openSession(uint8(i))
 		}
 	}
 }
 
-// add appends a command to the node's stream. It returns false if the stream is full.
-func (w *move) add(n uint8, c Cmd) bool {
+// enqueueCommand appends a command to the node's stream. It returns false if the stream is full.
+func (w *transition) enqueueCommand(n uint8, c Cmd) bool {
 	node := &w.Nodes[n]
 	if node.OutN == maxOut || node.Next == 7 {
 		return false
 	}
 	node.Next++
-	c.Inc, c.Num = node.Trying, node.Next
+	c.Inc, c.Num = node.Incarnation, node.Next
 	node.Out[node.OutN], node.OutAt[node.OutN] = c, none
 	node.OutN++
 	return true
 }
 
 // sendRenew sends a new renewal.
-func (w *move) sendRenew(n uint8) {
+func (w *transition) sendRenew(n uint8) {
 	node := &w.Nodes[n]
 	node.Counter++
-	node.SentAt[node.Counter%maxUnsure] = w.now(n)
-	w.send(n, Cmd{Verb: renew, Inc: node.Trying, Num: node.Counter, At: w.Real})
+	node.SentAt[node.Counter%maxUnconfirmed] = w.leaseClock(n)
+	w.send(n, Cmd{Verb: renew, Inc: node.Incarnation, Num: node.Counter, At: w.Real})
 }
 
-// sendOut sends an unapplied command of the stream, for the first time or again.
-func (w *move) sendOut(n, i uint8) {
+// sendQueuedCommand sends an unapplied command of the stream, for the first time or again.
+func (w *transition) sendQueuedCommand(n, i uint8) {
 	node := &w.Nodes[n]
 	if node.OutAt[i] == none {
-		node.OutAt[i], node.Out[i].At = w.now(n), w.Real
+		node.OutAt[i], node.Out[i].At = w.leaseClock(n), w.Real
 	}
 	w.send(n, node.Out[i])
 }
 
-// send sends a message. Without a network it arrives at once or never.
-func (w *move) send(n uint8, c Cmd) {
+// send sends a message to the leader. If Config.Net is false, the message either arrives immediately or is lost.
+func (w *transition) send(n uint8, c Cmd) {
 	switch {
-	case w.Nodes[n].Cut:
+	case w.Nodes[n].Partitioned:
 		w.log("the message is lost")
 	case w.cfg.Net:
 		w.Net[maxNet-1] = c // callers keep the last position empty
 		w.sortNet()
-	case !w.receive(c):
+	case !w.receiveCommand(c):
 		w.log("no leader accepts it")
 	}
 }
 
-func (w *move) sortNet() {
-	for i := maxNet - 1; i > 0 && before(w.Net[i], w.Net[i-1]); i-- {
+func (w *transition) sortNet() {
+	for i := maxNet - 1; i > 0 && messageLess(w.Net[i], w.Net[i-1]); i-- {
 		w.Net[i], w.Net[i-1] = w.Net[i-1], w.Net[i]
 	}
 }
 
-// before orders messages independently of when they were sent, so that states that differ only in
-// that are equal. Empty positions are last.
-func before(a, b Cmd) bool {
+// messageLess defines a canonical order of messages, so that states that differ only in send order are equal. Empty
+// slots sort last.
+func messageLess(a, b Cmd) bool {
 	if (a.Verb == nothing) != (b.Verb == nothing) {
 		return b.Verb == nothing
 	}
@@ -210,7 +210,7 @@ func before(a, b Cmd) bool {
 }
 
 // removeMessage removes a message from the network.
-func (w *move) removeMessage(i uint8) {
+func (w *transition) removeMessage(i uint8) {
 	copy(w.Net[i:], w.Net[i+1:])
 	w.Net[maxNet-1] = Cmd{}
 }

@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// Rule is one rule of ownership that can be turned off.
+// Rule is a rule of the ownership protocol that can be disabled in the model.
 type Rule uint8
 
-// The rules, grouped by subject: cluster time, leases, expiry, commands, and how a node judges its
-// own lease.
+// The rules, grouped by subject: cluster time, leases, expiry, commands, and how a node checks its own lease. See
+// ruleDescriptions for their effects.
 const (
 	LeaderClock Rule = iota
 	AnchorAfterBarrier
@@ -58,8 +58,8 @@ const (
 	numRules
 )
 
-// about holds the name of each rule and what happens without it.
-var about = [numRules][2]string{
+// ruleDescriptions holds the name of each rule and what happens without it.
+var ruleDescriptions = [numRules][2]string{
 	LeaderClock:        {"leaderClock", "a stamp is the leader's wall clock"},
 	AnchorAfterBarrier: {"anchorAfterBarrier", "a new leader starts its clock from what it has applied when it is elected"},
 	MarkAfterBarrier:   {"markAfterBarrier", "the duration of the barrier is added to cluster time"},
@@ -106,26 +106,26 @@ func (r Rule) String() string {
 	if r >= numRules {
 		return fmt.Sprint("rule ", uint8(r))
 	}
-	return about[r][0]
+	return ruleDescriptions[r][0]
 }
 
-// Without describes what happens if the rule is off.
-func (r Rule) Without() string { return about[r][1] }
+// EffectIfDisabled describes how the model behaves without the rule.
+func (r Rule) EffectIfDisabled() string { return ruleDescriptions[r][1] }
 
-// Off is a set of rules that are off.
-type Off uint64
+// RuleSet is a set of rules, stored as a bitmask.
+type RuleSet uint64
 
-// Without returns a set of rules.
-func Without(rules ...Rule) Off {
-	var o Off
+// NewRuleSet returns the set of the given rules.
+func NewRuleSet(rules ...Rule) RuleSet {
+	var o RuleSet
 	for _, r := range rules {
 		o |= 1 << r
 	}
 	return o
 }
 
-// Together returns the joined names of the rules.
-func Together(rules []Rule) string {
+// JoinRuleNames returns the names of the rules, separated by "+".
+func JoinRuleNames(rules []Rule) string {
 	var names []string
 	for _, r := range rules {
 		names = append(names, r.String())
@@ -133,5 +133,5 @@ func Together(rules []Rule) string {
 	return strings.Join(names, "+")
 }
 
-// on reports whether a rule is on.
-func (c *Config) on(r Rule) bool { return c.Off&(1<<r) == 0 }
+// isEnabled reports whether a rule is enabled.
+func (c *Config) isEnabled(r Rule) bool { return c.Disabled&(1<<r) == 0 }

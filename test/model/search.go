@@ -5,30 +5,30 @@ import (
 	"math/rand/v2"
 )
 
-// Found is the result of a search.
-type Found struct {
-	Law    string // the broken law; empty if there is none
-	Moves  []Move // the moves that lead to it
-	States int    // number of different states, or of visited states for walks
-	Depth  int    // all states up to this many moves away were visited
-	Whole  bool   // all reachable states were visited
+// SearchResult is the result of a search.
+type SearchResult struct {
+	Violation  string // the violated invariant, or empty if there is none
+	Moves      []Move // the moves that lead to the violation
+	States     int    // distinct states for a search; total states visited for random walks
+	Depth      int    // all states up to this many moves away were visited
+	Exhaustive bool   // all reachable states were visited
 }
 
-// visit is a state and how it was reached.
-type visit struct {
+// searchNode is a visited state together with the move that reached it.
+type searchNode struct {
 	state State
 	from  int32
-	next  int32 // next visit with the same hash
+	next  int32 // index of the next searchNode with the same hash
 	move  Move
 }
 
-// Search visits states breadth-first until a law breaks, no state is left, or more than most
-// states were visited. The moves that it returns are a shortest way.
-func (c *Config) Search(most int) Found {
-	seed := maphash.MakeSeed()                              // the seed affects only the storage of states, never the result
-	all := []*visit{{state: c.Start(), from: -1, next: -1}} // pointers, so that growing copies no states
+// Search visits states breadth-first until an invariant is violated, no state is left, or more than maxStates states
+// have been visited. The returned moves are a shortest counterexample.
+func (c *Config) Search(maxStates int) SearchResult {
+	seed := maphash.MakeSeed()                                          // the seed affects only the storage of states, never the result
+	all := []*searchNode{{state: c.InitialState(), from: -1, next: -1}} // pointers, so that growing copies no states
 	seen := map[uint64]int32{maphash.Comparable(seed, all[0].state): 0}
-	found := Found{}
+	found := SearchResult{}
 	level := 1 // start of the next level
 	var moves []Move
 	for at := 0; at < len(all); at++ {
@@ -36,34 +36,34 @@ func (c *Config) Search(most int) Found {
 			found.Depth++
 			level = len(all)
 		}
-		moves = c.Moves(&all[at].state, moves[:0])
+		moves = c.AppendPossibleMoves(&all[at].state, moves[:0])
 		for _, m := range moves {
 			s := all[at].state
-			if law := c.Make(&s, m, nil); law != "" {
-				found.Law, found.States = law, len(all)
-				found.Moves = append(way(all, at), m)
+			if violation := c.ApplyMove(&s, m, nil); violation != "" {
+				found.Violation, found.States = violation, len(all)
+				found.Moves = append(reconstructPath(all, at), m)
 				return found
 			}
 			h := maphash.Comparable(seed, s)
 			first, ok := seen[h]
 			if !ok {
 				first = -1
-			} else if known(all, first, &s) {
+			} else if isVisited(all, first, &s) {
 				continue
 			}
 			seen[h] = int32(len(all))
-			all = append(all, &visit{s, int32(at), first, m})
+			all = append(all, &searchNode{s, int32(at), first, m})
 		}
-		if len(all) > most {
+		if len(all) > maxStates {
 			found.States = len(all)
 			return found
 		}
 	}
-	found.States, found.Whole = len(all), true
+	found.States, found.Exhaustive = len(all), true
 	return found
 }
 
-func known(all []*visit, at int32, s *State) bool {
+func isVisited(all []*searchNode, at int32, s *State) bool {
 	for ; at >= 0; at = all[at].next {
 		if all[at].state == *s {
 			return true
@@ -72,8 +72,8 @@ func known(all []*visit, at int32, s *State) bool {
 	return false
 }
 
-// way returns the moves that lead to a visit.
-func way(all []*visit, at int) []Move {
+// reconstructPath returns the moves that lead from the initial state to all[at].
+func reconstructPath(all []*searchNode, at int) []Move {
 	var moves []Move
 	for i := int32(at); all[i].from >= 0; i = all[i].from {
 		moves = append(moves, all[i].move)
@@ -84,25 +84,25 @@ func way(all []*visit, at int) []Move {
 	return moves
 }
 
-// Walk makes random walks of at most depth moves and stops at the first broken law. The same seed
-// gives the same walks.
-func (c *Config) Walk(seed uint64, walks, depth int) Found {
+// RandomWalk runs random walks of at most depth moves each, and stops at the first invariant violation. The same seed
+// produces the same walks.
+func (c *Config) RandomWalk(seed uint64, walks, depth int) SearchResult {
 	rng := rand.New(rand.NewPCG(seed, 1))
-	found := Found{Depth: depth}
+	found := SearchResult{Depth: depth}
 	var moves, taken []Move
 	for range walks {
-		s := c.Start()
+		s := c.InitialState()
 		taken = taken[:0]
 		for range depth {
-			moves = c.Moves(&s, moves[:0])
+			moves = c.AppendPossibleMoves(&s, moves[:0])
 			if len(moves) == 0 {
 				break
 			}
-			m := pick(rng, moves)
+			m := randomMove(rng, moves)
 			taken = append(taken, m)
 			found.States++
-			if law := c.Make(&s, m, nil); law != "" {
-				found.Law, found.Moves = law, taken
+			if violation := c.ApplyMove(&s, m, nil); violation != "" {
+				found.Violation, found.Moves = violation, taken
 				return found
 			}
 		}
@@ -110,12 +110,12 @@ func (c *Config) Walk(seed uint64, walks, depth int) Found {
 	return found
 }
 
-// pick returns a random move. Faults and actions of clients are chosen less often, because their
+// randomMove returns a random move. Faults and actions of clients are chosen less often, because their
 // number is limited and would otherwise be used up at the start.
-func pick(rng *rand.Rand, moves []Move) Move {
+func randomMove(rng *rand.Rand, moves []Move) Move {
 	for {
 		m := moves[rng.IntN(len(moves))]
-		if unlimited(m.Kind) || rng.IntN(4) == 0 {
+		if isUnlimitedByDefault(m.Kind) || rng.IntN(4) == 0 {
 			return m
 		}
 		if len(moves) == 1 {

@@ -1,11 +1,10 @@
-// Command picture draws the picture of a chat that the README shows. From the root of
-// the repository:
+// Command picture generates the chat screenshot in the README. Run it from the root of the repository:
 //
 //	go run ./test/picture > docs/chat.svg
 //
-// It builds moniker, starts a demo of three nodes in a temporary folder, connects three
-// users with OpenSSH and lets them talk. The SVG is what alice's terminal then shows. Clock
-// times differ from run to run, and so do the users' keys, which choose the colours of names.
+// It builds moniker, starts a three-node demo in a temporary directory, connects three users with OpenSSH and runs a
+// scripted conversation. The SVG shows alice's terminal at the end. The timestamps differ from run to run. So do the
+// colours of the nicknames, which depend on the users' keys.
 package main
 
 import (
@@ -24,14 +23,14 @@ import (
 )
 
 const (
-	maxDuration = 2 * time.Minute // for a run, without the build
+	maxDuration = 2 * time.Minute // limit for one run, excluding the build
 	stopTimeout = 10 * time.Second
 )
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	svg, err := picture(ctx)
+	svg, err := generateScreenshot(ctx)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "picture:", err)
 		os.Exit(1)
@@ -39,8 +38,8 @@ func main() {
 	os.Stdout.Write(svg)
 }
 
-// picture runs the demo and the conversation, and returns the SVG.
-func picture(ctx context.Context) ([]byte, error) {
+// generateScreenshot runs the demo and the conversation, and returns the SVG.
+func generateScreenshot(ctx context.Context) ([]byte, error) {
 	tmp, err := os.MkdirTemp("", "moniker-picture-")
 	if err != nil {
 		return nil, err
@@ -53,7 +52,7 @@ func picture(ctx context.Context) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, maxDuration)
 	defer cancel()
 	dir := filepath.Join(tmp, "demo")
-	port, release, err := ports.Take()
+	port, release, err := ports.Reserve()
 	if err != nil {
 		return nil, err
 	}
@@ -62,17 +61,17 @@ func picture(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer demo.Stop(os.Interrupt, stopTimeout) // if it is killed, its nodes end with it
+	defer demo.Stop(os.Interrupt, stopTimeout) // If the demo has to be killed, its nodes exit too.
 	// This is the last line of the demo's first screen.
 	if err := demo.AwaitOutput("Check  ", maxDuration); err != nil {
 		return nil, err
 	}
-	return talk(ctx, dir)
+	return runConversation(ctx, dir)
 }
 
-// talk connects the users, each to another node, and returns alice's screen after their
-// conversation.
-func talk(ctx context.Context, dir string) ([]byte, error) {
+// runConversation connects each user to a different node, runs the scripted conversation, and returns alice's screen
+// as an SVG.
+func runConversation(ctx context.Context, dir string) ([]byte, error) {
 	var users []*user
 	for i, name := range []string{"alice", "bob", "carol"} {
 		u, err := connect(dir, name, "n"+strconv.Itoa(i+1))
@@ -92,14 +91,14 @@ func talk(ctx context.Context, dir string) ([]byte, error) {
 	for _, m := range []struct {
 		from  *user
 		input string
-		shown string // by the terminals of readers, before the next message
+		shown string // text that the recipients must see before the next message is sent
 		to    []*user
 	}{
 		{bob, "morning! the restore test is **green** on all three nodes :tada:", "morning!", users},
 		{bob, "and it takes 4 s instead of 40, see `restore.log`", "restore.log", users},
 		{alice, "nice! what did you change?", "nice!", users},
 		{carol, "@alice one sync for each batch, not for each line:", "one sync", users},
-		{carol, paste("```go\nfor batch := range batches {\n\twrite(batch) // up to 256 lines\n\tfile.Sync()\n}\n```"), "file.Sync", users},
+		{carol, bracketedPaste("```go\nfor batch := range batches {\n\twrite(batch) // up to 256 lines\n\tfile.Sync()\n}\n```"), "file.Sync", users},
 		{alice, "looks good to me, ship it", "ship it", users},
 		{carol, "/react alice :rocket:", "carol 🚀", users},
 		{carol, "/me gets a coffee", "coffee", users},
@@ -107,7 +106,7 @@ func talk(ctx context.Context, dir string) ([]byte, error) {
 		{alice, "/reply yes, see you there", "see you", []*user{alice, bob}},
 		{alice, "/cluster", "voters up", []*user{alice}},
 	} {
-		if err := m.from.enter(m.input); err != nil {
+		if err := m.from.sendLine(m.input); err != nil {
 			return nil, err
 		}
 		for _, u := range m.to {

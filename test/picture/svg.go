@@ -10,24 +10,23 @@ import (
 	"github.com/gdamore/tcell/v3/vt"
 )
 
-// Sizes in the picture, in its own units.
+// These sizes are in SVG user units.
 const (
 	fontSize   = 14
 	cellWidth  = 8.4
 	rowHeight  = 19
-	baseline   = 14 // of text, below the top of its row
+	baseline   = 14 // distance from the top of a row to the text baseline
 	margin     = 14
 	titleSpace = 30
 )
 
-// fonts are the fixed-width fonts of macOS, Windows and Linux. Emoji fonts are left to the
-// viewer: they have digits too, which some viewers prefer to those of the other fonts.
+// fonts lists the monospace fonts of macOS, Windows and Linux. It omits emoji fonts, because they also contain
+// digits, which some viewers would use instead of the monospace digits.
 const fonts = "ui-monospace, SFMono-Regular, Menlo, Consolas, 'DejaVu Sans Mono', 'Liberation Mono', monospace"
 
-// drawSVG returns a picture of a terminal with a dark background. It draws foreground
-// colours, bold, dim, italic and underlined text, because the chat uses nothing else. Text
-// stays text, one element for each row, so that it can be selected. Each run of text has
-// the position and length of its cells, because the widths of fonts differ.
+// drawSVG renders a terminal screen on a dark background. It supports only the styles that the chat uses: foreground
+// colours, bold, dim, italic and underline. Each row is an SVG text element, so that the text can be selected. Each
+// run of text has an explicit position and length, because character widths differ between fonts.
 func drawSVG(title string, screen [][]vt.Cell, cursor vt.Coord) []byte {
 	width := 2 * margin
 	if len(screen) > 0 {
@@ -42,19 +41,19 @@ func drawSVG(title string, screen [][]vt.Cell, cursor vt.Coord) []byte {
 	fmt.Fprintf(&b, `<text x="%d" y="20" text-anchor="middle" fill="#9198a1">%s</text>`+"\n", width/2, escape(title))
 	top := titleSpace + margin
 	fmt.Fprintf(&b, `<rect x="%.1f" y="%d" width="%.1f" height="%d" fill="#9198a1"/>`+"\n",
-		left(int(cursor.X)), top+rowHeight*int(cursor.Y), cellWidth, rowHeight-1)
+		columnX(int(cursor.X)), top+rowHeight*int(cursor.Y), cellWidth, rowHeight-1)
 	for y, row := range screen {
-		all := runs(row)
+		all := splitIntoRuns(row)
 		if len(all) == 0 {
 			continue
 		}
 		fmt.Fprintf(&b, `<text y="%d" xml:space="preserve">`, top+rowHeight*y+baseline)
 		for _, r := range all {
-			fmt.Fprintf(&b, `<tspan x="%.1f"`, left(r.column))
-			if r.width > 1 && r.width == len(r.text) { // several characters, not a wide one
+			fmt.Fprintf(&b, `<tspan x="%.1f"`, columnX(r.column))
+			if r.width > 1 && r.width == len(r.text) { // several ASCII characters, as opposed to one wide character
 				fmt.Fprintf(&b, ` textLength="%.1f"`, cellWidth*float64(r.width))
 			}
-			fmt.Fprintf(&b, `%s>%s</tspan>`, attributes(r.style), escape(r.text))
+			fmt.Fprintf(&b, `%s>%s</tspan>`, styleAttributes(r.style), escape(r.text))
 		}
 		b.WriteString("</text>\n")
 	}
@@ -62,8 +61,8 @@ func drawSVG(title string, screen [][]vt.Cell, cursor vt.Coord) []byte {
 	return b.Bytes()
 }
 
-// left returns the position of a column.
-func left(column int) float64 { return margin + cellWidth*float64(column) }
+// columnX returns the x coordinate of a column's left edge.
+func columnX(column int) float64 { return margin + cellWidth*float64(column) }
 
 func escape(s string) string {
 	var b strings.Builder
@@ -71,10 +70,10 @@ func escape(s string) string {
 	return b.String()
 }
 
-// attributes returns the SVG attributes for a style, each after a blank.
-func attributes(s vt.Style) string {
+// styleAttributes returns the SVG attributes for a style, each preceded by a space.
+func styleAttributes(s vt.Style) string {
 	var b strings.Builder
-	if c := s.Fg(); c != color.Silver { // the emulator has this colour for text without one
+	if c := s.Fg(); c != color.Silver { // Silver is the emulator's default foreground colour.
 		fmt.Fprintf(&b, ` fill="%s"`, c.CSS())
 	}
 	for _, a := range []struct {
@@ -93,21 +92,21 @@ func attributes(s vt.Style) string {
 	return b.String()
 }
 
-// run is text of one style in neighbouring cells.
-type run struct {
+// textRun is a sequence of adjacent cells with the same style.
+type textRun struct {
 	text          string
 	column, width int
 	style         vt.Style
 }
 
-// runs returns the text of a row, without the blanks at its end. A character outside ASCII
-// has a run of its own, because it may come from a font with other widths.
-func runs(row []vt.Cell) []run {
+// splitIntoRuns splits a row into text runs and drops trailing spaces. Each non-ASCII character gets its own run,
+// because it may be rendered in a font with a different width.
+func splitIntoRuns(row []vt.Cell) []textRun {
 	for len(row) > 0 && strings.TrimSpace(row[len(row)-1].C) == "" {
 		row = row[:len(row)-1]
 	}
-	var all []run
-	joins := false // whether the next character may continue the last run
+	var all []textRun
+	canExtend := false // whether the next character may continue the last run
 	for x := 0; x < len(row); {
 		c := row[x]
 		c.W = max(c.W, 1)
@@ -115,13 +114,13 @@ func runs(row []vt.Cell) []run {
 			c.C = " "
 		}
 		ascii := len(c.C) == 1
-		if last := len(all) - 1; joins && ascii && c.S.Equal(all[last].style) {
+		if last := len(all) - 1; canExtend && ascii && c.S.Equal(all[last].style) {
 			all[last].text += c.C
 			all[last].width++
 		} else {
-			all = append(all, run{c.C, x, c.W, c.S})
+			all = append(all, textRun{c.C, x, c.W, c.S})
 		}
-		joins = ascii
+		canExtend = ascii
 		x += c.W
 	}
 	return all

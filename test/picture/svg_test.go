@@ -13,8 +13,8 @@ import (
 	"moniker/test/rig"
 )
 
-// draw returns the SVG of a screen to which output was written.
-func draw(t *testing.T, output string) string {
+// renderOutput returns the SVG of a screen to which output was written.
+func renderOutput(t *testing.T, output string) string {
 	t.Helper()
 	screen := rig.NewScreen(columns, rows)
 	defer screen.Close()
@@ -36,17 +36,17 @@ func TestDrawSVG(t *testing.T) {
 		{"blanks at the end are left out", "a   \r\n", `<tspan x="14.0">a</tspan></text>`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			svg := draw(t, c.output)
+			svg := renderOutput(t, c.output)
 			if !strings.Contains(svg, c.want) {
 				t.Errorf("the SVG is\n%s\nwant in it\n%s", svg, c.want)
 			}
-			texts(t, svg)
+			parseSVGTexts(t, svg)
 		})
 	}
 }
 
-// The README shows this file.
-func TestPictureInRepository(t *testing.T) {
+// The screenshot in the README must be small, well-formed and show messages from all three users.
+func TestCheckedInScreenshotIsValid(t *testing.T) {
 	svg, err := os.ReadFile("../../docs/chat.svg")
 	if err != nil {
 		t.Fatal(err)
@@ -54,7 +54,7 @@ func TestPictureInRepository(t *testing.T) {
 	if len(svg) >= 30_000 {
 		t.Errorf("the picture has %d bytes, want less than 30,000", len(svg))
 	}
-	shown := texts(t, string(svg))
+	shown := parseSVGTexts(t, string(svg))
 	if !slices.Contains(shown, "ssh alice@n1") {
 		t.Error("the picture has no title")
 	}
@@ -66,9 +66,9 @@ func TestPictureInRepository(t *testing.T) {
 	}
 }
 
-// texts returns the content of the text elements. It fails the test if the SVG is not
+// parseSVGTexts returns the content of the text elements. It fails the test if the SVG is not
 // well-formed, or has elements or links that could run or load something.
-func texts(t *testing.T, svg string) []string {
+func parseSVGTexts(t *testing.T, svg string) []string {
 	t.Helper()
 	var all []string
 	for d := xml.NewDecoder(strings.NewReader(svg)); ; {

@@ -18,11 +18,11 @@ const (
 
 	pollEvery = 10 * time.Millisecond
 
-	// darkBackground is a terminal's answer to the question for its background colour.
+	// darkBackground is a dark terminal's response to the background colour query (OSC 11).
 	darkBackground = "\x1b]11;rgb:0d0d/1111/1717\x1b\\"
 )
 
-// user is a user of the chat: OpenSSH in an emulated terminal.
+// user is a chat user who runs OpenSSH in an emulated terminal.
 type user struct {
 	*rig.Terminal
 	name string
@@ -44,14 +44,14 @@ func connect(dir, name, node string) (*user, error) {
 	return &user{term, name}, nil
 }
 
-// enter types a line and Enter.
-func (u *user) enter(line string) error {
+// sendLine types a line and presses Enter.
+func (u *user) sendLine(line string) error {
 	_, err := u.Keyboard.WriteString(line + "\r")
 	return err
 }
 
-// paste returns text as a terminal sends it when it is pasted.
-func paste(text string) string { return "\x1b[200~" + text + "\x1b[201~" }
+// bracketedPaste wraps text in the escape sequences that a terminal sends around pasted text.
+func bracketedPaste(text string) string { return "\x1b[200~" + text + "\x1b[201~" }
 
 // waitFor waits until text is on the screen, above an empty prompt.
 func (u *user) waitFor(ctx context.Context, text string) error {
@@ -64,7 +64,7 @@ func (u *user) waitFor(ctx context.Context, text string) error {
 		return fmt.Errorf("%s does not see %q: %w\n%s", u.name, text, context.Cause(ctx), screen)
 	}
 	if u.Ended() {
-		return fmt.Errorf("ssh of %s ended with status %d:\n%s", u.name, u.Exit(), u.Screen.Text())
+		return fmt.Errorf("ssh of %s ended with status %d:\n%s", u.name, u.ExitCode(), u.Screen.Text())
 	}
 	return nil
 }

@@ -1,8 +1,7 @@
-// Package ports finds free ports for programs that a test starts. It avoids the ports that the
-// system assigns to outgoing connections and to listeners without a fixed port, because another
-// test could get such a port before the program listens. It also avoids ports given to other
-// tests, even in other processes: it keeps a UDP socket on the first port of each row until the
-// row is released or the process ends.
+// Package ports reserves blocks of free ports for programs that a test starts. It avoids the ephemeral port range,
+// because another test could be assigned such a port before the program listens. It also avoids ports reserved by
+// other tests, even in other processes. A reservation is a UDP socket on the first port of the block, which stays
+// open until the block is released or the process exits.
 package ports
 
 import (
@@ -14,59 +13,60 @@ import (
 )
 
 const (
-	Row    = 5    // number of consecutive ports
-	Offset = 5000 // distance to a second row, where the demo's nodes listen for other nodes
+	BlockSize  = 5    // number of consecutive ports in a block
+	PeerOffset = 5000 // distance from a block to its peer block, which holds the demo nodes' peer ports
 
-	low, high = 10_000, 30_000 // below what systems hand out: 32,768 and up, 49,152 and up
+	low, high = 10_000, 30_000 // below the ephemeral ranges, which start at 32,768 or 49,152
 )
 
-// Half of the range is for the rows, in spans of Offset, and half for the second rows above them.
-const rows = (high - low) / 2 / Row
+// numBlocks is the number of blocks that can be reserved. The port range alternates between PeerOffset ports for
+// blocks and PeerOffset ports for their peer blocks.
+const numBlocks = (high - low) / 2 / BlockSize
 
-// Free returns the first port of a free row on 127.0.0.1. The Row ports from there and those
-// Offset above are reserved until the test ends.
+// Free reserves a free block on 127.0.0.1 until the test ends, and returns its first port. The reservation covers
+// BlockSize consecutive ports and the ports PeerOffset above them.
 func Free(t testing.TB) int {
 	t.Helper()
-	at, release, err := Take()
+	base, release, err := Reserve()
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(release)
-	return at
+	return base
 }
 
-// FreeAddr returns one free port as an address.
-func FreeAddr(t testing.TB) string { return on(Free(t)) }
+// FreeAddr reserves a free port until the test ends, and returns its loopback address.
+func FreeAddr(t testing.TB) string { return loopbackAddr(Free(t)) }
 
-// Take is Free without a test: the row is reserved until release is called.
-func Take() (at int, release func(), err error) { return from(rand.IntN(rows)) }
+// Reserve reserves a free block and its peer block until release is called, and returns the block's first port.
+func Reserve() (base int, release func(), err error) { return reserveFromIndex(rand.IntN(numBlocks)) }
 
-// from returns the first free row, beginning with the given number.
-func from(begin int) (at int, release func(), err error) {
-	for n := range rows {
-		at := first((begin + n) % rows)
-		mark, err := net.ListenPacket("udp", on(at))
+// reserveFromIndex reserves the first free block, searching from startIndex and wrapping around.
+func reserveFromIndex(startIndex int) (base int, release func(), err error) {
+	for n := range numBlocks {
+		base := blockBasePort((startIndex + n) % numBlocks)
+		lock, err := net.ListenPacket("udp", loopbackAddr(base))
 		if err != nil {
 			continue
 		}
-		if row(at) && row(at+Offset) {
-			return at, func() { mark.Close() }, nil
+		if isBlockFree(base) && isBlockFree(base+PeerOffset) {
+			return base, func() { lock.Close() }, nil
 		}
-		mark.Close()
+		lock.Close()
 	}
-	return 0, nil, fmt.Errorf("ports: none of %d rows between %d and %d is free", rows, low, high)
+	return 0, nil, fmt.Errorf("ports: none of %d rows between %d and %d is free", numBlocks, low, high)
 }
 
-// first returns the first port of a row.
-func first(n int) int {
-	const span = Offset / Row
-	return low + n/span*2*Offset + n%span*Row
+// blockBasePort returns the first port of block n.
+func blockBasePort(n int) int {
+	const span = PeerOffset / BlockSize
+	return low + n/span*2*PeerOffset + n%span*BlockSize
 }
 
-// row reports whether no program listens on Row ports from the given one.
-func row(at int) bool {
-	for port := at; port < at+Row; port++ {
-		l, err := net.Listen("tcp", on(port))
+// isBlockFree reports whether the BlockSize TCP ports starting at base are all unused.
+func isBlockFree(base int) bool {
+	for port := base; port < base+BlockSize; port++ {
+		l, err := net.Listen("tcp", loopbackAddr(port))
 		if err != nil {
 			return false
 		}
@@ -75,4 +75,4 @@ func row(at int) bool {
 	return true
 }
 
-func on(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
+func loopbackAddr(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }

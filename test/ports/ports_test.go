@@ -8,23 +8,23 @@ import (
 	"testing"
 )
 
-const child = "PORTS_OF_A_CHILD"
+const childEnvVar = "PORTS_OF_A_CHILD"
 
 func TestMain(m *testing.M) {
-	if begin := os.Getenv(child); begin != "" {
+	if begin := os.Getenv(childEnvVar); begin != "" {
 		n, _ := strconv.Atoi(begin)
-		at, _, _ := from(n)
+		at, _, _ := reserveFromIndex(n)
 		os.Stdout.WriteString(strconv.Itoa(at))
 		return
 	}
 	os.Exit(m.Run())
 }
 
-func TestRowsDoNotOverlap(t *testing.T) {
+func TestBlocksDoNotOverlap(t *testing.T) {
 	used := map[int]bool{}
-	for n := range rows {
-		for i := range Row {
-			for _, port := range []int{first(n) + i, first(n) + Offset + i} {
+	for n := range numBlocks {
+		for i := range BlockSize {
+			for _, port := range []int{blockBasePort(n) + i, blockBasePort(n) + PeerOffset + i} {
 				if port < low || port >= high || used[port] {
 					t.Fatalf("row %d has port %d", n, port)
 				}
@@ -34,47 +34,47 @@ func TestRowsDoNotOverlap(t *testing.T) {
 	}
 }
 
-func TestRowIsFreeAndGivenOnce(t *testing.T) {
-	const begin = rows - 1
-	at, release, err := from(begin)
+func TestReservedBlockIsFreeAndExclusive(t *testing.T) {
+	const begin = numBlocks - 1
+	at, release, err := reserveFromIndex(begin)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer release()
-	for _, port := range []int{at, at + Row - 1, at + Offset, at + Offset + Row - 1} {
-		l, err := net.Listen("tcp", on(port))
+	for _, port := range []int{at, at + BlockSize - 1, at + PeerOffset, at + PeerOffset + BlockSize - 1} {
+		l, err := net.Listen("tcp", loopbackAddr(port))
 		if err != nil {
 			t.Fatal(err)
 		}
 		l.Close()
 	}
-	again, release, err := from(begin)
+	again, release, err := reserveFromIndex(begin)
 	if err != nil || again == at {
 		t.Errorf("%d was taken twice: %v", again, err)
 	}
 	release()
 	c := exec.Command(os.Args[0])
-	c.Env = append(os.Environ(), child+"="+strconv.Itoa(begin))
+	c.Env = append(os.Environ(), childEnvVar+"="+strconv.Itoa(begin))
 	out, err := c.Output()
 	if got, _ := strconv.Atoi(string(out)); err != nil || got == 0 || got == at {
 		t.Errorf("another process took %q after %d: %v", out, at, err)
 	}
 }
 
-func TestRowWithListenerIsSkipped(t *testing.T) {
-	for _, above := range []int{0, Offset} {
+func TestBlockWithListenerIsSkipped(t *testing.T) {
+	for _, above := range []int{0, PeerOffset} {
 		begin := Free(t)
 		n := 0
-		for first(n) != begin {
+		for blockBasePort(n) != begin {
 			n++
 		}
-		n = (n + 1) % rows
-		l, err := net.Listen("tcp", on(first(n)+above+2))
+		n = (n + 1) % numBlocks
+		l, err := net.Listen("tcp", loopbackAddr(blockBasePort(n)+above+2))
 		if err != nil {
-			continue // a stranger's: it is taken all the same
+			continue // Another process is already using the port.
 		}
-		got, release, err := from(n)
-		if err != nil || got == first(n) {
+		got, release, err := reserveFromIndex(n)
+		if err != nil || got == blockBasePort(n) {
 			t.Errorf("row %d was given out although a port %d above is in use: %v", got, above+2, err)
 		}
 		release()

@@ -12,16 +12,15 @@ import (
 	"moniker/test/sources"
 )
 
-// Moniker is the package of the product's program.
+// Moniker is the import path of the moniker command.
 const Moniker = "moniker/cmd/moniker"
 
 // Unoptimized is a flag of go build that almost halves the time to compile this module. It is for
 // copies of the product whose packages are not in the build cache, and whose speed does not matter.
 const Unoptimized = "-gcflags=moniker/...=-N -l -dwarf=false"
 
-// Build writes the program of a package to a file. flags are flags of go build. The working
-// directory must be inside the module.
-// The program has no debug information, because that doubles the time to link it.
+// Build compiles a main package into an executable file, passing the flags to go build. The working directory must be
+// inside the module. The executable has no debug information, because including it doubles the link time.
 func Build(ctx context.Context, file, pkg string, flags ...string) error {
 	args := slices.Concat([]string{"build", "-buildvcs=false", "-ldflags=-s", "-o", file}, flags, []string{pkg})
 	if out, err := exec.CommandContext(ctx, "go", args...).CombinedOutput(); err != nil {
@@ -30,9 +29,9 @@ func Build(ctx context.Context, file, pkg string, flags ...string) error {
 	return nil
 }
 
-// Program builds a program for one test and returns its path. The go command runs the test again
-// after a change to the program's sources.
-func Program(t testing.TB, pkg string) string {
+// BuildForTest builds a program for one test and returns its path. A change to the program's sources invalidates the
+// cached test result.
+func BuildForTest(t testing.TB, pkg string) string {
 	t.Helper()
 	sources.Depend(t, pkg)
 	file := filepath.Join(t.TempDir(), path.Base(pkg))

@@ -29,10 +29,10 @@ func (o *Output) String() string {
 // Has reports whether the output contains a text.
 func (o *Output) Has(text string) bool { return strings.Contains(o.String(), text) }
 
-// Await waits until the output contains a text. It ends the test if that takes over a minute.
+// Await waits until the output contains the text. It fails the test after one minute.
 func (o *Output) Await(t testing.TB, text string) {
 	t.Helper()
-	if !HoldsEvery(time.Minute, minPause, func() bool { return o.Has(text) }) {
+	if !WaitUntilWithInterval(time.Minute, minPause, func() bool { return o.Has(text) }) {
 		t.Fatalf("no %q in %q", text, o)
 	}
 }

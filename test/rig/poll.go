@@ -11,21 +11,21 @@ const (
 	maxPause = 250 * time.Millisecond
 )
 
-// Eventually polls like Holds, and ends the test if ok has not returned true in time.
-func Eventually(t testing.TB, within time.Duration, what string, ok func() bool) {
+// Eventually calls ok until it returns true, and fails the test if the timeout expires first.
+func Eventually(t testing.TB, timeout time.Duration, what string, ok func() bool) {
 	t.Helper()
-	if !Holds(within, ok) {
-		t.Fatalf("not within %s: %s", within, what)
+	if !WaitUntil(timeout, ok) {
+		t.Fatalf("not within %s: %s", timeout, what)
 	}
 }
 
-// Holds calls ok until it returns true, and reports whether it did in time. The last call begins
+// WaitUntil calls ok until it returns true, and reports whether it did in time. The last call begins
 // after the deadline, so that a caller that got no CPU time does not fail for that reason.
 //
-// Holds pauses three times as long as a call took. A call that starts a process would otherwise
-// take the CPU from the processes that the test waits for.
-func Holds(within time.Duration, ok func() bool) bool {
-	for deadline := time.Now().Add(within); ; {
+// WaitUntil sleeps for three times as long as the last call took, bounded by minPause and maxPause. A call that
+// starts a process would otherwise take the CPU from the processes that the test waits for.
+func WaitUntil(timeout time.Duration, ok func() bool) bool {
+	for deadline := time.Now().Add(timeout); ; {
 		began := time.Now()
 		if holds := ok(); holds || began.After(deadline) {
 			return holds
@@ -34,17 +34,17 @@ func Holds(within time.Duration, ok func() bool) bool {
 	}
 }
 
-// HoldsEvery is Holds with a fixed interval, for callers that measure the wait.
-func HoldsEvery(within, every time.Duration, ok func() bool) bool {
-	ctx, cancel := context.WithTimeout(context.Background(), within)
+// WaitUntilWithInterval calls ok at a fixed interval until it returns true, and reports whether it did in time. The
+// fixed interval suits callers that measure the wait.
+func WaitUntilWithInterval(timeout, interval time.Duration, ok func() bool) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	return Poll(ctx, every, ok) == nil || ok()
+	return Poll(ctx, interval, ok) == nil || ok()
 }
 
-// Poll calls ok at a fixed interval until it returns true. It returns the error of ctx if that ends
-// first.
-func Poll(ctx context.Context, every time.Duration, ok func() bool) error {
-	tick := time.NewTicker(every)
+// Poll calls ok at a fixed interval until it returns true. It returns ctx.Err() if ctx is done first.
+func Poll(ctx context.Context, interval time.Duration, ok func() bool) error {
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for !ok() {
 		select {

@@ -6,19 +6,19 @@ import (
 	"time"
 )
 
-func TestHoldsSpendsAQuarterOfTheTimeOnCalls(t *testing.T) {
+func TestWaitUntilSpendsQuarterOfTimeCheckingCondition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		calls := 0
-		if Holds(10*time.Second, func() bool { calls++; time.Sleep(50 * time.Millisecond); return false }) || calls < 50 || calls > 52 {
+		if WaitUntil(10*time.Second, func() bool { calls++; time.Sleep(50 * time.Millisecond); return false }) || calls < 50 || calls > 52 {
 			t.Errorf("%d calls of 50 ms in 10 s", calls)
 		}
 	})
 }
 
-func TestLastCallBeginsAfterTheDeadline(t *testing.T) {
+func TestWaitUntilChecksConditionAgainAfterDeadline(t *testing.T) {
 	for name, holds := range map[string]func(time.Duration, func() bool) bool{
-		"Holds":      Holds,
-		"HoldsEvery": func(within time.Duration, ok func() bool) bool { return HoldsEvery(within, time.Hour, ok) },
+		"Holds":      WaitUntil,
+		"HoldsEvery": func(within time.Duration, ok func() bool) bool { return WaitUntilWithInterval(within, time.Hour, ok) },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			calls := 0

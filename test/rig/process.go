@@ -13,21 +13,22 @@ import (
 // pipeDelay is how long the children of a process that has ended may keep its output open.
 const pipeDelay = 20 * time.Second
 
-// Process is a child process. Its methods may be called from any goroutine, also after its end.
+// Process is a child process. Its methods may be called from any goroutine, even after the process has exited.
 type Process struct {
-	Out, Err Output // its standard output and error, unless the command sends them elsewhere
+	Out, Err Output // standard output and standard error, unless the command redirects them
 
 	cmd     *exec.Cmd
 	done    chan struct{}
 	waitErr error     // set before done is closed
-	endedAt time.Time // likewise
+	endedAt time.Time // set before done is closed
 }
 
 // Start starts a command. The caller must end the process with Kill or Stop, or wait for it.
-func Start(cmd *exec.Cmd) (*Process, error) { return StartWith(cmd, (*exec.Cmd).Start) }
+func Start(cmd *exec.Cmd) (*Process, error) { return StartWithFunc(cmd, (*exec.Cmd).Start) }
 
-// StartWith is Start with a function in the place of cmd.Start, such as one that enters a namespace.
-func StartWith(cmd *exec.Cmd, start func(*exec.Cmd) error) (*Process, error) {
+// StartWithFunc starts a command by calling the given function instead of cmd.Start, for example to enter a namespace
+// first. The caller must end the process or wait for it.
+func StartWithFunc(cmd *exec.Cmd, start func(*exec.Cmd) error) (*Process, error) {
 	p := &Process{}
 	if cmd.Stdout == nil {
 		cmd.Stdout = &p.Out
@@ -72,7 +73,7 @@ func (p *Process) Signal(sig os.Signal) error { return p.cmd.Process.Signal(sig)
 // Done returns a channel that is closed when the process has ended and its output is complete.
 func (p *Process) Done() <-chan struct{} { return p.done }
 
-// Ended reports whether the channel of Done is closed.
+// Ended reports whether the process has exited and its output is complete.
 func (p *Process) Ended() bool {
 	select {
 	case <-p.done:
@@ -90,8 +91,8 @@ func (p *Process) EndedAt() time.Time {
 	return p.endedAt
 }
 
-// Exit returns the exit status. It is -1 while the process runs, and if a signal ended it.
-func (p *Process) Exit() int {
+// ExitCode returns the exit status. It is -1 while the process runs, and if a signal ended it.
+func (p *Process) ExitCode() int {
 	if !p.Ended() {
 		return -1
 	}
@@ -99,16 +100,16 @@ func (p *Process) Exit() int {
 }
 
 // Wait returns the exit status. ok is false if the process did not end in time.
-func (p *Process) Wait(within time.Duration) (exit int, ok bool) {
+func (p *Process) Wait(timeout time.Duration) (exit int, ok bool) {
 	select {
 	case <-p.done:
-		return p.Exit(), true
-	case <-time.After(within):
+		return p.ExitCode(), true
+	case <-time.After(timeout):
 		return -1, false
 	}
 }
 
-// Kill kills the process and waits for its end.
+// Kill kills the process and waits for it to exit.
 func (p *Process) Kill() {
 	p.Signal(os.Kill)
 	<-p.done
@@ -116,22 +117,23 @@ func (p *Process) Kill() {
 
 // Stop sends a signal and waits for the end of the process. If that takes too long, Stop kills the
 // process and returns an error.
-func (p *Process) Stop(sig os.Signal, within time.Duration) error {
+func (p *Process) Stop(sig os.Signal, timeout time.Duration) error {
 	p.Signal(sig)
-	if _, ok := p.Wait(within); ok {
+	if _, ok := p.Wait(timeout); ok {
 		return nil
 	}
 	p.Kill()
-	return fmt.Errorf("%s did not end within %s of the signal %q", p, within, sig)
+	return fmt.Errorf("%s did not end within %s of the signal %q", p, timeout, sig)
 }
 
-// AwaitOutput waits until the process has printed a text to Out and still runs.
-func (p *Process) AwaitOutput(text string, within time.Duration) error {
-	switch printed := Holds(within, func() bool { return p.Ended() || p.Out.Has(text) }); {
+// AwaitOutput waits until the process has printed the text to Out. It returns an error if the process has exited or
+// the timeout expires.
+func (p *Process) AwaitOutput(text string, timeout time.Duration) error {
+	switch printed := WaitUntil(timeout, func() bool { return p.Ended() || p.Out.Has(text) }); {
 	case p.Ended():
-		return fmt.Errorf("%s has ended with status %d:\n%s%s", p, p.Exit(), &p.Out, &p.Err)
+		return fmt.Errorf("%s has ended with status %d:\n%s%s", p, p.ExitCode(), &p.Out, &p.Err)
 	case !printed:
-		return fmt.Errorf("%s has not printed %q within %s:\n%s%s", p, text, within, &p.Out, &p.Err)
+		return fmt.Errorf("%s has not printed %q within %s:\n%s%s", p, text, timeout, &p.Out, &p.Err)
 	}
 	return nil
 }
@@ -146,8 +148,8 @@ func (r Result) String() string {
 	return fmt.Sprintf("exit status %d\nstdout:\n%s\nstderr:\n%s", r.Exit, r.Out, r.Err)
 }
 
-// Want ends the test unless the command had this exit status and printed all the texts: to Out if
-// the status is 0, and to Err otherwise.
+// Want fails the test unless the command exited with the given status and printed all the texts. It looks for the
+// texts in Out if the status is 0, and in Err otherwise.
 func (r Result) Want(t testing.TB, exit int, texts ...string) Result {
 	t.Helper()
 	if r.Exit != exit {
@@ -165,19 +167,19 @@ func (r Result) Want(t testing.TB, exit int, texts ...string) Result {
 	return r
 }
 
-// Run runs a command to its end. It ends the test if the command does not start or takes too long,
-// but not because of its exit status.
-func Run(t testing.TB, cmd *exec.Cmd, within time.Duration) Result {
+// Run runs a command to completion. It fails the test if the command does not start or times out. A non-zero exit
+// status does not fail the test.
+func Run(t testing.TB, cmd *exec.Cmd, timeout time.Duration) Result {
 	t.Helper()
 	p, err := Start(cmd)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, ok := p.Wait(within)
+	_, ok := p.Wait(timeout)
 	p.Kill()
-	r := Result{p.Exit(), p.Out.String(), p.Err.String()}
+	r := Result{p.ExitCode(), p.Out.String(), p.Err.String()}
 	if !ok {
-		t.Fatalf("%s did not end within %s: %s", p, within, r)
+		t.Fatalf("%s did not end within %s: %s", p, timeout, r)
 	}
 	if _, exited := errors.AsType[*exec.ExitError](p.waitErr); p.waitErr != nil && !exited {
 		t.Fatalf("%s: %v: %s", p, p.waitErr, r)

@@ -5,8 +5,8 @@ import (
 	"syscall"
 )
 
-// endWithParent makes the kernel kill the process when this one ends, even if this one is killed
-// and runs no cleanup.
+// endWithParent makes the kernel kill the child process when the parent exits, even if the parent is killed and runs
+// no cleanup.
 func endWithParent(cmd *exec.Cmd) {
 	if cmd.SysProcAttr == nil {
 		cmd.SysProcAttr = &syscall.SysProcAttr{}

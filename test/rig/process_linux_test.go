@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// helperEnv tells the test program to be the parent that is killed.
+// helperEnv is the environment variable that makes the test binary act as the parent process to be killed.
 const helperEnv = "MONIKER_TEST_CHILD_PARENT"
 
-// TestChildEndsWhenItsParentIsKilled kills a parent, which runs no cleanup then. The child
-// holds the other end of a pipe, so the pipe ends when the child does.
+// TestChildEndsWhenItsParentIsKilled kills a parent process, so that it runs no cleanup. The child holds the write
+// end of a pipe, so EOF on the pipe shows that the child has exited.
 func TestChildEndsWhenItsParentIsKilled(t *testing.T) {
 	if os.Getenv(helperEnv) != "" {
-		beParent()
+		runParentProcess()
 		return
 	}
 	RequireTools(t, "sleep")
@@ -49,8 +49,8 @@ func TestChildEndsWhenItsParentIsKilled(t *testing.T) {
 	parent.Wait()
 }
 
-// beParent starts a child that would run for an hour, and waits for it.
-func beParent() {
+// runParentProcess starts a child that would run for an hour, and waits for it.
+func runParentProcess() {
 	cmd := exec.Command("sleep", "3600")
 	cmd.Stdout = os.Stdout
 	p, err := Start(cmd)

@@ -10,7 +10,7 @@ import (
 
 const deadline = time.Minute
 
-func shell(t *testing.T, script string) *Process {
+func startShellScript(t *testing.T, script string) *Process {
 	t.Helper()
 	RequireTools(t, "sh")
 	p, err := Start(exec.Command("sh", "-c", script))
@@ -30,24 +30,24 @@ func TestRunReturnsStatusAndBothStreams(t *testing.T) {
 }
 
 func TestStopKillsAProcessThatIgnoresTheSignal(t *testing.T) {
-	p := shell(t, "trap '' INT; echo ready; exec sleep 3600")
+	p := startShellScript(t, "trap '' INT; echo ready; exec sleep 3600")
 	if err := p.AwaitOutput("ready", deadline); err != nil {
 		t.Fatal(err)
 	}
 	if _, ok := p.Wait(time.Millisecond); ok || p.Ended() || !p.EndedAt().IsZero() {
 		t.Fatal("the process counts as ended while it runs")
 	}
-	if err := p.Stop(os.Interrupt, time.Millisecond); err == nil || !p.Ended() || p.Exit() != -1 {
-		t.Errorf("Stop returned %v; ended: %t, exit status %d", err, p.Ended(), p.Exit())
+	if err := p.Stop(os.Interrupt, time.Millisecond); err == nil || !p.Ended() || p.ExitCode() != -1 {
+		t.Errorf("Stop returned %v; ended: %t, exit status %d", err, p.Ended(), p.ExitCode())
 	}
 }
 
 func TestAwaitOutputReportsWhyAProcessIsNotReady(t *testing.T) {
-	err := shell(t, "echo the port is in use >&2; exit 1").AwaitOutput("ready", deadline)
+	err := startShellScript(t, "echo the port is in use >&2; exit 1").AwaitOutput("ready", deadline)
 	if err == nil || !strings.HasSuffix(err.Error(), "has ended with status 1:\nthe port is in use\n") {
 		t.Errorf("after the end: %v", err)
 	}
-	if err := shell(t, "exec sleep 3600").AwaitOutput("ready", time.Millisecond); err == nil || !strings.Contains(err.Error(), "has not printed") {
+	if err := startShellScript(t, "exec sleep 3600").AwaitOutput("ready", time.Millisecond); err == nil || !strings.Contains(err.Error(), "has not printed") {
 		t.Errorf("after the deadline: %v", err)
 	}
 }

@@ -14,7 +14,7 @@ type Screen struct {
 	mu            sync.Mutex
 	term          vt.MockTerm
 	width, height int
-	rest          []byte // the first bytes of an incomplete character
+	partialRune   []byte // the first bytes of an incomplete character
 }
 
 // NewScreen returns an empty screen, which the caller must close. An emoji of several code points
@@ -22,7 +22,7 @@ type Screen struct {
 func NewScreen(width, height int) *Screen {
 	s := &Screen{term: vt.NewMockTerm(vt.MockOptSize{X: vt.Col(width), Y: vt.Row(height)}), width: width, height: height}
 	if err := s.term.Start(); err != nil {
-		panic(err) // it fails only for an emulator that runs already
+		panic(err) // Start fails only if the emulator is already running
 	}
 	s.Write([]byte("\x1b[?2027h"))
 	return s
@@ -31,20 +31,20 @@ func NewScreen(width, height int) *Screen {
 // Close stops the emulator. The screen can still be read.
 func (s *Screen) Close() { s.term.Stop() }
 
-// Write draws output, which may be cut anywhere. The emulator does not end a pending wrap at a
-// carriage return, so Write adds a column address to each.
+// Write renders output, which may be split at any byte. The emulator does not clear a pending line wrap on a carriage
+// return, so Write adds an explicit move to column 1 after each carriage return.
 func (s *Screen) Write(output []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	b := append(s.rest, output...)
-	whole := len(b)
+	b := append(s.partialRune, output...)
+	complete := len(b)
 	for i := max(0, len(b)-utf8.UTFMax); i < len(b); i++ {
 		if utf8.RuneStart(b[i]) && !utf8.FullRune(b[i:]) {
-			whole = i
+			complete = i
 		}
 	}
-	s.rest = bytes.Clone(b[whole:])
-	if _, err := s.term.Write(bytes.ReplaceAll(b[:whole], []byte("\r"), []byte("\r\x1b[1G"))); err != nil {
+	s.partialRune = bytes.Clone(b[complete:])
+	if _, err := s.term.Write(bytes.ReplaceAll(b[:complete], []byte("\r"), []byte("\r\x1b[1G"))); err != nil {
 		return 0, err
 	}
 	return len(output), nil
@@ -83,7 +83,7 @@ func (s *Screen) cellLocked(x, y int) vt.Cell {
 	return s.term.GetCell(vt.Coord{X: vt.Col(x), Y: vt.Row(y)})
 }
 
-// Rows returns the text of the rows, without blanks at the right and empty rows at the bottom.
+// Rows returns the text of the rows, without trailing spaces and trailing empty rows.
 func (s *Screen) Rows() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -106,5 +106,5 @@ func (s *Screen) Rows() []string {
 	return rows
 }
 
-// Text returns the Rows as one text.
+// Text returns the rows of the screen joined by newlines.
 func (s *Screen) Text() string { return strings.Join(s.Rows(), "\n") }

@@ -2,7 +2,7 @@ package rig
 
 import "testing"
 
-func TestScreenIsTheSameWhereverOutputIsCut(t *testing.T) {
+func TestScreenRendersOutputSplitAtAnyByte(t *testing.T) {
 	const output, want = "0123456789\rab\r\n漢字 \x1b[1m🇩🇪\x1b[m é  ", "ab23456789\n漢字 🇩🇪 é"
 	for cut := range len(output) {
 		s := NewScreen(10, 4)

@@ -10,35 +10,35 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// PrivateKey returns the key of a test user. It is derived from the name and must never change,
-// because the recorded clusters in test/compat know their users by these keys.
+// PrivateKey returns the key of a test user. The key is derived from the nickname and must never change, because the
+// recorded clusters in test/compat identify their users by these keys.
 func PrivateKey(user string) ed25519.PrivateKey {
 	seed := sha256.Sum256([]byte("moniker test key of " + user))
 	return ed25519.NewKeyFromSeed(seed[:])
 }
 
-// Key is PrivateKey in the form that package ssh takes.
+// Key returns the key of a test user as an ssh.Signer.
 func Key(user string) ssh.Signer {
-	key, _ := ssh.NewSignerFromKey(PrivateKey(user)) // it fails only for unknown kinds of keys
+	key, _ := ssh.NewSignerFromKey(PrivateKey(user)) // cannot fail for an Ed25519 key
 	return key
 }
 
-// Login is how an SSH client logs in.
+// Login holds the parameters of an SSH login.
 type Login struct {
 	User    string
 	Key     ssh.Signer    // nil for a guest
-	HostKey ssh.PublicKey // nil accepts any
-	Within  time.Duration // limits connecting and the handshake, each
+	HostKey ssh.PublicKey // if nil, any host key is accepted
+	Timeout time.Duration // applies separately to connecting and to the handshake
 }
 
-// Dial connects a user with the Key of that name, and accepts any host key.
-func Dial(addr, user string, within time.Duration) (*ssh.Client, error) {
-	return Login{User: user, Key: Key(user), Within: within}.Dial(addr)
+// Dial logs in as a test user with the key derived from the nickname. It accepts any host key.
+func Dial(addr, user string, timeout time.Duration) (*ssh.Client, error) {
+	return Login{User: user, Key: Key(user), Timeout: timeout}.Dial(addr)
 }
 
 // Dial connects to a TCP address and logs in.
 func (l Login) Dial(addr string) (*ssh.Client, error) {
-	conn, err := net.DialTimeout("tcp", addr, l.Within)
+	conn, err := net.DialTimeout("tcp", addr, l.Timeout)
 	if err != nil {
 		return nil, err
 	}
@@ -55,9 +55,9 @@ func (l Login) Handshake(conn net.Conn) (*ssh.Client, error) {
 	if l.HostKey != nil {
 		check = ssh.FixedHostKey(l.HostKey)
 	}
-	late := time.AfterFunc(l.Within, func() { conn.Close() })
+	timer := time.AfterFunc(l.Timeout, func() { conn.Close() })
 	c, channels, requests, err := ssh.NewClientConn(conn, "node", &ssh.ClientConfig{User: l.User, Auth: []ssh.AuthMethod{auth}, HostKeyCallback: check})
-	if !late.Stop() && err == nil {
+	if !timer.Stop() && err == nil {
 		err = errors.New("the handshake took too long")
 	}
 	if err != nil {

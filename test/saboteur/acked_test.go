@@ -13,43 +13,43 @@ import (
 	"moniker/test/sim"
 )
 
-// author records which of its posts were accepted.
-type author struct {
-	seat         *cluster.Seat
-	beforeCommit bool // the planted error: a post counts as accepted when it is sent
-	mu           sync.Mutex
-	accepted     []string
+// postingClient records which of its posts were accepted.
+type postingClient struct {
+	seat            *cluster.Seat
+	ackBeforeCommit bool // injected bug that counts a post as accepted as soon as it is sent
+	mu              sync.Mutex
+	accepted        []string
 }
 
-func (a *author) post(text string) {
+func (c *postingClient) post(text string) {
 	accept := func(ok bool) {
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		if ok && !slices.Contains(a.accepted, text) {
-			a.accepted = append(a.accepted, text)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if ok && !slices.Contains(c.accepted, text) {
+			c.accepted = append(c.accepted, text)
 		}
 	}
-	if a.beforeCommit {
+	if c.ackBeforeCommit {
 		accept(true)
 	}
-	post(a.seat, text, accept)
+	post(c.seat, text, accept)
 }
 
-func (a *author) acceptedPosts() []string {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return slices.Clone(a.accepted)
+func (c *postingClient) acceptedPosts() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.accepted)
 }
 
-// lostPosts posts through a leader that is isolated after some posts and then crashes. It returns
-// the accepted posts that no node has.
-func lostPosts(t *testing.T, eager bool) (lost []string) {
+// postsLostInLeaderCrash posts through a leader that is isolated after some posts and then crashes. It returns the
+// accepted posts that are missing on any node.
+func postsLostInLeaderCrash(t *testing.T, ackBeforeCommit bool) (lost []string) {
 	synctest.Test(t, func(t *testing.T) {
 		c := sim.New(t, 3)
 		defer c.Close()
 		old := c.Leader()
 		others := c.Others(old)
-		a := &author{seat: attachAlice(t, old), beforeCommit: eager}
+		a := &postingClient{seat: attachAlice(t, old), ackBeforeCommit: ackBeforeCommit}
 		for i := range 10 {
 			a.post(fmt.Sprint("line ", i))
 			if i == 4 {
@@ -61,11 +61,11 @@ func lostPosts(t *testing.T, eager bool) (lost []string) {
 		old.Crash()
 		c.Await("others go on", func() bool {
 			st := others[0].Status(t.Context())
-			return st.Quorum && st.Leader != old.Name && others[0].Serves() && others[1].Serves()
+			return st.Quorum && st.Leader != old.Name && others[0].IsServing() && others[1].IsServing()
 		})
 		c.Net.HealAll() // the old leader's pending packets are outdated by now
 		old.Start()
-		c.Await("it is back", old.Serves)
+		c.Await("it is back", old.IsServing)
 		for _, n := range c.Nodes {
 			var has []string
 			n.View(func(s *fsm.State) {
@@ -87,13 +87,13 @@ func lostPosts(t *testing.T, eager bool) (lost []string) {
 }
 
 func TestAcceptedPostsSurviveLeaderCrash(t *testing.T) {
-	if lost := lostPosts(t, false); len(lost) > 0 {
+	if lost := postsLostInLeaderCrash(t, false); len(lost) > 0 {
 		t.Errorf("accepted and lost: %q", lost)
 	}
 }
 
 func TestAcknowledgingBeforeCommitIsDetected(t *testing.T) {
-	lost := lostPosts(t, true)
+	lost := postsLostInLeaderCrash(t, true)
 	t.Logf("accepted and lost: %q", lost)
 	if len(lost) == 0 {
 		t.Error("no post was lost, although posts counted as accepted before they were committed")

@@ -1,2 +1,3 @@
-// Package search tests that /search finds what screens show, in the state and through the index of a real archive.
+// Package search tests that /search finds messages by the text that is displayed on screen, both in memory and
+// through the index of a real archive.
 package search

@@ -35,30 +35,31 @@ const (
 	vocabulary = `disk Full all more from:bob from: in:#ops in:valid on:3/4 before:2020 after:today -staging deploy* __init__ a_b_c 2*3 [x] ` +
 		`don’t " ' ´ … 10–12 café Işık ΠΡΟΣΟΧΗ отчёт Straße أَحمد שָׁלוֹם 會議改到明天 磁盘**满**了 ｶﾞｽ 민수가 น้ำท่วม हिंदी ＡＢＣ ` +
 		`:tada: :+1::warning: :white_check_mark: 👩‍💻 C:\temp\ https://x.example/a_b?from=1766800000000&to=1766803600000`
-	// Each layout has words in place of W.
+	// In each layout, W is a placeholder for words.
 	layouts = "W|W|W|**W**|*W*,|_W_!|(**W**)|`W`|\"W\"|“W”|[W](https://x.example/a).|W ([https://y.example](https://y.example))|" +
 		"\n> W\n|\n- W\n|\n```go\nW\n```\n|\n    W\n|W\t"
 )
 
-func pick[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
+func randomElement[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
 
 func randomText(r *rand.Rand, depth int) string {
 	if depth == 0 {
-		return pick(r, strings.Fields(vocabulary)...)
+		return randomElement(r, strings.Fields(vocabulary)...)
 	}
 	var parts []string
 	for range 1 + r.IntN(3) {
-		parts = append(parts, strings.Replace(pick(r, strings.Split(layouts, "|")...), "W", randomText(r, r.IntN(depth)), 1))
+		parts = append(parts, strings.Replace(randomElement(r, strings.Split(layouts, "|")...), "W", randomText(r, r.IntN(depth)), 1))
 	}
 	return strings.Join(parts, " ")
 }
 
 var colours = regexp.MustCompile("\x1b\\[[0-9;]*m")
 
-// randomRun returns some words in a row of a message on a random screen. They may be a phrase if no row has wrapped.
-func randomRun(r *rand.Rand, m history.Message) string {
+// randomQueryFromScreen renders m in a random style and returns some consecutive words of the output. If no line can
+// have wrapped, it may quote the words as a phrase.
+func randomQueryFromScreen(r *rand.Rand, m history.Message) string {
 	const wide = 1000
-	st := render.Style{Width: pick(r, 20, 40, 80, wide, wide, wide), Color: r.IntN(4) > 0, NoMarkdown: r.IntN(6) == 0, NoEmoji: r.IntN(4) == 0, Reader: markup.NewReader(nil)}
+	st := render.Style{Width: randomElement(r, 20, 40, 80, wide, wide, wide), Color: r.IntN(4) > 0, NoMarkdown: r.IntN(6) == 0, NoEmoji: r.IntN(4) == 0, Reader: markup.NewReader(nil)}
 	if m.Emote {
 		m.Text = m.Nick + " " + m.Text
 	}
@@ -71,8 +72,8 @@ func randomRun(r *rand.Rand, m history.Message) string {
 	return run
 }
 
-// finds reports whether a page of a search has a message.
-func finds(c chat.Call, query string, at id.Event) bool {
+// searchFindsMessage reports whether any result page of query contains the message with the given id.
+func searchFindsMessage(c chat.Call, query string, at id.Event) bool {
 	for out := chat.Parse("/search " + query).Run(c); !out.Refused; out = chat.Parse("/search").Run(c) {
 		if slices.ContainsFunc(out.Shown, func(m chat.Said) bool { return m.ID == at }) {
 			return true
@@ -89,7 +90,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// newLobby returns a log whose state keeps few messages, and a function that posts one.
+// newLobby returns a log that holds only a few messages in memory, and a function that posts a message to the lobby.
 func newLobby(t *testing.T) (*memlog.Log, func(fsm.Post) history.Message) {
 	log := memlog.New(time.Date(2026, 1, 6, 10, 30, 0, 0, time.UTC))
 	commit := func(from id.Incarnation, c fsm.Command) fsm.Answer {
@@ -114,8 +115,8 @@ func newLobby(t *testing.T) (*memlog.Log, func(fsm.Post) history.Message) {
 	}
 }
 
-// indexed returns an archive with rows, after it has built its index.
-func indexed(t *testing.T, rows []archival.Row) *archive.DB {
+// newIndexedArchive returns an archive that contains rows and has built its search index.
+func newIndexedArchive(t *testing.T, rows []archival.Row) *archive.DB {
 	db, err := archive.Open(t.TempDir(), "test", render.NewSearchable(), hclog.NewNullLogger())
 	must(t, err)
 	t.Cleanup(func() { must(t, db.Close()) })
@@ -132,7 +133,7 @@ func indexed(t *testing.T, rows []archival.Row) *archive.DB {
 	return db
 }
 
-func TestAnyRunOfShownWordsFindsItsMessage(t *testing.T) {
+func TestSearchFindsMessageByAnyDisplayedWordSequence(t *testing.T) {
 	const searched, all = 120, 1100 // an archive with fewer messages builds no index
 	n := *seed
 	if n == 0 {
@@ -145,7 +146,7 @@ func TestAnyRunOfShownWordsFindsItsMessage(t *testing.T) {
 	c.Who, c.Place = author, room.Lobby
 	c.Now, c.View = log.Wall(), func(f func(*fsm.State)) { f(log.State) }
 	check := func(where string, m history.Message) {
-		if query := randomRun(r, m); !finds(c, query, m.ID) {
+		if query := randomQueryFromScreen(r, m); !searchFindsMessage(c, query, m.ID) {
 			t.Errorf("%q does not find %q in the %s", query, m.Text, where)
 		}
 	}
@@ -161,7 +162,7 @@ func TestAnyRunOfShownWordsFindsItsMessage(t *testing.T) {
 			check("state", m)
 		}
 	}
-	c.Archive = indexed(t, rows)
+	c.Archive = newIndexedArchive(t, rows)
 	for _, row := range rows[:searched] {
 		check("archive", row.Message)
 	}

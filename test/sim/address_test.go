@@ -12,33 +12,33 @@ import (
 	"moniker/fsm/member"
 )
 
-// TestNodeComesBackAtAnotherAddress moves a node twice and back, once while it leads. The others
-// know only its old address.
-func TestNodeComesBackAtAnotherAddress(t *testing.T) {
+// TestNodeRestartsAtNewAddress moves the initial leader to two new ports and then back to its original port. Each
+// time, its peers know only its previous address.
+func TestNodeRestartsAtNewAddress(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewOnDisk(t, 3, often)
+		c := NewOnDisk(t, 3, frequentSnapshots)
 		defer c.Close()
-		moves := c.Leader()
+		mover := c.Leader()
 		for _, port := range []int{7301, 7401, 7201} {
-			moves.Crash()
-			moves.Port = port
-			moves.Start()
+			mover.Crash()
+			mover.Port = port
+			mover.Start()
 			at := time.Now()
-			c.Await("it serves", moves.Serves)
+			c.Await("it serves", mover.IsServing)
 			if took := time.Since(at); took > 5*time.Second {
 				t.Errorf("it serves after %v", took)
 			}
 			c.AwaitVoters(3)
-			post(t, moves, 20)
+			postMessages(t, mover, 20)
 		}
-		sameState(t, c)
+		awaitSameState(t, c)
 	})
 }
 
-// moveAll stops all nodes and starts them at other ports. n1 gets no hint, and the others know
-// only where n1 is now.
-func moveAll(c *Cluster, port int) {
+// restartAllOnPort crashes all nodes and restarts them on the given port. Every node except n1 gets n1's new address
+// as a hint.
+func restartAllOnPort(c *Cluster, port int) {
 	for _, n := range c.Nodes {
 		n.Crash()
 		n.Port = port
@@ -51,9 +51,9 @@ func moveAll(c *Cluster, port int) {
 	}
 }
 
-// TestAllNodesComeBackAtOtherAddresses moves a whole cluster twice at once. No node is where the
-// others know it.
-func TestAllNodesComeBackAtOtherAddresses(t *testing.T) {
+// TestAllNodesRestartAtNewAddresses changes the addresses of all nodes simultaneously, so that every stored peer
+// address is stale. It does this twice.
+func TestAllNodesRestartAtNewAddresses(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{2, 5} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
@@ -61,26 +61,26 @@ func TestAllNodesComeBackAtOtherAddresses(t *testing.T) {
 				c := New(t, size)
 				defer c.Close()
 				for _, port := range []int{7301, 7401} {
-					moveAll(c, port)
+					restartAllOnPort(c, port)
 					at := time.Now()
 					for _, n := range c.Nodes {
-						c.Await(n.Name+" serves", n.Serves)
+						c.Await(n.Name+" serves", n.IsServing)
 					}
 					if took := time.Since(at); took > 15*time.Second {
 						t.Errorf("they serve after %v", took)
 					}
 					c.AwaitVoters(size)
-					post(t, c.Leader(), 5)
+					postMessages(t, c.Leader(), 5)
 				}
-				sameState(t, c)
+				awaitSameState(t, c)
 			})
 		})
 	}
 }
 
-// TestNodeFindsMembersThatHaveAllMoved starts a node at its old and at a new address after all
-// others have moved while it was down.
-func TestNodeFindsMembersThatHaveAllMoved(t *testing.T) {
+// All peers of a node change their address while the node is down. The node then restarts with a hint, either at its
+// old address or at a new one.
+func TestNodeFindsPeersAfterAllChangedAddress(t *testing.T) {
 	t.Parallel()
 	for _, port := range []int{7201, 7301} {
 		synctest.Test(t, func(t *testing.T) {
@@ -97,15 +97,15 @@ func TestNodeFindsMembersThatHaveAllMoved(t *testing.T) {
 			c.AwaitVoters(2)
 			late.Port, late.Hints = port, []string{"n1:7401"}
 			late.Start()
-			c.Await("it serves", late.Serves)
-			sameState(t, c)
+			c.Await("it serves", late.IsServing)
+			awaitSameState(t, c)
 		})
 	}
 }
 
-// TestNodeFindsItsClusterAfterAllOthersWereReplaced starts a node that knows none of the members
-// any more, except for the address of one.
-func TestNodeFindsItsClusterAfterAllOthersWereReplaced(t *testing.T) {
+// All peers of a node are replaced while the node is down. The node then restarts with only one new member's address
+// as a hint.
+func TestNodeFindsClusterAfterAllPeersWereReplaced(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
@@ -121,12 +121,12 @@ func TestNodeFindsItsClusterAfterAllOthersWereReplaced(t *testing.T) {
 		}
 		late.Hints = []string{fresh[1].addr()}
 		late.Start()
-		c.Await("it serves", late.Serves)
+		c.Await("it serves", late.IsServing)
 	})
 }
 
-// TestSecondProcessWithTheKeyOfANodeEnds starts a copy of a running node on another machine.
-func TestSecondProcessWithTheKeyOfANodeEnds(t *testing.T) {
+// TestProcessWithDuplicateNodeKeyExits starts a copy of a running node on another machine.
+func TestProcessWithDuplicateNodeKeyExits(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
@@ -137,65 +137,65 @@ func TestSecondProcessWithTheKeyOfANodeEnds(t *testing.T) {
 			m, _ := s.Members().Member(original.ID)
 			serving = uint64(m.Incarnation)
 		})
-		twin := c.add("copy")
+		twin := c.addNode("copy")
 		twin.key, twin.ID, twin.Hints = original.key, original.ID, []string{c.Nodes[0].addr()}
-		twin.certify()
+		twin.issueCertificate()
 		twin.Start()
 		c.Await("the copy has ended", func() bool { return !twin.Running() })
-		var why cluster.TwinError
-		if !errors.As(twin.Err, &why) || why.Addr != original.addr() {
+		var twinErr cluster.TwinError
+		if !errors.As(twin.Err, &twinErr) || twinErr.Addr != original.addr() {
 			t.Errorf("it ended with: %v", twin.Err)
 		}
 		original.View(func(s *fsm.State) {
-			if m, _ := s.Members().Member(original.ID); uint64(m.Incarnation) != serving || !original.Serves() {
+			if m, _ := s.Members().Member(original.ID); uint64(m.Incarnation) != serving || !original.IsServing() {
 				t.Error("the original had to register again")
 			}
 		})
 	})
 }
 
-// TestMovedClusterStartsAgain moves the nodes one after the other and restarts them without hints.
-// Their snapshots have the old addresses, and the state stays at the snapshot until there is a leader.
-func TestMovedClusterStartsAgain(t *testing.T) {
+// The nodes change address one at a time and then all restart without hints. Their snapshots contain the old
+// addresses, and they apply no later entries until a leader is elected.
+func TestClusterRestartsWithOldAddressesInSnapshots(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewTuned(t, 3, snapshotByHand)
+		c := NewTuned(t, 3, manualSnapshots)
 		defer c.Close()
-		c.giveAPast()
+		c.forceSnapshots()
 		for _, n := range c.Nodes {
-			n.moveTo(7301)
+			n.restartOnPort(7301)
 		}
 		c.crashAll()
 		for _, n := range c.Nodes {
 			n.Start()
 		}
-		acceptsWithin(t, c.Nodes[0], 5*time.Second)
+		mustAcceptCommandWithin(t, c.Nodes[0], 5*time.Second)
 	})
 }
 
-// TestNodeThatMovedBackIsFound lets a node lead that has moved and moved back. One node was cut
-// off during the second move.
-func TestNodeThatMovedBackIsFound(t *testing.T) {
+// A node changes its address, changes it back and then becomes leader. Another node is isolated during the second
+// change.
+func TestNodeIsReachableAfterReturningToOldAddress(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
-		moves := c.Nodes[1]
-		moves.moveTo(7301)
+		mover := c.Nodes[1]
+		mover.restartOnPort(7301)
 		c.Isolate(c.Nodes[2])
-		moves.moveTo(7201)
+		mover.restartOnPort(7201)
 		c.Net.HealAll()
 		time.Sleep(20 * time.Second) // virtual time
-		c.Await("n2 leads", func() bool { return moves.Lead(t.Context(), moves.ID) == nil })
+		c.Await("n2 leads", func() bool { return mover.Lead(t.Context(), mover.ID) == nil })
 		for _, n := range c.Nodes {
-			acceptsWithin(t, n, 15*time.Second)
+			mustAcceptCommandWithin(t, n, 15*time.Second)
 		}
 	})
 }
 
-// TestNodeThatMovesLastFindsTheOthers moves the nodes so quickly that raft's configuration has none
-// of the new addresses on the last one. It knows them only from its earlier process.
-func TestNodeThatMovesLastFindsTheOthers(t *testing.T) {
+// The nodes change address so quickly that the last node's Raft configuration contains none of the new addresses. The
+// node knows them only because its previous process learned them.
+func TestLastNodeToChangeAddressFindsPeers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
@@ -207,16 +207,16 @@ func TestNodeThatMovesLastFindsTheOthers(t *testing.T) {
 			n.Port = 7301
 			n.Start()
 		}
-		time.Sleep(3 * time.Second) // virtual time, in which they tell n3 where they are
+		time.Sleep(3 * time.Second) // virtual time, in which the peers send n3 their new addresses
 		release()
 		last.Crash()
 		last.Port = 7301
 		last.Start()
-		acceptsWithin(t, last, 15*time.Second)
+		mustAcceptCommandWithin(t, last, 15*time.Second)
 	})
 }
 
-// TestNodesThatSwapAddressesFindEachOther has each node at the address at which it expects the other.
+// Two nodes swap addresses, so that each node reaches itself when it dials the stored address of its peer.
 func TestNodesThatSwapAddressesFindEachOther(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -227,7 +227,7 @@ func TestNodesThatSwapAddressesFindEachOther(t *testing.T) {
 		n1.Label, n2.Label, n1.Name, n2.Name = n1.Name, n2.Name, n2.Name, n1.Name
 		n1.Start()
 		n2.Start()
-		acceptsWithin(t, n1, 15*time.Second)
-		acceptsWithin(t, n2, 15*time.Second)
+		mustAcceptCommandWithin(t, n1, 15*time.Second)
+		mustAcceptCommandWithin(t, n2, 15*time.Second)
 	})
 }

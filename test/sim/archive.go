@@ -16,50 +16,51 @@ import (
 	"moniker/test/memarchive"
 )
 
-// ArchiveFile is the file of a node's archive, with the faults of its disk. It outlives a process.
+// ArchiveFile simulates the file of a node's archive and injects disk faults into it. It survives restarts of the
+// node.
 type ArchiveFile struct {
 	node  *Node
-	owner string // the mark of the file, which a recovered node keeps
+	owner string // owner ID stored in the file; unchanged when the node is recovered
 
-	mu      sync.Mutex
-	slow    time.Duration
-	failure error
-	damaged bool
-	has     archival.Ranges
+	mu           sync.Mutex
+	writeLatency time.Duration
+	failure      error
+	damaged      bool
+	ranges       archival.Ranges
 }
 
-// Slow makes each write take this long.
-func (f *ArchiveFile) Slow(d time.Duration) { f.change(func() { f.slow = d }) }
+// SetWriteLatency makes each write take d.
+func (f *ArchiveFile) SetWriteLatency(d time.Duration) { f.withLock(func() { f.writeLatency = d }) }
 
-// Fail makes each write return err, until it is called with nil.
-func (f *ArchiveFile) Fail(err error) { f.change(func() { f.failure = err }) }
+// FailWrites makes each write return err, until it is called with nil.
+func (f *ArchiveFile) FailWrites(err error) { f.withLock(func() { f.failure = err }) }
 
 // Damage makes each read and write return archival.ErrDamaged, until a process rebuilds the store.
-func (f *ArchiveFile) Damage() { f.change(func() { f.damaged = true }) }
+func (f *ArchiveFile) Damage() { f.withLock(func() { f.damaged = true }) }
 
-// Has returns the entries that another node can get from the file.
-func (f *ArchiveFile) Has() archival.Ranges {
+// AvailableRanges returns the ranges of log entries that another node can backfill from the file.
+func (f *ArchiveFile) AvailableRanges() archival.Ranges {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.damaged {
 		return nil
 	}
-	return f.has
+	return f.ranges
 }
 
-func (f *ArchiveFile) change(do func()) {
+func (f *ArchiveFile) withLock(do func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	do()
 }
 
-// Delete deletes the file of a node that does not run.
+// Delete deletes the file. The node must be stopped.
 func (f *ArchiveFile) Delete() {
 	f.node.Archived = new(memarchive.Archive)
 	if f.node.c.archiveDir != "" {
 		f.node.c.must(os.RemoveAll(f.Dir()))
 	}
-	f.change(func() { f.damaged, f.has = false, nil })
+	f.withLock(func() { f.damaged, f.ranges = false, nil })
 }
 
 // ArchiveCopy is the content of an archive.
@@ -68,25 +69,26 @@ type ArchiveCopy struct {
 	Coverage archival.Coverage
 }
 
-// Copy returns the content of the file. If the archives are files, the node must run.
+// Copy returns the content of the file. If the cluster uses Options.OpenArchive, the node must be running.
 func (f *ArchiveFile) Copy() (c ArchiveCopy, err error) {
-	c.Coverage = f.node.Archived.Coverage() // first, so that the batch has all that it claims
+	c.Coverage = f.node.Archived.Coverage() // read first, so that the batch contains everything that the coverage lists
 	c.Batch, _, err = f.node.Archived.Changes(context.Background(), id.Event{}, archival.End(math.MaxInt64), math.MaxInt)
 	return c, err
 }
 
-// Put replaces the file of a node that does not run by a copy.
-func (f *ArchiveFile) Put(c ArchiveCopy) {
+// Restore replaces the content of the file with c. The node must be stopped.
+func (f *ArchiveFile) Restore(c ArchiveCopy) {
 	f.Delete()
 	s, err := f.open()
 	f.node.c.must(err)
 	f.node.c.must(s.Write(c.Batch, c.Coverage))
 	f.node.c.must(s.Close())
-	f.change(func() { f.has = c.Coverage.Has() })
+	f.withLock(func() { f.ranges = c.Coverage.Has() })
 }
 
-// extend adds a sequel to the file of a node that does not run, as the first start in a new epoch does.
-func (f *ArchiveFile) extend(q cluster.Sequel) {
+// importSequel writes the history that a new epoch carries over to the file, as the first start in that epoch does.
+// The node must be stopped.
+func (f *ArchiveFile) importSequel(q cluster.Sequel) {
 	s, err := f.open()
 	f.node.c.must(err)
 	err = s.Write(q.Batch, q.Coverage(s.Coverage()))
@@ -94,21 +96,21 @@ func (f *ArchiveFile) extend(q cluster.Sequel) {
 		f.node.c.must(s.Rebuild(context.Background()))
 		err = s.Write(q.Batch, q.Coverage(s.Coverage()))
 	}
-	f.change(func() { f.has = s.Coverage().Has() })
+	f.withLock(func() { f.ranges = s.Coverage().Has() })
 	f.node.c.must(errors.Join(err, s.Close()))
 }
 
-// Dir returns the folder that Options.OpenArchive is given.
+// Dir returns the directory that is passed to Options.OpenArchive.
 func (f *ArchiveFile) Dir() string { return filepath.Join(f.node.c.archiveDir, f.node.Name) }
 
-// Owner returns the owner that Options.OpenArchive is given.
+// Owner returns the owner ID that is passed to Options.OpenArchive.
 func (f *ArchiveFile) Owner() string { return f.owner }
 
-// open returns the store without faults.
+// open returns the underlying store, without fault injection.
 func (f *ArchiveFile) open() (cluster.ArchiveStore, error) {
 	if c := f.node.c; c.openArchive != nil {
 		c.must(os.MkdirAll(f.Dir(), 0o700))
-		f.owner = cmp.Or(f.owner, f.node.owner())
+		f.owner = cmp.Or(f.owner, f.node.storeOwner())
 		s, err := c.openArchive(f.Dir(), f.owner)
 		if err != nil {
 			return nil, err
@@ -118,27 +120,27 @@ func (f *ArchiveFile) open() (cluster.ArchiveStore, error) {
 	return f.node.Archived, nil
 }
 
-// openFor returns the store for the process that has a disk.
-func (f *ArchiveFile) openFor(d *disk) (cluster.ArchiveStore, error) {
+// openWithFaults opens the store for a new process. The store is subject to the faults of both f and d.
+func (f *ArchiveFile) openWithFaults(d *disk) (cluster.ArchiveStore, error) {
 	s, err := f.open()
 	if s == nil {
 		return nil, err
 	}
-	if plant := f.node.c.PlantInArchive; plant != nil {
-		s = plant(s)
+	if wrap := f.node.c.WrapArchive; wrap != nil {
+		s = wrap(s)
 	}
-	return openArchive{s, f, d}, nil
+	return faultInjectingArchive{s, f, d}, nil
 }
 
-// openArchive is the store of one process. After a crash no write succeeds.
-type openArchive struct {
+// faultInjectingArchive is the archive store of one process. All writes fail once the process has crashed.
+type faultInjectingArchive struct {
 	cluster.ArchiveStore
 	file *ArchiveFile
 	disk *disk
 }
 
-func (a openArchive) readable() (err error) {
-	a.file.change(func() {
+func (a faultInjectingArchive) checkReadable() (err error) {
+	a.file.withLock(func() {
 		if a.file.damaged {
 			err = archival.ErrDamaged
 		}
@@ -146,39 +148,39 @@ func (a openArchive) readable() (err error) {
 	return err
 }
 
-// write does a write, unless a fault prevents it.
-func (a openArchive) write(do func() error) error {
+// write calls do after the injected latency, unless an injected fault fails the write.
+func (a faultInjectingArchive) write(do func() error) error {
 	var slow time.Duration
 	var failure error
-	a.file.change(func() { slow, failure = a.file.slow, a.file.failure })
+	a.file.withLock(func() { slow, failure = a.file.writeLatency, a.file.failure })
 	time.Sleep(slow) // virtual time
-	if err := cmp.Or(a.disk.writable(), failure); err != nil {
+	if err := cmp.Or(a.disk.checkWritable(), failure); err != nil {
 		return err
 	}
 	err := do()
 	has := a.Coverage().Has()
-	a.file.change(func() { a.file.has = has })
+	a.file.withLock(func() { a.file.ranges = has })
 	return err
 }
 
 // Write implements cluster.ArchiveStore.
-func (a openArchive) Write(b archival.Batch, c archival.Coverage) error {
-	if err := a.readable(); err != nil {
+func (a faultInjectingArchive) Write(b archival.Batch, c archival.Coverage) error {
+	if err := a.checkReadable(); err != nil {
 		return err
 	}
 	return a.write(func() error { return a.ArchiveStore.Write(b, c) })
 }
 
 // Rebuild implements cluster.ArchiveStore.
-func (a openArchive) Rebuild(ctx context.Context) error {
+func (a faultInjectingArchive) Rebuild(ctx context.Context) error {
 	err := a.write(func() error { return a.ArchiveStore.Rebuild(ctx) })
-	a.file.change(func() { a.file.damaged = a.file.damaged && err != nil })
+	a.file.withLock(func() { a.file.damaged = a.file.damaged && err != nil })
 	return err
 }
 
-// Check reads the whole store, if that has such a method.
-func (a openArchive) Check(ctx context.Context) error {
-	if err := a.readable(); err != nil {
+// Check runs the underlying store's integrity check, if the store has one.
+func (a faultInjectingArchive) Check(ctx context.Context) error {
+	if err := a.checkReadable(); err != nil {
 		return err
 	}
 	if s, ok := a.ArchiveStore.(interface{ Check(context.Context) error }); ok {
@@ -188,24 +190,24 @@ func (a openArchive) Check(ctx context.Context) error {
 }
 
 // Select implements cluster.ArchiveStore.
-func (a openArchive) Select(ctx context.Context, q archival.Query) (archival.Page, error) {
-	if err := a.readable(); err != nil {
+func (a faultInjectingArchive) Select(ctx context.Context, q archival.Query) (archival.Page, error) {
+	if err := a.checkReadable(); err != nil {
 		return archival.Page{}, err
 	}
 	return a.ArchiveStore.Select(ctx, q)
 }
 
 // Changes implements cluster.ArchiveStore.
-func (a openArchive) Changes(ctx context.Context, after, through id.Event, bytes int) (archival.Batch, id.Event, error) {
-	if err := a.readable(); err != nil {
+func (a faultInjectingArchive) Changes(ctx context.Context, after, through id.Event, bytes int) (archival.Batch, id.Event, error) {
+	if err := a.checkReadable(); err != nil {
 		return archival.Batch{}, id.Event{}, err
 	}
 	return a.ArchiveStore.Changes(ctx, after, through, bytes)
 }
 
-// CopyDisk copies the folder and the archive of a node of NewOnDisk. putBack replaces them by the copy,
-// while the node does not run.
-func (n *Node) CopyDisk() (putBack func()) {
+// BackUpDisk copies the data directory and the archive of a node created by NewOnDisk. The returned function restores
+// the copy and must be called while the node is stopped.
+func (n *Node) BackUpDisk() (restore func()) {
 	dir := n.c.T.TempDir()
 	n.c.must(os.CopyFS(dir, os.DirFS(n.Dir())))
 	archive, err := n.ArchiveFile.Copy()
@@ -213,6 +215,6 @@ func (n *Node) CopyDisk() (putBack func()) {
 	return func() {
 		n.c.must(os.RemoveAll(n.Dir()))
 		n.c.must(os.CopyFS(n.Dir(), os.DirFS(dir)))
-		n.ArchiveFile.Put(archive)
+		n.ArchiveFile.Restore(archive)
 	}
 }

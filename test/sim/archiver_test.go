@@ -21,32 +21,33 @@ import (
 	"moniker/test/memarchive"
 )
 
-// archiving is a cluster whose state keeps 20 messages of a room, and a user on its first node.
-type archiving struct {
+// archiveFixture is a cluster that holds only 20 messages per room in memory, with a user logged in on its first
+// node.
+type archiveFixture struct {
 	*Cluster
 	t    *testing.T
 	seat *cluster.Seat
-	want []string // the texts that are not deleted
+	want []string // texts of all messages that were posted and not deleted
 }
 
-func withArchives(t *testing.T, nodes int, test func(a *archiving)) {
+func withArchiveFixture(t *testing.T, nodes int, test func(a *archiveFixture)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a := &archiving{Cluster: New(t, nodes), t: t}
+		a := &archiveFixture{Cluster: New(t, nodes), t: t}
 		defer a.Close()
 		a.must(a.Nodes[0].Do(fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20}))
-		a.seat, _ = must(t, a.Nodes[0], alice, "alice")
+		a.seat, _ = mustClaimNick(t, a.Nodes[0], alice, "alice")
 		test(a)
 	})
 }
 
-// post says n messages, and returns the id of the last.
-func (a *archiving) post(n int, filler string) (last id.Event) {
+// post posts n messages and returns the ID of the last one.
+func (a *archiveFixture) post(n int, filler string) (last id.Event) {
 	a.t.Helper()
-	var sent []<-chan outcome
+	var sent []<-chan commandResult
 	for range n {
 		a.want = append(a.want, fmt.Sprint("line ", len(a.want), " at ", time.Now().UnixMilli(), filler))
-		sent = append(sent, say(a.seat, a.want[len(a.want)-1]))
+		sent = append(sent, postAsync(a.seat, a.want[len(a.want)-1]))
 	}
 	for _, answer := range sent {
 		o := <-answer
@@ -58,16 +59,16 @@ func (a *archiving) post(n int, filler string) (last id.Event) {
 	return last
 }
 
-// deleteLast deletes the newest message, which has the id of.
-func (a *archiving) deleteLast(of id.Event) {
+// deleteLast deletes the newest message, whose ID the caller passes as msgID.
+func (a *archiveFixture) deleteLast(msgID id.Event) {
 	a.t.Helper()
 	h := a.seat.Holds()
-	a.must(a.Nodes[0].Do(fsm.Amend{Session: h.Session, Token: h.Token, Place: "#lobby", Of: of}))
+	a.must(a.Nodes[0].Do(fsm.Amend{Session: h.Session, Token: h.Token, Place: "#lobby", Of: msgID}))
 	a.want = a.want[:len(a.want)-1]
 }
 
-// cutLog makes a node forget the entries that it has applied.
-func (a *archiving) cutLog(nodes ...*Node) {
+// compactLog makes the nodes take snapshots and discard the log entries that they have applied.
+func (a *archiveFixture) compactLog(nodes ...*Node) {
 	a.t.Helper()
 	for _, n := range nodes {
 		r := n.startedRaft.ReloadableConfig()
@@ -81,10 +82,10 @@ func (a *archiving) cutLog(nodes ...*Node) {
 	}
 }
 
-func (n *Node) memory() *memarchive.Archive { return n.Archived.(*memarchive.Archive) }
+func (n *Node) memArchive() *memarchive.Archive { return n.Archived.(*memarchive.Archive) }
 
-// texts returns the messages in a node's archive that are not deleted.
-func (a *archiving) texts(n *Node) (texts []string, p archival.Page, err error) {
+// archivedTexts returns the texts of the non-deleted messages in a node's archive.
+func (a *archiveFixture) archivedTexts(n *Node) (texts []string, p archival.Page, err error) {
 	p, err = n.Archive().Select(a.t.Context(), archival.Query{Everywhere: true, Forward: true, Limit: 1 << 30})
 	for _, r := range p.Rows {
 		if !r.Deleted() {
@@ -94,21 +95,21 @@ func (a *archiving) texts(n *Node) (texts []string, p archival.Page, err error) 
 	return texts, p, err
 }
 
-// complete waits until the nodes have exactly the wanted messages, and have lost nothing.
-func (a *archiving) complete(nodes ...*Node) {
+// awaitCompleteArchives waits until each node's archive contains exactly a.want and reports no loss.
+func (a *archiveFixture) awaitCompleteArchives(nodes ...*Node) {
 	a.t.Helper()
 	for _, n := range nodes {
 		a.Await(n.Name+" has all messages", func() bool {
-			texts, _, err := a.texts(n)
+			texts, _, err := a.archivedTexts(n)
 			return err == nil && slices.Equal(texts, a.want) && len(n.Archive().Report().Lost) == 0
 		})
 	}
 }
 
-func TestArchiveShowsAChangeAsSoonAsItIsAcknowledged(t *testing.T) {
-	withArchives(t, 1, func(a *archiving) {
+func TestArchiveReflectsAcknowledgedChangeImmediately(t *testing.T) {
+	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		last := a.post(30, "")
-		if texts, _, err := a.texts(a.Nodes[0]); !slices.Equal(texts, a.want) {
+		if texts, _, err := a.archivedTexts(a.Nodes[0]); !slices.Equal(texts, a.want) {
 			a.t.Errorf("%d of %d messages, %v", len(texts), len(a.want), err)
 		}
 		a.deleteLast(last)
@@ -119,91 +120,91 @@ func TestArchiveShowsAChangeAsSoonAsItIsAcknowledged(t *testing.T) {
 	})
 }
 
-func TestNewNodeCopiesTheArchiveInPages(t *testing.T) {
-	withArchives(t, 2, func(a *archiving) {
+func TestNewNodeBackfillsArchiveInPages(t *testing.T) {
+	withArchiveFixture(t, 2, func(a *archiveFixture) {
 		a.post(300, strings.Repeat("x", 3900))
-		a.cutLog(a.Nodes...)
-		a.complete(a.Join(member.Voter))
+		a.compactLog(a.Nodes...)
+		a.awaitCompleteArchives(a.Join(member.Voter))
 	})
 }
 
-func TestNodeWithAGapShowsNoRowUntilItHasTheDeletions(t *testing.T) {
-	withArchives(t, 3, func(a *archiving) {
+func TestArchiveWithGapReturnsNoRowsUntilDeletionsAreBackfilled(t *testing.T) {
+	withArchiveFixture(t, 3, func(a *archiveFixture) {
 		last, away := a.post(20, ""), a.Nodes[2]
-		a.complete(away)
+		a.awaitCompleteArchives(away)
 		away.Stop()
 		a.deleteLast(last)
 		a.post(20, "")
-		a.cutLog(a.Nodes[:2]...)
+		a.compactLog(a.Nodes[:2]...)
 		for _, n := range a.Nodes[:2] {
-			n.memory().Fail(errors.New("busy"))
+			n.memArchive().Fail(errors.New("busy"))
 		}
 		away.Start()
-		a.Await("it serves", away.Serves)
+		a.Await("it serves", away.IsServing)
 		time.Sleep(time.Minute)
-		if texts, _, err := a.texts(away); !errors.Is(err, archival.ErrIncomplete) || !strings.Contains(away.Archive().Report().Waits, "busy") {
+		if texts, _, err := a.archivedTexts(away); !errors.Is(err, archival.ErrIncomplete) || !strings.Contains(away.Archive().Report().Waits, "busy") {
 			a.t.Fatalf("%d messages, %v, %+v", len(texts), err, away.Archive().Report())
 		}
-		a.Nodes[1].memory().Fail(nil)
-		a.complete(away)
+		a.Nodes[1].memArchive().Fail(nil)
+		a.awaitCompleteArchives(away)
 	})
 }
 
-func TestCrashLosesNoRowThatWasNotWrittenYet(t *testing.T) {
-	withArchives(t, 1, func(a *archiving) {
+func TestUnwrittenArchiveRowsSurviveCrash(t *testing.T) {
+	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n := a.Nodes[0]
 		a.post(20, "")
-		n.memory().Fail(errors.New("no space left on device"))
+		n.memArchive().Fail(errors.New("no space left on device"))
 		a.post(20, "")
 		if err := n.startedRaft.Snapshot().Error(); err == nil || !strings.Contains(n.Archive().Report().Trouble, "no space") {
 			a.t.Fatalf("a snapshot of messages that no archive has: %v, %+v", err, n.Archive().Report())
 		}
 		n.Crash()
-		n.memory().Fail(nil)
+		n.memArchive().Fail(nil)
 		n.Start()
-		a.complete(n)
+		a.awaitCompleteArchives(n)
 	})
 }
 
-func TestNodeWhoseArchiveFailsTakesSnapshotsWhileOthersHaveTheRows(t *testing.T) {
-	withArchives(t, 3, func(a *archiving) {
+func TestFailingArchiveAllowsSnapshotIfPeersStoredRows(t *testing.T) {
+	withArchiveFixture(t, 3, func(a *archiveFixture) {
 		n := a.Nodes[2]
-		n.memory().Fail(errors.New("no space left on device"))
+		n.memArchive().Fail(errors.New("no space left on device"))
 		a.post(20, "")
 		a.must(n.Do(fsm.SetMotd{Text: "an entry that changes no row"}))
 		var cut id.Index
 		n.View(func(s *fsm.State) { cut = s.Applied() })
 		a.must(n.startedRaft.Snapshot().Error())
-		if stored := max(a.Nodes[0].memory().Coverage().Through, a.Nodes[1].memory().Coverage().Through); stored < cut {
+		if stored := max(a.Nodes[0].memArchive().Coverage().Through, a.Nodes[1].memArchive().Coverage().Through); stored < cut {
 			a.t.Errorf("the log is cut at %d, but after a crash the other archives end at %d", cut, stored)
 		}
 		n.Crash()
-		n.memory().Fail(nil)
+		n.memArchive().Fail(nil)
 		n.Start()
-		a.complete(n)
+		a.awaitCompleteArchives(n)
 	})
 }
 
-// cramped is a store with room for 30 rows.
-type cramped struct{ *memarchive.Archive }
+// sizeLimitedStore is an archive store that reports a full disk beyond 30 rows.
+type sizeLimitedStore struct{ *memarchive.Archive }
 
-func (c cramped) Write(b archival.Batch, coverage archival.Coverage) error {
-	if len(b.Rows) > 0 && c.Size().Messages+int64(len(b.Rows)) > 30 {
+func (s sizeLimitedStore) Write(b archival.Batch, coverage archival.Coverage) error {
+	if len(b.Rows) > 0 && s.Size().Messages+int64(len(b.Rows)) > 30 {
 		return errors.New("the disk is full")
 	}
-	return c.Archive.Write(b, coverage)
+	return s.Archive.Write(b, coverage)
 }
 
-func TestErasureFreesAFullArchive(t *testing.T) {
-	withArchives(t, 1, func(a *archiving) {
+func TestErasureFreesSpaceInFullArchive(t *testing.T) {
+	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n := a.Nodes[0]
 		n.Stop()
-		n.Archived = cramped{n.memory()}
+		n.Archived = sizeLimitedStore{n.memArchive()}
 		n.Start()
-		a.Await("it serves", n.Serves)
-		a.seat, _ = must(a.t, n, alice, "alice")
+		a.Await("it serves", n.IsServing)
+		a.seat, _ = mustClaimNick(a.t, n, alice, "alice")
 		a.post(30, "")
-		a.complete(n)
+		a.awaitCompleteArchives(n)
 		a.post(1, "")
 		if rows := len(n.Backup().archive.Batch.Rows); rows != 31 {
 			a.t.Errorf("the backup before the erasure has %d of 31 rows", rows)
@@ -211,69 +212,69 @@ func TestErasureFreesAFullArchive(t *testing.T) {
 		a.must(n.Do(fsm.DeleteRoom{Room: "#lobby"}))
 		a.want = nil
 		a.post(5, "")
-		a.complete(n)
+		a.awaitCompleteArchives(n)
 	})
 }
 
-// scrubWatch is a store that knows whether it was written after the last Scrub.
-type scrubWatch struct {
+// scrubTrackingStore is an archive store that tracks whether rows were revised or erased since the last Scrub.
+type scrubTrackingStore struct {
 	*memarchive.Archive
 	dirty atomic.Bool
 }
 
-func (w *scrubWatch) Write(b archival.Batch, coverage archival.Coverage) error {
-	w.dirty.Store(w.dirty.Load() || b.Revises())
-	return w.Archive.Write(b, coverage)
+func (s *scrubTrackingStore) Write(b archival.Batch, coverage archival.Coverage) error {
+	s.dirty.Store(s.dirty.Load() || b.Revises())
+	return s.Archive.Write(b, coverage)
 }
 
-func (w *scrubWatch) Scrub(context.Context) error { w.dirty.Store(false); return nil }
+func (s *scrubTrackingStore) Scrub(context.Context) error { s.dirty.Store(false); return nil }
 
-func TestArchiveIsScrubbedAfterItHasCopiedAnOldDeletion(t *testing.T) {
-	withArchives(t, 3, func(a *archiving) {
-		n, w := a.Nodes[2], &scrubWatch{Archive: new(memarchive.Archive)}
+func TestArchiveIsScrubbedAfterBackfillingDeletion(t *testing.T) {
+	withArchiveFixture(t, 3, func(a *archiveFixture) {
+		n, w := a.Nodes[2], &scrubTrackingStore{Archive: new(memarchive.Archive)}
 		a.deleteLast(a.post(3, ""))
-		a.cutLog(a.Nodes...)
+		a.compactLog(a.Nodes...)
 		n.Stop()
 		n.Archived = w
 		n.Start()
-		a.complete(n)
+		a.awaitCompleteArchives(n)
 		time.Sleep(time.Second)
-		if w.dirty.Load() { // long before the node's round
+		if w.dirty.Load() { // the node's periodic scrub is not due yet
 			a.t.Error("the archive was not scrubbed")
 		}
 	})
 }
 
-func TestNodeWhoseArchiveIsAheadOfItsLogDoesNotStart(t *testing.T) {
-	withArchives(t, 1, func(a *archiving) {
+func TestStartFailsIfArchiveIsAheadOfLog(t *testing.T) {
+	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n := a.Nodes[0]
 		n.Stop()
-		a.must(n.memory().Write(archival.Batch{}, archival.Coverage{Through: 1000}))
+		a.must(n.memArchive().Write(archival.Batch{}, archival.Coverage{Through: 1000}))
 		if err := n.TryStart(); err == nil || !strings.Contains(err.Error(), "recover --from-copy") {
 			a.t.Errorf("the start: %v", err)
 		}
 	})
 }
 
-func TestOnlyNodeRebuildsItsArchiveFromItsLog(t *testing.T) {
-	withArchives(t, 1, func(a *archiving) {
+func TestSingleNodeRebuildsArchiveFromLog(t *testing.T) {
+	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		a.deleteLast(a.post(30, ""))
-		a.Nodes[0].memory().Fail(archival.ErrDamaged)
+		a.Nodes[0].memArchive().Fail(archival.ErrDamaged)
 		a.post(5, "")
-		a.complete(a.Nodes[0])
+		a.awaitCompleteArchives(a.Nodes[0])
 	})
 }
 
-func TestRangeIsLostOnlyWhenEveryMemberLacksItAndAnOperatorAgrees(t *testing.T) {
+func TestGapIsMarkedLostOnlyIfUnfillableAndOperatorAccepts(t *testing.T) {
 	for _, returns := range []bool{true, false} {
 		t.Run(fmt.Sprint("returns=", returns), func(t *testing.T) {
-			withArchives(t, 3, func(a *archiving) {
+			withArchiveFixture(t, 3, func(a *archiveFixture) {
 				a.post(30, "")
-				a.cutLog(a.Nodes...)
+				a.compactLog(a.Nodes...)
 				n, last := a.Nodes[0], a.Nodes[2]
 				last.Stop()
 				for _, n := range a.Nodes[:2] {
-					n.memory().Fail(archival.ErrDamaged)
+					n.memArchive().Fail(archival.ErrDamaged)
 				}
 				time.Sleep(time.Minute)
 				if r := n.Archive().Report(); r.Complete() || len(r.Lost) > 0 || !strings.Contains(r.Waits, "only n3 ") {
@@ -285,7 +286,7 @@ func TestRangeIsLostOnlyWhenEveryMemberLacksItAndAnOperatorAgrees(t *testing.T) 
 				}
 				if returns {
 					last.Start()
-					a.complete(a.Nodes...)
+					a.awaitCompleteArchives(a.Nodes...)
 					return
 				}
 				a.must(n.Do(fsm.RemoveMember{Node: last.ID}))
@@ -296,13 +297,13 @@ func TestRangeIsLostOnlyWhenEveryMemberLacksItAndAnOperatorAgrees(t *testing.T) 
 				a.must(n.Archive().AcceptLoss(a.t.Context(), gaps))
 				for _, n := range []*Node{n, a.Nodes[1], a.Join(member.Voter)} {
 					a.Await("the loss is accepted", func() bool { return n.Archive().Report().Complete() })
-					if texts, p, err := a.texts(n); !slices.Equal(texts, a.want[10:]) || len(p.Floors) != 1 || p.Floors[0].After != archival.End(gaps[0].After) {
+					if texts, p, err := a.archivedTexts(n); !slices.Equal(texts, a.want[10:]) || len(p.Floors) != 1 || p.Floors[0].After != archival.End(gaps[0].After) {
 						a.t.Errorf("%s has %q, floors %v, %v; want what the state has", n.Name, texts, p.Floors, err)
 					}
 				}
 				a.AwaitVoters(3)
 				a.Nodes[3].Stop()
-				n.memory().Fail(archival.ErrDamaged)
+				n.memArchive().Fail(archival.ErrDamaged)
 				time.Sleep(2 * time.Second)
 				a.Await("the old loss needs no word of a node that is down", func() bool { return n.Archive().Report().Complete() })
 			})
@@ -310,98 +311,98 @@ func TestRangeIsLostOnlyWhenEveryMemberLacksItAndAnOperatorAgrees(t *testing.T) 
 	}
 }
 
-func TestTwoNodesFillEachOthersGaps(t *testing.T) {
-	withArchives(t, 3, func(a *archiving) {
+func TestTwoNodesBackfillGapsFromEachOther(t *testing.T) {
+	withArchiveFixture(t, 3, func(a *archiveFixture) {
 		source := a.Nodes[0]
 		for _, away := range a.Nodes[1:] {
 			away.Stop()
 			a.post(20, "")
-			a.cutLog(a.Others(away)...)
+			a.compactLog(a.Others(away)...)
 			for _, n := range a.Others(away) {
-				n.memory().Fail(errors.New("busy"))
+				n.memArchive().Fail(errors.New("busy"))
 			}
 			away.Start()
-			a.Await("it has a gap", func() bool { return away.Serves() && len(away.Archive().Report().Gaps) > 0 })
-			away.memory().Fail(errors.New("busy"))
-			source.memory().Fail(nil)
+			a.Await("it has a gap", func() bool { return away.IsServing() && len(away.Archive().Report().Gaps) > 0 })
+			away.memArchive().Fail(errors.New("busy"))
+			source.memArchive().Fail(nil)
 		}
-		a.Await("a leader", source.Serves)
+		a.Await("a leader", source.IsServing)
 		source.Stop()
 		for _, n := range a.Nodes[1:] {
-			n.memory().Fail(nil)
+			n.memArchive().Fail(nil)
 		}
-		a.complete(a.Nodes[1:]...)
+		a.awaitCompleteArchives(a.Nodes[1:]...)
 	})
 }
 
-func TestComparisonRepairsARowThatIsMissingOrStale(t *testing.T) {
-	withArchives(t, 3, func(a *archiving) {
+func TestArchiveComparisonRepairsMissingAndStaleRows(t *testing.T) {
+	withArchiveFixture(t, 3, func(a *archiveFixture) {
 		last, n := a.post(20, ""), a.Nodes[1]
-		a.complete(n)
-		stale, _, _ := n.memory().Changes(a.t.Context(), id.Event{}, archival.End(last.Index), 1<<30)
+		a.awaitCompleteArchives(n)
+		stale, _, _ := n.memArchive().Changes(a.t.Context(), id.Event{}, archival.End(last.Index), 1<<30)
 		a.deleteLast(last)
-		a.complete(n)
-		covered := n.memory().Coverage()
+		a.awaitCompleteArchives(n)
+		covered := n.memArchive().Coverage()
 		stale.Rows = stale.Rows[5:]
-		a.must(errors.Join(n.memory().Rebuild(a.t.Context()), n.memory().Write(stale, covered)))
-		a.complete(n)
+		a.must(errors.Join(n.memArchive().Rebuild(a.t.Context()), n.memArchive().Write(stale, covered)))
+		a.awaitCompleteArchives(n)
 	})
 }
 
-func TestPostsWaitWhileTheArchivesOfAMajorityAreBehind(t *testing.T) {
-	takesLong(t)
-	withArchives(t, 3, func(a *archiving) {
+func TestPostsBlockWhileMajorityOfArchivesLag(t *testing.T) {
+	skipUnlessLong(t)
+	withArchiveFixture(t, 3, func(a *archiveFixture) {
 		big := strings.Repeat("\U0001f600", 3950)
-		a.Nodes[0].memory().Fail(errors.New("no space left on device"))
-		for range 12 { // a minority holds nothing back
+		a.Nodes[0].memArchive().Fail(errors.New("no space left on device"))
+		for range 12 { // a lagging minority causes no backpressure
 			a.post(100, big)
 		}
 		a.Nodes[1].Stop()
 		a.Await("a leader", func() bool { return a.Nodes[0].Do(fsm.SetMotd{Text: time.Now().String()}) == nil })
-		o := <-say(a.seat, big)
-		for ; o.err == nil && a.Nodes[0].Archive().Report().Queued < 90; o = <-say(a.seat, big) {
+		o := <-postAsync(a.seat, big)
+		for ; o.err == nil && a.Nodes[0].Archive().Report().Queued < 90; o = <-postAsync(a.seat, big) {
 			a.want = append(a.want, big)
 			time.Sleep(10 * time.Millisecond)
 		}
 		if !errors.Is(o.err, cluster.ErrBusy) {
 			a.t.Fatalf("with a full queue a post got code %d, %v", o.a.Code, o.err)
 		}
-		held := say(a.seat, "held")
-		must(a.t, a.Nodes[0], mallory, "mallory") // a login passes
+		held := postAsync(a.seat, "held")
+		mustClaimNick(a.t, a.Nodes[0], mallory, "mallory") // logins bypass the backpressure
 		if len(held) > 0 {
 			a.t.Fatalf("the post was not held: %+v", <-held)
 		}
-		a.Nodes[0].memory().Fail(nil)
+		a.Nodes[0].memArchive().Fail(nil)
 		if o := <-held; o.err != nil {
 			a.t.Fatal(o.err)
 		}
 		a.want = append(a.want, "held")
-		a.complete(a.Nodes[0], a.Nodes[2])
+		a.awaitCompleteArchives(a.Nodes[0], a.Nodes[2])
 	})
 }
 
-func TestQueueThatOverflowsOnTheOnlyNodeIsFilledFromItsLog(t *testing.T) {
-	takesLong(t)
-	withArchives(t, 1, func(a *archiving) {
+func TestSingleNodeBackfillsFromLogAfterArchiveQueueOverflow(t *testing.T) {
+	skipUnlessLong(t)
+	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n, h, big := a.Nodes[0], a.seat.Holds(), strings.Repeat("\U0001f600", 4000)
-		n.memory().Fail(errors.New("no space left on device"))
-		for len(n.Archive().Report().Gaps) == 0 { // Do is not held back
+		n.memArchive().Fail(errors.New("no space left on device"))
+		for len(n.Archive().Report().Gaps) == 0 { // Node.Do bypasses the backpressure
 			a.must(n.Do(fsm.Post{Session: h.Session, Token: h.Token, Room: "#lobby", Text: big}))
 			a.want = append(a.want, big)
 		}
-		n.memory().Fail(nil)
-		a.complete(n)
+		n.memArchive().Fail(nil)
+		a.awaitCompleteArchives(n)
 	})
 }
 
-func TestCopyHasTheArchiveAsOfItsImage(t *testing.T) {
-	withArchives(t, 1, func(a *archiving) {
+func TestArchiveCopyMatchesStateSnapshotDespiteConcurrentWrites(t *testing.T) {
+	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		last, n := a.post(300, strings.Repeat("x", 3900)), a.Nodes[0]
 		var copied memarchive.Archive
 		batches := 0
 		image, c, err := n.Archive().Copy(a.t.Context(), func(b archival.Batch) error {
 			batches++
-			if batches < 6 { // users write meanwhile
+			if batches < 6 { // write concurrently with the copy
 				a.deleteLast(last)
 				last = a.post(2, "")
 			}
@@ -424,28 +425,28 @@ func TestCopyHasTheArchiveAsOfItsImage(t *testing.T) {
 	})
 }
 
-func TestArchiveBeginsWithTheHistoryOfLevel2(t *testing.T) {
+func TestUpgradeFromLevel2ArchivesExistingHistory(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a := &archiving{Cluster: NewAtLevel(t, 3, 2), t: t}
+		a := &archiveFixture{Cluster: NewAtLevel(t, 3, 2), t: t}
 		defer a.Close()
 		for _, n := range a.Nodes {
 			n.Stop()
 			n.Level = fsm.Newest
 			n.Start()
-			a.Await("it serves", n.Serves)
+			a.Await("it serves", n.IsServing)
 		}
-		a.seat, _ = must(t, a.Nodes[0], alice, "alice")
+		a.seat, _ = mustClaimNick(t, a.Nodes[0], alice, "alice")
 		a.deleteLast(a.post(20, ""))
-		if _, _, err := a.texts(a.Nodes[0]); !errors.Is(err, archival.ErrNone) {
+		if _, _, err := a.archivedTexts(a.Nodes[0]); !errors.Is(err, archival.ErrNone) {
 			t.Fatalf("at level 2: %v", err)
 		}
 		away := a.Nodes[2]
 		away.Stop()
 		a.Leader()
 		a.must(a.Nodes[0].RaiseLevel(t.Context(), 3, alice))
-		a.cutLog(a.Nodes[:2]...)
+		a.compactLog(a.Nodes[:2]...)
 		away.Start()
-		a.complete(a.Nodes...)
+		a.awaitCompleteArchives(a.Nodes...)
 	})
 }

@@ -14,23 +14,25 @@ import (
 	"moniker/fsm/member"
 )
 
-// rotateCA returns the fingerprint of the new CA, and checks which nodes do not get it.
-func (n *Node) rotateCA(down ...string) string {
+// rotateCA rotates the CA through n and returns the new fingerprint. It fails the test unless exactly the named nodes
+// miss the rotation.
+func (n *Node) rotateCA(wantMissing ...string) string {
 	n.c.T.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
 	ca, missing, err := n.RotateCA(ctx)
-	if err != nil || !slices.Equal(missing, down) {
-		n.c.T.Errorf("without the new CA are %v, want %v: %v", missing, down, err)
+	if err != nil || !slices.Equal(missing, wantMissing) {
+		n.c.T.Errorf("without the new CA are %v, want %v: %v", missing, wantMissing, err)
 	}
 	return ca
 }
 
-// awaitCA waits until all nodes serve and use a CA, and only the voters have its key.
+// awaitCA waits until all nodes serve and use the CA with the given fingerprint, and only the voters have the CA's
+// key.
 func (c *Cluster) awaitCA(ca string) {
 	c.T.Helper()
 	for _, n := range c.Nodes {
-		c.Await(n.Name+" serves", n.Serves)
+		c.Await(n.Name+" serves", n.IsServing)
 	}
 	c.Await("all nodes have the CA", func() bool {
 		return !slices.ContainsFunc(c.Nodes[0].Status(context.Background()).Nodes, func(s cluster.NodeStatus) bool {
@@ -39,7 +41,7 @@ func (c *Cluster) awaitCA(ca string) {
 	})
 }
 
-func TestCAIsRotatedWithoutAnElectionAndSurvivesRestarts(t *testing.T) {
+func TestCARotationCausesNoElectionAndSurvivesRestart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 4)
@@ -64,31 +66,32 @@ func TestCAIsRotatedWithoutAnElectionAndSurvivesRestarts(t *testing.T) {
 	})
 }
 
-// TestNodeThatMissedRotationsComesBack has a leader whose key and CA the node does not know.
-func TestNodeThatMissedRotationsComesBack(t *testing.T) {
+// A node is down during two CA rotations and a join. When it restarts, it knows neither the leader's key nor the
+// current CA.
+func TestNodeReconnectsAfterMissingCARotations(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
-		down := c.Nodes[2]
-		down.Crash()
+		offline := c.Nodes[2]
+		offline.Crash()
 		c.Leader().rotateCA("n3")
 		leads := c.Join(member.Voter)
 		c.Await("the new node leads", func() bool { return leads.Lead(t.Context(), leads.ID) == nil })
 		ca := leads.rotateCA("n3")
-		down.Start()
+		offline.Start()
 		c.awaitCA(ca)
 	})
 }
 
-// TestJoinsOutlastARotation has a token that is made before the rotation, and a node that is admitted
-// before it and starts after it.
-func TestJoinsOutlastARotation(t *testing.T) {
+// One node joins with a token that was created before a CA rotation. Another node is admitted before the rotation and
+// starts after it.
+func TestPendingJoinsSurviveCARotation(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 1)
 		defer c.Close()
-		first, admitted, invited := c.Nodes[0], c.add("n2"), c.add("n3")
+		first, admitted, invited := c.Nodes[0], c.addNode("n2"), c.addNode("n3")
 		c.enrol(admitted, member.Voter)
 		token, cmd, err := cluster.NewToken(member.Voter, time.Hour, "")
 		c.must(err)
@@ -102,7 +105,7 @@ func TestJoinsOutlastARotation(t *testing.T) {
 	})
 }
 
-func TestOverlappingRotationsEndWithOneCA(t *testing.T) {
+func TestConcurrentRotationsConvergeOnOneCA(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
@@ -116,13 +119,13 @@ func TestOverlappingRotationsEndWithOneCA(t *testing.T) {
 	})
 }
 
-func TestCAIsRotatedOverLongDistances(t *testing.T) {
+func TestCARotationSucceedsWithHighLatency(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
 		for i, n := range c.Nodes {
-			c.Distance(n, c.Nodes[(i+1)%3], 300*time.Millisecond)
+			c.SetRTT(n, c.Nodes[(i+1)%3], 300*time.Millisecond)
 		}
 		c.Await("the nodes have adapted", func() bool { return c.Leader().Status(t.Context()).Slow != nil })
 		c.awaitCA(c.Others(c.Leader())[0].rotateCA())

@@ -14,25 +14,25 @@ import (
 func TestBanEndsSessionsOnEveryNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewTuned(t, 3, often)
+		c := NewTuned(t, 3, frequentSnapshots)
 		defer c.Close()
 		leader := c.Leader()
 		other, away := c.Others(leader)[0], c.Others(leader)[1]
-		seat, _ := must(t, other, mallory, "mallory")
-		talker, _ := must(t, leader, alice, "alice")
+		seat, _ := mustClaimNick(t, other, mallory, "mallory")
+		talker, _ := mustClaimNick(t, leader, alice, "alice")
 		c.Isolate(away)
 		c.must(leader.Do(fsm.Ban{What: ban.Out, Subject: string(mallory), Reason: "spam"}))
 		c.must(leader.Do(fsm.Ban{What: ban.Out, Subject: "192.0.2.0/24"}))
 		c.Await("the seat is told", func() bool { return !seat.Holds().Attached })
-		if o := <-say(seat, "still here"); o.err == nil {
+		if o := <-postAsync(seat, "still here"); o.err == nil {
 			t.Errorf("a banned user's post was answered with %v", o.a.Code)
 		}
 		for range 60 { // enough entries that the offline node needs a snapshot
-			said(t, talker, "a line")
+			mustPost(t, talker, "a line")
 			time.Sleep(20 * time.Millisecond)
 		}
 		c.Net.HealAll()
-		c.Await("the node is with the others again", away.Serves)
+		c.Await("the node is with the others again", away.IsServing)
 		for _, n := range c.Nodes {
 			n.Crash()
 		}
@@ -40,8 +40,8 @@ func TestBanEndsSessionsOnEveryNode(t *testing.T) {
 			n.Start()
 		}
 		for _, n := range c.Nodes {
-			c.Await(n.Name+" serves", n.Serves)
-			if _, a := take(t, n, mallory, "mallory"); a.Code != fsm.Barred || a.Refusal.Ban.Reason != "spam" {
+			c.Await(n.Name+" serves", n.IsServing)
+			if _, a := claimNick(t, n, mallory, "mallory"); a.Code != fsm.Barred || a.Refusal.Ban.Reason != "spam" {
 				t.Errorf("the banned user's claim through %s was answered with %v", n.Name, a.Code)
 			}
 			n.View(func(s *fsm.State) {
@@ -51,7 +51,7 @@ func TestBanEndsSessionsOnEveryNode(t *testing.T) {
 			})
 		}
 		c.must(c.Nodes[0].Do(fsm.Unban{What: ban.Out, Subject: string(mallory)}))
-		must(t, c.Nodes[0], mallory, "mallory")
-		sameState(t, c)
+		mustClaimNick(t, c.Nodes[0], mallory, "mallory")
+		awaitSameState(t, c)
 	})
 }

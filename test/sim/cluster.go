@@ -30,66 +30,66 @@ import (
 
 // Cluster is a set of nodes and the network between them. It must exist inside a synctest bubble.
 type Cluster struct {
-	T         testing.TB
-	Net       *memnet.Net
-	DNS       DNS
-	Nodes     []*Node
-	Level     uint64 // the newest feature level that nodes know that are added; zero is fsm.Newest
-	authority *transport.Authority
-	tune      func(*raft.Config)
-	logger    func(node string) hclog.Logger // if nil, nothing is logged
-	dir       string                         // parent of the nodes' data folders; if empty, all data is in memory
-	started   uint64                         // number of processes so far; it seeds their random numbers
-	made      int                            // number of nodes so far; they are named by it
-	epochs    int                            // number of new clusters that went on with the state of an old one
-	idle      time.Duration                  // total of Idle; all wall clocks are ahead by as much
+	T            testing.TB
+	Net          *memnet.Net
+	DNS          DNS
+	Nodes        []*Node
+	Level        uint64 // highest feature level that newly added nodes support; zero means fsm.Newest
+	authority    *transport.Authority
+	tune         func(*raft.Config)
+	logger       func(node string) hclog.Logger // if nil, nothing is logged
+	dir          string                         // parent of the nodes' data directories; if empty, all data is in memory
+	processCount uint64                         // processes started so far; seeds each process's random numbers
+	nodeCount    int                            // nodes created so far; determines the next node's name
+	epochs       int                            // number of new epochs started from an earlier cluster's state
+	idle         time.Duration                  // total time skipped by FastForward, which is added to all wall clocks
 
-	// PlantInArchive wraps the store of each process that starts from now on; may be nil.
-	PlantInArchive func(cluster.ArchiveStore) cluster.ArchiveStore
-	openArchive    func(dir, owner string) (cluster.ArchiveStore, error)
-	archiveDir     string // parent of the archives' folders; if empty, they are in memory
+	// WrapArchive wraps the archive store of each newly started process in order to inject a bug. It may be nil.
+	WrapArchive func(cluster.ArchiveStore) cluster.ArchiveStore
+	openArchive func(dir, owner string) (cluster.ArchiveStore, error)
+	archiveDir  string // parent of the archive directories; if empty, the archives are in memory
 }
 
-// Node is one node: its data, which survives a crash, and its current process.
+// Node is a simulated node. It holds the node's data, which survives a crash, and its current process.
 type Node struct {
 	*cluster.Node
 
-	Space func() store.Space // measures the disk for processes that start from now on; may be nil
+	Space func() store.Space // reports disk space, from the next start on; may be nil
 
-	Name     string // name of its host, and its own name unless it has a Label
-	Label    string
-	Port     int      // where other nodes reach it; change it while the node is stopped to move it
-	Hints    []string // where processes that start from now on may find other members
-	Clock    *Clock
-	Archived cluster.ArchiveStore // outlives a process, as a file does
-	ID       id.Node
-	Err      error // why the process ended
-	c        *Cluster
-	key      transport.NodeKey
-	log      *raft.InmemStore
-	snaps    *memorySnapshots
-	opened   bool              // its data folder has been opened before
-	OnWrite  func(what string) // called before each write by processes that start from now on; may be nil
-	Full     bool              // processes that start from now on find the disk full
-	slow     slowWrites
-	Level    uint64 // the newest feature level that processes know that start from now on
-	disk     *disk  // of the current process
-	plug     *plug  // network of the current process
-	founder  bool
-	cancel   context.CancelFunc
-	done     chan struct{}
+	Name      string // host name; also the node name unless Label is set
+	Label     string
+	Port      int      // peer port; change it while the node is stopped to move the node
+	Hints     []string // addresses of other members to try, from the next start on
+	Clock     *Clock
+	Archived  cluster.ArchiveStore // the underlying archive store, which survives restarts
+	ID        id.Node
+	Err       error // why the process ended
+	c         *Cluster
+	key       transport.NodeKey
+	log       *raft.InmemStore
+	snaps     *memorySnapshotStore
+	opened    bool              // the data directory has been opened before
+	OnWrite   func(what string) // called before each disk write, from the next start on; may be nil
+	DiskFull  bool              // simulates a full disk from the next start on
+	slow      writeLatency
+	Level     uint64          // highest supported feature level, from the next start on
+	disk      *disk           // disk of the current process
+	network   *processNetwork // network of the current process
+	bootstrap bool
+	cancel    context.CancelFunc
+	done      chan struct{}
 
-	startedRaft *raft.Raft // of the current process
+	startedRaft *raft.Raft // Raft instance of the current process
 
-	ArchiveFile *ArchiveFile // the faults of Archived
+	ArchiveFile *ArchiveFile // injects faults into Archived
 
 	authority *transport.Authority // nil while the node cannot admit others
 	ca, cert  []byte
-	members   []id.Node // when it joined
+	members   []id.Node // the cluster's members at the time when the node joined
 	HostKeys  cluster.HostKeys
 }
 
-// Clock is a node's clock. It runs in virtual time and has a wall clock that can be set wrong.
+// Clock is a node's clock. It runs in virtual time, and its wall clock can be skewed.
 type Clock struct {
 	start time.Time
 	mu    sync.Mutex
@@ -122,21 +122,20 @@ func (c *Clock) Mono() time.Duration { return time.Since(c.start) }
 // Boot implements cluster.Clock.
 func (c *Clock) Boot() time.Duration { return time.Since(c.start) }
 
-// Options are the settings of a cluster. The zero value has those of New.
+// Options configures a cluster. The zero value selects the defaults.
 type Options struct {
 	Tune   func(*raft.Config)             // changes raft's settings
 	Logger func(node string) hclog.Logger // if nil, nothing is logged
-	OnDisk bool                           // the nodes have the stores of production, which keep their files in Node.Dir
-	Level  uint64                         // the newest feature level that the nodes know; zero is fsm.Newest
+	OnDisk bool                           // use the production stores, with their files in Node.Dir
+	Level  uint64                         // highest feature level that the nodes support; zero means fsm.Newest
 
-	OpenArchive    func(dir, owner string) (cluster.ArchiveStore, error) // if nil, the archives are in memory
-	PlantInArchive func(cluster.ArchiveStore) cluster.ArchiveStore       // as in Cluster
+	OpenArchive func(dir, owner string) (cluster.ArchiveStore, error) // if nil, the archives are in memory
+	WrapArchive func(cluster.ArchiveStore) cluster.ArchiveStore       // see Cluster.WrapArchive
 }
 
-// NewWith starts a cluster of n nodes, beginning with n1, and returns when all of them serve and
-// vote.
+// NewWith starts a cluster of n nodes named n1, n2 and so on. It returns when all nodes are serving and are voters.
 func NewWith(t testing.TB, n int, o Options) *Cluster {
-	c := &Cluster{T: t, Net: memnet.New(), Level: o.Level, tune: o.Tune, logger: o.Logger, openArchive: o.OpenArchive, PlantInArchive: o.PlantInArchive}
+	c := &Cluster{T: t, Net: memnet.New(), Level: o.Level, tune: o.Tune, logger: o.Logger, openArchive: o.OpenArchive, WrapArchive: o.WrapArchive}
 	if o.OpenArchive != nil {
 		c.archiveDir = t.TempDir()
 	}
@@ -146,25 +145,26 @@ func NewWith(t testing.TB, n int, o Options) *Cluster {
 	return start(c, n)
 }
 
-// New is NewWith without options.
+// New starts a cluster of n voters with the default options.
 func New(t testing.TB, n int) *Cluster { return NewWith(t, n, Options{}) }
 
-// NewTuned is New with a changed raft configuration.
+// NewTuned starts a cluster of n voters whose Raft settings are adjusted by tune.
 func NewTuned(t testing.TB, n int, tune func(*raft.Config)) *Cluster {
 	return NewWith(t, n, Options{Tune: tune})
 }
 
-// NewLogged is NewTuned with a logger for each node.
+// NewLogged starts a cluster of n voters with adjusted Raft settings and a logger for each node.
 func NewLogged(t testing.TB, n int, tune func(*raft.Config), logger func(node string) hclog.Logger) *Cluster {
 	return NewWith(t, n, Options{Tune: tune, Logger: logger})
 }
 
-// NewAtLevel is New with nodes that know only up to a feature level.
+// NewAtLevel starts a cluster of n voters that support at most the given feature level.
 func NewAtLevel(t testing.TB, n int, level uint64) *Cluster {
 	return NewWith(t, n, Options{Level: level})
 }
 
-// NewOnDisk is NewTuned with nodes that keep their data on disk.
+// NewOnDisk starts a cluster of n voters that store their data in real files. tune adjusts their Raft settings and
+// may be nil.
 func NewOnDisk(t testing.TB, n int, tune func(*raft.Config)) *Cluster {
 	return NewWith(t, n, Options{Tune: tune, OnDisk: true})
 }
@@ -174,10 +174,10 @@ func start(c *Cluster, n int) *Cluster {
 	var err error
 	c.authority, err = transport.NewAuthority("sim", crand.Reader)
 	c.must(err)
-	first := c.add(c.newName())
-	first.founder = true
+	first := c.addNode(c.nextNodeName())
+	first.bootstrap = true
 	first.Start()
-	c.Await("n1 serves", first.Serves)
+	c.Await("n1 serves", first.IsServing)
 	for range n - 1 {
 		c.Join(member.Voter)
 	}
@@ -187,14 +187,14 @@ func start(c *Cluster, n int) *Cluster {
 
 // Join adds a node through n1 and returns when it serves.
 func (c *Cluster) Join(role member.Role) *Node {
-	node := c.add(c.newName())
+	node := c.addNode(c.nextNodeName())
 	c.enrol(node, role)
 	node.Start()
-	c.Await(node.Name+" serves", node.Serves)
+	c.Await(node.Name+" serves", node.IsServing)
 	return node
 }
 
-// enrol makes a node a member through n1.
+// enrol adds node to the cluster's membership through n1, without starting it.
 func (c *Cluster) enrol(node *Node, role member.Role) {
 	token, cmd, err := cluster.NewToken(role, time.Hour, "")
 	c.must(err)
@@ -204,7 +204,7 @@ func (c *Cluster) enrol(node *Node, role member.Role) {
 	c.must(node.join(ctx, c.Nodes[0], token))
 }
 
-// join makes the node a member, and keeps what it is given.
+// join makes the node a member, and stores the credentials and the member list that it receives.
 func (n *Node) join(ctx context.Context, through *Node, token transport.JoinToken) error {
 	j, err := cluster.Join(ctx, n.c.Net.Host(n.Name), through.addr(), token, n.key, n.applicant())
 	if err != nil {
@@ -217,21 +217,21 @@ func (n *Node) join(ctx context.Context, through *Node, token transport.JoinToke
 	return err
 }
 
-// certify gives the node the first CA of the cluster, and a certificate of it.
-func (n *Node) certify() {
+// issueCertificate gives the node the cluster's original CA and a certificate signed by that CA.
+func (n *Node) issueCertificate() {
 	cert, err := n.c.authority.Sign(n.key.Public(), n.Name)
 	n.c.must(err)
 	n.ca, n.cert, n.authority = n.c.authority.Cert(), cert, n.c.authority
 }
 
-// keepHostKeys implements cluster.Config.KeepHostKeys.
-func (n *Node) keepHostKeys(host cluster.HostKeys) error {
+// storeHostKeys implements cluster.Config.KeepHostKeys.
+func (n *Node) storeHostKeys(host cluster.HostKeys) error {
 	n.HostKeys = host
 	return nil
 }
 
-// keepCA implements cluster.Config.KeepCA.
-func (n *Node) keepCA(c transport.Credentials, authority *transport.Authority) error {
+// storeCA implements cluster.Config.KeepCA.
+func (n *Node) storeCA(c transport.Credentials, authority *transport.Authority) error {
 	n.ca, n.cert, n.authority = c.CA, c.Cert, authority
 	return nil
 }
@@ -257,26 +257,26 @@ func (c *Cluster) must(err error) {
 	}
 }
 
-// newName returns the name of the next node: n1, n2 and so on.
-func (c *Cluster) newName() string { return fmt.Sprint("n", c.made+1) }
+// nextNodeName returns the name of the next node: n1, n2 and so on.
+func (c *Cluster) nextNodeName() string { return fmt.Sprint("n", c.nodeCount+1) }
 
-func (c *Cluster) add(name string) *Node {
+func (c *Cluster) addNode(name string) *Node {
 	key, err := transport.NewNodeKey(crand.Reader)
 	c.must(err)
-	c.made++
+	c.nodeCount++
 	n := &Node{
 		Name: name, Port: 7201, c: c, key: key, ID: id.Node(key.ID()), Clock: &Clock{start: time.Now().Add(-time.Minute), skew: c.idle},
-		log: raft.NewInmemStore(), snaps: new(memorySnapshots), Archived: new(memarchive.Archive), Level: cmp.Or(c.Level, fsm.Newest),
+		log: raft.NewInmemStore(), snaps: new(memorySnapshotStore), Archived: new(memarchive.Archive), Level: cmp.Or(c.Level, fsm.Newest),
 	}
 	n.ArchiveFile = &ArchiveFile{node: n}
-	n.certify()
+	n.issueCertificate()
 	c.Nodes = append(c.Nodes, n)
 	return n
 }
 
 func (n *Node) addr() string { return fmt.Sprintf("%s:%d", n.Name, n.Port) }
 
-// applicant returns how the node describes itself when it joins.
+// applicant returns the description of the node that is sent in its join request.
 func (n *Node) applicant() cluster.Applicant {
 	return cluster.Applicant{Name: cmp.Or(n.Label, n.Name), Peer: n.addr(), SSH: n.Name + ":22", Level: n.Level}
 }
@@ -284,39 +284,40 @@ func (n *Node) applicant() cluster.Applicant {
 // Start starts the node's process with the data on its disk.
 func (n *Node) Start() { n.c.must(n.TryStart()) }
 
-// TryStart is Start, but returns the error if the store cannot be opened.
+// TryStart starts the node's process. It returns an error instead of failing the test, for example if the store
+// cannot be opened.
 func (n *Node) TryStart() error {
-	n.plug = &plug{Host: n.c.Net.Host(n.Name), dns: &n.c.DNS}
+	n.network = &processNetwork{Host: n.c.Net.Host(n.Name), dns: &n.c.DNS}
 	n.Err = nil
 	logger := hclog.NewNullLogger()
 	if n.c.logger != nil {
 		logger = n.c.logger(n.Name)
 	}
-	disk, err := n.open(logger)
+	disk, err := n.openStore(logger)
 	if err != nil {
 		return err
 	}
-	archive, err := n.ArchiveFile.openFor(n.disk)
+	archive, err := n.ArchiveFile.openWithFaults(n.disk)
 	if err != nil {
 		return errors.Join(err, disk.Close())
 	}
-	n.c.started++
+	n.c.processCount++
 	var seed sync.Mutex
-	source := rand.NewPCG(1, n.c.started)
+	source := rand.NewPCG(1, n.c.processCount)
 	random := func() uint64 {
 		seed.Lock()
 		defer seed.Unlock()
 		return source.Uint64()
 	}
 	n.Node, err = cluster.New(cluster.Config{
-		Name: cmp.Or(n.Label, n.Name), Cluster: n.c.authority.ClusterID(), Peer: n.addr(), SSH: n.Name + ":22", Found: n.founder, Level: n.Level, Hints: n.Hints,
-		Port: func(removed, stranger func(string) bool) (*transport.Port, error) {
+		Name: cmp.Or(n.Label, n.Name), Cluster: n.c.authority.ClusterID(), Peer: n.addr(), SSH: n.Name + ":22", Found: n.bootstrap, Level: n.Level, Hints: n.Hints,
+		Port: func(removed, unknown func(string) bool) (*transport.Port, error) {
 			return transport.NewPort(transport.Config{
-				Network: n.plug, Addr: n.addr(), Denied: removed, Stranger: stranger, Logger: logger,
+				Network: n.network, Addr: n.addr(), Denied: removed, Stranger: unknown, Logger: logger,
 				Credentials: transport.Credentials{Key: n.key, Cert: n.cert, CA: n.ca, ClusterID: n.c.authority.ClusterID()},
 			})
 		},
-		Self: n.ID, Authority: n.authority, HostKeys: n.HostKeys, Members: n.members, KeepHostKeys: n.keepHostKeys, KeepCA: n.keepCA,
+		Self: n.ID, Authority: n.authority, HostKeys: n.HostKeys, Members: n.members, KeepHostKeys: n.storeHostKeys, KeepCA: n.storeCA,
 		Store: disk, Archive: archive, Space: n.Space,
 		Clock: n.Clock, Random: random, Logger: logger,
 		Tune: n.c.tune, Inspect: func(r *raft.Raft) { n.startedRaft = r },
@@ -334,39 +335,39 @@ func (n *Node) TryStart() error {
 	return nil
 }
 
-// Dir returns the data folder of a node of NewOnDisk.
+// Dir returns the data directory of a node created by NewOnDisk.
 func (n *Node) Dir() string { return filepath.Join(n.c.dir, n.Name) }
 
-// owner is the mark of the node's store.
-func (n *Node) owner() string { return n.c.authority.ClusterID() + "/" + string(n.ID) }
+// storeOwner returns the owner ID that ties a store to this cluster and node.
+func (n *Node) storeOwner() string { return n.c.authority.ClusterID() + "/" + string(n.ID) }
 
-// open opens the store for the node's next process.
-func (n *Node) open(logger hclog.Logger) (store.Store, error) {
+// openStore opens the store for the node's next process.
+func (n *Node) openStore(logger hclog.Logger) (store.Store, error) {
 	if n.c.dir == "" {
-		n.disk = &disk{raftStore: n.log, snaps: n.snaps, write: n.OnWrite, full: n.Full, slow: n.slow}
-		return store.Store{Log: n.disk, Stable: n.disk, Snapshots: snapshots{n.disk}}, nil
+		n.disk = &disk{raftStore: n.log, snaps: n.snaps, onWrite: n.OnWrite, full: n.DiskFull, slow: n.slow}
+		return store.Store{Log: n.disk, Stable: n.disk, Snapshots: diskSnapshotStore{n.disk}}, nil
 	}
 	n.c.must(os.MkdirAll(n.Dir(), 0o700))
-	s, err := store.Open(n.Dir(), n.owner(), !n.opened, logger)
+	s, err := store.Open(n.Dir(), n.storeOwner(), !n.opened, logger)
 	if err != nil {
 		return s, err
 	}
 	n.opened = true
-	n.disk = &disk{raftStore: s.Log.(raftStore), snaps: s.Snapshots, write: n.OnWrite, full: n.Full, slow: n.slow}
-	s.Log, s.Stable, s.Snapshots = n.disk, n.disk, snapshots{n.disk}
+	n.disk = &disk{raftStore: s.Log.(raftStore), snaps: s.Snapshots, onWrite: n.OnWrite, full: n.DiskFull, slow: n.slow}
+	s.Log, s.Stable, s.Snapshots = n.disk, n.disk, diskSnapshotStore{n.disk}
 	return s, nil
 }
 
-// Stop stops the node gracefully and waits for its end.
+// Stop stops the node gracefully and waits for it to exit.
 func (n *Node) Stop() {
 	n.cancel()
 	<-n.done
 }
 
-// Crash ends the node's process without a goodbye. Its connections are reset, and nothing that it
-// still writes reaches the network or the disk.
+// Crash kills the node's process without a graceful shutdown. Its connections are reset, and none of its further
+// writes reach the network or the disk.
 func (n *Node) Crash() {
-	n.plug.pull()
+	n.network.disconnect()
 	n.c.Net.CrashHost(n.Name)
 	n.disk.kill()
 	<-n.done
@@ -407,10 +408,10 @@ func (c *Cluster) Isolate(n *Node) {
 }
 
 // Others returns all nodes except the given ones.
-func (c *Cluster) Others(but ...*Node) []*Node {
+func (c *Cluster) Others(except ...*Node) []*Node {
 	var others []*Node
 	for _, n := range c.Nodes {
-		if !slices.Contains(but, n) {
+		if !slices.Contains(except, n) {
 			others = append(others, n)
 		}
 	}
@@ -448,8 +449,8 @@ func (c *Cluster) Await(what string, ok func() bool) {
 	c.T.Fatalf("waited two minutes for: %s", what)
 }
 
-// Serves reports whether the node has a valid lease and serves its users.
-func (n *Node) Serves() bool { return n.Health().Standing == cluster.Serving }
+// IsServing reports whether the node has a valid lease and serves its users.
+func (n *Node) IsServing() bool { return n.Health().Standing == cluster.Serving }
 
 // Do proposes a command through the node and returns an error unless the answer is OK.
 func (n *Node) Do(cmd fsm.Command) error {
@@ -462,13 +463,13 @@ func (n *Node) Do(cmd fsm.Command) error {
 	return err
 }
 
-// Name returns a plain nickname in the form that the front end computes.
-func Name(s string) lease.Nick {
+// Nick returns a plain nickname in the form that the front end computes.
+func Nick(s string) lease.Nick {
 	return lease.Nick{Display: s, Key: s, Skeletons: [2]string{s, s}}
 }
 
-// Of returns the state of a name as this node knows it.
-func (n *Node) Of(name string) lease.Status {
+// NickStatus returns the status of a nickname in this node's local state.
+func (n *Node) NickStatus(name string) lease.Status {
 	var st lease.Status
 	n.View(func(s *fsm.State) { st = s.Lease().Name(name) })
 	return st
@@ -480,7 +481,7 @@ func (n *Node) Digest() (at id.Index, digest [32]byte) {
 	return at, digest
 }
 
-// FirstIndex returns the index of the first entry that the log of a running node has.
+// FirstIndex returns the index of the first entry in the Raft log. The node must be running.
 func (n *Node) FirstIndex() id.Index {
 	first, err := n.disk.FirstIndex()
 	n.c.must(err)

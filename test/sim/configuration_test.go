@@ -11,22 +11,23 @@ import (
 	"moniker/fsm/member"
 )
 
-// TestNodeWithAStaleConfigurationElectsNoSecondLeader gives n3 the snapshot that a late one leaves
-// in release 0.2.0: three voters, where the others have five. n2 and n3 would be a majority of those.
-func TestNodeWithAStaleConfigurationElectsNoSecondLeader(t *testing.T) {
+// n3's snapshot lists three voters although the cluster has five, a state that a delayed snapshot can cause in
+// release 0.2.0. n2 and n3 are then partitioned off. They are a majority of the stale configuration, but must not
+// elect n3.
+func TestStaleConfigurationDoesNotElectSecondLeader(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		book := &logbook{}
-		c := NewLogged(t, 3, snapshotByHand, book.of)
+		logs := &logCollector{}
+		c := NewLogged(t, 3, manualSnapshots, logs.logger)
 		defer c.Close()
 		n2, stale := c.Nodes[1], c.Nodes[2]
-		c.giveAPast()
+		c.forceSnapshots()
 		before := stale.snaps.meta
 		c.Join(member.Voter)
 		c.Join(member.Voter)
 		c.AwaitVoters(5)
-		c.giveAPast()
-		n2.Crash() // first, so that its log is not the longer one
+		c.forceSnapshots()
+		n2.Crash() // crash n2 first, so that its log is not longer than n3's
 		stale.Crash()
 		stale.snaps.meta.Configuration, stale.snaps.meta.ConfigurationIndex = before.Configuration, before.ConfigurationIndex
 		for _, other := range c.Others(n2, stale) {
@@ -41,8 +42,8 @@ func TestNodeWithAStaleConfigurationElectsNoSecondLeader(t *testing.T) {
 		if led := stale.Counts().TimesLeading; led > 0 {
 			t.Errorf("with two of five voters, n3 has led %d times", led)
 		}
-		book.has(c, stale, "it has lost a change of raft's members. A leader .* repairs that")
-		book.has(c, stale, "waits for a leader: it has lost a change of members")
+		logs.awaitLine(c, stale, "it has lost a change of raft's members. A leader .* repairs that")
+		logs.awaitLine(c, stale, "waits for a leader: it has lost a change of members")
 		isStale := func(s cluster.NodeStatus) bool { return s.Stale }
 		if nodes := n2.Status(context.Background()).Nodes; slices.IndexFunc(nodes, isStale) != 2 {
 			t.Errorf("the status of n2 has %+v", nodes)
@@ -57,7 +58,7 @@ func TestNodeWithAStaleConfigurationElectsNoSecondLeader(t *testing.T) {
 		}
 		repairs := 0
 		for _, n := range c.Nodes {
-			repairs += len(matching(book.get(n.Name), "repeated for a node"))
+			repairs += len(matchingLines(logs.nodeLines(n.Name), "repeated for a node"))
 		}
 		if repairs != 1 {
 			t.Errorf("the configuration was repeated %d times", repairs)

@@ -13,13 +13,13 @@ import (
 func TestNodeWithMissingSnapshotRefusesToStart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewOnDisk(t, 3, often)
+		c := NewOnDisk(t, 3, frequentSnapshots)
 		defer c.Close()
-		post(t, c.Leader(), 100)
+		postMessages(t, c.Leader(), 100)
 		n := c.Others(c.Leader())[0]
 		n.Crash()
-		n.Start() // with its snapshot it starts
-		c.Await("it serves", n.Serves)
+		n.Start() // the node starts normally while the snapshot exists
+		c.Await("it serves", n.IsServing)
 		n.Crash()
 		c.must(os.RemoveAll(filepath.Join(n.Dir(), "snapshots")))
 		if err := n.TryStart(); err == nil || !strings.Contains(err.Error(), "are in neither the log nor a snapshot") {

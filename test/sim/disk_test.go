@@ -19,42 +19,42 @@ import (
 	"moniker/cluster/store"
 )
 
-// TestNodeRestartsAfterSnapshotInstall checks a node that was offline for long. It gets the
-// leader's snapshot, so its log has a gap between its old entries and the new ones.
+// A node installs the leader's snapshot after a long downtime, which leaves a gap between its old and new log
+// entries. The node must still be able to restart.
 func TestNodeRestartsAfterSnapshotInstall(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewOnDisk(t, 3, often)
+		c := NewOnDisk(t, 3, frequentSnapshots)
 		defer c.Close()
 		away := c.Others(c.Leader(), c.Nodes[0])[0]
 		away.Stop()
-		post(t, c.Leader(), 100)
+		postMessages(t, c.Leader(), 100)
 		away.Start()
-		c.Await("it serves", away.Serves)
-		post(t, c.Leader(), 3)
+		c.Await("it serves", away.IsServing)
+		postMessages(t, c.Leader(), 3)
 		for range 2 {
 			away.Stop()
 			away.Start()
-			c.Await("it serves again", away.Serves)
+			c.Await("it serves again", away.IsServing)
 		}
-		sameState(t, c)
+		awaitSameState(t, c)
 	})
 }
 
-// post posts lines through a node, slowly enough for snapshots to be taken meanwhile.
-func post(t *testing.T, n *Node, lines int) {
+// postMessages posts messages through a node, slowly enough for snapshots to be taken meanwhile.
+func postMessages(t *testing.T, n *Node, lines int) {
 	t.Helper()
-	seat, _ := must(t, n, mallory, "mallory")
+	seat, _ := mustClaimNick(t, n, mallory, "mallory")
 	for i := range lines {
-		said(t, seat, fmt.Sprint("line ", i))
+		mustPost(t, seat, fmt.Sprint("line ", i))
 		time.Sleep(20 * time.Millisecond)
 	}
 }
 
-// TestNodeKilledDuringSnapshotInstallRestarts kills the process before each write, from the start
-// until the log continues after the installed snapshot.
+// TestNodeKilledDuringSnapshotInstallRestarts kills the process before each disk write in turn, from startup until
+// the first append after the snapshot install.
 func TestNodeKilledDuringSnapshotInstallRestarts(t *testing.T) {
-	takesLong(t)
+	skipUnlessLong(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewOnDisk(t, 3, func(c *raft.Config) {
@@ -63,14 +63,14 @@ func TestNodeKilledDuringSnapshotInstallRestarts(t *testing.T) {
 		defer c.Close()
 		away := c.Others(c.Leader(), c.Nodes[0])[0]
 		steps := []string{"set", "create a snapshot", "write a snapshot", "finish a snapshot", "delete", "append"}
-		var before []string // the writes before which it was killed
+		var before []string // the kinds of write before which the node was killed
 		missed := func() []string {
 			return slices.DeleteFunc(slices.Clone(steps), func(step string) bool { return slices.Contains(before, step) })
 		}
-		// An election adds a write, so that one round may miss a step.
+		// An election adds a write and shifts the count, so a single pass may skip a kind of write.
 		for at, rounds := int64(1), 0; rounds == 0 || rounds < 10 && len(missed()) > 0; at++ {
 			away.Stop()
-			post(t, c.Leader(), 30)
+			postMessages(t, c.Leader(), 30)
 			var writes atomic.Int64
 			last, killed := at, make(chan string, 1)
 			away.OnWrite = func(what string) {
@@ -80,7 +80,7 @@ func TestNodeKilledDuringSnapshotInstallRestarts(t *testing.T) {
 				}
 			}
 			away.Start()
-			c.Await("it serves or is dead", func() bool { return len(killed) > 0 || away.Serves() })
+			c.Await("it serves or is dead", func() bool { return len(killed) > 0 || away.IsServing() })
 			if len(killed) > 0 {
 				before = append(before, <-killed)
 			} else {
@@ -89,13 +89,13 @@ func TestNodeKilledDuringSnapshotInstallRestarts(t *testing.T) {
 			away.Crash()
 			away.OnWrite = nil
 			away.Start()
-			c.Await(fmt.Sprintf("it serves after it was killed before the last of %q", before), away.Serves)
+			c.Await(fmt.Sprintf("it serves after it was killed before the last of %q", before), away.IsServing)
 		}
 		if missed := missed(); len(missed) > 0 {
 			t.Errorf("it was never killed before: %q", missed)
 		}
 		t.Logf("killed before each of %q", before)
-		sameState(t, c)
+		awaitSameState(t, c)
 	})
 }
 
@@ -111,7 +111,7 @@ func TestNodeStartsWithOneDamagedSnapshot(t *testing.T) {
 				})
 				defer c.Close()
 				n := c.Nodes[0]
-				post(t, n, 200)
+				postMessages(t, n, 200)
 				n.Stop()
 				all, err := filepath.Glob(filepath.Join(n.Dir(), "snapshots", "*"))
 				c.must(err)
@@ -121,8 +121,8 @@ func TestNodeStartsWithOneDamagedSnapshot(t *testing.T) {
 				slices.SortFunc(all, func(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) })
 				c.must(os.Truncate(filepath.Join(all[i], "state.bin"), 10))
 				n.Start()
-				c.Await("it serves", n.Serves)
-				if lines := n.lobby(); len(lines) != 200 {
+				c.Await("it serves", n.IsServing)
+				if lines := n.lobbyMessages(); len(lines) != 200 {
 					t.Errorf("%d lines are left of 200", len(lines))
 				}
 				if _, err := os.Stat(all[i]); !errors.Is(err, os.ErrNotExist) {
@@ -133,22 +133,22 @@ func TestNodeStartsWithOneDamagedSnapshot(t *testing.T) {
 	}
 }
 
-// TestStartOnFullDiskReportsTheReason checks the error of a node that cannot write its term. Raft
+// TestStartOnFullDiskReturnsClearError checks the error of a node that cannot write its term. Raft
 // itself panics in that case.
-func TestStartOnFullDiskReportsTheReason(t *testing.T) {
+func TestStartOnFullDiskReturnsClearError(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewOnDisk(t, 1, nil)
 		defer c.Close()
 		n := c.Nodes[0]
 		n.Stop()
-		n.Full = true
+		n.DiskFull = true
 		var e *store.Error
 		if err := n.TryStart(); !errors.As(err, &e) || !errors.Is(err, syscall.ENOSPC) || !strings.HasPrefix(e.Do, "Free some space") {
 			t.Errorf("%v", err)
 		}
-		n.Full = false
+		n.DiskFull = false
 		n.Start()
-		c.Await("it serves", n.Serves)
+		c.Await("it serves", n.IsServing)
 	})
 }

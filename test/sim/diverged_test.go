@@ -14,9 +14,9 @@ import (
 	"moniker/fsm"
 )
 
-// forge changes entries on a node's disk: it replaces a text by another one of the same length and
-// updates the checksum. Raft then applies different entries on this node without noticing.
-func forge(t *testing.T, n *Node, text, other string) {
+// tamperWithPost makes a node's disk replace the text of a matching post as the entry is written. The replacement has
+// the same length and the checksum is updated, so the node applies a different entry than its peers without noticing.
+func tamperWithPost(t *testing.T, n *Node, text, replacement string) {
 	n.disk.hang(func(l *raft.Log) bool {
 		if l.Type != raft.LogCommand || !bytes.Contains(l.Data, []byte(text)) {
 			return false
@@ -29,7 +29,7 @@ func forge(t *testing.T, n *Node, text, other string) {
 		var body []byte
 		for _, p := range e.Proposals {
 			if c, ok := p.Command.(fsm.Post); ok && c.Text == text {
-				c.Text = other
+				c.Text = replacement
 				p.Command = c
 			}
 			body = p.Encode(body)
@@ -39,20 +39,20 @@ func forge(t *testing.T, n *Node, text, other string) {
 	})
 }
 
-// TestDivergedReplicaStops checks that a replica stops with an error when a majority has another
-// state, and that it stays stopped after a restart.
+// TestDivergedReplicaStops checks that a replica stops with an error when its state differs from the majority's, and
+// that it stops again after a restart.
 func TestDivergedReplicaStops(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		book := &logbook{}
-		c := NewLogged(t, 3, nil, book.of)
+		logs := &logCollector{}
+		c := NewLogged(t, 3, nil, logs.logger)
 		defer c.Close()
 		leader := c.Leader()
 		bad, good := c.Others(leader)[0], c.Others(leader)[1]
-		seat, _ := must(t, leader, alice, "alice")
-		said(t, seat, "before")
-		forge(t, bad, "the truth", "a big lie")
-		said(t, seat, "the truth")
+		seat, _ := mustClaimNick(t, leader, alice, "alice")
+		mustPost(t, seat, "before")
+		tamperWithPost(t, bad, "the truth", "a big lie")
+		mustPost(t, seat, "the truth")
 		since := time.Now()
 		c.Await("the replica that differs stops", func() bool { return !bad.Running() })
 		if took := time.Since(since); took > 5*time.Second {
@@ -62,13 +62,13 @@ func TestDivergedReplicaStops(t *testing.T) {
 		if !errors.As(bad.Err, &diverged) || diverged.Have == diverged.Wants {
 			t.Errorf("it stopped because: %v", bad.Err)
 		}
-		book.has(c, bad, `diverged`)
+		logs.awaitLine(c, bad, `diverged`)
 		for i := range 3 { // the other nodes keep running
-			said(t, seat, fmt.Sprint("after ", i))
+			mustPost(t, seat, fmt.Sprint("after ", i))
 		}
 		for _, n := range []*Node{leader, good} {
-			c.Await(n.Name+" has all", func() bool { return len(n.lobby()) == 5 })
-			if got := n.lobby()[1]; got != "the truth" {
+			c.Await(n.Name+" has all", func() bool { return len(n.lobbyMessages()) == 5 })
+			if got := n.lobbyMessages()[1]; got != "the truth" {
 				t.Errorf("%s has %q", n.Name, got)
 			}
 			if h := n.Health().Standing; h != cluster.Serving {
@@ -80,59 +80,60 @@ func TestDivergedReplicaStops(t *testing.T) {
 		if !errors.As(bad.Err, &diverged) {
 			t.Errorf("started again it stopped because: %v", bad.Err)
 		}
-		said(t, seat, "still here")
-		sameState(t, &Cluster{T: t, Net: c.Net, Nodes: []*Node{leader, good}})
+		mustPost(t, seat, "still here")
+		awaitSameState(t, &Cluster{T: t, Net: c.Net, Nodes: []*Node{leader, good}})
 	})
 }
 
-// TestOnlyTheDivergedLeaderStops gives the leader another state than its followers. The leader must
-// stop. The other two must keep running, also after a restart.
-func TestOnlyTheDivergedLeaderStops(t *testing.T) {
+// The leader's state diverges from that of both followers. The leader must stop, and the followers must keep running,
+// even after a restart.
+func TestDivergedLeaderStopsAndFollowersContinue(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		book := &logbook{}
-		c := NewLogged(t, 3, nil, book.of)
+		logs := &logCollector{}
+		c := NewLogged(t, 3, nil, logs.logger)
 		defer c.Close()
 		bad := c.Leader()
-		sound := &Cluster{T: t, Net: c.Net, Nodes: c.Others(bad)}
-		seat, _ := must(t, sound.Nodes[0], alice, "alice")
-		// A leader replicates what is forged on its own disk, so the entry changes on both followers.
-		for _, n := range sound.Nodes {
-			forge(t, n, "a big lie", "the truth")
+		healthy := &Cluster{T: t, Net: c.Net, Nodes: c.Others(bad)}
+		seat, _ := mustClaimNick(t, healthy.Nodes[0], alice, "alice")
+		// The leader would replicate an entry that was altered on its own disk, so alter it on both followers
+		// instead.
+		for _, n := range healthy.Nodes {
+			tamperWithPost(t, n, "a big lie", "the truth")
 		}
-		said(t, seat, "a big lie")
+		mustPost(t, seat, "a big lie")
 		c.Await("the leader that differs stops", func() bool { return !bad.Running() })
 		if !errors.As(bad.Err, new(cluster.Diverged)) {
 			t.Errorf("it stopped because: %v", bad.Err)
 		}
-		said(t, seat, "after")
+		mustPost(t, seat, "after")
 		for range 2 {
-			for _, n := range sound.Nodes {
+			for _, n := range healthy.Nodes {
 				if !n.Running() {
 					t.Fatalf("%s stopped: %v", n.Name, n.Err)
 				}
 				n.Crash()
 			}
-			for _, n := range sound.Nodes {
+			for _, n := range healthy.Nodes {
 				n.Start()
 			}
-			for _, n := range sound.Nodes {
-				c.Await(n.Name+" serves", n.Serves)
+			for _, n := range healthy.Nodes {
+				c.Await(n.Name+" serves", n.IsServing)
 			}
 		}
-		sameState(t, sound)
+		awaitSameState(t, healthy)
 	})
 }
 
-// TestWrongHashInTheLogStopsNoReplica checks a log entry with a wrong state hash. A leader with a
+// TestWrongStateHashInLogDoesNotStopReplicas checks a log entry with a wrong state hash. A leader with a
 // wrong state writes its own hash into entries, and all replicas read these entries at each start.
-func TestWrongHashInTheLogStopsNoReplica(t *testing.T) {
+func TestWrongStateHashInLogDoesNotStopReplicas(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
 		leader := c.Leader()
-		seat, _ := must(t, leader, alice, "alice")
+		seat, _ := mustClaimNick(t, leader, alice, "alice")
 		forged := 0
 		leader.disk.hang(func(l *raft.Log) bool {
 			if l.Type != raft.LogCommand || !bytes.Contains(l.Data, []byte("the truth")) {
@@ -153,7 +154,7 @@ func TestWrongHashInTheLogStopsNoReplica(t *testing.T) {
 			forged++
 			return false
 		})
-		said(t, seat, "the truth")
+		mustPost(t, seat, "the truth")
 		if forged == 0 {
 			t.Fatal("no entry has a wrong hash")
 		}
@@ -169,10 +170,10 @@ func TestWrongHashInTheLogStopsNoReplica(t *testing.T) {
 				n.Start()
 			}
 			for _, n := range c.Nodes {
-				c.Await(n.Name+" serves", n.Serves)
+				c.Await(n.Name+" serves", n.IsServing)
 			}
 		}
-		sameState(t, c)
+		awaitSameState(t, c)
 	})
 }
 
@@ -181,25 +182,25 @@ func TestWrongHashInTheLogStopsNoReplica(t *testing.T) {
 func TestTwoDivergedVotersKeepRunning(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		book := &logbook{}
-		c := NewLogged(t, 2, nil, book.of)
+		logs := &logCollector{}
+		c := NewLogged(t, 2, nil, logs.logger)
 		defer c.Close()
 		leader := c.Leader()
 		bad := c.Others(leader)[0]
-		seat, _ := must(t, leader, alice, "alice")
-		forge(t, bad, "the truth", "a big lie")
-		said(t, seat, "the truth")
+		seat, _ := mustClaimNick(t, leader, alice, "alice")
+		tamperWithPost(t, bad, "the truth", "a big lie")
+		mustPost(t, seat, "the truth")
 		for _, n := range c.Nodes {
-			book.has(c, n, "the state of this node differs from that of others")
+			logs.awaitLine(c, n, "the state of this node differs from that of others")
 		}
-		time.Sleep(time.Minute) // virtual
-		said(t, seat, "after")
+		time.Sleep(time.Minute) // virtual time
+		mustPost(t, seat, "after")
 		for _, n := range c.Nodes {
-			if !n.Running() || !n.Serves() {
+			if !n.Running() || !n.IsServing() {
 				t.Errorf("%s does not serve: %v", n.Name, n.Err)
 			}
-			if told := matching(book.get(n.Name), "the state of this node differs"); len(told) != 1 {
-				t.Errorf("%s says it %d times", n.Name, len(told))
+			if logged := matchingLines(logs.nodeLines(n.Name), "the state of this node differs"); len(logged) != 1 {
+				t.Errorf("%s says it %d times", n.Name, len(logged))
 			}
 		}
 	})

@@ -9,50 +9,50 @@ import (
 	"time"
 )
 
-// DNS is the name server of a cluster. Nodes know each other by the names of their hosts, and the remote
-// address of a connection has the host's IP address, which needs no name server. The zero value answers
-// correctly and at once. Its methods are safe for concurrent use.
+// DNS is the simulated name server of a cluster. Nodes address each other by host name. A connection's remote address
+// contains the host's IP address, which can be dialled without DNS. The zero value answers correctly and immediately.
+// Its methods are safe for concurrent use.
 type DNS struct {
-	mu    sync.Mutex
-	delay time.Duration
-	down  bool
-	wrong map[string]string
+	mu        sync.Mutex
+	delay     time.Duration
+	down      bool
+	overrides map[string]string
 }
 
-// ipPrefix and the name of a host stand for its IP address.
+// ipPrefix is prepended to a host name to form the host's simulated IP address.
 const ipPrefix = "ip-of-"
 
-// SetDelay makes each answer take this long, also a failure.
+// SetDelay sets the latency of every lookup, including failed lookups.
 func (d *DNS) SetDelay(delay time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.delay = delay
 }
 
-// SetDown makes all look-ups fail, or succeed again.
+// SetDown sets whether all lookups fail.
 func (d *DNS) SetDown(down bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.down = down
 }
 
-// Point makes a name resolve to a host.
-func (d *DNS) Point(name, host string) {
+// SetRecord makes a name resolve to a host.
+func (d *DNS) SetRecord(name, host string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.wrong == nil {
-		d.wrong = map[string]string{}
+	if d.overrides == nil {
+		d.overrides = map[string]string{}
 	}
-	d.wrong[name] = host
+	d.overrides[name] = host
 }
 
-// resolve returns the host that a name or an IP address leads to.
+// resolve returns the host that a DNS name or a simulated IP address refers to.
 func (d *DNS) resolve(ctx context.Context, name string) (host string, err error) {
 	if host, isIP := strings.CutPrefix(name, ipPrefix); isIP {
 		return host, nil
 	}
 	d.mu.Lock()
-	host = cmp.Or(d.wrong[name], name)
+	host = cmp.Or(d.overrides[name], name)
 	delay, down := d.delay, d.down
 	d.mu.Unlock()
 	if delay > 0 {

@@ -19,17 +19,17 @@ import (
 	"moniker/transport/memnet"
 )
 
-// mustAccept fails the test unless the node accepts a command within limit.
-func (c *Cluster) mustAccept(through *Node, limit time.Duration) {
+// mustAcceptCommand fails the test unless the node accepts a command within limit.
+func (c *Cluster) mustAcceptCommand(through *Node, limit time.Duration) {
 	c.T.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	if _, err := through.Propose(ctx, fsm.SetMotd{Text: "x"}); err != nil {
-		c.T.Fatalf("%s accepts no command within %v: %v\n%s", through.Name, limit, err, c.raftStates())
+		c.T.Fatalf("%s accepts no command within %v: %v\n%s", through.Name, limit, err, c.formatRaftStates())
 	}
 }
 
-func (c *Cluster) raftStates() string {
+func (c *Cluster) formatRaftStates() string {
 	var all strings.Builder
 	for _, n := range c.Nodes {
 		r := n.Inspector().Raft
@@ -40,8 +40,9 @@ func (c *Cluster) raftStates() string {
 	return all.String()
 }
 
-// catch reports whether ok becomes true within limit. It looks often enough to see a state between two messages.
-func catch(limit time.Duration, ok func() bool) bool {
+// pollUntil reports whether ok returns true within limit. It polls often enough to observe transient states between
+// two network messages.
+func pollUntil(limit time.Duration, ok func() bool) bool {
 	for end := time.Now().Add(limit); time.Now().Before(end); time.Sleep(500 * time.Microsecond) { // virtual time
 		if ok() {
 			return true
@@ -50,96 +51,98 @@ func catch(limit time.Duration, ok func() bool) bool {
 	return false
 }
 
-// onNextWrite restarts a node. After arm, the node's next write of this kind calls hold first.
-func (c *Cluster) onNextWrite(n *Node, kind string, hold func()) (arm func()) {
+// restartWithWriteHook restarts a node with a one-shot disk hook. Once arm has been called, hook runs before the
+// node's next write of the given kind.
+func (c *Cluster) restartWithWriteHook(n *Node, kind string, hook func()) (arm func()) {
 	var armed atomic.Bool
 	n.Stop()
 	n.OnWrite = func(what string) {
 		if what == kind && armed.Swap(false) {
-			hold()
+			hook()
 		}
 	}
 	n.Start()
-	c.Await(n.Name+" serves", n.Serves)
+	c.Await(n.Name+" serves", n.IsServing)
 	return func() { armed.Store(true) }
 }
 
-// waysOut are the commands that take the vote of a node away.
-var waysOut = map[string]func(*Node) fsm.Command{
+// voteRevokingCommands builds the commands after which a node is no longer a voter.
+var voteRevokingCommands = map[string]func(*Node) fsm.Command{
 	"remove": func(n *Node) fsm.Command { return fsm.RemoveMember{Node: n.ID} },
 	"demote": func(n *Node) fsm.Command { return fsm.SetRole{Node: n.ID, Role: member.NonVoter} },
 }
 
-// The leader dies when only the node that loses its vote has the new configuration.
-func TestVoterOnItsWayOutBlocksNoElection(t *testing.T) {
+// The leader crashes at a point where only the node being removed or demoted has received the new configuration.
+func TestOutgoingVoterDoesNotBlockElection(t *testing.T) {
 	t.Parallel()
-	for name, wayOut := range waysOut {
+	for name, revokeVote := range voteRevokingCommands {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := nearby(t, 4)
+				c := newLANCluster(t, 4)
 				defer c.Close()
 				n1, n2, n3, n4 := c.Nodes[0], c.Nodes[1], c.Nodes[2], c.Nodes[3]
-				c.Distance(n1, n2, 20*time.Millisecond)
-				c.Distance(n1, n3, 20*time.Millisecond)
-				c.must(n1.Do(wayOut(n4)))
-				if !catch(5*time.Second, func() bool { return n4.Counts().Voters == 3 }) {
+				c.SetRTT(n1, n2, 20*time.Millisecond)
+				c.SetRTT(n1, n3, 20*time.Millisecond)
+				c.must(n1.Do(revokeVote(n4)))
+				if !pollUntil(5*time.Second, func() bool { return n4.Counts().Voters == 3 }) {
 					t.Fatal("n4 has not received the configuration")
 				}
 				c.Isolate(n1)
 				n1.Crash()
-				c.mustAccept(n2, 15*time.Second)
+				c.mustAcceptCommand(n2, 15*time.Second)
 				c.Await("a voter leads", func() bool { return c.Leader() != n4 })
 			})
 		})
 	}
 }
 
-// The handover takes longer than raft's election time-out. A leader that took its own vote away then would be
-// deposed with the only copy of that entry.
-func TestLeaderNeverTakesItsOwnVoteAway(t *testing.T) {
+// The leader is to be removed or demoted, and its leadership transfer takes longer than Raft's election timeout. If
+// the leader appended the configuration change itself, it would be deposed while holding the only copy of that entry.
+func TestLeaderNeverRemovesOrDemotesItself(t *testing.T) {
 	t.Parallel()
-	for name, wayOut := range waysOut {
+	for name, revokeVote := range voteRevokingCommands {
 		for _, voters := range []int{2, 3} {
 			t.Run(fmt.Sprint(name, " one of ", voters), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) { takeLeadersVote(t, voters, wayOut) })
+				synctest.Test(t, func(t *testing.T) { testRevokeLeaderVote(t, voters, revokeVote) })
 			})
 		}
 	}
 }
 
-func takeLeadersVote(t *testing.T, voters int, wayOut func(*Node) fsm.Command) {
+func testRevokeLeaderVote(t *testing.T, voters int, revokeVote func(*Node) fsm.Command) {
 	c := New(t, voters)
 	defer c.Close()
 	n1, n2 := c.Nodes[0], c.Nodes[1]
-	arm := c.onNextWrite(n2, "set", func() { time.Sleep(1800 * time.Millisecond) }) // virtual time
+	arm := c.restartWithWriteHook(n2, "set", func() { time.Sleep(1800 * time.Millisecond) }) // virtual time
 	c.must(n1.Lead(t.Context(), n1.ID))
 	time.Sleep(6 * time.Second)
 	for _, n := range c.Others(n1, n2) {
-		c.Distance(n1, n, 20*time.Millisecond) // so that n2 is the successor
+		c.SetRTT(n1, n, 20*time.Millisecond) // so that n2 is the successor
 	}
 	arm()
-	c.must(n2.Do(wayOut(n1)))
-	if catch(5*time.Second, func() bool { return n1.Inspector().Raft.State() == raft.Leader && n1.Counts().Voters < int64(voters) }) {
+	c.must(n2.Do(revokeVote(n1)))
+	if pollUntil(5*time.Second, func() bool { return n1.Inspector().Raft.State() == raft.Leader && n1.Counts().Voters < int64(voters) }) {
 		t.Error("n1 has changed the configuration")
 	}
-	c.mustAccept(n2, 15*time.Second)
+	c.mustAcceptCommand(n2, 15*time.Second)
 	c.must(awaitNoVote(n2, n1, 15*time.Second))
 }
 
-// The other voter cannot dial the leader for its vote.
-func TestOutgoingLeaderWaitsForASuccessorThatCanWin(t *testing.T) {
+// The leader is to be removed or demoted, but the only other voter cannot dial it to request its vote. The leader
+// must remain leader until the network heals.
+func TestOutgoingLeaderWaitsForElectableSuccessor(t *testing.T) {
 	t.Parallel()
-	for name, wayOut := range waysOut {
+	for name, revokeVote := range voteRevokingCommands {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := nearby(t, 2)
+				c := newLANCluster(t, 2)
 				defer c.Close()
 				leader := c.Leader()
 				term := leader.Counts().Term
 				c.Net.SetFirewall(leader.Name, memnet.Reject)
-				_ = leader.Do(wayOut(leader)) // a removed node may get no answer
-				time.Sleep(10 * time.Second)  // virtual time
-				stillLeads(t, c, leader, term)
+				_ = leader.Do(revokeVote(leader)) // a removed node may get no answer
+				time.Sleep(10 * time.Second)      // virtual time
+				assertLeaderUnchanged(t, c, leader, term)
 				c.Net.HealAll()
 				c.must(awaitNoVote(c.Others(leader)[0], leader, 15*time.Second))
 			})
@@ -148,33 +151,33 @@ func TestOutgoingLeaderWaitsForASuccessorThatCanWin(t *testing.T) {
 }
 
 // A voter has missed the demotion, and asks the demoted node for its vote. Both are cut off from the leader.
-func TestDemotedNodeInAMinorityDoesNotStand(t *testing.T) {
+func TestDemotedNodeInMinorityDoesNotCampaign(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := nearby(t, 5)
+		c := newLANCluster(t, 5)
 		defer c.Close()
 		leader, stale, demoted := c.Nodes[0], c.Nodes[3], c.Nodes[4]
-		c.mustAccept(stale, time.Second)
+		c.mustAcceptCommand(stale, time.Second)
 		term := leader.Counts().Term
 		c.Isolate(stale)
-		c.must(leader.Do(waysOut["demote"](demoted)))
+		c.must(leader.Do(voteRevokingCommands["demote"](demoted)))
 		c.must(awaitNoVote(demoted, demoted, 15*time.Second))
 		c.Isolate(demoted)
 		c.Net.Heal(stale.Name, demoted.Name)
 		c.Net.Heal(demoted.Name, stale.Name)
 		time.Sleep(5 * time.Second) // virtual time
-		stillLeads(t, c, leader, term)
+		assertLeaderUnchanged(t, c, leader, term)
 	})
 }
 
-// Leadership must not pass back and forth between the two that leave.
-func TestLeaderHandsOverToAVoterThatStays(t *testing.T) {
+// The leader and a second voter are removed at the same time. Leadership must not bounce between the two.
+func TestLeadershipTransferSkipsOutgoingVoters(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := nearby(t, 3)
+		c := newLANCluster(t, 3)
 		defer c.Close()
 		n1, n2, n3 := c.Nodes[0], c.Nodes[1], c.Nodes[2]
-		c.Distance(n1, n3, 20*time.Millisecond)
+		c.SetRTT(n1, n3, 20*time.Millisecond)
 		go n3.Do(fsm.RemoveMember{Node: n2.ID})
 		c.must(n3.Do(fsm.RemoveMember{Node: n1.ID}))
 		c.Await("n3 is the only voter", func() bool { return n3.Counts().Voters == 1 })
@@ -184,44 +187,44 @@ func TestLeaderHandsOverToAVoterThatStays(t *testing.T) {
 	})
 }
 
-// A node stands by TimeoutNow, loses, and hears the winner. Then its link fails for some seconds, in which the
-// winner dies.
-func TestLoserOfAnElectionVotesAgain(t *testing.T) {
+// A node campaigns because of a TimeoutNow request, loses, and hears from the winner. It is then isolated for several
+// seconds, during which the winner crashes. The next election needs its vote.
+func TestElectionLoserVotesInNextElection(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := nearby(t, 3)
+		c := newLANCluster(t, 3)
 		defer c.Close()
 		third, winner, loser := c.Nodes[0], c.Nodes[1], c.Nodes[2]
-		c.Distance(third, loser, 20*time.Millisecond)
+		c.SetRTT(third, loser, 20*time.Millisecond)
 		time.Sleep(1500 * time.Millisecond) // virtual time
-		c.timeoutNow(third, winner, loser)
-		if !catch(time.Second, func() bool { return loser.Counts().HasLeader == 1 && loser.Inspector().Raft.State() == raft.Candidate }) {
-			t.Fatalf("no candidate has heard the winner:\n%s", c.raftStates())
+		c.sendTimeoutNow(third, winner, loser)
+		if !pollUntil(time.Second, func() bool { return loser.Counts().HasLeader == 1 && loser.Inspector().Raft.State() == raft.Candidate }) {
+			t.Fatalf("no candidate has heard the winner:\n%s", c.formatRaftStates())
 		}
 		c.Isolate(loser)
 		time.Sleep(6 * time.Second)
 		if loser.Counts().HasLeader == 1 {
 			t.Error("the loser still names a leader")
 		}
-		c.mustAccept(winner, time.Second)
+		c.mustAcceptCommand(winner, time.Second)
 		c.Isolate(winner)
 		winner.Crash()
 		time.Sleep(2 * time.Second)
 		c.Net.Heal(third.Name, loser.Name)
 		c.Net.Heal(loser.Name, third.Name)
-		c.mustAccept(third, 15*time.Second)
+		c.mustAcceptCommand(third, 15*time.Second)
 	})
 }
 
-// A late TimeoutNow makes a candidate of a node that was demoted meanwhile.
-func TestElectedNonVoterHandsOver(t *testing.T) {
+// A delayed TimeoutNow request makes a node campaign although it is no longer a voter.
+func TestElectedNonVoterTransfersLeadership(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 2)
 		defer c.Close()
 		nonVoter := c.Join(member.NonVoter)
 		time.Sleep(1500 * time.Millisecond) // virtual time
-		c.timeoutNow(c.Leader(), nonVoter)
+		c.sendTimeoutNow(c.Leader(), nonVoter)
 		c.Await("the non-voter is elected", func() bool { return nonVoter.Counts().TimesLeading > 0 })
 		time.Sleep(3 * time.Second)
 		if c.Leader() == nonVoter {
@@ -230,10 +233,11 @@ func TestElectedNonVoterHandsOver(t *testing.T) {
 	})
 }
 
-// timeoutNow makes nodes stand for election, all at the same moment. The messages have the key of from.
-func (c *Cluster) timeoutNow(from *Node, to ...*Node) {
+// sendTimeoutNow sends Raft's TimeoutNow request to the target nodes, so that they all start an election at once. It
+// authenticates with the sending node's key.
+func (c *Cluster) sendTimeoutNow(from *Node, to ...*Node) {
 	c.T.Helper()
-	port := c.portFor("sender", from.key)
+	port := c.openPeerPort("sender", from.key)
 	defer port.Close()
 	trans := raft.NewNetworkTransport(raftLayer{port.Layer("moniker-raft/1")}, 0, time.Second, io.Discard) // version 1 has no greeting
 	defer trans.Close()

@@ -18,26 +18,26 @@ import (
 	"moniker/transport"
 )
 
-// Recover crashes all nodes of NewOnDisk that run, makes n the only one of a new cluster, as
-// `moniker recover` does, and starts it. The others are lost.
+// Recover simulates `moniker recover` on a cluster created by NewOnDisk. It crashes all running nodes and restarts n
+// as the only member of a new cluster. The other nodes are discarded.
 func (c *Cluster) Recover(n *Node) {
 	c.T.Helper()
 	c.crashAll()
-	s, err := store.Open(n.Dir(), n.owner(), false, hclog.NewNullLogger())
+	s, err := store.Open(n.Dir(), n.storeOwner(), false, hclog.NewNullLogger())
 	c.must(err)
-	left, err := cluster.ReadStore(context.Background(), s, n.ID, func(uint64, uint64) {})
+	recovered, err := cluster.ReadStore(context.Background(), s, n.ID, func(uint64, uint64) {})
 	c.must(err)
 	c.must(s.Close())
-	c.begin(n, left.State, left.Archive)
+	c.startNewEpoch(n, recovered.State, recovered.Archive)
 }
 
-// Backup is the state and the archive as of one entry.
+// Backup is a copy of the state and the archive at the same log index.
 type Backup struct {
 	state   bytes.Buffer
 	archive ArchiveCopy
 }
 
-// Backup takes a backup of a node that runs.
+// Backup takes a backup of a running node. It fails the test on error.
 func (n *Node) Backup() *Backup {
 	n.c.T.Helper()
 	b, err := n.TryBackup()
@@ -45,10 +45,10 @@ func (n *Node) Backup() *Backup {
 	return b
 }
 
-// TryBackup takes a backup, or returns why the node refuses it.
+// TryBackup takes a backup of a running node. It returns an error if the node refuses.
 func (n *Node) TryBackup() (*Backup, error) {
 	b := new(Backup)
-	image, coverage, err := n.Archive().Copy(context.Background(), func(some archival.Batch) error { b.archive.Batch.Add(some); return nil })
+	image, coverage, err := n.Archive().Copy(context.Background(), func(batch archival.Batch) error { b.archive.Batch.Add(batch); return nil })
 	if err != nil {
 		return nil, err
 	}
@@ -64,16 +64,16 @@ func (b *Backup) State() (*fsm.State, error) {
 	return cluster.ReadSnapshot(bytes.NewReader(b.state.Bytes()))
 }
 
-// Restore crashes all nodes of NewOnDisk that run, makes a new cluster of a new node with a
-// backup, as `moniker restore` does, and starts it. All old nodes are lost.
+// Restore simulates `moniker restore` on a cluster created by NewOnDisk. It crashes and discards all nodes, starts a
+// new single-node cluster from the backup, and returns the new node.
 func (c *Cluster) Restore(b *Backup) *Node {
 	c.T.Helper()
 	s, err := b.State()
 	c.must(err)
 	c.crashAll()
-	n := c.add(c.newName())
-	n.ArchiveFile.Put(b.archive)
-	c.begin(n, s, cluster.SequelOf(s))
+	n := c.addNode(c.nextNodeName())
+	n.ArchiveFile.Restore(b.archive)
+	c.startNewEpoch(n, s, cluster.SequelOf(s))
 	return n
 }
 
@@ -85,8 +85,8 @@ func (c *Cluster) crashAll() {
 	}
 }
 
-// begin makes n the only node of a new cluster and starts it. The node keeps its archive.
-func (c *Cluster) begin(n *Node, s *fsm.State, sequel cluster.Sequel) {
+// startNewEpoch makes n the only node of a new cluster and starts it. The node keeps its archive.
+func (c *Cluster) startNewEpoch(n *Node, s *fsm.State, sequel cluster.Sequel) {
 	c.T.Helper()
 	var err error
 	c.epochs++
@@ -95,7 +95,7 @@ func (c *Cluster) begin(n *Node, s *fsm.State, sequel cluster.Sequel) {
 	n.key, err = transport.NewNodeKey(crand.Reader)
 	c.must(err)
 	n.ID = id.Node(n.key.ID())
-	n.certify()
+	n.issueCertificate()
 	changes, err := s.NextEpoch(c.authority.ClusterID(), member.Member{
 		ID: n.ID, Name: n.Name, Peer: n.addr(), SSH: n.Name + ":22", Wall: id.Wall(n.Clock.Now().UnixMicro()),
 	})
@@ -105,9 +105,9 @@ func (c *Cluster) begin(n *Node, s *fsm.State, sequel cluster.Sequel) {
 	c.must(cluster.WriteStore(n.Dir(), s))
 	sequel.Extend(changes, s)
 	if s.HasArchive() {
-		n.ArchiveFile.extend(sequel)
+		n.ArchiveFile.importSequel(sequel)
 	}
-	n.founder, n.opened, c.Nodes = true, true, []*Node{n}
+	n.bootstrap, n.opened, c.Nodes = true, true, []*Node{n}
 	n.Start()
-	c.Await(n.Name+" serves", n.Serves)
+	c.Await(n.Name+" serves", n.IsServing)
 }

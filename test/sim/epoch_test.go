@@ -13,89 +13,89 @@ import (
 	"moniker/fsm/member"
 )
 
-// TestSurvivorIsRecoveredWithEveryEntryOfItsLog recovers a leader whose newest entry it has never
-// seen committed. The others may have acknowledged it.
-func TestSurvivorIsRecoveredWithEveryEntryOfItsLog(t *testing.T) {
+// A leader is recovered although it does not know whether its last entry was committed. The entry must survive,
+// because the other nodes may have acknowledged it.
+func TestRecoverRetainsUncommittedLogEntries(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewOnDisk(t, 3, often)
+		c := NewOnDisk(t, 3, frequentSnapshots)
 		defer c.Close()
-		post(t, c.Leader(), 50) // with snapshots meanwhile
+		postMessages(t, c.Leader(), 50) // snapshots are taken meanwhile
 		leader := c.Leader()
-		seat, a := must(t, leader, alice, "alice")
-		said(t, seat, "accepted")
+		seat, a := mustClaimNick(t, leader, alice, "alice")
+		mustPost(t, seat, "accepted")
 		var last id.Index
 		leader.View(func(s *fsm.State) { last = s.Applied() })
 		c.Isolate(leader)
-		say(seat, "not known to be committed")
-		time.Sleep(100 * time.Millisecond) // the entry is on its disk, and it still leads
+		postAsync(seat, "not known to be committed")
+		time.Sleep(100 * time.Millisecond) // long enough to store the entry, but not for the leader to step down
 		c.Recover(leader)
 
-		if lines := leader.lobby(); len(lines) != 52 || !slices.Equal(lines[50:], []string{"accepted", "not known to be committed"}) {
+		if lines := leader.lobbyMessages(); len(lines) != 52 || !slices.Equal(lines[50:], []string{"accepted", "not known to be committed"}) {
 			t.Fatalf("%d lines are left, and the last one is %q", len(lines), lines[len(lines)-1])
 		}
 		if at, _ := leader.Digest(); at <= last+1<<32 {
 			t.Errorf("the log goes on at %d after %d", at, last)
 		}
-		again, b := must(t, leader, alice, "alice")
+		again, b := mustClaimNick(t, leader, alice, "alice")
 		if b.Token <= a.Token {
 			t.Errorf("alice is back under token %d, and had %d", b.Token, a.Token)
 		}
-		said(t, again, "and on")
+		mustPost(t, again, "and on")
 		c.Net.HealAll()
 		c.Join(member.Voter)
 		c.Join(member.Voter)
 		c.AwaitVoters(3)
-		said(t, again, "with three")
-		sameState(t, c)
+		mustPost(t, again, "with three")
+		awaitSameState(t, c)
 		leader.Crash()
-		if lines := c.Leader().lobby(); len(lines) != 54 {
+		if lines := c.Leader().lobbyMessages(); len(lines) != 54 {
 			t.Errorf("a node that joined has %d lines", len(lines))
 		}
 	})
 }
 
-// TestClusterIsRestoredAgainAndAgain restores a snapshot of each cluster into the next one.
-func TestClusterIsRestoredAgainAndAgain(t *testing.T) {
+// TestRepeatedBackupAndRestore restores a backup into a new cluster four times in a row.
+func TestRepeatedBackupAndRestore(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewOnDisk(t, 1, often)
+		c := NewOnDisk(t, 1, frequentSnapshots)
 		defer c.Close()
 		for epoch := range 4 {
-			post(t, c.Leader(), 30)
+			postMessages(t, c.Leader(), 30)
 			n := c.Restore(c.Nodes[0].Backup())
-			if got, want := len(n.lobby()), 30*(epoch+1); got != want {
+			if got, want := len(n.lobbyMessages()), 30*(epoch+1); got != want {
 				t.Fatalf("%d lines after %d restores, want %d", got, epoch+1, want)
 			}
 			n.Stop()
 			n.Start()
-			c.Await("it serves again", n.Serves)
+			c.Await("it serves again", n.IsServing)
 		}
 		c.Join(member.Voter)
-		sameState(t, c)
+		awaitSameState(t, c)
 	})
 }
 
-// Copies of folders were made one after the other while the nodes ran, and all are put back. The
-// nodes refuse each other then, because the later copies know what the earlier ones lack. One of
-// them is recovered, and others join it.
-func TestNodesCopiedWhileTheyRanAreRecovered(t *testing.T) {
-	takesLong(t)
+// The data directories of running nodes are copied one after another, and later all are restored. The nodes with the
+// earlier copies stop, because the later copies show that they were rolled back. The remaining node is recovered, and
+// new nodes join it.
+func TestRecoverFromDiskCopiesOfRunningNodes(t *testing.T) {
+	skipUnlessLong(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewOnDisk(t, 3, often)
+		c := NewOnDisk(t, 3, frequentSnapshots)
 		defer c.Close()
-		putBack := map[*Node]func(){}
+		restore := map[*Node]func(){}
 		for _, n := range c.Nodes {
-			post(t, c.Leader(), 10)
+			postMessages(t, c.Leader(), 10)
 			time.Sleep(2 * time.Minute) // virtual time in which each node records the progress of the others
 			synctest.Wait()             // nothing is written during the copy
-			putBack[n] = n.CopyDisk()
+			restore[n] = n.BackUpDisk()
 		}
-		post(t, c.Leader(), 10)
+		postMessages(t, c.Leader(), 10)
 		c.crashAll()
 		for _, n := range c.Nodes {
-			putBack[n]()
+			restore[n]()
 			n.Start()
 		}
 		newest := c.Nodes[2]
@@ -106,13 +106,13 @@ func TestNodesCopiedWhileTheyRanAreRecovered(t *testing.T) {
 			}
 		}
 		c.Recover(newest)
-		if got := len(newest.lobby()); got != 30 {
+		if got := len(newest.lobbyMessages()); got != 30 {
 			t.Errorf("%d lines are left, want 30", got)
 		}
 		c.Join(member.Voter)
 		c.Join(member.Voter)
 		c.AwaitVoters(3)
-		post(t, c.Leader(), 10)
-		sameState(t, c)
+		postMessages(t, c.Leader(), 10)
+		awaitSameState(t, c)
 	})
 }

@@ -12,14 +12,14 @@ import (
 
 // HangDisk blocks all log writes of the current process until release is called, even if the
 // process ends before that.
-func (n *Node) HangDisk() (release func()) { return n.disk.hang(anything) }
+func (n *Node) HangDisk() (release func()) { return n.disk.hang(anyEntry) }
 
-// Admit adds a node through another one and starts it. Unlike Join, it can be used during faults:
-// it returns an error if the node is not admitted before ctx ends, and does not wait until it
-// serves. A node that was not admitted stays in Nodes but never runs, because others may know its
-// name. Admit must not run concurrently with anything else that uses Nodes.
+// Admit adds a node through an existing member and starts it. Unlike Join, it can be used during faults, because it
+// does not wait for the node to serve and returns an error if the node is not admitted before ctx is done. A node
+// that was not admitted never runs, but stays in Nodes because other nodes may know its name. Admit must not run
+// concurrently with anything else that uses Nodes.
 func (c *Cluster) Admit(ctx context.Context, through *Node, role member.Role) (*Node, error) {
-	node := c.add(c.newName())
+	node := c.addNode(c.nextNodeName())
 	token, cmd, err := cluster.NewToken(role, time.Hour, "")
 	if err != nil {
 		return node, err
@@ -34,9 +34,8 @@ func (c *Cluster) Admit(ctx context.Context, through *Node, role member.Role) (*
 	return node, nil
 }
 
-// Replace gives the machine of a node an empty disk. The node must have been removed and have
-// stopped. A new node with its name and its address joins as a voter, and takes its place in
-// Nodes.
+// Replace wipes the disk of a node that has been removed and stopped. It then joins a new voter with the same name
+// and address, which replaces the old node in Nodes.
 func (c *Cluster) Replace(old *Node) *Node {
 	c.T.Helper()
 	c.Nodes = slices.DeleteFunc(c.Nodes, func(n *Node) bool { return n == old })
@@ -44,37 +43,37 @@ func (c *Cluster) Replace(old *Node) *Node {
 		c.must(os.RemoveAll(old.Dir()))
 	}
 	old.ArchiveFile.Delete()
-	node := c.add(old.Name)
+	node := c.addNode(old.Name)
 	node.Port, node.Level = old.Port, old.Level
 	c.enrol(node, member.Voter)
 	node.Start()
 	return node
 }
 
-// FillDisk makes every further write of the current process fail. Processes that start later
-// find the disk full as well, until Full is false.
+// FillDisk makes every further write fail with ENOSPC. The disk remains full across restarts until Node.DiskFull is
+// set to false.
 func (n *Node) FillDisk() {
-	n.Full = true
+	n.DiskFull = true
 	n.disk.mu.Lock()
 	n.disk.full = true
 	n.disk.mu.Unlock()
 }
 
-// SlowDisk makes each write of the node take this long, also those of processes that start later.
-func (n *Node) SlowDisk(d time.Duration) {
-	n.slow.each = d
-	n.applySlowWrites()
+// SetDiskLatency makes each disk write of the node take d. The setting survives restarts.
+func (n *Node) SetDiskLatency(d time.Duration) {
+	n.slow.base = d
+	n.applyWriteLatency()
 }
 
-// UnevenDisk makes one write in oneIn take longer by tail, also in processes that start later. A oneIn of
-// zero ends that.
-func (n *Node) UnevenDisk(oneIn int, tail time.Duration) {
+// SetDiskJitter adds the latency tail to each disk write with probability 1/oneIn. The setting survives restarts. A
+// oneIn of zero disables the jitter.
+func (n *Node) SetDiskJitter(oneIn int, tail time.Duration) {
 	n.slow.oneIn = oneIn
 	n.slow.tail = tail
-	n.applySlowWrites()
+	n.applyWriteLatency()
 }
 
-func (n *Node) applySlowWrites() {
+func (n *Node) applyWriteLatency() {
 	if n.disk != nil {
 		n.disk.mu.Lock()
 		n.disk.slow = n.slow
@@ -82,8 +81,8 @@ func (n *Node) applySlowWrites() {
 	}
 }
 
-// Distance makes each message between two nodes take half of a round trip.
-func (c *Cluster) Distance(a, b *Node, roundTrip time.Duration) {
+// SetRTT sets the round-trip time between two nodes, split evenly between the two directions.
+func (c *Cluster) SetRTT(a, b *Node, roundTrip time.Duration) {
 	c.Net.SetLatency(a.Name, b.Name, roundTrip/2)
 	c.Net.SetLatency(b.Name, a.Name, roundTrip/2)
 }

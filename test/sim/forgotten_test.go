@@ -13,15 +13,15 @@ import (
 	"moniker/transport"
 )
 
-func (n *Node) remembers(other *Node) (known bool) {
+func (n *Node) hasMemberRecord(other *Node) (known bool) {
 	n.View(func(s *fsm.State) { _, known = s.Members().Member(other.ID) })
 	return known
 }
 
-// passDays lets days pass at once, and some seconds with all nodes running.
-func (c *Cluster) passDays(days time.Duration) {
+// fastForwardDays advances cluster time by the given number of days, and then lets all nodes run for 20 seconds.
+func (c *Cluster) fastForwardDays(days time.Duration) {
 	c.crashAll()
-	c.Idle(days * 24 * time.Hour)
+	c.FastForward(days * 24 * time.Hour)
 	for _, n := range c.Nodes {
 		if !n.Running() {
 			n.Start()
@@ -30,7 +30,7 @@ func (c *Cluster) passDays(days time.Duration) {
 	time.Sleep(20 * time.Second) // virtual time
 }
 
-func TestForgottenNodeIsRefusedAndStops(t *testing.T) {
+func TestRemovedNodeIsRefusedAfterItsRecordExpires(t *testing.T) {
 	t.Parallel()
 	for _, rotate := range []bool{false, true} {
 		t.Run(fmt.Sprint("rotate=", rotate), func(t *testing.T) {
@@ -42,15 +42,15 @@ func TestForgottenNodeIsRefusedAndStops(t *testing.T) {
 				c.Nodes = c.Others(gone)
 				c.must(first.Do(fsm.RemoveMember{Node: gone.ID}))
 				c.must(first.AwaitNoVote(t.Context(), gone.ID))
-				c.passDays(29)
-				if !first.remembers(gone) {
+				c.fastForwardDays(29)
+				if !first.hasMemberRecord(gone) {
 					t.Fatal("it is forgotten after 29 days")
 				}
-				c.passDays(1)
-				if first.remembers(gone) {
+				c.fastForwardDays(1)
+				if first.hasMemberRecord(gone) {
 					t.Fatal("it is remembered after 30 days")
 				}
-				port := c.portFor("gone", gone.key)
+				port := c.openPeerPort("gone", gone.key)
 				defer port.Close()
 				for _, n := range c.Nodes {
 					if _, err := port.Dial(t.Context(), "moniker-raft/2", n.addr(), ""); !errors.Is(err, transport.ErrStranger) {
@@ -71,19 +71,19 @@ func TestForgottenNodeIsRefusedAndStops(t *testing.T) {
 	}
 }
 
-// TestNewNodeOutlivesTheRefusalOfOneThatLags checks that a node does not believe it was forgotten
-// because a member has not heard of it yet.
-func TestNewNodeOutlivesTheRefusalOfOneThatLags(t *testing.T) {
+// A lagging member refuses a new node because it has not applied the join yet. The new node must not conclude that it
+// was removed.
+func TestNewNodeKeepsRunningWhenLaggingPeerRefusesIt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
-		lags := c.Nodes[2]
-		c.Isolate(lags) // from the nodes that exist now
+		lagging := c.Nodes[2]
+		c.Isolate(lagging) // does not affect links to nodes that join later
 		late := c.Join(member.Voter)
 		time.Sleep(time.Minute) // virtual time
-		if lags.remembers(late) || !late.Running() || !late.Serves() {
-			t.Errorf("it is known: %t; it is %+v: %v", lags.remembers(late), late.Health(), late.Err)
+		if lagging.hasMemberRecord(late) || !late.Running() || !late.IsServing() {
+			t.Errorf("it is known: %t; it is %+v: %v", lagging.hasMemberRecord(late), late.Health(), late.Err)
 		}
 	})
 }

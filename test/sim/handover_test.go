@@ -15,10 +15,10 @@ import (
 	"moniker/fsm/member"
 )
 
-// lead asks one node to transfer leadership to another and returns how long it took.
-func lead(on, target *Node) (time.Duration, error) {
+// transferLeadership asks one node to transfer leadership to another and returns how long it took.
+func transferLeadership(via, target *Node) (time.Duration, error) {
 	at := time.Now()
-	err := on.Lead(context.Background(), target.ID)
+	err := via.Lead(context.Background(), target.ID)
 	return time.Since(at), err
 }
 
@@ -36,22 +36,22 @@ func TestLeadershipTransfersLoseNoPosts(t *testing.T) {
 			}
 		}
 		ctx, cancel := context.WithCancel(context.Background())
-		talks := make(chan talk)
+		results := make(chan postStats)
 		for i, n := range c.Nodes {
 			for j := range 2 {
-				who := fmt.Sprintf("p%d%d", i, j)
-				seat, _ := must(t, n, id.Identity("SHA256:"+who), who)
-				go func() { talks <- chatter(ctx, seat, who) }()
+				nick := fmt.Sprintf("p%d%d", i, j)
+				seat, _ := mustClaimNick(t, n, id.Identity("SHA256:"+nick), nick)
+				go func() { results <- postContinuously(ctx, seat, nick) }()
 			}
 		}
 		var took []time.Duration
 		for i := range rounds {
 			leader := c.Leader()
 			target := c.Others(leader)[i%2]
-			on := c.Nodes[(i+i/3)%3]
-			d, err := lead(on, target)
+			via := c.Nodes[(i+i/3)%3]
+			d, err := transferLeadership(via, target)
 			if err != nil {
-				t.Fatalf("round %d: %s was to have %s lead: %v", i, on.Name, target.Name, err)
+				t.Fatalf("round %d: %s was to have %s lead: %v", i, via.Name, target.Name, err)
 			}
 			if got := c.Leader(); got != target {
 				t.Fatalf("round %d: %s leads, want %s", i, got.Name, target.Name)
@@ -64,25 +64,25 @@ func TestLeadershipTransfersLoseNoPosts(t *testing.T) {
 		var longest time.Duration
 		order := map[string][]string{}
 		for range 2 * len(c.Nodes) {
-			talk := <-talks
-			if talk.lost > 0 {
-				t.Errorf("%d lines of %s were lost", talk.lost, talk.who)
+			stats := <-results
+			if stats.lost > 0 {
+				t.Errorf("%d lines of %s were lost", stats.lost, stats.nick)
 			}
-			all = append(all, talk.said...)
-			order[talk.who] = talk.said
-			longest = max(longest, talk.longest)
+			all = append(all, stats.accepted...)
+			order[stats.nick] = stats.accepted
+			longest = max(longest, stats.maxLatency)
 		}
-		oneOrder(t, c, all)
-		lines := c.Nodes[0].lobby()
+		assertExactlyOnceInSameOrder(t, c, all)
+		lines := c.Nodes[0].lobbyMessages()
 		if len(all) < rounds*20 {
 			t.Errorf("only %d lines in all: the test is inconclusive", len(all))
 		}
-		for who, said := range order {
+		for nick, accepted := range order {
 			at := -1
-			for _, text := range said {
+			for _, text := range accepted {
 				next := slices.Index(lines, text)
 				if next <= at {
-					t.Errorf("%s: %q is out of order", who, text)
+					t.Errorf("%s: %q is out of order", nick, text)
 				}
 				at = next
 			}
@@ -95,48 +95,48 @@ func TestLeadershipTransfersLoseNoPosts(t *testing.T) {
 	})
 }
 
-// talk is the result of one client's posts.
-type talk struct {
-	who     string
-	said    []string
-	lost    int
-	longest time.Duration // longest time until a line was accepted
+// postStats is the result of one client's posts.
+type postStats struct {
+	nick       string
+	accepted   []string
+	lost       int
+	maxLatency time.Duration // longest wait for the outcome of a post
 }
 
-// chatter posts a line every 20 ms until ctx ends, with up to four in flight.
-func chatter(ctx context.Context, seat *cluster.Seat, who string) talk {
-	out := talk{who: who}
+// postContinuously posts a message every 20 ms until ctx is done, with up to four posts in flight.
+func postContinuously(ctx context.Context, seat *cluster.Seat, nick string) postStats {
+	out := postStats{nick: nick}
 	type line struct {
 		text string
 		at   time.Time
-		done <-chan outcome
+		done <-chan commandResult
 	}
-	var flying []line
-	take := func() {
-		l := flying[0]
-		flying = flying[1:]
+	var inFlight []line
+	awaitOldest := func() {
+		l := inFlight[0]
+		inFlight = inFlight[1:]
 		if o := <-l.done; o.err == nil && o.a.Code == fsm.OK {
-			out.said = append(out.said, l.text)
+			out.accepted = append(out.accepted, l.text)
 		} else {
 			out.lost++
 		}
-		out.longest = max(out.longest, time.Since(l.at))
+		out.maxLatency = max(out.maxLatency, time.Since(l.at))
 	}
 	for i := 0; ctx.Err() == nil; i++ {
-		text := fmt.Sprintf("%s says %d", who, i)
-		flying = append(flying, line{text, time.Now(), say(seat, text)})
-		if len(flying) == 4 {
-			take()
+		text := fmt.Sprintf("%s says %d", nick, i)
+		inFlight = append(inFlight, line{text, time.Now(), postAsync(seat, text)})
+		if len(inFlight) == 4 {
+			awaitOldest()
 		}
 		time.Sleep(20 * time.Millisecond)
 	}
-	for len(flying) > 0 {
-		take()
+	for len(inFlight) > 0 {
+		awaitOldest()
 	}
 	return out
 }
 
-func TestLeadReportsTheReasonOfAFailure(t *testing.T) {
+func TestLeadershipTransferReportsFailureReason(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
@@ -144,41 +144,42 @@ func TestLeadReportsTheReasonOfAFailure(t *testing.T) {
 		listener := c.Join(member.NonVoter)
 		leader := c.Leader()
 		others := c.Others(leader, listener)
-		for _, on := range c.Nodes {
-			if d, err := lead(on, leader); err != nil || d > time.Second {
-				t.Errorf("on %s, to the current leader: %v after %v", on.Name, err, d)
+		for _, via := range c.Nodes {
+			if d, err := transferLeadership(via, leader); err != nil || d > time.Second {
+				t.Errorf("on %s, to the current leader: %v after %v", via.Name, err, d)
 			}
-			if _, err := lead(on, listener); !errors.Is(err, cluster.ErrNotVoter) {
-				t.Errorf("on %s, to a non-voter: %v", on.Name, err)
+			if _, err := transferLeadership(via, listener); !errors.Is(err, cluster.ErrNotVoter) {
+				t.Errorf("on %s, to a non-voter: %v", via.Name, err)
 			}
-			if err := on.Lead(t.Context(), "nobody"); !errors.Is(err, cluster.ErrNotVoter) {
-				t.Errorf("on %s, to an unknown node: %v", on.Name, err)
+			if err := via.Lead(t.Context(), "nobody"); !errors.Is(err, cluster.ErrNotVoter) {
+				t.Errorf("on %s, to an unknown node: %v", via.Name, err)
 			}
 		}
-		seat, _ := must(t, others[1], alice, "alice")
+		seat, _ := mustClaimNick(t, others[1], alice, "alice")
 		others[0].Crash()
-		for _, on := range []*Node{leader, others[1], listener} {
-			d, err := lead(on, others[0])
+		for _, via := range []*Node{leader, others[1], listener} {
+			d, err := transferLeadership(via, others[0])
 			if !errors.Is(err, cluster.ErrNotTaken) || d > 6*time.Second {
-				t.Errorf("on %s, to a stopped node: %v after %v", on.Name, err, d)
+				t.Errorf("on %s, to a stopped node: %v after %v", via.Name, err, d)
 			}
 		}
 		if c.Leader() != leader {
 			t.Error("the leader has changed")
 		}
-		said(t, seat, "it goes on")
+		mustPost(t, seat, "it goes on")
 		leader.Crash()
 		time.Sleep(2 * time.Second)
-		for _, on := range []*Node{others[1], listener} {
-			if d, err := lead(on, others[1]); !errors.Is(err, cluster.ErrNoLeader) || d > 6*time.Second {
-				t.Errorf("on %s, without another node: %v after %v", on.Name, err, d)
+		for _, via := range []*Node{others[1], listener} {
+			if d, err := transferLeadership(via, others[1]); !errors.Is(err, cluster.ErrNoLeader) || d > 6*time.Second {
+				t.Errorf("on %s, without another node: %v after %v", via.Name, err, d)
 			}
 		}
 	})
 }
 
-// The successor answers questions, but does not store the last entry, so it could not win.
-func TestFailedHandoverDelaysNeitherCommandsNorTheNextOne(t *testing.T) {
+// The transfer target responds to RPCs, but its disk hangs before it stores the last entry, so it could not win an
+// election.
+func TestFailedTransferDoesNotDelayCommandsOrNextTransfer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
@@ -186,41 +187,41 @@ func TestFailedHandoverDelaysNeitherCommandsNorTheNextOne(t *testing.T) {
 		leader := c.Leader()
 		successor := c.Others(leader)[0]
 		term := leader.Counts().Term
-		c.mustAccept(successor, time.Second)
+		c.mustAcceptCommand(successor, time.Second)
 		release := successor.HangDisk()
-		c.must(leader.Inspector().Raft.Barrier(0).Error()) // an entry that no report shows
-		_, err := lead(leader, successor)
+		c.must(leader.Inspector().Raft.Barrier(0).Error()) // append an entry that does not show up in the nodes' status reports
+		_, err := transferLeadership(leader, successor)
 		release()
 		if !errors.Is(err, cluster.ErrNotTaken) {
 			t.Errorf("the handover ends with %v", err)
 		}
 		synctest.Wait()
-		c.mustAccept(leader, time.Second)
-		stillLeads(t, c, leader, term)
+		c.mustAcceptCommand(leader, time.Second)
+		assertLeaderUnchanged(t, c, leader, term)
 		c.must(leader.Lead(t.Context(), successor.ID))
 	})
 }
 
-// TestTransferToSilentNodeDoesNotBlockTheCluster cuts off the new leader during the transfer.
-// Posts must wait only until that is noticed, and repeated attempts must not block the cluster.
-func TestTransferToSilentNodeDoesNotBlockTheCluster(t *testing.T) {
+// The transfer target is isolated during a leadership transfer. Posts may be delayed only until the failure is
+// detected, and repeated attempts must not block the cluster.
+func TestTransferToUnreachableNodeDoesNotBlockCluster(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
-		for i := range tries(12) {
+		for i := range numTrials(12) {
 			leader := c.Leader()
-			heir, third := c.Others(leader)[i%2], c.Others(leader)[1-i%2]
-			seat, _ := must(t, third, id.Identity(fmt.Sprint("SHA256:", i)), fmt.Sprint("p", i))
+			successor, third := c.Others(leader)[i%2], c.Others(leader)[1-i%2]
+			seat, _ := mustClaimNick(t, third, id.Identity(fmt.Sprint("SHA256:", i)), fmt.Sprint("p", i))
 			done := make(chan error, 1)
 			go func() {
-				_, err := lead(leader, heir)
+				_, err := transferLeadership(leader, successor)
 				done <- err
 			}()
 			time.Sleep(time.Duration(i) * time.Millisecond)
-			c.Isolate(heir)
+			c.Isolate(successor)
 			at := time.Now()
-			said(t, seat, fmt.Sprint("line ", i))
+			mustPost(t, seat, fmt.Sprint("line ", i))
 			if gap := time.Since(at); gap > 4*time.Second {
 				t.Errorf("round %d: the next line took %v", i, gap)
 			}
@@ -228,39 +229,39 @@ func TestTransferToSilentNodeDoesNotBlockTheCluster(t *testing.T) {
 				t.Errorf("round %d: %v", i, err)
 			}
 			c.Net.HealAll()
-			c.Await("all serve", func() bool { return c.Nodes[0].Serves() && c.Nodes[1].Serves() && c.Nodes[2].Serves() })
+			c.Await("all serve", func() bool { return c.Nodes[0].IsServing() && c.Nodes[1].IsServing() && c.Nodes[2].IsServing() })
 			time.Sleep(time.Duration(i%3) * 10 * time.Second)
 		}
 		for _, n := range c.Nodes {
 			if !n.Running() {
 				t.Errorf("%s has stopped: %v", n.Name, n.Err)
 			}
-			said(t, seatOf(t, n), "still here, on "+n.Name)
+			mustPost(t, newLoggedInSeat(t, n), "still here, on "+n.Name)
 		}
-		sameState(t, c)
+		awaitSameState(t, c)
 	})
 }
 
-// TestRepeatedTransfersToSilentNode reproduces hashicorp/raft#696: repeated transfers to a silent
-// node that lacks entries, and a leader that steps down during one. Raft's goroutines would remain
-// after the test, and the node would refuse everything as the next leader.
+// TestRepeatedTransfersToSilentNode reproduces hashicorp/raft#696. Leadership is repeatedly transferred to an
+// unreachable, lagging node, and the leader steps down during a transfer. The bug leaks Raft goroutines and makes the
+// node refuse all commands when it next becomes leader.
 func TestRepeatedTransfersToSilentNode(t *testing.T) {
 	t.Parallel()
-	for i := range tries(6) {
+	for i := range numTrials(6) {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := New(t, 3)
 				defer c.Close()
 				leader := c.Leader()
-				heir, third := c.Others(leader)[0], c.Others(leader)[1]
-				seat, _ := must(t, third, alice, "alice")
-				c.Isolate(heir)
+				successor, third := c.Others(leader)[0], c.Others(leader)[1]
+				seat, _ := mustClaimNick(t, third, alice, "alice")
+				c.Isolate(successor)
 				for j := range 10 {
-					said(t, seat, fmt.Sprint("line ", j))
+					mustPost(t, seat, fmt.Sprint("line ", j))
 				}
 				tries := make(chan error, 4)
 				for range 2 + i%3 {
-					go func() { _, err := lead(leader, heir); tries <- err }()
+					go func() { _, err := transferLeadership(leader, successor); tries <- err }()
 					time.Sleep(400 * time.Millisecond)
 				}
 				c.Isolate(leader)
@@ -269,14 +270,14 @@ func TestRepeatedTransfersToSilentNode(t *testing.T) {
 				for range 2 + i%3 {
 					<-tries
 				}
-				c.Await("it leads again", func() bool { _, err := lead(third, leader); return err == nil })
-				said(t, seat, "all is well")
+				c.Await("it leads again", func() bool { _, err := transferLeadership(third, leader); return err == nil })
+				mustPost(t, seat, "all is well")
 				for _, n := range c.Nodes {
 					if !n.Running() {
 						t.Fatalf("%s stopped: %v", n.Name, n.Err)
 					}
 				}
-				sameState(t, c)
+				awaitSameState(t, c)
 			})
 		})
 	}

@@ -14,29 +14,29 @@ import (
 	"moniker/fsm/setting"
 )
 
-// watched records the health changes that one seat has seen.
-type watched struct {
+// healthRecorder records the health changes that one seat has seen.
+type healthRecorder struct {
 	mu    sync.Mutex
 	seen  []cluster.Standing
 	since []time.Time
 }
 
-func (w *watched) look(n *cluster.Node) {
+func (r *healthRecorder) record(n *cluster.Node) {
 	s := n.Health().Standing
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if len(w.seen) == 0 || w.seen[len(w.seen)-1] != s {
-		w.seen, w.since = append(w.seen, s), append(w.since, time.Now())
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.seen) == 0 || r.seen[len(r.seen)-1] != s {
+		r.seen, r.since = append(r.seen, s), append(r.since, time.Now())
 	}
 }
 
-func (w *watched) standings() []cluster.Standing {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return slices.Clone(w.seen)
+func (r *healthRecorder) states() []cluster.Standing {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.seen)
 }
 
-func setTime(t *testing.T, n *Node, name setting.Name, d time.Duration) {
+func setDurationSetting(t *testing.T, n *Node, name setting.Name, d time.Duration) {
 	t.Helper()
 	if err := n.Do(fsm.SetSetting{Name: name, Value: int64(d / time.Microsecond)}); err != nil {
 		t.Fatal(err)
@@ -51,16 +51,16 @@ func TestSeatsAreWokenWhenNodeHealthChanges(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
 		away := c.Others(c.Leader())[0]
-		setTime(t, away, setting.LeaseGrace, time.Minute)
-		seats := make([]*watched, 20)
+		setDurationSetting(t, away, setting.LeaseGrace, time.Minute)
+		seats := make([]*healthRecorder, 20)
 		for i := range seats {
-			w := &watched{}
+			w := &healthRecorder{}
 			seats[i] = w
-			w.look(away.Node)
+			w.record(away.Node)
 			wake := make(chan struct{}, 1)
-			seat := away.Open(id.Identity("SHA256:"+string(rune('a'+i))), "", func() { poke(wake) })
-			if i%2 == 0 { // the others have no name yet
-				if a, err := seat.Take(t.Context(), Name("name"+string(rune('a'+i)))); err != nil || a.Code != fsm.OK {
+			seat := away.Open(id.Identity("SHA256:"+string(rune('a'+i))), "", func() { notifyNonBlocking(wake) })
+			if i%2 == 0 { // the other seats have no nickname
+				if a, err := seat.Take(t.Context(), Nick("name"+string(rune('a'+i)))); err != nil || a.Code != fsm.OK {
 					t.Fatal(a, err)
 				}
 			}
@@ -71,7 +71,7 @@ func TestSeatsAreWokenWhenNodeHealthChanges(t *testing.T) {
 				for {
 					select {
 					case <-wake:
-						w.look(away.Node)
+						w.record(away.Node)
 					case <-ctx.Done():
 						return
 					}
@@ -86,11 +86,11 @@ func TestSeatsAreWokenWhenNodeHealthChanges(t *testing.T) {
 			time.Sleep(37 * time.Millisecond)
 		}
 		c.Net.HealAll()
-		c.Await("it serves", away.Serves)
+		c.Await("it serves", away.IsServing)
 		time.Sleep(time.Second)
 		for i, w := range seats {
-			got := w.standings()
-			// On its return, the node may be registering again.
+			got := w.states()
+			// After reconnecting, the node may pass through further states while it registers again.
 			want := []cluster.Standing{cluster.Serving, cluster.Waiting, cluster.ReadOnly, cluster.Lost}
 			if len(got) < 5 || !slices.Equal(got[:4], want) || got[len(got)-1] != cluster.Serving {
 				t.Fatalf("seat %d was woken to see %v, want %v and in the end %d", i, got, want, cluster.Serving)
@@ -111,65 +111,65 @@ func TestSeatsAreWokenWhenNodeHealthChanges(t *testing.T) {
 	})
 }
 
-func poke(ch chan struct{}) {
+func notifyNonBlocking(ch chan struct{}) {
 	select {
 	case ch <- struct{}{}:
 	default:
 	}
 }
 
-// TestUnreachableSinceLastRenewal checks that the time counts from the node's last renewal and not
-// from the last status request.
-func TestUnreachableSinceLastRenewal(t *testing.T) {
-	takesLong(t)
+// The time for which a crashed node is reported as unreachable must count from its last lease renewal, not from the
+// last status request.
+func TestUnreachableTimeCountsFromLastRenewal(t *testing.T) {
+	skipUnlessLong(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
-		watch := c.Leader()
-		dead := c.Others(watch)[0]
-		must(t, dead, alice, "alice") // the session keeps its row
-		time.Sleep(2 * time.Minute)   // no status requests meanwhile
+		observer := c.Leader()
+		dead := c.Others(observer)[0]
+		mustClaimNick(t, dead, alice, "alice") // the session prevents the incarnation's record from being deleted
+		time.Sleep(2 * time.Minute)            // no status requests meanwhile
 		dead.Crash()
 		died := time.Now()
 		time.Sleep(3 * time.Second)
-		for _, on := range []*Node{watch, c.Others(dead, watch)[0]} {
+		for _, via := range []*Node{observer, c.Others(dead, observer)[0]} {
 			at := time.Now()
-			st, _ := server(on, dead)
+			st, _ := peerStatus(via, dead)
 			if took := time.Since(at); took > time.Second {
-				t.Errorf("%s took %v to say how things are", on.Name, took)
+				t.Errorf("%s took %v to say how things are", via.Name, took)
 			}
 			if ago, gone := st.Unheard, time.Since(died); st.Reachable || ago < gone-2*time.Second || ago > gone+5*time.Second {
-				t.Errorf("%s has not heard from it for %v; it died %v ago", on.Name, ago, gone)
+				t.Errorf("%s has not heard from it for %v; it died %v ago", via.Name, ago, gone)
 			}
 		}
-		// Without a leader cluster time stops, but the reported silence must still grow.
-		other := c.Others(dead, watch)[0]
-		for _, n := range c.Others(watch) {
+		// Cluster time stops without a leader, but the reported unreachable time must still grow.
+		other := c.Others(dead, observer)[0]
+		for _, n := range c.Others(observer) {
 			if n.Running() {
 				n.Crash()
 			}
 		}
 		const alone = 4 * time.Minute
 		time.Sleep(alone)
-		if st, _ := server(watch, other); st.Unheard < alone || st.Unheard > alone+10*time.Second {
+		if st, _ := peerStatus(observer, other); st.Unheard < alone || st.Unheard > alone+10*time.Second {
 			t.Errorf("alone for %v, it has heard from another %v ago", alone, st.Unheard)
 		}
 	})
 }
 
-// TestUnreachableSinceEndOfRemovedIncarnation checks an incarnation without sessions, whose row is
-// deleted at its end. All nodes must still report the right time, whatever they were asked before.
-func TestUnreachableSinceEndOfRemovedIncarnation(t *testing.T) {
-	takesLong(t)
+// The record of an incarnation without sessions is deleted when the incarnation ends. All nodes must still report
+// correctly how long its node has been unreachable, regardless of earlier status requests.
+func TestUnreachableTimeIsCorrectAfterIncarnationIsDeleted(t *testing.T) {
+	skipUnlessLong(t)
 	t.Parallel()
 	for _, how := range []string{"killed", "stopped"} {
 		t.Run(how, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := New(t, 3)
 				defer c.Close()
-				watch := c.Leader()
-				gone, other := c.Others(watch)[0], c.Others(watch)[1]
+				observer := c.Leader()
+				gone, other := c.Others(observer)[0], c.Others(observer)[1]
 				time.Sleep(3 * time.Minute) // time since the last status request
 				if how == "killed" {
 					gone.Crash()
@@ -179,45 +179,45 @@ func TestUnreachableSinceEndOfRemovedIncarnation(t *testing.T) {
 				end := time.Now()
 				check := func(nodes ...*Node) {
 					t.Helper()
-					for _, on := range nodes {
-						st, _ := server(on, gone)
+					for _, via := range nodes {
+						st, _ := peerStatus(via, gone)
 						if ago, want := st.Unheard, time.Since(end); st.Reachable || ago < want-time.Second || ago > want+4*time.Second {
-							t.Errorf("%s has not heard from it for %v; it was %s %v ago", on.Name, ago, how, want)
+							t.Errorf("%s has not heard from it for %v; it was %s %v ago", via.Name, ago, how, want)
 						}
 					}
 				}
 				for range 8 {
 					time.Sleep(4 * time.Second)
-					check(watch, other)
+					check(observer, other)
 				}
 				other.Crash() // so that the node learns everything from the log
 				other.Start()
-				c.Await("it serves", other.Serves)
-				check(watch, other)
+				c.Await("it serves", other.IsServing)
+				check(observer, other)
 			})
 		})
 	}
 }
 
-// TestAwaySinceLastServing checks that the time continues through all health states and that the
-// log reports its total.
-func TestAwaySinceLastServing(t *testing.T) {
+// An isolated node passes through several unhealthy states. Health.Away must keep counting across all of them, and
+// the log must report the total.
+func TestOutageDurationSpansAllUnhealthyStates(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		book := &logbook{}
-		c := NewLogged(t, 3, nil, book.of)
+		logs := &logCollector{}
+		c := NewLogged(t, 3, nil, logs.logger)
 		defer c.Close()
 		away := c.Others(c.Leader())[0]
-		setTime(t, away, setting.LeaseGrace, 10*time.Second)
+		setDurationSetting(t, away, setting.LeaseGrace, 10*time.Second)
 		if h := away.Health(); h.Away != 0 {
 			t.Errorf("it serves, and has been away for %v", h.Away)
 		}
-		before := len(book.get(away.Name))
+		before := len(logs.nodeLines(away.Name))
 		c.Isolate(away)
 		cut := time.Now()
 		seen := map[cluster.Standing]bool{}
-		last := cut // when it last served
-		for time.Since(cut) < 33*time.Second || !away.Serves() {
+		last := cut // when the node was last serving
+		for time.Since(cut) < 33*time.Second || !away.IsServing() {
 			if time.Since(cut) > 33*time.Second {
 				c.Net.HealAll()
 			}
@@ -233,8 +233,8 @@ func TestAwaySinceLastServing(t *testing.T) {
 		if !seen[cluster.Waiting] || !seen[cluster.ReadOnly] || !seen[cluster.Lost] {
 			t.Errorf("it went through %v only", seen)
 		}
-		book.has(c, away, `connected to the other nodes again: after=3[2-4]`)
-		if lines := matching(book.get(away.Name)[before:], "no answer|read-only|lost:|connected to the other nodes again"); len(lines) != 4 {
+		logs.awaitLine(c, away, `connected to the other nodes again: after=3[2-4]`)
+		if lines := matchingLines(logs.nodeLines(away.Name)[before:], "no answer|read-only|lost:|connected to the other nodes again"); len(lines) != 4 {
 			t.Errorf("it tells of that in %d lines: %q", len(lines), lines)
 		}
 	})

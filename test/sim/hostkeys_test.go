@@ -10,8 +10,9 @@ import (
 	"moniker/cluster"
 )
 
-// missRotation cuts a follower off while rotate runs on the leader, and returns it.
-func missRotation(c *Cluster, rotate func(ctx context.Context, leader *Node)) *Node {
+// isolateFollowerDuringRotation isolates a follower and calls rotate with the leader. It returns the follower, which
+// is still isolated.
+func isolateFollowerDuringRotation(c *Cluster, rotate func(ctx context.Context, leader *Node)) *Node {
 	leader := c.Leader()
 	behind := c.Others(leader)[0]
 	c.Isolate(behind)
@@ -21,12 +22,12 @@ func missRotation(c *Cluster, rotate func(ctx context.Context, leader *Node)) *N
 	return behind
 }
 
-func TestNodeBackFromACutFetchesTheHostKeys(t *testing.T) {
+func TestNodeFetchesHostKeysAfterPartitionHeals(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
-		behind := missRotation(c, func(ctx context.Context, leader *Node) {
+		behind := isolateFollowerDuringRotation(c, func(ctx context.Context, leader *Node) {
 			_, err := leader.SetHostKeys(ctx, cluster.HostKeys{Now: []byte("new")})
 			c.must(err)
 		})
@@ -45,13 +46,14 @@ func TestNodeBackFromACutFetchesTheHostKeys(t *testing.T) {
 	})
 }
 
-// A new CA takes nothing from the present one, so its node need not fetch that first.
-func TestCAOfANodeBackFromACutReplacesTheOneThatItMissed(t *testing.T) {
+// A node misses a CA rotation and then starts one itself. It need not fetch the current CA first, because a new CA is
+// not derived from its predecessor.
+func TestNodeCanRotateCAAfterMissingRotation(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
-		behind := missRotation(c, func(ctx context.Context, leader *Node) {
+		behind := isolateFollowerDuringRotation(c, func(ctx context.Context, leader *Node) {
 			_, _, err := leader.RotateCA(ctx)
 			c.must(err)
 		})

@@ -2,8 +2,8 @@ package sim
 
 import "github.com/hashicorp/raft"
 
-// Inspector looks at the raft and the disk of one process. Its methods are safe for concurrent
-// use, also while the node crashes or starts again.
+// Inspector gives access to the Raft instance and the disk of one process. Its methods are safe for concurrent use,
+// even while the node crashes or restarts.
 type Inspector struct {
 	Raft *raft.Raft
 	disk *disk
@@ -14,13 +14,13 @@ func (n *Node) Inspector() Inspector { return Inspector{n.startedRaft, n.disk} }
 
 // StoredConfiguration is a raft configuration in a node's snapshot or log.
 type StoredConfiguration struct {
-	Index   uint64 // of the entry that made it
-	Through uint64 // the last index at which the node's data has it in force
+	Index   uint64 // index of the log entry that introduced the configuration
+	Through uint64 // last stored index at which the configuration is in effect
 	Servers []raft.Server
 }
 
-// Configurations returns the configuration of the newest snapshot and those in the log after it,
-// the oldest first. It returns nil if there is none, or if the log is shortened meanwhile.
+// Configurations returns the configuration in the newest snapshot followed by the later configurations in the log. It
+// returns nil if there are none or if the log is truncated concurrently.
 func (i Inspector) Configurations() (all []StoredConfiguration) {
 	snapshots, err := i.disk.snaps.List()
 	if err != nil {
@@ -50,5 +50,5 @@ func (i Inspector) Configurations() (all []StoredConfiguration) {
 	return all
 }
 
-// Writing reports whether the process waits for a slow write.
-func (i Inspector) Writing() bool { return i.disk.writing.Load() > 0 }
+// IsWriting reports whether the process is blocked in a slow disk write.
+func (i Inspector) IsWriting() bool { return i.disk.writing.Load() > 0 }

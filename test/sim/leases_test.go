@@ -21,26 +21,26 @@ const (
 	grace = 10 * time.Minute
 )
 
-// calm makes raft's heartbeats rare, so that long times take less real time.
-func calm(c *raft.Config) {
+// slowHeartbeats makes Raft's heartbeats infrequent, so that long periods are faster to simulate.
+func slowHeartbeats(c *raft.Config) {
 	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = 15*time.Second, 15*time.Second, 15*time.Second
 	c.CommitTimeout = time.Second
 }
 
-func TestRenewalsKeepNames(t *testing.T) {
+func TestLeaseRenewalsKeepIdleNicknamesHeld(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewTuned(t, 3, calm)
+		c := NewTuned(t, 3, slowHeartbeats)
 		defer c.Close()
 		for i, n := range c.Nodes {
-			must(t, n, id.Identity("SHA256:"+n.Name), "name"+string(rune('a'+i)))
+			mustClaimNick(t, n, id.Identity("SHA256:"+n.Name), "name"+string(rune('a'+i)))
 		}
 		idle := long.Size(10*time.Minute, 10*time.Minute, 24*time.Hour)
 		since := c.Nodes[0].Feed().Head()
 		from, _ := c.Nodes[0].Digest()
 		time.Sleep(idle)
 		for _, kind := range []turn.Kind{turn.NodeDown, turn.Detached, turn.Graced, turn.Freed, turn.LeaderStarted} {
-			if got := c.Nodes[0].count(since, kind); got != 0 {
+			if got := c.Nodes[0].countEvents(since, kind); got != 0 {
 				t.Errorf("%d events of kind %d in %v of idling", got, kind, idle)
 			}
 		}
@@ -48,7 +48,7 @@ func TestRenewalsKeepNames(t *testing.T) {
 		if rate := float64(to-from) / idle.Seconds(); rate > 1 {
 			t.Errorf("an idle cluster commits %.2f entries a second, want at most 1", rate)
 		}
-		sameState(t, c)
+		awaitSameState(t, c)
 	})
 }
 
@@ -58,21 +58,21 @@ func TestLeaderChangesNeitherExtendNorShortenLeases(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
 		dead, live := c.Nodes[0], c.Nodes[1:]
-		must(t, dead, alice, "alice")
-		seat, _ := must(t, live[0], mallory, "mallory")
+		mustClaimNick(t, dead, alice, "alice")
+		seat, _ := mustClaimNick(t, live[0], mallory, "mallory")
 		dead.Crash()
 		died := time.Now()
-		watch := live[0]
-		since := watch.Feed().Head()
-		for watch.Of("alice").State == lease.Held {
+		observer := live[0]
+		since := observer.Feed().Head()
+		for observer.NickStatus("alice").State == lease.Held {
 			if gone := time.Since(died); gone > time.Minute {
 				t.Fatalf("alice is still held %v after its node crashed", gone)
 			}
-			// With two of three nodes, the leader loses the other one until it steps down.
+			// Partition the two remaining nodes until the leader steps down.
 			c.Net.Cut(live[0].Name, live[1].Name)
 			c.Net.Cut(live[1].Name, live[0].Name)
 			time.Sleep(2500 * time.Millisecond)
-			// A round trip that spanned the last cut may have stretched the timeouts.
+			// A round trip measured across the previous partition may have increased the timeouts.
 			c.Await("the leader steps down", func() bool { return live[0].Counts().Leads+live[1].Counts().Leads == 0 })
 			c.Net.HealAll()
 			time.Sleep(2500 * time.Millisecond)
@@ -80,28 +80,28 @@ func TestLeaderChangesNeitherExtendNorShortenLeases(t *testing.T) {
 		if gone := time.Since(died); gone < ttl {
 			t.Errorf("alice was held for only %v, less than its lease", gone)
 		}
-		if starts := watch.count(since, turn.LeaderStarted); starts < 3 {
+		if starts := observer.countEvents(since, turn.LeaderStarted); starts < 3 {
 			t.Errorf("only %d leaders started: the test is inconclusive", starts)
 		}
-		if !seat.Holds().Attached || !watch.held("mallory")() {
+		if !seat.Holds().Attached || !observer.isHeldFunc("mallory")() {
 			t.Errorf("mallory, whose node lives, holds %+v", seat.Holds())
 		}
-		if downs := watch.count(since, turn.NodeDown); downs != 1 {
+		if downs := observer.countEvents(since, turn.NodeDown); downs != 1 {
 			t.Errorf("%d nodes went down, want the dead one only", downs)
 		}
 	})
 }
 
-func TestShortCutKeepsSessions(t *testing.T) {
+func TestSessionsSurviveShortPartition(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
 		away := c.Others(c.Leader())[0]
-		seat, a := must(t, away, alice, "alice")
+		seat, a := mustClaimNick(t, away, alice, "alice")
 		since := away.Feed().Head()
 		c.Isolate(away)
-		pending := say(seat, "from the dark")
+		pending := postAsync(seat, "from the dark")
 		time.Sleep(6 * time.Second)
 		if got := away.Health().Standing; got != cluster.Waiting {
 			t.Errorf("cut off for 6 s it stands as %d, want %d", got, cluster.Waiting)
@@ -110,19 +110,19 @@ func TestShortCutKeepsSessions(t *testing.T) {
 		if o := <-pending; o.err != nil || o.a.Code != fsm.OK {
 			t.Errorf("what was typed in the dark: %+v", o)
 		}
-		c.Await("it serves", away.Serves)
+		c.Await("it serves", away.IsServing)
 		if h := seat.Holds(); !h.Attached || h.Token != a.Token {
 			t.Errorf("alice holds %+v, had token %d", h, a.Token)
 		}
-		if got := away.count(since, turn.Detached) + away.count(since, turn.NodeDown); got != 0 {
+		if got := away.countEvents(since, turn.Detached) + away.countEvents(since, turn.NodeDown); got != 0 {
 			t.Errorf("%d endings, want none", got)
 		}
-		said(t, seat, "still here")
-		sameState(t, c)
+		mustPost(t, seat, "still here")
+		awaitSameState(t, c)
 	})
 }
 
-func TestWallClocksDoNotMatter(t *testing.T) {
+func TestWallClockSkewDoesNotAffectExpiry(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
@@ -130,32 +130,32 @@ func TestWallClocksDoNotMatter(t *testing.T) {
 		var began time.Time
 		for _, n := range slices.Backward(c.Nodes) {
 			began = time.Now()
-			must(t, n, id.Identity("SHA256:"+n.Name), n.Name)
+			mustClaimNick(t, n, id.Identity("SHA256:"+n.Name), n.Name)
 		}
-		watch := c.Nodes[0] // a node that has applied an entry stamped after began
-		since := watch.Feed().Head()
+		observer := c.Nodes[0] // this node has applied an entry that was stamped after the start time
+		since := observer.Feed().Head()
 		var before, after id.Time
-		watch.View(func(s *fsm.State) { before = s.Time() })
+		observer.View(func(s *fsm.State) { before = s.Time() })
 		at := time.Now()
 		for i, skew := range []time.Duration{5 * time.Hour, -9 * time.Hour, 30 * time.Second, -time.Minute, 0} {
 			c.Nodes[i%3].Clock.Skew(skew)
 			c.Nodes[(i+1)%3].Clock.Skew(-skew)
 			time.Sleep(4 * time.Second)
 		}
-		watch.View(func(s *fsm.State) { after = s.Time() })
-		if got := watch.count(since, turn.NodeDown) + watch.count(since, turn.Detached); got != 0 {
+		observer.View(func(s *fsm.State) { after = s.Time() })
+		if got := observer.countEvents(since, turn.NodeDown) + observer.countEvents(since, turn.Detached); got != 0 {
 			t.Errorf("%d endings under skewed clocks", got)
 		}
-		grew, least, most := time.Duration(after.Sub(before))*time.Microsecond, time.Since(at)-4*time.Second, time.Since(began)
-		if grew > most || grew < least {
-			t.Errorf("cluster time grew by %v, want %v to %v", grew, least, most)
+		grew, lower, upper := time.Duration(after.Sub(before))*time.Microsecond, time.Since(at)-4*time.Second, time.Since(began)
+		if grew > upper || grew < lower {
+			t.Errorf("cluster time grew by %v, want %v to %v", grew, lower, upper)
 		}
 		dead := c.Others(c.Leader())[0]
-		watch = c.Others(dead)[0]
+		observer = c.Others(dead)[0]
 		dead.Clock.Skew(-3 * time.Hour)
 		dead.Crash()
 		died := time.Now()
-		c.Await("a dead node's name is in grace", func() bool { return watch.Of(dead.Name).State == lease.Grace })
+		c.Await("a dead node's name is in grace", func() bool { return observer.NickStatus(dead.Name).State == lease.Grace })
 		if gone := time.Since(died); gone < ttl-4*time.Second || gone > ttl+time.Second {
 			t.Errorf("it left held after %v", gone)
 		}
@@ -167,21 +167,21 @@ func TestRestartedNodeEndsItsOldIncarnation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
-		again := c.Others(c.Leader())[0]
-		other := c.Others(again, c.Leader())[0]
-		_, a := must(t, again, alice, "alice")
-		again.Crash()
+		restarted := c.Others(c.Leader())[0]
+		other := c.Others(restarted, c.Leader())[0]
+		_, a := mustClaimNick(t, restarted, alice, "alice")
+		restarted.Crash()
 		at := time.Now()
-		again.Start()
-		c.Await("alice is in grace", func() bool { return other.Of("alice").State == lease.Grace })
+		restarted.Start()
+		c.Await("alice is in grace", func() bool { return other.NickStatus("alice").State == lease.Grace })
 		if gone := time.Since(at); gone > 2*time.Second {
 			t.Errorf("it took %v, want no waiting for the lease", gone)
 		}
-		c.Await("it serves", again.Serves)
-		if _, back := must(t, again, alice, "alice"); back.Token != a.Token {
+		c.Await("it serves", restarted.IsServing)
+		if _, back := mustClaimNick(t, restarted, alice, "alice"); back.Token != a.Token {
 			t.Errorf("the owner returned with token %d, want %d", back.Token, a.Token)
 		}
-		sameState(t, c)
+		awaitSameState(t, c)
 	})
 }
 
@@ -192,19 +192,19 @@ func TestGracefulStopEndsLeaseAndTransfersLeadership(t *testing.T) {
 		defer c.Close()
 		leader := c.Leader()
 		others := c.Others(leader)
-		must(t, leader, alice, "alice")
-		seat, _ := must(t, others[0], mallory, "mallory")
+		mustClaimNick(t, leader, alice, "alice")
+		seat, _ := mustClaimNick(t, others[0], mallory, "mallory")
 		at := time.Now()
 		stopped := make(chan struct{})
 		go func() {
 			leader.Stop()
 			close(stopped)
 		}()
-		c.Await("alice is in grace", func() bool { return others[0].Of("alice").State == lease.Grace })
+		c.Await("alice is in grace", func() bool { return others[0].NickStatus("alice").State == lease.Grace })
 		if gone := time.Since(at); gone > 200*time.Millisecond {
 			t.Errorf("alice left held after %v", gone)
 		}
-		said(t, seat, "next")
+		mustPost(t, seat, "next")
 		if gap := time.Since(at); gap > 500*time.Millisecond {
 			t.Errorf("the next post was accepted %v after the stop", gap)
 		}
@@ -237,39 +237,39 @@ func TestStopDoesNotWaitForSilentPeers(t *testing.T) {
 	})
 }
 
-func TestTwoSeatsOfOneIdentityShareAName(t *testing.T) {
+func TestTwoSeatsOfOneIdentityShareName(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
-		first, a := must(t, c.Nodes[0], alice, "alice")
-		second, b := must(t, c.Nodes[1], alice, "alice")
+		first, a := mustClaimNick(t, c.Nodes[0], alice, "alice")
+		second, b := mustClaimNick(t, c.Nodes[1], alice, "alice")
 		if a.Token != b.Token {
 			t.Errorf("tokens %d and %d", a.Token, b.Token)
 		}
-		said(t, first, "one")
-		said(t, second, "two")
+		mustPost(t, first, "one")
+		mustPost(t, second, "two")
 		if a, err := first.Leave(t.Context(), fsm.GaveUp); err != nil || a.Code != fsm.OK {
 			t.Fatalf("leaving: %+v, %v", a, err)
 		}
-		if st := c.Nodes[0].Of("alice"); st.State != lease.Held || len(st.Live) != 1 {
+		if st := c.Nodes[0].NickStatus("alice"); st.State != lease.Held || len(st.Live) != 1 {
 			t.Errorf("after the first left: %+v", st)
 		}
-		said(t, second, "still here")
+		mustPost(t, second, "still here")
 		if a, err := second.Leave(t.Context(), fsm.LinkLost); err != nil || a.Code != fsm.OK {
 			t.Fatalf("leaving: %+v, %v", a, err)
 		}
-		if st := c.Nodes[1].Of("alice"); st.State != lease.Grace {
+		if st := c.Nodes[1].NickStatus("alice"); st.State != lease.Grace {
 			t.Errorf("after the second's line broke: %+v", st)
 		}
-		third, d := must(t, c.Nodes[2], alice, "alice")
+		third, d := mustClaimNick(t, c.Nodes[2], alice, "alice")
 		if d.Token != a.Token {
 			t.Errorf("the owner returned with token %d, want %d", d.Token, a.Token)
 		}
 		_, _ = third.Leave(t.Context(), fsm.GaveUp)
-		if st := c.Nodes[2].Of("alice"); st.State != lease.Free {
+		if st := c.Nodes[2].NickStatus("alice"); st.State != lease.Free {
 			t.Errorf("after quitting: %+v", st)
 		}
-		sameState(t, c)
+		awaitSameState(t, c)
 	})
 }

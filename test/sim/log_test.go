@@ -15,45 +15,45 @@ import (
 	"moniker/fsm/id"
 )
 
-// logbook collects the logs of the nodes.
-type logbook struct {
+// logCollector collects the logs of the nodes.
+type logCollector struct {
 	mu    sync.Mutex
 	lines map[string][]string
-	level hclog.Level // zero: Info
+	level hclog.Level // zero means Info
 }
 
-func (b *logbook) of(node string) hclog.Logger {
-	return hclog.New(&hclog.LoggerOptions{Output: &lineWriter{book: b, node: node}, Level: b.level, DisableTime: true})
+func (l *logCollector) logger(node string) hclog.Logger {
+	return hclog.New(&hclog.LoggerOptions{Output: &lineWriter{logs: l, node: node}, Level: l.level, DisableTime: true})
 }
 
 type lineWriter struct {
-	book *logbook
+	logs *logCollector
 	node string
 }
 
 // Write implements io.Writer. hclog writes one line at a time.
 func (w *lineWriter) Write(p []byte) (int, error) {
-	w.book.mu.Lock()
-	defer w.book.mu.Unlock()
-	if w.book.lines == nil {
-		w.book.lines = map[string][]string{}
+	w.logs.mu.Lock()
+	defer w.logs.mu.Unlock()
+	if w.logs.lines == nil {
+		w.logs.lines = map[string][]string{}
 	}
-	w.book.lines[w.node] = append(w.book.lines[w.node], strings.TrimSpace(string(p)))
+	w.logs.lines[w.node] = append(w.logs.lines[w.node], strings.TrimSpace(string(p)))
 	return len(p), nil
 }
 
-func (b *logbook) get(node string) []string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return append([]string(nil), b.lines[node]...)
+func (l *logCollector) nodeLines(node string) []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return append([]string(nil), l.lines[node]...)
 }
 
-// has waits until a node's log has a line that matches want.
-func (b *logbook) has(c *Cluster, n *Node, want string) {
+// awaitLine waits until a node's log has a line that matches want.
+func (l *logCollector) awaitLine(c *Cluster, n *Node, want string) {
 	c.T.Helper()
 	re := regexp.MustCompile(want)
 	c.Await(fmt.Sprintf("the log of %s has %q", n.Name, want), func() bool {
-		for _, line := range b.get(n.Name) {
+		for _, line := range l.nodeLines(n.Name) {
 			if re.MatchString(line) {
 				return true
 			}
@@ -62,42 +62,42 @@ func (b *logbook) has(c *Cluster, n *Node, want string) {
 	})
 }
 
-// matching returns the lines that match want.
-func matching(lines []string, want string) (some []string) {
+// matchingLines returns the lines that match want.
+func matchingLines(lines []string, want string) (matches []string) {
 	re := regexp.MustCompile(want)
 	for _, line := range lines {
 		if re.MatchString(line) {
-			some = append(some, line)
+			matches = append(matches, line)
 		}
 	}
-	return some
+	return matches
 }
 
-// TestGracefulStopIsLoggedAsSuch checks leaders and followers, even if the process runs for a
+// A leader or follower is stopped gracefully. It must log no warning or error, even though the process runs for a
 // while after its incarnation has ended.
-func TestGracefulStopIsLoggedAsSuch(t *testing.T) {
+func TestGracefulStopLogsNoWarnings(t *testing.T) {
 	t.Parallel()
 	for _, which := range []string{"leader", "follower"} {
 		t.Run(which, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				book := &logbook{}
-				c := NewLogged(t, 3, nil, book.of)
+				logs := &logCollector{}
+				c := NewLogged(t, 3, nil, logs.logger)
 				defer c.Close()
-				leaves := c.Leader()
+				stopping := c.Leader()
 				if which == "follower" {
-					leaves = c.Others(leaves)[0]
+					stopping = c.Others(stopping)[0]
 				}
-				must(t, leaves, alice, "alice")
-				if all := book.get(leaves.Name); !strings.HasPrefix(all[0], "[INFO]  starting: name="+leaves.Name) {
+				mustClaimNick(t, stopping, alice, "alice")
+				if all := logs.nodeLines(stopping.Name); !strings.HasPrefix(all[0], "[INFO]  starting: name="+stopping.Name) {
 					t.Errorf("it begins with %q", all[0])
 				}
-				before := len(book.get(leaves.Name))
-				leaves.Stop()
-				lines := book.get(leaves.Name)[before:]
+				before := len(logs.nodeLines(stopping.Name))
+				stopping.Stop()
+				lines := logs.nodeLines(stopping.Name)[before:]
 				if len(lines) < 2 || !strings.HasPrefix(lines[0], "[INFO]  stopping") || !strings.HasPrefix(lines[len(lines)-1], "[INFO]  stopped") {
 					t.Errorf("it goes with %q", lines)
 				}
-				if bad := matching(lines, `^\[(ERROR|WARN)\]`); len(bad) > 0 {
+				if bad := matchingLines(lines, `^\[(ERROR|WARN)\]`); len(bad) > 0 {
 					t.Errorf("of\n%s\nthese are bad: %q", strings.Join(lines, "\n"), bad)
 				}
 			})
@@ -108,17 +108,17 @@ func TestGracefulStopIsLoggedAsSuch(t *testing.T) {
 func TestEachLeaderIsLoggedOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		book := &logbook{}
-		c := NewLogged(t, 3, nil, book.of)
+		logs := &logCollector{}
+		c := NewLogged(t, 3, nil, logs.logger)
 		defer c.Close()
 		for range 2 {
 			next := c.Others(c.Leader())[0]
-			before := len(book.get(next.Name))
-			if _, err := lead(next, next); err != nil {
+			before := len(logs.nodeLines(next.Name))
+			if _, err := transferLeadership(next, next); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(time.Second)
-			if lines := matching(book.get(next.Name)[before:], `(n\d|this node) leads`); len(lines) != 1 || !strings.HasPrefix(lines[0], "[INFO]  "+next.Name+" leads: term=") {
+			if lines := matchingLines(logs.nodeLines(next.Name)[before:], `(n\d|this node) leads`); len(lines) != 1 || !strings.HasPrefix(lines[0], "[INFO]  "+next.Name+" leads: term=") {
 				t.Errorf("%q", lines)
 			}
 		}
@@ -128,59 +128,59 @@ func TestEachLeaderIsLoggedOnce(t *testing.T) {
 func TestImportantEventsAreLogged(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		book := &logbook{}
-		c := NewLogged(t, 3, often, book.of)
+		logs := &logCollector{}
+		c := NewLogged(t, 3, frequentSnapshots, logs.logger)
 		defer c.Close()
 		leader := c.Leader()
 		away, other := c.Others(leader)[0], c.Others(leader)[1]
 		for i := range 12 {
 			who := fmt.Sprint("p", i)
-			must(t, away, id.Identity("SHA256:"+who), who)
+			mustClaimNick(t, away, id.Identity("SHA256:"+who), who)
 		}
 		for _, n := range c.Nodes {
-			book.has(c, n, `^\[INFO\] +`+leader.Name+` leads: term=\d+`)
+			logs.awaitLine(c, n, `^\[INFO\] +`+leader.Name+` leads: term=\d+`)
 		}
 		c.Isolate(away)
-		for i := range 30 { // enough entries that it needs a snapshot
-			said(t, seatOf(t, leader), fmt.Sprint("line ", i))
+		for i := range 30 { // enough entries that the isolated node needs a snapshot
+			mustPost(t, newLoggedInSeat(t, leader), fmt.Sprint("line ", i))
 			time.Sleep(500 * time.Millisecond)
 		}
-		book.has(c, away, `no leader is known: before=`+leader.Name)
-		book.has(c, away, `^\[WARN\] +no answer from the other nodes: what users type waits`)
-		book.has(c, away, `^\[WARN\] +read-only: the lease of this node may have ended`)
-		book.has(c, other, away.Name+` is gone: its lease has ended: names_in_grace=12`)
+		logs.awaitLine(c, away, `no leader is known: before=`+leader.Name)
+		logs.awaitLine(c, away, `^\[WARN\] +no answer from the other nodes: what users type waits`)
+		logs.awaitLine(c, away, `^\[WARN\] +read-only: the lease of this node may have ended`)
+		logs.awaitLine(c, other, away.Name+` is gone: its lease has ended: names_in_grace=12`)
 		c.Net.HealAll()
-		book.has(c, away, `^\[WARN\] +this node's incarnation has ended(: its lease has ended|, as the restored snapshot shows)`)
-		book.has(c, away, `connected to the other nodes again: after=[0-9.]+s leader=`+leader.Name)
-		book.has(c, away, `has restored a snapshot of the leader`)
+		logs.awaitLine(c, away, `^\[WARN\] +this node's incarnation has ended(: its lease has ended|, as the restored snapshot shows)`)
+		logs.awaitLine(c, away, `connected to the other nodes again: after=[0-9.]+s leader=`+leader.Name)
+		logs.awaitLine(c, away, `has restored a snapshot of the leader`)
 		away.Stop()
-		book.has(c, other, away.Name+` is gone: it was stopped`)
+		logs.awaitLine(c, other, away.Name+` is gone: it was stopped`)
 		leader.Crash()
-		book.has(c, other, `^\[WARN\] +no leader is known: before=`+leader.Name)
+		logs.awaitLine(c, other, `^\[WARN\] +no leader is known: before=`+leader.Name)
 	})
 }
 
-// TestLevelsFollowImportance takes a cluster through its life. After each step, the lines that it has caused
-// must have the wanted ones, and no other warning or error.
-func TestLevelsFollowImportance(t *testing.T) {
+// TestLogLevelsMatchEventSeverity takes a cluster through joins, restarts, crashes and a removal. Each step must log
+// the expected lines and no other warning or error.
+func TestLogLevelsMatchEventSeverity(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		book := &logbook{}
-		c := NewLogged(t, 3, nil, book.of)
+		logs := &logCollector{}
+		c := NewLogged(t, 3, nil, logs.logger)
 		defer c.Close()
 		read := map[string]int{}
 		step := func(what string, lasts time.Duration, at *Node, want ...string) {
 			t.Helper()
 			time.Sleep(lasts) // virtual time
-			lines := book.get(at.Name)[read[at.Name]:]
+			lines := logs.nodeLines(at.Name)[read[at.Name]:]
 			for _, w := range want {
-				if w, optional := strings.CutPrefix(w, "?"); !optional && len(matching(lines, w)) == 0 {
+				if w, optional := strings.CutPrefix(w, "?"); !optional && len(matchingLines(lines, w)) == 0 {
 					t.Errorf("%s: no %q in the log of %s:\n%s", what, w, at.Name, strings.Join(lines, "\n"))
 				}
 			}
 			expected := regexp.MustCompile(`^\[INFO\]|` + strings.ReplaceAll(strings.Join(append(want, "^$"), "|"), "?", ""))
 			for _, n := range c.Nodes {
-				all := book.get(n.Name)
+				all := logs.nodeLines(n.Name)
 				for _, line := range all[read[n.Name]:] {
 					if !expected.MatchString(line) || len(line) > 220 || strings.Contains(line, "SHA256:") && !strings.Contains(line, " id=") {
 						t.Errorf("%s: %s logs %s", what, n.Name, line)
@@ -191,7 +191,7 @@ func TestLevelsFollowImportance(t *testing.T) {
 		}
 		crash := func(n *Node) {
 			n.Crash()
-			read[n.Name] = len(book.get(n.Name)) // a real process writes nothing as it dies
+			read[n.Name] = len(logs.nodeLines(n.Name)) // a real process writes nothing as it dies
 		}
 		step("first start and joins", 15*time.Second, c.Nodes[0], `node joined: node=n3`)
 		for _, n := range c.Nodes {
@@ -242,15 +242,15 @@ func TestLevelsFollowImportance(t *testing.T) {
 func TestIsolatedNodeLogsLittle(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		book := &logbook{}
-		c := NewLogged(t, 3, nil, book.of)
+		logs := &logCollector{}
+		c := NewLogged(t, 3, nil, logs.logger)
 		defer c.Close()
 		away := c.Others(c.Leader())[0]
 		c.Isolate(away)
 		time.Sleep(30 * time.Second)
-		before := len(book.get(away.Name))
+		before := len(logs.nodeLines(away.Name))
 		time.Sleep(time.Minute)
-		if lines := book.get(away.Name)[before:]; len(lines) > 5 {
+		if lines := logs.nodeLines(away.Name)[before:]; len(lines) > 5 {
 			t.Errorf("%d lines in a minute:\n%s", len(lines), strings.Join(lines[:20], "\n"))
 		} else {
 			t.Logf("%d lines in a minute alone", len(lines))
@@ -258,19 +258,19 @@ func TestIsolatedNodeLogsLittle(t *testing.T) {
 	})
 }
 
-func TestCountsMatchEvents(t *testing.T) {
+func TestMetricsMatchEvents(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewTuned(t, 3, often)
+		c := NewTuned(t, 3, frequentSnapshots)
 		defer c.Close()
 		n := c.Others(c.Leader())[0]
-		seat, _ := must(t, n, alice, "alice")
+		seat, _ := mustClaimNick(t, n, alice, "alice")
 		before := n.Counts()
 		for i := range 50 {
-			said(t, seat, fmt.Sprint("line ", i))
+			mustPost(t, seat, fmt.Sprint("line ", i))
 		}
-		c.must(read(n, 5*time.Second))
-		if _, err := lead(n, n); err != nil {
+		c.must(readBarrier(n, 5*time.Second))
+		if _, err := transferLeadership(n, n); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second)
@@ -292,7 +292,7 @@ func TestCountsMatchEvents(t *testing.T) {
 		}
 		_, _, _ = n.Feed().Next(0, 1)
 		c.Isolate(n)
-		pending := say(seat, "in the dark")
+		pending := postAsync(seat, "in the dark")
 		time.Sleep(20 * time.Second)
 		if got := n.Counts(); got.Standing != 2 || got.Leads != 0 || got.Ready != 1 {
 			t.Errorf("in the dark: %+v", got)
@@ -302,29 +302,29 @@ func TestCountsMatchEvents(t *testing.T) {
 		}
 		c.Net.HealAll()
 		<-pending
-		c.Await("it serves", n.Serves)
+		c.Await("it serves", n.IsServing)
 		if got := n.Counts(); got.IncarnationsLost != 1 {
 			t.Errorf("back: %+v", got)
 		}
 	})
 }
 
-func TestOutageSoonAfterAnotherIsExplainedToo(t *testing.T) {
+func TestConsecutiveOutagesAreEachLogged(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		book := &logbook{}
-		c := NewLogged(t, 3, nil, book.of)
+		logs := &logCollector{}
+		c := NewLogged(t, 3, nil, logs.logger)
 		defer c.Close()
 		stays, flaps := c.Nodes[0], c.Nodes[1]
 		c.Nodes[2].Crash()
 		for outage := 1; outage <= 2; outage++ {
 			flaps.Crash()
 			time.Sleep(12 * time.Second)
-			if lines := matching(book.get(stays.Name), "waits for a leader: no other node answers"); len(lines) != outage {
+			if lines := matchingLines(logs.nodeLines(stays.Name), "waits for a leader: no other node answers"); len(lines) != outage {
 				t.Fatalf("after %d outages: %q", outage, lines)
 			}
 			flaps.Start()
-			c.Await("there is a majority", stays.Serves)
+			c.Await("there is a majority", stays.IsServing)
 			time.Sleep(6 * time.Second)
 		}
 	})

@@ -17,28 +17,29 @@ import (
 	"moniker/fsm/setting"
 )
 
-// putBack gives the first node another archive, and returns when no member can fill what that lacks.
-func (a *archiving) putBack(c ArchiveCopy) {
+// restoreWithUnfillableGap compacts the first node's log and replaces its archive with c. It returns when the node
+// reports a gap that no member can backfill.
+func (a *archiveFixture) restoreWithUnfillableGap(c ArchiveCopy) {
 	n := a.Nodes[0]
-	a.cutLog(n)
+	a.compactLog(n)
 	n.Stop()
-	n.ArchiveFile.Put(c)
+	n.ArchiveFile.Restore(c)
 	n.Start()
-	a.Await("it gives up the search", func() bool { return n.Serves() && len(n.Archive().Report().Unfillable) > 0 })
-	a.seat, _ = must(a.t, n, alice, "alice")
+	a.Await("it gives up the search", func() bool { return n.IsServing() && len(n.Archive().Report().Unfillable) > 0 })
+	a.seat, _ = mustClaimNick(a.t, n, alice, "alice")
 }
 
-func (a *archiving) fillFrom(c ArchiveCopy) {
+func (a *archiveFixture) importBackup(c ArchiveCopy) {
 	a.must(a.Nodes[0].Archive().Import(a.t.Context(), c.Coverage, func(put func(archival.Batch) error) error { return put(c.Batch) }))
 }
 
-func TestUnfillableGapHidesOlderRowsAndStopsNothingElse(t *testing.T) {
-	withArchives(t, 1, func(a *archiving) {
+func TestUnfillableGapBlocksOnlyReadsOfOlderRows(t *testing.T) {
+	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n := a.Nodes[0]
 		a.post(30, "")
 		older := n.Backup().archive
 		a.deleteLast(a.post(30, ""))
-		a.putBack(older)
+		a.restoreWithUnfillableGap(older)
 		a.post(25, "")
 
 		q := archival.Query{Everywhere: true, Limit: 100}
@@ -50,7 +51,7 @@ func TestUnfillableGapHidesOlderRowsAndStopsNothingElse(t *testing.T) {
 			a.t.Errorf("the page before the gap: %v", err)
 		}
 		a.must(n.Archive().Scrub(a.t.Context()))
-		a.cutLog(n)
+		a.compactLog(n)
 		joined := a.Join(member.Voter)
 		<-joined.Ready()
 		b := joined.Backup().archive
@@ -60,54 +61,54 @@ func TestUnfillableGapHidesOlderRowsAndStopsNothingElse(t *testing.T) {
 	})
 }
 
-func TestBackupFillsAGapAndKeepsWhatCameSince(t *testing.T) {
-	withArchives(t, 1, func(a *archiving) {
+func TestBackupImportFillsGapAndPreservesNewerChanges(t *testing.T) {
+	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n := a.Nodes[0]
 		last := a.post(30, "")
-		a.cutLog(n)
-		a.cutLog(n)
+		a.compactLog(n)
+		a.compactLog(n)
 		backup := n.Backup().archive
 		a.deleteLast(last)
 		a.post(30, "")
 		damaged := n.Backup().archive
 		damaged.Batch.Rows = damaged.Batch.Rows[29:]
 		damaged.Coverage.Gaps = archival.Ranges{{Through: last.Index}}
-		a.putBack(damaged)
+		a.restoreWithUnfillableGap(damaged)
 		joined := a.Join(member.Voter)
-		a.fillFrom(backup)
-		a.must(n.Archive().AcceptLoss(a.t.Context(), n.Archive().Report().Lacks().Without(damaged.Coverage.Gaps...))) // entries of putBack
+		a.importBackup(backup)
+		a.must(n.Archive().AcceptLoss(a.t.Context(), n.Archive().Report().Lacks().Without(damaged.Coverage.Gaps...))) // the entries written by restoreWithUnfillableGap
 		for _, n := range []*Node{n, joined} {
 			a.Await("it has all messages", func() bool {
-				texts, _, _ := a.texts(n)
+				texts, _, _ := a.archivedTexts(n)
 				return slices.Equal(texts, a.want)
 			})
 		}
 	})
 }
 
-func TestForgottenPersonDoesNotComeBackWithAnOlderArchive(t *testing.T) {
-	withArchives(t, 1, func(a *archiving) {
+func TestErasedUserStaysErasedAfterRestoringOlderArchive(t *testing.T) {
+	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n := a.Nodes[0]
 		a.post(3, "")
-		seat, _ := must(a.t, n, mallory, "mallory")
-		<-say(seat, "a secret")
+		seat, _ := mustClaimNick(a.t, n, mallory, "mallory")
+		<-postAsync(seat, "a secret")
 		older := n.Backup().archive
 		a.must(n.Do(fsm.ForgetPerson{Who: mallory}))
-		a.putBack(older)
+		a.restoreWithUnfillableGap(older)
 		a.must(n.Archive().AcceptLoss(a.t.Context(), n.Archive().Report().Unfillable))
-		if texts, _, err := a.texts(n); !slices.Equal(texts, a.want) {
+		if texts, _, err := a.archivedTexts(n); !slices.Equal(texts, a.want) {
 			a.t.Errorf("%q, %v", texts, err)
 		}
 	})
 }
 
-func TestNodeWithTheRemainsOfALossIsNeededUntilTheyAreCopied(t *testing.T) {
-	withArchives(t, 1, func(a *archiving) {
+func TestNodeIsReportedAsSoleHolderUntilSalvagedRowsAreCopied(t *testing.T) {
+	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n := a.Nodes[0]
 		a.post(30, "")
 		salvaged := n.Backup().archive
 		salvaged.Coverage = archival.Coverage{}
-		a.putBack(salvaged)
+		a.restoreWithUnfillableGap(salvaged)
 		for _, accepted := range []bool{false, true} {
 			if accepted {
 				a.must(n.Archive().AcceptLoss(a.t.Context(), n.Archive().Report().Unfillable))
@@ -115,9 +116,9 @@ func TestNodeWithTheRemainsOfALossIsNeededUntilTheyAreCopied(t *testing.T) {
 			joined := a.Join(member.NonVoter)
 			joined.Stop()
 			joined.ArchiveFile.Delete()
-			joined.ArchiveFile.Slow(time.Second)
+			joined.ArchiveFile.SetWriteLatency(time.Second)
 			joined.Start()
-			a.Await("it serves", joined.Serves)
+			a.Await("it serves", joined.IsServing)
 			a.Await("the first node may go", func() bool { return len(n.Status(a.t.Context()).OnlyOn(n.ID)) == 0 })
 			if rows := joined.Archive().Report().Messages; rows != 30 {
 				a.t.Errorf("accepted: %v; the other node has %d of 30 rows", accepted, rows)
@@ -128,27 +129,29 @@ func TestNodeWithTheRemainsOfALossIsNeededUntilTheyAreCopied(t *testing.T) {
 	})
 }
 
-// The end of a guest erases all of its conversations with one event.
-func TestNewNodeCopiesMoreErasuresOfOneVersionThanFitAMessage(t *testing.T) {
-	takesLong(t)
-	withArchives(t, 1, func(a *archiving) {
+// A new node backfills more erasures with the same version than fit in one RPC. This can happen because a single
+// event erases all conversations of a departing guest.
+func TestBackfillCopiesErasureBatchLargerThanOneRPC(t *testing.T) {
+	skipUnlessLong(t)
+	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n, at := a.Nodes[0], a.post(3, "")
-		a.cutLog(n)
+		a.compactLog(n)
 		var b archival.Batch
 		for i := range 5500 {
 			b.Erasures = append(b.Erasures, archival.Erasure{Version: at, Place: fmt.Sprintf("%-200d", i), Through: at})
 		}
-		a.must(n.memory().Write(b, n.memory().Coverage()))
+		a.must(n.memArchive().Write(b, n.memArchive().Coverage()))
 		joined := a.Join(member.Voter)
-		a.complete(joined)
-		if copied, _, _ := joined.memory().Changes(a.t.Context(), id.Event{}, at, 1<<30); len(copied.Erasures) != len(b.Erasures) {
+		a.awaitCompleteArchives(joined)
+		if copied, _, _ := joined.memArchive().Changes(a.t.Context(), id.Event{}, at, 1<<30); len(copied.Erasures) != len(b.Erasures) {
 			a.t.Errorf("it has %d of %d erasures", len(copied.Erasures), len(b.Erasures))
 		}
 	})
 }
 
-// withHole returns the first node's archive without the row of a message.
-func (a *archiving) withHole(at id.Event) ArchiveCopy {
+// copyWithoutMessage returns a copy of the first node's archive in which one message's row is missing and recorded as
+// a hole.
+func (a *archiveFixture) copyWithoutMessage(at id.Event) ArchiveCopy {
 	c := a.Nodes[0].Backup().archive
 	i := slices.IndexFunc(c.Batch.Rows, func(r archival.Row) bool { return r.ID == at })
 	entry := c.Batch.Rows[i].Version.Index
@@ -157,27 +160,28 @@ func (a *archiving) withHole(at id.Event) ArchiveCopy {
 	return c
 }
 
-// A backup has these rows under their true versions, and could not repair them under others.
-func TestAcceptedLossLeavesSoundRowsAsTheyAre(t *testing.T) {
-	withArchives(t, 1, func(a *archiving) {
+// Accepting a loss must not change the versions of intact rows. A backup holds these rows under their original
+// versions and could otherwise no longer repair them.
+func TestAcceptLossLeavesIntactRowsUnchanged(t *testing.T) {
+	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n := a.Nodes[0]
 		a.post(3, "")
-		a.putBack(a.withHole(a.post(1, "")))
+		a.restoreWithUnfillableGap(a.copyWithoutMessage(a.post(1, "")))
 		a.must(n.Archive().AcceptLoss(a.t.Context(), n.Archive().Report().Unfillable))
-		texts, p, err := a.texts(n)
+		texts, p, err := a.archivedTexts(n)
 		if !slices.Equal(texts, a.want) || (archival.Batch{Rows: p.Rows}).Revises() {
 			a.t.Errorf("%+v, %v", p.Rows, err)
 		}
 	})
 }
 
-func TestBackupsAndScrubsGoOnWhileAGapWaitsForANodeThatIsDown(t *testing.T) {
-	withArchives(t, 3, func(a *archiving) {
+func TestBackupAndScrubWorkWhileBackfillWaitsForOfflineNode(t *testing.T) {
+	withArchiveFixture(t, 3, func(a *archiveFixture) {
 		a.post(30, "")
-		a.cutLog(a.Nodes...)
+		a.compactLog(a.Nodes...)
 		a.Nodes[2].Stop()
 		for _, n := range a.Nodes[:2] {
-			n.memory().Fail(archival.ErrDamaged)
+			n.memArchive().Fail(archival.ErrDamaged)
 		}
 		time.Sleep(time.Minute)
 		if c := a.Nodes[0].Backup().archive.Coverage; len(c.Gaps) == 0 {
@@ -189,50 +193,50 @@ func TestBackupsAndScrubsGoOnWhileAGapWaitsForANodeThatIsDown(t *testing.T) {
 	})
 }
 
-func TestLogFillsAHoleFromBeforeTheArchiveBegan(t *testing.T) {
+func TestLogReplayRestoresMissingRowThatPredatesArchive(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a := &archiving{Cluster: NewAtLevel(t, 1, 2), t: t}
+		a := &archiveFixture{Cluster: NewAtLevel(t, 1, 2), t: t}
 		defer a.Close()
 		n := a.Nodes[0]
 		n.Stop()
 		n.Level = fsm.Newest
 		n.Start()
-		a.Await("it serves", n.Serves)
+		a.Await("it serves", n.IsServing)
 		a.must(n.Do(fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20}))
-		a.seat, _ = must(t, n, alice, "alice")
+		a.seat, _ = mustClaimNick(t, n, alice, "alice")
 		early := a.post(3, "")
 		a.must(n.RaiseLevel(t.Context(), 3, alice))
 		a.post(30, "")
-		damaged := a.withHole(early)
+		damaged := a.copyWithoutMessage(early)
 		n.Stop()
-		n.ArchiveFile.Put(damaged)
+		n.ArchiveFile.Restore(damaged)
 		n.Start()
-		a.complete(n)
+		a.awaitCompleteArchives(n)
 	})
 }
 
-func TestBackupRestoresAMessageWhoseLaterReactionIsLost(t *testing.T) {
-	withArchives(t, 1, func(a *archiving) {
+func TestBackupImportRestoresMessageDespiteLostReaction(t *testing.T) {
+	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n, h := a.Nodes[0], a.seat.Holds()
 		liked := a.post(3, "")
 		backup := n.Backup().archive
 		a.must(n.Do(fsm.React{Session: h.Session, Token: h.Token, Place: "#lobby", Of: liked, Text: "+", On: true}))
 		a.post(30, "")
-		a.putBack(a.withHole(liked))
-		a.fillFrom(backup)
+		a.restoreWithUnfillableGap(a.copyWithoutMessage(liked))
+		a.importBackup(backup)
 		a.must(n.Archive().AcceptLoss(a.t.Context(), n.Archive().Report().Unfillable))
-		if texts, _, err := a.texts(n); !slices.Equal(texts, a.want) {
+		if texts, _, err := a.archivedTexts(n); !slices.Equal(texts, a.want) {
 			a.t.Errorf("%d of %d messages, %v", len(texts), len(a.want), err)
 		}
 	})
 }
 
-func TestSizeErasesNothingWhileErasedRowsMayCount(t *testing.T) {
-	withArchives(t, 1, func(a *archiving) {
+func TestSizeRetentionPausesWhileArchiveHasGap(t *testing.T) {
+	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n := a.Nodes[0]
 		a.post(30, "")
-		a.putBack(n.Backup().archive)
+		a.restoreWithUnfillableGap(n.Backup().archive)
 		a.post(30, "")
 		a.must(n.Do(fsm.SetSetting{Name: setting.RetentionBytes, Value: 5000}))
 		time.Sleep(2 * time.Minute)
@@ -242,49 +246,49 @@ func TestSizeErasesNothingWhileErasedRowsMayCount(t *testing.T) {
 	})
 }
 
-func TestMessagesOfTheStateOutlastALongGap(t *testing.T) {
-	withArchives(t, 1, func(a *archiving) {
+func TestInMemoryMessagesSurviveLongLivedArchiveGap(t *testing.T) {
+	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n, h := a.Nodes[0], a.seat.Holds()
 		last := a.post(2, "")
 		older := n.Backup().archive
 		a.deleteLast(last)
 		a.must(n.Do(fsm.React{Session: h.Session, Token: h.Token, Place: "#lobby", Of: a.post(10, ""), Text: "+", On: true}))
-		a.putBack(older)
+		a.restoreWithUnfillableGap(older)
 		a.post(30, "")
 		a.must(n.Archive().AcceptLoss(a.t.Context(), n.Archive().Report().Unfillable))
-		if texts, _, err := a.texts(n); !slices.Equal(texts, a.want) {
+		if texts, _, err := a.archivedTexts(n); !slices.Equal(texts, a.want) {
 			a.t.Errorf("%d of %d messages, %v", len(texts), len(a.want), err)
 		}
 	})
 }
 
-func TestDeletionThatOnlyTheStateKnewWinsAgainstALaterImport(t *testing.T) {
-	withArchives(t, 1, func(a *archiving) {
+func TestBackupImportDoesNotUndoDeletionKnownOnlyInMemory(t *testing.T) {
+	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n, h := a.Nodes[0], a.seat.Holds()
 		older := n.Backup().archive
 		secret := a.post(1, "")
 		a.must(n.Do(fsm.React{Session: h.Session, Token: h.Token, Place: "#lobby", Of: secret, Text: "+", On: true}))
 		backup := n.Backup().archive
 		a.deleteLast(secret)
-		a.putBack(older)
+		a.restoreWithUnfillableGap(older)
 		a.post(30, "")
-		a.fillFrom(backup)
+		a.importBackup(backup)
 		a.must(n.Archive().AcceptLoss(a.t.Context(), n.Archive().Report().Unfillable))
-		if texts, _, err := a.texts(n); !slices.Equal(texts, a.want) {
+		if texts, _, err := a.archivedTexts(n); !slices.Equal(texts, a.want) {
 			a.t.Errorf("%q, %v", texts, err)
 		}
 	})
 }
 
-func TestGapOnAFullDiskStopsNoBackupOrSnapshot(t *testing.T) {
-	withArchives(t, 1, func(a *archiving) {
+func TestGapOnFullDiskDoesNotBlockBackupOrSnapshot(t *testing.T) {
+	withArchiveFixture(t, 1, func(a *archiveFixture) {
 		n := a.Nodes[0]
 		a.post(30, "")
 		older := n.Backup().archive
 		a.post(5, "")
-		a.PlantInArchive = func(cluster.ArchiveStore) cluster.ArchiveStore { return cramped{n.memory()} }
-		a.putBack(older)
+		a.WrapArchive = func(cluster.ArchiveStore) cluster.ArchiveStore { return sizeLimitedStore{n.memArchive()} }
+		a.restoreWithUnfillableGap(older)
 		n.Backup()
-		a.cutLog(n)
+		a.compactLog(n)
 	})
 }

@@ -7,8 +7,8 @@ import (
 	"moniker/test/long"
 )
 
-// Main is the TestMain of a package that simulates clusters with files. It keeps the files in memory
-// if it can, because nodes sync them all the time and a simulated crash loses no write.
+// Main implements TestMain for packages that simulate clusters on disk. It puts temporary files in /dev/shm if
+// possible, because nodes call fsync constantly and a simulated crash loses no completed write anyway.
 func Main(m *testing.M) {
 	if info, err := os.Stat("/dev/shm"); err == nil && info.IsDir() {
 		os.Setenv("TMPDIR", "/dev/shm")

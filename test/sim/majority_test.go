@@ -11,11 +11,10 @@ import (
 	"moniker/fsm/member"
 )
 
-// TestSlowFollowerAndFastOneElect kills the leader at several moments. Without the slow follower
-// there is no majority.
-func TestSlowFollowerAndFastOneElect(t *testing.T) {
+// The leader is killed at varying times. The remaining majority includes a follower with a slow disk.
+func TestElectionSucceedsWhenQuorumNeedsSlowFollower(t *testing.T) {
 	t.Parallel()
-	for i := range tries(12) {
+	for i := range numTrials(12) {
 		write := []time.Duration{200 * time.Millisecond, 500 * time.Millisecond, time.Second}[i%3]
 		t.Run(fmt.Sprint(i, " ", write), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -23,33 +22,33 @@ func TestSlowFollowerAndFastOneElect(t *testing.T) {
 				defer c.Close()
 				leader := c.Leader()
 				slow, fast := c.Others(leader)[0], c.Others(leader)[1]
-				slow.SlowDisk(write)
+				slow.SetDiskLatency(write)
 				time.Sleep(15*time.Second + time.Duration(i)*377*time.Millisecond) // virtual time
 				leader.Crash()
-				acceptsWithin(t, fast, time.Minute)
+				mustAcceptCommandWithin(t, fast, time.Minute)
 			})
 		})
 	}
 }
 
-func TestLeaderWithASlowDiskHandsOver(t *testing.T) {
-	takesLong(t)
+func TestLeaderWithSlowDiskTransfersLeadership(t *testing.T) {
+	skipUnlessLong(t)
 	t.Parallel()
 	for _, write := range []time.Duration{200 * time.Millisecond, time.Second, 4 * time.Second} {
 		t.Run(write.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				book := &logbook{}
-				c := NewLogged(t, 3, nil, book.of)
+				logs := &logCollector{}
+				c := NewLogged(t, 3, nil, logs.logger)
 				defer c.Close()
 				slow := c.Leader()
-				slow.SlowDisk(write)
+				slow.SetDiskLatency(write)
 				time.Sleep(45 * time.Second) // virtual time
-				book.has(c, slow, "this node hands leadership over, because its disk is slow")
+				logs.awaitLine(c, slow, "this node hands leadership over, because its disk is slow")
 				term := c.Leader().Counts().Term
 				for range 30 {
 					time.Sleep(time.Second)
 					for _, n := range c.Others(slow) {
-						acceptsWithin(t, n, 150*time.Millisecond)
+						mustAcceptCommandWithin(t, n, 150*time.Millisecond)
 					}
 				}
 				if now := c.Leader().Counts().Term; now != term {
@@ -60,12 +59,12 @@ func TestLeaderWithASlowDiskHandsOver(t *testing.T) {
 	}
 }
 
-// TestSlowLeaderStaysIfNoMajorityIsFaster checks that there is no election which gains nothing.
+// A leader with a slow disk must not transfer leadership if every majority would still include a slow node.
 func TestSlowLeaderStaysIfNoMajorityIsFaster(t *testing.T) {
-	takesLong(t)
+	skipUnlessLong(t)
 	t.Parallel()
-	for name, happen := range map[string]func(other *Node){
-		"another node is slow": func(other *Node) { other.SlowDisk(150 * time.Millisecond) },
+	for name, injectFault := range map[string]func(other *Node){
+		"another node is slow": func(other *Node) { other.SetDiskLatency(150 * time.Millisecond) },
 		"another node is dead": (*Node).Crash,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -74,8 +73,8 @@ func TestSlowLeaderStaysIfNoMajorityIsFaster(t *testing.T) {
 				defer c.Close()
 				leader := c.Leader()
 				term := leader.Counts().Term
-				leader.SlowDisk(150 * time.Millisecond)
-				happen(c.Others(leader)[0])
+				leader.SetDiskLatency(150 * time.Millisecond)
+				injectFault(c.Others(leader)[0])
 				time.Sleep(time.Minute) // virtual time
 				if now := leader.Counts().Term; now != term {
 					t.Errorf("the term went from %d to %d", term, now)
@@ -85,13 +84,13 @@ func TestSlowLeaderStaysIfNoMajorityIsFaster(t *testing.T) {
 	}
 }
 
-// TestVoterThatMissedAReplacementVotes has n3 down while n4 replaces n2. Then n1 dies, and n3 knows
-// no member that runs. Both nodes must name the way out, and it must work.
-func TestVoterThatMissedAReplacementVotes(t *testing.T) {
+// n3 is down while n4 replaces n2. Then n1 crashes, so that n3 knows no running member. Both n3 and n4 must log how
+// to fix this, and the fix must work.
+func TestVoterCanVoteAfterMissingNodeReplacement(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		book := &logbook{}
-		c := NewLogged(t, 3, nil, book.of)
+		logs := &logCollector{}
+		c := NewLogged(t, 3, nil, logs.logger)
 		defer c.Close()
 		n1, n2, n3 := c.Nodes[0], c.Nodes[1], c.Nodes[2]
 		n3.Crash()
@@ -101,26 +100,25 @@ func TestVoterThatMissedAReplacementVotes(t *testing.T) {
 		c.Await("n2 has stopped", func() bool { return !n2.Running() })
 		n1.Crash()
 		n3.Start()
-		const wayOut = "Start n3 again with n4:7201 in its --peers or --join"
-		book.has(c, n4, "n3 runs, and does not know this node as a member.*"+wayOut)
-		book.has(c, n3, "If they have moved or were replaced, add .* to --peers or --join")
-		if why := n4.Status(t.Context()).Waits; !strings.Contains(why, wayOut) {
-			t.Errorf("the status of n4 says %q", why)
+		const advice = "Start n3 again with n4:7201 in its --peers or --join"
+		logs.awaitLine(c, n4, "n3 runs, and does not know this node as a member.*"+advice)
+		logs.awaitLine(c, n3, "If they have moved or were replaced, add .* to --peers or --join")
+		if reason := n4.Status(t.Context()).Waits; !strings.Contains(reason, advice) {
+			t.Errorf("the status of n4 says %q", reason)
 		}
 		n3.Stop()
 		n3.Hints = []string{n4.addr()}
 		n3.Start()
-		acceptsWithin(t, n4, 15*time.Second)
-		c.Await("n3 serves", n3.Serves)
-		if why := n4.Status(t.Context()).Waits; why != "" {
-			t.Errorf("with a leader, the status of n4 says %q", why)
+		mustAcceptCommandWithin(t, n4, 15*time.Second)
+		c.Await("n3 serves", n3.IsServing)
+		if reason := n4.Status(t.Context()).Waits; reason != "" {
+			t.Errorf("with a leader, the status of n4 says %q", reason)
 		}
 	})
 }
 
-// TestVoterThatMissedAPromotionVotes has a candidate that is a non-voter for the only other voter
-// that runs.
-func TestVoterThatMissedAPromotionVotes(t *testing.T) {
+// n3 is down while n4 is promoted. Later n4 needs the vote of n3, whose configuration still lists n4 as a non-voter.
+func TestVoterCanVoteAfterMissingCandidatePromotion(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
@@ -134,13 +132,13 @@ func TestVoterThatMissedAPromotionVotes(t *testing.T) {
 		c.Await("n2 has stopped", func() bool { return !n2.Running() })
 		n1.Crash()
 		n3.Start()
-		acceptsWithin(t, n4, 15*time.Second)
+		mustAcceptCommandWithin(t, n4, 15*time.Second)
 	})
 }
 
-// TestRestartedLeaderUndoesNoChangeOfMembers restarts a cluster whose snapshots are older than a
-// change of members. A new leader has the snapshot's members until it has applied its log.
-func TestRestartedLeaderUndoesNoChangeOfMembers(t *testing.T) {
+// A cluster restarts from snapshots that predate a membership change. The new leader's state lists the old members
+// until it has applied its log.
+func TestRestartedLeaderDoesNotRevertMembershipChange(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(*Node) fsm.Command{
 		"promotion": func(n *Node) fsm.Command { return fsm.SetRole{Node: n.ID, Role: member.Voter} },
@@ -148,24 +146,24 @@ func TestRestartedLeaderUndoesNoChangeOfMembers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				book := &logbook{}
-				c := NewLogged(t, 2, snapshotByHand, book.of)
+				logs := &logCollector{}
+				c := NewLogged(t, 2, manualSnapshots, logs.logger)
 				defer c.Close()
 				n1, n2, n3 := c.Nodes[0], c.Nodes[1], c.Join(member.NonVoter)
-				c.giveAPast()
+				c.forceSnapshots()
 				c.must(n1.Do(change(n3)))
 				time.Sleep(10 * time.Second) // virtual time
 				c.crashAll()
 				changes := func() []string {
-					return matching(append(book.get("n1"), book.get("n2")...), "changed raft's members")
+					return matchingLines(append(logs.nodeLines("n1"), logs.nodeLines("n2")...), "changed raft's members")
 				}
 				before := len(changes())
-				c.Distance(n1, n2, time.Millisecond)
+				c.SetRTT(n1, n2, time.Millisecond)
 				for _, n := range []*Node{n1, n2} {
-					n.SlowDisk(5 * time.Millisecond)
+					n.SetDiskLatency(5 * time.Millisecond)
 					n.Start()
 				}
-				acceptsWithin(t, n1, 10*time.Second)
+				mustAcceptCommandWithin(t, n1, 10*time.Second)
 				time.Sleep(10 * time.Second)
 				if all := changes(); len(all) != before {
 					t.Errorf("%d changes before the restart, and now:\n%s", before, strings.Join(all, "\n"))

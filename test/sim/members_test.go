@@ -15,10 +15,10 @@ import (
 	"moniker/transport"
 )
 
-// server returns the status of one node as another one reports it.
-func server(on, of *Node) (st cluster.NodeStatus, found bool) {
-	for _, ns := range on.Status(context.Background()).Nodes {
-		if ns.ID == of.ID {
+// peerStatus returns the status of peer as reported by observer.
+func peerStatus(observer, peer *Node) (st cluster.NodeStatus, found bool) {
+	for _, ns := range observer.Status(context.Background()).Nodes {
+		if ns.ID == peer.ID {
 			return ns, true
 		}
 	}
@@ -30,18 +30,18 @@ func TestFourthAndFifthNodeJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
-		seat, _ := must(t, c.Nodes[2], alice, "alice")
-		said(t, seat, "before")
+		seat, _ := mustClaimNick(t, c.Nodes[2], alice, "alice")
+		mustPost(t, seat, "before")
 		fourth := c.Join(member.NonVoter)
 		fifth := c.Join(member.Voter)
 		c.AwaitVoters(4)
-		if st, _ := server(c.Nodes[0], fourth); st.Voter {
+		if st, _ := peerStatus(c.Nodes[0], fourth); st.Voter {
 			t.Error("the non-voter became a voter")
 		}
 		for _, n := range []*Node{fourth, fifth} {
-			must(t, n, mallory, "mallory")
-			if err := read(n, 5*time.Second); err != nil || len(n.lobby()) != 1 {
-				t.Errorf("%s reads %q, %v", n.Name, n.lobby(), err)
+			mustClaimNick(t, n, mallory, "mallory")
+			if err := readBarrier(n, 5*time.Second); err != nil || len(n.lobbyMessages()) != 1 {
+				t.Errorf("%s reads %q, %v", n.Name, n.lobbyMessages(), err)
 			}
 		}
 		c.must(fifth.Do(fsm.SetRole{Node: fourth.ID, Role: member.Voter}))
@@ -50,13 +50,13 @@ func TestFourthAndFifthNodeJoin(t *testing.T) {
 		c.AwaitVoters(4)
 		leader := c.Leader()
 		leader.Crash()
-		said(t, seatOf(t, c.Others(leader, c.Nodes[2])[0]), "after")
+		mustPost(t, newLoggedInSeat(t, c.Others(leader, c.Nodes[2])[0]), "after")
 	})
 }
 
-func seatOf(t *testing.T, n *Node) *cluster.Seat {
+func newLoggedInSeat(t *testing.T, n *Node) *cluster.Seat {
 	t.Helper()
-	seat, _ := must(t, n, mallory, "mallory")
+	seat, _ := mustClaimNick(t, n, mallory, "mallory")
 	return seat
 }
 
@@ -72,9 +72,9 @@ func TestRemovedNodeStopsAndReleasesItsNames(t *testing.T) {
 					gone = c.Others(gone)[0]
 				}
 				rest := c.Others(gone)
-				must(t, gone, alice, "alice")
+				mustClaimNick(t, gone, alice, "alice")
 				c.must(rest[0].Do(fsm.RemoveMember{Node: gone.ID}))
-				if st := rest[0].Of("alice"); st.State != lease.Grace {
+				if st := rest[0].NickStatus("alice"); st.State != lease.Grace {
 					t.Errorf("alice is %+v", st)
 				}
 				c.Await("it has stopped", func() bool { return !gone.Running() })
@@ -85,10 +85,9 @@ func TestRemovedNodeStopsAndReleasesItsNames(t *testing.T) {
 					st := rest[1].Status(context.Background())
 					return len(st.Nodes) == 3 && st.Quorum
 				})
-				must(t, rest[1], alice, "alice")
+				mustClaimNick(t, rest[1], alice, "alice")
 
-				// Its data is useless now: after a restart it is told that it was removed, and
-				// stops.
+				// If the removed node restarts with its old data, it learns of its removal and stops again.
 				gone.Start()
 				c.Await("it has stopped again", func() bool { return !gone.Running() })
 				if gone.Err == nil || !strings.Contains(gone.Err.Error(), "removed") {
@@ -99,9 +98,9 @@ func TestRemovedNodeStopsAndReleasesItsNames(t *testing.T) {
 	}
 }
 
-// TestNodeRemovedWhileOfflineIsToldWhenItConnects checks a node that never receives the log entry
+// TestNodeRemovedWhileOfflineStopsOnReconnect checks a node that never receives the log entry
 // of its removal.
-func TestNodeRemovedWhileOfflineIsToldWhenItConnects(t *testing.T) {
+func TestNodeRemovedWhileOfflineStopsOnReconnect(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
@@ -119,22 +118,22 @@ func TestNodeRemovedWhileOfflineIsToldWhenItConnects(t *testing.T) {
 	})
 }
 
-// TestNewNodeTakesTheAddressOfARemovedOne checks a machine that lost its disk and joins with a new
+// TestNewNodeReusesAddressOfRemovedNode checks a machine that lost its disk and joins with a new
 // key at its old address.
-func TestNewNodeTakesTheAddressOfARemovedOne(t *testing.T) {
+func TestNewNodeReusesAddressOfRemovedNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
 		lost := c.Others(c.Leader(), c.Nodes[0])[0]
 		lost.Crash()
-		heir := c.add(lost.Name)
-		heir.Label = "heir"
-		c.enrol(heir, member.Voter)
-		heir.Start()
-		time.Sleep(3 * time.Second) // the others still know its old address
+		replacement := c.addNode(lost.Name)
+		replacement.Label = "heir"
+		c.enrol(replacement, member.Voter)
+		replacement.Start()
+		time.Sleep(3 * time.Second) // the address still belongs to the crashed member
 		c.must(c.Nodes[0].Do(fsm.RemoveMember{Node: lost.ID}))
-		c.Await("it serves", heir.Serves)
+		c.Await("it serves", replacement.IsServing)
 		c.AwaitVoters(3)
 	})
 }
@@ -146,10 +145,10 @@ func TestNodeWithHangingDiskStops(t *testing.T) {
 		defer c.Close()
 		leader := c.Leader()
 		other := c.Others(leader)[0]
-		seat, _ := must(t, other, alice, "alice")
-		release := leader.disk.hang(anything)
+		seat, _ := mustClaimNick(t, other, alice, "alice")
+		release := leader.disk.hang(anyEntry)
 		at := time.Now()
-		said(t, seat, "who writes this?")
+		mustPost(t, seat, "who writes this?")
 		if gap := time.Since(at); gap > 15*time.Second {
 			t.Errorf("the post was accepted after %v", gap)
 		}
@@ -158,14 +157,14 @@ func TestNodeWithHangingDiskStops(t *testing.T) {
 			t.Errorf("it stopped with: %v", leader.Err)
 		}
 		release()
-		time.Sleep(10 * time.Second) // what hung can end now
+		time.Sleep(10 * time.Second) // let the goroutines that were blocked on the disk exit
 	})
 }
 
-// TestNodeWithHangingDiskEndsWithin11Seconds checks the limit for leaders and followers: 5 s for
-// the write that hangs, 1 s until the watchdog checks, and 5 s for parts that hang as well. Then a
-// service manager can restart the node.
-func TestNodeWithHangingDiskEndsWithin11Seconds(t *testing.T) {
+// A leader or follower whose disk hangs must exit within 11 s, so that a service manager can restart it. The limit
+// consists of 5 s for the hanging write, 1 s until the next watchdog check, and 5 s for components that hang during
+// shutdown.
+func TestNodeWithHangingDiskExitsWithin11Seconds(t *testing.T) {
 	t.Parallel()
 	const notBefore, within = 5 * time.Second, 11*time.Second + 100*time.Millisecond
 	for _, who := range []string{"who leads", "who follows"} {
@@ -173,34 +172,35 @@ func TestNodeWithHangingDiskEndsWithin11Seconds(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := New(t, 3)
 				defer c.Close()
-				sick := c.Leader()
+				hung := c.Leader()
 				if who == "who follows" {
-					sick = c.Others(sick)[0]
+					hung = c.Others(hung)[0]
 				}
-				seat, _ := must(t, c.Others(sick)[0], alice, "alice")
-				release := sick.disk.hang(anything) // released only at the end, because nothing else ends the hanging writes
+				seat, _ := mustClaimNick(t, c.Others(hung)[0], alice, "alice")
+				release := hung.disk.hang(anyEntry) // released only at the end, because nothing else ends the hanging writes
 				at := time.Now()
-				said(t, seat, "who writes this?")
+				mustPost(t, seat, "who writes this?")
 				select {
-				case <-sick.done:
+				case <-hung.done:
 				case <-time.After(time.Minute):
 					t.Fatal("it has not ended after a minute")
 				}
 				if took := time.Since(at); took < notBefore || took > within {
 					t.Errorf("it ended after %v, and %v to %v are right", took, notBefore, within)
 				}
-				if sick.Err == nil || !strings.Contains(sick.Err.Error(), "the disk hangs") {
-					t.Errorf("it ended with: %v", sick.Err)
+				if hung.Err == nil || !strings.Contains(hung.Err.Error(), "the disk hangs") {
+					t.Errorf("it ended with: %v", hung.Err)
 				}
 				release()
-				time.Sleep(10 * time.Second) // what hung can end now
+				time.Sleep(10 * time.Second) // let the goroutines that were blocked on the disk exit
 			})
 		})
 	}
 }
 
-// TestNewNodeThatCannotBeReachedKeepsItsToken joins with an address at which nothing answers.
-func TestNewNodeThatCannotBeReachedKeepsItsToken(t *testing.T) {
+// A node tries to join with an address at which nothing is listening. The join is refused, and the token must remain
+// valid.
+func TestJoinOfUnreachableNodeDoesNotConsumeToken(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 1)
@@ -208,7 +208,7 @@ func TestNewNodeThatCannotBeReachedKeepsItsToken(t *testing.T) {
 		token, cmd, err := cluster.NewToken(member.Voter, time.Hour, "")
 		c.must(err)
 		c.must(c.Nodes[0].Do(cmd))
-		late := c.add("n2")
+		late := c.addNode("n2")
 		join := func(a cluster.Applicant) error {
 			_, err := cluster.Join(t.Context(), c.Net.Host(late.Name), c.Nodes[0].addr(), token, late.key, a)
 			return err
@@ -219,9 +219,9 @@ func TestNewNodeThatCannotBeReachedKeepsItsToken(t *testing.T) {
 		if err := join(a); !errors.As(err, &refused) || !strings.HasPrefix(refused.Text, "n1 cannot reach n2 at n2:7201; ") {
 			t.Errorf("it is told: %v", err)
 		}
-		a.Answers = false // as release 0.1.0, which cannot be asked
+		a.Answers = false // behave like release 0.1.0, which does not support the reachability check
 		c.must(join(a))
 		late.Start()
-		c.Await("it serves", late.Serves)
+		c.Await("it serves", late.IsServing)
 	})
 }

@@ -12,19 +12,20 @@ import (
 	"moniker/fsm/member"
 )
 
-// awaitVotersUp waits until the nodes count so many voters as up, in their metrics and in their status.
-func awaitVotersUp(c *Cluster, want, of int, nodes ...*Node) {
+// awaitVotersUp waits until the metrics and the status of each node report that wantUp out of wantTotal voters are
+// up.
+func awaitVotersUp(c *Cluster, wantUp, wantTotal int, nodes ...*Node) {
 	c.T.Helper()
 	for _, n := range nodes {
-		c.Await(fmt.Sprintf("%s counts %d of %d voters", n.Name, want, of), func() bool {
+		c.Await(fmt.Sprintf("%s counts %d of %d voters", n.Name, wantUp, wantTotal), func() bool {
 			up, all := n.Status(c.T.Context()).Voters()
 			counts := n.Counts()
-			return up == want && all == of && counts.VotersUp == int64(want) && counts.Voters == int64(of)
+			return up == wantUp && all == wantTotal && counts.VotersUp == int64(wantUp) && counts.Voters == int64(wantTotal)
 		})
 	}
 }
 
-func TestEveryNodeCountsTheVotersThatAreUp(t *testing.T) {
+func TestEveryNodeReportsLiveVoterCount(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
@@ -43,8 +44,8 @@ func TestEveryNodeCountsTheVotersThatAreUp(t *testing.T) {
 	})
 }
 
-// Such a node has applied no entry, so only raft's configuration has the voters.
-func TestNodeThatStartsWithoutAMajorityCountsAllVoters(t *testing.T) {
+// A node that starts without a quorum has applied no entry, so it must take the voters from Raft's configuration.
+func TestNodeStartedWithoutQuorumCountsAllVoters(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 5)
@@ -62,19 +63,19 @@ func TestNodeThatStartsWithoutAMajorityCountsAllVoters(t *testing.T) {
 	})
 }
 
-func TestFollowerThatCannotKeepUpIsBehind(t *testing.T) {
+func TestSlowFollowerIsReportedAsLagging(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewTuned(t, 3, func(c *raft.Config) { c.MaxAppendEntries = 1 })
 		defer c.Close()
 		leader := c.Leader()
-		slow, well := c.Others(leader)[0], c.Others(leader)[1]
-		slow.SlowDisk(time.Second)
+		slow, healthy := c.Others(leader)[0], c.Others(leader)[1]
+		slow.SetDiskLatency(time.Second)
 		for range 40 {
 			c.must(leader.Do(fsm.SetMotd{Text: "hello"}))
 		}
 		c.Await("the follower knows its lag", func() bool { return slow.Counts().Lag >= 10_000 })
-		for _, n := range []*Node{leader, well} {
+		for _, n := range []*Node{leader, healthy} {
 			c.Await(n.Name+" sees that the follower is behind", func() bool {
 				degraded := n.Status(t.Context()).Degraded()
 				return len(degraded) == 1 && degraded[0].Name == slow.Name && degraded[0].State() == "behind"
@@ -83,7 +84,7 @@ func TestFollowerThatCannotKeepUpIsBehind(t *testing.T) {
 				t.Errorf("%s has the lag %d, and counts %d voters", n.Name, got.Lag, got.VotersUp)
 			}
 		}
-		slow.SlowDisk(0)
-		c.Await("the follower catches up", func() bool { return slow.Counts().Lag == 0 && len(well.Status(t.Context()).Degraded()) == 0 })
+		slow.SetDiskLatency(0)
+		c.Await("the follower catches up", func() bool { return slow.Counts().Lag == 0 && len(healthy.Status(t.Context()).Degraded()) == 0 })
 	})
 }

@@ -10,24 +10,24 @@ import (
 	"moniker/fsm/member"
 )
 
-func TestDivergedNonVotersDoNotStopAVoter(t *testing.T) {
+func TestDivergedNonVotersDoNotStopVoter(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		book := &logbook{}
-		c := NewLogged(t, 1, nil, book.of)
+		logs := &logCollector{}
+		c := NewLogged(t, 1, nil, logs.logger)
 		defer c.Close()
 		voter := c.Nodes[0]
 		for range 2 {
-			forge(t, c.Join(member.NonVoter), "the truth", "a big lie")
+			tamperWithPost(t, c.Join(member.NonVoter), "the truth", "a big lie")
 		}
-		seat, _ := must(t, voter, alice, "alice")
-		said(t, seat, "the truth")
+		seat, _ := mustClaimNick(t, voter, alice, "alice")
+		mustPost(t, seat, "the truth")
 		time.Sleep(10 * time.Second) // virtual time for several comparisons
 		if !voter.Running() {
 			t.Fatalf("the voter stopped: %v", voter.Err)
 		}
 		for _, n := range c.Others(voter) {
-			book.has(c, n, "the state of this node differs from that of others")
+			logs.awaitLine(c, n, "the state of this node differs from that of others")
 		}
 	})
 }
@@ -41,9 +41,9 @@ func TestDivergedVoterStopsWhileNonVotersAreDown(t *testing.T) {
 			c.Join(member.NonVoter).Crash()
 		}
 		bad := c.Others(c.Leader())[0]
-		seat, _ := must(t, c.Leader(), alice, "alice")
-		forge(t, bad, "the truth", "a big lie")
-		said(t, seat, "the truth")
+		seat, _ := mustClaimNick(t, c.Leader(), alice, "alice")
+		tamperWithPost(t, bad, "the truth", "a big lie")
+		mustPost(t, seat, "the truth")
 		c.Await("the voter that differs stops", func() bool { return !bad.Running() })
 		if !errors.As(bad.Err, new(cluster.Diverged)) {
 			t.Errorf("it stopped because: %v", bad.Err)

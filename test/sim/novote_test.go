@@ -12,8 +12,8 @@ import (
 	"moniker/fsm"
 )
 
-// The leader has the configuration without the removed node, but the other voter has not stored it.
-// If the leader failed, that voter would need the removed node for a majority.
+// The leader has stored the configuration without the removed node, but the other voter has not. AwaitNoVote must not
+// succeed yet, because that voter would still need the removed node's vote if the leader failed.
 func TestRemovalIsNotReportedBeforeItIsCommitted(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

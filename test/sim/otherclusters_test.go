@@ -11,9 +11,9 @@ import (
 	"moniker/fsm/member"
 )
 
-// --init listens for 2 s to learn that its address is a member's. So the other nodes must not pause for
-// longer between two dials, however long the member has been down.
-func TestLostNodeIsDialledWhileInitListens(t *testing.T) {
+// A node started with --init listens for 2 s to detect whether its address belongs to a member of an existing
+// cluster. Nodes must therefore dial a dead member at least every 2 s, however long it has been down.
+func TestDeadMemberIsDialledWithinInitListenWindow(t *testing.T) {
 	t.Parallel()
 	for name, others := range map[string][]member.Role{
 		"a majority": {member.Voter, member.Voter}, "a voter without a leader": {member.Voter}, "a non-voter without a leader": {member.NonVoter},
@@ -56,9 +56,9 @@ func TestLostNodeIsDialledWhileInitListens(t *testing.T) {
 	}
 }
 
-// A caller of release 0.2.0 does not name its cluster. It may be a member that looks for a replaced node,
-// unless there is no other member.
-func TestUnnamedCallerIsAWarningOnlyForTheOnlyMember(t *testing.T) {
+// A peer running release 0.2.0 does not send its cluster ID. It could be a member that is dialling a replaced node,
+// so a warning is justified only if the cluster has no other member.
+func TestPeerWithoutClusterIDCausesWarningOnlyOnSingleNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 1)
@@ -68,7 +68,7 @@ func TestUnnamedCallerIsAWarningOnlyForTheOnlyMember(t *testing.T) {
 			conn, err := c.Net.Host("old").Dial(t.Context(), n.addr())
 			c.must(err)
 			defer conn.Close()
-			tls.Client(conn, &tls.Config{ServerName: "node.moniker", NextProtos: []string{"moniker-raft/1"}}).Handshake() // it refuses the certificate
+			tls.Client(conn, &tls.Config{ServerName: "node.moniker", NextProtos: []string{"moniker-raft/1"}}).Handshake() // fails because the client rejects the certificate
 			time.Sleep(time.Second)
 			return n.Status(t.Context()).Others.Caller != nil
 		}

@@ -17,7 +17,7 @@ import (
 	"moniker/fsm/member"
 )
 
-func read(n *Node, limit time.Duration) error {
+func readBarrier(n *Node, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	return n.Read(ctx)
@@ -35,22 +35,22 @@ func TestReadShowsPostsAcknowledgedByOtherNodes(t *testing.T) {
 		}
 		seats := make([]*cluster.Seat, 3)
 		for i, n := range c.Nodes {
-			seats[i], _ = must(t, n, alice, "alice")
+			seats[i], _ = mustClaimNick(t, n, alice, "alice")
 		}
 		for i := range 60 {
 			text := fmt.Sprint("line ", i)
-			said(t, seats[i%3], text)
-			if i%20 == 10 { // a new leader
+			mustPost(t, seats[i%3], text)
+			if i%20 == 10 { // force a leader change
 				leader := c.Leader()
 				c.Isolate(leader)
 				time.Sleep(800 * time.Millisecond)
 				c.Net.HealAll()
 			}
 			n := c.Nodes[(i+1+i/3%2)%3]
-			if err := read(n, 5*time.Second); err != nil {
+			if err := readBarrier(n, 5*time.Second); err != nil {
 				t.Fatalf("reading through %s: %v", n.Name, err)
 			}
-			if !slices.Contains(n.lobby(), text) {
+			if !slices.Contains(n.lobbyMessages(), text) {
 				t.Fatalf("%q was acknowledged by %s and %s does not show it", text, c.Nodes[i%3].Name, n.Name)
 			}
 		}
@@ -64,39 +64,39 @@ func TestIsolatedLeaderRefusesReads(t *testing.T) {
 		defer c.Close()
 		leader := c.Leader()
 		c.Isolate(leader)
-		if err := read(leader, 100*time.Millisecond); !errors.Is(err, cluster.ErrNoLeader) {
+		if err := readBarrier(leader, 100*time.Millisecond); !errors.Is(err, cluster.ErrNoLeader) {
 			t.Errorf("while it believes it leads: %v", err)
 		}
 		time.Sleep(2 * time.Second)
 		other := c.Others(leader)[0]
-		seat, _ := must(t, other, alice, "alice")
-		said(t, seat, "meanwhile")
-		if err := read(leader, 5*time.Second); !errors.Is(err, cluster.ErrNoLeader) {
+		seat, _ := mustClaimNick(t, other, alice, "alice")
+		mustPost(t, seat, "meanwhile")
+		if err := readBarrier(leader, 5*time.Second); !errors.Is(err, cluster.ErrNoLeader) {
 			t.Errorf("after others led: %v", err)
 		}
 		c.Net.HealAll()
-		if err := read(leader, 5*time.Second); err != nil {
+		if err := readBarrier(leader, 5*time.Second); err != nil {
 			t.Errorf("after the heal: %v", err)
 		}
-		if !slices.Contains(leader.lobby(), "meanwhile") {
+		if !slices.Contains(leader.lobbyMessages(), "meanwhile") {
 			t.Error("it reads an old state")
 		}
 	})
 }
 
-// TestOldHeartbeatAnswersDoNotConfirmALeader blocks the leader's disk so that it does not notice
-// its isolation. When the disk continues, answers to old heartbeats have just arrived, but the
-// others have elected a new leader.
-func TestOldHeartbeatAnswersDoNotConfirmALeader(t *testing.T) {
+// The leader's disk is blocked, so that the leader does not notice that it is isolated. When the disk resumes,
+// responses to old heartbeats have just arrived, but the other nodes have elected a new leader. The old leader must
+// not serve a stale read.
+func TestStaleHeartbeatResponsesDoNotConfirmLeadership(t *testing.T) {
 	t.Parallel()
-	for i := range tries(12) {
+	for i := range numTrials(12) {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := New(t, 3)
 				defer c.Close()
 				old := c.Leader()
 				others := c.Others(old)
-				seat, _ := must(t, others[0], alice, "alice")
+				seat, _ := mustClaimNick(t, others[0], alice, "alice")
 				token, cmd, err := cluster.NewToken(member.NonVoter, time.Hour, "")
 				c.must(err)
 				c.must(old.Do(cmd))
@@ -104,21 +104,21 @@ func TestOldHeartbeatAnswersDoNotConfirmALeader(t *testing.T) {
 				c.must(old.Do(fsm.AddMember{Token: token.ID, Node: "nobody", Name: "nobody", Peer: "nobody:1"}))
 				synctest.Wait()
 				for _, o := range others {
-					c.Net.Cut(o.Name, old.Name) // answers stall
+					c.Net.Cut(o.Name, old.Name) // stall the heartbeat responses
 				}
 				time.Sleep(100 * time.Millisecond)
 				for _, o := range others {
 					c.Net.Cut(old.Name, o.Name)
 				}
-				said(t, seat, "meanwhile")
+				mustPost(t, seat, "meanwhile")
 				got := make(chan error, 1)
-				go func() { got <- read(old, time.Second) }()
+				go func() { got <- readBarrier(old, time.Second) }()
 				synctest.Wait()
 				for _, o := range others {
 					c.Net.Heal(o.Name, old.Name)
 				}
 				release()
-				if err := <-got; err == nil && !slices.Contains(old.lobby(), "meanwhile") {
+				if err := <-got; err == nil && !slices.Contains(old.lobbyMessages(), "meanwhile") {
 					t.Error("it read a state that others had left behind")
 				}
 				c.Net.HealAll()
@@ -127,7 +127,7 @@ func TestOldHeartbeatAnswersDoNotConfirmALeader(t *testing.T) {
 	}
 }
 
-// TestStoppingNodeEndsPendingReads checks reads without a time limit of their own.
+// A pending read without a deadline must return an error when its node stops.
 func TestStoppingNodeEndsPendingReads(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -147,31 +147,31 @@ func TestStoppingNodeEndsPendingReads(t *testing.T) {
 	})
 }
 
-// TestReadWaitsForUnappliedEntries checks an entry that a majority has committed and a follower
-// has acknowledged before the leader applied it. A read through the leader must wait for it.
+// A follower acknowledges a committed post to its client before the leader has applied the entry. A read through the
+// leader must wait for that entry.
 func TestReadWaitsForUnappliedEntries(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
 		leader := c.Leader()
-		onLeader, _ := must(t, leader, alice, "alice")
-		elsewhere, _ := must(t, c.Others(leader)[0], mallory, "mallory")
+		onLeader, _ := mustClaimNick(t, leader, alice, "alice")
+		elsewhere, _ := mustClaimNick(t, c.Others(leader)[0], mallory, "mallory")
 
-		applying, goOn := make(chan struct{}), make(chan struct{})
+		applying, resume := make(chan struct{}), make(chan struct{})
 		onLeader.Do(func(s id.Session, tok id.Token) fsm.Command {
 			return fsm.Post{Session: s, Token: tok, Room: "#lobby", Text: "first"}
 		}, func(fsm.Answer, error) { // called by the goroutine that applies entries on the leader
 			close(applying)
-			<-goOn
+			<-resume
 		})
 		<-applying
-		said(t, elsewhere, "second")
-		time.AfterFunc(200*time.Millisecond, func() { close(goOn) })
-		if err := read(leader, 5*time.Second); err != nil {
+		mustPost(t, elsewhere, "second")
+		time.AfterFunc(200*time.Millisecond, func() { close(resume) })
+		if err := readBarrier(leader, 5*time.Second); err != nil {
 			t.Fatal(err)
 		}
-		if !slices.Contains(leader.lobby(), "second") {
+		if !slices.Contains(leader.lobbyMessages(), "second") {
 			t.Error("the read does not show a line that was acknowledged before it began")
 		}
 	})

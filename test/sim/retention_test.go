@@ -17,15 +17,15 @@ import (
 
 const oneDay = 24 * time.Hour
 
-// skewAll sets all wall clocks to the same time ahead.
-func (c *Cluster) skewAll(d time.Duration) {
+// skewAllClocks sets the wall clock of every node ahead by d.
+func (c *Cluster) skewAllClocks(d time.Duration) {
 	for _, n := range c.Nodes {
 		n.Clock.Skew(d)
 	}
 }
 
-// awaitKept waits until the states and archives of nodes have exactly these messages.
-func awaitKept(t *testing.T, nodes []*Node, want ...string) {
+// awaitRetainedMessages waits until each node has exactly the given messages, both in memory and in its archive.
+func awaitRetainedMessages(t *testing.T, nodes []*Node, want ...string) {
 	t.Helper()
 	for _, n := range nodes {
 		n.c.Await(n.Name+" keeps only "+strings.Join(want, ", "), func() bool {
@@ -34,88 +34,88 @@ func awaitKept(t *testing.T, nodes []*Node, want ...string) {
 			for _, r := range p.Rows {
 				texts = append(texts, r.Text)
 			}
-			return slices.Equal(texts, want) && slices.Equal(n.lobby(), want)
+			return slices.Equal(texts, want) && slices.Equal(n.lobbyMessages(), want)
 		})
 	}
 }
 
-func TestMessagesExpireByAgeAndNotByOneClock(t *testing.T) {
+func TestAgeRetentionIgnoresSingleSkewedClock(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewTuned(t, 3, calm)
+		c := NewTuned(t, 3, slowHeartbeats)
 		defer c.Close()
 		leader := c.Leader()
-		seat, _ := must(t, leader, alice, "alice")
-		said(t, seat, "old")
+		seat, _ := mustClaimNick(t, leader, alice, "alice")
+		mustPost(t, seat, "old")
 		leader.Clock.Skew(99 * 365 * oneDay)
-		said(t, seat, "2099")
-		c.skewAll(oneDay)
-		said(t, seat, "a day later")
+		mustPost(t, seat, "2099")
+		c.skewAllClocks(oneDay)
+		mustPost(t, seat, "a day later")
 		leader.Clock.Skew(-30 * 365 * oneDay)
-		said(t, seat, "1970")
-		c.skewAll(20 * oneDay)
-		said(t, seat, "young")
+		mustPost(t, seat, "1970")
+		c.skewAllClocks(20 * oneDay)
+		mustPost(t, seat, "young")
 
 		leader.Clock.Skew(5 * 365 * oneDay)
 		since := leader.Feed().Head()
-		setTime(t, leader, setting.RetentionAge, 30*oneDay)
+		setDurationSetting(t, leader, setting.RetentionAge, 30*oneDay)
 		time.Sleep(5 * time.Second) // virtual time
 		c.Others(leader)[0].Crash()
 		time.Sleep(70 * time.Second)
-		if n := leader.count(since, turn.Expired); n > 0 {
-			t.Fatalf("a leader whose clock is ahead has proposed %d floors, which leave %q", n, leader.lobby())
+		if n := leader.countEvents(since, turn.Expired); n > 0 {
+			t.Fatalf("a leader whose clock is ahead has proposed %d floors, which leave %q", n, leader.lobbyMessages())
 		}
 
-		c.skewAll(32 * oneDay)
-		awaitKept(t, c.Others(c.Others(leader)[0]), "1970", "young")
+		c.skewAllClocks(32 * oneDay)
+		awaitRetainedMessages(t, c.Others(c.Others(leader)[0]), "1970", "young")
 		time.Sleep(70 * time.Second)
-		if n := leader.count(since, turn.Expired); n != 1 {
+		if n := leader.countEvents(since, turn.Expired); n != 1 {
 			t.Errorf("%d floors were proposed, want 1", n)
 		}
 	})
 }
 
-func TestRoomWithAnAgeLosesAllItsOldMessagesSoon(t *testing.T) {
+func TestRoomRetentionPeriodErasesOldMessagesPromptly(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := New(t, 2) // a single node does not follow a jump of its clock
+		c := New(t, 2) // a single node would ignore the jump of its clock
 		defer c.Close()
-		seat, _ := must(t, c.Leader(), alice, "alice")
-		for range 600 { // more than one command removes
-			said(t, seat, "old")
+		seat, _ := mustClaimNick(t, c.Leader(), alice, "alice")
+		for range 600 { // more messages than a single command erases
+			mustPost(t, seat, "old")
 		}
-		c.skewAll(2 * time.Hour)
-		said(t, seat, "young")
+		c.skewAllClocks(2 * time.Hour)
+		mustPost(t, seat, "young")
 		began := time.Now()
 		c.must(c.Leader().Do(fsm.Retain{Room: "#lobby", Keeps: id.Hour}))
-		awaitKept(t, c.Nodes, "young")
+		awaitRetainedMessages(t, c.Nodes, "young")
 		if time.Since(began) > 5*time.Second {
 			t.Errorf("it took %v of virtual time", time.Since(began))
 		}
 	})
 }
 
-func TestSizeIsKeptAndCountedWhileTheLeadersArchiveFails(t *testing.T) {
+func TestSizeRetentionWorksWhileLeaderArchiveFails(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
 		leader := c.Leader()
-		seat, _ := must(t, leader, alice, "alice")
+		seat, _ := mustClaimNick(t, leader, alice, "alice")
 		for _, text := range []string{"one", "two", "six", "ten"} { // each costs 99 bytes
-			said(t, seat, text)
+			mustPost(t, seat, text)
 		}
-		awaitKept(t, c.Nodes, "one", "two", "six", "ten")
-		leader.ArchiveFile.Fail(syscall.ENOSPC)
-		said(t, seat, "new")
+		awaitRetainedMessages(t, c.Nodes, "one", "two", "six", "ten")
+		leader.ArchiveFile.FailWrites(syscall.ENOSPC)
+		mustPost(t, seat, "new")
 		c.Await("the archive fails", func() bool { return leader.Archive().Report().Trouble != "" })
 		since := leader.Feed().Head()
 		c.must(leader.Do(fsm.SetSetting{Name: setting.RetentionBytes, Value: 250}))
-		awaitKept(t, c.Others(leader), "six", "ten", "new")
+		awaitRetainedMessages(t, c.Others(leader), "six", "ten", "new")
 		time.Sleep(110 * time.Second) // virtual time
-		leader.ArchiveFile.Fail(nil)
-		awaitKept(t, c.Nodes, "ten", "new")
-		if n := leader.count(since, turn.Expired); n != 2 {
+		leader.ArchiveFile.FailWrites(nil)
+		awaitRetainedMessages(t, c.Nodes, "ten", "new")
+		if n := leader.countEvents(since, turn.Expired); n != 2 {
 			t.Errorf("%d floors were proposed, want 2", n)
 		}
 
@@ -134,21 +134,21 @@ func TestSizeIsKeptAndCountedWhileTheLeadersArchiveFails(t *testing.T) {
 	})
 }
 
-func TestJumpOfTheOnlyClockErasesNothing(t *testing.T) {
+func TestClockJumpOnSingleNodeErasesNothing(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 1)
 		defer c.Close()
-		seat, _ := must(t, c.Leader(), alice, "alice")
-		said(t, seat, "young")
-		setTime(t, c.Leader(), setting.RetentionAge, 30*oneDay)
-		c.skewAll(365 * oneDay)
+		seat, _ := mustClaimNick(t, c.Leader(), alice, "alice")
+		mustPost(t, seat, "young")
+		setDurationSetting(t, c.Leader(), setting.RetentionAge, 30*oneDay)
+		c.skewAllClocks(365 * oneDay)
 		time.Sleep(3 * time.Minute) // virtual time
-		awaitKept(t, c.Nodes, "young")
+		awaitRetainedMessages(t, c.Nodes, "young")
 	})
 }
 
-func TestNewClusterHasNoSizeUntilAnOperatorSetsOne(t *testing.T) {
+func TestRetentionSizeIsUnlimitedUntilSet(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 1)
@@ -167,7 +167,7 @@ func TestNewClusterHasNoSizeUntilAnOperatorSetsOne(t *testing.T) {
 		c.must(n.Do(fsm.SetSetting{Name: setting.RetentionBytes, Value: 4e9}))
 		n.Crash()
 		n.Start()
-		c.Await("it serves", n.Serves)
+		c.Await("it serves", n.IsServing)
 		wantSize(4e9)
 	})
 }

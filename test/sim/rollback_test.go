@@ -21,19 +21,19 @@ func TestNodeWithOldCopyOfItsDataStops(t *testing.T) {
 		c := NewOnDisk(t, 3, nil)
 		defer c.Close()
 		n1, n2, n3 := c.Nodes[0], c.Nodes[1], c.Nodes[2]
-		seat, _ := must(t, n1, alice, "alice")
-		said(t, seat, "before")
+		seat, _ := mustClaimNick(t, n1, alice, "alice")
+		mustPost(t, seat, "before")
 		n3.Stop()
-		putBack := n3.CopyDisk()
+		restore := n3.BackUpDisk()
 		n3.Start()
-		c.Await("n3 serves", n3.Serves)
+		c.Await("n3 serves", n3.IsServing)
 		time.Sleep(2 * time.Minute) // virtual time in which n2 records the progress of n3
 		n2.Crash()
-		said(t, seat, "accepted")
+		mustPost(t, seat, "accepted")
 		n1.Crash()
 		n3.Crash()
 
-		putBack()
+		restore()
 		n2.Start()
 		n3.Start()
 		c.Await("n3 stops", func() bool { return !n3.Running() })
@@ -48,32 +48,32 @@ func TestNodeWithOldCopyOfItsDataStops(t *testing.T) {
 		n1.Start()
 		for _, n := range []*Node{n1, n2} {
 			c.Await(n.Name+" has what was accepted", func() bool {
-				lines := n.lobby()
+				lines := n.lobbyMessages()
 				return len(lines) == 2 && lines[1] == "accepted"
 			})
 		}
 	})
 }
 
-// TestNodesRestartOnTheirOwnData checks that the protection against old data does not stop correct
-// nodes: one that crashed, one that installed a snapshot, and all nodes one after the other.
-func TestNodesRestartOnTheirOwnData(t *testing.T) {
+// Rollback detection must not stop a node whose data is current. The test covers a crash after a snapshot install and
+// rolling restarts of all nodes.
+func TestNormalRestartsDoNotTriggerRollbackDetection(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewOnDisk(t, 3, often)
+		c := NewOnDisk(t, 3, frequentSnapshots)
 		defer c.Close()
 		away := c.Others(c.Leader())[0]
-		talker, _ := must(t, c.Leader(), mallory, "mallory")
+		talker, _ := mustClaimNick(t, c.Leader(), mallory, "mallory")
 		c.Isolate(away)
 		for i := range 100 {
-			said(t, talker, fmt.Sprint("line ", i))
+			mustPost(t, talker, fmt.Sprint("line ", i))
 			time.Sleep(20 * time.Millisecond) // virtual time for snapshots
 		}
 		c.Net.HealAll()
 		c.Await("the node that was away has a snapshot", func() bool { return away.Counts().SnapshotsInstalled > 0 })
 		away.Crash()
 		away.Start()
-		c.Await("it serves", away.Serves)
+		c.Await("it serves", away.IsServing)
 		for round := range 5 {
 			for _, n := range c.Nodes {
 				if round%2 == 0 {
@@ -82,45 +82,44 @@ func TestNodesRestartOnTheirOwnData(t *testing.T) {
 					n.Crash()
 				}
 				n.Start()
-				c.Await(n.Name+" serves", n.Serves)
+				c.Await(n.Name+" serves", n.IsServing)
 			}
 		}
-		sameState(t, c)
+		awaitSameState(t, c)
 	})
 }
 
-// All folders are replaced by copies that were made while no node ran. The nodes were
-// stopped one after the other, so the first one's data is the oldest. That is how a whole
-// cluster is restored from a backup.
-func TestWholeClusterStartsFromCopiesMadeWhileItWasStopped(t *testing.T) {
-	takesLong(t)
+// All data directories are replaced with copies that were made while the whole cluster was stopped, as in a restore
+// from backup. The nodes were stopped one after another, so the first node's data is the oldest.
+func TestClusterStartsFromColdBackupOfAllNodes(t *testing.T) {
+	skipUnlessLong(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := NewOnDisk(t, 3, often)
+		c := NewOnDisk(t, 3, frequentSnapshots)
 		defer c.Close()
-		post(t, c.Nodes[2], 50)
-		putBack := map[*Node]func(){}
+		postMessages(t, c.Nodes[2], 50)
+		restore := map[*Node]func(){}
 		for i, n := range c.Nodes {
 			n.Stop()
 			if i == 0 {
-				post(t, c.Nodes[2], 50)
+				postMessages(t, c.Nodes[2], 50)
 			}
 		}
 		for _, n := range c.Nodes {
-			putBack[n] = n.CopyDisk()
+			restore[n] = n.BackUpDisk()
 			n.Start()
 		}
-		post(t, c.Leader(), 50)
+		postMessages(t, c.Leader(), 50)
 		for _, n := range c.Nodes {
 			n.Stop()
 		}
 		for _, n := range c.Nodes {
-			putBack[n]()
+			restore[n]()
 			n.Start()
 		}
 		for _, n := range c.Nodes {
-			c.Await(n.Name+" serves", n.Serves)
-			if lines := n.lobby(); len(lines) != 100 {
+			c.Await(n.Name+" serves", n.IsServing)
+			if lines := n.lobbyMessages(); len(lines) != 100 {
 				t.Errorf("%s has %d lines, want the 100 of the backup", n.Name, len(lines))
 			}
 		}

@@ -11,9 +11,9 @@ import (
 	"moniker/fsm/member"
 )
 
-// TestPromotedNodesCanAdmitOthersWhenTheFirstVoterIsGone promotes two nodes that joined without a
-// vote, and so without the key of the CA.
-func TestPromotedNodesCanAdmitOthersWhenTheFirstVoterIsGone(t *testing.T) {
+// Two nodes join as non-voters and therefore do not receive the CA's key. After their promotion they must be able to
+// admit new nodes.
+func TestPromotedNodesAcceptJoinsAfterBootstrapNodeIsRemoved(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 1)

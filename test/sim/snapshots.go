@@ -9,24 +9,23 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// memorySnapshots is a snapshot store in memory. It keeps the newest finished snapshot.
-// raft.InmemSnapshotStore would show a snapshot that is still being written, which no store
-// on a disk does.
-type memorySnapshots struct {
+// memorySnapshotStore is an in-memory snapshot store that retains the newest complete snapshot. It is used instead of
+// raft.InmemSnapshotStore, which, unlike a file store, also lists a snapshot that is still being written.
+type memorySnapshotStore struct {
 	mu     sync.Mutex
-	meta   raft.SnapshotMeta // of the newest snapshot; its ID is empty if there is none
+	meta   raft.SnapshotMeta // metadata of the newest snapshot; ID is empty if there is none
 	stream []byte
 }
 
 // Create implements raft.SnapshotStore.
-func (m *memorySnapshots) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, ci uint64, _ raft.Transport) (raft.SnapshotSink, error) {
+func (m *memorySnapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, ci uint64, _ raft.Transport) (raft.SnapshotSink, error) {
 	return &memorySink{store: m, meta: raft.SnapshotMeta{
 		Version: v, ID: fmt.Sprintf("%d-%d", term, index), Index: index, Term: term, Configuration: c, ConfigurationIndex: ci,
 	}}, nil
 }
 
 // List implements raft.SnapshotStore.
-func (m *memorySnapshots) List() ([]*raft.SnapshotMeta, error) {
+func (m *memorySnapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.meta.ID == "" {
@@ -37,7 +36,7 @@ func (m *memorySnapshots) List() ([]*raft.SnapshotMeta, error) {
 }
 
 // Open implements raft.SnapshotStore.
-func (m *memorySnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+func (m *memorySnapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.meta.ID != id {
@@ -47,10 +46,10 @@ func (m *memorySnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, er
 	return &meta, io.NopCloser(bytes.NewReader(m.stream)), nil
 }
 
-// memorySink is a snapshot that is being written. The store has it once it is closed.
+// memorySink is a snapshot that is being written. Close adds it to the store.
 type memorySink struct {
 	bytes.Buffer
-	store *memorySnapshots
+	store *memorySnapshotStore
 	meta  raft.SnapshotMeta
 }
 
@@ -71,13 +70,13 @@ func (s *memorySink) Close() error {
 	return nil
 }
 
-// snapshots is the snapshot store of a disk. A process that dies while writing a snapshot leaves
-// it incomplete.
-type snapshots struct{ *disk }
+// diskSnapshotStore is a snapshot store that is subject to a disk's injected faults. A process that crashes while
+// writing a snapshot leaves it incomplete.
+type diskSnapshotStore struct{ *disk }
 
 // Create implements raft.SnapshotStore.
-func (s snapshots) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, ci uint64, t raft.Transport) (raft.SnapshotSink, error) {
-	if err := s.begin("create a snapshot"); err != nil {
+func (s diskSnapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, ci uint64, t raft.Transport) (raft.SnapshotSink, error) {
+	if err := s.beginWrite("create a snapshot"); err != nil {
 		return nil, err
 	}
 	sink, err := s.snaps.Create(v, index, term, c, ci, t)
@@ -88,10 +87,10 @@ func (s snapshots) Create(v raft.SnapshotVersion, index, term uint64, c raft.Con
 }
 
 // List implements raft.SnapshotStore.
-func (s snapshots) List() ([]*raft.SnapshotMeta, error) { return s.snaps.List() }
+func (s diskSnapshotStore) List() ([]*raft.SnapshotMeta, error) { return s.snaps.List() }
 
 // Open implements raft.SnapshotStore.
-func (s snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+func (s diskSnapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	return s.snaps.Open(id)
 }
 
@@ -102,7 +101,7 @@ type snapshotSink struct {
 
 // Write implements io.Writer.
 func (s *snapshotSink) Write(p []byte) (int, error) {
-	if err := s.disk.begin("write a snapshot"); err != nil {
+	if err := s.disk.beginWrite("write a snapshot"); err != nil {
 		return 0, err
 	}
 	return s.SnapshotSink.Write(p)
@@ -110,7 +109,7 @@ func (s *snapshotSink) Write(p []byte) (int, error) {
 
 // Close implements io.Closer.
 func (s *snapshotSink) Close() error {
-	if err := s.disk.begin("finish a snapshot"); err != nil {
+	if err := s.disk.beginWrite("finish a snapshot"); err != nil {
 		return err
 	}
 	return s.SnapshotSink.Close()
@@ -118,7 +117,7 @@ func (s *snapshotSink) Close() error {
 
 // Cancel implements raft.SnapshotSink.
 func (s *snapshotSink) Cancel() error {
-	if err := s.disk.begin("cancel a snapshot"); err != nil {
+	if err := s.disk.beginWrite("cancel a snapshot"); err != nil {
 		return err
 	}
 	return s.SnapshotSink.Cancel()

@@ -9,21 +9,21 @@ import (
 	"moniker/fsm"
 )
 
-// A node that is behind writes a snapshot, and is sent a newer one meanwhile. If its own ended just after the
-// install, raft would take the older index for the end of its log.
-func TestOwnSnapshotDoesNotPutTheLogBack(t *testing.T) {
+// A lagging node receives a newer snapshot while it is writing its own. If its own snapshot finished just after the
+// install, Raft would treat the older index as the end of the log.
+func TestLocalSnapshotRacingWithInstallDoesNotRewindLog(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewWith(t, 3, Options{OnDisk: true})
 		defer c.Close()
 		n1, n2, n3 := c.Nodes[0], c.Nodes[1], c.Nodes[2]
-		arm := c.onNextWrite(n3, "finish a snapshot", func() {
-			if catch(3*time.Second, func() bool { return n3.Counts().SnapshotsInstalled > 0 }) {
+		arm := c.restartWithWriteHook(n3, "finish a snapshot", func() {
+			if pollUntil(3*time.Second, func() bool { return n3.Counts().SnapshotsInstalled > 0 }) {
 				t.Error("n3 has installed a snapshot while it wrote its own")
 			}
 			time.Sleep(time.Millisecond) // virtual time
 		})
-		c.Distance(n1, n3, 10*time.Millisecond)
+		c.SetRTT(n1, n3, 10*time.Millisecond)
 		c.Isolate(n3)
 		time.Sleep(6 * time.Second)
 		for range 2 {
@@ -40,52 +40,53 @@ func TestOwnSnapshotDoesNotPutTheLogBack(t *testing.T) {
 		c.must(own.Error())
 		c.Await("n3 installs the leader's snapshot", func() bool { return n3.Counts().SnapshotsInstalled > 0 })
 		n2.Crash()
-		c.mustAccept(n1, 15*time.Second)
+		c.mustAcceptCommand(n1, 15*time.Second)
 	})
 }
 
-// A leader that is cut off appends entries that are never committed. They may reach as far as the snapshot that it
-// is sent when it is back, or further. It must drop them and keep running.
-func TestSnapshotReplacesTheTailOfADeposedLeader(t *testing.T) {
+// An isolated leader appends entries that are never committed. After reconnecting it receives a snapshot that ends
+// before, at or after the last of these entries. It must discard the entries and keep running.
+func TestSnapshotReplacesUncommittedTailOfDeposedLeader(t *testing.T) {
 	t.Parallel()
-	// What happens before the next append, while raft remembers the end of the discarded log.
+	// Each event happens before the next append, while Raft still caches the last index of the discarded log.
 	events := map[string]func(c *Cluster, old, next *Node){
 		"nothing": func(*Cluster, *Node, *Node) {},
 		"an election": func(c *Cluster, old, next *Node) {
 			next.Crash()
-			c.mustAccept(old, 15*time.Second)
+			c.mustAcceptCommand(old, 15*time.Second)
 			next.Start()
 		},
 		"more snapshots": func(c *Cluster, old, next *Node) {
 			c.Isolate(old)
-			time.Sleep(longCut) // virtual time
+			time.Sleep(longPartition) // virtual time
 			c.must(old.Inspector().Raft.Snapshot().Error())
 			compactUpTo(c, next, next.Inspector().Raft.LastIndex()+20)
 			c.Net.HealAll()
 		},
 	}
 	for what, event := range events {
-		for _, beyond := range []int{-3, 0, 3} {
-			t.Run(fmt.Sprintf("%d entries beyond it and then %s", beyond, what), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) { replaceTail(t, beyond, event) })
+		for _, extraEntries := range []int{-3, 0, 3} {
+			t.Run(fmt.Sprintf("%d entries beyond it and then %s", extraEntries, what), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) { testSnapshotReplacesTail(t, extraEntries, event) })
 			})
 		}
 	}
 }
 
-// replaceTail sends a snapshot to a deposed leader whose log ends so many entries beyond it.
-func replaceTail(t *testing.T, beyond int, event func(c *Cluster, old, next *Node)) {
+// testSnapshotReplacesTail sends a snapshot to a deposed leader whose log extends extraEntries past the snapshot's
+// index.
+func testSnapshotReplacesTail(t *testing.T, extraEntries int, event func(c *Cluster, old, next *Node)) {
 	c := NewWith(t, 3, Options{OnDisk: true})
 	defer c.Close()
 	old := c.Leader()
-	end := uint64(int(deposeWithTail(c, old)) - beyond)
+	end := uint64(int(deposeWithUncommittedTail(c, old)) - extraEntries)
 	next := c.Leader()
 	compactUpTo(c, next, end)
 	for _, other := range c.Others(old) {
-		c.Distance(old, other, 10*time.Millisecond) // or appends that are refused for ever would stop the clock
+		c.SetRTT(old, other, 10*time.Millisecond) // without latency, endlessly rejected appends would keep virtual time from advancing
 	}
 	c.Net.HealAll()
-	if !catch(time.Minute, func() bool { return old.Inspector().Raft.AppliedIndex() >= end }) || !old.Running() {
+	if !pollUntil(time.Minute, func() bool { return old.Inspector().Raft.AppliedIndex() >= end }) || !old.Running() {
 		t.Fatalf("it has not installed the snapshot, or has ended: %v", old.Err)
 	}
 	synctest.Wait()
@@ -94,29 +95,30 @@ func replaceTail(t *testing.T, beyond int, event func(c *Cluster, old, next *Nod
 	}
 
 	event(c, old, next)
-	c.mustAccept(old, 15*time.Second)
-	sameState(t, c)
+	c.mustAcceptCommand(old, 15*time.Second)
+	awaitSameState(t, c)
 	old.Crash()
 	old.Start()
-	c.mustAccept(old, 15*time.Second)
-	sameState(t, c)
+	c.mustAcceptCommand(old, 15*time.Second)
+	awaitSameState(t, c)
 }
 
-// longCut outlasts the appends that wait in a link, and an election together with the lease of the node that is cut off.
-const longCut = 16 * time.Second
+// longPartition is long enough for stalled appends to time out, and for an election followed by the expiry of the
+// isolated node's lease.
+const longPartition = 16 * time.Second
 
-// deposeWithTail cuts a leader off and lets it append entries. It returns the index of the last one.
-func deposeWithTail(c *Cluster, leader *Node) uint64 {
+// deposeWithUncommittedTail cuts a leader off and lets it append entries. It returns the index of the last one.
+func deposeWithUncommittedTail(c *Cluster, leader *Node) uint64 {
 	c.Isolate(leader)
 	r := leader.Inspector().Raft
 	for range 80 {
 		r.Barrier(0)
 	}
-	time.Sleep(longCut) // virtual time
+	time.Sleep(longPartition) // virtual time
 	return r.LastIndex()
 }
 
-// compactUpTo makes a leader shorten its log. That takes two snapshots, of which the second ends at end.
+// compactUpTo makes a leader compact its log. This requires two snapshots, and the second is taken at index end.
 func compactUpTo(c *Cluster, leader *Node, end uint64) {
 	r := leader.Inspector().Raft
 	for _, index := range []uint64{end - 10, end} {

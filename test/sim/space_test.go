@@ -12,11 +12,11 @@ import (
 	"moniker/fsm/id"
 )
 
-func TestMessagesAreRefusedUnlessAMajorityHasRoom(t *testing.T) {
-	withArchives(t, 3, func(a *archiving) {
+func TestMessagesAreRefusedUnlessMajorityHasDiskSpace(t *testing.T) {
+	withArchiveFixture(t, 3, func(a *archiveFixture) {
 		var used [3]atomic.Int64
 		const size = 10e9
-		for i, n := range a.Nodes[1:] { // the user's own node always has room
+		for i, n := range a.Nodes[1:] { // the user's own node always has free space
 			n.Stop()
 			n.Space = func() store.Space { return store.Space{Size: size, Free: size - used[i+1].Load()} }
 			n.Start()
@@ -25,7 +25,7 @@ func TestMessagesAreRefusedUnlessAMajorityHasRoom(t *testing.T) {
 			a.t.Helper()
 			time.Sleep(15 * time.Second)
 			asked := time.Now()
-			if o := <-say(a.seat, when); !errors.Is(o.err, want) || time.Since(asked) > time.Second {
+			if o := <-postAsync(a.seat, when); !errors.Is(o.err, want) || time.Since(asked) > time.Second {
 				a.t.Fatalf("%s: %v after %v, want %v", when, o.err, time.Since(asked), want)
 			}
 			if got := a.Nodes[0].Status(a.t.Context()).RefusesMessages; got != (want != nil) {
@@ -38,7 +38,7 @@ func TestMessagesAreRefusedUnlessAMajorityHasRoom(t *testing.T) {
 
 		used[2].Store(size - 1e8)
 		expect("two are full", cluster.ErrDiskFull)
-		must(a.t, a.Nodes[1], mallory, "mallory")
+		mustClaimNick(a.t, a.Nodes[1], mallory, "mallory")
 		a.deleteLast(last)
 		kept := make(chan error, 1)
 		a.seat.Do(fsm.RoomRetain{Room: "#lobby", Keeps: id.Hour}.By, func(_ fsm.Answer, err error) { kept <- err })

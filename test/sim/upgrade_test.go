@@ -13,38 +13,38 @@ import (
 	"moniker/fsm/member"
 )
 
-// level returns the feature level that a node has applied.
-func (n *Node) level() (level uint64) {
+// featureLevel returns the feature level that a node has applied.
+func (n *Node) featureLevel() (level uint64) {
 	n.View(func(s *fsm.State) { level = s.Level() })
 	return level
 }
 
-// raise raises the feature level through the node.
-func (n *Node) raise(level uint64) error {
+// raiseFeatureLevel raises the feature level through the node.
+func (n *Node) raiseFeatureLevel(level uint64) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	return n.RaiseLevel(ctx, level, alice)
 }
 
-func TestNewClusterStartsAtTheNewestLevel(t *testing.T) {
+func TestNewClusterStartsAtNewestFeatureLevel(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 1)
 		defer c.Close()
-		if got := c.Nodes[0].level(); got != fsm.Newest {
+		if got := c.Nodes[0].featureLevel(); got != fsm.Newest {
 			t.Errorf("it is at level %d", got)
 		}
 	})
 }
 
-// TestLevelIsRaisedOnceAllNodesKnowIt replaces the nodes one at a time, as an upgrade does.
-func TestLevelIsRaisedOnceAllNodesKnowIt(t *testing.T) {
+// The nodes are restarted one at a time with support for a higher feature level, as in a rolling upgrade.
+func TestFeatureLevelCanBeRaisedOnceAllNodesSupportIt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewAtLevel(t, 3, 1)
 		defer c.Close()
 		for i, n := range c.Nodes {
-			if err := n.raise(2); !errors.Is(err, cluster.ErrHeldBack) {
+			if err := n.raiseFeatureLevel(2); !errors.Is(err, cluster.ErrHeldBack) {
 				t.Fatalf("with %d new nodes the answer is %v", i, err)
 			}
 			if possible, _, _ := n.Status(t.Context()).Levels(); possible != 1 {
@@ -53,26 +53,26 @@ func TestLevelIsRaisedOnceAllNodesKnowIt(t *testing.T) {
 			n.Stop()
 			n.Level = 2
 			n.Start()
-			c.Await(n.Name+" serves", n.Serves)
+			c.Await(n.Name+" serves", n.IsServing)
 		}
 		c.Leader()
-		c.must(c.Nodes[1].Read(t.Context())) // it may not have applied yet that the last node is back
+		c.must(c.Nodes[1].Read(t.Context())) // the node may not have applied the last node's registration yet
 		st := c.Nodes[1].Status(t.Context())
 		if possible, newest, behind := st.Levels(); st.Level != 1 || possible != 2 || newest != 2 || len(behind) != 0 {
 			t.Fatalf("at level %d, %d of %d are possible, behind are %+v", st.Level, possible, newest, behind)
 		}
-		for _, n := range c.Nodes { // the leader, a follower, and a repeat through each
-			c.must(n.raise(2))
-			if n.level() != 2 {
-				t.Errorf("%s is at level %d", n.Name, n.level())
+		for _, n := range c.Nodes { // covers the leader, the followers and repeated requests
+			c.must(n.raiseFeatureLevel(2))
+			if n.featureLevel() != 2 {
+				t.Errorf("%s is at level %d", n.Name, n.featureLevel())
 			}
 		}
 	})
 }
 
-// TestRemovedNodeThatStillVotesHoldsTheLevelBack checks a removed node whose vote the others
-// need. At the entry that raises the level it would stop.
-func TestRemovedNodeThatStillVotesHoldsTheLevelBack(t *testing.T) {
+// An outdated node was removed, but the quorum still needs its vote. The feature level must not be raised, because
+// the node would stop when it applied that entry.
+func TestOutdatedOutgoingVoterBlocksRaisingFeatureLevel(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewAtLevel(t, 3, 1)
@@ -83,41 +83,41 @@ func TestRemovedNodeThatStillVotesHoldsTheLevelBack(t *testing.T) {
 			n.Stop()
 			n.Level = 2
 			n.Start()
-			c.Await(n.Name+" serves", n.Serves)
+			c.Await(n.Name+" serves", n.IsServing)
 		}
 		rest[1].Crash()
-		c.Await("it serves", rest[0].Serves)
+		c.Await("it serves", rest[0].IsServing)
 		c.must(rest[0].Do(fsm.RemoveMember{Node: old.ID}))
-		if err := rest[0].raise(2); !errors.Is(err, cluster.ErrHeldBack) {
+		if err := rest[0].raiseFeatureLevel(2); !errors.Is(err, cluster.ErrHeldBack) {
 			t.Fatalf("the answer is %v", err)
 		}
 		rest[1].Start()
 		c.Await("the old node has stopped", func() bool { return !old.Running() })
-		c.must(rest[0].raise(2))
+		c.must(rest[0].raiseFeatureLevel(2))
 	})
 }
 
-func TestRaisingTheLevelNeedsAMajority(t *testing.T) {
+func TestRaisingFeatureLevelRequiresQuorum(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewAtLevel(t, 3, 1)
 		defer c.Close()
 		alone := c.Leader()
 		c.Isolate(alone)
-		if err := alone.raise(2); !errors.Is(err, cluster.ErrNoLeader) {
+		if err := alone.raiseFeatureLevel(2); !errors.Is(err, cluster.ErrNoLeader) {
 			t.Errorf("the answer is %v", err)
 		}
 	})
 }
 
-// TestOutdatedNodeIsRefusedBeforeItsTokenIsSpent checks that the same token lets the node join
+// TestOutdatedNodeIsRefusedWithoutConsumingJoinToken checks that the same token lets the node join
 // after its upgrade.
-func TestOutdatedNodeIsRefusedBeforeItsTokenIsSpent(t *testing.T) {
+func TestOutdatedNodeIsRefusedWithoutConsumingJoinToken(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 1)
 		defer c.Close()
-		late := c.add("n2")
+		late := c.addNode("n2")
 		token, cmd, err := cluster.NewToken(member.Voter, time.Hour, "")
 		c.must(err)
 		c.must(c.Nodes[0].Do(cmd))

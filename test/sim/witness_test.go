@@ -9,27 +9,27 @@ import (
 	"moniker/cluster"
 )
 
-// A node saves the progress of others once a minute. Here n1 stops before that minute is over, and
-// must still detect the rollback of n2's folder.
-func TestRollbackOfSecondsIsDetectedAfterAGracefulStop(t *testing.T) {
+// A node persists its peers' progress once a minute. Here n1 stops before the minute is over, and must still detect
+// that n2's data directory was rolled back.
+func TestShortRollbackIsDetectedAfterGracefulStop(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewOnDisk(t, 2, nil)
 		defer c.Close()
 		n1, n2 := c.Nodes[0], c.Nodes[1]
 		n2.Stop()
-		putBack := n2.CopyDisk()
+		restore := n2.BackUpDisk()
 		n2.Start()
-		c.Await("n2 serves", n2.Serves)
-		post(t, n1, 3)
+		c.Await("n2 serves", n2.IsServing)
+		postMessages(t, n1, 3)
 		time.Sleep(10 * time.Second) // virtual time in which n1 records the progress of n2
 		n1.Stop()
 		n2.Crash()
 
-		putBack()
+		restore()
 		n1.Start()
 		n2.Start()
-		c.Await("n2 stops or serves", func() bool { return !n2.Running() || n2.Serves() })
+		c.Await("n2 stops or serves", func() bool { return !n2.Running() || n2.IsServing() })
 		if n2.Running() {
 			t.Fatal("n2 serves on an older copy of its folder")
 		}

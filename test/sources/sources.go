@@ -1,7 +1,7 @@
-// Package sources makes the result of a test depend on the sources of a program that it builds.
+// Package sources invalidates a test's cached result when the source of a program that the test builds has changed.
 //
-// The go command answers a test from its cache unless the test's own code has changed, or a file
-// that the test process has opened. It does not see what a `go build` in the test reads.
+// The go command reuses a cached result unless the test's own code or a file opened by the test process has changed.
+// It does not see the files read by a `go build` that the test runs.
 package sources
 
 import (
@@ -14,13 +14,13 @@ import (
 	"testing"
 )
 
-// Depend makes the go command run the package's tests again after a change to the packages with
-// these patterns, to those of this module that they import, or to go.mod.
+// Depend makes the go command rerun the calling package's tests after a change to the packages that match patterns,
+// to their dependencies in this module, or to go.mod.
 //
-// It works only while a test runs. Tests whose TestMain builds a program use Run.
+// It works only while a test is running. A package that builds a program in TestMain must use Run instead.
 func Depend(t testing.TB, patterns ...string) {
 	t.Helper()
-	paths, err := list(patterns)
+	paths, err := listSourcePaths(patterns)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,19 +33,20 @@ func Depend(t testing.TB, patterns ...string) {
 	}
 }
 
-// Run is m.Run with the effect of Depend, whichever tests are selected.
+// Run runs the tests and returns the exit code. It also makes the cached result depend on the packages that match
+// patterns, whichever tests are selected.
 func Run(m *testing.M, patterns ...string) int {
 	exit := m.Run()
-	if err := addToLog(patterns); err != nil {
+	if err := appendToTestLog(patterns); err != nil {
 		fmt.Fprintln(os.Stderr, "cannot record the sources of the program:", err)
 		return max(exit, 1)
 	}
 	return exit
 }
 
-// addToLog appends to the log from which the go command learns which files a test has opened.
-// Package testing records nothing in it before and after m.Run.
-func addToLog(patterns []string) error {
+// appendToTestLog adds the source paths to the log that tells the go command which files a test has opened. It writes
+// the log directly, because package testing records file accesses only during m.Run.
+func appendToTestLog(patterns []string) error {
 	name := flag.Lookup("test.testlogfile")
 	if name == nil {
 		return errors.New("package testing has no flag test.testlogfile")
@@ -53,7 +54,7 @@ func addToLog(patterns []string) error {
 	if name.Value.String() == "" {
 		return nil // the result will not be cached
 	}
-	paths, err := list(patterns)
+	paths, err := listSourcePaths(patterns)
 	if err != nil {
 		return err
 	}
@@ -65,9 +66,10 @@ func addToLog(patterns []string) error {
 	return errors.Join(err, log.Close())
 }
 
-// list returns go.mod, the folders of the packages and the files that they embed. A folder stands
-// for the names, sizes and times of all its files, so a new file is a change, too.
-func list(patterns []string) ([]string, error) {
+// listSourcePaths returns the paths of go.mod, of the packages' directories and of their embedded files. For a
+// directory, the go command hashes the names, sizes and modification times of all files, so a new file also counts as
+// a change.
+func listSourcePaths(patterns []string) ([]string, error) {
 	const format = `{{if and .Module .Module.Main}}{{println .Module.GoMod}}{{println .Dir}}` +
 		`{{range .EmbedFiles}}{{$.Dir}}/{{println .}}{{end}}{{end}}`
 	var errs strings.Builder

@@ -12,9 +12,9 @@ import (
 	"moniker/test/long"
 )
 
-// The module of this test has a program, a package that only the program imports, and tests that
-// import neither.
-func TestChangedProgramIsNotAnsweredFromTheCache(t *testing.T) {
+// The test creates a module with a program, a package that only the program imports, and tests that import neither.
+// Changing the package must invalidate the cached results of those tests.
+func TestProgramChangeInvalidatesTestCache(t *testing.T) {
 	long.Only(t, "it runs go test three times")
 	own, err := os.ReadFile("sources.go")
 	if err != nil {
@@ -22,7 +22,7 @@ func TestChangedProgramIsNotAnsweredFromTheCache(t *testing.T) {
 	}
 	dir := t.TempDir()
 	write := func(name, text string) {
-		path, old := filepath.Join(dir, name), time.Now().Add(-time.Hour) // the go command caches no test that opens a new file
+		path, old := filepath.Join(dir, name), time.Now().Add(-time.Hour) // The go command does not cache a test that opens a recently modified file.
 		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o644), os.Chtimes(path, old, old)); err != nil {
 			t.Fatal(err)
 		}

@@ -19,198 +19,203 @@ import (
 )
 
 const (
-	archiveWeek = 25 // in which the cluster reaches feature level 3
-	fewMessages = 20 // that the state keeps of a place from then on
-	keptWeeks   = 8  // a message expires before this many weeks are over
-	lateWeeks   = 2  // and is gone so much later, because the nodes run only for minutes in a week
+	archiveWeek         = 25 // the week in which the cluster reaches feature level 3
+	reducedRoomMessages = 20 // in-memory messages per place once the archive is enabled
+	retentionWeeks      = 8  // a message expires before this many weeks are over
+	expiryDelayWeeks    = 2  // extra weeks until an expired message must be gone, because nodes run only minutes per week
 
-	fillTime = 2 * time.Minute // within which an archive must be complete
+	backfillTimeout = 2 * time.Minute // an archive must become complete within this time
 )
 
-// archives has the writers of a year, and what is known of the nodes' archives.
-type archives struct {
-	y       *year
-	book    *scribe.Book
-	writers []*scribe.Writer
-	seen    id.Index     // the newest entry that a process has applied
-	expiry  []ledger.Act // what the limits and the retention allow and demand
-	copies  map[*sim.Node]sim.ArchiveCopy
-	verdict ledger.Verdict // of the last week
+// archiveChecker runs the archive workload and checks the nodes' archives against it.
+type archiveChecker struct {
+	y        *simulation
+	recorder *scribe.Recorder
+	writers  []*scribe.Writer
+	seen     id.Index    // the newest entry that a process has applied
+	expiry   []ledger.Op // the expirations that the limits and retention permit or require
+	copies   map[*sim.Node]sim.ArchiveCopy
+	verdict  ledger.Verdict // result of the most recent weekly check
 }
 
-// beginArchive upgrades the nodes and the cluster to the level that has an archive, and sets its retention.
-func beginArchive(y *year) {
+// enableArchive upgrades the nodes and the cluster to the level that has an archive, and sets its retention.
+func enableArchive(y *simulation) {
 	y.upgradeAll(3)
-	y.c.Await("all messages are answered", y.allAnswered)
+	y.c.Await("all messages are answered", y.allPostsAnswered)
 	y.c.Await("all nodes have the same state", y.sameState)
-	y.listen()
-	a := &archives{y: y}
-	a.book = scribe.NewBook(a.newest)
+	y.collectEvents()
+	a := &archiveChecker{y: y}
+	a.recorder = scribe.NewRecorder(a.maxAppliedIndex)
 	for i := range uint64(2) {
-		a.writers = append(a.writers, a.book.NewWriter(rand.New(rand.NewPCG(y.rand.Uint64(), i))))
+		a.writers = append(a.writers, a.recorder.NewWriter(rand.New(rand.NewPCG(y.rand.Uint64(), i))))
 	}
-	for _, place := range []string{"#lobby", garden} { // the archive begins with what the state has
-		if said := saidIn(place, y.record.sorted()); len(said) > y.keeps {
-			a.expiry = append(a.expiry, ledger.Act{Span: ledger.Span{To: ledger.Never}, Kind: ledger.Expire, Place: place, Through: int64(said[len(said)-y.keeps-1].ID.Index)})
+	for _, place := range []string{"#lobby", garden} { // the archive starts with only the messages that are in memory
+		if posts := postsInPlace(place, y.eventLog.sorted()); len(posts) > y.roomLimit {
+			a.expiry = append(a.expiry, ledger.Op{Span: ledger.Span{To: ledger.Never}, Kind: ledger.Expire, Place: place, Through: int64(posts[len(posts)-y.roomLimit-1].ID.Index)})
 		}
 	}
-	y.archives, y.keeps = a, fewMessages
+	y.archives, y.roomLimit = a, reducedRoomMessages
 	a.allowExpiry(y.week)
-	y.must(y.node().Do(fsm.SetSetting{Name: setting.RetentionAge, Value: int64((keptWeeks*weekTime - weekTime/2) / time.Microsecond)}))
-	y.must(y.node().Do(fsm.SetSetting{Name: setting.EraseWithin, Value: int64(10 * id.Second)}))
-	y.must(y.node().Do(fsm.SetSetting{Name: setting.LimitRoomMessages, Value: fewMessages}))
-	for long := true; long; y.live(1) { // a room is cut by its next message
-		y.node().View(func(s *fsm.State) {
-			long = max(len(s.History().Last("#lobby", 1<<20)), len(s.History().Last(garden, 1<<20))) > fewMessages
+	y.must(y.randomServingNode().Do(fsm.SetSetting{Name: setting.RetentionAge, Value: int64((retentionWeeks*weekTime - weekTime/2) / time.Microsecond)}))
+	y.must(y.randomServingNode().Do(fsm.SetSetting{Name: setting.EraseWithin, Value: int64(10 * id.Second)}))
+	y.must(y.randomServingNode().Do(fsm.SetSetting{Name: setting.LimitRoomMessages, Value: reducedRoomMessages}))
+	for long := true; long; y.runTraffic(1) { // a room is trimmed to the new limit by its next message
+		y.randomServingNode().View(func(s *fsm.State) {
+			long = max(len(s.History().Last("#lobby", 1<<20)), len(s.History().Last(garden, 1<<20))) > reducedRoomMessages
 		})
 	}
 }
 
-// ofWriter reports whether an event is about the writers, whom the other laws do not follow.
-func ofWriter(e turn.Event) bool { return scribe.Owns(string(e.Identity) + e.Key + e.Place) }
-
-// namesOfPeople returns the names in a state, without those of the writers.
-func namesOfPeople(s *fsm.State) []lease.Status {
-	return slices.DeleteFunc(s.Lease().Names(), func(n lease.Status) bool { return scribe.Owns(n.Nick.Key) })
+// isWriterEvent reports whether e concerns the writers of package scribe, which only the archive checks track.
+func isWriterEvent(e turn.Event) bool {
+	return scribe.IsWriterName(string(e.Identity) + e.Key + e.Place)
 }
 
-func (a *archives) newest() id.Index {
+// userNicknames returns the nicknames in s, excluding those of package scribe's writers.
+func userNicknames(s *fsm.State) []lease.Status {
+	return slices.DeleteFunc(s.Lease().Names(), func(n lease.Status) bool { return scribe.IsWriterName(n.Nick.Key) })
+}
+
+func (a *archiveChecker) maxAppliedIndex() id.Index {
 	for _, n := range a.y.c.Nodes {
-		a.seen = max(a.seen, applied(n))
+		a.seen = max(a.seen, appliedIndex(n))
 	}
 	return a.seen
 }
 
-// act lets a writer act, or reads an archive.
-func (a *archives) act() {
-	switch n, k := a.y.node(), a.y.rand.IntN(8); {
+// doRandomOp makes a writer perform a random operation, or reads a node's archive.
+func (a *archiveChecker) doRandomOp() {
+	switch n, k := a.y.randomServingNode(), a.y.rand.IntN(8); {
 	case n == nil:
 	case k == 0:
-		_ = a.look(n) // it may have a gap
+		_ = a.observeArchive(n) // the archive may have a gap
 	default:
-		a.writers[k%len(a.writers)].Act(n.Node)
+		a.writers[k%len(a.writers)].DoRandom(n.Node)
 	}
 }
 
-func (a *archives) look(n *sim.Node) error {
-	return a.book.Look(n.Node, func() archival.Ranges { return nil })
+func (a *archiveChecker) observeArchive(n *sim.Node) error {
+	return a.recorder.ObserveArchive(n.Node, func() archival.Ranges { return nil })
 }
 
-// allowExpiry records that the messages which are old enough in a week may expire.
-func (a *archives) allowExpiry(week int) {
-	a.expiry = append(a.expiry, ledger.Act{
-		Span: ledger.Span{From: int64(a.newest()), To: ledger.Never}, Kind: ledger.Expire, Through: int64(a.y.ends[week-keptWeeks]),
+// allowExpiry permits the expiry of the messages that exceed the retention period in the given week.
+func (a *archiveChecker) allowExpiry(week int) {
+	a.expiry = append(a.expiry, ledger.Op{
+		Span: ledger.Span{From: int64(a.maxAppliedIndex()), To: ledger.Never}, Kind: ledger.Expire, Through: int64(a.y.weekEndIndex[week-retentionWeeks]),
 	})
 }
 
-// awaitComplete waits until every archive is complete, and reads it. It returns those that are not.
-func (a *archives) awaitComplete() (broken []string) {
-	end := time.Now().Add(fillTime)
+// awaitComplete waits until every archive is complete, and reads it. It returns a violation for each archive that
+// stays incomplete.
+func (a *archiveChecker) awaitComplete() (violations []string) {
+	end := time.Now().Add(backfillTimeout)
 	for _, n := range a.y.c.Nodes {
-		err := a.look(n)
-		for ; err != nil && time.Now().Before(end); err = a.look(n) {
+		err := a.observeArchive(n)
+		for ; err != nil && time.Now().Before(end); err = a.observeArchive(n) {
 			time.Sleep(100 * time.Millisecond) // virtual time
 		}
 		if r := n.Archive().Report(); err != nil || len(r.Lost) > 0 {
-			broken = append(broken, fmt.Sprintf("%s: the archive of %s is not complete after %v: %v; %+v", ledger.Kept, n.Name, fillTime, err, r))
+			violations = append(violations, fmt.Sprintf("%s: the archive of %s is not complete after %v: %v; %+v", ledger.Kept, n.Name, backfillTimeout, err, r))
 		}
 	}
-	return broken
+	return violations
 }
 
-// check returns how the archives have broken their laws in this week, or have grown beyond their retention.
-func (a *archives) check() (broken []string) {
+// check returns this week's violations of the archive invariants, including archives that exceed their retention.
+func (a *archiveChecker) check() (violations []string) {
 	var expired id.Index
-	if a.y.week >= archiveWeek+lateWeeks {
-		expired = a.y.ends[a.y.week-keptWeeks-lateWeeks]
-		a.expiry = append(a.expiry, ledger.Act{Span: scribe.At(applied(a.y.c.Nodes[0])), Kind: ledger.Expire, Outcome: ledger.Done, Through: int64(expired)})
+	if a.y.week >= archiveWeek+expiryDelayWeeks {
+		expired = a.y.weekEndIndex[a.y.week-retentionWeeks-expiryDelayWeeks]
+		a.expiry = append(a.expiry, ledger.Op{Span: scribe.SpanAt(appliedIndex(a.y.c.Nodes[0])), Kind: ledger.Expire, Outcome: ledger.Done, Through: int64(expired)})
 	}
-	broken = a.awaitComplete()
-	l := a.book.Ledger(slices.Concat(a.expiry, postsOf(a.y.lines))...)
-	a.verdict = l.Judge()
-	for _, law := range []string{ledger.Kept, ledger.Erased} {
-		for _, b := range a.verdict.Breaches[law] {
-			broken = append(broken, law+": "+b)
+	violations = a.awaitComplete()
+	l := a.recorder.Ledger(slices.Concat(a.expiry, postOps(a.y.posts))...)
+	a.verdict = l.Check()
+	for _, invariant := range []string{ledger.Kept, ledger.Erased} {
+		for _, b := range a.verdict.Breaches[invariant] {
+			violations = append(violations, invariant+": "+b)
 		}
 	}
-	a.book.Change(func(l *ledger.Ledger) { l.Looks = nil }) // so that a week costs the same, however late it is
-	most := 2 * keptWeeks                                   // the floors of retention
-	for _, act := range l.Acts {
-		if act.To > int64(expired) {
-			most++
+	a.recorder.UpdateLedger(func(l *ledger.Ledger) { l.Looks = nil }) // drop checked observations, so that later weeks do not get slower
+	maxRecords := 2 * retentionWeeks                                  // allowance for the erasures written by retention
+	for _, op := range l.Acts {
+		if op.To > int64(expired) {
+			maxRecords++
 		}
 	}
 	a.copies = map[*sim.Node]sim.ArchiveCopy{}
 	for _, n := range a.y.c.Nodes {
 		c, err := n.ArchiveFile.Copy()
 		a.copies[n] = c
-		if err != nil || c.Batch.Len() > most {
-			broken = append(broken, fmt.Sprintf("the archive of %s has %d rows and erasures, and its retention allows %d: %v", n.Name, c.Batch.Len(), most, err))
+		if err != nil || c.Batch.Len() > maxRecords {
+			violations = append(violations, fmt.Sprintf("the archive of %s has %d rows and erasures, and its retention allows %d: %v", n.Name, c.Batch.Len(), maxRecords, err))
 		}
 	}
-	return broken
+	return violations
 }
 
-// postsOf returns the acts of the people. The attempts to post one text are one act.
-func postsOf(lines []*line) (acts []ledger.Act) {
+// postOps converts the users' post attempts to ledger operations. All attempts to post the same text become one
+// operation.
+func postOps(lines []*postAttempt) (ops []ledger.Op) {
 	at := map[string]int{}
 	for _, l := range lines {
 		if _, known := at[l.text]; !known {
-			at[l.text] = len(acts)
-			acts = append(acts, ledger.Act{Kind: ledger.Post, Who: string(l.who), Place: l.place, Text: l.text, Outcome: ledger.Refused})
+			at[l.text] = len(ops)
+			ops = append(ops, ledger.Op{Kind: ledger.Post, Who: string(l.who), Place: l.place, Text: l.text, Outcome: ledger.Refused})
 		}
-		switch act := &acts[at[l.text]]; {
+		switch op := &ops[at[l.text]]; {
 		case l.accepted():
-			act.Span, act.Outcome = scribe.At(l.answer.Event.Index), ledger.Done
-		case !l.without() && act.Outcome == ledger.Refused:
-			act.To, act.Outcome = ledger.Never, ledger.Unknown
+			op.Span, op.Outcome = scribe.SpanAt(l.answer.Event.Index), ledger.Done
+		case !l.hadNoEffect() && op.Outcome == ledger.Refused:
+			op.To, op.Outcome = ledger.Never, ledger.Unknown
 		}
 	}
-	return acts
+	return ops
 }
 
-// beginEpoch forgets what happened after the last entry of the state with which a new cluster begins.
-func (a *archives) beginEpoch(last id.Index) {
-	a.book.Change(func(l *ledger.Ledger) { l.DropAfter(int64(last)) })
-	a.expiry = slices.DeleteFunc(a.expiry, func(act ledger.Act) bool { return act.Outcome == ledger.Done && act.To > int64(last) })
+// beginEpoch discards everything recorded after the given index, from which a new cluster continues.
+func (a *archiveChecker) beginEpoch(last id.Index) {
+	a.recorder.UpdateLedger(func(l *ledger.Ledger) { l.DropAfter(int64(last)) })
+	a.expiry = slices.DeleteFunc(a.expiry, func(op ledger.Op) bool { return op.Outcome == ledger.Done && op.To > int64(last) })
 	a.copies = nil
 }
 
-// waitForExpiry lets the nodes run until they have looked for messages that expire, which they do once a minute.
-func waitForExpiry(y *year) {
+// waitForExpiry lets the nodes run long enough for a retention pass, which happens once a minute.
+func waitForExpiry(y *simulation) {
 	y.awaitArchives()
 	time.Sleep(70 * time.Second) // virtual time
 }
 
-// harmArchive returns an event that harms the archive of one node. The others are complete then, so that
-// nothing may be lost.
-func harmArchive(harm func(*year, *sim.Node)) func(*year) {
-	return func(y *year) {
+// archiveFaultEvent returns a calendar event that injects a fault into one node's archive. The event first waits
+// until all archives are complete, so that no data may be lost.
+func archiveFaultEvent(injectFault func(*simulation, *sim.Node)) func(*simulation) {
+	return func(y *simulation) {
 		y.awaitArchives()
-		harm(y, y.node())
+		injectFault(y, y.randomServingNode())
 	}
 }
 
-func deleteArchive(y *year, n *sim.Node) {
+func deleteArchive(y *simulation, n *sim.Node) {
 	y.stop(n, false)
 	n.ArchiveFile.Delete()
 	y.start(n)
 }
 
-func damageArchive(_ *year, n *sim.Node) { n.ArchiveFile.Damage() }
+func damageArchive(_ *simulation, n *sim.Node) { n.ArchiveFile.Damage() }
 
-// putArchiveBack gives a node the archive that it had a week ago. A node that is newer gets an empty one.
-func putArchiveBack(y *year, n *sim.Node) {
+// rollBackArchive replaces a node's archive with last week's copy. A node that has joined since then gets an empty
+// archive.
+func rollBackArchive(y *simulation, n *sim.Node) {
 	y.stop(n, false)
-	n.ArchiveFile.Put(y.archives.copies[n])
+	n.ArchiveFile.Restore(y.archives.copies[n])
 	y.start(n)
 }
 
-func failArchive(y *year, n *sim.Node) {
-	n.ArchiveFile.Fail(syscall.ENOSPC)
-	y.live(y.acts / 2)
-	n.ArchiveFile.Fail(nil)
-	n.ArchiveFile.Slow(time.Second)
-	y.live(y.acts / 4)
-	n.ArchiveFile.Slow(0)
+func failArchiveWrites(y *simulation, n *sim.Node) {
+	n.ArchiveFile.FailWrites(syscall.ENOSPC)
+	y.runTraffic(y.actionsPerWeek / 2)
+	n.ArchiveFile.FailWrites(nil)
+	n.ArchiveFile.SetWriteLatency(time.Second)
+	y.runTraffic(y.actionsPerWeek / 4)
+	n.ArchiveFile.SetWriteLatency(0)
 }

@@ -11,46 +11,48 @@ import (
 	"moniker/test/sim"
 )
 
-// event is something that operators or machines do in some weeks. It leaves all nodes
+// calendarEvent is an operator action or a machine failure that occurs in certain weeks. It must leave all nodes
 // running.
-type event struct {
-	name string
-	in   func(week int) bool
-	run  func(*year)
+type calendarEvent struct {
+	name  string
+	isDue func(week int) bool
+	run   func(*simulation)
 }
 
 // calendar holds the events of a year, in their order within a week.
-var calendar = []event{
-	{"a node fell behind", every(1, 0), fallBehind},
-	{"a node was replaced", every(4, 2), replaceNode},
-	{"a node moved", every(9, 5), moveNode},
-	{"a disk was full", every(6, 3), fillDisk},
-	{"graces ended while nodes ran", every(26, 7), waitForGraces},
-	{"messages expired while nodes ran", withArchive(every(lateWeeks+1, 0)), waitForExpiry},
-	{"a backup was taken", every(26, 10), backUp},
-	{"a backup was restored", every(26, 11), restoreBackup},
-	{"a survivor was recovered", every(26, 17), recoverSurvivor},
-	{"a user registered and never came back", between(18, 18), abandonName},
-	{"a program was upgraded", between(20, 23), upgradeProgram},
-	{"a program went back", between(21, 21), downgradeProgram},
-	{"the feature level was raised", between(24, 24), raiseLevel},
-	{"the archive began", between(archiveWeek, archiveWeek), beginArchive},
-	{"the newest level was reached", between(38, 38), func(y *year) { y.upgradeAll(fsm.Newest) }},
-	{"an archive was deleted", withArchive(every(6, 2)), harmArchive(deleteArchive)},
-	{"an archive was damaged", withArchive(every(6, 4)), harmArchive(damageArchive)},
-	{"an older archive was put back", withArchive(every(6, 5)), harmArchive(putArchiveBack)},
-	{"an archive could not be written", withArchive(every(6, 0)), harmArchive(failArchive)},
-	{"the CA was rotated", between(32, 33), rotateCA},
-	{"removed nodes were forgotten", between(35, 35), awaitForgetting},
+var calendar = []calendarEvent{
+	{"a node fell behind", everyNWeeks(1, 0), fallBehind},
+	{"a node was replaced", everyNWeeks(4, 2), replaceNode},
+	{"a node moved", everyNWeeks(9, 5), moveNode},
+	{"a disk was full", everyNWeeks(6, 3), fillDisk},
+	{"graces ended while nodes ran", everyNWeeks(26, 7), waitForGracePeriods},
+	{"messages expired while nodes ran", afterArchiveEnabled(everyNWeeks(expiryDelayWeeks+1, 0)), waitForExpiry},
+	{"a backup was taken", everyNWeeks(26, 10), backUp},
+	{"a backup was restored", everyNWeeks(26, 11), restoreBackup},
+	{"a survivor was recovered", everyNWeeks(26, 17), recoverSurvivor},
+	{"a user registered and never came back", betweenWeeks(18, 18), abandonName},
+	{"a program was upgraded", betweenWeeks(20, 23), upgradeOneNode},
+	{"a program went back", betweenWeeks(21, 21), downgradeOneNode},
+	{"the feature level was raised", betweenWeeks(24, 24), raiseLevel},
+	{"the archive began", betweenWeeks(archiveWeek, archiveWeek), enableArchive},
+	{"the newest level was reached", betweenWeeks(38, 38), func(y *simulation) { y.upgradeAll(fsm.Newest) }},
+	{"an archive was deleted", afterArchiveEnabled(everyNWeeks(6, 2)), archiveFaultEvent(deleteArchive)},
+	{"an archive was damaged", afterArchiveEnabled(everyNWeeks(6, 4)), archiveFaultEvent(damageArchive)},
+	{"an older archive was put back", afterArchiveEnabled(everyNWeeks(6, 5)), archiveFaultEvent(rollBackArchive)},
+	{"an archive could not be written", afterArchiveEnabled(everyNWeeks(6, 0)), archiveFaultEvent(failArchiveWrites)},
+	{"the CA was rotated", betweenWeeks(32, 33), rotateCA},
+	{"removed nodes were forgotten", betweenWeeks(35, 35), awaitRemovedNodesPruned},
 }
 
-func every(n, first int) func(int) bool { return func(week int) bool { return week%n == first%n } }
+func everyNWeeks(n, first int) func(int) bool {
+	return func(week int) bool { return week%n == first%n }
+}
 
-func between(first, last int) func(int) bool {
+func betweenWeeks(first, last int) func(int) bool {
 	return func(week int) bool { return week >= first && week <= last }
 }
 
-func withArchive(in func(int) bool) func(int) bool {
+func afterArchiveEnabled(in func(int) bool) func(int) bool {
 	return func(week int) bool { return week > archiveWeek && in(week) }
 }
 
@@ -59,56 +61,56 @@ const maxCompactionWait = 5 * time.Minute
 
 // fallBehind stops a node until the others have deleted log entries that it lacks, and starts
 // it again.
-func fallBehind(y *year) {
-	n := y.node()
-	has := applied(n)
+func fallBehind(y *simulation) {
+	n := y.randomServingNode()
+	has := appliedIndex(n)
 	y.stop(n, y.rand.IntN(2) == 0)
 	stopped := time.Now()
 	for leader := y.c.Leader(); leader.FirstIndex() <= has; leader = y.c.Leader() {
 		if time.Since(stopped) > maxCompactionWait {
 			y.t.Fatalf("week %d: %s does not compact its log: after %v of traffic it has applied entry %d, and still has the entries from %d on, "+
 				"although %s stopped at entry %d. Check that it takes snapshots, and that their terms do not fall",
-				y.week, leader.Name, maxCompactionWait, applied(leader), leader.FirstIndex(), n.Name, has)
+				y.week, leader.Name, maxCompactionWait, appliedIndex(leader), leader.FirstIndex(), n.Name, has)
 		}
-		y.live(max(1, y.acts/3))
+		y.runTraffic(max(1, y.actionsPerWeek/3))
 	}
 	y.start(n)
-	y.did["a snapshot was installed"] += int(n.Counts().SnapshotsInstalled)
+	y.scenarioCounts["a snapshot was installed"] += int(n.Counts().SnapshotsInstalled)
 }
 
-// abandonName registers a name whose owner never comes back. A new epoch begins all registrations
-// anew, so the calendar must have none in the next 90 days.
-func abandonName(y *year) {
-	p, at := y.meet(true), y.c.Leader()
-	p.away = weeks + 1
+// abandonName registers a nickname whose owner never returns. A new epoch restarts all registration periods, so the
+// calendar must not start an epoch in the following 90 days.
+func abandonName(y *simulation) {
+	p, at := y.addUser(true), y.c.Leader()
+	p.awayUntil = weeks + 1
 	v := y.connect(p, at)
 	own := p.names[len(p.names)-1]
-	y.c.Await(own+" is taken", func() bool { return y.take(v, own) })
+	y.c.Await(own+" is taken", func() bool { return y.claimNick(v, own) })
 	v.register()
-	y.c.Await(own+" is registered", func() bool { return at.Of(own).Registered })
-	y.leave(len(y.visits)-1, false)
+	y.c.Await(own+" is registered", func() bool { return at.NickStatus(own).Registered })
+	y.disconnect(len(y.conns)-1, false)
 }
 
-// replaceNode removes a node, whose disk is lost, and lets its machine join anew.
-func replaceNode(y *year) {
-	old := y.node()
-	through := y.node(old)
-	if y.rand.IntN(2) == 0 { // it is dead already
+// replaceNode removes a node whose disk is lost, and rejoins its machine as a new node.
+func replaceNode(y *simulation) {
+	old := y.randomServingNode()
+	through := y.randomServingNode(old)
+	if y.rand.IntN(2) == 0 { // sometimes the node is already down when it is removed
 		y.stop(old, false)
 	}
 	y.must(through.Do(fsm.RemoveMember{Node: old.ID}))
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	y.must(through.AwaitNoVote(ctx, old.ID))
-	y.live(y.acts / 10)
+	y.runTraffic(y.actionsPerWeek / 10)
 	y.stop(old, false)
 	y.start(y.c.Replace(old))
 	y.c.AwaitVoters(len(y.c.Nodes))
 }
 
 // moveNode restarts a node with another address, which the others do not know.
-func moveNode(y *year) {
-	n := y.node()
+func moveNode(y *simulation) {
+	n := y.randomServingNode()
 	y.stop(n, y.rand.IntN(2) == 0)
 	n.Port++
 	y.start(n)
@@ -116,8 +118,8 @@ func moveNode(y *year) {
 }
 
 // rotateCA gives the cluster a new CA while a node is down.
-func rotateCA(y *year) {
-	down := y.node()
+func rotateCA(y *simulation) {
+	down := y.randomServingNode()
 	y.stop(down, false)
 	leader := y.c.Leader()
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
@@ -130,45 +132,46 @@ func rotateCA(y *year) {
 	})
 }
 
-// awaitForgetting runs a week after a replacement, when the earlier ones are over 30 days ago.
-func awaitForgetting(y *year) {
+// awaitRemovedNodesPruned waits until only one removed node remains in the member list. It is scheduled a week after
+// a replacement, when all earlier removals are over 30 days old.
+func awaitRemovedNodesPruned(y *simulation) {
 	y.c.Await("one removed node is remembered", func() (ok bool) {
 		y.c.Leader().View(func(s *fsm.State) { ok = s.Members().Len() == len(y.c.Nodes)+1 })
 		return ok
 	})
 }
 
-// fillDisk ends a node because its disk is full, and starts it again with free space.
-func fillDisk(y *year) {
+// fillDisk fills a node's disk until the node halts, and then restarts it with free space.
+func fillDisk(y *simulation) {
 	n := y.c.Leader()
 	if y.rand.IntN(2) == 0 {
-		n = y.node(n)
+		n = y.randomServingNode(n)
 	}
 	n.FillDisk()
-	y.live(y.acts / 2)
+	y.runTraffic(y.actionsPerWeek / 2)
 	y.c.Await(n.Name+" has stopped, because its disk is full", func() bool { return !n.Running() })
-	n.Full = false
+	n.DiskFull = false
 	y.stop(n, false)
 	y.start(n)
 }
 
-// waitForGraces lets the graces of people who lost their connections end while nodes run and
-// others talk.
-func waitForGraces(y *year) {
+// waitForGracePeriods runs the cluster under light traffic until the grace periods of disconnected users have
+// expired.
+func waitForGracePeriods(y *simulation) {
 	for range 11 {
 		time.Sleep(time.Minute) // virtual time
-		y.live(1)
+		y.runTraffic(1)
 	}
 }
 
-// upgradeProgram restarts one node with a program of the next feature level. The level cannot
-// be raised before all nodes have it.
-func upgradeProgram(y *year) {
+// upgradeOneNode restarts one node with a binary that supports feature level 2. It first checks that the level cannot
+// be raised while that node is outdated.
+func upgradeOneNode(y *simulation) {
 	for _, n := range y.c.Nodes {
 		if n.Level > 1 {
 			continue
 		}
-		if err := y.raise(2); !errors.Is(err, cluster.ErrHeldBack) {
+		if err := y.tryRaiseLevel(2); !errors.Is(err, cluster.ErrHeldBack) {
 			y.t.Errorf("week %d: %s does not know level 2, and raising it ends with: %v", y.week, n.Name, err)
 		}
 		y.stop(n, true)
@@ -178,33 +181,33 @@ func upgradeProgram(y *year) {
 	}
 }
 
-// downgradeProgram restarts one of the upgraded nodes with the program that it had before.
-func downgradeProgram(y *year) {
+// downgradeOneNode restarts one of the upgraded nodes with its previous binary.
+func downgradeOneNode(y *simulation) {
 	i := slices.IndexFunc(y.c.Nodes, func(n *sim.Node) bool { return n.Level == 2 })
 	y.stop(y.c.Nodes[i], true)
 	y.c.Nodes[i].Level = 1
 	y.start(y.c.Nodes[i])
 }
 
-// raiseLevel switches the cluster to the feature level that all nodes have now.
-func raiseLevel(y *year) {
-	y.must(y.raise(2))
+// raiseLevel raises the cluster to feature level 2, which all nodes must already support.
+func raiseLevel(y *simulation) {
+	y.must(y.tryRaiseLevel(2))
 	y.c.Level = 2
 }
 
-// upgradeAll restarts each node with a program of a feature level, and switches the cluster to that level.
-func (y *year) upgradeAll(level uint64) {
+// upgradeAll restarts each node with a binary that supports level, and then raises the cluster to that feature level.
+func (y *simulation) upgradeAll(level uint64) {
 	for _, n := range y.c.Nodes {
 		y.stop(n, true)
 		n.Level = level
 		y.start(n)
 	}
-	y.must(y.raise(level))
+	y.must(y.tryRaiseLevel(level))
 	y.c.Level = level
 }
 
-func (y *year) raise(level uint64) error {
+func (y *simulation) tryRaiseLevel(level uint64) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	return y.node().RaiseLevel(ctx, level, "")
+	return y.randomServingNode().RaiseLevel(ctx, level, "")
 }

@@ -1,46 +1,44 @@
-// Package year runs a cluster for a year in virtual time. Users come, talk, contest names and
-// leave, while nodes restart, fall behind, are replaced, move, run out of disk space and are
-// upgraded, and while clusters are lost, restored and recovered. After each week it checks the
-// laws of docs/design.md on everything that happened so far.
+// Package year runs a cluster for a year in virtual time. Users log in, chat, compete for nicknames and leave.
+// Meanwhile nodes restart, fall behind, are replaced, move, run out of disk space and are upgraded, and whole
+// clusters are lost, restored and recovered. After each week the test checks the invariants of docs/design.md against
+// everything that has happened so far.
 //
 // # How a year is shortened
 //
-// Each week has a few minutes of traffic on real nodes with real files (package sim). Then
-// all nodes stop, and sim.Cluster.Idle lets the rest of the week pass at once: it writes the
-// entries that a leader without users would have written. So leases, graces and
-// registrations end by entries of the log, when they are due. A process never runs for
-// longer than some minutes, and every node restarts each week.
+// Each week has a few minutes of traffic on real nodes with real files (package sim). Then all nodes stop, and
+// sim.Cluster.FastForward skips the rest of the week by writing the entries that an idle leader would have written.
+// Leases, grace periods and registrations therefore still expire on time, through log entries. No process runs for
+// more than a few minutes, and every node restarts each week.
 //
 // # The calendar
 //
-// An event is a function and a line in calendar (calendar.go). It runs in the weeks that the
-// line selects. It may use year.live to let users act meanwhile, and leaves all nodes running.
-// The nodes begin at feature level 1, and the year raises it twice. From the second time on they
-// have archives, and writers also edit, delete and erase (package scribe).
+// Each event is a function listed in the calendar table (calendar.go), which also selects the weeks in which it runs.
+// An event may call simulation.runTraffic to generate user activity, and must leave all nodes running. The cluster
+// starts at feature level 1 and is upgraded during the year. From level 3 on the nodes have archives, and the writers
+// of package scribe also edit, delete and erase messages.
 //
 // # What is checked
 //
-//   - Ownership (names.go): each name has one owner at each index. Another user gets it only
-//     when its grace and its registration are over, and they end on time. Tokens grow. A user
-//     is refused a name only if it is another's.
-//   - Messages (lines.go): an accepted message exists once, under the id that its author was
-//     told, and no refused one does. Each room shows the same messages in the same order on
-//     each node.
-//   - Archives (archive.go): they keep history and show nothing that was erased, as package ledger
-//     judges it. Each is complete at the end of a week, and has no more than its retention allows.
-//   - Replicas (check.go): they have the same state, which keeps its invariants and bounds.
-//     No event id means two events.
-//   - New clusters (epoch.go): one that goes on with the state of a lost one has everything up
-//     to its last entry. It grants no token and no event id that the lost one has given out.
-//   - Each kind of event that a year must have did happen. A year without them fails.
+//   - Ownership (names.go): each nickname has at most one owner at each index. Another user gets it only after its
+//     grace period and its registration have expired, and both expire on time. Fencing tokens increase. A claim is
+//     refused only if another user owns the nickname.
+//   - Messages (messages.go): an accepted message exists exactly once, under the id that was returned to its author,
+//     and a refused message does not exist. Each room shows the same messages in the same order on each node.
+//   - Archives (archive.go): they retain history and show nothing that was erased, as checked by package ledger. Each
+//     archive is complete at the end of a week, and holds no more than its retention allows.
+//   - Replicas (check.go): they have the same state, which satisfies its invariants and size limits. No two events
+//     share an id.
+//   - New clusters (epoch.go): a cluster that continues from the state of a lost cluster has everything up to that
+//     state's last entry. It never reuses a token or event id that the lost cluster issued.
+//   - Coverage: the test fails unless every required kind of event has occurred.
 //
-// faults_test.go breaks each of these, and the check must find it.
+// faults_test.go injects violations of these invariants and verifies that the checks detect them.
 //
 // # How to run it
 //
 //	go test ./test/year                                                   the first five weeks
 //
-// With MONIKER_LONG=1, a year has all its weeks:
+// With MONIKER_LONG=1, all 52 weeks are simulated:
 //
 //	go test ./test/year                                                   one year with few messages
 //	go test ./test/year -run Year -years 4 -seed 2 -acts 100 -timeout 0   four busier ones

@@ -11,37 +11,36 @@ import (
 	"moniker/test/sim"
 )
 
-// epoch is how a new cluster began that goes on with the state of a lost one.
+// epoch describes the start of a new cluster that continues from the state of a lost cluster.
 type epoch struct {
-	first id.Index // entries from here on are of the new cluster
+	first id.Index // first log index of the new cluster
 	at    id.Time  // cluster time of the state
-	last  id.Token // the newest that the lost cluster has granted
+	last  id.Token // the highest token that the lost cluster granted
 	names []lease.Status
 }
 
-// recoverSurvivor loses all nodes but one for good, and makes that one a new cluster. Nothing
-// is lost.
-func recoverSurvivor(y *year) {
-	y.c.Await("all messages are answered", y.allAnswered)
+// recoverSurvivor permanently loses all nodes but one, and recovers a new cluster from the survivor. No data is lost.
+func recoverSurvivor(y *simulation) {
+	y.c.Await("all messages are answered", y.allPostsAnswered)
 	y.c.Await("all nodes have the same state", y.sameState)
 	y.awaitArchives()
-	survivor := y.node()
-	at, last := clock(survivor), applied(survivor)
+	survivor := y.randomServingNode()
+	at, last := clusterTime(survivor), appliedIndex(survivor)
 	y.crashAll()
 	y.c.Recover(survivor)
 	y.beginEpoch(survivor, at, last)
 }
 
 // backUp takes a backup.
-func backUp(y *year) {
+func backUp(y *simulation) {
 	y.awaitArchives()
-	y.backup = y.node().Backup()
+	y.backup = y.randomServingNode().Backup()
 }
 
-// restoreBackup loses all nodes for good, and makes a new cluster from the last backup. What
-// happened since is lost.
-func restoreBackup(y *year) {
-	y.c.Await("all messages are answered", y.allAnswered)
+// restoreBackup permanently loses all nodes, and restores a new cluster from the last backup. Everything after the
+// backup is lost.
+func restoreBackup(y *simulation) {
+	y.c.Await("all messages are answered", y.allPostsAnswered)
 	y.crashAll()
 	s, err := y.backup.State()
 	y.must(err)
@@ -49,32 +48,33 @@ func restoreBackup(y *year) {
 	y.beginEpoch(y.c.Restore(y.backup), at, last)
 }
 
-// awaitArchives waits until all archives are complete, because the gaps of a backup or a survivor are final.
-func (y *year) awaitArchives() {
+// awaitArchives waits until all archives are complete, because gaps in a backup or in a sole survivor can never be
+// filled.
+func (y *simulation) awaitArchives() {
 	if y.archives != nil {
-		y.report(y.archives.awaitComplete())
+		y.failOnViolations(y.archives.awaitComplete())
 	}
 }
 
-func (y *year) crashAll() {
+func (y *simulation) crashAll() {
 	for _, n := range y.c.Nodes {
 		y.stop(n, false)
 	}
 }
 
-// beginEpoch notes what the first node of a new cluster begins with, forgets what happened
-// after the last entry of its state, and adds other nodes.
-func (y *year) beginEpoch(n *sim.Node, at id.Time, last id.Index) {
+// beginEpoch records the initial state of a new cluster whose first node is n. It discards everything recorded after
+// the given index, and adds two more nodes.
+func (y *simulation) beginEpoch(n *sim.Node, at id.Time, last id.Index) {
 	y.t.Helper()
 	e := epoch{first: last + 1, at: at}
-	for _, was := range y.record.events {
+	for _, was := range y.eventLog.events {
 		if was.Kind == turn.Granted {
 			e.last = max(e.last, was.Token)
 		}
 	}
-	n.View(func(s *fsm.State) { e.names = namesOfPeople(s) })
+	n.View(func(s *fsm.State) { e.names = userNicknames(s) })
 	y.epochs = append(y.epochs, e)
-	y.did["a message was lost with a cluster"] += y.forget(last)
+	y.scenarioCounts["a message was lost with a cluster"] += y.discardResultsAfter(last)
 	if y.archives != nil {
 		y.archives.beginEpoch(last)
 	}
@@ -84,24 +84,25 @@ func (y *year) beginEpoch(n *sim.Node, at id.Time, last id.Index) {
 	y.c.AwaitVoters(len(y.c.Nodes))
 }
 
-// forget removes what users were told after an entry, and returns how many messages it removed.
-func (y *year) forget(last id.Index) int {
-	y.record.lose(last)
+// discardResultsAfter discards the events and responses recorded after the given index, and returns the number of
+// discarded posts.
+func (y *simulation) discardResultsAfter(last id.Index) int {
+	y.eventLog.markLostAfter(last)
 	y.grants = slices.DeleteFunc(y.grants, func(g grant) bool { return g.answer.Event.Index > last })
 	y.refusals = slices.DeleteFunc(y.refusals, func(r refusal) bool { return r.to > last })
 	y.mu.Lock()
 	defer y.mu.Unlock()
-	all := len(y.lines)
-	y.lines = slices.DeleteFunc(y.lines, func(l *line) bool { return l.answer.Event.Index > last })
-	return all - len(y.lines)
+	all := len(y.posts)
+	y.posts = slices.DeleteFunc(y.posts, func(l *postAttempt) bool { return l.answer.Event.Index > last })
+	return all - len(y.posts)
 }
 
-func clock(n *sim.Node) (now id.Time) {
+func clusterTime(n *sim.Node) (now id.Time) {
 	n.View(func(s *fsm.State) { now = s.Time() })
 	return now
 }
 
-func applied(n *sim.Node) (at id.Index) {
+func appliedIndex(n *sim.Node) (at id.Index) {
 	n.View(func(s *fsm.State) { at = s.Applied() })
 	return at
 }

@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	grace        = 10 * id.Minute
-	registration = 90 * id.Day
-	late         = 2 * id.Second // how long after its time a grace or a registration may end
+	gracePeriod        = 10 * id.Minute
+	registrationPeriod = 90 * id.Day
+	maxExpiryDelay     = 2 * id.Second // how late a grace period or a registration may expire
 )
 
-// name is what the events so far say about a name.
-type name struct {
+// nickState is the state of a nickname according to the events so far.
+type nickState struct {
 	owner      id.Identity
 	token      id.Token
 	registered bool
@@ -25,28 +25,29 @@ type name struct {
 	since      id.Time // when it was reserved
 }
 
-// period is the time from an index on, in which a name has one owner or none.
-type period struct {
+// ownershipPeriod records the owner of a nickname from a log index onward. The owner is empty while the nickname is
+// free.
+type ownershipPeriod struct {
 	from  id.Index
 	owner id.Identity
 }
 
-// names follows the ownership of names through the events. It knows the laws and not how the
-// state machine keeps them.
-type names struct {
-	all     map[string]*name
-	down    map[id.Incarnation]id.Time // ended incarnations
-	last    id.Token
-	periods map[string][]period
-	broken  []string
+// ownershipModel tracks nickname ownership from events and checks its invariants. It is independent of the state
+// machine's implementation.
+type ownershipModel struct {
+	all        map[string]*nickState
+	down       map[id.Incarnation]id.Time // the time at which each ended incarnation went down
+	last       id.Token
+	periods    map[string][]ownershipPeriod
+	violations []string
 }
 
-// follow reads events in the order of the log, with the epochs between them.
-func follow(events []turn.Event, epochs ...epoch) *names {
-	n := &names{all: map[string]*name{}, down: map[id.Incarnation]id.Time{}, periods: map[string][]period{}}
+// replayOwnership builds an ownership model from events in log order, and applies each epoch at its starting index.
+func replayOwnership(events []turn.Event, epochs ...epoch) *ownershipModel {
+	n := &ownershipModel{all: map[string]*nickState{}, down: map[id.Incarnation]id.Time{}, periods: map[string][]ownershipPeriod{}}
 	for _, e := range events {
 		for len(epochs) > 0 && epochs[0].first <= e.ID.Index {
-			n.begin(epochs[0])
+			n.beginEpoch(epochs[0])
 			epochs = epochs[1:]
 		}
 		switch {
@@ -57,133 +58,134 @@ func follow(events []turn.Event, epochs ...epoch) *names {
 		}
 	}
 	for _, e := range epochs {
-		n.begin(e)
+		n.beginEpoch(e)
 	}
 	return n
 }
 
-// begin goes on with the names of a new epoch. They have the owners that they had, and no
-// sessions. Those that were not reserved have new tokens. Graces and registrations begin anew.
-func (n *names) begin(e epoch) {
-	last := max(n.last, e.last)
+// beginEpoch checks and adopts the nicknames of a new epoch. They must keep their owners, and they lose their
+// sessions. Nicknames that were not reserved must have new tokens. Grace periods and registrations start over.
+func (m *ownershipModel) beginEpoch(e epoch) {
+	last := max(m.last, e.last)
 	granted := map[id.Token]bool{}
 	for _, s := range e.names {
-		was := n.all[s.Nick.Key]
-		if was == nil || was.owner != s.Owner || was.registered != s.Registered || was.reserved != (s.State == lease.Reserved) {
-			n.broken = append(n.broken, fmt.Sprintf("a new epoch has %+v, and it was %+v", s, was))
+		nick := m.all[s.Nick.Key]
+		if nick == nil || nick.owner != s.Owner || nick.registered != s.Registered || nick.reserved != (s.State == lease.Reserved) {
+			m.violations = append(m.violations, fmt.Sprintf("a new epoch has %+v, and it was %+v", s, nick))
 			continue
 		}
-		clear(was.sessions)
-		full := grace
-		if was.reserved {
-			full = registration
+		clear(nick.sessions)
+		full := gracePeriod
+		if nick.reserved {
+			full = registrationPeriod
 		}
-		was.lost = s.Until.Add(-full)
-		was.since = was.lost
-		if !was.reserved {
-			was.token = s.Token
+		nick.lost = s.Until.Add(-full)
+		nick.since = nick.lost
+		if !nick.reserved {
+			nick.token = s.Token
 		}
-		if was.lost < e.at || (!was.reserved && (s.Token <= last || granted[s.Token])) || was.token != s.Token {
-			n.broken = append(n.broken, fmt.Sprintf("a new epoch has %+v, its time was %v, and the last token %d", s, e.at, last))
+		if nick.lost < e.at || (!nick.reserved && (s.Token <= last || granted[s.Token])) || nick.token != s.Token {
+			m.violations = append(m.violations, fmt.Sprintf("a new epoch has %+v, its time was %v, and the last token %d", s, e.at, last))
 		}
 		granted[s.Token] = true
-		n.last = max(n.last, s.Token)
+		m.last = max(m.last, s.Token)
 	}
-	if len(e.names) != len(n.all) {
-		n.broken = append(n.broken, fmt.Sprintf("a new epoch has %d names of %d", len(e.names), len(n.all)))
+	if len(e.names) != len(m.all) {
+		m.violations = append(m.violations, fmt.Sprintf("a new epoch has %d names of %d", len(e.names), len(m.all)))
 	}
 }
 
-func (n *names) apply(e turn.Event) {
-	was := n.all[e.Key]
+func (m *ownershipModel) apply(e turn.Event) {
+	nick := m.all[e.Key]
 	if e.Kind == turn.Granted {
-		n.grant(e, was)
+		m.applyGrant(e, nick)
 		return
 	}
-	if was == nil {
-		n.report(e, "the name is free")
+	if nick == nil {
+		m.addViolation(e, "the name is free")
 		return
 	}
-	if was.owner != e.Identity || was.token != e.Token {
-		n.report(e, "it is %s's under token %d", was.owner, was.token)
+	if nick.owner != e.Identity || nick.token != e.Token {
+		m.addViolation(e, "it is %s's under token %d", nick.owner, nick.token)
 	}
 	switch e.Kind {
 	case turn.Attached:
-		if was.reserved {
-			n.report(e, "it was reserved, and has no new token")
+		if nick.reserved {
+			m.addViolation(e, "it was reserved, and has no new token")
 		}
-		was.sessions[e.Session] = true
+		nick.sessions[e.Session] = true
 	case turn.Detached:
-		if !was.sessions[e.Session] {
-			n.report(e, "the session is not on it")
+		if !nick.sessions[e.Session] {
+			m.addViolation(e, "the session is not on it")
 		}
-		delete(was.sessions, e.Session)
-		end, down := n.down[e.Session.Incarnation]
+		delete(nick.sessions, e.Session)
+		end, down := m.down[e.Session.Incarnation]
 		if !down {
 			end = e.At
 		}
-		was.lost = max(was.lost, end)
+		nick.lost = max(nick.lost, end)
 	case turn.Registered, turn.NotRegistered:
-		was.registered = e.Kind == turn.Registered
+		nick.registered = e.Kind == turn.Registered
 	case turn.Graced, turn.Reserved, turn.Freed:
-		n.leave(e, was)
+		m.applyRelease(e, nick)
 	}
 }
 
-// grant gives a name to a user under a new token.
-func (n *names) grant(e turn.Event, was *name) {
-	if was != nil && (was.owner != e.Identity || !was.reserved) {
-		n.report(e, "it is %s's", was.owner)
+// applyGrant checks and records that a nickname was granted under a new token.
+func (m *ownershipModel) applyGrant(e turn.Event, nick *nickState) {
+	if nick != nil && (nick.owner != e.Identity || !nick.reserved) {
+		m.addViolation(e, "it is %s's", nick.owner)
 	}
-	if e.Token <= n.last {
-		n.report(e, "token %d was granted before", n.last)
+	if e.Token <= m.last {
+		m.addViolation(e, "token %d was granted before", m.last)
 	}
-	n.last = max(n.last, e.Token)
-	n.all[e.Key] = &name{
-		owner: e.Identity, token: e.Token, registered: was != nil && was.registered,
+	m.last = max(m.last, e.Token)
+	m.all[e.Key] = &nickState{
+		owner: e.Identity, token: e.Token, registered: nick != nil && nick.registered,
 		sessions: map[id.Session]bool{e.Session: true},
 	}
-	n.periods[e.Key] = append(n.periods[e.Key], period{e.ID.Index, e.Identity})
+	m.periods[e.Key] = append(m.periods[e.Key], ownershipPeriod{e.ID.Index, e.Identity})
 }
 
-// leave checks what becomes of a name without sessions.
-func (n *names) leave(e turn.Event, was *name) {
-	if len(was.sessions) > 0 {
-		n.report(e, "it has %d sessions", len(was.sessions))
+// applyRelease checks and records that a nickname without sessions entered its grace period, was reserved, or was
+// freed.
+func (m *ownershipModel) applyRelease(e turn.Event, nick *nickState) {
+	if len(nick.sessions) > 0 {
+		m.addViolation(e, "it has %d sessions", len(nick.sessions))
 	}
 	switch e.Why {
 	case turn.GraceOver:
-		n.onTime(e, was.lost.Add(grace))
-		if was.registered != (e.Kind == turn.Reserved) {
-			n.report(e, "registered: %v", was.registered)
+		m.checkOnTime(e, nick.lost.Add(gracePeriod))
+		if nick.registered != (e.Kind == turn.Reserved) {
+			m.addViolation(e, "registered: %v", nick.registered)
 		}
 	case turn.Unused:
-		n.onTime(e, was.since.Add(registration))
+		m.checkOnTime(e, nick.since.Add(registrationPeriod))
 	}
 	switch e.Kind {
 	case turn.Reserved:
-		was.reserved, was.since = true, e.At
+		nick.reserved, nick.since = true, e.At
 	case turn.Freed:
-		delete(n.all, e.Key)
-		n.periods[e.Key] = append(n.periods[e.Key], period{e.ID.Index, ""})
+		delete(m.all, e.Key)
+		m.periods[e.Key] = append(m.periods[e.Key], ownershipPeriod{e.ID.Index, ""})
 	}
 }
 
-// onTime reports an event that came before its time or much later.
-func (n *names) onTime(e turn.Event, due id.Time) {
-	if e.At < due || e.At > due.Add(late) {
-		n.report(e, "it was due at %v", due)
+// checkOnTime records a violation if e occurred before it was due, or more than maxExpiryDelay later.
+func (m *ownershipModel) checkOnTime(e turn.Event, due id.Time) {
+	if e.At < due || e.At > due.Add(maxExpiryDelay) {
+		m.addViolation(e, "it was due at %v", due)
 	}
 }
 
-func (n *names) report(e turn.Event, format string, args ...any) {
-	n.broken = append(n.broken, fmt.Sprintf("%+v: %s", e, fmt.Sprintf(format, args...)))
+func (m *ownershipModel) addViolation(e turn.Event, format string, args ...any) {
+	m.violations = append(m.violations, fmt.Sprintf("%+v: %s", e, fmt.Sprintf(format, args...)))
 }
 
-// anothers reports whether a name was another user's at some index between two.
-func (n *names) anothers(key string, who id.Identity, from, to id.Index) bool {
+// wasOwnedByOther reports whether a different user owned the nickname at any log index in [from, to].
+func (m *ownershipModel) wasOwnedByOther(key string, who id.Identity, from, to id.Index) bool {
 	var owner id.Identity
-	for _, p := range n.periods[key] {
+	for _, p := range m.periods[key] {
 		if p.from > from && owner != "" && owner != who {
 			return true
 		}
@@ -195,17 +197,17 @@ func (n *names) anothers(key string, who id.Identity, from, to id.Index) bool {
 	return owner != "" && owner != who
 }
 
-// compare returns how the names in a state differ from what the events say.
-func (n *names) compare(state []lease.Status) (broken []string) {
+// compareWithState returns the differences between the nicknames in a node's state and those in the model.
+func (m *ownershipModel) compareWithState(state []lease.Status) (violations []string) {
 	for _, s := range state {
-		was := n.all[s.Nick.Key]
-		if was == nil || was.owner != s.Owner || was.token != s.Token || was.registered != s.Registered ||
-			was.reserved != (s.State == lease.Reserved) {
-			broken = append(broken, fmt.Sprintf("the state has %+v, and the events say %+v", s, was))
+		nick := m.all[s.Nick.Key]
+		if nick == nil || nick.owner != s.Owner || nick.token != s.Token || nick.registered != s.Registered ||
+			nick.reserved != (s.State == lease.Reserved) {
+			violations = append(violations, fmt.Sprintf("the state has %+v, and the events say %+v", s, nick))
 		}
 	}
-	if len(state) != len(n.all) {
-		broken = append(broken, fmt.Sprintf("the state has %d names, and the events %d", len(state), len(n.all)))
+	if len(state) != len(m.all) {
+		violations = append(violations, fmt.Sprintf("the state has %d names, and the events %d", len(state), len(m.all)))
 	}
-	return broken
+	return violations
 }

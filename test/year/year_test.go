@@ -25,9 +25,9 @@ func TestMain(m *testing.M) { sim.Main(m) }
 func TestYear(t *testing.T) {
 	long.SkipIfShort(t, "it simulates weeks")
 	for i := range *years {
-		o := Options{Seed: *seed + uint64(i), Acts: *acts}
+		o := Options{Seed: *seed + uint64(i), ActionsPerWeek: *acts}
 		if !long.Enabled() {
-			o.Weeks = 5 // nodes fall behind, are replaced, run out of disk space and move
+			o.Weeks = 5 // enough for nodes to fall behind, be replaced, run out of disk space and move
 		}
 		if *logs {
 			o.Logger = func(node string) hclog.Logger {
@@ -36,7 +36,7 @@ func TestYear(t *testing.T) {
 		}
 		t.Run(fmt.Sprintf("seed=%d", o.Seed), func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) { Play(t, o) })
+			synctest.Test(t, func(t *testing.T) { Run(t, o) })
 		})
 	}
 }

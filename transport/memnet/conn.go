@@ -14,7 +14,7 @@ type conn struct {
 	net           *Net
 	local, remote Addr
 	in, out       *stream
-	accepted      bool  // the other end has dialled
+	accepted      bool  // this is the server end
 	err           error // why this end is closed: net.ErrClosed, or a reset
 	readDeadline  deadline
 	writeDeadline deadline
@@ -22,22 +22,22 @@ type conn struct {
 
 // stream is one direction of a connection, with the data in flight and the received data.
 type stream struct {
-	net      *Net
-	from, to string
-	reader   *conn
-	inFlight []packet
-	lastDue  time.Time
-	timer    *time.Timer
-	stall    *Stall // holds back the packets in flight; may be nil
-	passing  int    // how many of them the stall lets through
-	received []byte
-	ended    bool      // the end of the stream was received
-	ready    sync.Cond // L is the network's mutex
+	net                *Net
+	from, to           string
+	reader             *conn
+	inFlight           []packet
+	lastDue            time.Time
+	timer              *time.Timer
+	stall              *Stall // holds back the packets in flight; may be nil
+	packetsBeforeStall int    // packets that are still delivered before the stall takes effect
+	received           []byte
+	ended              bool      // the end of the stream was received
+	ready              sync.Cond // L is the network's mutex
 }
 
 type packet struct {
 	data  []byte
-	due   time.Time // if zero, as soon as the link is open
+	due   time.Time // delivery time; zero means as soon as the link is open
 	end   bool
 	reset bool
 }
@@ -47,7 +47,7 @@ type deadline struct {
 	timer  *time.Timer
 }
 
-func (n *Net) pairLocked(d direction, local, remote Addr) (near, far *conn) {
+func (n *Net) newConnPairLocked(d direction, local, remote Addr) (near, far *conn) {
 	there := &stream{net: n, from: d.from, to: d.to}
 	back := &stream{net: n, from: d.to, to: d.from}
 	there.ready.L, back.ready.L = &n.mu, &n.mu
@@ -59,7 +59,7 @@ func (n *Net) pairLocked(d direction, local, remote Addr) (near, far *conn) {
 	return near, far
 }
 
-// Read returns received data. It waits until there is any.
+// Read returns received data, blocking until some is available.
 func (c *conn) Read(p []byte) (int, error) {
 	c.net.mu.Lock()
 	defer c.net.mu.Unlock()
@@ -122,7 +122,7 @@ func (c *conn) opError(op string, err error) error {
 	return &net.OpError{Op: op, Net: "memnet", Source: c.local, Addr: c.remote, Err: err}
 }
 
-// failLocked closes this end, so that its users get err.
+// failLocked closes this end, so that reads and writes return err.
 func (c *conn) failLocked(err error) {
 	if c.err == nil || err == net.ErrClosed {
 		c.err = err
@@ -204,7 +204,7 @@ func (h *stream) sendLocked(p packet) {
 		h.lastDue = p.due
 	}
 	h.inFlight = append(h.inFlight, p)
-	h.catchLocked()
+	h.maybeStallLocked()
 	h.deliverLocked()
 }
 
@@ -221,10 +221,10 @@ func (h *stream) deliverLocked() {
 			return
 		}
 		if h.stall != nil {
-			if h.passing == 0 {
+			if h.packetsBeforeStall == 0 {
 				return
 			}
-			h.passing--
+			h.packetsBeforeStall--
 		}
 		h.inFlight = h.inFlight[1:]
 		h.receiveLocked(p)
@@ -251,7 +251,7 @@ func (h *stream) receiveLocked(p packet) {
 			c.failLocked(syscall.ECONNRESET)
 		}
 	case c.err != nil:
-		if len(p.data) > 0 { // like TCP, answer data for a closed end with a reset
+		if len(p.data) > 0 { // like TCP, send a reset when data arrives at a closed end
 			c.out.sendLocked(packet{reset: true})
 		}
 	case p.end:

@@ -9,7 +9,7 @@ type Firewall int
 const (
 	Accept Firewall = iota
 	Reject          // a dial fails at once with ECONNREFUSED
-	Drop            // a dial waits
+	Drop            // a dial blocks
 )
 
 // SetFirewall sets the policy of a host until the next call or HealAll. Reject and Drop also reset the

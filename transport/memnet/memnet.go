@@ -2,10 +2,9 @@
 // listeners and connections, and links that can be cut, delayed and healed. A single connection
 // can be stalled, and a host can have a firewall.
 //
-// It behaves like TCP where this matters to its users. A cut link holds back data, ends of
-// streams and new connections, and delivers all of them in order after it is healed. A crash
-// resets connections. One difference is intended: a write never blocks, because a writer that
-// blocks while it holds a mutex would stop the clock of a testing/synctest bubble.
+// The network behaves like TCP where that matters to its users. A cut link holds back data, EOFs and new connections,
+// and delivers them in order once it is healed. A crash resets connections. Unlike with TCP, a write never blocks,
+// because a writer that blocks while holding a mutex would stop the clock of a testing/synctest bubble.
 //
 // The package uses no sockets and starts no goroutines.
 package memnet
@@ -54,12 +53,11 @@ func New() *Net {
 	}
 }
 
-// Host returns the host with this name. A host needs no creation. Its addresses are
-// "name:port".
+// Host returns the host with the given name. Hosts exist implicitly and have addresses of the form "name:port".
 func (n *Net) Host(name string) *Host { return &Host{net: n, name: name} }
 
-// Cut holds back everything sent in the direction from one host to another until Heal or
-// HealAll.
+// Cut holds back all traffic from one host to another until Heal or HealAll is called. The opposite direction is not
+// affected.
 func (n *Net) Cut(from, to string) { n.setCut(from, to, true) }
 
 // Heal ends a Cut and delivers the data that was held back.
@@ -82,8 +80,7 @@ func (n *Net) HealAll() {
 	n.deliverAllLocked()
 }
 
-// SetLatency delays data that is sent from now on in the direction from one host to another by
-// d. Data never overtakes data that was sent earlier.
+// SetLatency sets the one-way delay for data subsequently sent from one host to another. Data is never reordered.
 func (n *Net) SetLatency(from, to string, d time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -92,9 +89,9 @@ func (n *Net) SetLatency(from, to string, d time.Duration) {
 	n.links[direction{from, to}] = l
 }
 
-// CrashHost ends the process of a host. Its listeners are closed, and its connections and
-// pending dials fail at once with ECONNRESET. The other sides see the reset as soon as the
-// link lets it through. The host can be used again at once, as by a restarted process.
+// CrashHost simulates a crash of the host's process. Its listeners are closed, and its connections and pending dials
+// fail immediately with ECONNRESET. Peers see the reset as soon as the link delivers it. The host can be reused right
+// away, as if the process had restarted.
 func (n *Net) CrashHost(name string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -167,8 +164,8 @@ func (h *Host) Listen(addr string) (net.Listener, error) {
 	return l, nil
 }
 
-// Dial connects to addr. While either direction is cut, it waits for the heal or the end of
-// ctx. If there is no listener, the error is ECONNREFUSED.
+// Dial connects to addr. If either direction is cut, Dial blocks until the link is healed or ctx ends. If there is no
+// listener, the error is ECONNREFUSED.
 func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -185,7 +182,7 @@ func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 		return nil, &net.OpError{Op: "dial", Net: "memnet", Addr: Addr(addr), Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
 	}
 	local := Addr(net.JoinHostPort(h.name, n.freePortLocked()))
-	near, far := n.pairLocked(direction{h.name, host}, local, Addr(addr))
+	near, far := n.newConnPairLocked(direction{h.name, host}, local, Addr(addr))
 	l.queue = append(l.queue, far)
 	l.ready.Signal()
 	return near, nil
@@ -279,7 +276,7 @@ func (l *listener) closeLocked() {
 	if l.net.listeners[string(l.addr)] == l {
 		delete(l.net.listeners, string(l.addr))
 	}
-	for _, c := range l.queue { // they can no longer be accepted
+	for _, c := range l.queue { // queued connections can no longer be accepted
 		c.failLocked(net.ErrClosed)
 		c.out.sendLocked(packet{reset: true})
 	}

@@ -35,7 +35,7 @@ func connectHosts(t *testing.T, n *Net) (a, b net.Conn) {
 	return a, b
 }
 
-func read(t *testing.T, c net.Conn, want string) {
+func expectRead(t *testing.T, c net.Conn, want string) {
 	t.Helper()
 	got := make([]byte, len(want))
 	if _, err := io.ReadFull(c, got); err != nil || string(got) != want {
@@ -84,7 +84,7 @@ func TestCutDelaysDataUntilHeal(t *testing.T) {
 		}
 		b.SetReadDeadline(time.Time{})
 		n.Heal("a", "b")
-		read(t, b, "onetwo")
+		expectRead(t, b, "onetwo")
 		if _, err := b.Read(make([]byte, 1)); err != io.EOF {
 			t.Errorf("then got %v, want EOF", err)
 		}
@@ -100,7 +100,7 @@ func TestCutAffectsOneDirection(t *testing.T) {
 		defer b.Close()
 		n.Cut("a", "b")
 		b.Write([]byte("back"))
-		read(t, a, "back")
+		expectRead(t, a, "back")
 	})
 }
 
@@ -167,7 +167,7 @@ func TestCrashResetsConnectionsAndDials(t *testing.T) {
 	})
 }
 
-func TestCrashIsSeenAfterHeal(t *testing.T) {
+func TestPeerSeesCrashOnlyAfterLinkHeals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New()
 		a, b := connectHosts(t, n)
@@ -185,7 +185,7 @@ func TestCrashIsSeenAfterHeal(t *testing.T) {
 	})
 }
 
-func TestLatencyDelaysAndKeepsOrder(t *testing.T) {
+func TestLatencyDelaysDataWithoutReordering(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New()
 		a, b := connectHosts(t, n)
@@ -196,7 +196,7 @@ func TestLatencyDelaysAndKeepsOrder(t *testing.T) {
 		a.Write([]byte("slow"))
 		n.SetLatency("a", "b", 0)
 		a.Write([]byte("fast"))
-		read(t, b, "slowfast")
+		expectRead(t, b, "slowfast")
 		if took := time.Since(began); took != 30*time.Millisecond {
 			t.Errorf("it took %v", took)
 		}
@@ -233,6 +233,6 @@ func TestDeadlines(t *testing.T) {
 		}
 		a.SetDeadline(time.Time{})
 		a.Write([]byte("x"))
-		read(t, b, "x")
+		expectRead(t, b, "x")
 	})
 }

@@ -2,21 +2,20 @@ package memnet
 
 import "slices"
 
-// Stall holds back one direction of one connection, while the others of its link flow. The
-// connection stays open, as it does behind a relay or when its sender is suspended.
+// Stall holds back one direction of a single connection, without affecting other connections between the same hosts.
+// The connection stays open, as it would behind a proxy or with a suspended sender.
 type Stall struct {
 	net     *Net
 	to      string
 	burst   int
 	halfway bool
 	caught  chan string
-	stream  *stream // nil until a connection is caught
+	stream  *stream // nil until a connection triggers the stall
 }
 
-// Stall catches the next connection that has at least burst bytes in flight to a host. So a
-// large burst selects a large message, on a link with latency. All data in flight and all later
-// data is held back until Release or HealAll. If halfway is set, the writes before the one that
-// completed the burst still arrive.
+// Stall stalls the next connection that has at least burst bytes in flight to the given host. On a link with latency,
+// a large burst value therefore targets a large message. The data in flight and all later data is held back until
+// Release or HealAll. If halfway is set, the writes that precede the triggering write are still delivered.
 func (n *Net) Stall(to string, burst int, halfway bool) *Stall {
 	s := &Stall{net: n, to: to, burst: burst, halfway: halfway, caught: make(chan string, 1)}
 	n.mu.Lock()
@@ -25,7 +24,7 @@ func (n *Net) Stall(to string, burst int, halfway bool) *Stall {
 	return s
 }
 
-// Caught returns a channel that receives the sending host once a connection is caught.
+// Caught returns a channel that receives the name of the sending host when a connection triggers the stall.
 func (s *Stall) Caught() <-chan string { return s.caught }
 
 // Release ends the stall and delivers what was held back. Further calls do nothing.
@@ -43,8 +42,8 @@ func (s *Stall) releaseLocked() {
 	}
 }
 
-// catchLocked stalls the stream if a stall waits for what it has in flight.
-func (h *stream) catchLocked() {
+// maybeStallLocked stalls the stream if its data in flight reaches the threshold of a pending Stall.
+func (h *stream) maybeStallLocked() {
 	for _, s := range h.net.stalls {
 		if h.stall != nil || s.stream != nil || s.to != h.to {
 			continue
@@ -58,9 +57,9 @@ func (h *stream) catchLocked() {
 		}
 		s.stream = h
 		h.stall = s
-		h.passing = 0
+		h.packetsBeforeStall = 0
 		if s.halfway {
-			h.passing = len(h.inFlight) - 1
+			h.packetsBeforeStall = len(h.inFlight) - 1
 		}
 		s.caught <- h.from
 	}

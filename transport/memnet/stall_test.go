@@ -33,7 +33,7 @@ func TestStallHoldsBackOneConnection(t *testing.T) {
 					t.Errorf("caught a connection from %q", from)
 				}
 				otherA.Write([]byte(" and large enough"))
-				read(t, otherB, "small and large enough")
+				expectRead(t, otherB, "small and large enough")
 
 				b.SetReadDeadline(time.Now().Add(time.Hour))
 				if got, err := io.ReadAll(b); string(got) != c.early || err == nil {

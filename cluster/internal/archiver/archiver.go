@@ -18,64 +18,64 @@ import (
 )
 
 const (
-	queueBytes = 32 << 20 // by Batch.Cost: about 75,000 short messages
-	everything = id.Index(math.MaxUint64)
+	maxQueueBytes = 32 << 20 // measured by Batch.Cost; about 75,000 short messages
+	maxIndex      = id.Index(math.MaxUint64)
 )
 
 // Archiver is the archive of a running node. Its methods are safe for concurrent use.
 type Archiver struct {
-	env     *base.Env
-	machine *replica.Machine
-	store   Store         // nil on a node without an archive
-	turn    chan struct{} // holds a value while a goroutine changes the store
-	queued  base.Signal   // the queue has changes
-	hurry   base.Signal   // a caller waits for them, or they fill a batch
-	gap     base.Signal   // there is a new gap
-	doubt   base.Signal   // a snapshot waits to learn what the other nodes have
-	busy    base.Signal   // so much was queued that the queues of the others may be full
-	copied  base.Signal   // rows or erasures have come from elsewhere
+	env             *base.Env
+	machine         *replica.Machine
+	store           Store         // nil on a node without an archive
+	writeLock       chan struct{} // semaphore held by the goroutine that is modifying the store
+	queued          base.Signal   // the queue has changes
+	flushNow        base.Signal   // a caller is waiting for the queued changes, or they fill a batch
+	gapOpened       base.Signal   // there is a new gap
+	snapshotWaiting base.Signal   // a snapshot is waiting to learn the coverage of the other nodes
+	highTraffic     base.Signal   // so much was queued that the other nodes' queues may be full
+	copied          base.Signal   // rows or erasures were backfilled into the store
 
-	others     atomic.Pointer[Others] // nil until Fill runs
-	checkAhead func() error           // calls Check for the store
+	others     atomic.Pointer[Others] // nil until Fill starts
+	checkAhead func() error           // calls CheckNotAhead on the store
 
 	mu        sync.Mutex
-	coverage  archival.Coverage // as if the queue was written
-	applied   id.Index          // by the machine; zero below feature level 3. After a start it lags behind coverage
+	coverage  archival.Coverage // includes the changes that are still queued
+	applied   id.Index          // last applied index, or zero below feature level 3; lags behind coverage after a restart
 	revised   id.Index          // the newest entry that has changed or removed a message
-	queue     []entry           // oldest first; an entry stays until it is written
-	cost      int               // of the queue
-	traffic   int               // queued since busy was last poked
-	stored    id.Index          // Through of the stored coverage
-	builds    int               // see build
-	damaged   bool              // the store waits for Rebuild
-	damagedAt time.Time         // when it was last found damaged
-	failure   error             // of the last change of the store
-	search    search
-	changed   chan struct{} // closed when a write ends, or search changes
+	queue     []queueEntry      // oldest first; an entry stays until it is written
+	queueCost int               // total Batch.Cost of the queue
+	traffic   int               // bytes queued since highTraffic was last signaled
+	stored    id.Index          // the Through index of the coverage in the store
+	repairGen int               // see repairGeneration
+	damaged   bool              // the store needs Rebuild
+	damagedAt time.Time         // when damage was last detected
+	failure   error             // error from the last modification of the store
+	backfill  backfillState
+	changed   chan struct{} // closed when a write finishes or backfill changes
 
-	logged base.Trouble // used with turn
+	loggedErr base.WarningLimiter // guarded by writeLock
 }
 
-// entry is the changes of one entry of the log.
-type entry struct {
-	after, index id.Index // the entries between them have no changes
+// queueEntry holds the archive changes of one log entry.
+type queueEntry struct {
+	after, index id.Index // the log entries between these two indexes have no changes
 	archival.Changes
 }
 
-// search records where the filler has looked for the gaps.
-type search struct {
-	elsewhere  archival.Ranges // other nodes have these entries, also after a crash
-	sought     archival.Ranges // this node's log does not have these
-	unfillable archival.Ranges // see peer.Archive
-	waits      string          // see peer.Archive
+// backfillState records what the backfiller has learned about the missing entries.
+type backfillState struct {
+	onOtherNodes archival.Ranges // entries that other nodes have stored durably
+	notInLog     archival.Ranges // entries that were not found in this node's log
+	unfillable   archival.Ranges // see peer.Archive
+	waitReason   string          // see peer.Archive
 }
 
 // New returns an archiver. store is nil on a node without an archive.
 func New(env *base.Env, m *replica.Machine, store Store, log raft.LogStore, snapshots raft.SnapshotStore) *Archiver {
 	a := &Archiver{
-		env: env, machine: m, store: store, turn: make(chan struct{}, 1), changed: make(chan struct{}),
-		queued: base.NewSignal(), hurry: base.NewSignal(), gap: base.NewSignal(), doubt: base.NewSignal(), busy: base.NewSignal(),
-		copied: base.NewSignal(), checkAhead: func() error { return Check(store, log, snapshots) },
+		env: env, machine: m, store: store, writeLock: make(chan struct{}, 1), changed: make(chan struct{}),
+		queued: base.NewSignal(), flushNow: base.NewSignal(), gapOpened: base.NewSignal(), snapshotWaiting: base.NewSignal(), highTraffic: base.NewSignal(),
+		copied: base.NewSignal(), checkAhead: func() error { return CheckNotAhead(store, log, snapshots) },
 	}
 	if store != nil {
 		a.coverage = store.Coverage()
@@ -84,13 +84,14 @@ func New(env *base.Env, m *replica.Machine, store Store, log raft.LogStore, snap
 	return a
 }
 
-// ErrAhead means that the archive has entries that raft's files lack. New entries would get their indexes, and be taken for a replay.
+// ErrAhead means that the archive contains entries that raft's log and snapshots do not. New entries would reuse
+// their indexes and be skipped as replayed.
 var ErrAhead = errors.New("archive.db is newer than raft.db, so an older copy of that was put back. " +
 	"If the other nodes run, remove this node and let it join anew. Otherwise run moniker recover --from-copy")
 
-// Check returns ErrAhead if a store has entries that a log and its snapshots have never had. store may be nil. A node that
-// has not received any entry yet may begin with an archive.
-func Check(store Store, log raft.LogStore, snapshots raft.SnapshotStore) error {
+// CheckNotAhead returns ErrAhead if store covers entries beyond the last index of the log and its snapshots. store
+// may be nil. A node that has not received any entries yet is allowed to start with an existing archive.
+func CheckNotAhead(store Store, log raft.LogStore, snapshots raft.SnapshotStore) error {
 	last, err := log.LastIndex()
 	kept, e := snapshots.List()
 	for _, s := range kept {
@@ -102,83 +103,83 @@ func Check(store Store, log raft.LogStore, snapshots raft.SnapshotStore) error {
 	return err
 }
 
-// Hooks returns the hooks by which the machine feeds the archive.
-func (a *Archiver) Hooks() replica.Archive {
+// Hooks returns the callbacks through which the state machine updates the archive.
+func (a *Archiver) Hooks() replica.ArchiveHooks {
 	if a.store == nil {
-		return replica.Archive{}
+		return replica.ArchiveHooks{}
 	}
-	return replica.Archive{Applied: a.take, Jumped: a.jump, Sync: a.sync}
+	return replica.ArchiveHooks{Applied: a.enqueueChanges, Restored: a.onSnapshotRestored, Sync: a.awaitArchived}
 }
 
-// take queues the changes of an entry.
-func (a *Archiver) take(index id.Index, c archival.Changes) {
+// enqueueChanges queues the changes of an applied entry. It records a gap instead if the queue is full.
+func (a *Archiver) enqueueChanges(index id.Index, c archival.Changes) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	after := a.coverage.Through
-	a.reachedLocked(index)
+	a.setAppliedLocked(index)
 	if index <= after {
-		return // the log is replayed after a start
+		return // already covered; the log is being replayed after a restart
 	}
 	a.coverage.Through = index
 	if c.Len() == 0 && !c.Begins {
 		return
 	}
 	cost := c.Cost()
-	if a.cost > 0 && a.cost+cost > queueBytes {
-		a.missLocked(archival.Range{After: after, Through: index})
+	if a.queueCost > 0 && a.queueCost+cost > maxQueueBytes {
+		a.addGapLocked(archival.Range{After: after, Through: index})
 		return
 	}
-	a.queue, a.cost = append(a.queue, entry{after, index, c}), a.cost+cost
+	a.queue, a.queueCost = append(a.queue, queueEntry{after, index, c}), a.queueCost+cost
 	if c.Revises() {
 		a.revised = index
 	}
-	a.queued.Poke()
-	if a.cost >= batchBytes {
-		a.hurry.Poke()
+	a.queued.Notify()
+	if a.queueCost >= batchBytes {
+		a.flushNow.Notify()
 	}
 	a.traffic += cost
-	if a.traffic >= queueBytes/16 {
+	if a.traffic >= maxQueueBytes/16 {
 		a.traffic = 0
-		a.busy.Poke()
+		a.highTraffic.Notify()
 	}
 }
 
-// jump records that a snapshot has replaced the state.
-func (a *Archiver) jump(index id.Index) {
+// onSnapshotRestored records that a snapshot has replaced the state. The skipped entries become a gap.
+func (a *Archiver) onSnapshotRestored(index id.Index) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.reachedLocked(index)
+	a.setAppliedLocked(index)
 	if index > a.coverage.Through {
-		a.missLocked(archival.Range{After: a.coverage.Through, Through: index})
+		a.addGapLocked(archival.Range{After: a.coverage.Through, Through: index})
 		a.coverage.Through = index
 	}
 }
 
-// reachedLocked records what the machine has applied.
-func (a *Archiver) reachedLocked(index id.Index) {
+// setAppliedLocked records the last index that the state machine has applied.
+func (a *Archiver) setAppliedLocked(index id.Index) {
 	if a.applied == 0 {
-		a.gap.Poke() // the last process may have left one
+		a.gapOpened.Notify() // the previous process may have left a gap
 	}
 	a.applied = index
 }
 
-func (a *Archiver) missLocked(r archival.Range) {
+func (a *Archiver) addGapLocked(r archival.Range) {
 	a.coverage.Gaps = a.coverage.Gaps.With(r).Coarse()
-	a.gap.Poke()
+	a.gapOpened.Notify()
 }
 
-// writtenLocked returns the coverage of what is in the store, and the entries without changes after it.
-func (a *Archiver) writtenLocked() archival.Coverage {
+// writtenCoverageLocked returns the coverage of the store, extended over any following entries that have no changes.
+func (a *Archiver) writtenCoverageLocked() archival.Coverage {
 	if len(a.queue) == 0 {
 		return a.coverage
 	}
-	return upTo(a.coverage, a.queue[0].after)
+	return truncateCoverage(a.coverage, a.queue[0].after)
 }
 
-// upTo returns the part of a coverage up to an entry.
-func upTo(c archival.Coverage, index id.Index) archival.Coverage {
+// truncateCoverage returns the part of c up to and including index.
+func truncateCoverage(c archival.Coverage, index id.Index) archival.Coverage {
 	c.Through = index
-	return c.Filled(archival.Range{After: index, Through: everything})
+	return c.Filled(archival.Range{After: index, Through: maxIndex})
 }
 
 // notifyLocked wakes the callers of await.
@@ -187,7 +188,7 @@ func (a *Archiver) notifyLocked() {
 	a.changed = make(chan struct{})
 }
 
-// await calls done under the lock until it returns true or an error, and has the queue written meanwhile.
+// await requests a flush of the queue, and blocks until done returns true or an error. It calls done with a.mu held.
 func (a *Archiver) await(ctx context.Context, done func() (bool, error)) error {
 	for first := true; ; first = false {
 		a.mu.Lock()
@@ -197,8 +198,8 @@ func (a *Archiver) await(ctx context.Context, done func() (bool, error)) error {
 		if ok || err != nil {
 			return err
 		}
-		if first { // each turn of Run ends the wait below, so that more pokes would be a busy loop
-			a.hurry.Poke()
+		if first { // every iteration of Run wakes the select below, so signaling each time would busy-loop
+			a.flushNow.Notify()
 		}
 		select {
 		case <-changed:
@@ -210,12 +211,12 @@ func (a *Archiver) await(ctx context.Context, done func() (bool, error)) error {
 	}
 }
 
-// awaitFilled returns nil when the archive has no gap that may be filled soon.
-func (a *Archiver) awaitFilled(ctx context.Context) error {
-	return a.await(ctx, func() (bool, error) { return !a.expectsRowsLocked(), nil })
+// awaitBackfill blocks until the archive has no gap that is expected to be filled soon.
+func (a *Archiver) awaitBackfill(ctx context.Context) error {
+	return a.await(ctx, func() (bool, error) { return !a.isBackfillingLocked(), nil })
 }
 
-// Report returns the condition of the archive. It does not block.
+// Report returns the status of the archive. It does not block.
 func (a *Archiver) Report() peer.Archive {
 	a.mu.Lock()
 	r := a.reportLocked()
@@ -230,21 +231,21 @@ func (a *Archiver) reportLocked() peer.Archive {
 	if a.applied == 0 {
 		return peer.Archive{}
 	}
-	r := peer.Archive{Kept: true, Coverage: a.writtenLocked(), Stored: a.stored, Queued: uint64(a.cost * 100 / queueBytes)}
+	r := peer.Archive{Kept: true, Coverage: a.writtenCoverageLocked(), Stored: a.stored, Queued: uint64(a.queueCost * 100 / maxQueueBytes)}
 	r.Gaps = a.coverage.Gaps
-	if a.damaged { // only the repair shows what is left
+	if a.damaged { // the remaining coverage is unknown until the repair finishes
 		r.Gaps = r.Gaps.With(archival.Range{Through: a.coverage.Through})
 		r.Stored = 0
 	}
-	if lacks := r.Lacks(); len(lacks) > 0 {
-		r.Sought = a.search.sought.Within(lacks)
-		r.Unfillable = a.search.unfillable.Within(lacks)
-		r.Waits = a.search.waits
+	if uncovered := r.Lacks(); len(uncovered) > 0 {
+		r.Sought = a.backfill.notInLog.Within(uncovered)
+		r.Unfillable = a.backfill.unfillable.Within(uncovered)
+		r.Waits = a.backfill.waitReason
 	}
 	if a.failure != nil {
 		r.Trouble = a.failure.Error()
 		if !r.Complete() {
-			r.Waits = errUnwritten.Error()
+			r.Waits = errNotWritable.Error()
 		}
 	}
 	return r

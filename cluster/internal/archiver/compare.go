@@ -11,62 +11,62 @@ import (
 	"moniker/fsm/id"
 )
 
-// A pass over ten million short messages takes about 18 hours.
+// At this rate, comparing ten million short messages takes about 18 hours.
 const (
-	compareEvery = time.Minute
-	compareBytes = 4 << 20 // by Batch.Cost
+	compareInterval = time.Minute
+	compareBytes    = 4 << 20 // amount per comparison, measured by Batch.Cost
 )
 
-// compareRegularly compares a part of the archive each minute, until ctx ends.
-func (f *filler) compareRegularly(ctx context.Context) {
-	for base.Pause(ctx, compareEvery); ctx.Err() == nil; base.Pause(ctx, compareEvery) {
-		f.compare(ctx)
+// compareLoop compares one range of the archive with a peer every minute, until ctx is done.
+func (f *backfiller) compareLoop(ctx context.Context) {
+	for base.Sleep(ctx, compareInterval); ctx.Err() == nil; base.Sleep(ctx, compareInterval) {
+		f.compareNextRange(ctx)
 	}
 }
 
-// compare compares the next part of the archive with one other node, and takes that node's rows if they
-// differ. The other node repairs itself in the same way. Reading also checks the rows' checksums, so a
-// node that is alone reads as well.
-func (f *filler) compare(ctx context.Context) {
-	f.begin()
+// compareNextRange compares the next range of the archive with one peer, and copies the peer's rows if they differ.
+// The peer repairs itself in the same way. A node without peers still reads the range, because reading verifies the
+// rows' checksums.
+func (f *backfiller) compareNextRange(ctx context.Context) {
+	f.beginRound()
 	own := f.a.Report()
-	if !own.Kept || f.a.expectsRows() {
+	if !own.Kept || f.a.isBackfilling() {
 		return
 	}
-	var with report
+	var other peerReport
 	through := own.Through
-	for _, r := range f.survey(ctx) {
-		if r.knowsAsMuchAs(own) {
-			with, through = r, min(own.Through, r.Through)
+	for _, r := range f.pollPeers(ctx) {
+		if r.hasNoExtraGaps(own) {
+			other, through = r, min(own.Through, r.Through)
 		}
 	}
-	v := versions{f.checked, archival.End(through)}
-	p, err := f.a.page(ctx, v, compareBytes)
+	v := versionRange{f.comparedThrough, archival.End(through)}
+	p, err := f.a.readPage(ctx, v, compareBytes)
 	if err != nil {
-		return // the archiver has noticed it if that is damage
+		return // if the error is damage, a repair has already been requested
 	}
-	f.checked = p.Reached
+	f.comparedThrough = p.Reached
 	if p.Reached == v.Through {
-		f.checked = id.Event{}
+		f.comparedThrough = id.Event{}
 	}
 	var mine digest
 	mine.add(p.Batch)
-	if with.Kept && p.Reached.After(v.After) {
-		f.repair(ctx, with, versions{v.After, p.Reached}, mine)
+	if other.Kept && p.Reached.After(v.After) {
+		f.repairFromPeer(ctx, other, versionRange{v.After, p.Reached}, mine)
 	}
 }
 
-// repair takes the rows of another node if its digest is another. Rows that change meanwhile make digests
-// differ too, and then the copy changes nothing.
-func (f *filler) repair(ctx context.Context, from report, v versions, mine digest) {
-	asking, cancel := f.Timing.Within(ctx, pageTime)
+// repairFromPeer copies a peer's rows in the range v if the peer's digest differs from the local one. Concurrent
+// changes can also make the digests differ, in which case the copy has no effect.
+func (f *backfiller) repairFromPeer(ctx context.Context, from peerReport, v versionRange, mine digest) {
+	callCtx, cancel := f.Timing.WithTimeout(ctx, pageTimeout)
 	defer cancel()
 	var theirs digest
-	answer, err := f.Peers.Call(asking, from.node, peer.MsgDigest, peer.Encode(&v))
-	if errors.Join(err, peer.Decode(answer, &theirs)) != nil || theirs == mine || f.copy(ctx, &from, v) != nil {
+	answer, err := f.Peers.Call(callCtx, from.node, peer.MsgDigest, peer.Encode(&v))
+	if errors.Join(err, peer.Decode(answer, &theirs)) != nil || theirs == mine || f.copyVersionRange(ctx, &from, v) != nil {
 		return
 	}
-	if now, err := f.a.digest(ctx, v); err == nil && now.Count > mine.Count {
-		f.a.env.Log.Warn("the archive lacked rows that another node has, and has taken them", "from", f.name(from.node), "rows", now.Count-mine.Count)
+	if now, err := f.a.computeDigest(ctx, v); err == nil && now.Count > mine.Count {
+		f.a.env.Log.Warn("the archive lacked rows that another node has, and has taken them", "from", f.nodeName(from.node), "rows", now.Count-mine.Count)
 	}
 }

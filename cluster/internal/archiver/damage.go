@@ -11,43 +11,44 @@ import (
 )
 
 const (
-	repairWait = time.Second // readers wait so long after damage was found, which is enough for one row
-	maxRepairs = 100         // in one read
-	maxChecks  = 5           // in one call of Check, each after the repair of what the last has found
-	checkEvery = 24 * time.Hour
-	checkRetry = time.Hour
+	repairWait         = time.Second // how long readers wait after damage is detected; enough to repair one row
+	maxRepairs         = 100         // max repairs that one read waits for
+	maxChecks          = 5           // max rounds of checking and repairing in one call of Check
+	checkInterval      = 24 * time.Hour
+	checkRetryInterval = time.Hour
 )
 
 var errRebuilt = errors.New("the archive was found damaged meanwhile")
 
-// build returns a number that changes when the store is found damaged, and again when it is repaired.
-func (a *Archiver) build() int {
+// repairGeneration returns a number that changes when the store is found damaged, and again when it is repaired.
+func (a *Archiver) repairGeneration() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.builds
+	return a.repairGen
 }
 
-// noticed asks for a repair if err says that the store is damaged. builds is from before the call that has failed, because
-// a repair since then has dealt with the error.
-func (a *Archiver) noticed(builds int, err error) {
+// requestRepairIfDamaged requests a repair if err wraps archival.ErrDamaged. generation is the value of
+// repairGeneration from before the failed call. If it has changed since, the damage has already been handled and err
+// is ignored.
+func (a *Archiver) requestRepairIfDamaged(generation int, err error) {
 	a.mu.Lock()
-	first := errors.Is(err, archival.ErrDamaged) && !a.damaged && builds == a.builds
+	first := errors.Is(err, archival.ErrDamaged) && !a.damaged && generation == a.repairGen
 	if first {
 		a.damaged = true
 		a.damagedAt = time.Now()
-		a.builds++
-		a.search = search{}
+		a.repairGen++
+		a.backfill = backfillState{}
 		a.notifyLocked()
 	}
 	a.mu.Unlock()
 	if first {
 		a.env.Log.Warn("the archive is damaged, and this node repairs it; check its disk", "error", err)
-		a.hurry.Poke()
+		a.flushNow.Notify()
 	}
 }
 
-// rebuild repairs a damaged store. Entries that the store no longer covers become gaps.
-func (a *Archiver) rebuild(ctx context.Context) error {
+// rebuildIfDamaged repairs a damaged store. Entries that the store no longer covers become gaps.
+func (a *Archiver) rebuildIfDamaged(ctx context.Context) error {
 	a.mu.Lock()
 	damaged := a.damaged
 	a.mu.Unlock()
@@ -55,9 +56,9 @@ func (a *Archiver) rebuild(ctx context.Context) error {
 		return nil
 	}
 	if err := a.store.Rebuild(ctx); err != nil {
-		return fmt.Errorf("rebuild it: %v", err) // not ErrDamaged, so that it is logged
+		return fmt.Errorf("rebuild it: %v", err) // does not wrap ErrDamaged, so that the error is logged
 	}
-	if err := a.checkAhead(); errors.Is(err, ErrAhead) { // the damage has hidden the coverage at the start
+	if err := a.checkAhead(); errors.Is(err, ErrAhead) { // at startup, the damage hid the coverage from this check
 		a.env.Halt(err)
 		return err
 	}
@@ -70,13 +71,14 @@ func (a *Archiver) rebuild(ctx context.Context) error {
 	c.Gaps = c.Gaps.Union(beyond)
 	a.coverage = c
 	a.damaged, a.failure = false, nil
-	a.builds++
-	a.gap.Poke()
+	a.repairGen++
+	a.gapOpened.Notify()
 	a.notifyLocked()
 	return nil
 }
 
-// awaitRepair returns when done reports true under the lock, and at the latest repairWait after damage was found.
+// awaitRepair blocks until done returns true, or until repairWait has elapsed since the damage was detected. It calls
+// done with a.mu held.
 func (a *Archiver) awaitRepair(ctx context.Context, done func() bool) {
 	a.mu.Lock()
 	deadline := a.damagedAt.Add(repairWait)
@@ -88,74 +90,76 @@ func (a *Archiver) awaitRepair(ctx context.Context, done func() bool) {
 	}
 }
 
-// repairedLocked reports whether the store can be read.
-func (a *Archiver) repairedLocked() bool { return !a.damaged }
+// isRepairedLocked reports whether the store can be read.
+func (a *Archiver) isRepairedLocked() bool { return !a.damaged }
 
-// refilledLocked reports whether the store also has all back that a member can give.
-func (a *Archiver) refilledLocked() bool {
+// isBackfilledLocked reports whether the store is undamaged and has recovered everything that the members can supply.
+func (a *Archiver) isBackfilledLocked() bool {
 	return !a.damaged && !a.reportLocked().Seeking()
 }
 
-// acrossRepairs calls read, and again after each repair that has interrupted it. It first waits for ready, as awaitRepair does.
-// It returns archival.ErrIncomplete if a repair takes longer.
-func (a *Archiver) acrossRepairs(ctx context.Context, ready func() bool, read func() error) error {
+// retryAcrossRepairs calls read, and retries whenever damage or a repair interrupts it. Before each attempt it waits
+// for ready to return true, but no longer than repairWait after the damage was detected. It returns
+// archival.ErrIncomplete if the repair takes longer.
+func (a *Archiver) retryAcrossRepairs(ctx context.Context, ready func() bool, read func() error) error {
 	for range maxRepairs {
 		a.awaitRepair(ctx, ready)
 		a.mu.Lock()
-		builds, damaged := a.builds, a.damaged
+		generation, damaged := a.repairGen, a.damaged
 		a.mu.Unlock()
 		if damaged {
 			break
 		}
 		err := read()
-		a.noticed(builds, err)
-		if a.build() == builds {
+		a.requestRepairIfDamaged(generation, err)
+		if a.repairGeneration() == generation {
 			return err
 		}
 	}
 	return archival.ErrIncomplete
 }
 
-// Check reads the whole archive of this node, and returns when the damage that it has found is repaired as far as the
-// file allows. Report then has the gaps and holes. found describes the damage, and is empty if there was none.
+// Check verifies this node's whole archive, and returns once any damage has been repaired as far as the file allows.
+// Report then lists the remaining gaps and holes. found describes the damage, and is empty if there was none.
 func (a *Archiver) Check(ctx context.Context) (found string, err error) {
 	if !a.Report().Kept {
 		return "", archival.ErrNone
 	}
-	store, can := a.store.(Checker)
-	if !can {
+	store, ok := a.store.(Checker)
+	if !ok {
 		return "", nil
 	}
 	for range maxChecks {
-		if err := a.change(ctx, a.eraseInLost); err != nil && !errors.Is(err, archival.ErrDamaged) { // it repairs first
+		if err := a.modifyStore(ctx, a.writeErasuresForLostRanges); err != nil && !errors.Is(err, archival.ErrDamaged) { // this also repairs any known damage
 			return found, err
 		}
-		builds := a.build()
+		generation := a.repairGeneration()
 		err = store.Check(ctx)
 		if !errors.Is(err, archival.ErrDamaged) {
-			a.awaitRepair(ctx, a.refilledLocked)
+			a.awaitRepair(ctx, a.isBackfilledLocked)
 			return found, err
 		}
 		if found == "" {
 			found = err.Error()
 		}
-		a.noticed(builds, err)
+		a.requestRepairIfDamaged(generation, err)
 	}
 	return found, err
 }
 
-// checkRegularly checks the archive after the start, because a power cut may have lost writes, and then daily, until ctx ends.
-func (a *Archiver) checkRegularly(ctx context.Context) {
+// checkLoop checks the archive at startup and then daily, until ctx is done. The startup check is needed because a
+// power failure may have lost writes.
+func (a *Archiver) checkLoop(ctx context.Context) {
 	select {
 	case <-ctx.Done():
 	case <-a.env.Ready.Done():
 	}
-	for a.awaitFilled(ctx) == nil && ctx.Err() == nil {
-		pause := checkEvery
+	for a.awaitBackfill(ctx) == nil && ctx.Err() == nil {
+		pause := checkInterval
 		if _, err := a.Check(ctx); err != nil && !errors.Is(err, archival.ErrNone) && ctx.Err() == nil {
 			a.env.Log.Warn("the archive could not be checked, so this node tries again", "error", err)
-			pause = checkRetry
+			pause = checkRetryInterval
 		}
-		base.Pause(ctx, pause)
+		base.Sleep(ctx, pause)
 	}
 }

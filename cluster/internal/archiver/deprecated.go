@@ -2,9 +2,10 @@ package archiver
 
 import "context"
 
-// Throttle calls hold(true) while new messages must not pass, and then hold(false), until ctx ends.
+// Throttle calls hold(true) when new messages must be held back, and hold(false) when they may resume. It runs until
+// ctx is done.
 //
-// Deprecated: WatchPressure also gives the reason.
+// Deprecated: Use WatchPressure, which also reports the reason.
 func (a *Archiver) Throttle(ctx context.Context, others Others, hold func(bool)) {
 	a.WatchPressure(ctx, others, func(reason error) { hold(reason != nil) })
 }

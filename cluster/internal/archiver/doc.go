@@ -1,31 +1,34 @@
-// Package archiver keeps this node's archive: it writes what the applied entries change, fills gaps from
-// the other nodes or from the log, and compares with the others. Package archival has the rules of its content.
+// Package archiver maintains this node's archive. It writes the changes of applied log entries, backfills gaps from
+// other nodes or from the log, and compares the archive with those of other nodes. Package archival defines the rules
+// for the archive's content.
 //
 // # Invariants
 //
-//   - Applying never waits for the archive. Changes go into a bounded queue, and a change that does not
+//   - Applying a log entry never waits for the archive. Changes go into a bounded queue, and a change that does not
 //     fit leaves a gap.
-//   - The queue is written before anything else is done to the store.
+//   - The queue is flushed before any other modification of the store.
 //   - The stored coverage never claims an entry whose changes are not stored.
-//   - A snapshot counts only when no change before it is in this node's log alone (Sync).
-//   - A reader sees every change that View has shown. It gets no row from before the end of a gap, because
-//     the row may have been erased in the gap. A hole hides nothing.
-//   - A gap or hole is unfillable when every member has said that neither its archive nor its log has it. It
-//     then holds nothing else back, and stays until a backup fills it or an operator accepts the loss.
+//   - The Sync hook lets a snapshot complete only when every earlier change is stored somewhere besides this node's
+//     log.
+//   - A reader sees every change that was visible through View. It gets no rows older than the end of a gap, because
+//     an entry in the gap may have erased them. A hole does not hide other rows.
+//   - A gap or hole is unfillable once every member has reported that neither its archive nor its log has the
+//     entries. An unfillable range blocks nothing else. It remains until a backup fills it or an operator accepts the
+//     loss.
 //
 // # Files
 //
-//	store.go     what an archive's storage must do
+//	store.go     the storage interface
 //	archiver.go  the queue and the coverage
-//	write.go     the only code that changes the store
-//	read.go      readers
-//	backup.go    the copy for a backup, and filling from one
-//	damage.go    checks and repairs of the store
-//	serve.go     answers to other nodes
+//	write.go     the only code that modifies the store
+//	read.go      queries
+//	backup.go    exporting to and importing from a backup
+//	damage.go    checking and repairing the store
+//	serve.go     handlers for requests from other nodes
 //	fetch.go     copying from another node
-//	fill.go      closing gaps and holes
-//	loss.go      entries that no member has whole
-//	state.go     what the state knows of them
-//	compare.go   finding and repairing differences
-//	pressure.go  when posts must wait
+//	fill.go      backfilling gaps and holes
+//	loss.go      entries that no member has completely
+//	state.go     recovering such entries from the state machine
+//	compare.go   finding and repairing differences between nodes
+//	pressure.go  backpressure on new messages
 package archiver

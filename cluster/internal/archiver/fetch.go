@@ -10,50 +10,50 @@ import (
 	"moniker/fsm/id"
 )
 
-// wholeEntries returns the last entry of which no event is after a position.
-func wholeEntries(at id.Event) id.Index {
+// lastCompleteEntry returns the index of the last log entry whose events are all at or before the given position.
+func lastCompleteEntry(at id.Event) id.Index {
 	if at == archival.End(at.Index) || at.Index == 0 {
 		return at.Index
 	}
 	return at.Index - 1
 }
 
-// copyEntries stores the rows and erasures that another node has of some entries. It returns that node's coverage, with
-// the gaps and holes that it has found meanwhile.
-func (f *filler) copyEntries(ctx context.Context, from report, entries archival.Ranges) (archival.Coverage, error) {
+// copyEntries copies the rows and erasures of the given entries from a peer. It returns the peer's coverage,
+// including any gaps and holes that the peer discovered during the copy.
+func (f *backfiller) copyEntries(ctx context.Context, from peerReport, entries archival.Ranges) (archival.Coverage, error) {
 	for _, r := range entries {
-		if err := f.copy(ctx, &from, versionsOf(r)); err != nil {
-			return from.Coverage, fmt.Errorf("copy from %s: %w", f.name(from.node), err)
+		if err := f.copyVersionRange(ctx, &from, toVersionRange(r)); err != nil {
+			return from.Coverage, fmt.Errorf("copy from %s: %w", f.nodeName(from.node), err)
 		}
 	}
 	return from.Coverage, nil
 }
 
-// copy stores the rows and erasures that another node has between two versions, and adds what its pages lack to its report.
-// Each page closes as much of the gaps as that node has, so a copy that is interrupted continues where it was.
-func (f *filler) copy(ctx context.Context, from *report, v versions) error {
-	has := archival.Ranges{{After: v.After.Index, Through: everything}} // what the node had during all pages
+// copyVersionRange copies the rows and erasures in the range v from a peer. It adds the gaps and holes that the pages
+// report to *from. The local gaps shrink after every page, so an interrupted copy resumes where it stopped.
+func (f *backfiller) copyVersionRange(ctx context.Context, from *peerReport, v versionRange) error {
+	has := archival.Ranges{{After: v.After.Index, Through: maxIndex}} // the entries that the peer covered in every page so far
 	for v.Through.After(v.After) {
-		p, err := f.fetch(ctx, from.node, v)
+		p, err := f.fetchPage(ctx, from.node, v)
 		if err != nil {
 			return err
 		}
 		v.After, has = p.Reached, has.Within(p.Has)
 		from.Gaps, from.Holes = from.Gaps.Union(p.Gaps), from.Holes.Union(p.Holes)
-		if err := f.store(ctx, p.Batch, has.Within(archival.Ranges{{Through: wholeEntries(p.Reached)}})); err != nil {
+		if err := f.storeBatch(ctx, p.Batch, has.Within(archival.Ranges{{Through: lastCompleteEntry(p.Reached)}})); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// fetch returns a page of another node, joined from its parts.
-func (f *filler) fetch(ctx context.Context, node id.Node, v versions) (page, error) {
-	p, err := f.fetchPart(ctx, node, pageRequest{versions: v, InParts: true})
+// fetchPage fetches one page from a peer, reassembling it if it is sent in parts.
+func (f *backfiller) fetchPage(ctx context.Context, node id.Node, v versionRange) (changesPage, error) {
+	p, err := f.fetchPart(ctx, node, pageRequest{versionRange: v, InParts: true})
 	v.Through = p.Reached
 	for err == nil && p.NextPlace != "" {
-		var part page
-		part, err = f.fetchPart(ctx, node, pageRequest{versions: v, InParts: true, FromPlace: p.NextPlace})
+		var part changesPage
+		part, err = f.fetchPart(ctx, node, pageRequest{versionRange: v, InParts: true, FromPlace: p.NextPlace})
 		if err == nil && part.Reached != p.Reached {
 			err = errors.New("its page has changed")
 		}
@@ -64,9 +64,10 @@ func (f *filler) fetch(ctx context.Context, node id.Node, v versions) (page, err
 	return p, err
 }
 
-// fetchPart returns the answer of another node, once this node has applied all that is in it or missing from it.
-func (f *filler) fetchPart(ctx context.Context, node id.Node, request pageRequest) (p page, err error) {
-	ctx, cancel := f.Timing.Within(ctx, pageTime)
+// fetchPart fetches one part of a page from a peer. Before returning, it waits until this node has applied every
+// entry that added rows to the page or removed rows from it.
+func (f *backfiller) fetchPart(ctx context.Context, node id.Node, request pageRequest) (p changesPage, err error) {
+	ctx, cancel := f.Timing.WithTimeout(ctx, pageTimeout)
 	defer cancel()
 	answer, err := f.Peers.Call(ctx, node, peer.MsgRows, peer.Encode(&request))
 	if err == nil {

@@ -22,12 +22,12 @@ import (
 )
 
 const (
-	fillPause    = 250 * time.Millisecond // after a round that has left a gap, at first
+	fillPause    = 250 * time.Millisecond // initial pause after a round that leaves a gap
 	maxFillPause = 5 * time.Second
-	pageTime     = 10 * time.Second // for one page from another node
+	pageTimeout  = 10 * time.Second // for fetching one page from a peer
 )
 
-// Others connects an archiver with the rest of its node, and with the other nodes.
+// Others holds the parts of the node that an archiver needs to reach its peers and to read the raft log.
 type Others struct {
 	View   *view.View
 	Timing *timing.Timing
@@ -38,23 +38,24 @@ type Others struct {
 	Snapshots raft.SnapshotStore
 }
 
-// report describes the archive of another member. That of a member that did not answer is zero.
-type report struct {
+// peerReport is the archive status of another member. Archive is zero if the member did not respond.
+type peerReport struct {
 	node id.Node
 	peer.Archive
 }
 
-// knowsAsMuchAs reports whether the member has no gap that an archive does not have. Otherwise it may have rows that were erased.
-func (r report) knowsAsMuchAs(own peer.Archive) bool {
+// hasNoExtraGaps reports whether the peer has an archive whose gaps are all gaps in the local archive too. A peer
+// with additional gaps may have missed an erasure, and still hold the erased rows.
+func (r peerReport) hasNoExtraGaps(own peer.Archive) bool {
 	return r.Kept && len(r.Gaps.Without(own.Gaps...)) == 0
 }
 
-// ask returns the reports of the other members, in a random order.
-func (o Others) ask(ctx context.Context, self id.Node) []report {
-	ctx, cancel := o.Timing.Within(ctx, base.AskTimeout)
+// fetchPeerReports returns the archive status of the other members, in random order.
+func (o Others) fetchPeerReports(ctx context.Context, self id.Node) []peerReport {
+	ctx, cancel := o.Timing.WithTimeout(ctx, base.RPCTimeout)
 	defer cancel()
 	nodes := slices.DeleteFunc(o.View.Nodes(), func(n id.Node) bool { return n == self || o.View.IsRemoved(n) })
-	all := make([]report, len(nodes))
+	all := make([]peerReport, len(nodes))
 	for i, r := range o.Peers.Reports(ctx, nodes) {
 		all[i].node = nodes[i]
 		if r != nil {
@@ -65,124 +66,126 @@ func (o Others) ask(ctx context.Context, self id.Node) []report {
 	return all
 }
 
-// filler closes the gaps and holes of an archive. One goroutine uses it.
-type filler struct {
+// backfiller fills the gaps and holes of an archive. It is not safe for concurrent use.
+type backfiller struct {
 	*Others
-	a       *Archiver
-	builds  int                         // when the round began
-	taken   map[id.Node]archival.Ranges // entries whose remains were copied from a member that had sought them in vain
-	saved   archival.Ranges             // entries whose remains were taken from the state
-	checked id.Event                    // the version up to which this pass has compared
+	a                 *Archiver
+	repairGen         int                         // Archiver.repairGen at the start of the round
+	salvagedFromPeer  map[id.Node]archival.Ranges // entries whose surviving rows were copied from a peer that could not complete them either
+	salvagedFromState archival.Ranges             // entries whose surviving messages were copied from the state machine
+	comparedThrough   id.Event                    // the last version compared with a peer in the current pass
 }
 
-func (a *Archiver) newFiller() *filler {
-	return &filler{Others: a.others.Load(), a: a, builds: a.build(), taken: map[id.Node]archival.Ranges{}}
+func (a *Archiver) newBackfiller() *backfiller {
+	return &backfiller{Others: a.others.Load(), a: a, repairGen: a.repairGeneration(), salvagedFromPeer: map[id.Node]archival.Ranges{}}
 }
 
-// begin begins a round. Damage since the last one may have taken what was copied.
-func (f *filler) begin() {
-	if builds := f.a.build(); builds != f.builds {
-		f.builds = builds
-		clear(f.taken)
-		f.saved = nil
+// beginRound starts a backfill round. If the store was damaged since the last round, it forgets what was salvaged,
+// because the damage may have destroyed those rows.
+func (f *backfiller) beginRound() {
+	if generation := f.a.repairGeneration(); generation != f.repairGen {
+		f.repairGen = generation
+		clear(f.salvagedFromPeer)
+		f.salvagedFromState = nil
 	}
 }
 
-// Fill closes gaps and holes, checks the archive and compares it with the other nodes, until ctx ends.
+// Fill fills gaps and holes, checks the archive for damage, and compares it with the other nodes, until ctx is done.
 func (a *Archiver) Fill(ctx context.Context, others Others) {
 	if a.store == nil {
 		return
 	}
 	a.others.Store(&others)
-	var beside sync.WaitGroup
-	defer beside.Wait()
-	beside.Go(func() { a.scrubAfterCopies(ctx) })
-	beside.Go(func() { a.checkRegularly(ctx) })
-	beside.Go(func() { a.newFiller().surveyForSnapshots(ctx) })
-	beside.Go(func() { a.newFiller().compareRegularly(ctx) })
-	beside.Go(func() { a.newFiller().refillLost(ctx) })
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { a.scrubAfterBackfill(ctx) })
+	wg.Go(func() { a.checkLoop(ctx) })
+	wg.Go(func() { a.newBackfiller().pollPeersForSnapshots(ctx) })
+	wg.Go(func() { a.newBackfiller().compareLoop(ctx) })
+	wg.Go(func() { a.newBackfiller().recoverLostLoop(ctx) })
 	for ctx.Err() == nil {
 		if r := a.Report(); r.Kept && !r.Complete() {
-			a.newFiller().fillAll(ctx)
+			a.newBackfiller().backfillUntilComplete(ctx)
 		}
 		select {
 		case <-ctx.Done():
-		case <-a.gap:
+		case <-a.gapOpened:
 		}
 	}
 }
 
-// scrubAfterCopies scrubs the archive after a copy, until ctx ends. The node's rounds may be past an erasure that arrives only now. It
-// also scrubs once after the start, because the last process may not have done so.
-func (a *Archiver) scrubAfterCopies(ctx context.Context) {
-	for again := a.env.Ready.Done(); ; again = nil {
+// scrubAfterBackfill scrubs the archive whenever data was backfilled, until ctx is done. This is needed because the
+// node's regular scrub rounds may already have passed a backfilled erasure. It also scrubs once at startup, in case
+// the previous process exited before scrubbing.
+func (a *Archiver) scrubAfterBackfill(ctx context.Context) {
+	for ready := a.env.Ready.Done(); ; ready = nil {
 		select {
 		case <-ctx.Done():
 			return
-		case <-again:
+		case <-ready:
 		case <-a.copied:
 		}
 		for err := a.Scrub(ctx); err != nil && !errors.Is(err, archival.ErrSetAside) && ctx.Err() == nil; err = a.Scrub(ctx) {
-			base.Pause(ctx, compareEvery)
+			base.Sleep(ctx, compareInterval)
 		}
 	}
 }
 
-// surveyForSnapshots asks the other members while a snapshot waits, until ctx ends. The next round or comparison
-// may be minutes away.
-func (f *filler) surveyForSnapshots(ctx context.Context) {
+// pollPeersForSnapshots polls the other members whenever a snapshot is waiting for their coverage, until ctx is done.
+// Otherwise the snapshot could wait minutes for the next backfill round or comparison.
+func (f *backfiller) pollPeersForSnapshots(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-f.a.doubt:
+		case <-f.a.snapshotWaiting:
 		}
-		f.begin()
-		f.survey(ctx)
-		base.Pause(ctx, idleWork)
+		f.beginRound()
+		f.pollPeers(ctx)
+		base.Sleep(ctx, idleInterval)
 	}
 }
 
-// fillAll returns when there is no gap or hole, or ctx ends.
-func (f *filler) fillAll(ctx context.Context) {
-	var logged base.Trouble
+// backfillUntilComplete runs backfill rounds until no gap or hole remains or ctx is done.
+func (f *backfiller) backfillUntilComplete(ctx context.Context) {
+	var logged base.WarningLimiter
 	began, log := time.Now(), f.a.env.Log
 	log.Info("filling the archive")
 	for pause := fillPause; ctx.Err() == nil; pause = min(pause+fillPause/4, maxFillPause) {
-		if f.builds != f.a.build() {
+		if f.repairGen != f.a.repairGeneration() {
 			pause = fillPause
 		}
-		f.begin()
-		err := f.round(ctx)
-		waits := ""
+		f.beginRound()
+		err := f.runRound(ctx)
+		waitReason := ""
 		if err != nil {
-			waits = err.Error()
+			waitReason = err.Error()
 		}
-		f.update(func(s *search) { s.waits = waits })
+		f.updateState(func(s *backfillState) { s.waitReason = waitReason })
 		if f.a.Report().Complete() {
 			log.Info("the archive is complete", "took", time.Since(began).Round(time.Millisecond))
 			return
 		}
-		if err != nil && ctx.Err() == nil && time.Since(began) > pageTime && logged.Begins(f.a.env.Clock.Boot(), false) {
+		if err != nil && ctx.Err() == nil && time.Since(began) > pageTimeout && logged.ShouldWarn(f.a.env.Clock.Boot(), false) {
 			log.Warn("the archive cannot be filled yet", "reason", err)
 		}
-		base.Pause(ctx, fillPause) // a full queue makes a new gap with each entry
+		base.Sleep(ctx, fillPause) // always pause, because a full queue signals a new gap for every entry
 		select {
 		case <-ctx.Done():
-		case <-f.a.gap:
+		case <-f.a.gapOpened:
 		case <-time.After(pause - fillPause):
 		}
 	}
 }
 
-// round takes what the archive lacks from the nodes that have it, or else from the log. Of the rest it gathers
-// what remains in the other archives and in the state.
-func (f *filler) round(ctx context.Context) error {
-	reports := f.survey(ctx)
-	if f.a.Report().Trouble != "" { // a replay would be in vain, and is expensive
-		return errUnwritten
+// runRound copies missing entries from the peers that have them, and then from the local log. For entries that are
+// still missing, it salvages the rows that survive in other archives and in the state machine.
+func (f *backfiller) runRound(ctx context.Context) error {
+	reports := f.pollPeers(ctx)
+	if f.a.Report().Trouble != "" { // skip the expensive log replay, whose result could not be stored
+		return errNotWritable
 	}
-	if err := f.a.add(ctx, f.builds, func() error { return nil }); err != nil { // waits for a repair
+	if err := f.a.modifyIfUndamaged(ctx, f.repairGen, func() error { return nil }); err != nil { // waits for any pending repair
 		return err
 	}
 	var failed error
@@ -191,86 +194,86 @@ func (f *filler) round(ctx context.Context) error {
 			failed = err
 		}
 	}
-	if err := cmp.Or(f.searchLog(ctx), failed); err != nil {
+	if err := cmp.Or(f.backfillFromLog(ctx), failed); err != nil {
 		return err
 	}
-	if err := f.takeRemains(ctx, reports); err != nil {
+	if err := f.salvageFromPeers(ctx, reports); err != nil {
 		return err
 	}
-	waits := f.findUnfillable(ctx)
-	return cmp.Or(f.followHoles(ctx, reports), waits)
+	waitReason := f.findUnfillable(ctx)
+	return cmp.Or(f.convertGapsToHoles(ctx, reports), waitReason)
 }
 
-// searchLog takes what the log has of the entries that this node has not sought yet.
-func (f *filler) searchLog(ctx context.Context) error {
+// backfillFromLog replays the missing entries from this node's log, skipping ranges that it has already searched.
+func (f *backfiller) backfillFromLog(ctx context.Context) error {
 	own := f.a.Report()
-	unsought := own.Lacks().Without(own.Sought...).Within(archival.Ranges{{Through: f.View.Applied()}})
-	for _, gap := range unsought {
-		if err := f.replay(ctx, gap); err != nil {
+	unsearched := own.Lacks().Without(own.Sought...).Within(archival.Ranges{{Through: f.View.Applied()}})
+	for _, gap := range unsearched {
+		if err := f.replayGap(ctx, gap); err != nil {
 			return fmt.Errorf("replay the log: %w", err)
 		}
 	}
 	return nil
 }
 
-// survey asks the other members, and records what they have.
-func (f *filler) survey(ctx context.Context) []report {
-	reports := f.ask(ctx, f.a.env.Self)
-	f.update(func(s *search) {
-		s.elsewhere = nil
+// pollPeers fetches the archive status of the other members, and records which entries they have stored.
+func (f *backfiller) pollPeers(ctx context.Context) []peerReport {
+	reports := f.fetchPeerReports(ctx, f.a.env.Self)
+	f.updateState(func(s *backfillState) {
+		s.onOtherNodes = nil
 		for _, r := range reports {
-			s.elsewhere = s.elsewhere.Union(upTo(r.Coverage, min(r.Through, r.Stored)).Has())
+			s.onOtherNodes = s.onOtherNodes.Union(truncateCoverage(r.Coverage, min(r.Through, r.Stored)).Has())
 			s.unfillable = s.unfillable.Without(r.Has()...)
 		}
 	})
 	return reports
 }
 
-func (f *filler) update(change func(*search)) {
+func (f *backfiller) updateState(change func(*backfillState)) {
 	f.a.mu.Lock()
 	defer f.a.mu.Unlock()
-	if f.builds == f.a.builds {
-		change(&f.a.search)
+	if f.repairGen == f.a.repairGen {
+		change(&f.a.backfill)
 		f.a.notifyLocked()
 	}
 }
 
-func (f *filler) name(node id.Node) string {
+func (f *backfiller) nodeName(node id.Node) string {
 	if m, known := f.View.Member(node); known {
 		return m.Name
 	}
 	return string(node)
 }
 
-// store writes a batch, with which the archive has some entries.
-func (f *filler) store(ctx context.Context, b archival.Batch, has archival.Ranges) error {
-	defer f.a.copied.Poke()
-	return f.a.add(ctx, f.builds, func() error {
-		return f.a.write(b, 0, func(c *archival.Coverage) { *c = c.Filled(has...) })
+// storeBatch writes b and marks the given entries as covered.
+func (f *backfiller) storeBatch(ctx context.Context, b archival.Batch, covered archival.Ranges) error {
+	defer f.a.copied.Notify()
+	return f.a.modifyIfUndamaged(ctx, f.repairGen, func() error {
+		return f.a.writeBatch(b, 0, func(c *archival.Coverage) { *c = c.Filled(covered...) })
 	})
 }
 
-// replay takes as much of a gap from this node's log as that has.
-func (f *filler) replay(ctx context.Context, gap archival.Range) error {
+// replayGap fills as much of gap as possible by replaying this node's log.
+func (f *backfiller) replayGap(ctx context.Context, gap archival.Range) error {
 	var b archival.Batch
 	cost := 0
-	had, err := replica.Replay(ctx, f.Log, f.Snapshots, gap, func(c archival.Changes) (err error) {
+	replayed, err := replica.Replay(ctx, f.Log, f.Snapshots, gap, func(c archival.Changes) (err error) {
 		if c.Begins {
-			err = f.a.add(ctx, f.builds, func() error { return f.a.writeLogs(c.Seed, ownVersion) })
+			err = f.a.modifyIfUndamaged(ctx, f.repairGen, func() error { return f.a.writeHistory(c.Seed, seedVersion) })
 		}
 		b.Add(c.Batch)
 		cost += c.Cost()
 		if cost >= batchBytes && err == nil {
-			err = f.store(ctx, b, nil)
+			err = f.storeBatch(ctx, b, nil)
 			b, cost = archival.Batch{}, 0
 		}
 		return err
 	})
 	if err == nil {
-		err = f.store(ctx, b, archival.Ranges{had})
+		err = f.storeBatch(ctx, b, archival.Ranges{replayed})
 	}
 	if err == nil {
-		f.update(func(s *search) { s.sought = s.sought.With(gap).Without(had) })
+		f.updateState(func(s *backfillState) { s.notInLog = s.notInLog.With(gap).Without(replayed) })
 	}
 	return err
 }

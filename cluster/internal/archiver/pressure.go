@@ -8,79 +8,80 @@ import (
 	"moniker/cluster/internal/base"
 )
 
-// The times between two questions to the voters.
+// These are the intervals at which the voters are polled while backpressure is active.
 const (
-	askWhileBusy = 50 * time.Millisecond
-	askWhileFull = time.Second
+	busyPollInterval     = 50 * time.Millisecond
+	diskFullPollInterval = time.Second
 )
 
-// CheckPressure makes WatchPressure ask the voters soon. It does not block.
-func (a *Archiver) CheckPressure() { a.busy.Poke() }
+// CheckPressure makes WatchPressure poll the voters soon. It does not block.
+func (a *Archiver) CheckPressure() { a.highTraffic.Notify() }
 
-// WatchPressure calls hold again and again while no majority of the voters can archive new messages, and then hold(nil),
-// until ctx ends. The reason is ErrDiskFull, or ErrBusy for queues that are over half full. All nodes queue the same
-// changes. So a node asks the others only when a part of its own queue has been filled again, and after CheckPressure.
+// WatchPressure applies backpressure until ctx is done. It calls hold repeatedly while no majority of voters can
+// archive new messages, and calls hold(nil) once they can. The reason is ErrDiskFull, or ErrBusy if queues are more
+// than half full. Because all nodes queue the same changes, a node polls the others only after it has queued a
+// certain amount itself, or after CheckPressure.
 func (a *Archiver) WatchPressure(ctx context.Context, others Others, hold func(reason error)) {
-	var busy, full base.Trouble
-	defer hold(nil) // the stream completes the callers
+	var busy, full base.WarningLimiter
+	defer hold(nil) // release held proposals, so that the stream can complete them
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-a.busy:
+		case <-a.highTraffic:
 		}
 		began := time.Now()
-		for reason := others.pressure(ctx); reason != nil && ctx.Err() == nil; reason = others.pressure(ctx) {
+		for reason := others.backpressureReason(ctx); reason != nil && ctx.Err() == nil; reason = others.backpressureReason(ctx) {
 			hold(reason)
 			if reason == base.ErrDiskFull {
-				if full.Begins(a.env.Clock.Boot(), false) {
+				if full.ShouldWarn(a.env.Clock.Boot(), false) {
 					a.env.Log.Error("new messages are refused, because too many disks are full; see admin status")
 				}
-				base.Pause(ctx, askWhileFull)
+				base.Sleep(ctx, diskFullPollInterval)
 				continue
 			}
-			if time.Since(began) > pageTime && busy.Begins(a.env.Clock.Boot(), false) {
+			if time.Since(began) > pageTimeout && busy.ShouldWarn(a.env.Clock.Boot(), false) {
 				a.env.Log.Warn("new messages are held back, because the archives of a majority do not keep up; see admin status")
 			}
-			base.Pause(ctx, askWhileBusy)
+			base.Sleep(ctx, busyPollInterval)
 		}
 		if ctx.Err() != nil {
 			return
 		}
 		hold(nil)
-		if busy.Ends() {
+		if busy.ShouldLogRecovery() {
 			a.env.Log.Info("the archives keep up again")
 		}
-		if full.Ends() {
+		if full.ShouldLogRecovery() {
 			a.env.Log.Info("new messages are accepted again")
 		}
 	}
 }
 
-// pressure asks the voters, and returns why new messages may not pass, or nil.
+// backpressureReason polls the voters, and returns the reason to hold back new messages, or nil.
 //
-// Voters that do not answer count as full, unless none that answers is. So a full disk or a slow archive stops
-// nothing while a majority is well, and does when the rest is down.
-func (o Others) pressure(ctx context.Context) error {
-	ctx, cancel := o.Timing.Within(ctx, base.AskTimeout)
+// Unresponsive voters count as unable to archive, but only if some responding voter is full or lagging. A full disk
+// or a slow archive therefore blocks messages only when the healthy voters are not a majority.
+func (o Others) backpressureReason(ctx context.Context) error {
+	ctx, cancel := o.Timing.WithTimeout(ctx, base.RPCTimeout)
 	defer cancel()
 	voters := o.View.Voters()
-	var full, behind, well int
+	var full, lagging, healthy int
 	for _, r := range o.Peers.Reports(ctx, slices.DeleteFunc(slices.Clone(voters), o.View.IsRemoved)) {
 		switch {
 		case r == nil:
 		case r.Disk.IsFull():
 			full++
 		case r.Archive.Queued > 50:
-			behind++
+			lagging++
 		default:
-			well++
+			healthy++
 		}
 	}
 	switch {
-	case full > 0 && well+behind <= len(voters)/2:
+	case full > 0 && healthy+lagging <= len(voters)/2:
 		return base.ErrDiskFull
-	case behind > 0 && well <= len(voters)/2:
+	case lagging > 0 && healthy <= len(voters)/2:
 		return base.ErrBusy
 	}
 	return nil

@@ -9,24 +9,24 @@ import (
 	"moniker/fsm/id"
 )
 
-// read calls f when the store has every revision that is applied, and the new messages up to an entry. f gets the
-// coverage of the store, with all gaps that are known.
-func (a *Archiver) read(ctx context.Context, through id.Index, f func(archival.Coverage) error) error {
+// readAfterFlush waits until the store has all applied revisions, and all new messages up to the given index. It then
+// calls f with the store's coverage, including all known gaps.
+func (a *Archiver) readAfterFlush(ctx context.Context, through id.Index, f func(archival.Coverage) error) error {
 	a.mu.Lock()
 	through = max(min(through, a.applied), a.revised)
 	a.mu.Unlock()
-	return a.acrossRepairs(ctx, a.refilledLocked, func() error {
+	return a.retryAcrossRepairs(ctx, a.isBackfilledLocked, func() error {
 		var c archival.Coverage
 		err := a.await(ctx, func() (bool, error) {
-			c = a.writtenLocked()
+			c = a.writtenCoverageLocked()
 			c.Gaps = a.coverage.Gaps
 			switch {
 			case a.applied == 0:
 				return false, archival.ErrNone
-			case a.damaged, a.applied < a.coverage.Through: // rights come from the state, so it may not lag
+			case a.damaged, a.applied < a.coverage.Through: // permissions come from the state, so the state must not lag behind the archive
 				return false, archival.ErrIncomplete
 			case c.Through < through && a.failure != nil:
-				return false, fmt.Errorf("%w: %w", errUnwritten, a.failure)
+				return false, fmt.Errorf("%w: %w", errNotWritable, a.failure)
 			}
 			return c.Through >= through, nil
 		})
@@ -37,27 +37,28 @@ func (a *Archiver) read(ctx context.Context, through id.Index, f func(archival.C
 	})
 }
 
-var errUnwritten = errors.New("the archive cannot be written")
+var errNotWritable = errors.New("the archive cannot be written")
 
-// floorOf returns the floor at the end of some ranges, and whether a query reaches below it.
-func floorOf(q archival.Query, ranges archival.Ranges) (archival.Floor, bool) {
+// lowWatermarkAfterRanges returns a low watermark at the end of the last range, and reports whether q reaches below
+// it.
+func lowWatermarkAfterRanges(q archival.Query, ranges archival.Ranges) (archival.Floor, bool) {
 	if len(ranges) == 0 {
 		return archival.Floor{}, false
 	}
 	return q.Misses(archival.Erasure{Through: archival.End(ranges[len(ranges)-1].Through)})
 }
 
-// Select returns a page of rows. It shows all that View has shown before the call. It returns archival.ErrNone below
-// feature level 3, and archival.ErrIncomplete in place of rows from before the end of a gap, because they may have been
-// erased in that gap.
+// Select returns a page of rows. The result reflects every change that was visible through View before the call. It
+// returns archival.ErrNone below feature level 3. It returns archival.ErrIncomplete instead of rows older than the
+// end of a gap, because an entry in the gap may have erased them.
 func (a *Archiver) Select(ctx context.Context, q archival.Query) (p archival.Page, err error) {
-	through := everything
+	through := maxIndex
 	if !q.Before.IsZero() {
 		through = q.Before.Index
 	}
-	err = a.read(ctx, through, func(c archival.Coverage) (err error) {
-		if gap, reaches := floorOf(q, c.Gaps); reaches {
-			p, err = a.selectAbove(ctx, q, gap.Through)
+	err = a.readAfterFlush(ctx, through, func(c archival.Coverage) (err error) {
+		if gap, reaches := lowWatermarkAfterRanges(q, c.Gaps); reaches {
+			p, err = a.selectAfterGap(ctx, q, gap.Through)
 		} else {
 			p, err = a.store.Select(ctx, q)
 		}
@@ -70,8 +71,9 @@ func (a *Archiver) Select(ctx context.Context, q archival.Query) (p archival.Pag
 	return p, nil
 }
 
-// selectAbove returns the page of a query that reaches into a gap, if its next rows come before that gap in its order.
-func (a *Archiver) selectAbove(ctx context.Context, q archival.Query, gap id.Event) (archival.Page, error) {
+// selectAfterGap serves a query whose range extends into a gap. For a backward query it returns the rows newer than
+// the gap. It returns archival.ErrIncomplete if there are none, or if the query reads forward.
+func (a *Archiver) selectAfterGap(ctx context.Context, q archival.Query, gap id.Event) (archival.Page, error) {
 	if q.Forward {
 		return archival.Page{}, archival.ErrIncomplete
 	}
@@ -88,29 +90,30 @@ func (a *Archiver) selectAbove(ctx context.Context, q archival.Query, gap id.Eve
 	return p, nil
 }
 
-// MayLackRows reports whether the answers of Select may lack rows that were damaged or lost.
+// MayLackRows reports whether results of Select may be missing rows that were damaged or lost.
 func (a *Archiver) MayLackRows() bool {
 	r := a.Report()
 	return len(r.Holes)+len(r.Lost) > 0
 }
 
-// expectsRows reports whether a gap may be filled soon, from the log or from a member that answers.
-func (a *Archiver) expectsRows() bool {
+// isBackfilling reports whether a gap may be filled soon, from the log or from a reachable member.
+func (a *Archiver) isBackfilling() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.expectsRowsLocked()
+	return a.isBackfillingLocked()
 }
 
-func (a *Archiver) expectsRowsLocked() bool {
-	stalled := a.search.sought.Without(a.search.elsewhere...)
+func (a *Archiver) isBackfillingLocked() bool {
+	stalled := a.backfill.notInLog.Without(a.backfill.onOtherNodes...)
 	return len(a.coverage.Gaps.Without(stalled...)) > 0
 }
 
-// Places returns what the archive has of each place. It fails as Select does, but not for a gap that no running member can fill.
-// While erased rows still count, it returns the places together with archival.ErrPurging.
+// Places returns the archive's usage per place. It returns the same errors as Select, except that it ignores gaps
+// that no running member can fill. While the counts still include erased rows, it returns them together with
+// archival.ErrPurging.
 func (a *Archiver) Places(ctx context.Context) (all []archival.Usage, err error) {
-	err = a.read(ctx, everything, func(archival.Coverage) (err error) {
-		if a.expectsRows() {
+	err = a.readAfterFlush(ctx, maxIndex, func(archival.Coverage) (err error) {
+		if a.isBackfilling() {
 			return archival.ErrIncomplete
 		}
 		all, err = a.store.Places(ctx)
@@ -119,40 +122,42 @@ func (a *Archiver) Places(ctx context.Context) (all []archival.Usage, err error)
 	return all, err
 }
 
-// Stored reads rows for retention, counts and dates, never for users. It also answers while the archive has a gap, and
-// while rows cannot be written.
+// Stored reads archived rows for retention and statistics. It works even while the archive has a gap or is not
+// writable, so its rows must never be shown to users.
 type Stored struct{ a *Archiver }
 
-// Stored returns the reader of stored rows.
+// Stored returns a reader for retention and statistics that ignores gaps.
 func (a *Archiver) Stored() Stored { return Stored{a} }
 
 // Select returns a page of rows.
 func (s Stored) Select(ctx context.Context, q archival.Query) (p archival.Page, err error) {
-	err = s.read(ctx, func() (err error) {
+	err = s.readAfterFlush(ctx, func() (err error) {
 		p, err = s.a.store.Select(ctx, q)
 		return err
 	})
 	return p, err
 }
 
-// Places returns what the archive has of each place, together with archival.ErrPurging while erased rows still count.
+// Places returns the archive's usage per place. While the counts still include erased rows, it also returns
+// archival.ErrPurging.
 func (s Stored) Places(ctx context.Context) (all []archival.Usage, err error) {
-	err = s.read(ctx, func() (err error) {
+	err = s.readAfterFlush(ctx, func() (err error) {
 		all, err = s.a.store.Places(ctx)
 		return err
 	})
 	return all, err
 }
 
-// read calls f when the queue is written or, if that fails, its erasures are. Without them, retention would erase twice.
-func (s Stored) read(ctx context.Context, f func() error) error {
-	err := s.a.read(ctx, everything, func(archival.Coverage) error { return f() })
-	if !errors.Is(err, errUnwritten) {
+// readAfterFlush calls f after the queue has been flushed. If flushing fails, it writes at least the queued erasures
+// first, because retention would otherwise free the same space twice.
+func (s Stored) readAfterFlush(ctx context.Context, f func() error) error {
+	err := s.a.readAfterFlush(ctx, maxIndex, func(archival.Coverage) error { return f() })
+	if !errors.Is(err, errNotWritable) {
 		return err
 	}
-	return s.a.withTurn(ctx, func() error {
-		if _, err := s.a.writeErasures(); err != nil {
-			return fmt.Errorf("%w: %w", errUnwritten, err)
+	return s.a.withWriteLock(ctx, func() error {
+		if _, err := s.a.writeQueuedErasures(); err != nil {
+			return fmt.Errorf("%w: %w", errNotWritable, err)
 		}
 		return f()
 	})

@@ -14,78 +14,78 @@ import (
 )
 
 const (
-	pageBytes    = 512 << 10 // by Batch.Cost, of a page of changes
-	partErasures = 2048      // a page has more only if they share its last version; a part fits a message between nodes
+	pageBytes       = 512 << 10 // target size of a page of changes, measured by Batch.Cost
+	erasuresPerPart = 2048      // fits in one peer message; a page has more erasures only if they share its last version
 )
 
-// versions asks for the rows and erasures after one version, up to and including another.
-type versions struct{ After, Through id.Event }
+// versionRange selects the rows and erasures with versions in (After, Through].
+type versionRange struct{ After, Through id.Event }
 
 // Code implements wire.Coded.
-func (v *versions) Code(x *wire.Coder) {
+func (v *versionRange) Code(x *wire.Coder) {
 	v.After.Code(x)
 	v.Through.Code(x)
 }
 
-func versionsOf(r archival.Range) versions {
-	return versions{archival.End(r.After), archival.End(r.Through)}
+func toVersionRange(r archival.Range) versionRange {
+	return versionRange{archival.End(r.After), archival.End(r.Through)}
 }
 
-// hasMore reports whether a message has the fields that release 0.3.0 does not send.
-func hasMore(x *wire.Coder) bool { return !x.Reading() || (*wire.Decoder)(x).Left() > 0 }
+// hasExtendedFields reports whether a message has the fields that release 0.3.0 does not send.
+func hasExtendedFields(x *wire.Coder) bool { return !x.Reading() || (*wire.Decoder)(x).Left() > 0 }
 
-// pageRequest is the payload of peer.MsgRows. A page cannot end within a version, and one version can have any number of
-// erasures, each of another place. So a page may come in parts.
+// pageRequest is the payload of peer.MsgRows. A page may be sent in several parts, because it cannot end in the
+// middle of a version, and one version can have erasures for any number of places.
 type pageRequest struct {
-	versions
-	InParts   bool   // the caller understands page.NextPlace
+	versionRange
+	InParts   bool   // the caller understands changesPage.NextPlace
 	FromPlace string // empty for the first part
 }
 
 // Code implements wire.Coded.
 func (r *pageRequest) Code(x *wire.Coder) {
-	r.versions.Code(x)
-	if hasMore(x) {
+	r.versionRange.Code(x)
+	if hasExtendedFields(x) {
 		x.Bool(&r.InParts)
 		wire.String(x, &r.FromPlace, pageBytes)
 	}
 }
 
-// page is the answer to peer.MsgRows.
-type page struct {
+// changesPage is the response to peer.MsgRows.
+type changesPage struct {
 	archival.Batch
 	Reached id.Event
-	Has     archival.Ranges // when the page was read
-	// Newest is the last entry that may have changed the rows. A row that is missing from the page because it
-	// has a later version, or was erased, is accounted for in the entries up to that one.
+	Has     archival.Ranges // entries that the sender covered when it read the page
+	// Newest is the last log entry that may have affected the page. If a row is absent because it was revised or
+	// erased, that change happened at or before Newest.
 	Newest id.Index
 
-	Gaps, Holes archival.Ranges // when the page was read
-	NextPlace   string          // whose erasures begin the next part; empty in the last part
+	Gaps, Holes archival.Ranges // the sender's gaps and holes when it read the page
+	NextPlace   string          // the place whose erasures start the next part; empty in the last part
 }
 
 // Code implements wire.Coded.
-func (p *page) Code(x *wire.Coder) {
+func (p *changesPage) Code(x *wire.Coder) {
 	p.Batch.Code(x)
 	p.Reached.Code(x)
 	p.Has.Code(x)
 	wire.Uint(x, &p.Newest)
-	if hasMore(x) {
+	if hasExtendedFields(x) {
 		p.Gaps.Code(x)
 		p.Holes.Code(x)
 		wire.String(x, &p.NextPlace, pageBytes)
 	}
 }
 
-// cut leaves the part of a page that begins with the erasures of a place. The first part has the rows.
-func (p *page) cut(from string) {
-	if from != "" {
+// trimToPart reduces p to the part that starts with the erasures of fromPlace. Only the first part contains the rows.
+func (p *changesPage) trimToPart(fromPlace string) {
+	if fromPlace != "" {
 		p.Rows = nil
 	}
-	all := slices.DeleteFunc(p.Erasures, func(e archival.Erasure) bool { return e.Place < from })
+	all := slices.DeleteFunc(p.Erasures, func(e archival.Erasure) bool { return e.Place < fromPlace })
 	slices.SortStableFunc(all, func(a, b archival.Erasure) int { return strings.Compare(a.Place, b.Place) })
 	p.Erasures = all
-	for i := partErasures; i < len(all); i++ {
+	for i := erasuresPerPart; i < len(all); i++ {
 		if all[i].Place != all[i-1].Place {
 			p.Erasures, p.NextPlace = all[:i], all[i].Place
 			return
@@ -93,7 +93,7 @@ func (p *page) cut(from string) {
 	}
 }
 
-// digest stands for rows and erasures in any order. It is the answer to peer.MsgDigest.
+// digest is an order-independent hash of a set of rows and erasures. It is the response to peer.MsgDigest.
 type digest struct{ Count, Sum uint64 }
 
 // Code implements wire.Coded.
@@ -104,21 +104,21 @@ func (d *digest) Code(x *wire.Coder) {
 
 func (d *digest) add(b archival.Batch) {
 	var e wire.Encoder
-	one := func(c wire.Coded) {
+	addRecord := func(c wire.Coded) {
 		e.Reset()
 		c.Code(e.Coder())
 		hash := sha256.Sum256(e.Bytes())
 		d.Count, d.Sum = d.Count+1, d.Sum+binary.BigEndian.Uint64(hash[:])
 	}
 	for i := range b.Rows {
-		one(&b.Rows[i])
+		addRecord(&b.Rows[i])
 	}
 	for i := range b.Erasures {
-		one(&b.Erasures[i])
+		addRecord(&b.Erasures[i])
 	}
 }
 
-// Serve answers the questions of other nodes.
+// Serve registers the handlers for archive requests from other nodes.
 func (a *Archiver) Serve(peers *peer.Peers) {
 	handle := func(kind peer.Kind, answer func(context.Context, pageRequest) (wire.Coded, error)) {
 		peers.Handle(kind, func(ctx context.Context, _ id.Node, payload []byte) ([]byte, error) {
@@ -137,20 +137,23 @@ func (a *Archiver) Serve(peers *peer.Peers) {
 		})
 	}
 	handle(peer.MsgRows, func(ctx context.Context, r pageRequest) (wire.Coded, error) {
-		p, err := a.page(ctx, r.versions, pageBytes)
+		p, err := a.readPage(ctx, r.versionRange, pageBytes)
 		if r.InParts {
-			p.cut(r.FromPlace)
+			p.trimToPart(r.FromPlace)
 		}
 		return &p, err
 	})
-	handle(peer.MsgDigest, func(ctx context.Context, r pageRequest) (wire.Coded, error) { return a.digest(ctx, r.versions) })
+	handle(peer.MsgDigest, func(ctx context.Context, r pageRequest) (wire.Coded, error) {
+		return a.computeDigest(ctx, r.versionRange)
+	})
 }
 
-// page reads rows and erasures until they have a cost. It does not wait for holes to be filled, because two nodes would wait for each other.
-func (a *Archiver) page(ctx context.Context, v versions, bytes int) (p page, err error) {
-	err = a.acrossRepairs(ctx, a.repairedLocked, func() (err error) {
+// readPage reads rows and erasures in the range v until their cost reaches the given number of bytes. It does not
+// wait for holes to be filled, because two nodes could end up waiting for each other.
+func (a *Archiver) readPage(ctx context.Context, v versionRange, bytes int) (p changesPage, err error) {
+	err = a.retryAcrossRepairs(ctx, a.isRepairedLocked, func() (err error) {
 		c := a.Report().Coverage
-		p = page{Has: c.Has(), Gaps: c.Gaps, Holes: c.Holes}
+		p = changesPage{Has: c.Has(), Gaps: c.Gaps, Holes: c.Holes}
 		p.Batch, p.Reached, err = a.store.Changes(ctx, v.After, v.Through, bytes)
 		return err
 	})
@@ -160,9 +163,10 @@ func (a *Archiver) page(ctx context.Context, v versions, bytes int) (p page, err
 	return p, err
 }
 
-// digest stops far beyond what a comparison asks for. The result differs from the caller's then.
-func (a *Archiver) digest(ctx context.Context, v versions) (*digest, error) {
-	p, err := a.page(ctx, v, 2*compareBytes)
+// computeDigest returns the digest of the range v. It stops reading at twice the size of a normal comparison, in
+// which case the result differs from the requester's digest.
+func (a *Archiver) computeDigest(ctx context.Context, v versionRange) (*digest, error) {
+	p, err := a.readPage(ctx, v, 2*compareBytes)
 	d := new(digest)
 	d.add(p.Batch)
 	return d, err

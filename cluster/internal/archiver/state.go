@@ -11,25 +11,27 @@ import (
 	"moniker/fsm/id"
 )
 
-// The state has the newest messages and knows some erasures, but not their versions. The functions that write need the turn.
+// The state machine holds the newest messages and knows some erasures, but not their versions. The functions in this
+// file that write to the store require a.writeLock.
 
-func (a *Archiver) stateLogs() []archival.Log {
+func (a *Archiver) inMemoryHistory() []archival.Log {
 	return fsm.Query(a.machine.View, (*fsm.State).Logs)
 }
 
-// writeState stores the state's messages in place of entries that no running member has. A message that differs from its row
-// and is not as it was posted has changed in one of them, so it gets a version after all their events.
-func (a *Archiver) writeState(ctx context.Context, lost archival.Ranges) error {
-	defer a.copied.Poke()
-	logs := a.stateLogs()
+// writeMessagesFromState archives the in-memory messages as a substitute for entries that no running member has. A
+// modified message that differs from its stored row must have changed in one of those entries, so it gets a synthetic
+// version that follows all of them.
+func (a *Archiver) writeMessagesFromState(ctx context.Context, lost archival.Ranges) error {
+	defer a.copied.Notify()
+	logs := a.inMemoryHistory()
 	for i := range logs {
 		var err error
-		if logs[i], err = a.withoutStored(ctx, logs[i]); err != nil {
+		if logs[i], err = a.filterUnarchived(ctx, logs[i]); err != nil {
 			return err
 		}
 	}
 	version := archival.MadeUpVersion(lost[len(lost)-1].Through)
-	return a.writeLogs(logs, func(m *history.Message) (id.Event, bool) {
+	return a.writeHistory(logs, func(m *history.Message) (id.Event, bool) {
 		if lost.Contains(m.ID.Index) && !m.Edited && len(m.Reactions) == 0 {
 			return m.ID, true
 		}
@@ -38,8 +40,8 @@ func (a *Archiver) writeState(ctx context.Context, lost archival.Ranges) error {
 	})
 }
 
-// withoutStored returns the messages of a place that the store lacks, or has with another content.
-func (a *Archiver) withoutStored(ctx context.Context, l archival.Log) (archival.Log, error) {
+// filterUnarchived returns the messages of l that are missing from the store or are stored with different content.
+func (a *Archiver) filterUnarchived(ctx context.Context, l archival.Log) (archival.Log, error) {
 	if len(l.Messages) == 0 {
 		return l, nil
 	}
@@ -65,12 +67,13 @@ func (a *Archiver) writeKnownErasures(through id.Index) error {
 	if b.Len() == 0 {
 		return nil
 	}
-	defer a.copied.Poke()
-	return a.write(b, 0, nil)
+	defer a.copied.Notify()
+	return a.writeBatch(b, 0, nil)
 }
 
-// eraseInLost stores the erasures that the state knows of the lost ranges. Release 0.3.0 accepts a loss without them.
-func (a *Archiver) eraseInLost() error {
+// writeErasuresForLostRanges stores the erasures that the state machine can reconstruct for the lost ranges. This is
+// needed because release 0.3.0 accepts a loss without storing them.
+func (a *Archiver) writeErasuresForLostRanges() error {
 	lost := a.Report().Lost
 	if len(lost) == 0 {
 		return nil
@@ -78,7 +81,8 @@ func (a *Archiver) eraseInLost() error {
 	return a.writeKnownErasures(lost[len(lost)-1].Through)
 }
 
-// updateFromState gives the rows of a backup the text that the state has, in case an edit or a deletion since then is lost.
+// updateFromState replaces the message in each backup row with its in-memory version if the texts differ. This
+// preserves later edits and deletions whose log entries are lost.
 func (a *Archiver) updateFromState(rows []archival.Row) {
 	a.machine.View(func(s *fsm.State) {
 		for i, r := range rows {

@@ -7,44 +7,43 @@ import (
 	"moniker/fsm/id"
 )
 
-// Store holds the rows and erasures of one node by the rules of package archival. One goroutine at a time
-// calls Write, Work, Scrub and Rebuild. All other methods may be called at any time, and do not delay
-// those. An error that wraps archival.ErrDamaged asks for Rebuild. After any other one, such as that of a
-// full disk, the store is as before the call.
+// Store holds the rows and erasures of one node according to the rules of package archival. Calls to Write, Work,
+// Scrub and Rebuild must be serialized. The other methods may be called at any time, and do not block those four. An
+// error that wraps archival.ErrDamaged means that Rebuild is needed. Any other error, such as a full disk, leaves the
+// store unchanged.
 type Store interface {
-	// Write stores a batch and the coverage, both or neither, and syncs them. From then on no method
-	// returns what an erasure of the batch removes. Its time grows with the batch, and not with the
-	// number of rows that are erased.
+	// Write stores a batch and the coverage atomically, and syncs them to disk. Afterwards no method returns data
+	// that the batch erases. Its running time depends on the size of the batch, not on the number of erased rows.
 	Write(archival.Batch, archival.Coverage) error
-	// Coverage returns that of the last Write, in this process or an earlier one. A store that knows what damage
-	// has taken leaves out the gaps and holes of which it has all back.
+	// Coverage returns the coverage of the last Write, even if an earlier process made that call. A store that tracks
+	// which records were lost to damage omits the gaps and holes that have been fully restored.
 	Coverage() archival.Coverage
 
-	// Select returns a page of rows. An index makes it faster, and never changes which rows the pages have.
+	// Select returns a page of rows. A search index may speed it up, but never changes the overall result.
 	Select(context.Context, archival.Query) (archival.Page, error)
-	// Changes returns all rows and erasures with a version after after, up to and including reached. That
-	// is through, unless the batch has grown to a Cost of bytes before.
+	// Changes returns all rows and erasures with versions in (after, reached]. reached equals through unless the
+	// batch's Cost hits the byte limit first.
 	Changes(ctx context.Context, after, through id.Event, bytes int) (b archival.Batch, reached id.Event, err error)
-	// Places returns the places that have rows, in the order of their names. While erased rows still count, it
-	// returns them together with archival.ErrPurging.
+	// Places returns the usage of each place that has rows, sorted by name. While the counts still include erased
+	// rows, it also returns archival.ErrPurging.
 	Places(context.Context) ([]archival.Usage, error)
 	// Size returns how much the store holds, as Places counts it. It does not block.
 	Size() archival.Size
 
-	// Work does a few milliseconds of what Write has left: purging erased rows, then indexing.
+	// Work performs a few milliseconds of deferred work. It purges erased rows first, and then builds indexes.
 	Work(context.Context) (more bool, err error)
-	// Scrub removes the last bytes of what Write has replaced and Work has purged from all files. It returns
-	// archival.ErrPurging while Work has rows to purge.
+	// Scrub removes all remaining bytes of replaced and purged rows from the store's files. It returns
+	// archival.ErrPurging while Work still has rows to purge.
 	Scrub(context.Context) error
-	// Rebuild repairs a damaged store. It keeps the rows and erasures that can be saved, and the part of the coverage
-	// of which it is sure.
+	// Rebuild repairs a damaged store. It keeps the rows and erasures that can be salvaged, and the part of the
+	// coverage that it can verify.
 	Rebuild(context.Context) error
 	// Close closes the store.
 	Close() error
 }
 
-// Checker is a Store that can find damage which its readers do not meet.
+// Checker is implemented by a Store that can detect damage that ordinary reads do not encounter.
 type Checker interface {
-	// Check reads all that the store has, while its other methods go on.
+	// Check verifies the whole store. Other methods may run concurrently.
 	Check(context.Context) error
 }

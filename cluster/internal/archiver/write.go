@@ -13,106 +13,109 @@ import (
 )
 
 const (
-	batchBytes = 1 << 20                // by Batch.Cost, of one write
-	linger     = 500 * time.Millisecond // changes wait so long for others unless a reader waits, because a transaction costs more than its rows
-	retryPause = 100 * time.Millisecond // before a repair, and between two looks at a purge
-	idleWork   = time.Second            // between two calls of an idle store, and after a failure
-	storeEvery = 5 * time.Second        // entries without changes are in the stored coverage after so long
-	syncTime   = 30 * time.Second       // that a snapshot waits for the archive
+	batchBytes           = 1 << 20                // target size of one write, measured by Batch.Cost
+	batchDelay           = 500 * time.Millisecond // how long changes are batched unless a reader is waiting; a commit costs more than its rows
+	retryPause           = 100 * time.Millisecond // delay before a repair, and poll interval while purging
+	idleInterval         = time.Second            // interval between calls of Work when idle, and delay after a failure
+	coverageSaveInterval = 5 * time.Second        // how often the stored coverage advances over entries without changes
+	syncTimeout          = 30 * time.Second       // how long a snapshot waits for the archive
 )
 
 var errStopped = errors.New("this node stops")
 
-// Run writes the queue, and lets the store purge and index, until ctx ends.
+// Run flushes the queue to the store, and drives the store's purging and indexing, until ctx is done.
 func (a *Archiver) Run(ctx context.Context) {
 	if a.store == nil {
 		return
 	}
-	idle := time.NewTicker(idleWork)
+	idle := time.NewTicker(idleInterval)
 	defer idle.Stop()
 	for more, stored := false, time.Now(); ctx.Err() == nil; {
 		if !more {
 			select {
 			case <-ctx.Done():
 			case <-idle.C:
-			case <-a.hurry:
+			case <-a.flushNow:
 			case <-a.queued:
-				a.linger(ctx)
+				a.waitForBatch(ctx)
 			}
 		}
-		err := a.change(ctx, func() (err error) {
-			if more, err = a.store.Work(ctx); err == nil && time.Since(stored) >= storeEvery {
+		err := a.modifyStore(ctx, func() (err error) {
+			if more, err = a.store.Work(ctx); err == nil && time.Since(stored) >= coverageSaveInterval {
 				if err = a.storeCoverage(); err == nil {
 					stored = time.Now()
 				}
 			}
 			return err
 		})
-		if errors.Is(err, archival.ErrDamaged) { // readers wait for the repair
-			base.Pause(ctx, retryPause)
+		if errors.Is(err, archival.ErrDamaged) { // retry quickly, because readers are waiting for the repair
+			base.Sleep(ctx, retryPause)
 		} else if err != nil && !errors.Is(err, archival.ErrNone) {
-			base.Pause(ctx, idleWork)
+			base.Sleep(ctx, idleInterval)
 		}
-		more = more && err == nil && !a.expectsRows() // filling comes before indexing
+		more = more && err == nil && !a.isBackfilling() // backfilling has priority over indexing
 	}
 	if a.env.Leaving.IsSet() { // the log has these changes too, so an error loses nothing
-		_ = a.change(context.Background(), func() error { return nil })
+		_ = a.modifyStore(context.Background(), func() error { return nil })
 	}
 }
 
-func (a *Archiver) linger(ctx context.Context) {
-	wait := time.NewTimer(linger)
+func (a *Archiver) waitForBatch(ctx context.Context) {
+	wait := time.NewTimer(batchDelay)
 	defer wait.Stop()
 	select {
 	case <-wait.C:
-	case <-a.hurry:
+	case <-a.flushNow:
 	case <-ctx.Done():
 	}
 }
 
-// withTurn calls do while no other goroutine changes the store.
-func (a *Archiver) withTurn(ctx context.Context, do func() error) error {
+// withWriteLock calls fn with exclusive write access to the store. It returns archival.ErrNone if the archive is not
+// active.
+func (a *Archiver) withWriteLock(ctx context.Context, fn func() error) error {
 	select {
-	case a.turn <- struct{}{}:
-		defer func() { <-a.turn }()
+	case a.writeLock <- struct{}{}:
+		defer func() { <-a.writeLock }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 	if !a.Report().Kept {
 		return archival.ErrNone
 	}
-	return do()
+	return fn()
 }
 
-// change repairs the store, writes the queue and then calls do, all with the turn.
-func (a *Archiver) change(ctx context.Context, do func() error) error {
-	return a.withTurn(ctx, func() error {
-		err := a.rebuild(ctx)
+// modifyStore acquires the write lock, repairs the store if necessary, flushes the queue, and then calls fn.
+func (a *Archiver) modifyStore(ctx context.Context, fn func() error) error {
+	return a.withWriteLock(ctx, func() error {
+		err := a.rebuildIfDamaged(ctx)
 		if err == nil {
-			if err = a.flush(); err != nil && a.makeRoom(ctx) {
+			if err = a.flush(); err != nil && a.purgeQueuedErasures(ctx) {
 				err = a.flush()
 			}
 		}
 		if err == nil {
-			err = do()
+			err = fn()
 		}
-		if ctx.Err() == nil && !isRefusal(err) {
-			a.ended(err)
+		if ctx.Err() == nil && !isPreconditionError(err) {
+			a.recordWriteResult(err)
 		}
 		return err
 	})
 }
 
-// isRefusal reports whether an error says nothing about whether the store can be written.
-func isRefusal(err error) bool {
+// isPreconditionError reports whether err only means that an operation cannot proceed yet. Such an error does not
+// indicate whether the store is writable.
+func isPreconditionError(err error) bool {
 	refusals := []error{errRebuilt, archival.ErrPurging, archival.ErrIncomplete, archival.ErrSetAside}
 	return slices.ContainsFunc(refusals, func(refusal error) bool { return errors.Is(err, refusal) })
 }
 
-// ended records how a change of the store has ended.
-func (a *Archiver) ended(err error) {
+// recordWriteResult records and logs the outcome of a store modification. It requests a repair if err indicates
+// damage.
+func (a *Archiver) recordWriteResult(err error) {
 	if errors.Is(err, archival.ErrDamaged) {
-		a.noticed(a.build(), err)
+		a.requestRepairIfDamaged(a.repairGeneration(), err)
 		return
 	}
 	a.mu.Lock()
@@ -120,9 +123,9 @@ func (a *Archiver) ended(err error) {
 	a.notifyLocked()
 	a.mu.Unlock()
 	switch {
-	case err != nil && a.logged.Begins(a.env.Clock.Boot(), false):
+	case err != nil && a.loggedErr.ShouldWarn(a.env.Clock.Boot(), false):
 		a.env.Log.Error("the archive cannot be written; this node serves and tries again", "error", err)
-	case err == nil && a.logged.Ends():
+	case err == nil && a.loggedErr.ShouldLogRecovery():
 		a.env.Log.Info("the archive can be written again")
 	}
 }
@@ -145,32 +148,32 @@ func (a *Archiver) flush() error {
 		if n == 0 {
 			return nil
 		}
-		if err := a.writeLogs(c.Seed, ownVersion); err != nil {
+		if err := a.writeHistory(c.Seed, seedVersion); err != nil {
 			return err
 		}
-		if err := a.write(c.Batch, queue[n-1].index, nil); err != nil {
+		if err := a.writeBatch(c.Batch, queue[n-1].index, nil); err != nil {
 			return err
 		}
 		a.mu.Lock()
 		clear(a.queue[:n])
-		a.queue, a.cost = a.queue[n:], a.cost-cost
+		a.queue, a.queueCost = a.queue[n:], a.queueCost-cost
 		a.notifyLocked()
 		a.mu.Unlock()
 	}
 }
 
-// makeRoom writes the erasures of the queue before its rows, and purges, so that an operator can free a full disk
-// by erasing messages. It reports whether it has.
-func (a *Archiver) makeRoom(ctx context.Context) bool {
-	some, err := a.writeErasures()
-	for more := some; more && err == nil; {
+// purgeQueuedErasures writes the queued erasures ahead of the queued rows, and purges the erased rows. This lets an
+// operator free a full disk by erasing messages. It reports whether there were erasures and the purge succeeded.
+func (a *Archiver) purgeQueuedErasures(ctx context.Context) bool {
+	hasErasures, err := a.writeQueuedErasures()
+	for more := hasErasures; more && err == nil; {
 		more, err = a.store.Work(ctx)
 	}
-	return some && err == nil
+	return hasErasures && err == nil
 }
 
-// writeErasures writes the erasures of the queue, and reports whether it has any. They stay in the queue.
-func (a *Archiver) writeErasures() (bool, error) {
+// writeQueuedErasures writes the queued erasures without dequeuing them, and reports whether there were any.
+func (a *Archiver) writeQueuedErasures() (bool, error) {
 	var b archival.Batch
 	a.mu.Lock()
 	for _, e := range a.queue {
@@ -180,14 +183,14 @@ func (a *Archiver) writeErasures() (bool, error) {
 	if b.Len() == 0 {
 		return false, nil
 	}
-	return true, a.write(b, 0, nil)
+	return true, a.writeBatch(b, 0, nil)
 }
 
-// write stores a batch, with which the store has all of the queue up to an entry, or as much as before if that is
-// zero. edit changes the gaps with it, and may be nil.
-func (a *Archiver) write(b archival.Batch, through id.Index, edit func(*archival.Coverage)) error {
+// writeBatch stores b together with the coverage. through is the index of the last queued entry in b, or zero if b
+// does not advance the queue. If edit is not nil, it modifies the coverage as part of the same write.
+func (a *Archiver) writeBatch(b archival.Batch, through id.Index, edit func(*archival.Coverage)) error {
 	a.mu.Lock()
-	c := upTo(a.coverage, max(through, a.stored, a.writtenLocked().Through))
+	c := truncateCoverage(a.coverage, max(through, a.stored, a.writtenCoverageLocked().Through))
 	a.mu.Unlock()
 	if edit != nil {
 		edit(&c)
@@ -207,17 +210,18 @@ func (a *Archiver) write(b archival.Batch, through id.Index, edit func(*archival
 	return nil
 }
 
-// storeCoverage records the entries without changes that have come since the last write. A node whose own archive
-// fails can cut its log only up to what another has stored.
+// storeCoverage extends the stored coverage over the entries without changes since the last write. A peer whose own
+// archive is failing relies on this, because it can truncate its log only as far as another node's stored coverage.
 func (a *Archiver) storeCoverage() error {
 	if r := a.Report(); r.Stored == r.Through {
 		return nil
 	}
-	return a.write(archival.Batch{}, 0, nil)
+	return a.writeBatch(archival.Batch{}, 0, nil)
 }
 
-// writeLogs stores messages of the state. version returns that of a message, or false to leave it out.
-func (a *Archiver) writeLogs(logs []archival.Log, version func(*history.Message) (id.Event, bool)) error {
+// writeHistory stores in-memory messages as rows. The version function returns the version for a message's row, or
+// false to skip the message.
+func (a *Archiver) writeHistory(logs []archival.Log, version func(*history.Message) (id.Event, bool)) error {
 	var b archival.Batch
 	cost := 0
 	for _, l := range logs {
@@ -226,7 +230,7 @@ func (a *Archiver) writeLogs(logs []archival.Log, version func(*history.Message)
 				b.Rows, cost = append(b.Rows, archival.Row{Place: l.Place, Version: v, Message: m}), cost+m.Cost()
 			}
 			if cost >= batchBytes {
-				if err := a.write(b, 0, nil); err != nil {
+				if err := a.writeBatch(b, 0, nil); err != nil {
 					return err
 				}
 				b, cost = archival.Batch{}, 0
@@ -236,56 +240,58 @@ func (a *Archiver) writeLogs(logs []archival.Log, version func(*history.Message)
 	if b.Len() == 0 {
 		return nil
 	}
-	return a.write(b, 0, nil)
+	return a.writeBatch(b, 0, nil)
 }
 
-// ownVersion is the version of a message with which the archive begins.
-func ownVersion(m *history.Message) (id.Event, bool) { return m.ID, true }
+// seedVersion returns the version of a message that seeds a new archive, which is the message's own id.
+func seedVersion(m *history.Message) (id.Event, bool) { return m.ID, true }
 
-// add calls write with the turn, unless the store was found damaged since builds was read.
-func (a *Archiver) add(ctx context.Context, builds int, write func() error) error {
-	return a.change(ctx, func() error {
-		if a.build() != builds {
+// modifyIfUndamaged flushes the queue and calls write under the write lock. It returns errRebuilt instead if the
+// store was damaged or repaired since the caller read generation.
+func (a *Archiver) modifyIfUndamaged(ctx context.Context, generation int, write func() error) error {
+	return a.modifyStore(ctx, func() error {
+		if a.repairGeneration() != generation {
 			return errRebuilt
 		}
 		return write()
 	})
 }
 
-// sync returns nil when the log up to an entry may be deleted, because this archive or another has its changes.
-func (a *Archiver) sync(index id.Index) error {
-	ctx, cancel := context.WithTimeout(a.env.Stopped(), syncTime)
+// awaitArchived waits until the log may be truncated up to index, because this node or a peer has archived those
+// entries. It returns an error after syncTimeout.
+func (a *Archiver) awaitArchived(index id.Index) error {
+	ctx, cancel := context.WithTimeout(a.env.Stopped(), syncTimeout)
 	defer cancel()
-	unsaved := a.change(ctx, func() error { return a.write(archival.Batch{}, 0, nil) })
+	writeErr := a.modifyStore(ctx, func() error { return a.writeBatch(archival.Batch{}, 0, nil) })
 	err := a.await(ctx, func() (bool, error) {
 		own := a.reportLocked()
-		lacks := own.Lacks().With(archival.Range{After: own.Stored, Through: index})
-		lacks = lacks.Without(archival.Range{After: index, Through: everything}).Without(a.search.elsewhere...).Without(a.search.sought...)
-		if len(lacks) > 0 {
-			a.doubt.Poke()
+		unarchived := own.Lacks().With(archival.Range{After: own.Stored, Through: index})
+		unarchived = unarchived.Without(archival.Range{After: index, Through: maxIndex}).Without(a.backfill.onOtherNodes...).Without(a.backfill.notInLog...)
+		if len(unarchived) > 0 {
+			a.snapshotWaiting.Notify()
 		}
-		return len(lacks) == 0, nil
+		return len(unarchived) == 0, nil
 	})
 	if err != nil {
-		return errors.Join(errors.New("the log has messages that no archive is known to have"), unsaved)
+		return errors.Join(errors.New("the log has messages that no archive is known to have"), writeErr)
 	}
 	return nil
 }
 
-// Scrub returns when the archive's files have no byte of what was erased in the entries that this node
-// has applied. It waits for gaps that may be filled soon. Without an archive it returns nil.
+// Scrub blocks until the archive's files contain no trace of the data erased by the entries that this node has
+// applied. It first waits for gaps that may be filled soon. On a node without an archive it returns nil.
 func (a *Archiver) Scrub(ctx context.Context) error {
 	if !a.Report().Kept {
 		return nil
 	}
 	for {
-		err := a.awaitFilled(ctx)
+		err := a.awaitBackfill(ctx)
 		if err == nil {
-			err = a.change(ctx, func() error { return a.store.Scrub(ctx) })
+			err = a.modifyStore(ctx, func() error { return a.store.Scrub(ctx) })
 		}
 		if !errors.Is(err, archival.ErrPurging) {
 			return err
 		}
-		base.Pause(ctx, retryPause) // Run purges
+		base.Sleep(ctx, retryPause) // give Run time to purge
 	}
 }

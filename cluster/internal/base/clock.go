@@ -6,16 +6,16 @@ import (
 	"moniker/fsm/id"
 )
 
-// Clock is where a node reads the time. Timers come from package time. They only decide
-// when the node checks something, so a wrong timer cannot break a promise.
+// Clock is a node's source of time. Timers come from package time instead. They only determine when the node runs a
+// check, so an inaccurate timer cannot violate a guarantee.
 type Clock interface {
 	Now() time.Time      // wall clock, to show to users, and for retention
 	Mono() time.Duration // monotonic; may stop while the machine sleeps
 	Boot() time.Duration // monotonic; includes the time that the machine sleeps
 }
 
-// Duration converts a span of cluster time.
+// Duration converts a duration in cluster time to a time.Duration.
 func Duration(d id.Duration) time.Duration { return time.Duration(d) * time.Microsecond }
 
-// Span converts a duration to a span of cluster time.
-func Span(d time.Duration) id.Duration { return id.Duration(d / time.Microsecond) }
+// ClusterDuration converts a time.Duration to a duration in cluster time.
+func ClusterDuration(d time.Duration) id.Duration { return id.Duration(d / time.Microsecond) }

@@ -14,8 +14,8 @@ func SystemClock() Clock { return systemClock{time.Now()} }
 func (systemClock) Now() time.Time        { return time.Now() }
 func (c systemClock) Mono() time.Duration { return time.Since(c.start) }
 
-// Boot reads CLOCK_BOOTTIME, which includes the time that the machine sleeps. Go's own
-// monotonic clock does not. A laptop that wakes up with it would take its lease for valid.
+// Boot reads CLOCK_BOOTTIME, which keeps counting while the machine sleeps. Go's monotonic clock does not, so a
+// laptop that relied on it would consider its lease still valid after waking up.
 func (c systemClock) Boot() time.Duration {
 	var ts unix.Timespec
 	if unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts) != nil {

@@ -1,11 +1,11 @@
-// Package base has what all parts of a node share: who the node is, its clock and log, the stages
-// of its life, the errors that callers branch on, limits that two parts must agree on, and a few
-// ways to wait.
+// Package base holds the definitions that all components of a node share: the node's description, clock, logger and
+// lifecycle, the sentinel errors, common limits, and a few concurrency helpers.
 //
 // # Invariants
 //
 //   - An Env does not change after NewEnv, except that its latches are set and it is stopped.
 //     Neither can be undone.
-//   - Poke and Set never block, and Halt only logs. So the goroutine that applies entries may call them.
-//   - Each and Agree return only when all their goroutines have ended.
+//   - Signal.Notify and Latch.Set never block, and Halt blocks only to log. The goroutine that applies entries may
+//     therefore call them.
+//   - ParallelMap and AtLeastN return only after all their goroutines have exited.
 package base

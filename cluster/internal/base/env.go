@@ -9,25 +9,25 @@ import (
 	"moniker/fsm/id"
 )
 
-// About describes a node. See cluster.Config for the fields.
-type About struct {
+// NodeInfo describes a node. See cluster.Config for the fields.
+type NodeInfo struct {
 	Self                   id.Node
 	Name, Cluster, Release string
 	Peer, SSH              string
 	Level                  uint64
-	Found                  bool
-	Process                uint64 // a random number that differs between two processes of this node; never zero
+	Bootstrap              bool
+	Process                uint64 // random number that distinguishes this process from other processes of the same node; never zero
 }
 
-// Env is the process in which the parts of a node run.
+// Env is the environment that a node's components share: its description, clock, logger and lifecycle.
 type Env struct {
-	About
+	NodeInfo
 	Clock Clock
 	Log   hclog.Logger
 
-	Ready   *Latch // the node has served, so it has applied all that was committed before it started
-	Removed *Latch // the node knows that it is no longer a member
-	Leaving *Latch // the node is ending its incarnation on purpose
+	Ready   *Latch // set once the node has served, which implies that it has applied everything committed before it started
+	Removed *Latch // set once the node knows that it is no longer a member
+	Leaving *Latch // set once the node begins to end its incarnation deliberately
 
 	stopped  context.Context
 	stop     context.CancelCauseFunc
@@ -35,8 +35,8 @@ type Env struct {
 }
 
 // NewEnv returns the Env of a node that has just started.
-func NewEnv(about About, clock Clock, log hclog.Logger) *Env {
-	e := &Env{About: about, Clock: clock, Log: log, Ready: NewLatch(), Removed: NewLatch(), Leaving: NewLatch()}
+func NewEnv(info NodeInfo, clock Clock, log hclog.Logger) *Env {
+	e := &Env{NodeInfo: info, Clock: clock, Log: log, Ready: NewLatch(), Removed: NewLatch(), Leaving: NewLatch()}
 	e.stopped, e.stop = context.WithCancelCause(context.Background())
 	return e
 }
@@ -48,13 +48,13 @@ func (e *Env) Stopped() context.Context { return e.stopped }
 // Stop stops the node without an error.
 func (e *Env) Stop() { e.stop(context.Canceled) }
 
-// Halt stops the node because it must not continue. Only the first call has an effect.
-func (e *Env) Halt(why error) {
+// Halt stops the node with a fatal error. Only the first call has an effect.
+func (e *Env) Halt(reason error) {
 	e.haltOnce.Do(func() {
-		e.Log.Error("this node stops: " + why.Error())
-		e.stop(why)
+		e.Log.Error("this node stops: " + reason.Error())
+		e.stop(reason)
 	})
 }
 
-// IsEnding reports whether the node is stopping, on purpose or because it must.
-func (e *Env) IsEnding() bool { return e.stopped.Err() != nil || e.Leaving.IsSet() }
+// IsStopping reports whether the node is stopping, either gracefully or after a fatal error.
+func (e *Env) IsStopping() bool { return e.stopped.Err() != nil || e.Leaving.IsSet() }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// Errors that callers branch on. Package cluster exports them, and says what each means.
+// Errors that callers branch on. Package cluster re-exports and documents them.
 var (
 	ErrUnsent   = errors.New("it was not done: this node was replaced, stopped, or its lease ended first")
 	ErrUnknown  = errors.New("it is not known whether it was done")
@@ -18,9 +18,9 @@ var (
 	ErrNotTaken = errors.New("it is not up, or did not take over in time")
 )
 
-// TwinError means that another process runs with the key of this node. The two would take
-// the node's connections and names from each other.
-type TwinError struct{ Addr string } // where the other process answers
+// TwinError means that another process is running with this node's key. The two processes would compete for the
+// node's connections and nicknames.
+type TwinError struct{ Addr string } // Addr is the address of the other process
 
 func (e TwinError) Error() string {
 	return fmt.Sprintf("another process runs with the key of this node, at %s", e.Addr)

@@ -6,21 +6,21 @@ import (
 	"time"
 )
 
-// Signal wakes one goroutine. Pokes that arrive while it is busy count as one.
+// Signal wakes one goroutine. Notifications that arrive while the goroutine is busy are coalesced into one.
 type Signal chan struct{}
 
-// NewSignal returns a Signal that has not been poked.
+// NewSignal returns a Signal with no pending notification.
 func NewSignal() Signal { return make(Signal, 1) }
 
-// Poke wakes the receiver. It does not block.
-func (s Signal) Poke() {
+// Notify wakes the receiver. It does not block.
+func (s Signal) Notify() {
 	select {
 	case s <- struct{}{}:
 	default:
 	}
 }
 
-// Latch is something that happens once.
+// Latch is a one-time event that goroutines can wait for.
 type Latch struct {
 	once sync.Once
 	done chan struct{}
@@ -29,7 +29,7 @@ type Latch struct {
 // NewLatch returns a Latch that is not set.
 func NewLatch() *Latch { return &Latch{done: make(chan struct{})} }
 
-// Set sets the latch, unless it is set.
+// Set sets the latch. Further calls have no effect.
 func (l *Latch) Set() { l.once.Do(func() { close(l.done) }) }
 
 // Done returns a channel that is closed when the latch is set.
@@ -45,8 +45,8 @@ func (l *Latch) IsSet() bool {
 	}
 }
 
-// Pause returns after d, or when ctx ends.
-func Pause(ctx context.Context, d time.Duration) {
+// Sleep returns after d, or when ctx ends.
+func Sleep(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
@@ -58,7 +58,7 @@ func Pause(ctx context.Context, d time.Duration) {
 // Retry calls try until it returns true. It returns false when ctx ends.
 func Retry(ctx context.Context, try func() bool) bool {
 	for !try() {
-		Pause(ctx, RetryInterval)
+		Sleep(ctx, RetryInterval)
 		if ctx.Err() != nil {
 			return false
 		}
@@ -66,28 +66,28 @@ func Retry(ctx context.Context, try func() bool) bool {
 	return true
 }
 
-// Each calls ask for all items at the same time, and returns the results in the order of the items.
-func Each[T, R any](items []T, ask func(T) R) []R {
+// ParallelMap calls f concurrently for all items and returns the results in the order of the items.
+func ParallelMap[T, R any](items []T, f func(T) R) []R {
 	results := make([]R, len(items))
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, item := range items {
-		asking.Go(func() { results[i] = ask(item) })
+		wg.Go(func() { results[i] = f(item) })
 	}
-	asking.Wait()
+	wg.Wait()
 	return results
 }
 
-// First calls ask for all items at the same time, and returns the first n items for which it returns true, or nil
-// if there are fewer. It cancels the remaining calls as soon as it has them.
-func First[T any](ctx context.Context, items []T, n int, ask func(context.Context, T) bool) []T {
+// FirstN calls f concurrently for all items and returns the first n items for which f returns true, or nil if there
+// are fewer. It cancels the remaining calls once n have returned true.
+func FirstN[T any](ctx context.Context, items []T, n int, f func(context.Context, T) bool) []T {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var mu sync.Mutex
 	agreed := []T{}
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	for _, item := range items {
-		asking.Go(func() {
-			if !ask(ctx, item) {
+		wg.Go(func() {
+			if !f(ctx, item) {
 				return
 			}
 			mu.Lock()
@@ -98,15 +98,15 @@ func First[T any](ctx context.Context, items []T, n int, ask func(context.Contex
 			}
 		})
 	}
-	asking.Wait()
+	wg.Wait()
 	if len(agreed) < n {
 		return nil
 	}
 	return agreed[:n]
 }
 
-// Agree calls ask for all items at the same time, and reports whether at least needed of the calls
-// return true. It cancels the remaining calls as soon as they have.
-func Agree[T any](ctx context.Context, items []T, needed int, ask func(context.Context, T) bool) bool {
-	return First(ctx, items, needed, ask) != nil
+// AtLeastN calls f concurrently for all items and reports whether at least n calls return true. It cancels the
+// remaining calls once n have returned true.
+func AtLeastN[T any](ctx context.Context, items []T, n int, f func(context.Context, T) bool) bool {
+	return FirstN(ctx, items, n, f) != nil
 }

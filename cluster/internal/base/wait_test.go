@@ -10,9 +10,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-func TestAgreeEndsWhenEnoughHaveAgreed(t *testing.T) {
+func TestAtLeastNReturnsOnceEnoughCallsSucceed(t *testing.T) {
 	for _, c := range []struct {
-		answers string // yes, no, or silent
+		answers string // one letter per call: y for yes, n for no, s for silent
 		needed  int
 		want    bool
 		waits   bool
@@ -22,7 +22,7 @@ func TestAgreeEndsWhenEnoughHaveAgreed(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
-			got := Agree(ctx, []rune(c.answers), c.needed, func(ctx context.Context, answer rune) bool {
+			got := AtLeastN(ctx, []rune(c.answers), c.needed, func(ctx context.Context, answer rune) bool {
 				if answer == 's' {
 					<-ctx.Done()
 				}
@@ -35,15 +35,15 @@ func TestAgreeEndsWhenEnoughHaveAgreed(t *testing.T) {
 	}
 }
 
-func TestOnlyTheFirstHaltCounts(t *testing.T) {
-	env, first := NewEnv(About{}, nil, hclog.NewNullLogger()), errors.New("first")
-	if env.IsEnding() {
+func TestFirstHaltDeterminesStopCause(t *testing.T) {
+	env, first := NewEnv(NodeInfo{}, nil, hclog.NewNullLogger()), errors.New("first")
+	if env.IsStopping() {
 		t.Error("a new node is ending")
 	}
 	env.Halt(first)
 	env.Halt(errors.New("second"))
 	env.Stop()
-	if why := context.Cause(env.Stopped()); why != first || !env.IsEnding() {
-		t.Errorf("the node stops because of %v", why)
+	if cause := context.Cause(env.Stopped()); cause != first || !env.IsStopping() {
+		t.Errorf("the node stops because of %v", cause)
 	}
 }

@@ -1,23 +1,24 @@
-// Package failover replaces a leader as soon as a majority of the voters knows that it is gone. Raft
-// alone waits until the slower follower's random time-out has passed, and then holds a pre-vote.
+// Package failover replaces a leader as soon as a majority of the voters has detected its failure. On its own, raft
+// would wait for the slower follower's randomized timeout and then hold a pre-vote.
 //
 // A follower suspects its leader in two cases:
 //
-//   - All of the leader's raft connections have ended, and a dial fails before its time is up. The
-//     kernel does that for a process that has ended.
-//   - It has heard nothing for one heartbeat time-out, as from a machine that is frozen or cut off.
+//   - All raft connections from the leader have closed, and dialing the leader fails before the dial times out. This
+//     is how the kernel behaves after a process has exited.
+//   - The follower has heard nothing for one heartbeat timeout, as happens when the leader is frozen or partitioned.
 //
-// It then asks the other voters, which check the same for themselves. This question takes the place of
-// the pre-vote. If a majority suspects the leader, the one with the newest log stands for election.
+// The follower then polls the other voters, which run the same checks. This poll replaces the pre-vote. If a majority
+// suspects the leader, the voter with the most up-to-date log starts an election.
 //
-// The package also makes a voter on its way out stand, if the others cannot elect a leader without it: see outgoing.go.
+// The package also makes a voter that is being demoted or removed start an election if the others cannot elect a
+// leader without it. See outgoing.go.
 //
 // # Invariants
 //
-//   - Terms, votes and the comparison of logs stay raft's, so a wrong suspicion costs one election.
-//   - One node alone deposes no leader, whatever happens to its links.
-//   - Only a follower in the suspected term stands against a leader, and only if it has heard nothing
-//     since it began to ask. It does not stand if another voter reports that an election has begun.
-//   - Raft's own time-outs keep running. They decide if too few voters know the question, as those
-//     of release 0.2.0, and if the election fails.
+//   - Raft remains in charge of terms, votes and log comparison, so a false suspicion costs only one election.
+//   - A single node cannot depose a leader, whatever happens to its links.
+//   - A node campaigns only if it is a follower in the suspected leader's term and has not heard from the leader
+//     since the poll began. It does not campaign if another voter reports that an election has begun.
+//   - Raft's own timeouts keep running. They are the fallback if the election fails or if too few voters support the
+//     poll. Release 0.2.0 does not support it.
 package failover

@@ -18,10 +18,10 @@ import (
 	"moniker/fsm/id"
 )
 
-// askTimeout limits a check of the leader, and a round of questions.
-const askTimeout = 100 * time.Millisecond
+// probeTimeout limits each probe of the leader and each poll of the voters.
+const probeTimeout = 100 * time.Millisecond
 
-// Watcher watches the leader for one node. Its methods are safe for concurrent use.
+// Watcher detects a failed leader and starts an early election. Its methods are safe for concurrent use.
 type Watcher struct {
 	env    *base.Env
 	view   *view.View
@@ -29,34 +29,35 @@ type Watcher struct {
 	peers  *peer.Peers
 	trans  *raftguard.Transport
 
-	stood        atomic.Int64
-	stoodAgainst atomic.Uint64 // the term whose leader it has last stood against
+	campaigns      atomic.Int64
+	challengedTerm atomic.Uint64 // term of the last leader that this node campaigned against
 }
 
-// New returns a Watcher, which answers peer.MsgSuspect.
+// New returns a Watcher and registers it as the handler of peer.MsgSuspect.
 func New(env *base.Env, v *view.View, t *timing.Timing, peers *peer.Peers, trans *raftguard.Transport) *Watcher {
 	w := &Watcher{env: env, view: v, timing: t, peers: peers, trans: trans}
-	peers.Handle(peer.MsgSuspect, w.answer)
+	peers.Handle(peer.MsgSuspect, w.handleSuspect)
 	return w
 }
 
-// answer answers peer.MsgSuspect.
-func (w *Watcher) answer(ctx context.Context, _ id.Node, payload []byte) ([]byte, error) {
-	term, _ := binary.Uvarint(payload) // zero if it is malformed, which counts as over
-	// Raft shows a new term only when it is stored, so this node's own election is recorded before.
-	movedOn := func() bool { return w.view.Term() > term || w.stoodAgainst.Load() == term }
-	var own opinion
-	if !movedOn() { // judge would wait for the disk, and the answer come too late
-		own, _ = w.judge(ctx, term)
+// handleSuspect responds to peer.MsgSuspect with this node's assessment of the leader.
+func (w *Watcher) handleSuspect(ctx context.Context, _ id.Node, payload []byte) ([]byte, error) {
+	term, _ := binary.Uvarint(payload) // a malformed payload yields term zero, which is treated as a past term
+	// Raft exposes a new term only after persisting it, so challengedTerm is needed to detect this node's own
+	// election.
+	electionStarted := func() bool { return w.view.Term() > term || w.challengedTerm.Load() == term }
+	var own leaderAssessment
+	if !electionStarted() { // during an election, assessLeader would wait for the disk and the response would be too late
+		own, _ = w.assessLeader(ctx, term)
 	}
-	own.hasMovedOn = movedOn()
+	own.electionStarted = electionStarted()
 	return peer.Encode(&own), nil
 }
 
-// Stood returns how often this node has stood for election before raft's time-out.
-func (w *Watcher) Stood() int64 { return w.stood.Load() }
+// CampaignCount returns how many elections this node has started before raft's timeout.
+func (w *Watcher) CampaignCount() int64 { return w.campaigns.Load() }
 
-// Run watches until ctx ends. Raft must have started.
+// Run monitors the leader until ctx ends. Raft must have started.
 func (w *Watcher) Run(ctx context.Context) {
 	next := time.NewTimer(0)
 	defer next.Stop()
@@ -67,57 +68,57 @@ func (w *Watcher) Run(ctx context.Context) {
 		case <-next.C:
 		case <-w.trans.Disconnected():
 		}
-		next.Reset(w.check(ctx))
+		next.Reset(w.maybeCampaign(ctx))
 	}
 }
 
-// check stands for election if that is due, and returns when to check again. A suspicion is checked
-// again and again, because the other voters share it a moment later. That ends when raft's own time-out
-// makes this node a candidate.
-func (w *Watcher) check(ctx context.Context) time.Duration {
+// maybeCampaign starts an election if a majority suspects the leader and this node is the best candidate. It returns
+// the delay until the next check. The delay is short while this node suspects the leader, because the other voters
+// may detect the failure a moment later. The retries stop when raft's own timeout makes this node a candidate.
+func (w *Watcher) maybeCampaign(ctx context.Context) time.Duration {
 	term := w.view.Term()
 	leader, self, known := w.view.Leader()
 	if !known || self || !w.view.HasVote(w.env.Self) {
-		return w.patience()
+		return w.heartbeatTimeout()
 	}
-	heard := w.view.Raft().LastContact()
-	own, why := w.judge(ctx, term)
+	lastContact := w.view.Raft().LastContact()
+	own, reason := w.assessLeader(ctx, term)
 	if !own.suspects {
-		return max(w.patience()-time.Since(w.view.Raft().LastContact()), base.RetryInterval)
+		return max(w.heartbeatTimeout()-time.Since(w.view.Raft().LastContact()), base.RetryInterval)
 	}
 	voters := w.view.Voters()
-	if !shouldStand(own, w.ask(ctx, voters, leader, term), len(voters)) {
+	if !shouldCampaign(own, w.pollVoters(ctx, voters, leader, term), len(voters)) {
 		return base.RetryInterval
 	}
 	name := w.view.NameOf(leader)
 	due := func() bool {
-		if !w.follows(term) || !w.view.Raft().LastContact().Equal(heard) {
+		if !w.isFollowerInTerm(term) || !w.view.Raft().LastContact().Equal(lastContact) {
 			return false
 		}
-		w.stoodAgainst.Store(term)
+		w.challengedTerm.Store(term)
 		return true
 	}
 	if w.trans.Campaign(ctx, due) {
-		w.stood.Add(1)
-		w.env.Log.Warn("a majority has lost the leader, so this node stands for election", "leader", name, "why", why)
+		w.campaigns.Add(1)
+		w.env.Log.Warn("a majority has lost the leader, so this node stands for election", "leader", name, "why", reason)
 	}
 	return base.RetryInterval
 }
 
-// ask returns the opinions of the other voters about the leader of a term. A voter that does not answer
-// in time, or does not know the question, suspects nothing. Once a majority has answered, the rest get as
-// long again, so that a voter that is down delays little.
-func (w *Watcher) ask(ctx context.Context, voters []id.Node, leader id.Node, term uint64) []opinion {
-	ctx, cancel := w.timing.Within(ctx, askTimeout)
+// pollVoters returns the other voters' assessments of the leader of the given term. A voter that times out or does
+// not support the request counts as not suspecting the leader. Once a majority has responded, the others get only as
+// much extra time as the majority took, so that a dead voter causes little delay.
+func (w *Watcher) pollVoters(ctx context.Context, voters []id.Node, leader id.Node, term uint64) []leaderAssessment {
+	ctx, cancel := w.timing.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	others := slices.DeleteFunc(slices.Clone(voters), func(v id.Node) bool { return v == leader || v == w.env.Self })
 	began := time.Now()
 	var answers atomic.Int64
-	return base.Each(others, func(voter id.Node) opinion {
-		o := opinion{voter: voter}
+	return base.ParallelMap(others, func(voter id.Node) leaderAssessment {
+		o := leaderAssessment{voter: voter}
 		answer, err := w.peers.Call(ctx, voter, peer.MsgSuspect, binary.AppendUvarint(nil, term))
 		if err != nil || peer.Decode(answer, &o) != nil {
-			return opinion{}
+			return leaderAssessment{}
 		}
 		if answers.Add(1) == int64(len(voters)/2) {
 			time.AfterFunc(time.Since(began)+base.RetryInterval, cancel)
@@ -126,45 +127,46 @@ func (w *Watcher) ask(ctx context.Context, voters []id.Node, leader id.Node, ter
 	})
 }
 
-// judge returns this node's opinion about the leader of a term, and the reason for a suspicion.
-func (w *Watcher) judge(ctx context.Context, term uint64) (own opinion, why string) {
+// assessLeader returns this node's assessment of the leader of the given term. If this node suspects the leader, it
+// also returns the reason.
+func (w *Watcher) assessLeader(ctx context.Context, term uint64) (own leaderAssessment, reason string) {
 	r := w.view.Raft()
-	if r == nil || term == 0 || w.view.Term() != term || w.view.Leads() {
-		return opinion{}, ""
+	if r == nil || term == 0 || w.view.Term() != term || w.view.IsLeader() {
+		return leaderAssessment{}, ""
 	}
 	switch {
-	case w.isSilent(ctx):
-		why = "it is silent"
-	case w.hasEnded(ctx):
-		why = "it takes no connections"
+	case w.isLeaderSilent(ctx):
+		reason = "it is silent"
+	case w.hasLeaderExited(ctx):
+		reason = "it takes no connections"
 	default:
-		return opinion{}, ""
+		return leaderAssessment{}, ""
 	}
-	own = opinion{suspects: true, voter: w.env.Self, fitness: w.fitness(term)}
+	own = leaderAssessment{suspects: true, voter: w.env.Self, fitness: w.localFitness(term)}
 	own.logTerm, own.logIndex = lastEntry(r)
-	return own, why
+	return own, reason
 }
 
-// isSilent reports whether raft has heard nothing of a leader for one time-out. Raft records a contact
-// only after it has stored the entries, so the time in which its own disk is busy must not count.
-func (w *Watcher) isSilent(ctx context.Context) bool {
-	silent := func() bool { return time.Since(w.view.Raft().LastContact()) >= w.patience() }
+// isLeaderSilent reports whether raft has not heard from a leader for one heartbeat timeout. Raft records a contact
+// only after it has stored the entries, so time spent waiting for the local disk must not count as silence.
+func (w *Watcher) isLeaderSilent(ctx context.Context) bool {
+	silent := func() bool { return time.Since(w.view.Raft().LastContact()) >= w.heartbeatTimeout() }
 	if !silent() {
 		return false
 	}
-	ctx, cancel := w.timing.Within(ctx, askTimeout)
+	ctx, cancel := w.timing.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	return w.trans.Settle(ctx) && silent()
+	return w.trans.WaitForCurrentRPC(ctx) && silent()
 }
 
-// hasEnded reports whether the leader has no connection to this node, and its address refuses one. Any
-// quick failure counts, because a proxy in front of a dead process accepts the connection and closes it.
-func (w *Watcher) hasEnded(ctx context.Context) bool {
+// hasLeaderExited reports whether the leader has no connection to this node and refuses a new connection. Any quick
+// dial failure counts, because a proxy in front of a dead process accepts the connection and then closes it.
+func (w *Watcher) hasLeaderExited(ctx context.Context) bool {
 	leader, _, known := w.view.Leader()
 	if !known || w.trans.IsConnected(leader) {
 		return false
 	}
-	ctx, cancel := w.timing.Within(ctx, askTimeout)
+	ctx, cancel := w.timing.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	conn, err := w.peers.DialAt(ctx, peer.Proto, w.peers.Address(leader), leader)
 	if err == nil {
@@ -172,29 +174,32 @@ func (w *Watcher) hasEnded(ctx context.Context) bool {
 		return false
 	}
 	deadline, _ := ctx.Deadline() // a dial can time out a moment before ctx does
-	return ctx.Err() == nil && time.Now().Before(deadline) && w.trans.Settle(ctx)
+	return ctx.Err() == nil && time.Now().Before(deadline) && w.trans.WaitForCurrentRPC(ctx)
 }
 
-func (w *Watcher) fitness(term uint64) fitness {
-	switch _, votes := w.view.VoterAt(w.env.Self); {
-	case !votes || !w.follows(term) || !w.trans.MayLead() || w.env.IsEnding():
+func (w *Watcher) localFitness(term uint64) candidateFitness {
+	switch _, votes := w.view.VoterAddress(w.env.Self); {
+	case !votes || !w.isFollowerInTerm(term) || !w.trans.MayLead() || w.env.IsStopping():
 		return unfit
-	case w.timing.Write() >= timing.SlowStep:
+	case w.timing.WriteLatency() >= timing.SlowThreshold:
 		return slow
 	}
 	return fit
 }
 
-// follows reports whether raft is a follower in this term. A candidate must not be told to stand: it
-// would neither begin anew nor give way to the winner of its term.
-func (w *Watcher) follows(term uint64) bool {
+// isFollowerInTerm reports whether raft is a follower in the given term. A node that is already a candidate must not
+// be told to campaign, because it would neither restart its election nor yield to the winner of its term.
+func (w *Watcher) isFollowerInTerm(term uint64) bool {
 	return w.view.Raft().State() == raft.Follower && w.view.Term() == term
 }
 
-// patience returns raft's heartbeat time-out, which is longer in a slow cluster.
-func (w *Watcher) patience() time.Duration { return w.view.Raft().ReloadableConfig().HeartbeatTimeout }
+// heartbeatTimeout returns raft's current heartbeat timeout, which is longer in a slow cluster.
+func (w *Watcher) heartbeatTimeout() time.Duration {
+	return w.view.Raft().ReloadableConfig().HeartbeatTimeout
+}
 
-// lastEntry returns where raft's log or snapshot ends. Only Stats has the term without a read of the disk.
+// lastEntry returns the term and index of the last entry in raft's log or snapshot. It uses Stats because that is the
+// only way to get the term without reading the disk.
 func lastEntry(r *raft.Raft) (term, index uint64) {
 	stats := r.Stats()
 	number := func(key string) uint64 {

@@ -10,15 +10,17 @@ import (
 	"moniker/fsm/id"
 )
 
-// outgoingPatience is how long an outgoing voter leaves the election to the voters that stay.
-const outgoingPatience = time.Second
+// outgoingVoterDelay is how long a demoted voter waits for the remaining voters to elect a leader before it campaigns
+// itself.
+const outgoingVoterDelay = time.Second
 
-// RunAsOutgoingVoter makes this node stand for election if it has lost its vote and blocks the others, until ctx
-// ends. Raft must have started.
+// RunAsOutgoingVoter starts an election whenever this node has been demoted but its newer log keeps the other nodes
+// from electing a leader. It runs until ctx ends. Raft must have started.
 //
-// The leader may die when only this node has the entry that takes its vote away. The others still need that vote,
-// and do not get it, because their logs are shorter. So the node must stand (Raft thesis, section 4.2.2), which
-// raft v1.7.3 does not let it. Raft does not count the node's own vote, and steps down when the entry is committed.
+// The leader may fail while only this node has the entry that demotes it. The other nodes still need this node's
+// vote, but it rejects them because their logs are shorter. This node must therefore campaign (Raft thesis, section
+// 4.2.2), which raft v1.7.3 does not do on its own. Raft does not count the node's own vote, and steps down when the
+// entry is committed.
 func (w *Watcher) RunAsOutgoingVoter(ctx context.Context) {
 	requests := make(chan raft.Observation, 16)
 	observer := raft.NewObserver(requests, false, func(o *raft.Observation) bool {
@@ -33,7 +35,9 @@ func (w *Watcher) RunAsOutgoingVoter(ctx context.Context) {
 			return
 		case o := <-requests:
 			term := w.view.Term()
-			due := func() bool { return w.follows(term) && w.blocks(o.Data.(raft.RequestPreVoteRequest)) }
+			due := func() bool {
+				return w.isFollowerInTerm(term) && w.isBlockingCandidate(o.Data.(raft.RequestPreVoteRequest))
+			}
 			if due() && w.majorityHasNoLeader(ctx) && w.trans.Campaign(ctx, due) {
 				w.env.Log.Warn("this node stands for election without a vote, because the others lack the entry that has taken it away")
 			}
@@ -41,23 +45,25 @@ func (w *Watcher) RunAsOutgoingVoter(ctx context.Context) {
 	}
 }
 
-// blocks reports whether this node has no vote, has long heard no leader, and has a newer log than a candidate.
-func (w *Watcher) blocks(candidate raft.RequestPreVoteRequest) bool {
+// isBlockingCandidate reports whether this node is a non-voter, has not heard from a leader for outgoingVoterDelay,
+// and has a newer log than the candidate.
+func (w *Watcher) isBlockingCandidate(candidate raft.RequestPreVoteRequest) bool {
 	r := w.view.Raft()
-	if w.view.HasVote(w.env.Self) || time.Since(r.LastContact()) < w.timing.Stretch(outgoingPatience) {
+	if w.view.HasVote(w.env.Self) || time.Since(r.LastContact()) < w.timing.AdjustTimeout(outgoingVoterDelay) {
 		return false
 	}
 	term, index := lastEntry(r)
-	own := opinion{logTerm: term, logIndex: index}
-	return compareLogs(own, opinion{logTerm: candidate.LastLogTerm, logIndex: candidate.LastLogIndex}) > 0
+	own := leaderAssessment{logTerm: term, logIndex: index}
+	return compareLogs(own, leaderAssessment{logTerm: candidate.LastLogTerm, logIndex: candidate.LastLogIndex}) > 0
 }
 
-// majorityHasNoLeader takes the place of a pre-vote. It asks for reports, which a removed node gets too.
+// majorityHasNoLeader reports whether a majority of the voters knows of no leader. It replaces the pre-vote. It uses
+// status reports, because even a removed node may request those.
 func (w *Watcher) majorityHasNoLeader(ctx context.Context) bool {
-	ctx, cancel := w.timing.Within(ctx, base.AskTimeout)
+	ctx, cancel := w.timing.WithTimeout(ctx, base.RPCTimeout)
 	defer cancel()
 	voters := w.view.Voters()
-	return base.Agree(ctx, voters, len(voters)/2+1, func(ctx context.Context, voter id.Node) bool {
+	return base.AtLeastN(ctx, voters, len(voters)/2+1, func(ctx context.Context, voter id.Node) bool {
 		report, err := w.peers.Report(ctx, voter)
 		return err == nil && report.Leader == ""
 	})

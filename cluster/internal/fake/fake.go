@@ -1,5 +1,5 @@
-// Package fake has what the tests of the parts of a node share: a clock that stands still, a log
-// without raft, and ports on a network in memory. Only tests import it. Whole nodes are tested in test/sim.
+// Package fake provides test helpers for the components of a node: a manual clock, a log that works without raft, and
+// ports on an in-memory network. Only tests import it. Complete nodes are tested in test/sim.
 package fake
 
 import (
@@ -28,14 +28,14 @@ import (
 // Clock is a clock that tests advance.
 type Clock struct{ at atomic.Int64 }
 
-// NewClock returns a clock that shows one hour.
+// NewClock returns a Clock that starts at one hour.
 func NewClock() *Clock {
 	c := new(Clock)
 	c.Advance(time.Hour)
 	return c
 }
 
-// Advance moves the clock on.
+// Advance moves the clock forward by d.
 func (c *Clock) Advance(d time.Duration) { c.at.Add(int64(d)) }
 
 // Now implements base.Clock.
@@ -47,20 +47,21 @@ func (c *Clock) Mono() time.Duration { return time.Duration(c.at.Load()) }
 // Boot implements base.Clock.
 func (c *Clock) Boot() time.Duration { return c.Mono() }
 
-// Env returns the Env of a node with this name and id, which logs nothing.
+// Env returns an Env that uses self as both node name and id, and discards log output.
 func Env(self id.Node, clock base.Clock) *base.Env {
-	about := base.About{Self: self, Name: string(self), Cluster: "c", Peer: string(self) + ":1", Level: fsm.Newest, Process: 1}
+	about := base.NodeInfo{Self: self, Name: string(self), Cluster: "c", Peer: string(self) + ":1", Level: fsm.Newest, Process: 1}
 	return base.NewEnv(about, clock, hclog.NewNullLogger())
 }
 
-// Record makes env log into the returned buffer.
-func Record(env *base.Env) *bytes.Buffer {
+// CaptureLog makes env log into the returned buffer.
+func CaptureLog(env *base.Env) *bytes.Buffer {
 	var log bytes.Buffer
 	env.Log = hclog.New(&hclog.LoggerOptions{Output: &log, DisableTime: true})
 	return &log
 }
 
-// Machine is replica.Machine, whose own tests import this package.
+// Machine is the subset of replica.Machine that this package needs. It is an interface to avoid an import cycle with
+// the tests of package replica.
 type Machine interface {
 	ApplyBatch([]*raft.Log) []any
 	View(func(*fsm.State))
@@ -68,41 +69,43 @@ type Machine interface {
 
 // Log commits entries to a machine, all in term 1.
 type Log struct {
-	Index uint64  // of the last entry
-	Now   id.Time // the stamp of the next entries
+	Index uint64  // index of the last entry
+	Now   id.Time // cluster time with which new entries are stamped
 
 	t       testing.TB
 	machine Machine
 }
 
-// NewLog returns a log whose first entry has founded a cluster with the node founder.
-func NewLog(t testing.TB, m Machine, founder id.Node) *Log { return NewLogAt(t, m, founder, 0) }
+// NewLog returns a Log whose first entry has bootstrapped a cluster with firstNode as its only member.
+func NewLog(t testing.TB, m Machine, firstNode id.Node) *Log {
+	return NewLogAtLevel(t, m, firstNode, 0)
+}
 
-// NewLogAt returns a log whose first entry has founded a cluster at a feature level.
-func NewLogAt(t testing.TB, m Machine, founder id.Node, level uint64) *Log {
+// NewLogAtLevel returns a Log whose first entry has bootstrapped a cluster at the given feature level.
+func NewLogAtLevel(t testing.TB, m Machine, firstNode id.Node, level uint64) *Log {
 	l := &Log{t: t, machine: m}
-	l.Apply(0, fsm.Found{Cluster: "c", Node: founder, Name: string(founder), Peer: string(founder) + ":1", Level: level})
+	l.Apply(0, fsm.Found{Cluster: "c", Node: firstNode, Name: string(firstNode), Peer: string(firstNode) + ":1", Level: level})
 	return l
 }
 
-// Entry encodes proposals as the data of the next entry.
-func (l *Log) Entry(proposals ...[]byte) []byte {
+// EncodeEntry encodes proposals as the data of the next entry.
+func (l *Log) EncodeEntry(proposals ...[]byte) []byte {
 	return fsm.EncodeEntry(nil, fsm.Stamp{Term: 1, Now: l.Now}, len(proposals), bytes.Join(proposals, nil))
 }
 
-// Next returns the next entry, without applying it.
-func (l *Log) Next(typ raft.LogType, data []byte) *raft.Log {
+// NextEntry returns the next entry, without applying it.
+func (l *Log) NextEntry(typ raft.LogType, data []byte) *raft.Log {
 	l.Index++
 	return &raft.Log{Index: l.Index, Term: 1, Type: typ, Data: data}
 }
 
 // Commit applies encoded proposals as one entry.
 func (l *Log) Commit(proposals ...[]byte) {
-	l.machine.ApplyBatch([]*raft.Log{l.Next(raft.LogCommand, l.Entry(proposals...))})
+	l.machine.ApplyBatch([]*raft.Log{l.NextEntry(raft.LogCommand, l.EncodeEntry(proposals...))})
 }
 
-// Apply applies commands as one entry. They are the next ones of the stream of from, or
-// have no number if from is zero.
+// Apply applies the commands as one entry. They get the next sequence numbers in the given incarnation's stream, or
+// no numbers if the incarnation is zero.
 func (l *Log) Apply(from id.Incarnation, cs ...fsm.Command) {
 	var last uint64
 	l.machine.View(func(s *fsm.State) { last, _ = s.Streams().Last(from) })
@@ -130,23 +133,24 @@ func (l *Log) Register(node id.Node, inc id.Incarnation) {
 	})
 }
 
-// Add makes the live incarnation by add a member. Its name is its id, unless that is a fingerprint.
-func (l *Log) Add(by id.Incarnation, node id.Node, role member.Role) {
+// AddMember adds node to the cluster. proposer must be a live incarnation. The member is named after its id, unless
+// the id is a fingerprint.
+func (l *Log) AddMember(proposer id.Incarnation, node id.Node, role member.Role) {
 	token, name := fmt.Sprint("t", l.Index), string(node)
 	if strings.Contains(name, ":") {
 		name = fmt.Sprint("n", l.Index)
 	}
-	l.Apply(by, fsm.MakeToken{ID: token, Role: role, TTL: id.Day},
+	l.Apply(proposer, fsm.MakeToken{ID: token, Role: role, TTL: id.Day},
 		fsm.AddMember{Token: token, Node: node, Name: name, Peer: name + ":1"})
 }
 
-// Nick returns a name that is its own key.
+// Nick returns a nickname whose display form, key and skeletons are all s.
 func Nick(s string) lease.Nick {
 	return lease.Nick{Display: s, Key: s, Skeletons: [2]string{s, s}}
 }
 
-// Raft returns a raft of its own for a node, whose configuration has these voters. It is connected to
-// no other, and never stands for election.
+// Raft returns an isolated in-memory raft instance that is configured with the given voters. It is not connected to
+// any peer and never starts an election.
 func Raft(t testing.TB, self id.Node, voters ...id.Node) *raft.Raft {
 	c := raft.DefaultConfig()
 	log := raft.NewInmemStore()
@@ -173,7 +177,8 @@ func Raft(t testing.TB, self id.Node, voters ...id.Node) *raft.Raft {
 	return r
 }
 
-// Ports returns the CA of a new cluster, and so many ports of it. They do not run yet.
+// Ports returns the CA of a new cluster and the given number of ports with certificates from that CA. The ports are
+// not running yet.
 func Ports(t testing.TB, count int) (*transport.Authority, []*transport.Port) {
 	must := func(err error) {
 		if err != nil {
@@ -197,9 +202,9 @@ func Ports(t testing.TB, count int) (*transport.Authority, []*transport.Port) {
 	return ca, ports
 }
 
-// WhileLocked calls f again and again while a writer waits for the state's lock, as an entry does
-// behind a slow reader. It hangs if f takes that lock.
-func WhileLocked(m Machine, f func()) {
+// RunWhileStateLocked calls f repeatedly while a writer is waiting for the state lock, as happens when a slow reader
+// delays an entry. It deadlocks if f takes that lock.
+func RunWhileStateLocked(m Machine, f func()) {
 	var writer sync.WaitGroup
 	defer writer.Wait()
 	m.View(func(*fsm.State) {

@@ -8,16 +8,16 @@ import (
 	"moniker/fsm/turn"
 )
 
-// Applied completes the callers and updates the seats after an entry. The goroutine that applies
-// entries calls it. It does not block.
-func (k *Keeper) Applied(out fsm.Outcome) {
-	inc := k.stream.Incarnation()
+// OnApplied delivers an applied entry's answers to the waiting callers and updates the seats. It runs on the
+// goroutine that applies entries and does not block.
+func (r *Renewer) OnApplied(out fsm.Outcome) {
+	inc := r.stream.Incarnation()
 	for _, a := range out.Answers {
 		if inc != 0 && a.From == inc && a.Number != 0 {
-			if first, ok := k.stream.Applied(a); ok {
-				k.confirm(first)
-				if k.hooks.Committed != nil {
-					k.hooks.Committed(k.env.Clock.Boot() - first)
+			if firstSent, ok := r.stream.OnApplied(a); ok {
+				r.confirmLease(firstSent)
+				if r.hooks.Committed != nil {
+					r.hooks.Committed(r.env.Clock.Boot() - firstSent)
 				}
 			}
 		}
@@ -25,88 +25,88 @@ func (k *Keeper) Applied(out fsm.Outcome) {
 	for _, e := range out.Events {
 		switch e.Kind {
 		case turn.LeaderStarted:
-			k.stream.Rewind()
-			k.wake.Poke()
+			r.stream.Rewind()
+			r.wake.Notify()
 		case turn.NodeUp, turn.NodeDown:
-			k.wake.Poke()
+			r.wake.Notify()
 			if e.Kind == turn.NodeDown && e.Session.Incarnation == inc && inc != 0 {
 				if e.Why != turn.NodeExited {
-					k.lost.Add(1)
+					r.lost.Add(1)
 				}
-				k.ended(inc, base.ErrUnsent)
+				r.onIncarnationEnded(inc, base.ErrUnsent)
 			}
 		case turn.Detached:
 			if e.Session.Incarnation == inc {
-				k.seats.sessionEnded(e.Session, e.Why)
+				r.seats.onSessionEnded(e.Session, e.Why)
 			}
 		case turn.Renamed:
 			if e.Why == turn.Moved && e.Session.Incarnation == inc {
-				k.seats.sessionMoved(e.Session)
+				r.seats.onForcedRename(e.Session)
 			}
 		}
 	}
 	for _, session := range out.Overtaken {
 		if session.Incarnation == inc {
-			k.seats.overtaken(session)
+			r.seats.onReadElsewhere(session)
 		}
 	}
-	k.recordRenewals()
+	r.recordAppliedRenewals()
 }
 
-// Restored is Applied for a snapshot that has replaced the state.
-func (k *Keeper) Restored() {
-	inc := k.stream.Incarnation()
+// OnRestored completes pending commands and updates the seats after a snapshot has replaced the state.
+func (r *Renewer) OnRestored() {
+	inc := r.stream.Incarnation()
 	if inc == 0 {
 		return
 	}
 	var last uint64
 	var live bool
-	k.machine.View(func(s *fsm.State) { last, live = s.Streams().Last(inc) })
-	k.stream.Restored(last, func(number uint64) (a stream.Answer, ok bool) {
-		k.machine.View(func(s *fsm.State) { a, ok = s.Streams().Answer(inc, number) })
+	r.machine.View(func(s *fsm.State) { last, live = s.Streams().Last(inc) })
+	r.stream.OnRestored(last, func(number uint64) (a stream.Answer, ok bool) {
+		r.machine.View(func(s *fsm.State) { a, ok = s.Streams().Answer(inc, number) })
 		return a, ok
 	})
 	if live {
-		k.seats.syncAll(inc)
+		r.seats.syncAllFromState(inc)
 	} else {
-		k.lost.Add(1)
-		k.env.Log.Warn("this node's incarnation has ended, as the restored snapshot shows")
-		k.ended(inc, base.ErrUnknown) // the state forgets a stream's answers when the stream ends
+		r.lost.Add(1)
+		r.env.Log.Warn("this node's incarnation has ended, as the restored snapshot shows")
+		r.onIncarnationEnded(inc, base.ErrUnknown) // the state forgets a stream's answers when the stream ends
 	}
-	k.wake.Poke()
+	r.wake.Notify()
 }
 
-// began opens the stream of this node's new incarnation and attaches its sessions again.
+// onIncarnationLive opens the stream of this node's new incarnation and reattaches the seats.
 //
-// The stream opens inside the View that shows the incarnation live, so the end of the
-// incarnation is applied later. Only the goroutine that applies the end closes the stream,
-// after it has completed all callers whose commands were applied before.
-func (k *Keeper) began(inc id.Incarnation) {
+// The stream is opened inside the View call that sees the incarnation as live, so the end of the incarnation can only
+// be applied afterwards. Only the goroutine that applies the end closes the stream. By then it has answered all
+// commands that were applied earlier.
+func (r *Renewer) onIncarnationLive(inc id.Incarnation) {
 	live, ready := false, false
-	k.machine.View(func(s *fsm.State) {
+	r.machine.View(func(s *fsm.State) {
 		live = s.Lease().Live(inc)
 		if live {
-			ready = k.openStream(s, inc)
+			ready = r.openStream(s, inc)
 		}
 	})
 	if !live {
 		return
 	}
-	k.machine.WakeWaiters() // wakes callers that wait for an incarnation
-	k.changed.Poke()
-	k.env.Log.Info("serving", "incarnation", inc)
-	k.hooks.Began()
-	k.seats.reattachAll(inc)
+	r.machine.WakeWaiters() // wakes callers that wait for an incarnation
+	r.changed.Notify()
+	r.env.Log.Info("serving", "incarnation", inc)
+	r.hooks.IncarnationLive()
+	r.seats.reattachAll(inc)
 	if ready {
-		k.env.Ready.Set()
+		r.env.Ready.Set()
 	}
 }
 
-// ended is called when the state has ended this node's incarnation. sent is the error for commands
-// that a leader may have received.
-func (k *Keeper) ended(inc id.Incarnation, sent error) {
-	k.stream.Close(inc, sent)
-	k.seats.incarnationEnded(inc)
-	k.wake.Poke()
-	k.changed.Poke()
+// onIncarnationEnded closes the stream and detaches the seats after the state machine has ended this node's
+// incarnation. Commands that a leader may have received fail with sentErr.
+func (r *Renewer) onIncarnationEnded(inc id.Incarnation, sentErr error) {
+	r.stream.Close(inc, sentErr)
+	r.seats.onIncarnationEnded(inc)
+	r.wake.Notify()
+	r.changed.Notify()
 }

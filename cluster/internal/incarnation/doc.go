@@ -1,22 +1,24 @@
-// Package incarnation has what begins and ends with the lease of this node: the incarnation itself,
-// the seats of its users, and the verdict whether it may act for them.
+// Package incarnation manages everything that depends on this node's lease: the incarnation, the seats through which
+// users claim and release nicknames, and the node's health.
 //
-//   - Keeper registers an incarnation, renews its lease, and begins the next when it has ended.
-//   - Seats has a Seat for each connected user, and attaches them again under the next incarnation.
-//   - Judge turns the age of the lease into a Standing.
+//   - Renewer registers an incarnation and renews its lease, which also renews the nicknames of its sessions. When
+//     the incarnation expires or ends otherwise, Renewer registers the next one.
+//   - Seats holds a Seat for each connected user, and claims their nicknames again under the next incarnation.
+//   - HealthMonitor derives the node's health state (Standing) from the age of the lease.
 //
 // # Invariants
 //
-//   - The number of an incarnation is never used twice, nor that of a session.
-//   - The stream of commands opens inside a View that shows the incarnation live. While the node runs,
-//     only the goroutine that applies the end of the incarnation closes it.
-//   - The node counts its lease from the sending of a command, on a clock that includes sleep. The
-//     state counts from the entry, which is later. So the node stops acting first.
-//   - A seat keeps a read position until the state has it or would refuse it.
-//   - The last command of a session that may be attached is the one that ends it.
+//   - Incarnation numbers and session numbers are never reused.
+//   - The command stream is opened inside a Machine.View call that sees the incarnation as live. While the node runs,
+//     the stream is closed only by the goroutine that applies the end of the incarnation.
+//   - The node measures its lease from the time it sent a command, on a clock that keeps counting during system
+//     sleep. The state machine measures it from the entry's timestamp, which is later. The node therefore stops
+//     acting for its users before the lease expires.
+//   - A seat retains a read position until the state machine has stored it or would reject it.
+//   - If a session may have been attached, its last command in the stream is the command that ends it.
 //
 // # Locks
 //
-// The order is Judge.judging, the machine's lock, Seats.mu, Seat.mu, and the lock of the stream.
-// No other lock is taken while Keeper.mu is held.
+// The lock order is HealthMonitor.evalMu, the machine's lock, Seats.mu, Seat.mu, and the stream's lock. No other lock
+// is taken while Renewer.mu is held.
 package incarnation

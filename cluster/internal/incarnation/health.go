@@ -12,150 +12,153 @@ import (
 )
 
 const (
-	waitingAfter = 2 * time.Second        // after this time without an answer, the node counts as Waiting
-	clockDrift   = 50                     // two machines' clocks may differ by 1/50 = 2 %
-	leaseMargin  = 250 * time.Millisecond // the part of a lease that a node does not use
-	judgeEvery   = 100 * time.Millisecond // age limit of a verdict; less than leaseMargin
+	waitingAfter        = 2 * time.Second        // after this time without an answer, the node counts as Waiting
+	clockDriftDivisor   = 50                     // the clock rates of two machines may differ by 1/50 = 2%
+	leaseMargin         = 250 * time.Millisecond // safety margin at the end of a lease, during which the node already stops acting
+	healthCheckInterval = 100 * time.Millisecond // max age of a health sample; less than leaseMargin
 )
 
-// Judge decides how the node may act for its users, and keeps the newest verdict. When
-// the standing changes, it wakes every seat.
-type Judge struct {
+// HealthMonitor determines whether the node may act for its users, and caches the result. It wakes every seat when
+// the health state changes.
+type HealthMonitor struct {
 	env     *base.Env
 	view    *view.View
-	keeper  *Keeper
-	changed base.Signal // the standing has changed, and the seats do not know yet
+	renewer *Renewer
+	changed base.Signal // the health state has changed, and the seats have not been woken yet
 
-	judging sync.Mutex // held by the goroutine that judges, so that others wait and share its verdict
-	newest  atomic.Pointer[verdict]
+	evalMu sync.Mutex // held while a sample is taken, so that concurrent callers wait and share the result
+	newest atomic.Pointer[healthSample]
 
-	leaders, waiting, readOnly atomic.Int64 // see Counts
+	leaders, waiting, readOnly atomic.Int64 // counters returned by Counts
 }
 
-// verdict is the health of a node at one moment. It never changes.
-type verdict struct {
-	standing    Standing
-	since       time.Duration // boot clock when the current standing began
+// healthSample is the health of a node at one moment. It is immutable.
+type healthSample struct {
+	state       Standing
+	since       time.Duration // boot clock when the node entered the current state
 	lastServing time.Duration // boot clock when the node last was Serving, or when the process started
-	at          time.Duration // boot clock when this verdict was made
+	at          time.Duration // boot clock when this sample was taken
 	removed     bool
 	leader      string
 }
 
-// NewJudge returns the Judge of a node that is Starting.
-func NewJudge(k *Keeper, v *view.View) *Judge {
-	j := &Judge{env: k.env, view: v, keeper: k, changed: base.NewSignal()}
-	now := j.env.Clock.Boot()
-	j.newest.Store(&verdict{at: -judgeEvery, since: now, lastServing: now})
-	return j
+// NewHealthMonitor returns a HealthMonitor in the Starting state.
+func NewHealthMonitor(r *Renewer, v *view.View) *HealthMonitor {
+	m := &HealthMonitor{env: r.env, view: v, renewer: r, changed: base.NewSignal()}
+	now := m.env.Clock.Boot()
+	m.newest.Store(&healthSample{at: -healthCheckInterval, since: now, lastServing: now})
+	return m
 }
 
 // Counts returns how often the node has seen a new leader or term, has begun Waiting, and has become
 // ReadOnly.
-func (j *Judge) Counts() (leaders, waiting, readOnly int64) {
-	return j.leaders.Load(), j.waiting.Load(), j.readOnly.Load()
+func (m *HealthMonitor) Counts() (leaders, waiting, readOnly int64) {
+	return m.leaders.Load(), m.waiting.Load(), m.readOnly.Load()
 }
 
-// Run updates the verdict ten times a second and when the Keeper reports a change, until ctx ends. It logs
-// changes and wakes the seats. It has a goroutine of its own, because the goroutine that
-// renews the lease may wait for a dead leader, and that is when the verdict matters.
-func (j *Judge) Run(ctx context.Context) {
-	timer := time.NewTicker(judgeEvery)
+// Run samples the node's health ten times a second and whenever the Renewer reports a change, until ctx ends. It logs
+// changes and wakes the seats. It needs its own goroutine because the Renewer's goroutine may be blocked on a dead
+// leader, which is exactly when health matters.
+func (m *HealthMonitor) Run(ctx context.Context) {
+	timer := time.NewTicker(healthCheckInterval)
 	defer timer.Stop()
-	announced := j.newest.Load()
-	logged := loggedStanding{lastServing: announced.lastServing}
+	announced := m.newest.Load()
+	logged := loggedHealth{lastServing: announced.lastServing}
 	var leader loggedLeader
-	for removed := j.env.Removed.Done(); ; {
-		idleFrom := j.env.Clock.Boot()
+	for removed := m.env.Removed.Done(); ; {
+		idleFrom := m.env.Clock.Boot()
 		select {
 		case <-ctx.Done():
 			return
 		case <-removed:
 			removed = nil
-			j.judge(true)
-		case <-j.keeper.changed:
-			j.judge(true)
+			m.currentSample(true)
+		case <-m.renewer.changed:
+			m.currentSample(true)
 		case <-timer.C:
-			j.judge(false)
-		case <-j.changed: // a caller of Health has found a change
+			m.currentSample(false)
+		case <-m.changed: // a caller of Health has found a change
 		}
-		j.logPause(j.env.Clock.Boot() - idleFrom)
-		v := j.newest.Load()
-		if !j.env.IsEnding() { // while a node stops, it loses its lease and the other nodes on purpose
-			leader = j.logLeader(leader)
-			logged = j.logStanding(logged, *v)
+		m.logProcessPause(m.env.Clock.Boot() - idleFrom)
+		v := m.newest.Load()
+		if !m.env.IsStopping() { // a stopping node is expected to lose its lease and its peers
+			leader = m.logLeaderChange(leader)
+			logged = m.logHealthChange(logged, *v)
 		}
-		if v.differs(announced) {
+		if v.differsVisibly(announced) {
 			announced = v
-			for _, s := range j.keeper.seats.list() {
+			for _, s := range m.renewer.seats.list() {
 				s.wake()
 			}
 		}
 	}
 }
 
-// judge returns a verdict that is at most judgeEvery old. If anew is set, it makes a new
-// one.
-func (j *Judge) judge(anew bool) *verdict {
-	if v := j.newest.Load(); !anew && j.fresh(v) {
+// currentSample returns a health sample that is at most healthCheckInterval old. If force is set, it always takes a
+// new sample.
+func (m *HealthMonitor) currentSample(force bool) *healthSample {
+	if v := m.newest.Load(); !force && m.isFresh(v) {
 		return v
 	}
-	j.judging.Lock()
-	defer j.judging.Unlock()
-	was := j.newest.Load()
-	if !anew && j.fresh(was) {
-		return was // another goroutine has just made it
+	m.evalMu.Lock()
+	defer m.evalMu.Unlock()
+	prev := m.newest.Load()
+	if !force && m.isFresh(prev) {
+		return prev // another goroutine has just taken a sample
 	}
-	now := j.env.Clock.Boot()
-	e := j.gather(now)
-	v := &verdict{standing: e.judge(), since: was.since, lastServing: was.lastServing, at: now, removed: e.removed}
-	if v.standing != was.standing {
+	now := m.env.Clock.Boot()
+	e := m.collectInputs(now)
+	v := &healthSample{state: e.healthState(), since: prev.since, lastServing: prev.lastServing, at: now, removed: e.removed}
+	if v.state != prev.state {
 		v.since = now
-		switch v.standing {
+		switch v.state {
 		case Waiting:
-			j.waiting.Add(1)
+			m.waiting.Add(1)
 		case ReadOnly:
-			j.readOnly.Add(1)
+			m.readOnly.Add(1)
 		}
 	}
-	if v.standing == Serving {
+	if v.state == Serving {
 		v.lastServing = now
 	}
-	if leader, _, ok := j.view.Leader(); ok {
-		v.leader = j.view.NameOf(leader)
+	if leader, _, ok := m.view.Leader(); ok {
+		v.leader = m.view.NameOf(leader)
 	}
-	j.newest.Store(v)
-	if v.differs(was) {
-		j.changed.Poke() // Run may not be the caller
+	m.newest.Store(v)
+	if v.differsVisibly(prev) {
+		m.changed.Notify() // wake Run, in case the caller is another goroutine
 	}
 	return v
 }
 
-func (j *Judge) fresh(v *verdict) bool { return j.env.Clock.Boot()-v.at < judgeEvery }
+func (m *HealthMonitor) isFresh(v *healthSample) bool {
+	return m.env.Clock.Boot()-v.at < healthCheckInterval
+}
 
-// differs reports whether users must see a change.
-func (v *verdict) differs(o *verdict) bool { return v.standing != o.standing || v.removed != o.removed }
+// differsVisibly reports whether v and o differ in a way that users must be shown.
+func (v *healthSample) differsVisibly(o *healthSample) bool {
+	return v.state != o.state || v.removed != o.removed
+}
 
-// gather collects what the standing depends on. Times are read from the boot clock. A
-// renewal or command that was applied proves that the lease was valid when it was first
-// sent.
-func (j *Judge) gather(now time.Duration) evidence {
-	k := j.keeper
-	f := k.readLease()
-	oldest, pending := j.keeper.stream.Oldest()
-	_, _, known := j.view.Leader()
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for _, at := range k.sentAt {
+// collectInputs gathers the values that determine the health state. Times are read from the boot clock. An applied
+// renewal or command proves that the lease was valid at the time it was first sent.
+func (m *HealthMonitor) collectInputs(now time.Duration) healthInputs {
+	r := m.renewer
+	f := r.readLease()
+	oldest, pending := m.renewer.stream.OldestSendTime()
+	_, _, known := m.view.Leader()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, at := range r.sentAt {
 		if !pending || at < oldest {
 			oldest, pending = at, true
 		}
 	}
-	e := evidence{
-		started: k.incarnation != 0 && (k.confirmed != 0 || k.live),
-		removed: f.removed,
-		live:    k.live && f.live && f.newest == k.incarnation,
-		known:   known, late: j.keeper.timing.Stretch(waitingAfter), age: now - k.confirmed, ttl: f.ttl, lease: f.lease, grace: f.grace,
+	e := healthInputs{
+		started:     r.incarnation != 0 && (r.confirmedAt != 0 || r.live),
+		removed:     f.removed,
+		live:        r.live && f.live && f.newest == r.incarnation,
+		leaderKnown: known, maxUnanswered: m.renewer.timing.AdjustTimeout(waitingAfter), age: now - r.confirmedAt, ttl: f.ttl, lease: f.lease, grace: f.grace,
 	}
 	if pending {
 		e.unanswered = now - oldest
@@ -163,89 +166,91 @@ func (j *Judge) gather(now time.Duration) evidence {
 	return e
 }
 
-// evidence is what a standing depends on.
-type evidence struct {
-	started    bool          // an incarnation of this process was registered
-	removed    bool          // the node is no longer a member
-	live       bool          // the incarnation is live in this node's state
-	known      bool          // a leader is known
-	age        time.Duration // since the newest applied renewal or command was first sent
-	unanswered time.Duration // since the oldest unapplied one was first sent
-	late       time.Duration // how long that may be
-	ttl        time.Duration // the current setting
-	lease      time.Duration // length of the lease given by the newest renewal applied here; zero if no incarnation is live
-	grace      time.Duration
+// healthInputs holds the values that determine a node's health state.
+type healthInputs struct {
+	started       bool          // an incarnation of this process was registered
+	removed       bool          // the node is no longer a member
+	live          bool          // the incarnation is live in this node's state
+	leaderKnown   bool          // a leader is known
+	age           time.Duration // time since the latest applied renewal or command was first sent
+	unanswered    time.Duration // time since the oldest unapplied renewal or command was first sent
+	maxUnanswered time.Duration // the node is Waiting once unanswered exceeds this limit
+	ttl           time.Duration // current value of the lease.ttl setting
+	lease         time.Duration // length of the lease given by the newest renewal applied here; zero if no incarnation is live
+	grace         time.Duration
 }
 
-func (e evidence) judge() Standing {
-	lease := e.ttl
-	if e.lease > 0 {
-		lease = min(lease, e.lease) // a longer ttl applies only from the next renewal on
+func (h healthInputs) healthState() Standing {
+	lease := h.ttl
+	if h.lease > 0 {
+		lease = min(lease, h.lease) // a longer ttl applies only from the next renewal on
 	}
-	lease -= lease/clockDrift + leaseMargin
+	lease -= lease/clockDriftDivisor + leaseMargin
 	switch {
-	case e.removed:
+	case h.removed:
 		return Lost
-	case !e.started:
+	case !h.started:
 		return Starting
-	case e.age > lease+e.grace-e.grace/clockDrift:
+	case h.age > lease+h.grace-h.grace/clockDriftDivisor:
 		return Lost
-	case e.age > lease || !e.live:
+	case h.age > lease || !h.live:
 		return ReadOnly
-	case !e.known || e.unanswered > e.late:
+	case !h.leaderKnown || h.unanswered > h.maxUnanswered:
 		return Waiting
 	}
 	return Serving
 }
 
-// Health returns the newest verdict, which is at most judgeEvery old.
-func (j *Judge) Health() Health {
-	v := j.judge(false)
-	now := j.env.Clock.Boot()
-	h := Health{Standing: v.standing, For: now - v.since, Removed: v.removed, Leader: v.leader}
-	if v.standing != Serving {
+// Health returns the node's health, based on a sample that is at most healthCheckInterval old.
+func (m *HealthMonitor) Health() Health {
+	v := m.currentSample(false)
+	now := m.env.Clock.Boot()
+	h := Health{Standing: v.state, For: now - v.since, Removed: v.removed, Leader: v.leader}
+	if v.state != Serving {
 		h.Away = now - v.lastServing
 	}
 	return h
 }
 
-// LastStanding returns the standing of the last verdict. Unlike Health, it never waits for the state's lock.
-func (j *Judge) LastStanding() Standing { return j.newest.Load().standing }
+// LastHealthState returns the health state from the latest sample. Unlike Health, it never waits for the state
+// machine's lock.
+func (m *HealthMonitor) LastHealthState() Standing { return m.newest.Load().state }
 
-// Standing says how a node may act for its users. The node decides that itself.
+// Standing is a node's health state, which determines whether it may act for its users. Each node computes its own
+// state locally.
 type Standing byte
 
-// Standings. The later ones are worse, except for Starting.
+// The health states. From Serving on, each is worse than the previous one.
 const (
-	Starting Standing = iota // its incarnation is not registered yet
+	Starting Standing = iota // the node's incarnation is not registered yet
 	Serving                  // connected to a leader, with a valid lease
-	Waiting                  // no leader is known, or an answer is over 2 s late, so users' input waits
-	ReadOnly                 // its lease may have ended, so it must not act for its users
-	Lost                     // the grace period may have ended as well, or the node was removed, so other users may own the names
+	Waiting                  // no leader is known or an answer has taken over 2 s, so user input is queued
+	ReadOnly                 // the node's lease may have expired, so the node must not act for its users
+	Lost                     // the grace period may have expired too, or the node was removed, so other users may have claimed the nicknames
 )
 
-// String returns the standing as the log shows it.
+// String returns the name of the health state, as used in log messages.
 func (s Standing) String() string {
 	return [...]string{"starting", "serving", "waiting", "read-only", "lost"}[s]
 }
 
-// Health is a node's standing and how long it has lasted.
+// Health is a node's health state and how long the node has been in it.
 type Health struct {
 	Standing Standing
-	For      time.Duration // since the current standing began
-	Away     time.Duration // since the node last was Serving, or since the process started; zero while it is Serving
-	Removed  bool          // it is no longer a member: it is Lost, its names are in grace, and its sessions have ended
+	For      time.Duration // time since the node entered the current state
+	Away     time.Duration // time since the node was last Serving, or since the process started; zero while Serving
+	Removed  bool          // the node is no longer a member, so it is Lost, its sessions have ended, and their nicknames are in the grace period
 	Leader   string        // name of the leader; empty if none is known
 }
 
-// logPauseAfter is how long a round of Run may take before that is logged.
+// logPauseAfter is how long an iteration of Run may take before it is logged as a process pause.
 const logPauseAfter = 2 * time.Second
 
-// logPause logs that the process has stood still, if a round of Run has taken so long. The other lines of that
-// moment blame the leader and the clients.
-func (j *Judge) logPause(round time.Duration) {
-	if round >= logPauseAfter {
-		j.env.Log.Warn("this node did not run: its process or machine was paused, or is overloaded", "for", round.Round(100*time.Millisecond))
+// logProcessPause warns that the process was paused if an iteration of Run took at least logPauseAfter. Without this
+// warning, the log would only blame the leader and the clients.
+func (m *HealthMonitor) logProcessPause(elapsed time.Duration) {
+	if elapsed >= logPauseAfter {
+		m.env.Log.Warn("this node did not run: its process or machine was paused, or is overloaded", "for", elapsed.Round(100*time.Millisecond))
 	}
 }
 
@@ -256,71 +261,70 @@ type loggedLeader struct {
 	seen time.Duration // boot clock when a leader was last known
 }
 
-// logLeaderlessAfter is how long a node is without a leader before it logs that. A handover takes less. A
-// leader that falls silent has a line of package raftlog.
+// logLeaderlessAfter is how long a node must be without a leader before it logs a warning. It is longer than a normal
+// handover. Package raftlog separately logs a leader that stops responding.
 const logLeaderlessAfter = time.Second
 
-// logLeader logs the leader if it has changed since the last call, and returns what is
-// logged by now.
-func (j *Judge) logLeader(logged loggedLeader) loggedLeader {
-	leader, _, ok := j.view.Leader()
-	now := loggedLeader{leader, j.view.Term(), j.env.Clock.Boot()}
+// logLeaderChange logs the leader if it has changed since the last call. It returns the value to pass to the next
+// call.
+func (m *HealthMonitor) logLeaderChange(logged loggedLeader) loggedLeader {
+	leader, _, ok := m.view.Leader()
+	now := loggedLeader{leader, m.view.Term(), m.env.Clock.Boot()}
 	switch {
-	case !ok && (logged.node == "" || now.seen-logged.seen < logLeaderlessAfter || j.env.Removed.IsSet()):
+	case !ok && (logged.node == "" || now.seen-logged.seen < logLeaderlessAfter || m.env.Removed.IsSet()):
 		return logged
 	case !ok:
-		j.env.Log.Warn("no leader is known", "before", j.view.NameOf(logged.node), "term", now.term)
-	case j.view.NameOf(leader) == string(leader):
+		m.env.Log.Warn("no leader is known", "before", m.view.NameOf(logged.node), "term", now.term)
+	case m.view.NameOf(leader) == string(leader):
 		return logged // a new node does not have the names of the others yet
 	case now.node != logged.node || now.term != logged.term:
-		j.leaders.Add(1)
-		j.env.Log.Info(j.view.NameOf(leader)+" leads", "term", now.term)
+		m.leaders.Add(1)
+		m.env.Log.Info(m.view.NameOf(leader)+" leads", "term", now.term)
 	}
 	return now
 }
 
-// logWaitingAfter is how long users' input may wait before that is logged. An election
-// takes less.
+// logWaitingAfter is how long the node must be Waiting before it logs a warning. It is longer than a normal election.
 const logWaitingAfter = 1500 * time.Millisecond
 
-// loggedStanding is what was last logged about the node's standing.
-type loggedStanding struct {
-	last        Standing      // standing at the last call
-	logged      Standing      // last standing that was logged
-	lastServing time.Duration // boot clock when the node was Serving before the trouble began
+// loggedHealth records what was last logged about the node's health.
+type loggedHealth struct {
+	last        Standing      // health state at the previous call of logHealthChange
+	logged      Standing      // last health state that was logged
+	lastServing time.Duration // boot clock when the node was last Serving before the outage
 }
 
-// logStanding logs the node's standing if it has changed since the last call, and returns
-// what is logged by now.
-func (j *Judge) logStanding(t loggedStanding, now verdict) loggedStanding {
+// logHealthChange logs the node's health state if it has changed since the last call. It returns the value to pass to
+// the next call.
+func (m *HealthMonitor) logHealthChange(t loggedHealth, now healthSample) loggedHealth {
 	leader := now.leader
 	if leader == "" {
 		leader = "unknown"
 	}
-	if now.standing != t.last {
-		j.env.Log.Debug("standing", "is", now.standing.String(), "was", t.last.String(), "leader", leader)
-		t.last = now.standing
+	if now.state != t.last {
+		m.env.Log.Debug("standing", "is", now.state.String(), "was", t.last.String(), "leader", leader)
+		t.last = now.state
 	}
-	if now.standing != Serving {
+	if now.state != Serving {
 		t.lastServing = now.lastServing
 	}
-	if now.standing == t.logged || now.standing == Starting || (now.standing == Waiting && now.at-now.since < logWaitingAfter) {
+	if now.state == t.logged || now.state == Starting || (now.state == Waiting && now.at-now.since < logWaitingAfter) {
 		return t
 	}
-	switch now.standing {
+	switch now.state {
 	case Waiting:
-		j.env.Log.Warn("no answer from the other nodes: what users type waits", "leader", leader)
+		m.env.Log.Warn("no answer from the other nodes: what users type waits", "leader", leader)
 	case ReadOnly:
-		j.env.Log.Warn("read-only: the lease of this node may have ended, so it must not act for its users", "leader", leader)
+		m.env.Log.Warn("read-only: the lease of this node may have ended, so it must not act for its users", "leader", leader)
 	case Lost:
-		if !now.removed { // membership.Removal logs a removal
-			j.env.Log.Warn("lost: the names of its users may belong to others by now", "leader", leader)
+		if !now.removed { // membership.RemovalWatcher logs a removal
+			m.env.Log.Warn("lost: the names of its users may belong to others by now", "leader", leader)
 		}
 	case Serving:
 		if t.logged != Starting {
-			j.env.Log.Info("connected to the other nodes again", "after", (now.since - t.lastServing).Round(100*time.Millisecond), "leader", leader)
+			m.env.Log.Info("connected to the other nodes again", "after", (now.since - t.lastServing).Round(100*time.Millisecond), "leader", leader)
 		}
 	}
-	t.logged = now.standing
+	t.logged = now.state
 	return t
 }

@@ -10,40 +10,40 @@ import (
 	"moniker/cluster/internal/view"
 )
 
-func TestStandingFollowsTheLease(t *testing.T) {
-	good := evidence{started: true, live: true, known: true, late: waitingAfter, ttl: 10 * time.Second, lease: 10 * time.Second, grace: 10 * time.Minute}
-	const sure = 9550 * time.Millisecond // 10 s less 2 % and 250 ms
+func TestHealthStateDependsOnLeaseAndLeader(t *testing.T) {
+	good := healthInputs{started: true, live: true, leaderKnown: true, maxUnanswered: waitingAfter, ttl: 10 * time.Second, lease: 10 * time.Second, grace: 10 * time.Minute}
+	const safeLease = 9550 * time.Millisecond // the 10 s TTL minus 2% drift and the 250 ms margin
 	for _, c := range []struct {
 		name string
-		with func(*evidence)
+		with func(*healthInputs)
 		want Standing
 	}{
-		{"all is well", func(*evidence) {}, Serving},
-		{"nothing was registered", func(e *evidence) { e.started = false }, Starting},
-		{"no leader is known", func(e *evidence) { e.known = false }, Waiting},
-		{"an answer is 2 s late", func(e *evidence) { e.unanswered = 2 * time.Second }, Serving},
-		{"an answer is later", func(e *evidence) { e.unanswered = 2*time.Second + 1 }, Waiting},
-		{"the lease is nearly over", func(e *evidence) { e.age = sure }, Serving},
-		{"the lease may be over", func(e *evidence) { e.age = sure + 1 }, ReadOnly},
-		{"the state has ended it", func(e *evidence) { e.live = false }, ReadOnly},
-		{"the ttl was raised since", func(e *evidence) { e.ttl, e.age = time.Hour, sure+1 }, ReadOnly},
-		{"the ttl was lowered since", func(e *evidence) { e.ttl, e.age = 3*time.Second, 2690*time.Millisecond+1 }, ReadOnly},
-		{"the lease was extended", func(e *evidence) { e.lease, e.age = 19*time.Second, sure+1 }, ReadOnly},
-		{"grace is nearly over", func(e *evidence) { e.age = sure + 588*time.Second }, ReadOnly},
-		{"grace may be over", func(e *evidence) { e.age = sure + 588*time.Second + 1 }, Lost},
-		{"and it ended", func(e *evidence) { e.live, e.lease, e.age = false, 0, time.Hour }, Lost},
+		{"all is well", func(*healthInputs) {}, Serving},
+		{"nothing was registered", func(e *healthInputs) { e.started = false }, Starting},
+		{"no leader is known", func(e *healthInputs) { e.leaderKnown = false }, Waiting},
+		{"an answer is 2 s late", func(e *healthInputs) { e.unanswered = 2 * time.Second }, Serving},
+		{"an answer is later", func(e *healthInputs) { e.unanswered = 2*time.Second + 1 }, Waiting},
+		{"the lease is nearly over", func(e *healthInputs) { e.age = safeLease }, Serving},
+		{"the lease may be over", func(e *healthInputs) { e.age = safeLease + 1 }, ReadOnly},
+		{"the state has ended it", func(e *healthInputs) { e.live = false }, ReadOnly},
+		{"the ttl was raised since", func(e *healthInputs) { e.ttl, e.age = time.Hour, safeLease+1 }, ReadOnly},
+		{"the ttl was lowered since", func(e *healthInputs) { e.ttl, e.age = 3*time.Second, 2690*time.Millisecond+1 }, ReadOnly},
+		{"the lease was extended", func(e *healthInputs) { e.lease, e.age = 19*time.Second, safeLease+1 }, ReadOnly},
+		{"grace is nearly over", func(e *healthInputs) { e.age = safeLease + 588*time.Second }, ReadOnly},
+		{"grace may be over", func(e *healthInputs) { e.age = safeLease + 588*time.Second + 1 }, Lost},
+		{"and it ended", func(e *healthInputs) { e.live, e.lease, e.age = false, 0, time.Hour }, Lost},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			e := good
 			c.with(&e)
-			if e.judge() != c.want {
-				t.Errorf("%d, want %d", e.judge(), c.want)
+			if e.healthState() != c.want {
+				t.Errorf("%d, want %d", e.healthState(), c.want)
 			}
 		})
 	}
 }
 
-func TestOutageIsLoggedOnceWithItsLength(t *testing.T) {
+func TestOutageIsLoggedOnceWithDuration(t *testing.T) {
 	const s = time.Second
 	type step struct {
 		at time.Duration
@@ -52,7 +52,7 @@ func TestOutageIsLoggedOnceWithItsLength(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		steps []step
-		want  []string // the node was last found Serving 100 ms before each trouble
+		want  []string // logged durations start at the last Serving sample, 100 ms before the outage
 	}{
 		{"an election", []step{{5 * s, Waiting}, {5*s + 4*time.Millisecond, Serving}, {6 * s, Waiting}, {7 * s, Serving}}, nil},
 		{"a longer wait", []step{{5 * s, Waiting}, {7 * s, Serving}},
@@ -63,22 +63,22 @@ func TestOutageIsLoggedOnceWithItsLength(t *testing.T) {
 			[]string{"[WARN]  no answer", "[WARN]  read-only", "[WARN]  lost", "[INFO]  connected to the other nodes again: after=36.1s"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			n := &Judge{env: fake.Env("me", fake.NewClock())}
-			log := fake.Record(n.env)
-			v := verdict{}
-			told := loggedStanding{}
+			n := &HealthMonitor{env: fake.Env("me", fake.NewClock())}
+			log := fake.CaptureLog(n.env)
+			v := healthSample{}
+			logged := loggedHealth{}
 			steps := append([]step{{s, Serving}}, c.steps...)
-			for i := time.Duration(0); i <= 50*s; i += judgeEvery {
+			for i := time.Duration(0); i <= 50*s; i += healthCheckInterval {
 				for len(steps) > 0 && steps[0].at <= i {
-					v.standing, v.since = steps[0].is, i
+					v.state, v.since = steps[0].is, i
 					steps = steps[1:]
-					told = n.logStanding(told, v)
+					logged = n.logHealthChange(logged, v)
 				}
 				v.at = i
-				if v.standing == Serving {
+				if v.state == Serving {
 					v.lastServing = i
 				}
-				told = n.logStanding(told, v)
+				logged = n.logHealthChange(logged, v)
 			}
 			lines := strings.Split(strings.TrimSpace(log.String()), "\n")
 			if log.Len() == 0 {
@@ -96,15 +96,15 @@ func TestOutageIsLoggedOnceWithItsLength(t *testing.T) {
 	}
 }
 
-func TestPauseOfTheProcessIsLoggedOnce(t *testing.T) {
+func TestProcessPauseIsLoggedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode(t)
-		log := fake.Record(n.env)
-		go NewJudge(n.keeper, view.New("me", n.machine, nil)).Run(t.Context())
-		for _, round := range []time.Duration{judgeEvery, 40 * time.Second, judgeEvery} {
+		log := fake.CaptureLog(n.env)
+		go NewHealthMonitor(n.renewer, view.New("me", n.machine, nil)).Run(t.Context())
+		for _, round := range []time.Duration{healthCheckInterval, 40 * time.Second, healthCheckInterval} {
 			synctest.Wait()
 			n.clock.Advance(round)
-			time.Sleep(judgeEvery)
+			time.Sleep(healthCheckInterval)
 		}
 		synctest.Wait()
 		if got := log.String(); strings.Count(got, "[WARN]  this node did not run") != 1 || !strings.Contains(got, "for=40s") {

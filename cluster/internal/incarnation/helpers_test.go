@@ -17,7 +17,7 @@ import (
 
 const inc = id.Incarnation(7)
 
-// testNode is a Keeper with its seats and stream, for which no node leads. Tests apply entries to it.
+// testNode is a Renewer with its seats and stream, but without raft. Tests apply entries to it directly.
 type testNode struct {
 	*fake.Log
 	env     *base.Env
@@ -25,10 +25,10 @@ type testNode struct {
 	machine *replica.Machine
 	stream  *outbox.Stream
 	seats   *Seats
-	keeper  *Keeper
+	renewer *Renewer
 
 	hasLeader bool
-	urgent    []fsm.Command // that the leader has received
+	urgent    []fsm.Command // commands that the fake leader has received through SendUrgent
 }
 
 // SendUrgent implements Sender.
@@ -40,22 +40,22 @@ func (n *testNode) SendUrgent(_ context.Context, _ id.Incarnation, c fsm.Command
 	return nil
 }
 
-func newTestNode(t *testing.T) *testNode { return newTestNodeAt(t, 0) }
+func newTestNode(t *testing.T) *testNode { return newTestNodeAtLevel(t, 0) }
 
-func newTestNodeAt(t *testing.T, level uint64) *testNode {
+func newTestNodeAtLevel(t *testing.T, level uint64) *testNode {
 	n := &testNode{clock: fake.NewClock()}
 	n.env = fake.Env("me", n.clock)
 	n.machine = replica.New(n.env)
 	n.stream = outbox.New(n.clock, timing.New(), func() uint64 { return n.machine.Summary().Level })
 	n.seats = NewSeats(n.env, n.machine, n.stream)
-	n.keeper = NewKeeper(n.seats, timing.New(), n, rand.NewPCG(1, 2).Uint64, Hooks{Began: func() {}})
-	n.machine.Hooks = replica.Hooks{Applied: n.keeper.Applied, Restored: n.keeper.Restored}
-	n.Log = fake.NewLogAt(t, n.machine, "me", level)
+	n.renewer = NewRenewer(n.seats, timing.New(), n, rand.NewPCG(1, 2).Uint64, Hooks{IncarnationLive: func() {}})
+	n.machine.Hooks = replica.Hooks{Applied: n.renewer.OnApplied, Restored: n.renewer.OnRestored}
+	n.Log = fake.NewLogAtLevel(t, n.machine, "me", level)
 	return n
 }
 
-// drain applies the commands that the node's stream wants to send.
-func (s *testNode) drain() {
+// drainStream applies the commands that the node's stream wants to send.
+func (s *testNode) drainStream() {
 	for bundle := s.stream.NextBundle(); len(bundle) > 0; bundle = s.stream.NextBundle() {
 		for some := range slices.Chunk(bundle, fsm.MaxBatch) {
 			s.Commit(some...)

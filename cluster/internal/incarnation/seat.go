@@ -11,52 +11,53 @@ import (
 	"moniker/fsm/lease"
 )
 
-// Seat is one user's connection in the cluster: a session that has a name or wants one.
-// When the node's incarnation ends, the seat is attached again under the next one. Its
-// methods are safe for concurrent use.
+// Seat represents one user connection in the cluster. The user claims a nickname with Take and releases it with
+// Leave. When the node's incarnation ends, the seat claims its nickname again under the next incarnation. Its methods
+// are safe for concurrent use.
 type Seat struct {
-	seats *Seats
-	who   id.Identity
-	key   id.Fingerprint // the key that the user authenticated with
-	from  string         // the address of the user; empty if it is not known
-	wake  func()
+	seats      *Seats
+	identity   id.Identity
+	key        id.Fingerprint // the key that the user authenticated with
+	remoteAddr string         // the address of the user; empty if it is not known
+	wake       func()
 
 	mu         sync.Mutex
 	purpose    fsm.Purpose
 	holding    Holding
-	lastName   lease.Nick    // the last name that it was granted
-	lastToken  id.Token      // of lastName
+	lastNick   lease.Nick    // the nickname most recently granted to this seat
+	lastToken  id.Token      // fencing token of lastNick
 	answered   chan struct{} // closed when the Attach or Claim in flight is answered; nil if there is none
 	proposed   bool          // an Attach was proposed for holding.Session, so a Detach must follow
 	left       bool
 	unreported map[string]id.Event // read positions that the state may not have yet
 }
 
-// Holding is what a seat has.
+// Holding describes a seat's current session, nickname and fencing token.
 type Holding struct {
 	Session  id.Session
 	Token    id.Token
 	Nick     lease.Nick
 	Attached bool
-	Refused  *fsm.Answer // the answer to an Attach under a new incarnation, if it was refused
+	Refused  *fsm.Answer // the refusal, if reattaching under a new incarnation failed or the state machine ended the session
 }
 
-// From records the address of the user, before the first Take.
+// From records the user's remote address. It must be called before the first Take.
 func (s *Seat) From(address string) {
 	s.mu.Lock()
-	s.from = address
+	s.remoteAddr = address
 	s.mu.Unlock()
 }
 
-// ForCommand records that the seat is only for a command, so that it is not announced. It is
-// called before Take.
+// ForCommand marks the seat as serving an exec command, so that its session is not announced to other users. It must
+// be called before Take.
 func (s *Seat) ForCommand() { s.setPurpose(fsm.ForCommand) }
 
-// ForBot records that the seat is for a bot, so that it ends no terminal of its user from feature
-// level 3 on. It is called before Take.
+// ForBot marks the seat as serving a bot. From feature level 3 on, such a session never evicts one of the user's
+// terminal sessions. ForBot must be called before Take.
 func (s *Seat) ForBot() { s.setPurpose(fsm.ForBot) }
 
-// ForPipe is ForBot for lines that are piped into a session without a terminal.
+// ForPipe marks the seat as serving piped input without a terminal. From feature level 3 on, such a session never
+// evicts one of the user's terminal sessions. ForPipe must be called before Take.
 func (s *Seat) ForPipe() { s.setPurpose(fsm.ForPipe) }
 
 func (s *Seat) setPurpose(p fsm.Purpose) {
@@ -65,23 +66,22 @@ func (s *Seat) setPurpose(p fsm.Purpose) {
 	s.purpose = p
 }
 
-// Holds returns what the seat has now.
+// Holds returns the seat's current session, nickname and fencing token.
 func (s *Seat) Holds() Holding {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.holding
 }
 
-// Take asks for a name and waits for the commit. A refusal by the state machine is
-// returned as an Answer, not as an error. ErrUnsent, ErrNoLeader and ErrBusy mean that
-// nothing was changed. ErrUnknown means that ctx or the node ended first: the seat may or
-// may not have the name.
+// Take claims a nickname and waits until the claim is committed. A refusal by the state machine is returned as an
+// Answer, not as an error. ErrUnsent, ErrNoLeader and ErrBusy mean that nothing was changed. ErrUnknown means that
+// ctx ended or the node stopped first, so the claim may or may not have been granted.
 func (s *Seat) Take(ctx context.Context, n lease.Nick) (fsm.Answer, error) {
 	for {
 		if err := s.awaitSession(ctx); err != nil {
 			return fsm.Answer{}, err
 		}
-		wait, first, err := s.proposeName(n)
+		wait, retry, err := s.proposeClaim(n)
 		switch {
 		case err != nil:
 			return fsm.Answer{}, err
@@ -89,7 +89,7 @@ func (s *Seat) Take(ctx context.Context, n lease.Nick) (fsm.Answer, error) {
 			return wait.Result(ctx, s.seats.env.Stopped())
 		}
 		select {
-		case <-first:
+		case <-retry:
 		case <-ctx.Done():
 			return fsm.Answer{}, base.ErrNoLeader
 		case <-s.seats.env.Stopped().Done():
@@ -98,19 +98,17 @@ func (s *Seat) Take(ctx context.Context, n lease.Nick) (fsm.Answer, error) {
 	}
 }
 
-// awaitSession gives the seat a session under the live incarnation. It waits until there
-// is one.
+// awaitSession waits until an incarnation is live and assigns the seat a session under it.
 func (s *Seat) awaitSession(ctx context.Context) error {
-	return awaitLive(ctx, s.seats.env, s.seats.machine, s.assignSession)
+	return awaitLiveIncarnation(ctx, s.seats.env, s.seats.machine, s.assignSession)
 }
 
-// assignSession gives the seat a session number if an incarnation is live. It reads the
-// incarnation under the lock, because a number for an ended incarnation would start the
-// numbering of the live one again.
+// assignSession gives the seat a session number if an incarnation is live. It reads the incarnation under the lock,
+// because assigning a number under an ended incarnation would reset the live incarnation's session counter.
 func (s *Seat) assignSession() (live bool, err error) {
-	all := s.seats
-	all.mu.Lock()
-	defer all.mu.Unlock()
+	seats := s.seats
+	seats.mu.Lock()
+	defer seats.mu.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	inc := s.seats.stream.Incarnation()
@@ -120,40 +118,40 @@ func (s *Seat) assignSession() (live bool, err error) {
 	case inc == 0:
 		return false, nil
 	case s.holding.Session.Incarnation != inc:
-		all.assignLocked(s, inc)
+		seats.assignSessionLocked(s, inc)
 	}
 	return true, nil
 }
 
-// proposeName proposes the name n. If another answer is in flight, or the seat must first
-// be attached to its last name, proposeName returns a channel to wait on instead of a
-// wait.
-func (s *Seat) proposeName(n lease.Nick) (w *outbox.Wait, first chan struct{}, err error) {
+// proposeClaim proposes a claim of the nickname n and returns a handle for awaiting the answer. If another claim is
+// in flight, or the seat must first be reattached to its last nickname, proposeClaim instead returns a channel that
+// is closed when the caller should retry.
+func (s *Seat) proposeClaim(n lease.Nick) (w *outbox.Future, retry chan struct{}, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	session := s.holding.Session
 	switch {
 	case s.left:
 		return nil, nil, base.ErrUnsent
-	case s.answered == nil && !s.holding.Attached && s.lastName.Key != "":
+	case s.answered == nil && !s.holding.Attached && s.lastNick.Key != "":
 		err = s.reattachLocked()
 	case s.answered == nil:
-		w = outbox.NewWait()
+		w = outbox.NewFuture()
 		done := func(a fsm.Answer, err error) {
-			s.nameAnswered(session, n, a, err)
-			w.Done(a, err)
+			s.onClaimAnswered(session, n, a, err)
+			w.Complete(a, err)
 			s.wake() // the caller may have stopped waiting
 		}
 		if s.holding.Attached {
 			err = s.proposeLocked(fsm.Claim{Session: session, Nick: n}, false, done)
 		} else {
-			err = s.proposeLocked(s.attach(session, n), false, done)
+			err = s.proposeLocked(s.attachCommand(session, n), false, done)
 		}
 	}
 	if err == base.ErrUnsent { // the incarnation has just ended, so wait for the next
-		again := make(chan struct{})
-		close(again)
-		return nil, again, nil
+		retryNow := make(chan struct{})
+		close(retryNow)
+		return nil, retryNow, nil
 	}
 	if err != nil || w != nil {
 		return w, nil, err
@@ -161,11 +159,10 @@ func (s *Seat) proposeName(n lease.Nick) (w *outbox.Wait, first chan struct{}, e
 	return nil, s.answered, nil
 }
 
-// proposeLocked proposes an Attach or Claim. It holds the same lock under which Leave
-// marks the seat as left. So the Detach from Leave follows all of them in the stream, and
-// no session stays behind.
-func (s *Seat) proposeLocked(c fsm.Command, must bool, done func(fsm.Answer, error)) error {
-	err := s.seats.stream.Add(s.holding.Session.Incarnation, c, must, done)
+// proposeLocked proposes an Attach or Claim. The caller holds s.mu, which Leave also holds when it marks the seat as
+// left. The Detach from Leave therefore follows every Attach and Claim in the stream, and no session is leaked.
+func (s *Seat) proposeLocked(c fsm.Command, force bool, done func(fsm.Answer, error)) error {
+	err := s.seats.stream.Add(s.holding.Session.Incarnation, c, force, done)
 	if err == nil {
 		s.answered = make(chan struct{})
 		s.proposed = true
@@ -173,28 +170,28 @@ func (s *Seat) proposeLocked(c fsm.Command, must bool, done func(fsm.Answer, err
 	return err
 }
 
-// attach returns the command that gives the seat a name. The command has the key only if
-// it is not the identity's first one.
-func (s *Seat) attach(session id.Session, n lease.Nick) fsm.Attach {
-	c := fsm.Attach{Session: session, Identity: s.who, Nick: n, For: s.purpose.At(s.seats.machine.Summary().Level)}
-	if s.key != s.who.First() {
+// attachCommand returns the command that starts the session and claims the nickname n. The command includes the
+// user's key only if it is not the identity's first key.
+func (s *Seat) attachCommand(session id.Session, n lease.Nick) fsm.Attach {
+	c := fsm.Attach{Session: session, Identity: s.identity, Nick: n, For: s.purpose.At(s.seats.machine.Summary().Level)}
+	if s.key != s.identity.First() {
 		c.By = s.key
 	}
 	if s.seats.machine.Summary().Level >= 2 {
-		c.Address = s.from
+		c.Address = s.remoteAddr
 	}
 	return c
 }
 
-// reattachLocked proposes to attach the seat to its last name.
+// reattachLocked proposes an Attach that claims the seat's last nickname again.
 func (s *Seat) reattachLocked() error {
-	session, wants := s.holding.Session, s.lastName
-	return s.proposeLocked(s.attach(session, wants), true,
-		func(a fsm.Answer, err error) { s.reattached(session, wants, a, err) })
+	session, nick := s.holding.Session, s.lastNick
+	return s.proposeLocked(s.attachCommand(session, nick), true,
+		func(a fsm.Answer, err error) { s.onReattachAnswered(session, nick, a, err) })
 }
 
-// nameAnswered records the answer to an Attach or Claim.
-func (s *Seat) nameAnswered(session id.Session, n lease.Nick, a fsm.Answer, err error) {
+// onClaimAnswered records the answer to an Attach or Claim.
+func (s *Seat) onClaimAnswered(session id.Session, n lease.Nick, a fsm.Answer, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	close(s.answered)
@@ -206,68 +203,68 @@ func (s *Seat) nameAnswered(session id.Session, n lease.Nick, a fsm.Answer, err 
 	case fsm.OK:
 		s.holding.Attached, s.holding.Refused = true, nil
 		s.holding.Nick, s.holding.Token = n, a.Token
-		s.lastName, s.lastToken = n, a.Token
-	case fsm.NoSession: // the answer to a Claim of a session that has ended
+		s.lastNick, s.lastToken = n, a.Token
+	case fsm.NoSession: // the Claim was made for a session that has ended
 		s.holding.Attached = false
 	}
 }
 
-func (s *Seat) reattached(session id.Session, wants lease.Nick, a fsm.Answer, err error) {
-	s.nameAnswered(session, wants, a, err)
+func (s *Seat) onReattachAnswered(session id.Session, nick lease.Nick, a fsm.Answer, err error) {
+	s.onClaimAnswered(session, nick, a, err)
 	if err == nil && a.Code != fsm.OK {
 		s.mu.Lock()
 		if s.holding.Session == session {
 			s.holding.Refused = &a
-			s.lastName = lease.Nick{}
+			s.lastNick = lease.Nick{}
 		}
 		s.mu.Unlock()
 	}
 	s.wake()
 }
 
-// Do proposes the command that build returns for the seat's session and token. Commands of
-// one seat are applied in the order of the calls. done is called once, from this goroutine
-// or one of the node, and must not block. ErrUnsent, ErrBusy and ErrDiskFull mean that nothing was
-// changed. ErrUnknown means that the command may or may not have been applied.
+// Do proposes the command that build returns for the seat's session and fencing token. Commands of one seat are
+// applied in call order. done is called once, from either the calling goroutine or a goroutine of the node, and must
+// not block. ErrUnsent, ErrBusy and ErrDiskFull mean that nothing was changed. ErrUnknown means that the command may
+// or may not have been applied.
 func (s *Seat) Do(build func(id.Session, id.Token) fsm.Command, done func(fsm.Answer, error)) {
 	h := s.Holds()
 	if !h.Attached {
 		done(fsm.Answer{}, base.ErrUnsent)
 		return
 	}
-	s.seats.Gate.Propose(s.seats.stream, h.Session, build(h.Session, h.Token), done)
+	s.seats.Backpressure.Propose(s.seats.stream, h.Session, build(h.Session, h.Token), done)
 }
 
-// Leave ends the seat. If this was the last session on the name, the name is in grace, or free
-// if the user gave it up. The command is proposed even if ctx has ended, which bounds only the
-// wait for the answer.
+// Leave ends the seat's session. If it was the last session using the nickname, the nickname is released if the user
+// asked for that, and otherwise expires after the grace period. The command is proposed even if ctx has ended,
+// because ctx only limits the wait.
 func (s *Seat) Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error) {
-	all, reads := s.seats, s.lastPositions(ctx)
-	all.mu.Lock()
+	seats, reads := s.seats, s.finalReadPositions(ctx)
+	seats.mu.Lock()
 	s.mu.Lock()
 	session := s.holding.Session
 	proposed := s.proposed
-	again := s.left
+	alreadyLeft := s.left
 	s.left = true
 	s.holding.Attached = false
-	delete(all.all, s)
-	delete(all.byID, session)
-	if proposed && !again {
-		all.beginEndLocked(session)
+	delete(seats.all, s)
+	delete(seats.byID, session)
+	if proposed && !alreadyLeft {
+		seats.markDetachPendingLocked(session)
 	}
 	s.mu.Unlock()
-	all.mu.Unlock()
-	if again || !proposed {
+	seats.mu.Unlock()
+	if alreadyLeft || !proposed {
 		return fsm.Answer{Code: fsm.NoSession}, nil
 	}
 	for i := range reads {
 		reads[i].Session = session.Number // the seat may have been attached again meanwhile
 	}
-	wait := outbox.NewWait()
+	wait := outbox.NewFuture()
 	c := how.Leave(session, reads, s.seats.machine.Summary().Level)
 	s.seats.stream.Propose(session.Incarnation, c, true, func(a fsm.Answer, err error) {
-		all.endAnswered(session)
-		wait.Done(a, err)
+		seats.clearDetachPending(session)
+		wait.Complete(a, err)
 	})
 	return wait.Result(ctx, s.seats.env.Stopped())
 }

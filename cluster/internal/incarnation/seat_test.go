@@ -22,19 +22,19 @@ import (
 
 const alice, mallory = id.Identity("SHA256:alice"), id.Identity("SHA256:mallory")
 
-// attachedSeat returns a node with one seat that has a name.
-func attachedSeat(t *testing.T, who id.Identity, name string) (*testNode, *Seat) {
+// newAttachedSeat returns a node and a seat that has claimed the given nickname.
+func newAttachedSeat(t *testing.T, who id.Identity, name string) (*testNode, *Seat) {
 	t.Helper()
-	n := servingNode(t)
+	n := newServingNode(t)
 	s := n.seats.Open(who, "", func() {})
-	if a, err := takeNow(t, n, s, name); err != nil || a.Code != fsm.OK {
+	if a, err := claimAndApply(t, n, s, name); err != nil || a.Code != fsm.OK {
 		t.Fatalf("%+v, %v", a, err)
 	}
 	return n, s
 }
 
-// takeNow takes a name inside a synctest bubble, and applies the commands for it.
-func takeNow(t *testing.T, n *testNode, s *Seat, name string) (a fsm.Answer, err error) {
+// claimAndApply claims a nickname and applies the resulting commands. It must run inside a synctest bubble.
+func claimAndApply(t *testing.T, n *testNode, s *Seat, name string) (a fsm.Answer, err error) {
 	t.Helper()
 	done := make(chan struct{})
 	go func() {
@@ -47,22 +47,22 @@ func takeNow(t *testing.T, n *testNode, s *Seat, name string) (a fsm.Answer, err
 		case <-done:
 			return a, err
 		default:
-			n.drain()
+			n.drainStream()
 		}
 	}
 }
 
-// next ends the incarnation and registers the next.
-func (s *testNode) next(t *testing.T) {
+// startNextIncarnation ends the current incarnation and registers a new one.
+func (s *testNode) startNextIncarnation(t *testing.T) {
 	t.Helper()
-	s.Apply(0, fsm.Exit{Incarnation: s.keeper.incarnation})
-	s.keeper.step(t.Context())
-	s.Register("me", s.keeper.incarnation)
-	s.keeper.step(t.Context())
+	s.Apply(0, fsm.Exit{Incarnation: s.renewer.incarnation})
+	s.renewer.registerOrRenew(t.Context())
+	s.Register("me", s.renewer.incarnation)
+	s.renewer.registerOrRenew(t.Context())
 }
 
-// sent returns the commands that wait to be sent.
-func (s *testNode) sent(t *testing.T) (cs []fsm.Command) {
+// pendingCommands returns the commands that are waiting to be sent.
+func (s *testNode) pendingCommands(t *testing.T) (cs []fsm.Command) {
 	t.Helper()
 	for _, b := range s.stream.NextBundle() {
 		d := wire.NewDecoder(b)
@@ -76,17 +76,17 @@ func (s *testNode) sent(t *testing.T) (cs []fsm.Command) {
 	return cs
 }
 
-func (s *testNode) status(name string) (st lease.Status) {
+func (s *testNode) nickStatus(name string) (st lease.Status) {
 	s.machine.View(func(state *fsm.State) { st = state.Lease().Name(name) })
 	return st
 }
 
-func TestSeatIsAttachedAgainUnderTheNextIncarnation(t *testing.T) {
+func TestSeatReattachesUnderNextIncarnation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, s := attachedSeat(t, alice, "alice")
+		n, s := newAttachedSeat(t, alice, "alice")
 		before := s.Holds()
-		n.next(t)
-		n.drain()
+		n.startNextIncarnation(t)
+		n.drainStream()
 		after := s.Holds()
 		if !after.Attached || after.Token != before.Token || after.Session == before.Session {
 			t.Errorf("she had %+v and has %+v", before, after)
@@ -94,16 +94,16 @@ func TestSeatIsAttachedAgainUnderTheNextIncarnation(t *testing.T) {
 	})
 }
 
-// While alice's seat is not attached, she asks for a name that belongs to another user.
-// She is refused and keeps her own name.
-func TestRefusedNameDoesNotCostTheOldOne(t *testing.T) {
+// While alice's seat is detached, she claims a nickname that belongs to another user. The claim is refused, and she
+// keeps her own nickname.
+func TestRefusedClaimKeepsPreviousNickname(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, s := attachedSeat(t, alice, "alice")
+		n, s := newAttachedSeat(t, alice, "alice")
 		other := n.seats.Open(mallory, "", func() {})
-		if a, err := takeNow(t, n, other, "mallory"); err != nil || a.Code != fsm.OK {
+		if a, err := claimAndApply(t, n, other, "mallory"); err != nil || a.Code != fsm.OK {
 			t.Fatalf("%+v, %v", a, err)
 		}
-		n.Apply(0, fsm.Exit{Incarnation: n.keeper.incarnation})
+		n.Apply(0, fsm.Exit{Incarnation: n.renewer.incarnation})
 		var a fsm.Answer
 		var err error
 		done := make(chan struct{})
@@ -112,15 +112,15 @@ func TestRefusedNameDoesNotCostTheOldOne(t *testing.T) {
 			a, err = s.Take(t.Context(), fake.Nick("mallory"))
 		}()
 		synctest.Wait()
-		n.keeper.step(t.Context())
-		n.Register("me", n.keeper.incarnation)
-		n.stream.Open(n.keeper.incarnation) // before reattachAll, so that Take comes first
+		n.renewer.registerOrRenew(t.Context())
+		n.Register("me", n.renewer.incarnation)
+		n.stream.Open(n.renewer.incarnation) // before reattachAll, so that Take comes first
 		n.machine.WakeWaiters()
 		synctest.Wait()
-		n.seats.reattachAll(n.keeper.incarnation)
+		n.seats.reattachAll(n.renewer.incarnation)
 		for range 5 {
 			synctest.Wait()
-			n.drain()
+			n.drainStream()
 		}
 		<-done
 		if err != nil || a.Code != fsm.Taken {
@@ -132,40 +132,40 @@ func TestRefusedNameDoesNotCostTheOldOne(t *testing.T) {
 	})
 }
 
-// If the caller of Take stops waiting, its command is still under way. The next Take waits
-// for the answer.
-func TestSecondTakeWaitsForTheFirst(t *testing.T) {
+// If the caller of Take stops waiting, the claim is still in flight. The next Take waits until that claim is
+// answered.
+func TestSecondClaimWaitsForClaimInFlight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := servingNode(t)
+		n := newServingNode(t)
 		s := n.seats.Open(alice, "", func() {})
 		ctx, cancel := contextWithCancel(t)
-		gave := make(chan error, 1)
+		claimErr := make(chan error, 1)
 		go func() {
 			_, err := s.Take(ctx, fake.Nick("alice"))
-			gave <- err
+			claimErr <- err
 		}()
 		synctest.Wait()
 		cancel()
-		if err := <-gave; !errors.Is(err, base.ErrUnknown) {
+		if err := <-claimErr; !errors.Is(err, base.ErrUnknown) {
 			t.Errorf("who gave up was told %v", err)
 		}
-		if a, err := takeNow(t, n, s, "alicia"); err != nil || a.Code != fsm.OK {
+		if a, err := claimAndApply(t, n, s, "alicia"); err != nil || a.Code != fsm.OK {
 			t.Errorf("%+v, %v", a, err)
 		}
 		if h := s.Holds(); !h.Attached || h.Nick.Key != "alicia" {
 			t.Errorf("she holds %+v", h)
 		}
-		if st := n.status("alice"); st.State != lease.Free {
+		if st := n.nickStatus("alice"); st.State != lease.Free {
 			t.Errorf("the first name is %+v", st)
 		}
 	})
 }
 
-// The last command of a session that may be attached must be the one that ends it.
-// Otherwise the session stays in the state for ever.
+// Take races with Leave. The Detach must be the session's last command, or the session would stay in the state
+// forever.
 func TestDetachIsTheLastCommandOfASession(t *testing.T) {
 	for range 200 {
-		n := servingNode(t)
+		n := newServingNode(t)
 		s := n.seats.Open(alice, "", func() {})
 		var wg sync.WaitGroup
 		ctx, cancel := contextWithCancel(t)
@@ -175,36 +175,36 @@ func TestDetachIsTheLastCommandOfASession(t *testing.T) {
 			_, _ = s.Leave(ctx, fsm.LinkLost)
 		})
 		wg.Wait()
-		n.drain()
-		if st := n.status("alice"); len(st.Live) != 0 {
+		n.drainStream()
+		if st := n.nickStatus("alice"); len(st.Live) != 0 {
 			t.Fatalf("a ghost: %+v", st)
 		}
 	}
 }
 
-func TestLeaveDuringReattachLeavesNoSession(t *testing.T) {
+func TestLeaveDuringReattachLeaksNoSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for range 200 {
-			n, s := attachedSeat(t, alice, "alice")
-			n.Apply(0, fsm.Exit{Incarnation: n.keeper.incarnation})
-			n.keeper.step(t.Context())
-			n.Register("me", n.keeper.incarnation)
+			n, s := newAttachedSeat(t, alice, "alice")
+			n.Apply(0, fsm.Exit{Incarnation: n.renewer.incarnation})
+			n.renewer.registerOrRenew(t.Context())
+			n.Register("me", n.renewer.incarnation)
 			var wg sync.WaitGroup
 			ctx, cancel := contextWithCancel(t)
 			cancel()
-			wg.Go(func() { n.keeper.step(t.Context()) })
+			wg.Go(func() { n.renewer.registerOrRenew(t.Context()) })
 			wg.Go(func() { _, _ = s.Leave(ctx, fsm.LinkLost) })
 			wg.Wait()
-			n.drain()
-			if st := n.status("alice"); len(st.Live) != 0 {
+			n.drainStream()
+			if st := n.nickStatus("alice"); len(st.Live) != 0 {
 				t.Fatalf("a ghost: %+v", st)
 			}
 		}
 	})
 }
 
-func TestSessionNumbersAreNeverGivenTwice(t *testing.T) {
-	n := servingNode(t)
+func TestSessionNumbersAreNeverReused(t *testing.T) {
+	n := newServingNode(t)
 	seen := map[id.Session]bool{}
 	for range 3 {
 		for range 5 {
@@ -213,25 +213,25 @@ func TestSessionNumbersAreNeverGivenTwice(t *testing.T) {
 				t.Fatal(live, err)
 			}
 			session := s.Holds().Session
-			if seen[session] || session.Incarnation != n.keeper.incarnation {
-				t.Errorf("%v, under %x", session, n.keeper.incarnation)
+			if seen[session] || session.Incarnation != n.renewer.incarnation {
+				t.Errorf("%v, under %x", session, n.renewer.incarnation)
 			}
 			seen[session] = true
 		}
-		n.next(t)
+		n.startNextIncarnation(t)
 	}
 }
 
 func TestEveryAttachIsFollowedByADetach(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, s := attachedSeat(t, alice, "alice")
+		n, s := newAttachedSeat(t, alice, "alice")
 		ctx, cancel := contextWithCancel(t)
 		cancel()
 		at := n.post(s)
 		s.Read("#lobby", at)
 		s.Read("#lobby", id.Event{Index: 1})
 		_, _ = s.Leave(ctx, fsm.LinkLost)
-		cs := n.sent(t)
+		cs := n.pendingCommands(t)
 		d, ok := cs[0].(fsm.Detach)
 		if len(cs) != 1 || !ok || len(d.Reads) != 1 || d.Reads[0].At != at {
 			t.Fatalf("sent: %+v", cs)
@@ -246,48 +246,48 @@ func TestEveryAttachIsFollowedByADetach(t *testing.T) {
 		if a, err := never.Leave(t.Context(), fsm.GaveUp); err != nil || a.Code != fsm.NoSession {
 			t.Errorf("leaving without ever sitting: %+v, %v", a, err)
 		}
-		if cs := n.sent(t); len(cs) != 1 {
+		if cs := n.pendingCommands(t); len(cs) != 1 {
 			t.Errorf("sent: %+v", cs)
 		}
 	})
 }
 
-func TestStraySessionsAreDetachedBesideSeatsWithoutAName(t *testing.T) {
+func TestUnattachedSeatsDoNotHideStraySessions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, s := attachedSeat(t, alice, "alice")
-		ghost := id.Session{Incarnation: n.keeper.incarnation, Number: 1000}
-		n.stream.Propose(n.keeper.incarnation, fsm.Attach{Session: ghost, Identity: mallory, Nick: fake.Nick("mallory")}, false,
+		n, s := newAttachedSeat(t, alice, "alice")
+		stray := id.Session{Incarnation: n.renewer.incarnation, Number: 1000}
+		n.stream.Propose(n.renewer.incarnation, fsm.Attach{Session: stray, Identity: mallory, Nick: fake.Nick("mallory")}, false,
 			func(fsm.Answer, error) {})
-		n.drain()
-		for range 5 { // connected, without a name
+		n.drainStream()
+		for range 5 { // connected users that have not claimed a nickname
 			if live, err := n.seats.Open(alice, "", func() {}).assignSession(); !live || err != nil {
 				t.Fatal(live, err)
 			}
 		}
 		for range 3 * sweepEvery {
-			n.keeper.sweepSessions(n.keeper.readLease())
+			n.renewer.sweepStraySessions(n.renewer.readLease())
 		}
-		n.drain()
-		if st := n.status("mallory"); st.State != lease.Grace {
+		n.drainStream()
+		if st := n.nickStatus("mallory"); st.State != lease.Grace {
 			t.Errorf("the ghost's name is %+v", st)
 		}
-		if !s.Holds().Attached || n.status("alice").State != lease.Held {
+		if !s.Holds().Attached || n.nickStatus("alice").State != lease.Held {
 			t.Error("one who is here was swept too")
 		}
 	})
 }
 
-// On a node that is cut off, users disconnect, and their Detach waits for a leader. It is
-// proposed once, however long that takes, and their sessions are not taken for strays.
+// Users disconnect from a partitioned node, so their Detach commands wait for a leader. Each Detach is proposed only
+// once, however long the wait, and the sessions are not mistaken for strays.
 func TestPendingDetachIsNotProposedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := servingNode(t)
-		log := fake.Record(n.env)
+		n := newServingNode(t)
+		log := fake.CaptureLog(n.env)
 		const people = 60
 		var seats []*Seat
 		for i := range people {
 			s := n.seats.Open(id.Identity(fmt.Sprint("SHA256:", i)), "", func() {})
-			if a, err := takeNow(t, n, s, fmt.Sprint("p", i)); err != nil || a.Code != fsm.OK {
+			if a, err := claimAndApply(t, n, s, fmt.Sprint("p", i)); err != nil || a.Code != fsm.OK {
 				t.Fatalf("%+v, %v", a, err)
 			}
 			seats = append(seats, s)
@@ -299,61 +299,61 @@ func TestPendingDetachIsNotProposedAgain(t *testing.T) {
 		}
 		_, _ = seats[0].Leave(gone, fsm.GaveUp)
 		for range 100 * sweepEvery {
-			n.keeper.sweepSessions(n.keeper.readLease())
+			n.renewer.sweepStraySessions(n.renewer.readLease())
 		}
-		n.seats.detachStrays(n.keeper.incarnation)
+		n.seats.detachStraySessions(n.renewer.incarnation)
 		if _, _, pending := n.stream.Counts(); pending != people {
 			t.Errorf("%d commands wait, for %d people", pending, people)
 		}
 		if log.Len() > 0 {
 			t.Errorf("logged: %s", log)
 		}
-		n.drain()
-		if left := n.keeper.readLease().carried; left != 0 || n.seats.endsPending() != 0 {
-			t.Errorf("%d sessions are left, %d ends under way", left, n.seats.endsPending())
+		n.drainStream()
+		if left := n.renewer.readLease().sessions; left != 0 || n.seats.countPendingDetaches() != 0 {
+			t.Errorf("%d sessions are left, %d ends under way", left, n.seats.countPendingDetaches())
 		}
 	})
 }
 
-func TestStraySessionsAreDetachedOnceWithoutALeader(t *testing.T) {
-	n := servingNode(t)
-	log := fake.Record(n.env)
+func TestStrayDetachIsProposedOnceWhileLeaderless(t *testing.T) {
+	n := newServingNode(t)
+	log := fake.CaptureLog(n.env)
 	for i := range 3 {
-		ghost := id.Session{Incarnation: n.keeper.incarnation, Number: uint64(1000 + i)}
-		n.stream.Propose(n.keeper.incarnation, fsm.Attach{Session: ghost, Identity: mallory, Nick: fake.Nick(fmt.Sprint("m", i))}, false, func(fsm.Answer, error) {})
+		stray := id.Session{Incarnation: n.renewer.incarnation, Number: uint64(1000 + i)}
+		n.stream.Propose(n.renewer.incarnation, fsm.Attach{Session: stray, Identity: mallory, Nick: fake.Nick(fmt.Sprint("m", i))}, false, func(fsm.Answer, error) {})
 	}
-	n.drain()
+	n.drainStream()
 	for range outbox.MaxQueued { // fills the queue
-		n.stream.Propose(n.keeper.incarnation, fsm.RevokeToken{ID: "x"}, false, func(fsm.Answer, error) {})
+		n.stream.Propose(n.renewer.incarnation, fsm.RevokeToken{ID: "x"}, false, func(fsm.Answer, error) {})
 	}
-	n.seats.detachStrays(n.keeper.incarnation)
-	if _, _, pending := n.stream.Counts(); pending != outbox.MaxQueued || n.seats.endsPending() != 0 || log.Len() > 0 {
-		t.Errorf("%d commands wait, %d ends under way; logged: %s", pending, n.seats.endsPending(), log)
+	n.seats.detachStraySessions(n.renewer.incarnation)
+	if _, _, pending := n.stream.Counts(); pending != outbox.MaxQueued || n.seats.countPendingDetaches() != 0 || log.Len() > 0 {
+		t.Errorf("%d commands wait, %d ends under way; logged: %s", pending, n.seats.countPendingDetaches(), log)
 	}
-	n.drain()
+	n.drainStream()
 	for range 100 * sweepEvery {
-		n.keeper.sweepSessions(n.keeper.readLease())
+		n.renewer.sweepStraySessions(n.renewer.readLease())
 	}
 	if got := strings.Count(log.String(), "\n"); got != 1 || !strings.Contains(log.String(), "detaching sessions that no user has: sessions=3") {
 		t.Errorf("%d lines: %s", got, log)
 	}
-	if cs := n.sent(t); len(cs) != 3 {
+	if cs := n.pendingCommands(t); len(cs) != 3 {
 		t.Errorf("sent: %+v", cs)
 	}
-	n.Apply(0, fsm.Exit{Incarnation: n.keeper.incarnation}) // the end of the incarnation completes unsent commands
-	if left := n.seats.endsPending(); left != 0 {
+	n.Apply(0, fsm.Exit{Incarnation: n.renewer.incarnation}) // the end of the incarnation completes unsent commands
+	if left := n.seats.countPendingDetaches(); left != 0 {
 		t.Errorf("%d ends are under way, and the incarnation has ended", left)
 	}
 }
 
-func TestSeatLearnsThatItsSessionHasEnded(t *testing.T) {
+func TestSeatIsDetachedWhenSessionIsEvicted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := servingNode(t)
+		n := newServingNode(t)
 		var seats []*Seat
 		woken := 0
-		for range 20 { // more than one user may have
+		for range 20 { // exceeds the per-user session limit
 			s := n.seats.Open(alice, "", func() { woken++ })
-			if a, err := takeNow(t, n, s, "alice"); err != nil || a.Code != fsm.OK {
+			if a, err := claimAndApply(t, n, s, "alice"); err != nil || a.Code != fsm.OK {
 				t.Fatalf("%+v, %v", a, err)
 			}
 			seats = append(seats, s)
@@ -376,22 +376,22 @@ func TestSeatLearnsThatItsSessionHasEnded(t *testing.T) {
 	})
 }
 
-// A restored snapshot has replaced the entry with the answer, but the state has the
-// session.
+// The seat missed the answer to its Attach because a snapshot replaced the entry. The seat recovers its session from
+// the restored state.
 func TestRestoredSnapshotUpdatesSeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, s := attachedSeat(t, alice, "alice")
+		n, s := newAttachedSeat(t, alice, "alice")
 		s.mu.Lock()
 		had := s.holding
 		s.holding.Attached, s.holding.Token = false, 0
 		s.mu.Unlock()
-		n.keeper.Restored()
+		n.renewer.OnRestored()
 		if h := s.Holds(); h != had {
 			t.Errorf("she holds %+v, had %+v", h, had)
 		}
 		n.stream.Propose(had.Session.Incarnation, fsm.Detach{Session: had.Session}, false, func(fsm.Answer, error) {})
-		n.drain()
-		n.keeper.Restored()
+		n.drainStream()
+		n.renewer.OnRestored()
 		if h := s.Holds(); h.Attached || h.Refused == nil {
 			t.Errorf("her session is gone and she holds %+v", h)
 		}
@@ -400,14 +400,14 @@ func TestRestoredSnapshotUpdatesSeats(t *testing.T) {
 
 func TestPostFailsAfterItsSessionHasEnded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, s := attachedSeat(t, alice, "alice")
+		n, s := newAttachedSeat(t, alice, "alice")
 		var got []error
 		post := func(session id.Session, token id.Token) fsm.Command {
 			return fsm.Post{Session: session, Token: token, Room: "#lobby", Text: "x"}
 		}
 		s.Do(post, func(a fsm.Answer, err error) { got = append(got, err) })
-		n.drain()
-		n.Apply(0, fsm.Exit{Incarnation: n.keeper.incarnation})
+		n.drainStream()
+		n.Apply(0, fsm.Exit{Incarnation: n.renewer.incarnation})
 		s.Do(post, func(a fsm.Answer, err error) { got = append(got, err) })
 		if len(got) != 2 || got[0] != nil || !errors.Is(got[1], base.ErrUnsent) {
 			t.Errorf("before and after the end: %v", got)
@@ -415,40 +415,40 @@ func TestPostFailsAfterItsSessionHasEnded(t *testing.T) {
 	})
 }
 
-func TestEndOfAnIncarnationCompletesEachCallerOnce(t *testing.T) {
-	n := servingNode(t)
-	var told []error
+func TestIncarnationEndCompletesEachPendingCommandOnce(t *testing.T) {
+	n := newServingNode(t)
+	var errs []error
 	for range 3 {
-		n.stream.Propose(n.keeper.incarnation, fsm.RevokeToken{ID: "x"}, false, func(_ fsm.Answer, err error) { told = append(told, err) })
+		n.stream.Propose(n.renewer.incarnation, fsm.RevokeToken{ID: "x"}, false, func(_ fsm.Answer, err error) { errs = append(errs, err) })
 	}
 	n.stream.NextBundle()
-	n.Apply(n.keeper.incarnation, fsm.RevokeToken{ID: "x"}) // the first of the three
-	n.Apply(0, fsm.Exit{Incarnation: n.keeper.incarnation})
-	n.keeper.step(t.Context())
-	if len(told) != 3 || told[0] != nil || !errors.Is(told[1], base.ErrUnsent) || !errors.Is(told[2], base.ErrUnsent) {
-		t.Errorf("told: %v", told)
+	n.Apply(n.renewer.incarnation, fsm.RevokeToken{ID: "x"}) // apply only the first of the three commands
+	n.Apply(0, fsm.Exit{Incarnation: n.renewer.incarnation})
+	n.renewer.registerOrRenew(t.Context())
+	if len(errs) != 3 || errs[0] != nil || !errors.Is(errs[1], base.ErrUnsent) || !errors.Is(errs[2], base.ErrUnsent) {
+		t.Errorf("told: %v", errs)
 	}
 }
 
-// When an operator renames or bans a connected user, the seat has the new name and token,
-// or none, and wakes its session.
-func TestSeatLearnsOfRenameAndBan(t *testing.T) {
+// When an operator renames a connected user, the seat gets the new nickname and fencing token. When an operator bans
+// the user, the seat is detached. Both changes wake the seat.
+func TestForcedRenameAndBanUpdateSeat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := servingNode(t)
+		n := newServingNode(t)
 		woken := 0
 		s := n.seats.Open(mallory, "", func() { woken++ })
-		if a, err := takeNow(t, n, s, "mallory"); err != nil || a.Code != fsm.OK {
+		if a, err := claimAndApply(t, n, s, "mallory"); err != nil || a.Code != fsm.OK {
 			t.Fatalf("%+v, %v", a, err)
 		}
 		before := s.Holds()
 		woken = 0
-		n.Apply(n.keeper.incarnation, fsm.RenameName{Key: "mallory", To: fake.Nick("mal")})
+		n.Apply(n.renewer.incarnation, fsm.RenameName{Key: "mallory", To: fake.Nick("mal")})
 		synctest.Wait()
 		now := s.Holds()
 		if !now.Attached || now.Nick.Key != "mal" || now.Token <= before.Token || now.Session != before.Session || woken != 1 {
 			t.Errorf("had %+v, has %+v, woken %d times", before, now, woken)
 		}
-		n.Apply(n.keeper.incarnation, fsm.Ban{What: ban.Out, Subject: string(mallory)})
+		n.Apply(n.renewer.incarnation, fsm.Ban{What: ban.Out, Subject: string(mallory)})
 		synctest.Wait()
 		if h := s.Holds(); h.Attached || h.Refused == nil || woken != 2 {
 			t.Errorf("is banned and holds %+v, woken %d times", h, woken)
@@ -456,30 +456,30 @@ func TestSeatLearnsOfRenameAndBan(t *testing.T) {
 	})
 }
 
-// While the node has no lease, alice opens a terminal on another node. Her old terminal comes back,
-// and her programs find no room.
-func TestReattachedProgramEndsNoTerminal(t *testing.T) {
+// While the node has no lease, alice opens a terminal on another node. Her old terminal is reattached, but her bot
+// and exec command are refused because of the session limit.
+func TestReattachingBotOrCommandDoesNotEvictTerminal(t *testing.T) {
 	for _, level := range []uint64{2, 3} {
 		synctest.Test(t, func(t *testing.T) {
-			n := servingNode(t)
+			n := newServingNode(t)
 			const other = id.Incarnation(77)
 			n.Apply(0, fsm.RaiseLevel{Level: level})
 			var seats []*Seat
 			for _, purpose := range []func(*Seat){func(*Seat) {}, (*Seat).ForCommand, (*Seat).ForBot} {
 				s := n.seats.Open(alice, "", func() {})
 				purpose(s)
-				if a, err := takeNow(t, n, s, "alice"); err != nil || a.Code != fsm.OK {
+				if a, err := claimAndApply(t, n, s, "alice"); err != nil || a.Code != fsm.OK {
 					t.Fatalf("%+v, %v", a, err)
 				}
 				seats = append(seats, s)
 			}
-			n.Add(n.keeper.incarnation, "other", member.Voter)
+			n.AddMember(n.renewer.incarnation, "other", member.Voter)
 			n.Register("other", other)
-			n.Apply(0, fsm.Exit{Incarnation: n.keeper.incarnation})
+			n.Apply(0, fsm.Exit{Incarnation: n.renewer.incarnation})
 			elsewhere := id.Session{Incarnation: other, Number: 1}
 			n.Apply(other, fsm.SetSetting{Name: setting.LimitSessions, Value: 2}, fsm.Attach{Session: elsewhere, Identity: alice, Nick: fake.Nick("alice")})
-			n.next(t)
-			n.drain()
+			n.startNextIncarnation(t)
+			n.drainStream()
 			n.machine.View(func(st *fsm.State) {
 				if _, open := st.Lease().Session(elsewhere); !open || st.Level() != level {
 					t.Errorf("level %d, want %d: the terminal on the other node is open: %v", st.Level(), level, open)
@@ -497,20 +497,20 @@ func TestReattachedProgramEndsNoTerminal(t *testing.T) {
 	}
 }
 
-func TestSeatOfAnErasedUserIsNotAttachedAgain(t *testing.T) {
+func TestSeatOfErasedUserIsNotReattached(t *testing.T) {
 	for _, cutOff := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			n, s := attachedSeat(t, alice, "alice")
+			n, s := newAttachedSeat(t, alice, "alice")
 			const other = id.Incarnation(77)
 			n.Apply(0, fsm.RaiseLevel{Level: fsm.Newest})
-			n.Add(n.keeper.incarnation, "other", member.Voter)
+			n.AddMember(n.renewer.incarnation, "other", member.Voter)
 			n.Register("other", other)
 			if cutOff {
-				n.Apply(0, fsm.Exit{Incarnation: n.keeper.incarnation})
+				n.Apply(0, fsm.Exit{Incarnation: n.renewer.incarnation})
 			}
 			n.Apply(other, fsm.ForgetPerson{Who: alice})
-			n.next(t)
-			n.drain()
+			n.startNextIncarnation(t)
+			n.drainStream()
 			h := s.Holds()
 			n.machine.View(func(st *fsm.State) {
 				if _, known := st.People().Get(alice); known || h.Refused == nil || !st.Forgotten(alice, h.Token) {

@@ -13,52 +13,52 @@ import (
 	"moniker/fsm/turn"
 )
 
-// Seats has the seats of all users connected to this node, with or without a name.
+// Seats holds the seats of all users connected to this node, whether or not they have claimed a nickname.
 type Seats struct {
-	// Gate is between the commands of the seats and the stream.
-	Gate outbox.Gate
+	// Backpressure can delay or refuse the seats' commands before they enter the stream.
+	Backpressure outbox.Backpressure
 
 	env     *base.Env
 	machine *replica.Machine
 	stream  *outbox.Stream
 
-	mu     sync.Mutex // locked before the lock of a seat
-	all    map[*Seat]struct{}
-	byID   map[id.Session]*Seat
-	inc    id.Incarnation          // the incarnation of the session numbers
-	next   uint64                  // the newest session number
-	ending map[id.Session]struct{} // sessions whose end was proposed and not answered yet
+	mu         sync.Mutex // locked before the lock of a seat
+	all        map[*Seat]struct{}
+	byID       map[id.Session]*Seat
+	inc        id.Incarnation          // the incarnation under which session numbers are being assigned
+	lastNumber uint64                  // the newest session number
+	detaching  map[id.Session]struct{} // sessions whose detach was proposed but not yet answered
 }
 
-// NewSeats returns the Seats of a node without users.
+// NewSeats returns an empty set of seats.
 func NewSeats(env *base.Env, m *replica.Machine, s *outbox.Stream) *Seats {
-	return &Seats{env: env, machine: m, stream: s, all: map[*Seat]struct{}{}, byID: map[id.Session]*Seat{}, ending: map[id.Session]struct{}{}}
+	return &Seats{env: env, machine: m, stream: s, all: map[*Seat]struct{}{}, byID: map[id.Session]*Seat{}, detaching: map[id.Session]struct{}{}}
 }
 
-// Open returns a new seat without a name. See cluster.Node.Open.
-func (all *Seats) Open(who id.Identity, key id.Fingerprint, wake func()) *Seat {
-	s := &Seat{seats: all, who: who, key: key, wake: wake, unreported: map[string]id.Event{}}
-	all.mu.Lock()
-	all.all[s] = struct{}{}
-	all.mu.Unlock()
+// Open returns a new seat that has no nickname yet. See cluster.Node.Open.
+func (ss *Seats) Open(identity id.Identity, key id.Fingerprint, wake func()) *Seat {
+	s := &Seat{seats: ss, identity: identity, key: key, wake: wake, unreported: map[string]id.Event{}}
+	ss.mu.Lock()
+	ss.all[s] = struct{}{}
+	ss.mu.Unlock()
 	return s
 }
 
-// assignLocked gives s the next session number of inc. The caller holds both locks.
-func (all *Seats) assignLocked(s *Seat, inc id.Incarnation) {
-	delete(all.byID, s.holding.Session)
-	if all.inc != inc {
-		all.inc, all.next = inc, 0
+// assignSessionLocked gives s the next session number under inc. The caller holds ss.mu and s.mu.
+func (ss *Seats) assignSessionLocked(s *Seat, inc id.Incarnation) {
+	delete(ss.byID, s.holding.Session)
+	if ss.inc != inc {
+		ss.inc, ss.lastNumber = inc, 0
 	}
-	all.next++
-	s.holding = Holding{Session: id.Session{Incarnation: inc, Number: all.next}}
+	ss.lastNumber++
+	s.holding = Holding{Session: id.Session{Incarnation: inc, Number: ss.lastNumber}}
 	s.proposed = false
-	all.byID[s.holding.Session] = s
+	ss.byID[s.holding.Session] = s
 }
 
-// incarnationEnded marks all seats of an ended incarnation as not attached.
-func (all *Seats) incarnationEnded(inc id.Incarnation) {
-	for _, s := range all.list() {
+// onIncarnationEnded marks all seats of an ended incarnation as not attached.
+func (ss *Seats) onIncarnationEnded(inc id.Incarnation) {
+	for _, s := range ss.list() {
 		s.mu.Lock()
 		was := s.holding.Session.Incarnation == inc && s.holding.Attached
 		if was {
@@ -71,98 +71,99 @@ func (all *Seats) incarnationEnded(inc id.Incarnation) {
 	}
 }
 
-// sessionEnded updates a seat when the state has ended its session while the user is still
+// onSessionEnded updates a seat when the state has ended its session while the user is still
 // connected. The reason may be a newer session of the same user, an operator, or a key
 // that no longer belongs to the user.
-func (all *Seats) sessionEnded(session id.Session, why turn.Why) {
-	switch why {
+func (ss *Seats) onSessionEnded(session id.Session, reason turn.Why) {
+	switch reason {
 	case turn.GaveWay, turn.ByOperator, turn.KeyMoved, turn.KeyGone, turn.Barred, turn.Erased:
 	default:
 		return
 	}
-	all.mu.Lock()
-	s := all.byID[session]
-	all.mu.Unlock()
+	ss.mu.Lock()
+	s := ss.byID[session]
+	ss.mu.Unlock()
 	if s == nil {
 		return
 	}
 	s.mu.Lock()
 	s.holding.Attached = false
 	s.holding.Refused = &fsm.Answer{Code: fsm.NoSession}
-	s.lastName = lease.Nick{}
+	s.lastNick = lease.Nick{}
 	s.mu.Unlock()
 	s.wake()
 }
 
-// sessionMoved updates a seat when an operator has given its session another name.
-func (all *Seats) sessionMoved(session id.Session) {
-	all.mu.Lock()
-	s := all.byID[session]
-	all.mu.Unlock()
+// onForcedRename updates a seat after an operator has changed its session's nickname.
+func (ss *Seats) onForcedRename(session id.Session) {
+	ss.mu.Lock()
+	s := ss.byID[session]
+	ss.mu.Unlock()
 	if s != nil {
-		all.sync(s, session)
+		ss.syncFromState(s, session)
 	}
 }
 
-// syncAll updates all seats of inc from the state, after a snapshot has replaced events
-// that they never saw.
-func (all *Seats) syncAll(inc id.Incarnation) {
-	for _, s := range all.list() {
+// syncAllFromState updates all seats of the incarnation from the state. It is needed after a snapshot restore,
+// because the seats missed the events that the snapshot covers.
+func (ss *Seats) syncAllFromState(inc id.Incarnation) {
+	for _, s := range ss.list() {
 		if session := s.Holds().Session; session.Incarnation == inc {
-			all.sync(s, session)
+			ss.syncFromState(s, session)
 		}
 	}
 }
 
-// sync updates a seat from the state, and wakes it if something has changed.
-func (all *Seats) sync(s *Seat, session id.Session) {
+// syncFromState updates a seat from the state, and wakes it if something has changed.
+func (ss *Seats) syncFromState(s *Seat, session id.Session) {
 	var name lease.Status
-	there := false
-	all.machine.View(func(st *fsm.State) {
+	exists := false
+	ss.machine.View(func(st *fsm.State) {
 		var row lease.Session
-		row, there = st.Lease().Session(session)
-		if there {
+		row, exists = st.Lease().Session(session)
+		if exists {
 			name = st.Lease().Name(row.Nick)
 		}
 	})
-	if s.update(session, name, there) {
+	if s.updateHolding(session, name, exists) {
 		s.wake()
 	}
 }
 
-// update sets what the seat has from its row in the state, and reports whether that has
+// updateHolding sets the seat's Holding from the session's record in the state, and reports whether the Holding
 // changed.
-func (s *Seat) update(session id.Session, name lease.Status, there bool) bool {
+func (s *Seat) updateHolding(session id.Session, name lease.Status, exists bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	h := &s.holding
 	switch {
-	case s.left || h.Session != session || (!there && !h.Attached):
+	case s.left || h.Session != session || (!exists && !h.Attached):
 		return false
-	case !there:
+	case !exists:
 		h.Attached, h.Refused = false, &fsm.Answer{Code: fsm.NoSession}
-		s.lastName = lease.Nick{}
+		s.lastNick = lease.Nick{}
 		return true
 	}
-	news := !h.Attached || h.Token != name.Token
+	changed := !h.Attached || h.Token != name.Token
 	h.Attached, h.Refused = true, nil
 	h.Nick, h.Token = name.Nick, name.Token
-	s.lastName, s.lastToken = name.Nick, name.Token
-	return news
+	s.lastNick, s.lastToken = name.Nick, name.Token
+	return changed
 }
 
-// reattachAll attaches every seat that had a name again, under the new incarnation. No
-// command of the old one is in flight, because this node's state has ended it.
+// reattachAll claims every seat's last nickname again under the new incarnation. No command of the old incarnation is
+// in flight, because this node has already applied its end.
 //
-// Terminals go first, so that programs are refused if their user has too many sessions by now.
-// Below feature level 3 the state would end a terminal instead, so the node refuses them itself.
-func (all *Seats) reattachAll(inc id.Incarnation) {
+// Terminals are reattached first, so that bots, pipes and exec commands are the ones refused if the user has reached
+// the session limit. Below feature level 3 the state machine would evict a terminal instead, so the node enforces the
+// limit itself.
+func (ss *Seats) reattachAll(inc id.Incarnation) {
 	var terminals, programs []*Seat
-	for _, s := range all.list() {
+	for _, s := range ss.list() {
 		s.endIfErased()
 		s.mu.Lock()
 		switch {
-		case s.lastName.Key == "":
+		case s.lastNick.Key == "":
 		case s.purpose == fsm.ForUser:
 			terminals = append(terminals, s)
 		default:
@@ -171,19 +172,19 @@ func (all *Seats) reattachAll(inc id.Incarnation) {
 		s.mu.Unlock()
 	}
 	var limit int64
-	sessions := map[id.Identity]int64{} // of the users of programs; empty if the state decides
-	all.machine.View(func(st *fsm.State) {
+	sessions := map[id.Identity]int64{} // session counts of users with non-terminal seats; empty if the state machine enforces the limit
+	ss.machine.View(func(st *fsm.State) {
 		limit = st.Settings().Get(setting.LimitSessions)
 		if st.Level() < 3 {
 			for _, s := range programs {
-				sessions[s.who] = int64(len(st.Lease().Of(s.who)))
+				sessions[s.identity] = int64(len(st.Lease().Of(s.identity)))
 			}
 		}
 	})
 	for i, s := range append(terminals, programs...) {
 		var refusal *fsm.Answer
-		if n, counted := sessions[s.who]; counted {
-			sessions[s.who]++
+		if n, counted := sessions[s.identity]; counted {
+			sessions[s.identity]++
 			if i >= len(terminals) && n >= limit {
 				refusal = new(fsm.TooManySessions(limit))
 			}
@@ -192,18 +193,18 @@ func (all *Seats) reattachAll(inc id.Incarnation) {
 	}
 }
 
-// endIfErased ends the seat if its user was erased while it had no session, because to attach it would make
-// the user again.
+// endIfErased ends the seat if its user was erased while the seat had no session, because reattaching would recreate
+// the user.
 func (s *Seat) endIfErased() {
 	erased := false
 	s.seats.machine.View(func(st *fsm.State) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		erased = s.lastName.Key != "" && st.Forgotten(s.who, s.lastToken)
+		erased = s.lastNick.Key != "" && st.Forgotten(s.identity, s.lastToken)
 		if erased {
 			s.holding.Token = s.lastToken
 			s.holding.Refused = &fsm.Answer{Code: fsm.NoSession}
-			s.lastName = lease.Nick{}
+			s.lastNick = lease.Nick{}
 		}
 	})
 	if erased {
@@ -211,8 +212,8 @@ func (s *Seat) endIfErased() {
 	}
 }
 
-// reattach attaches the seat to its last name under inc, unless that is in flight already. With a
-// refusal it ends the seat instead.
+// reattach claims the seat's last nickname under inc, unless a claim is already in flight. If refusal is not nil,
+// reattach ends the seat with that answer instead.
 func (s *Seat) reattach(inc id.Incarnation, refusal *fsm.Answer) {
 	if live, err := s.assignSession(); !live || err != nil {
 		return
@@ -221,7 +222,7 @@ func (s *Seat) reattach(inc id.Incarnation, refusal *fsm.Answer) {
 	switch {
 	case s.holding.Session.Incarnation != inc || s.proposed || s.left || s.answered != nil:
 	case refusal != nil:
-		s.holding.Refused, s.lastName = refusal, lease.Nick{}
+		s.holding.Refused, s.lastNick = refusal, lease.Nick{}
 		defer s.wake()
 	default:
 		_ = s.reattachLocked() // after ErrUnsent, the next incarnation calls reattachAll again
@@ -229,44 +230,44 @@ func (s *Seat) reattach(inc id.Incarnation, refusal *fsm.Answer) {
 	s.mu.Unlock()
 }
 
-func (all *Seats) list() []*Seat {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	list := make([]*Seat, 0, len(all.all))
-	for s := range all.all {
+func (ss *Seats) list() []*Seat {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	list := make([]*Seat, 0, len(ss.all))
+	for s := range ss.all {
 		list = append(list, s)
 	}
 	return list
 }
 
 // Count returns the number of seats with a session.
-func (all *Seats) Count() int {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	return len(all.byID)
+func (ss *Seats) Count() int {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	return len(ss.byID)
 }
 
-// beginEndLocked records that the end of a session is being proposed.
-func (all *Seats) beginEndLocked(s id.Session) { all.ending[s] = struct{}{} }
+// markDetachPendingLocked records that a detach of the session is being proposed.
+func (ss *Seats) markDetachPendingLocked(s id.Session) { ss.detaching[s] = struct{}{} }
 
-// endAnswered records that the end of a session was answered, or will not be.
-func (all *Seats) endAnswered(s id.Session) {
-	all.mu.Lock()
-	delete(all.ending, s)
-	all.mu.Unlock()
+// clearDetachPending records that the session's detach has been answered or has failed.
+func (ss *Seats) clearDetachPending(s id.Session) {
+	ss.mu.Lock()
+	delete(ss.detaching, s)
+	ss.mu.Unlock()
 }
 
-// endsPending returns the number of sessions whose end is not answered yet.
-func (all *Seats) endsPending() int {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	return len(all.ending)
+// countPendingDetaches returns the number of sessions whose detach has not been answered yet.
+func (ss *Seats) countPendingDetaches() int {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	return len(ss.detaching)
 }
 
-// attached returns the number of seats of inc that have a name or are waiting for one.
-func (all *Seats) attached(inc id.Incarnation) int {
+// countAttached returns the number of seats of the incarnation that hold a nickname or have a claim in flight.
+func (ss *Seats) countAttached(inc id.Incarnation) int {
 	n := 0
-	for _, s := range all.list() {
+	for _, s := range ss.list() {
 		s.mu.Lock()
 		if s.holding.Session.Incarnation == inc && (s.holding.Attached || s.answered != nil) {
 			n++
@@ -276,43 +277,42 @@ func (all *Seats) attached(inc id.Incarnation) int {
 	return n
 }
 
-// detachStrays detaches the sessions that the state has under inc and this node does not.
-// An end that is in flight is not proposed again, because a node that is cut off would
-// otherwise propose it again and again. If the stream is full, the rest waits for the next
-// call.
-func (all *Seats) detachStrays(inc id.Incarnation) {
+// detachStraySessions detaches the sessions that the state lists under inc but that have no seat on this node. It
+// skips sessions whose detach is in flight, because a partitioned node would otherwise keep proposing duplicates. If
+// the stream is full, the remaining sessions wait for the next call.
+func (ss *Seats) detachStraySessions(inc id.Incarnation) {
 	var listed []id.Session
-	all.machine.View(func(st *fsm.State) {
+	ss.machine.View(func(st *fsm.State) {
 		if st.Lease().Live(inc) {
 			listed = st.Lease().SessionsOn(inc)
 		}
 	})
 	detached := 0
 	for _, s := range listed {
-		if !all.takeStray(s) {
+		if !ss.markDetachPendingIfStray(s) {
 			continue
 		}
-		if all.stream.Add(inc, fsm.Detach{Session: s}, false, func(fsm.Answer, error) { all.endAnswered(s) }) != nil {
-			all.endAnswered(s)
+		if ss.stream.Add(inc, fsm.Detach{Session: s}, false, func(fsm.Answer, error) { ss.clearDetachPending(s) }) != nil {
+			ss.clearDetachPending(s)
 			break
 		}
 		detached++
 	}
 	if detached > 0 {
-		all.env.Log.Warn("detaching sessions that no user has", "sessions", detached)
+		ss.env.Log.Warn("detaching sessions that no user has", "sessions", detached)
 	}
 }
 
-// takeStray reports whether no seat has a session and its end is not in flight. It records
-// the end as in flight.
-func (all *Seats) takeStray(s id.Session) bool {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	_, ours := all.byID[s]
-	_, ends := all.ending[s]
+// markDetachPendingIfStray reports whether the session has neither a seat nor a pending detach. If so, it marks a
+// detach as pending.
+func (ss *Seats) markDetachPendingIfStray(s id.Session) bool {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	_, ours := ss.byID[s]
+	_, ends := ss.detaching[s]
 	if ours || ends {
 		return false
 	}
-	all.beginEndLocked(s)
+	ss.markDetachPendingLocked(s)
 	return true
 }

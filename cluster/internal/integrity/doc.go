@@ -1,15 +1,16 @@
-// Package integrity stops a node whose data cannot be trusted. Raft assumes that disks keep what they
-// have acknowledged, and that replicas are deterministic. This package notices when they do not.
+// Package integrity stops a node whose data cannot be trusted. Raft assumes that disks retain acknowledged writes and
+// that replicas are deterministic. This package detects violations of those assumptions.
 //
-//   - Comparer finds a state that has diverged, by comparing rolling hashes with the voters.
-//   - Witness and Greeter find a rollback: a folder that was replaced by an older copy.
+//   - DivergenceChecker detects a diverged state by comparing rolling hashes with the voters.
+//   - Witness and Handshaker detect a rollback, in which a data directory was replaced by an older copy.
 //
 // # Invariants
 //
-//   - A node stops only itself, and only on evidence: a majority of at least two voters with another
-//     hash, or a member that has seen it apply an entry which it no longer has.
-//   - Only a hash that a majority has is stamped into entries.
-//   - Raft uses no connection before both ends have greeted. Nodes of release 0.1.0 do not greet.
-//   - A rollback is found on a best-effort basis. A witness knows only what it has heard, and stores
-//     that once a minute.
+//   - A node stops only itself, and only with evidence. Either a majority of at least two voters has a different
+//     hash, or a member has seen the node apply an entry that the node no longer has.
+//   - A hash is stamped into entries only after a majority has confirmed it.
+//   - Raft does not use a connection until both ends have completed the handshake. Nodes of release 0.1.0 skip the
+//     handshake.
+//   - Rollback detection is best effort. A Witness knows only what peers have reported to it, and persists that only
+//     once a minute.
 package integrity

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	witnessKey   = "moniker.witness" // where the store has what this node knows of others
-	witnessEvery = time.Minute       // how often it is written if it has changed
+	witnessKey          = "moniker.witness" // stable store key for the applied indexes of other nodes
+	witnessSaveInterval = time.Minute       // how often the indexes are saved if they have changed
 )
 
 // Witness remembers the newest entry that each other node is known to have applied. Such
@@ -30,10 +30,10 @@ type Witness struct {
 	unsaved bool // applied has changed since the last save
 }
 
-// NewWitness reads what the store has from earlier processes.
+// NewWitness returns a Witness initialized with the indexes saved in the stable store.
 func NewWitness(stable raft.StableStore) (*Witness, error) {
 	w := &Witness{stable: stable, applied: map[id.Node]id.Index{}}
-	return w, peer.ReadByNode(stable, witnessKey, func(node id.Node, d *wire.Decoder) { w.applied[node] = id.Index(d.Uint()) })
+	return w, peer.ReadPerNodeValues(stable, witnessKey, func(node id.Node, d *wire.Decoder) { w.applied[node] = id.Index(d.Uint()) })
 }
 
 // Record records that a node has applied an entry.
@@ -45,8 +45,8 @@ func (w *Witness) Record(node id.Node, index id.Index) {
 	}
 }
 
-// appliedBy returns the newest entry that a node is known to have applied, or zero.
-func (w *Witness) appliedBy(node id.Node) id.Index {
+// appliedIndex returns the newest entry that a node is known to have applied, or zero.
+func (w *Witness) appliedIndex(node id.Node) id.Index {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.applied[node]
@@ -64,27 +64,27 @@ func (w *Witness) save(member func(id.Node) bool) error {
 		e.String(string(node))
 		e.Uint(uint64(index))
 	}
-	news := w.unsaved
+	changed := w.unsaved
 	w.unsaved = false
 	w.mu.Unlock()
-	if !news {
+	if !changed {
 		return nil
 	}
 	return w.stable.Set([]byte(witnessKey), e.Bytes())
 }
 
-// Known returns the newest entry that each other node is known to have applied.
-func (w *Witness) Known() map[id.Node]id.Index {
+// AppliedIndexes returns the newest entry that each other node is known to have applied.
+func (w *Witness) AppliedIndexes() map[id.Node]id.Index {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return maps.Clone(w.applied)
 }
 
-// Keep saves what this node knows of the members once a minute, and when ctx ends. write is
-// store.Store.Write, whose error ends the node.
-func (w *Witness) Keep(ctx context.Context, isMember func(id.Node) bool, write func(what string, write func() error) error) {
+// SavePeriodically saves the members' applied indexes once a minute, and a last time when ctx ends. write must be
+// store.Store.Write, which stops the node on an error.
+func (w *Witness) SavePeriodically(ctx context.Context, isMember func(id.Node) bool, write func(what string, write func() error) error) {
 	for ended := false; !ended; {
-		base.Pause(ctx, witnessEvery)
+		base.Sleep(ctx, witnessSaveInterval)
 		ended = ctx.Err() != nil
 		_ = write("save how far other nodes are", func() error { return w.save(isMember) })
 	}

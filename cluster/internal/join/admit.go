@@ -20,17 +20,18 @@ import (
 )
 
 const (
-	admitTimeout  = 25 * time.Second
-	secretTimeout = 10 * time.Second // such a node asks again, and shows meanwhile what it waits for
-	reachTimeout  = 3 * time.Second
+	admitTimeout       = 25 * time.Second
+	secretAdmitTimeout = 10 * time.Second // shorter, because a node that joins by secret retries and shows what it is waiting for
+	reachTimeout       = 3 * time.Second
 )
 
-// Cluster reads and changes the replicated state, and knows the condition of the nodes.
+// Cluster holds the functions that this package uses to read and change the replicated state and to get the status of
+// the nodes.
 type Cluster struct {
 	Read    func(context.Context) error
 	Propose func(context.Context, fsm.Command) (fsm.Answer, error)
 	Status  func(context.Context) survey.Status
-	Archive func() peer.Archive // of this node
+	Archive func() peer.Archive // returns the status of this node's archive
 }
 
 // admitter admits new nodes.
@@ -40,21 +41,21 @@ type admitter struct {
 	machine *replica.Machine
 	port    *transport.Port
 	peers   *peer.Peers
-	secrets *secrets.Keeper
+	secrets *secrets.Syncer
 	cluster Cluster
-	secret  transport.JoinToken // zero if this node has none
+	secret  transport.JoinToken // the shared join secret; zero if none is configured
 }
 
-// Serve makes a port admit new nodes.
-func Serve(env *base.Env, v *view.View, m *replica.Machine, port *transport.Port, peers *peer.Peers, s *secrets.Keeper, c Cluster, secret transport.JoinToken) {
+// Serve registers the handler for join requests on the port.
+func Serve(env *base.Env, v *view.View, m *replica.Machine, port *transport.Port, peers *peer.Peers, s *secrets.Syncer, c Cluster, secret transport.JoinToken) {
 	ad := &admitter{env: env, view: v, machine: m, port: port, peers: peers, secrets: s, cluster: c, secret: secret}
 	port.HandleJoin(ad.lookupToken, ad.admit)
 }
 
-// lookupToken reads only this node's state, because unauthenticated nodes can cause the
-// call.
+// lookupToken returns the key of an unexpired join token or of the shared secret. It reads only local state, because
+// unauthenticated nodes can trigger it.
 func (ad *admitter) lookupToken(_ context.Context, tokenID string) (key [32]byte, ok bool) {
-	if tokenID == ad.secret.ID { // no request has an empty ID
+	if tokenID == ad.secret.ID { // an unset secret never matches, because no request has an empty ID
 		return ad.secret.Key(), true
 	}
 	ad.machine.View(func(s *fsm.State) {
@@ -64,7 +65,7 @@ func (ad *admitter) lookupToken(_ context.Context, tokenID string) (key [32]byte
 	return key, ok
 }
 
-// admit makes a node with a proven token a member. One command spends the token and adds
+// admit adds a node whose token has been authenticated to the cluster. A single command consumes the token and adds
 // the member, so the state machine refuses a second node with the same token.
 func (ad *admitter) admit(ctx context.Context, r transport.JoinRequest) ([]byte, error) {
 	a, version, err := decodeApplicant(r.Payload)
@@ -78,25 +79,25 @@ func (ad *admitter) admit(ctx context.Context, r transport.JoinRequest) ([]byte,
 	if authority, _ := ad.secrets.Get(); authority == nil {
 		return nil, ad.redirectToLeader()
 	}
-	within := admitTimeout
+	timeout := admitTimeout
 	if bySecret {
-		within = secretTimeout
+		timeout = secretAdmitTimeout
 	}
-	ctx, cancel := context.WithTimeout(ctx, within)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if err := ad.cluster.Read(ctx); err != nil { // the level may have been raised, and this node may lag
 		return nil, fmt.Errorf("%w; try again", err)
 	}
 	if level := ad.view.Level(); a.Level < level {
-		return nil, ad.outdated(a, level)
+		return nil, ad.outdatedReleaseError(a, level)
 	}
 	var command fsm.Command = fsm.AddMember{Token: r.TokenID, Node: id.Node(r.PeerID), Name: a.Name, Peer: a.Peer, SSH: a.SSH}
 	if bySecret {
-		if command, err = ad.bySecret(ctx, id.Node(r.PeerID), a); err != nil {
+		if command, err = ad.secretJoinCommand(ctx, id.Node(r.PeerID), a); err != nil {
 			return nil, err
 		}
 	}
-	if err := ad.checkReach(ctx, r.PeerID, a); err != nil && bySecret {
+	if err := ad.checkReachable(ctx, r.PeerID, a); err != nil && bySecret {
 		return nil, err
 	} else if err != nil {
 		return nil, fmt.Errorf("%w, and use the same token", err)
@@ -109,12 +110,12 @@ func (ad *admitter) admit(ctx context.Context, r transport.JoinRequest) ([]byte,
 		return nil, err
 	}
 	ad.env.Log.Info("node joined", "node", a.Name, "id", r.PeerID, "version", a.Release)
-	return ad.joinAnswer(r, version)
+	return ad.buildJoinResponse(r, version)
 }
 
-// checkReach returns an error if this node cannot connect to a new one. As a member, the new
-// node would wait for the others in vain, and its token would be spent.
-func (ad *admitter) checkReach(ctx context.Context, node string, a Applicant) error {
+// checkReachable returns an error if this node cannot connect to the new node. If an unreachable node were admitted,
+// it would use up its token and then wait forever to be contacted.
+func (ad *admitter) checkReachable(ctx context.Context, node string, a Applicant) error {
 	if !a.Answers {
 		return nil
 	}
@@ -132,9 +133,9 @@ func (ad *admitter) checkReach(ctx context.Context, node string, a Applicant) er
 	return fmt.Errorf("%s %s %s at %s; correct --peer, --advertise-peer or the firewall", ad.env.Name, what, a.Name, a.Peer)
 }
 
-// outdated returns the refusal of a new node whose release does not know the cluster's
-// feature level. Its replica would stop.
-func (ad *admitter) outdated(a Applicant, level uint64) error {
+// outdatedReleaseError returns the error for a new node whose release does not support the cluster's feature level.
+// Such a node would halt while applying the log.
+func (ad *admitter) outdatedReleaseError(a Applicant, level uint64) error {
 	return fmt.Errorf("the cluster is at feature level %d, and the moniker of %s knows only up to %d: install the release of %s there, %s, and start it again with the same token",
 		level, a.Name, a.Level, ad.env.Name, cmp.Or(ad.env.Release, "of unknown version"))
 }
@@ -144,7 +145,7 @@ func admissionError(a fsm.Answer, name string) error {
 	case fsm.OK:
 		return nil
 	case fsm.NoSuchToken:
-		return errors.New(tokenSpent)
+		return errors.New(tokenSpentText)
 	case fsm.Exists:
 		return fmt.Errorf("the cluster has a node called %s already: choose another --name, or if that node is lost: moniker admin node remove %[1]s", name)
 	case fsm.Denied:
@@ -157,8 +158,8 @@ func admissionError(a fsm.Answer, name string) error {
 	return errors.New("the name or the address is not valid")
 }
 
-// joinAnswer returns what the new node needs.
-func (ad *admitter) joinAnswer(r transport.JoinRequest, version byte) ([]byte, error) {
+// buildJoinResponse signs the new node's certificate and returns the encoded Joined response.
+func (ad *admitter) buildJoinResponse(r transport.JoinRequest, version byte) ([]byte, error) {
 	authority, host := ad.secrets.Get()
 	if authority == nil { // this node was demoted, and the CA has changed meanwhile
 		return nil, ad.redirectToLeader()

@@ -1,15 +1,15 @@
-// Package join makes a new node a member: Join on the new node, and Serve on a voter. Package
-// transport proves the token and the keys of both ends. The secret that all nodes share is proven as a
-// token is, and Entry decides when a node that has it admits users.
+// Package join adds a new node to a cluster. The new node calls Join, and a voter handles the request after calling
+// Serve. Package transport authenticates the join token and the keys of both ends. The secret shared by all nodes is
+// authenticated in the same way as a token. Readiness decides when a node starts to admit users.
 //
 // # Invariants
 //
-//   - One command spends the token and adds the member, so a token admits one key. The same key may
-//     ask again, because the answer may be lost.
-//   - The token is not spent if the new node does not know the cluster's feature level, or offers to
-//     be dialled (Applicant.Answers) and cannot be reached.
-//   - The shared secret admits a node only if this node's configuration has it and the state has its
-//     fingerprint. The state alone is no way in.
-//   - Secrets travel only over the proven connection, never through the log.
-//   - An unauthenticated caller causes no more than a look at this node's state.
+//   - A single command consumes the token and adds the member, so a token admits only one key. The same key may
+//     retry, because the response may have been lost.
+//   - The token is not consumed if the new node does not support the cluster's feature level, or if it offers to be
+//     dialed (Applicant.Answers) but is unreachable.
+//   - The shared secret admits a node only if the secret is in this node's configuration and its fingerprint is in
+//     the state. A copy of the state is therefore not enough to join.
+//   - Secrets are sent only over the authenticated connection, never through the log.
+//   - An unauthenticated caller can trigger nothing more than a read of this node's local state.
 package join

@@ -16,17 +16,17 @@ import (
 	"moniker/transport"
 )
 
-// The versions of joining. A new node asks with the newest one first. Release 0.1.0 knows
-// only version 1, in which the new node does not say which feature level it knows.
+// Versions of the join protocol. A new node tries the newest version first. Release 0.1.0 supports only version 1, in
+// which the new node does not report its feature level.
 const (
 	joinVersion1 byte = 1
 	joinVersion2 byte = 2
 )
 
-const maxMembers = 1024 // in an answer
+const maxMembers = 1024 // max members listed in a join response
 
-// Joined is everything a new node needs to be a member. It is sent over the proven join
-// connection only, never through the log.
+// Joined holds everything that a new node needs to be a member. It is sent only over the authenticated join
+// connection, never through the log.
 type Joined struct {
 	Cluster   string
 	CA        []byte // the cluster's certificate
@@ -34,11 +34,11 @@ type Joined struct {
 	Secrets   []byte // the SSH host key, which all nodes share
 	Authority []byte // the CA with its key, for voters; empty for others
 	Peers     []string
-	Members   []id.Node // by which the node recognises the others if the CA changes before they contact it
+	Members   []id.Node // member ids, which let the new node recognize its peers if the CA changes before they contact it
 }
 
-// code codes what follows the version.
-func (j *Joined) code(x *wire.Coder, version byte) {
+// codeFields encodes or decodes the fields that follow the version byte.
+func (j *Joined) codeFields(x *wire.Coder, version byte) {
 	wire.String(x, &j.Cluster, peer.MaxFingerprint)
 	peer.CodeSecrets(x, &j.CA, &j.Cert, &j.Secrets, &j.Authority)
 	wire.List(x, &j.Peers, maxMembers, func(x *wire.Coder, addr *string) { wire.String(x, addr, member.MaxAddr) })
@@ -47,34 +47,35 @@ func (j *Joined) code(x *wire.Coder, version byte) {
 	}
 }
 
-// encode returns j in the version in which the new node has asked.
+// encode encodes j in the protocol version that the new node used in its request.
 func (j Joined) encode(version byte) []byte {
 	e := wire.NewEncoder([]byte{version})
-	j.code(e.Coder(), version)
+	j.codeFields(e.Coder(), version)
 	return e.Bytes()
 }
 
-// decodeJoined decodes an answer. It ignores fields that a later release has added at the end.
+// decodeJoined decodes a join response. It ignores trailing fields added by later releases.
 func decodeJoined(b []byte) (j Joined, err error) {
 	d := wire.NewDecoder(b)
 	v := d.Byte()
 	if v < joinVersion1 || v > joinVersion2 {
 		return j, fmt.Errorf("the cluster speaks version %d of joining, this moniker up to version %d", v, joinVersion2)
 	}
-	j.code(d.Coder(), v)
+	j.codeFields(d.Coder(), v)
 	return j, d.Err()
 }
 
-// Applicant is how a new node describes itself.
+// Applicant describes a new node that asks to join.
 type Applicant struct {
 	Name, Peer, SSH string
-	Release         string // the version of its program
-	Level           uint64 // the newest feature level that it knows
-	Answers         bool   // it answers at Peer while it joins, see transport.AnswerReaches
+	Release         string // the node's software version
+	Level           uint64 // the highest feature level that the node supports
+	Answers         bool   // the node accepts a reachability check at Peer while it joins; see transport.AnswerReaches
 }
 
-// code codes what follows the version. more reports whether Answers follows.
-func (a *Applicant) code(x *wire.Coder, version byte, more func() bool) {
+// codeFields encodes or decodes the fields that follow the version byte. more reports whether the optional Answers
+// field is present.
+func (a *Applicant) codeFields(x *wire.Coder, version byte, more func() bool) {
 	wire.String(x, &a.Name, member.MaxName)
 	wire.String(x, &a.Peer, member.MaxAddr)
 	wire.String(x, &a.SSH, member.MaxAddr)
@@ -90,11 +91,11 @@ func (a *Applicant) code(x *wire.Coder, version byte, more func() bool) {
 func (a Applicant) encode(version byte) []byte {
 	e := wire.NewEncoder([]byte{version})
 	a.Release = a.Release[:min(len(a.Release), peer.MaxRelease)]
-	a.code(e.Coder(), version, func() bool { return version >= joinVersion2 })
+	a.codeFields(e.Coder(), version, func() bool { return version >= joinVersion2 })
 	return e.Bytes()
 }
 
-// decodeApplicant decodes a request to join. In version 1 a node knows feature level 1.
+// decodeApplicant decodes a join request. A version 1 request implies feature level 1.
 func decodeApplicant(b []byte) (a Applicant, version byte, err error) {
 	d := wire.NewDecoder(b)
 	version = d.Byte()
@@ -102,31 +103,30 @@ func decodeApplicant(b []byte) (a Applicant, version byte, err error) {
 		return a, version, fmt.Errorf("this node speaks up to version %d of joining, the new one version %d", joinVersion2, version)
 	}
 	a.Level = 1
-	a.code(d.Coder(), version, func() bool { return d.Left() > 0 })
+	a.codeFields(d.Coder(), version, func() bool { return d.Left() > 0 })
 	if d.Err() != nil {
 		return a, version, errors.New("the request to join is malformed")
 	}
 	return a, version, nil
 }
 
-// Join asks the node at addr to admit this one. If that node cannot, Join follows its
-// redirect. The same key may use the same token again.
+// Join asks the node at addr to admit this node, and follows the redirect if that node cannot. A retry with the same
+// key may reuse the token.
 //
-// A node of release 0.1.0 refuses version 2 before it spends the token. Join asks it with
-// version 1 then.
+// A node of release 0.1.0 refuses protocol version 2 without consuming the token. Join then retries with version 1.
 func Join(ctx context.Context, network transport.Network, addr string, token transport.JoinToken, key transport.NodeKey, a Applicant) (Joined, error) {
 	version := joinVersion2
 	for redirects := 0; redirects < 3; {
 		answer, _, err := transport.Join(ctx, network, addr, token, key, a.encode(version))
-		var elsewhere *transport.RedirectError
+		var redirect *transport.RedirectError
 		switch {
-		case errors.As(err, &elsewhere):
-			addr, version = elsewhere.Addr, joinVersion2
+		case errors.As(err, &redirect):
+			addr, version = redirect.Addr, joinVersion2
 			redirects++
-		case version > joinVersion1 && knowsOnlyVersion1(err):
+		case version > joinVersion1 && isVersion2Unsupported(err):
 			version = joinVersion1
 		case err != nil:
-			return Joined{}, joinError(err)
+			return Joined{}, translateJoinError(err)
 		default:
 			return decodeJoined(answer)
 		}
@@ -134,23 +134,22 @@ func Join(ctx context.Context, network transport.Network, addr string, token tra
 	return Joined{}, fmt.Errorf("no node admitted this one: each redirected it to another")
 }
 
-// knowsOnlyVersion1 reports whether err is the refusal of version 2 by release 0.1.0,
-// which has no code of its own.
-func knowsOnlyVersion1(err error) bool {
+// isVersion2Unsupported reports whether err is release 0.1.0's refusal of protocol version 2. It matches the text
+// because the refusal has no error code.
+func isVersion2Unsupported(err error) bool {
 	var refused *transport.RefusedError
 	return errors.As(err, &refused) && refused.Text == "this node speaks version 1 of joining, the new one version 2"
 }
 
-// tokenSpent is the refusal of a token that was used or has expired since it was proven.
-// The join protocol has no codes for refusals, so a new node recognises this
-// one by its text.
-const tokenSpent = "the join token is used or expired; make a new one with: moniker admin token create"
+// tokenSpentText is the error text for a token that was used or has expired since it was authenticated. The join
+// protocol has no error codes, so a new node recognizes this refusal by its text.
+const tokenSpentText = "the join token is used or expired; make a new one with: moniker admin token create"
 
-// joinError returns transport.ErrTokenRefused if the cluster refused a spent token, and
+// translateJoinError returns transport.ErrTokenRefused if the cluster refused a spent token, and
 // err otherwise.
-func joinError(err error) error {
+func translateJoinError(err error) error {
 	var refused *transport.RefusedError
-	if errors.As(err, &refused) && refused.Text == tokenSpent {
+	if errors.As(err, &refused) && refused.Text == tokenSpentText {
 		return transport.ErrTokenRefused
 	}
 	return err
@@ -163,6 +162,6 @@ func NewToken(role member.Role, ttl time.Duration, by id.Identity) (transport.Jo
 		return t, fsm.MakeToken{}, err
 	}
 	return t, fsm.MakeToken{
-		ID: t.ID, Key256: t.Key(), Role: role, TTL: base.Span(ttl), By: by,
+		ID: t.ID, Key256: t.Key(), Role: role, TTL: base.ClusterDuration(ttl), By: by,
 	}, nil
 }

@@ -16,25 +16,25 @@ import (
 
 func TestJoinReportsASpentToken(t *testing.T) {
 	for code, want := range map[fsm.Code]bool{fsm.NoSuchToken: true, fsm.Exists: false, fsm.Denied: false} {
-		told := &transport.RefusedError{Text: admissionError(fsm.Answer{Code: code}, "n2").Error()}
-		if got := errors.Is(joinError(told), transport.ErrTokenRefused); got != want {
-			t.Errorf("%q is the refusal of a token: %v", told.Text, got)
+		refusal := &transport.RefusedError{Text: admissionError(fsm.Answer{Code: code}, "n2").Error()}
+		if got := errors.Is(translateJoinError(refusal), transport.ErrTokenRefused); got != want {
+			t.Errorf("%q is the refusal of a token: %v", refusal.Text, got)
 		}
 	}
 }
 
-// The text is what release 0.1.0 answers to version 2. It does not spend the token then.
-func TestJoinRecognisesTheFirstRelease(t *testing.T) {
+// The first text is release 0.1.0's response to a version 2 request. That refusal does not consume the token.
+func TestJoinDetectsPeerThatSupportsOnlyVersion1(t *testing.T) {
 	for text, want := range map[string]bool{
-		"this node speaks version 1 of joining, the new one version 2": true, tokenSpent: false,
+		"this node speaks version 1 of joining, the new one version 2": true, tokenSpentText: false,
 	} {
-		if got := knowsOnlyVersion1(fmt.Errorf("join: %w", &transport.RefusedError{Text: text})); got != want {
+		if got := isVersion2Unsupported(fmt.Errorf("join: %w", &transport.RefusedError{Text: text})); got != want {
 			t.Errorf("%q means that only version 1 is known: %v", text, got)
 		}
 	}
 }
 
-func TestApplicantIsReadInBothVersions(t *testing.T) {
+func TestApplicantDecodesInBothProtocolVersions(t *testing.T) {
 	a := Applicant{Name: "n2", Peer: "a:1", SSH: "a:2", Release: "v1.4.0", Level: 2, Answers: true}
 	if got, version, err := decodeApplicant(append(a.encode(joinVersion2), 7)); got != a || version != joinVersion2 || err != nil {
 		t.Errorf("with a field of a later release it is %+v, version %d, %v", got, version, err)
@@ -54,7 +54,7 @@ func TestApplicantIsReadInBothVersions(t *testing.T) {
 	}
 }
 
-func TestJoinedIsBounded(t *testing.T) {
+func TestDecodeJoinedRejectsTruncatedAndOversizedInput(t *testing.T) {
 	want := Joined{
 		Cluster: "c", CA: []byte("ca"), Cert: []byte("cert"), Secrets: []byte("key"), Authority: []byte("pem"),
 		Peers: []string{"a:1", "b:1"},
@@ -63,16 +63,16 @@ func TestJoinedIsBounded(t *testing.T) {
 	if err != nil || got.Cluster != "c" || string(got.Secrets) != "key" || string(got.Authority) != "pem" || !slices.Equal(got.Peers, want.Peers) {
 		t.Errorf("%+v, %v", got, err)
 	}
-	whole := want.encode(joinVersion2)
-	for n := range whole {
-		if _, err := decodeJoined(whole[:n]); err == nil {
-			t.Errorf("%d of %d bytes were taken", n, len(whole))
+	encoded := want.encode(joinVersion2)
+	for n := range encoded {
+		if _, err := decodeJoined(encoded[:n]); err == nil {
+			t.Errorf("%d of %d bytes were taken", n, len(encoded))
 		}
 	}
-	if _, err := decodeJoined(append(whole, 0)); err != nil {
+	if _, err := decodeJoined(append(encoded, 0)); err != nil {
 		t.Errorf("with a field of a later release: %v", err)
 	}
-	newer := slices.Clone(whole)
+	newer := slices.Clone(encoded)
 	newer[0] = joinVersion2 + 1
 	if _, err := decodeJoined(newer); err == nil {
 		t.Error("another version was taken")
@@ -103,7 +103,7 @@ func FuzzDecodeJoined(f *testing.F) {
 	})
 }
 
-func TestEveryRefusalToJoinHasItsOwnText(t *testing.T) {
+func TestJoinRefusalsHaveDistinctMessages(t *testing.T) {
 	seen := map[string]bool{}
 	for _, code := range []fsm.Code{fsm.NoSuchToken, fsm.Exists, fsm.Denied, fsm.BadName} {
 		err := admissionError(fsm.Answer{Code: code}, "n4")
@@ -121,8 +121,8 @@ func TestEveryRefusalToJoinHasItsOwnText(t *testing.T) {
 	}
 }
 
-// Other releases read these bytes.
-func TestJoinKeepsItsBytes(t *testing.T) {
+// The encoding must not change, because other releases decode it.
+func TestJoinWireFormatIsStable(t *testing.T) {
 	a := Applicant{Name: "n", Peer: "p", SSH: "s", Release: "r", Level: 3, Answers: true}
 	if got, want := string(a.encode(joinVersion2)), "\x02\x01n\x01p\x01s\x01r\x03\x01"; got != want {
 		t.Errorf("the request is %q, want %q", got, want)

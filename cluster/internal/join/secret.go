@@ -12,7 +12,8 @@ import (
 	"moniker/fsm/member"
 )
 
-// checkLeader refuses a node with the secret at once if there is no leader, so that it asks the next peer.
+// checkLeader returns an error if no leader is known. Failing fast lets a node that joins by secret try the next
+// peer.
 func (ad *admitter) checkLeader() error {
 	if _, _, known := ad.view.Leader(); known {
 		return nil
@@ -20,13 +21,15 @@ func (ad *admitter) checkLeader() error {
 	return fmt.Errorf("%s knows no leader. Start the other members. If a majority of them has lost its disks: moniker recover --help", ad.env.Name)
 }
 
-// bySecret returns the command that admits a node with the secret, or what the node must wait for.
+// secretJoinCommand returns the command that admits a node by the shared secret, or an error that explains why the
+// node cannot join yet.
 //
-// The command replaces a voter only if the other voters are a majority, because they alone commit it: the
-// lease of the old one has ended, and the new one has its address. The CA's key is not lost, because
-// this node has it. No message is lost, because the node waits while only the old one may have it.
-func (ad *admitter) bySecret(ctx context.Context, node id.Node, a Applicant) (fsm.Command, error) {
-	c := fsm.AdmitMember{Fingerprint: ad.secret.Fingerprint(), Node: node, Name: a.Name, Peer: a.Peer, SSH: a.SSH, Forget: ad.oldestRemoved()}
+// The command may replace a voter. That succeeds only if the other voters form a majority, because the old voter
+// cannot help to commit it. Its lease has expired, and the new node has its address. The CA key is not lost, because
+// this node holds it. No message is lost, because the join is refused while the old voter may have the only copy of a
+// message.
+func (ad *admitter) secretJoinCommand(ctx context.Context, node id.Node, a Applicant) (fsm.Command, error) {
+	c := fsm.AdmitMember{Fingerprint: ad.secret.Fingerprint(), Node: node, Name: a.Name, Peer: a.Peer, SSH: a.SSH, Forget: ad.oldestRemovedMember()}
 	if answer, newer := fsm.RefuseNewer(c, ad.view.Level()); newer {
 		return nil, fmt.Errorf("joining by the secret needs feature level %d. On a member: moniker admin upgrade", answer.Refusal.Limit)
 	}
@@ -61,8 +64,9 @@ func (ad *admitter) bySecret(ctx context.Context, node id.Node, a Applicant) (fs
 	return c, admissionError(answer, a.Name)
 }
 
-// oldestRemoved returns the removed node that joined first and that raft does not know, or nothing.
-func (ad *admitter) oldestRemoved() id.Node {
+// oldestRemovedMember returns the earliest-joined member that has been removed and is no longer in raft's
+// configuration. It returns "" if there is none.
+func (ad *admitter) oldestRemovedMember() id.Node {
 	removed := slices.DeleteFunc(slices.Clone(ad.view.Members()), func(m member.Member) bool {
 		return m.Role != member.Removed || ad.view.IsServer(m.ID)
 	})

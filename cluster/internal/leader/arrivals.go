@@ -8,35 +8,35 @@ import (
 	"moniker/fsm/id"
 )
 
-// arrivals records when a message of each node last arrived. Its methods are safe for concurrent use.
-type arrivals struct {
+// arrivalTimes records when the last message from each node arrived. Its methods are safe for concurrent use.
+type arrivalTimes struct {
 	clock base.Clock
 
-	mu    sync.Mutex
-	began time.Duration // boot clock, like the values of last
-	last  map[id.Node]time.Duration
+	mu      sync.Mutex
+	resetAt time.Duration // time of the last reset; all times are on the boot clock
+	last    map[id.Node]time.Duration
 }
 
-func newArrivals(clock base.Clock) *arrivals {
-	return &arrivals{clock: clock, began: clock.Boot(), last: map[id.Node]time.Duration{}}
+func newArrivalTimes(clock base.Clock) *arrivalTimes {
+	return &arrivalTimes{clock: clock, resetAt: clock.Boot(), last: map[id.Node]time.Duration{}}
 }
 
-func (a *arrivals) record(from id.Node) {
+func (a *arrivalTimes) record(from id.Node) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.last[from] = a.clock.Boot()
 }
 
-func (a *arrivals) reset() {
+func (a *arrivalTimes) reset() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.began = a.clock.Boot()
+	a.resetAt = a.clock.Boot()
 	clear(a.last)
 }
 
-// since returns the time since the last message of a node, or since the last reset.
-func (a *arrivals) since(from id.Node) time.Duration {
+// timeSinceLast returns the time since the node's last message, or since the last reset if no message has arrived.
+func (a *arrivalTimes) timeSinceLast(from id.Node) time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.clock.Boot() - max(a.began, a.last[from])
+	return a.clock.Boot() - max(a.resetAt, a.last[from])
 }

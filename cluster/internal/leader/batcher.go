@@ -16,48 +16,47 @@ import (
 )
 
 const (
-	stampInterval  = time.Second // how often an idle leader commits the time while a lease depends on it
-	stallTime      = time.Second // an entry that is unapplied for longer stops cluster time
-	maxQueueBytes  = 8 << 20     // bytes of waiting commands; more are dropped and sent again by their streams
-	maxUrgentBytes = 1 << 20     // bytes of commands outside of streams, with a limit of their own so that no backlog drops a renewal
+	stampInterval  = time.Second // how often an idle leader commits a timestamp while a lease depends on cluster time
+	stallThreshold = time.Second // cluster time pauses while an entry has been unapplied for longer than this
+	maxQueueBytes  = 8 << 20     // max bytes of queued commands; the excess is dropped and resent by the streams
+	maxUrgentBytes = 1 << 20     // max bytes of queued urgent commands; a separate limit, so that a backlog cannot crowd out renewals
 	enqueueTimeout = 2 * time.Second
 	barrierTimeout = 10 * time.Second
 )
 
-// batcher is one term of this node as leader. It is the only place where entries are
-// stamped and put together. It begins when raft's LeaderCh says so, and ends when the node
-// may no longer be the leader.
+// batcher packs commands into log entries and timestamps them during one term as leader. No other code builds
+// entries. A batcher starts when raft's LeaderCh reports leadership, and stops as soon as the node may have lost it.
 type batcher struct {
 	raft        *raft.Raft
 	summary     func() replica.Summary
-	confirmed   func() *fsm.Check // see Hooks
+	confirmed   func() *fsm.Check // see Hooks.Confirmed
 	clock       base.Clock
 	self        id.Node
 	term        uint64
 	clusterTime clusterClock
 
 	mu           sync.Mutex
-	urgent       [][]byte // commands outside of streams, which go first
+	urgent       [][]byte // commands that are not part of a stream; they are submitted first
 	queue        [][]byte
 	urgentBytes  int
 	queueBytes   int
-	renewWaits   bool // urgent has a Renew
+	renewQueued  bool // the urgent queue contains a Renew
 	submitted    uint64
 	finished     uint64
 	changed      chan struct{} // closed when the next entry is finished
 	inFlight     []time.Duration
 	tickInFlight bool // an entry with a Tick is in flight
 	lastSubmit   time.Duration
-	opened       bool
-	quiesced     bool // no entry is given to raft for now
-	ended        error
+	established  bool
+	quiesced     bool // submitting entries to raft is paused
+	stopErr      error
 
-	wake    base.Signal
-	slots   chan struct{}
-	flights chan flight
+	wake     base.Signal
+	slots    chan struct{}
+	awaiting chan inFlightEntry
 }
 
-type flight struct {
+type inFlightEntry struct {
 	future raft.ApplyFuture
 	tick   bool
 }
@@ -66,40 +65,39 @@ func newBatcher(env *base.Env, r *raft.Raft, m *replica.Machine, confirmed func(
 	return &batcher{
 		raft: r, summary: m.Summary, confirmed: confirmed, clock: env.Clock, self: env.Self, term: r.CurrentTerm(),
 		changed: make(chan struct{}), wake: base.NewSignal(),
-		slots: make(chan struct{}, base.MaxInFlight), flights: make(chan flight, base.MaxInFlight),
+		slots: make(chan struct{}, base.MaxInFlight), awaiting: make(chan inFlightEntry, base.MaxInFlight),
 	}
 }
 
-// run puts entries together until ctx ends or the leadership does, and returns why. It calls opened
-// when it accepts commands.
-func (b *batcher) run(ctx context.Context, opened func()) error {
+// run builds and submits entries until ctx ends or leadership is lost, and returns the reason. It calls onEstablished
+// once LeaderStart has been applied.
+func (b *batcher) run(ctx context.Context, onEstablished func()) error {
 	if err := b.start(ctx); err != nil {
-		return b.end(err)
+		return b.stop(err)
 	}
-	opened()
+	onEstablished()
 	var wg sync.WaitGroup
 	ctx, cancel := context.WithCancelCause(ctx)
 	wg.Go(func() {
-		for f := range b.flights {
+		for f := range b.awaiting {
 			if err := b.awaitEntry(f); err != nil {
 				cancel(err)
 			}
 		}
 	})
-	err := b.batch(ctx)
-	close(b.flights)
+	err := b.submitLoop(ctx)
+	close(b.awaiting)
 	wg.Wait()
 	cancel(nil)
-	return b.end(err)
+	return b.stop(err)
 }
 
-// start sets the clock and commits LeaderStart. The barrier comes first, because only then
-// does the state's time include the stamps of all earlier leaders. No other entry may
-// follow before LeaderStart is applied.
+// start initializes the cluster clock and commits LeaderStart. It first waits for a barrier, so that the state's time
+// includes the timestamps of all earlier leaders. No other entry may be submitted until LeaderStart is applied.
 //
-// start waits for raft's futures even if ctx ends. While raft runs, a future ends with
-// leadership at the latest. A future that raft.Shutdown finds on its way to the state
-// machine never ends, so raft must not shut down before.
+// start waits for raft's futures even if ctx ends. While raft runs, every future completes at the latest when
+// leadership is lost. raft.Shutdown never completes a future whose entry is committed but not yet applied, so raft
+// must not be shut down until start has returned.
 func (b *batcher) start(ctx context.Context) error {
 	if err := b.raft.Barrier(barrierTimeout).Error(); err != nil {
 		return fmt.Errorf("barrier: %w", err)
@@ -113,11 +111,11 @@ func (b *batcher) start(ctx context.Context) error {
 	}
 	start := fsm.Proposal{Command: fsm.LeaderStart{Node: b.self}}.Encode(nil)
 	b.mu.Lock()
-	b.countSubmitLocked()
+	b.recordSubmitLocked()
 	b.mu.Unlock()
 	f := b.submit(1, start)
 	err := f.Error()
-	b.entryFinished(false)
+	b.finishEntry(false)
 	if err != nil {
 		return fmt.Errorf("leader start: %w", err)
 	}
@@ -125,20 +123,20 @@ func (b *batcher) start(ctx context.Context) error {
 		return fmt.Errorf("leader start was appended in another term than %d", b.term)
 	}
 	b.mu.Lock()
-	b.opened = true
+	b.established = true
 	b.mu.Unlock()
 	return nil
 }
 
-// hasOpened reports whether LeaderStart was applied here, and with it all entries of earlier terms.
-func (b *batcher) hasOpened() bool {
+// isEstablished reports whether this node has applied its LeaderStart, and therefore all entries of earlier terms.
+func (b *batcher) isEstablished() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.opened
+	return b.established
 }
 
-// enqueue adds proposals to the next entries. Urgent ones go first. If there is no room,
-// proposals are dropped, and their stream sends them again.
+// enqueue queues proposals for the next entries. Urgent proposals are submitted first. If the queue is full,
+// proposals are dropped, and their stream resends them.
 func (b *batcher) enqueue(bundle [][]byte, urgent, renews bool) {
 	b.mu.Lock()
 	into := &b.queue
@@ -150,32 +148,31 @@ func (b *batcher) enqueue(bundle [][]byte, urgent, renews bool) {
 		limit = maxUrgentBytes
 	}
 	for _, p := range bundle {
-		if *bytes+len(p) > limit || b.ended != nil {
+		if *bytes+len(p) > limit || b.stopErr != nil {
 			break
 		}
 		*bytes += len(p)
 		*into = append(*into, p)
-		b.renewWaits = b.renewWaits || renews
+		b.renewQueued = b.renewQueued || renews
 	}
 	b.mu.Unlock()
-	b.wake.Poke()
+	b.wake.Notify()
 }
 
-// batch gives entries to raft until the leadership ends. It does not wait for more
-// commands: an entry takes what is there, and while entries are in flight more commands
-// gather.
-func (b *batcher) batch(ctx context.Context) error {
-	turn := time.NewTicker(base.IdleInterval)
-	defer turn.Stop()
+// submitLoop submits entries to raft until leadership ends. It never delays an entry to collect more commands.
+// Batches form anyway, because commands accumulate while earlier entries are in flight.
+func (b *batcher) submitLoop(ctx context.Context) error {
+	ticker := time.NewTicker(base.IdleInterval)
+	defer ticker.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-b.wake:
-		case <-turn.C:
+		case <-ticker.C:
 		}
 		for {
-			now := b.clusterTime.advance(b.clock.Mono(), b.stalled())
+			now := b.clusterTime.advance(b.clock.Mono(), b.isStalled())
 			if !b.hasWork(now) {
 				break
 			}
@@ -185,11 +182,11 @@ func (b *batcher) batch(ctx context.Context) error {
 				return context.Cause(ctx)
 			}
 			count, body, tick, ok := b.nextEntry(now)
-			if !ok { // it was quiesced meanwhile
+			if !ok { // the batcher was quiesced in the meantime
 				<-b.slots
 				break
 			}
-			b.flights <- flight{b.submit(count, body), tick}
+			b.awaiting <- inFlightEntry{b.submit(count, body), tick}
 		}
 	}
 }
@@ -204,22 +201,21 @@ func (b *batcher) hasWork(now id.Time) bool {
 		return false
 	case len(b.queue)+len(b.urgent) > 0:
 		return true
-	case b.tickDueLocked(sum, now):
+	case b.isTickDueLocked(sum, now):
 		return true
 	}
-	return sum.Restless && b.submitted == b.finished && b.clock.Mono()-b.lastSubmit >= stampInterval
+	return sum.NeedsTimestamps && b.submitted == b.finished && b.clock.Mono()-b.lastSubmit >= stampInterval
 }
 
-// tickDueLocked reports whether to propose a Tick: a lease or something else in the state has
-// expired, no other Tick is in flight, and no Renew waits.
-func (b *batcher) tickDueLocked(sum replica.Summary, now id.Time) bool {
-	return sum.HasDue && sum.Due <= now && !b.tickInFlight && !b.renewWaits
+// isTickDueLocked reports whether a Tick should be proposed. That is the case if a lease or another deadline in the
+// state has expired, no other Tick is in flight, and no Renew is queued.
+func (b *batcher) isTickDueLocked(sum replica.Summary, now id.Time) bool {
+	return sum.HasDue && sum.Due <= now && !b.tickInFlight && !b.renewQueued
 }
 
-// nextEntry fills an entry with urgent commands, queued commands, and a Tick. The Tick is
-// last, so that a node that renews or a user who comes back in the same entry is in time.
-// From then on the entry counts as given to raft. ok is false while the batcher is
-// quiesced.
+// nextEntry builds an entry from urgent commands, queued commands and, if due, a Tick. The Tick comes last, so that a
+// renewal or a reconnect in the same entry takes effect before anything expires. nextEntry records the entry as
+// submitted. ok is false while the batcher is quiesced.
 func (b *batcher) nextEntry(now id.Time) (count int, body []byte, tick, ok bool) {
 	sum := b.summary()
 	b.mu.Lock()
@@ -227,9 +223,9 @@ func (b *batcher) nextEntry(now id.Time) (count int, body []byte, tick, ok bool)
 	if b.quiesced {
 		return 0, nil, false, false
 	}
-	b.countSubmitLocked()
+	b.recordSubmitLocked()
 	fill := func(from [][]byte, bytes *int) [][]byte {
-		for len(from) > 0 && count < fsm.MaxBatch-1 && (count == 0 || len(body)+len(from[0]) <= base.BundleBytes) {
+		for len(from) > 0 && count < fsm.MaxBatch-1 && (count == 0 || len(body)+len(from[0]) <= base.MaxBundleBytes) {
 			body = append(body, from[0]...)
 			*bytes -= len(from[0])
 			from[0] = nil
@@ -240,10 +236,10 @@ func (b *batcher) nextEntry(now id.Time) (count int, body []byte, tick, ok bool)
 	}
 	b.urgent = fill(b.urgent, &b.urgentBytes)
 	if len(b.urgent) == 0 {
-		b.renewWaits = false
+		b.renewQueued = false
 		b.queue = fill(b.queue, &b.queueBytes)
 	}
-	if b.tickDueLocked(sum, now) {
+	if b.isTickDueLocked(sum, now) {
 		body = fsm.Proposal{Command: fsm.Tick{}}.Encode(body)
 		count++
 		tick, b.tickInFlight = true, true
@@ -251,39 +247,39 @@ func (b *batcher) nextEntry(now id.Time) (count int, body []byte, tick, ok bool)
 	return count, body, tick, true
 }
 
-func (b *batcher) countSubmitLocked() {
+func (b *batcher) recordSubmitLocked() {
 	b.lastSubmit = b.clock.Mono()
 	b.submitted++
 	b.inFlight = append(b.inFlight, b.lastSubmit)
 }
 
-// submit stamps an entry and gives it to raft. The entry must have been counted before.
+// submit timestamps an entry and passes it to raft. recordSubmitLocked must already have been called for the entry.
 func (b *batcher) submit(count int, body []byte) raft.ApplyFuture {
 	stamp := fsm.Stamp{
-		Term: b.term, Now: b.clusterTime.advance(b.clock.Mono(), b.stalled()),
+		Term: b.term, Now: b.clusterTime.advance(b.clock.Mono(), b.isStalled()),
 		Wall: id.Wall(b.clock.Now().UnixMicro()),
 	}
 	if c := b.confirmed(); c != nil {
-		stamp.Check = *c // only a hash that a majority has, because replicas of release 0.1.0 stop if theirs differs
+		stamp.Check = *c // stamp only a hash confirmed by a majority, because replicas of release 0.1.0 stop on a mismatch
 	}
 	return b.raft.Apply(fsm.EncodeEntry(nil, stamp, count, body), enqueueTimeout)
 }
 
 // awaitEntry waits until an entry is applied here. Any error ends the leadership. The
 // entry may or may not be committed, and the streams send its commands again.
-func (b *batcher) awaitEntry(f flight) error {
+func (b *batcher) awaitEntry(f inFlightEntry) error {
 	err := f.future.Error()
 	if err == nil {
 		if res, ok := f.future.Response().(replica.Result); !ok || res.Term != b.term {
 			err = fmt.Errorf("an entry of term %d was appended in another", b.term)
 		}
 	}
-	b.entryFinished(f.tick)
+	b.finishEntry(f.tick)
 	<-b.slots
 	return err
 }
 
-func (b *batcher) entryFinished(tick bool) {
+func (b *batcher) finishEntry(tick bool) {
 	b.mu.Lock()
 	b.finished++
 	b.inFlight = b.inFlight[1:]
@@ -293,22 +289,22 @@ func (b *batcher) entryFinished(tick bool) {
 	close(b.changed)
 	b.changed = make(chan struct{})
 	b.mu.Unlock()
-	b.wake.Poke()
+	b.wake.Notify()
 }
 
-// stalled reports whether the oldest entry in flight has waited for so long that cluster
-// time must stop. The disk, the network or the majority is too slow then.
-func (b *batcher) stalled() bool {
+// isStalled reports whether the oldest in-flight entry has waited so long that cluster time must pause. This happens
+// when the disk, the network or the followers are too slow.
+func (b *batcher) isStalled() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return len(b.inFlight) > 0 && b.clock.Mono()-b.inFlight[0] > stallTime
+	return len(b.inFlight) > 0 && b.clock.Mono()-b.inFlight[0] > stallThreshold
 }
 
-func (b *batcher) end(err error) error {
+func (b *batcher) stop(err error) error {
 	b.mu.Lock()
-	b.ended = err
+	b.stopErr = err
 	if err == nil {
-		b.ended = errors.New("ended")
+		b.stopErr = errors.New("ended")
 	}
 	b.urgent, b.queue = nil, nil
 	close(b.changed)
@@ -317,21 +313,21 @@ func (b *batcher) end(err error) error {
 	return err
 }
 
-// awaitApplied waits until every entry that was given to raft so far is applied here.
+// awaitApplied waits until this node has applied every entry submitted so far.
 func (b *batcher) awaitApplied(ctx context.Context) error {
 	b.mu.Lock()
-	target, opened := b.submitted, b.opened
+	target, established := b.submitted, b.established
 	b.mu.Unlock()
-	if !opened {
+	if !established {
 		return base.ErrNoLeader
 	}
 	for {
 		b.mu.Lock()
 		reached := b.finished >= target
 		changed := b.changed
-		over := b.ended
+		stopErr := b.stopErr
 		b.mu.Unlock()
-		if over != nil {
+		if stopErr != nil {
 			return base.ErrNoLeader
 		}
 		if reached {
@@ -345,15 +341,14 @@ func (b *batcher) awaitApplied(ctx context.Context) error {
 	}
 }
 
-// quiesce stops the batcher and returns once all entries given to raft are applied here.
-// Commands wait until resume is called. If ctx or the leadership ends first, quiesce
-// returns an error and the batcher continues.
+// quiesce pauses the batcher and returns once this node has applied all submitted entries. New commands stay queued
+// until resume is called. If ctx or the leadership ends first, quiesce undoes the pause and returns an error.
 func (b *batcher) quiesce(ctx context.Context) (resume func(), err error) {
-	set := func(resting bool) {
+	set := func(quiesced bool) {
 		b.mu.Lock()
-		b.quiesced = resting
+		b.quiesced = quiesced
 		b.mu.Unlock()
-		b.wake.Poke()
+		b.wake.Notify()
 	}
 	set(true)
 	if err := b.awaitApplied(ctx); err != nil {

@@ -13,8 +13,7 @@ import (
 
 const inc = id.Incarnation(7)
 
-// batcherWithDueTick returns a batcher without raft. Its state has something that
-// expires at 100.
+// batcherWithDueTick returns a batcher without raft whose state has a deadline at cluster time 100.
 func batcherWithDueTick() *batcher {
 	return &batcher{
 		summary: func() replica.Summary { return replica.Summary{Due: 100, HasDue: true} },
@@ -22,17 +21,17 @@ func batcherWithDueTick() *batcher {
 	}
 }
 
-func proposal(n uint64, size int) []byte {
+func encodePost(n uint64, size int) []byte {
 	return fsm.Proposal{From: inc, Number: n, Command: fsm.Post{Text: string(make([]byte, size))}}.Encode(nil)
 }
 
-func unnumbered(c fsm.Command) []byte { return fsm.Proposal{Command: c}.Encode(nil) }
+func encodeUnnumbered(c fsm.Command) []byte { return fsm.Proposal{Command: c}.Encode(nil) }
 
-// kinds decodes the next entry.
-func kinds(t *testing.T, l *batcher, now id.Time) (ks []fsm.Kind, tick bool) {
+// nextEntryKinds builds the next entry and returns the kinds of its commands and whether it contains a Tick.
+func nextEntryKinds(t *testing.T, l *batcher, now id.Time) (ks []fsm.Kind, tick bool) {
 	t.Helper()
 	count, body, tick, _ := l.nextEntry(now)
-	if len(body) > base.BundleBytes+fsm.MaxCommand {
+	if len(body) > base.MaxBundleBytes+fsm.MaxCommand {
 		t.Errorf("an entry of %d bytes", len(body))
 	}
 	e, err := fsm.DecodeEntry(fsm.EncodeEntry(nil, fsm.Stamp{}, count, body))
@@ -45,42 +44,42 @@ func kinds(t *testing.T, l *batcher, now id.Time) (ks []fsm.Kind, tick bool) {
 	return ks, tick
 }
 
-func TestTickIsLastAndOneAtATime(t *testing.T) {
+func TestTickComesLastAndOnlyOneIsInFlight(t *testing.T) {
 	l := batcherWithDueTick()
-	l.enqueue([][]byte{proposal(1, 10)}, false, false)
-	ks, tick := kinds(t, l, 100)
+	l.enqueue([][]byte{encodePost(1, 10)}, false, false)
+	ks, tick := nextEntryKinds(t, l, 100)
 	if !tick || len(ks) != 2 || ks[1] != fsm.KindTick {
 		t.Errorf("an entry at the deadline: %v", ks)
 	}
-	l.enqueue([][]byte{proposal(2, 10)}, false, false)
-	if ks, tick := kinds(t, l, 200); tick || len(ks) != 1 {
+	l.enqueue([][]byte{encodePost(2, 10)}, false, false)
+	if ks, tick := nextEntryKinds(t, l, 200); tick || len(ks) != 1 {
 		t.Errorf("while a Tick is under way: %v", ks)
 	}
 	if l.hasWork(200) {
 		t.Error("there is work, while a Tick is under way")
 	}
 	l.inFlight = []time.Duration{0}
-	l.entryFinished(true)
+	l.finishEntry(true)
 	if !l.hasWork(200) {
 		t.Error("after the Tick nothing is left to do, though something is due")
 	}
-	if ks, _ := kinds(t, batcherWithDueTick(), 99); len(ks) != 0 {
+	if ks, _ := nextEntryKinds(t, batcherWithDueTick(), 99); len(ks) != 0 {
 		t.Errorf("before the deadline: %v", ks)
 	}
 }
 
-func TestNoTickWhileARenewWaits(t *testing.T) {
+func TestNoTickWhileRenewalIsQueued(t *testing.T) {
 	l := batcherWithDueTick()
 	many := make([][]byte, 300)
 	for i := range many {
-		many[i] = unnumbered(fsm.Exit{Incarnation: id.Incarnation(i + 1)})
+		many[i] = encodeUnnumbered(fsm.Exit{Incarnation: id.Incarnation(i + 1)})
 	}
 	l.enqueue(many, true, false)
-	l.enqueue([][]byte{unnumbered(fsm.Renew{Incarnation: inc, Counter: 1})}, true, true)
-	if ks, tick := kinds(t, l, 100); tick {
+	l.enqueue([][]byte{encodeUnnumbered(fsm.Renew{Incarnation: inc, Counter: 1})}, true, true)
+	if ks, tick := nextEntryKinds(t, l, 100); tick {
 		t.Errorf("a Tick before the Renew, in an entry of %d", len(ks))
 	}
-	ks, tick := kinds(t, l, 100)
+	ks, tick := nextEntryKinds(t, l, 100)
 	if !tick || ks[len(ks)-2] != fsm.KindRenew || ks[len(ks)-1] != fsm.KindTick {
 		t.Errorf("then: %v", ks)
 	}
@@ -90,23 +89,23 @@ func TestEntryIsBoundedAndUrgentCommandsGoFirst(t *testing.T) {
 	l := batcherWithDueTick()
 	l.summary = func() replica.Summary { return replica.Summary{} }
 	for n := range uint64(600) {
-		l.enqueue([][]byte{proposal(n+1, 10)}, false, false)
+		l.enqueue([][]byte{encodePost(n+1, 10)}, false, false)
 	}
-	l.enqueue([][]byte{unnumbered(fsm.Renew{Incarnation: inc, Counter: 1})}, true, true)
-	ks, _ := kinds(t, l, 0)
+	l.enqueue([][]byte{encodeUnnumbered(fsm.Renew{Incarnation: inc, Counter: 1})}, true, true)
+	ks, _ := nextEntryKinds(t, l, 0)
 	if len(ks) > fsm.MaxBatch || len(ks) < fsm.MaxBatch-1 || ks[0] != fsm.KindRenew {
 		t.Errorf("an entry of %d, first %d", len(ks), ks[0])
 	}
 	l = batcherWithDueTick()
 	for n := range uint64(10) {
-		l.enqueue([][]byte{proposal(n+1, 15<<10)}, false, false)
+		l.enqueue([][]byte{encodePost(n+1, 15<<10)}, false, false)
 	}
-	if ks, tick := kinds(t, l, 100); len(ks) != 5 || !tick { // 4 x 15 KiB, and the Tick
+	if ks, tick := nextEntryKinds(t, l, 100); len(ks) != 5 || !tick { // 4 x 15 KiB, and the Tick
 		t.Errorf("an entry of large commands has %d", len(ks))
 	}
 }
 
-func TestBacklogDropsNoRenewal(t *testing.T) {
+func TestFullQueueDoesNotDropRenewal(t *testing.T) {
 	l := batcherWithDueTick()
 	big := make([]byte, 1<<20)
 	for range 10 {
@@ -115,8 +114,8 @@ func TestBacklogDropsNoRenewal(t *testing.T) {
 	if l.queueBytes > maxQueueBytes {
 		t.Errorf("%d bytes wait", l.queueBytes)
 	}
-	l.enqueue([][]byte{unnumbered(fsm.Renew{Incarnation: inc, Counter: 1})}, true, true)
-	if len(l.urgent) != 1 || !l.renewWaits {
+	l.enqueue([][]byte{encodeUnnumbered(fsm.Renew{Incarnation: inc, Counter: 1})}, true, true)
+	if len(l.urgent) != 1 || !l.renewQueued {
 		t.Error("the renewal was dropped")
 	}
 	for range 10 {
@@ -127,43 +126,43 @@ func TestBacklogDropsNoRenewal(t *testing.T) {
 	}
 }
 
-func TestStalledEntryStopsTheClock(t *testing.T) {
+func TestStalledEntryPausesClusterTime(t *testing.T) {
 	l := batcherWithDueTick()
 	clock := l.clock.(*fake.Clock)
 	l.clusterTime = clusterClock{last: clock.Boot()}
 	l.inFlight = []time.Duration{clock.Boot()}
-	clock.Advance(stallTime)
-	if l.stalled() {
+	clock.Advance(stallThreshold)
+	if l.isStalled() {
 		t.Error("stalled after a second")
 	}
 	clock.Advance(time.Millisecond)
-	if !l.stalled() {
+	if !l.isStalled() {
 		t.Error("not stalled after more than a second")
 	}
-	l.entryFinished(false)
-	if l.stalled() {
+	l.finishEntry(false)
+	if l.isStalled() {
 		t.Error("stalled with nothing in flight")
 	}
 }
 
-func TestOldestEntryInFlightDecidesWhetherTimeStalls(t *testing.T) {
+func TestStallIsMeasuredFromOldestInFlightEntry(t *testing.T) {
 	l := batcherWithDueTick()
 	clock := l.clock.(*fake.Clock)
 	l.inFlight = []time.Duration{clock.Boot()}
-	clock.Advance(stallTime)
+	clock.Advance(stallThreshold)
 	l.inFlight = append(l.inFlight, clock.Boot())
 	clock.Advance(time.Millisecond)
-	if !l.stalled() {
+	if !l.isStalled() {
 		t.Error("not stalled, though the first of two entries has waited for over a second")
 	}
 }
 
-// The next Tick must not wait for the batcher's timer. When a node with thousands of
-// sessions dies, many Ticks in a row end them.
+// The next Tick must not wait for the batcher's timer, because it takes many consecutive Ticks to end the thousands
+// of sessions of a failed node.
 func TestAppliedEntryWakesTheBatcher(t *testing.T) {
 	l := batcherWithDueTick()
 	l.inFlight = []time.Duration{0}
-	l.entryFinished(true)
+	l.finishEntry(true)
 	select {
 	case <-l.wake:
 	default:
@@ -176,17 +175,17 @@ func TestAwaitAppliedWaitsForAllSubmittedEntries(t *testing.T) {
 	if err := l.awaitApplied(t.Context()); err != base.ErrNoLeader {
 		t.Errorf("before it opened: %v", err)
 	}
-	l.opened, l.submitted, l.inFlight = true, 2, []time.Duration{0, 0}
+	l.established, l.submitted, l.inFlight = true, 2, []time.Duration{0, 0}
 	done := make(chan error)
 	go func() { done <- l.awaitApplied(t.Context()) }()
-	l.entryFinished(false)
-	l.entryFinished(false)
+	l.finishEntry(false)
+	l.finishEntry(false)
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
 	l.submitted++
 	go func() { done <- l.awaitApplied(t.Context()) }()
-	_ = l.end(nil)
+	_ = l.stop(nil)
 	if err := <-done; err != base.ErrNoLeader {
 		t.Errorf("after the end: %v", err)
 	}

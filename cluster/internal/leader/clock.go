@@ -7,13 +7,12 @@ import (
 	"moniker/fsm/id"
 )
 
-// maxStep is the most that one reading of the clock adds to cluster time. If the leader or
-// its disk stood still for longer, leases lose 1 s at most.
+// maxStep is the maximum by which one clock reading advances cluster time. However long the leader or its disk
+// stalls, leases therefore lose at most 1 s.
 const maxStep = time.Second
 
-// clusterClock makes cluster time from a leader's monotonic clock. It starts at the
-// state's time when the leadership began. It never goes back, and never runs faster than
-// the monotonic clock.
+// clusterClock derives cluster time from the leader's monotonic clock. It starts at the time that the state had when
+// the leadership began. It never goes backwards and never runs faster than the monotonic clock.
 type clusterClock struct {
 	anchor id.Time
 	last   time.Duration // the monotonic clock at the last reading
@@ -29,5 +28,5 @@ func (c *clusterClock) advance(mono time.Duration, stalled bool) id.Time {
 	if elapsed > 0 && !stalled {
 		c.added += min(elapsed, maxStep)
 	}
-	return c.anchor.Add(base.Span(c.added))
+	return c.anchor.Add(base.ClusterDuration(c.added))
 }

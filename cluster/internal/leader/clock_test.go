@@ -9,7 +9,7 @@ import (
 	"moniker/fsm/id"
 )
 
-func TestClusterTimeNeverGoesBackOrFasterThanItsClock(t *testing.T) {
+func TestClusterTimeIsMonotonicAndNoFasterThanLocalClock(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		anchor := id.Time(rapid.Int64Range(0, 1<<40).Draw(t, "anchor"))
 		mono := time.Duration(rapid.Int64Range(0, 1<<40).Draw(t, "mono"))
@@ -40,7 +40,7 @@ func TestClusterTimeNeverGoesBackOrFasterThanItsClock(t *testing.T) {
 	})
 }
 
-func TestShortStepsAddUpToRealTime(t *testing.T) {
+func TestClusterClockAccumulatesSubMicrosecondSteps(t *testing.T) {
 	c := clusterClock{}
 	for i := range 1000 {
 		c.advance(time.Duration(i+1)*999*time.Nanosecond, false) // less than the unit of cluster time

@@ -19,39 +19,39 @@ import (
 	"moniker/transport"
 )
 
-// Forwarder brings commands to the batcher of the leader, which may be this node. Its methods are safe
-// for concurrent use.
+// Forwarder delivers commands to the leader's batcher, which may be on this node. Its methods are safe for concurrent
+// use.
 type Forwarder struct {
 	env        *base.Env
 	view       *view.View
 	peers      *peer.Peers
 	leadership *Leadership
-	untilNext  *leaderContext
-	renewals   *arrivals // and other commands outside of streams, since the leader last changed
+	leaderCtx  *leaderContext
+	renewals   *arrivalTimes // when each node's last renewal or other urgent command arrived; reset when the leader changes
 }
 
-// forwardedKinds are the messages with commands. Each kind has a connection of its own.
+// forwardedKinds lists the message kinds that carry commands. Each kind uses its own connection.
 var forwardedKinds = []peer.Kind{peer.MsgStream, peer.MsgUrgent}
 
-// NewForwarder returns a Forwarder, which receives peer.MsgStream and peer.MsgUrgent.
+// NewForwarder returns a Forwarder and registers it as the handler of peer.MsgStream and peer.MsgUrgent.
 func NewForwarder(l *Leadership, peers *peer.Peers) *Forwarder {
-	f := &Forwarder{env: l.env, view: l.view, peers: peers, leadership: l, untilNext: newLeaderContext(), renewals: newArrivals(l.env.Clock)}
+	f := &Forwarder{env: l.env, view: l.view, peers: peers, leadership: l, leaderCtx: newLeaderContext(), renewals: newArrivalTimes(l.env.Clock)}
 	for _, kind := range forwardedKinds {
 		peers.HandleOneway(kind, func(from id.Node, payload []byte) { f.receive(from, kind, payload) })
 	}
 	return f
 }
 
-// LeaderChanged gives up what is being sent to the old leader.
-func (f *Forwarder) LeaderChanged() {
-	f.untilNext.renew()
+// OnLeaderChanged cancels all sends to the previous leader.
+func (f *Forwarder) OnLeaderChanged() {
+	f.leaderCtx.reset()
 	f.renewals.reset()
 }
 
-// CanSend reports whether a leader is known that accepts commands.
+// CanSend reports whether there is a known leader that accepts commands.
 func (f *Forwarder) CanSend() bool {
 	_, self, ok := f.view.Leader()
-	return ok && (!self || f.leadership.Leads())
+	return ok && (!self || f.leadership.IsLeading())
 }
 
 // SendBundle sends encoded proposals of this node's stream. It returns the link that it has used, or
@@ -71,7 +71,7 @@ func (f *Forwarder) send(ctx context.Context, kind peer.Kind, bundle [][]byte) (
 	if _, self, _ := f.view.Leader(); self {
 		return nil, f.enqueue(kind, bundle)
 	}
-	ctx, cancel := f.untilNext.with(ctx, base.ProgressTimeout)
+	ctx, cancel := f.leaderCtx.withTimeout(ctx, base.ProgressTimeout)
 	defer cancel()
 	leader, self, ok := f.view.Leader() // read again, so that ctx ends with any later change of leader
 	if !ok || self {
@@ -101,8 +101,8 @@ func (f *Forwarder) receive(from id.Node, kind peer.Kind, payload []byte) {
 	for len(payload) > 0 {
 		d := wire.NewDecoder(payload)
 		p := fsm.DecodeProposal(d)
-		if _, founds := p.Command.(fsm.Found); founds {
-			return // the founder has started again, and has not applied the log yet
+		if _, isBootstrap := p.Command.(fsm.Found); isBootstrap {
+			return // the bootstrap node has restarted and has not replayed its log yet
 		}
 		if d.Err() != nil || !f.mayPropose(from, p) || (p.Number == 0) != (kind == peer.MsgUrgent) {
 			f.env.Log.Warn("refused a proposal from another node", "node", from, "why", cmp.Or(d.Err(), errors.New("it may not propose that")))
@@ -115,10 +115,11 @@ func (f *Forwarder) receive(from id.Node, kind peer.Kind, payload []byte) {
 	_ = f.enqueue(kind, bundle) // the sender tries again
 }
 
-// mayPropose reports whether a node may send p. It may send only commands of its own
-// incarnation, and RaiseLevel if all nodes know the level. Stamps, ticks and leader starts
-// come from the leader alone. It does not take the state's lock, which a reader may hold. An incarnation that
-// is no member's newest has ended, and the state ignores its commands.
+// mayPropose reports whether the node is allowed to forward p. A node may forward only commands of its own
+// incarnation, and RaiseLevel only if all nodes support the level. Timestamps, Tick and LeaderStart come only from
+// the leader. Commands of an incarnation that is not any member's latest are let through, because that incarnation
+// has ended and the state machine ignores them. mayPropose does not take the state lock, which a reader may be
+// holding.
 func (f *Forwarder) mayPropose(node id.Node, p fsm.Proposal) bool {
 	inc := p.From
 	switch c := p.Command.(type) {
@@ -129,15 +130,15 @@ func (f *Forwarder) mayPropose(node id.Node, p fsm.Proposal) bool {
 	case fsm.Renew:
 		inc = c.Incarnation
 	case fsm.RaiseLevel:
-		return !f.view.IsHeldBack(c.Level)
+		return !f.view.AnyNodeLacksLevel(c.Level)
 	case fsm.Exit:
 		inc = c.Incarnation
 	}
 	return inc == 0 || !slices.ContainsFunc(f.view.Members(), func(m member.Member) bool { return m.Incarnation == inc && m.ID != node })
 }
 
-// leaderContext ends when the leader changes, so that a call to the old leader does not
-// delay calls to the next one.
+// leaderContext provides contexts that are canceled when the leader changes, so that a call to the old leader does
+// not delay calls to the new leader.
 type leaderContext struct {
 	mu     sync.Mutex
 	ctx    context.Context
@@ -150,17 +151,17 @@ func newLeaderContext() *leaderContext {
 	return e
 }
 
-// renew ends the context and begins the next.
-func (c *leaderContext) renew() {
+// reset cancels the current context and creates a new one.
+func (c *leaderContext) reset() {
 	c.mu.Lock()
 	c.cancel()
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.mu.Unlock()
 }
 
-// with returns ctx, which also ends when the leader changes, or after limit.
-func (c *leaderContext) with(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+// withTimeout returns a child of ctx that is canceled when the leader changes or the timeout elapses.
+func (c *leaderContext) withTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	c.mu.Lock()
 	stop := context.AfterFunc(c.ctx, cancel)
 	c.mu.Unlock()

@@ -15,12 +15,12 @@ import (
 
 // newTestForwarder returns the Forwarder of a node that leads, with its batcher.
 func newTestForwarder(t *testing.T) (*fake.Log, *Forwarder, *batcher) {
-	return newForwarderOf(t, replica.New(fake.Env("me", fake.NewClock())))
+	return newForwarderWithMachine(t, replica.New(fake.Env("me", fake.NewClock())))
 }
 
-func newForwarderOf(t *testing.T, m *replica.Machine) (*fake.Log, *Forwarder, *batcher) {
+func newForwarderWithMachine(t *testing.T, m *replica.Machine) (*fake.Log, *Forwarder, *batcher) {
 	env := fake.Env("me", fake.NewClock())
-	f, b := &Forwarder{renewals: newArrivals(fake.NewClock()), env: env, view: view.New("me", m, nil), leadership: new(Leadership)}, batcherWithDueTick()
+	f, b := &Forwarder{renewals: newArrivalTimes(fake.NewClock()), env: env, view: view.New("me", m, nil), leadership: new(Leadership)}, batcherWithDueTick()
 	f.leadership.current.Store(b)
 	return fake.NewLog(t, m, "me"), f, b
 }
@@ -29,7 +29,7 @@ func TestNodesForwardOnlyTheirOwnProposals(t *testing.T) {
 	n, f, l := newTestForwarder(t)
 	const mine, other = id.Incarnation(11), id.Incarnation(12)
 	n.Register("me", mine)
-	n.Add(mine, "other", member.Voter)
+	n.AddMember(mine, "other", member.Voter)
 	n.Register("other", other)
 	stream := func(from id.Incarnation, c fsm.Command) []byte {
 		return fsm.Proposal{From: from, Number: 1, Command: c}.Encode(nil)
@@ -44,16 +44,16 @@ func TestNodesForwardOnlyTheirOwnProposals(t *testing.T) {
 		{"two of its own", peer.MsgStream, append(stream(mine, fsm.Detach{}), stream(mine, fsm.Detach{})...), 2},
 		{"another's stream", peer.MsgStream, stream(other, fsm.Detach{}), 0},
 		{"another's behind its own", peer.MsgStream, append(stream(mine, fsm.Detach{}), stream(other, fsm.Detach{})...), 0},
-		{"its renewal", peer.MsgUrgent, unnumbered(fsm.Renew{Incarnation: mine, Counter: 1}), 1},
-		{"another's renewal", peer.MsgUrgent, unnumbered(fsm.Renew{Incarnation: other, Counter: 1}), 0},
-		{"its exit", peer.MsgUrgent, unnumbered(fsm.Exit{Incarnation: mine}), 1},
-		{"another's exit", peer.MsgUrgent, unnumbered(fsm.Exit{Incarnation: other}), 0},
-		{"its registration", peer.MsgUrgent, unnumbered(fsm.Register{Node: "me", Incarnation: 13}), 1},
-		{"another's registration", peer.MsgUrgent, unnumbered(fsm.Register{Node: "other", Incarnation: 13}), 0},
-		{"a tick", peer.MsgUrgent, unnumbered(fsm.Tick{}), 0},
-		{"a leader's start", peer.MsgUrgent, unnumbered(fsm.LeaderStart{Node: "me"}), 0},
-		{"a founding", peer.MsgUrgent, unnumbered(fsm.Found{Cluster: "c", Node: "me", Name: "me"}), 0},
-		{"a renewal as a stream", peer.MsgStream, unnumbered(fsm.Renew{Incarnation: mine, Counter: 1}), 0},
+		{"its renewal", peer.MsgUrgent, encodeUnnumbered(fsm.Renew{Incarnation: mine, Counter: 1}), 1},
+		{"another's renewal", peer.MsgUrgent, encodeUnnumbered(fsm.Renew{Incarnation: other, Counter: 1}), 0},
+		{"its exit", peer.MsgUrgent, encodeUnnumbered(fsm.Exit{Incarnation: mine}), 1},
+		{"another's exit", peer.MsgUrgent, encodeUnnumbered(fsm.Exit{Incarnation: other}), 0},
+		{"its registration", peer.MsgUrgent, encodeUnnumbered(fsm.Register{Node: "me", Incarnation: 13}), 1},
+		{"another's registration", peer.MsgUrgent, encodeUnnumbered(fsm.Register{Node: "other", Incarnation: 13}), 0},
+		{"a tick", peer.MsgUrgent, encodeUnnumbered(fsm.Tick{}), 0},
+		{"a leader's start", peer.MsgUrgent, encodeUnnumbered(fsm.LeaderStart{Node: "me"}), 0},
+		{"a founding", peer.MsgUrgent, encodeUnnumbered(fsm.Found{Cluster: "c", Node: "me", Name: "me"}), 0},
+		{"a renewal as a stream", peer.MsgStream, encodeUnnumbered(fsm.Renew{Incarnation: mine, Counter: 1}), 0},
 		{"a stream as urgent", peer.MsgUrgent, stream(mine, fsm.Detach{}), 0},
 		{"cut short", peer.MsgStream, stream(mine, fsm.Detach{})[:5], 0},
 		{"of an unknown kind", peer.MsgStream, append([]byte{250}, stream(mine, fsm.Detach{})[1:]...), 0},
@@ -69,8 +69,8 @@ func TestNodesForwardOnlyTheirOwnProposals(t *testing.T) {
 }
 
 func FuzzForwardedProposals(f *testing.F) {
-	f.Add(proposal(1, 10))
-	f.Add(append(proposal(1, 10), proposal(2, 10)...))
+	f.Add(encodePost(1, 10))
+	f.Add(append(encodePost(1, 10), encodePost(2, 10)...))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		_, forwarder, l := newTestForwarder(t)
 		forwarder.receive("me", peer.MsgStream, b)
@@ -86,12 +86,12 @@ func FuzzForwardedProposals(f *testing.F) {
 
 func TestForwardingDoesNotWaitForReaders(t *testing.T) {
 	m := replica.New(fake.Env("me", fake.NewClock()))
-	n, f, b := newForwarderOf(t, m)
+	n, f, b := newForwarderWithMachine(t, m)
 	n.Register("me", inc)
-	fake.WhileLocked(m, func() {
-		f.receive("me", peer.MsgStream, proposal(1, 10))
-		f.receive("me", peer.MsgUrgent, unnumbered(fsm.Renew{Incarnation: inc, Counter: 1}))
-		if ks, _ := kinds(t, b, 0); len(ks) != 2 {
+	fake.RunWhileStateLocked(m, func() {
+		f.receive("me", peer.MsgStream, encodePost(1, 10))
+		f.receive("me", peer.MsgUrgent, encodeUnnumbered(fsm.Renew{Incarnation: inc, Counter: 1}))
+		if ks, _ := nextEntryKinds(t, b, 0); len(ks) != 2 {
 			t.Errorf("the next entry has %v", ks)
 		}
 	})

@@ -19,19 +19,19 @@ import (
 )
 
 const (
-	leadTimeout     = 5 * time.Second         // for Lead as a whole
-	takeOverTimeout = 1500 * time.Millisecond // for the new leader to start
-	chooseTimeout   = 1500 * time.Millisecond // for a successor to catch up and to dial the other voters
-	quiesceTimeout  = time.Second             // for the batcher to have all its entries applied, and for a successor to have them
-	deposeTimeout   = time.Second             // for the successor to store its term and its vote
+	leadTimeout     = 5 * time.Second         // total time allowed for Lead
+	takeOverTimeout = 1500 * time.Millisecond // time allowed for the new leader to start its term
+	chooseTimeout   = 1500 * time.Millisecond // time allowed for a successor to catch up and dial the other voters
+	quiesceTimeout  = time.Second             // time allowed for the in-flight entries to be applied here and stored by the successor
+	deposeTimeout   = time.Second             // time allowed for the successor to persist its term and vote
 )
 
-// Answers to peer.MsgLead. The numbers are append-only.
+// Responses to peer.MsgLead. Existing values must never be renumbered.
 const (
 	leadDone byte = iota + 1
 	leadNoLeader
 	leadNotVoter
-	leadNotTaken
+	leadTransferFailed
 )
 
 // Handover moves the leadership to another node. Its methods are safe for concurrent use.
@@ -44,52 +44,53 @@ type Handover struct {
 	leadership *Leadership
 	trans      *raftguard.Transport
 
-	slot    chan struct{} // allows one handover at a time
-	wasSlow bool          // belongs to the caller of LeaveToFaster
-	pauses  pauses
+	slot      chan struct{} // allows one handover at a time
+	wasSlow   bool          // the disk was slow at the previous call of TransferIfDiskSlow; used only by that method
+	cooldowns nominationCooldowns
 }
 
-// NewHandover returns a Handover, which answers peer.MsgLead and peer.MsgElectable.
+// NewHandover returns a Handover and registers it as the handler of peer.MsgLead and peer.MsgElectable.
 func NewHandover(l *Leadership, t *timing.Timing, peers *peer.Peers, trans *raftguard.Transport) *Handover {
 	h := &Handover{
 		env: l.env, view: l.view, machine: l.machine, timing: t, peers: peers, leadership: l, trans: trans,
 		slot: make(chan struct{}, 1),
 	}
 	peers.Handle(peer.MsgLead, func(ctx context.Context, _ id.Node, target []byte) ([]byte, error) {
-		return []byte{h.serve(ctx, id.Node(target))}, nil
+		return []byte{h.serveLead(ctx, id.Node(target))}, nil
 	})
 	peers.Handle(peer.MsgElectable, h.serveElectable)
 	return h
 }
 
-// Lead asks the leader to hand over to target, until target leads. See cluster.Node.Lead.
+// Lead asks the leader to hand over to target, and retries until target is the leader or the attempt times out. See
+// cluster.Node.Lead.
 func (h *Handover) Lead(ctx context.Context, target id.Node) error {
-	ctx, cancel := context.WithTimeout(ctx, 4*h.timing.Stretch(leadTimeout/4))
+	ctx, cancel := context.WithTimeout(ctx, 4*h.timing.AdjustTimeout(leadTimeout/4))
 	defer cancel()
 	failure := base.ErrNoLeader
 	for {
-		err := h.askToLead(ctx, target)
+		err := h.requestHandover(ctx, target)
 		switch {
 		case err == nil:
-			waiting, done := h.timing.Within(ctx, takeOverTimeout)
+			waiting, done := h.timing.WithTimeout(ctx, takeOverTimeout)
 			led := h.awaitLeader(waiting, target)
 			done()
-			if led || h.reportsLeading(ctx, target) {
+			if led || h.confirmsItIsLeader(ctx, target) {
 				return nil
 			}
-			failure = base.ErrNotTaken // another node may have taken over, so ask that one
+			failure = base.ErrNotTaken // a different node may have won, so retry with the new leader
 		case errors.Is(err, base.ErrNotVoter), errors.Is(err, base.ErrNotTaken):
 			return err
 		}
-		base.Pause(ctx, base.RetryInterval)
+		base.Sleep(ctx, base.RetryInterval)
 		if ctx.Err() != nil {
 			return failure
 		}
 	}
 }
 
-// askToLead asks the leader to hand over to target.
-func (h *Handover) askToLead(ctx context.Context, target id.Node) error {
+// requestHandover asks the leader to hand over to target.
+func (h *Handover) requestHandover(ctx context.Context, target id.Node) error {
 	leader, self, ok := h.view.Leader()
 	switch {
 	case !ok:
@@ -97,7 +98,7 @@ func (h *Handover) askToLead(ctx context.Context, target id.Node) error {
 	case leader == target:
 		return nil
 	case self:
-		return h.onRequest(ctx, target)
+		return h.handOverOnRequest(ctx, target)
 	}
 	answer, err := h.peers.Call(ctx, leader, peer.MsgLead, []byte(target))
 	var remote *transport.RemoteError
@@ -105,7 +106,7 @@ func (h *Handover) askToLead(ctx context.Context, target id.Node) error {
 	case errors.As(err, &remote):
 		return fmt.Errorf("%w: %w", base.ErrNotTaken, err) // a leader of an older version does not know the message
 	case err != nil:
-		return fmt.Errorf("%w: %w", base.ErrNoLeader, err) // if the leader has handed over nevertheless, the next call finds out
+		return fmt.Errorf("%w: %w", base.ErrNoLeader, err) // if the handover happened anyway, the next attempt detects it
 	case len(answer) == 0:
 		return base.ErrNoLeader
 	}
@@ -114,35 +115,35 @@ func (h *Handover) askToLead(ctx context.Context, target id.Node) error {
 		return nil
 	case leadNotVoter:
 		return base.ErrNotVoter
-	case leadNotTaken:
+	case leadTransferFailed:
 		return base.ErrNotTaken
 	}
 	return base.ErrNoLeader
 }
 
-// serve answers peer.MsgLead.
-func (h *Handover) serve(ctx context.Context, target id.Node) byte {
-	ctx, cancel := context.WithTimeout(ctx, 4*h.timing.Stretch(leadTimeout/4))
+// serveLead answers peer.MsgLead.
+func (h *Handover) serveLead(ctx context.Context, target id.Node) byte {
+	ctx, cancel := context.WithTimeout(ctx, 4*h.timing.AdjustTimeout(leadTimeout/4))
 	defer cancel()
 	if target == h.env.Self {
-		if h.leadership.Leads() {
+		if h.leadership.IsLeading() {
 			return leadDone
 		}
 		return leadNoLeader
 	}
-	switch err := h.onRequest(ctx, target); {
+	switch err := h.handOverOnRequest(ctx, target); {
 	case err == nil:
 		return leadDone
 	case errors.Is(err, base.ErrNotVoter):
 		return leadNotVoter
 	case errors.Is(err, base.ErrNotTaken):
-		return leadNotTaken
+		return leadTransferFailed
 	}
 	return leadNoLeader
 }
 
-// awaitLeader reports whether target leads and this node has applied its LeaderStart
-// before ctx ends.
+// awaitLeader waits until target is the leader and this node has applied target's LeaderStart. It returns false if
+// ctx ends first.
 func (h *Handover) awaitLeader(ctx context.Context, target id.Node) bool {
 	for {
 		changed := h.machine.Changed()
@@ -159,28 +160,29 @@ func (h *Handover) awaitLeader(ctx context.Context, target id.Node) bool {
 	}
 }
 
-// reportsLeading asks target whether it leads. A node that cannot be dialled has no other way to learn that.
-func (h *Handover) reportsLeading(ctx context.Context, target id.Node) bool {
-	ctx, cancel := h.timing.Within(ctx, base.AskTimeout)
+// confirmsItIsLeader asks target whether it is the leader. If the other nodes cannot dial this node, asking is the
+// only way to find out.
+func (h *Handover) confirmsItIsLeader(ctx context.Context, target id.Node) bool {
+	ctx, cancel := h.timing.WithTimeout(ctx, base.RPCTimeout)
 	defer cancel()
 	report, err := h.peers.Report(ctx, target)
 	return err == nil && report.Leader == target && report.Term >= h.view.Term()
 }
 
-// onRequest hands over to the node that an operator has named. It does not wait for lostElectionPause,
-// because Lead gives up by itself.
-func (h *Handover) onRequest(ctx context.Context, target id.Node) error {
-	return h.handOver(ctx, []id.Node{target}, skipPause)
+// handOverOnRequest hands over to a node chosen by an operator. It ignores nominationCooldown, because Lead does not
+// retry indefinitely.
+func (h *Handover) handOverOnRequest(ctx context.Context, target id.Node) error {
+	return h.handOver(ctx, []id.Node{target}, ignoreCooldown)
 }
 
-// ToAny hands over to the first voter that is up to date, if this node leads.
-func (h *Handover) ToAny(ctx context.Context) error {
-	return h.handOver(ctx, h.view.Voters(), obeyPause)
+// TransferToAnyVoter hands leadership over to the first voter that is up to date, if this node is the leader.
+func (h *Handover) TransferToAnyVoter(ctx context.Context) error {
+	return h.handOver(ctx, h.view.Voters(), respectCooldown)
 }
 
-// handOver makes one of the candidates stand for election, and returns nil when this node no longer leads.
-// Commands wait in the batcher meanwhile, and continue here if the handover fails.
-func (h *Handover) handOver(ctx context.Context, candidates []id.Node, rule pauseRule) error {
+// handOver makes one of the candidates start an election, and returns nil once this node is no longer the leader. In
+// the meantime, commands stay queued in the batcher, which resumes if the handover fails.
+func (h *Handover) handOver(ctx context.Context, candidates []id.Node, rule cooldownPolicy) error {
 	select {
 	case h.slot <- struct{}{}:
 		defer func() { <-h.slot }()
@@ -188,10 +190,10 @@ func (h *Handover) handOver(ctx context.Context, candidates []id.Node, rule paus
 		return base.ErrNoLeader
 	}
 	b := h.leadership.current.Load()
-	if b == nil || !h.view.LeadsIn(b.term) {
+	if b == nil || !h.view.IsLeaderInTerm(b.term) {
 		return base.ErrNoLeader
 	}
-	candidates = slices.DeleteFunc(slices.Clone(candidates), func(node id.Node) bool { return !h.maySucceed(node) })
+	candidates = slices.DeleteFunc(slices.Clone(candidates), func(node id.Node) bool { return !h.isEligibleSuccessor(node) })
 	if len(candidates) == 0 {
 		return base.ErrNotVoter
 	}
@@ -200,7 +202,7 @@ func (h *Handover) handOver(ctx context.Context, candidates []id.Node, rule paus
 		return base.ErrNotTaken
 	}
 
-	quiescing, cancel := h.timing.Within(ctx, quiesceTimeout)
+	quiescing, cancel := h.timing.WithTimeout(ctx, quiesceTimeout)
 	defer cancel()
 	resume, err := b.quiesce(quiescing)
 	if err != nil {
@@ -215,45 +217,45 @@ func (h *Handover) handOver(ctx context.Context, candidates []id.Node, rule paus
 
 // nominate makes a successor stand for election, and waits until this node's term is over.
 func (h *Handover) nominate(ctx context.Context, successor id.Node, term uint64) error {
-	if !h.view.LeadsIn(term) {
+	if !h.view.IsLeaderInTerm(term) {
 		return base.ErrNoLeader
 	}
 	if err := h.sendNomination(ctx, successor); err != nil {
 		return fmt.Errorf("%w: %w", base.ErrNotTaken, err)
 	}
-	ctx, cancel := h.timing.Within(ctx, deposeTimeout)
+	ctx, cancel := h.timing.WithTimeout(ctx, deposeTimeout)
 	defer cancel()
-	if !base.Retry(ctx, func() bool { return !h.view.LeadsIn(term) }) {
+	if !base.Retry(ctx, func() bool { return !h.view.IsLeaderInTerm(term) }) {
 		return base.ErrNotTaken
 	}
 	return nil
 }
 
-// sendNomination makes a successor stand for election. The pause starts first, so that a quick win ends it.
+// sendNomination tells the successor to start an election. It starts the successor's cooldown before sending, so that
+// even an immediate win clears the cooldown.
 func (h *Handover) sendNomination(ctx context.Context, successor id.Node) error {
-	h.pauses.start(successor, h.env.Clock.Boot())
+	h.cooldowns.start(successor, h.env.Clock.Boot())
 	return h.trans.Nominate(ctx, successor)
 }
 
-// LeaveToFaster hands leadership over if this node's disk is much slower than a majority. Every
-// command waits for the leader's disk, and raft does not notice, because heartbeats use no disk.
-// One goroutine calls it after each round of measurements. It acts only if the disk was that slow in
-// the round before as well: when all disks become slow at once, the leader notices first.
+// TransferIfDiskSlow hands leadership over if this node's disk is much slower than the disks of a majority. Every
+// command waits for the leader's disk, but raft does not notice because heartbeats do not touch the disk. A single
+// goroutine calls TransferIfDiskSlow after each round of measurements. It acts only after two slow rounds in a row,
+// because when all disks slow down together, the leader notices its own disk first.
 //
-// It makes the successor stand for election at once. handOver would first wait for the slow disk
-// to finish all entries. The others need neither those entries nor this node's vote, and the streams
-// send the commands again.
-func (h *Handover) LeaveToFaster() {
-	successor, slow := h.timing.FasterMajority(h.env.Self, h.view.Voters())
-	slow = slow && h.view.Leads()
-	if !slow || !h.maySucceed(successor) || !h.wasSlow {
+// It nominates the successor directly, because handOver would first wait for the slow disk to write all in-flight
+// entries. The other nodes need neither those entries nor this node's vote, and the streams resend the commands.
+func (h *Handover) TransferIfDiskSlow() {
+	successor, slow := h.timing.FindFasterLeader(h.env.Self, h.view.Voters())
+	slow = slow && h.view.IsLeader()
+	if !slow || !h.isEligibleSuccessor(successor) || !h.wasSlow {
 		h.wasSlow = slow
 		return
 	}
 	h.wasSlow = false
-	if _, ok := h.chooseSuccessor(h.env.Stopped(), []id.Node{successor}, obeyPause); !ok {
+	if _, ok := h.chooseSuccessor(h.env.Stopped(), []id.Node{successor}, respectCooldown); !ok {
 		return
 	}
-	h.env.Log.Warn("this node hands leadership over, because its disk is slow", "write", h.timing.Write().Round(time.Millisecond), "to", h.view.NameOf(successor))
+	h.env.Log.Warn("this node hands leadership over, because its disk is slow", "write", h.timing.WriteLatency().Round(time.Millisecond), "to", h.view.NameOf(successor))
 	_ = h.sendNomination(h.env.Stopped(), successor) // if it fails, a later round tries again
 }

@@ -14,11 +14,11 @@ import (
 	"moniker/fsm"
 )
 
-// Hooks connect a Leadership with other parts. They must not block.
+// Hooks connect a Leadership to other components. They must not block.
 type Hooks struct {
-	Began     func()            // this node takes commands into its batcher
-	Opened    func()            // OpenTerm has become true
-	Confirmed func() *fsm.Check // returns the newest hash that a majority of voters has, or nil
+	Started     func()            // called when this node's batcher starts to accept commands
+	Established func()            // called when the new leader has applied all entries of earlier terms
+	Confirmed   func() *fsm.Check // returns the latest state hash confirmed by a majority of voters, or nil
 }
 
 // Leadership runs a batcher whenever raft makes this node leader. Its methods are safe for concurrent
@@ -37,26 +37,25 @@ func NewLeadership(env *base.Env, v *view.View, m *replica.Machine, hooks Hooks)
 	return &Leadership{env: env, view: v, machine: m, hooks: hooks}
 }
 
-// Leads reports whether this node has a batcher that takes commands.
-func (l *Leadership) Leads() bool { return l.current.Load() != nil }
+// IsLeading reports whether this node is running a batcher that accepts commands.
+func (l *Leadership) IsLeading() bool { return l.current.Load() != nil }
 
-// OpenTerm returns the term in which this node leads. ok is false if it does not, or has not yet
-// applied all entries of earlier terms.
-func (l *Leadership) OpenTerm() (term uint64, ok bool) {
+// EstablishedTerm returns the term in which this node is the leader. ok is false if the node is not the leader or has
+// not yet applied all entries of earlier terms.
+func (l *Leadership) EstablishedTerm() (term uint64, ok bool) {
 	b := l.current.Load()
-	if b == nil || !b.hasOpened() || !l.view.LeadsIn(b.term) {
+	if b == nil || !b.isEstablished() || !l.view.IsLeaderInTerm(b.term) {
 		return 0, false
 	}
 	return b.term, true
 }
 
-// Times returns how often this node has begun to lead.
-func (l *Leadership) Times() int64 { return l.times.Load() }
+// TimesLeading returns how often this node has begun to lead.
+func (l *Leadership) TimesLeading() int64 { return l.times.Load() }
 
-// Run runs a batcher whenever raft makes this node leader, until ctx ends.
-// It is the only reader of LeaderCh, which has room for one value and keeps the newest. A
-// false between two trues may be lost, so every true means a new term. NotifyCh is no
-// alternative, because it blocks raft's main goroutine.
+// Run runs a batcher whenever raft makes this node the leader, until ctx ends. It is the only reader of LeaderCh,
+// which buffers only the latest value. A false between two true values may be lost, so Run treats every true as a new
+// term. NotifyCh cannot be used instead, because it blocks raft's main goroutine.
 func (l *Leadership) Run(ctx context.Context) {
 	var done chan struct{} // closed when the current leadership has ended
 	cancel := func() {}
@@ -69,7 +68,7 @@ func (l *Leadership) Run(ctx context.Context) {
 	}
 	defer func() { stop() }()
 	for {
-		again := false
+		restarted := false
 		select {
 		case <-ctx.Done():
 			return
@@ -80,13 +79,13 @@ func (l *Leadership) Run(ctx context.Context) {
 			}
 		case <-done:
 			stop()
-			if !l.view.Leads() {
+			if !l.view.IsLeader() {
 				continue
 			}
-			// The leadership ended and raft still leads, for example after a disk stalled.
-			// Start again.
-			again = true
-			base.Pause(ctx, 100*time.Millisecond)
+			// The batcher has stopped although this node is still the raft leader, for example after a disk stall.
+			// Start a new batcher.
+			restarted = true
+			base.Sleep(ctx, 100*time.Millisecond)
 			if ctx.Err() != nil {
 				return
 			}
@@ -97,24 +96,24 @@ func (l *Leadership) Run(ctx context.Context) {
 		go func() {
 			defer close(finished)
 			defer end()
-			l.lead(leading, again)
+			l.runBatcher(leading, restarted)
 		}()
 	}
 }
 
-// lead runs one batcher until it ends. again means that it follows another one in the same term,
-// which is not logged elsewhere.
-func (l *Leadership) lead(ctx context.Context, again bool) {
+// runBatcher runs one batcher until it stops. restarted means that an earlier batcher ran in the same term.
+// runBatcher logs that case because nothing else does.
+func (l *Leadership) runBatcher(ctx context.Context, restarted bool) {
 	b := newBatcher(l.env, l.view.Raft(), l.machine, l.hooks.Confirmed)
 	l.current.Store(b)
 	defer l.current.CompareAndSwap(b, nil)
 	l.times.Add(1)
-	if again {
+	if restarted {
 		l.env.Log.Info("this node leads again", "term", b.term)
 	}
-	l.hooks.Began()
-	err := b.run(ctx, l.hooks.Opened)
-	if ctx.Err() == nil && !l.env.IsEnding() && !errors.Is(err, raft.ErrLeadershipLost) && !errors.Is(err, raft.ErrNotLeader) {
+	l.hooks.Started()
+	err := b.run(ctx, l.hooks.Established)
+	if ctx.Err() == nil && !l.env.IsStopping() && !errors.Is(err, raft.ErrLeadershipLost) && !errors.Is(err, raft.ErrNotLeader) {
 		l.env.Log.Warn("stopped leading because of an error", "term", b.term, "why", err)
 	}
 	l.env.Log.Info("this node no longer leads", "term", b.term)

@@ -19,13 +19,13 @@ import (
 
 const (
 	callBackEvery   = 2 * time.Second
-	callBackTimeout = 1500 * time.Millisecond // longer than a link's pause between two dials
-	renewalSlack    = time.Second             // by which a renewal may be late
+	callBackTimeout = 1500 * time.Millisecond // longer than a link's delay between dial attempts
+	renewalSlack    = time.Second             // how late a renewal may be before it counts as overdue
 )
 
-// Reachability makes a leader hand over if its followers cannot dial it. Raft does not notice that, because its
+// ReachabilityMonitor makes a leader hand over if its followers cannot dial it. Raft does not notice that, because its
 // messages use connections that the leader dials. Commands and renewals use connections that followers dial.
-type Reachability struct {
+type ReachabilityMonitor struct {
 	env       *base.Env
 	view      *view.View
 	machine   *replica.Machine
@@ -35,16 +35,16 @@ type Reachability struct {
 	handover  *Handover
 }
 
-// NewReachability returns a Reachability, which answers peer.MsgCallBack.
-func NewReachability(f *Forwarder, h *Handover) *Reachability {
-	r := &Reachability{env: h.env, view: h.view, machine: h.machine, timing: h.timing, peers: h.peers, forwarder: f, handover: h}
-	r.peers.Handle(peer.MsgCallBack, r.callBack)
+// NewReachabilityMonitor returns a ReachabilityMonitor and registers it as the handler of peer.MsgCallBack.
+func NewReachabilityMonitor(f *Forwarder, h *Handover) *ReachabilityMonitor {
+	r := &ReachabilityMonitor{env: h.env, view: h.view, machine: h.machine, timing: h.timing, peers: h.peers, forwarder: f, handover: h}
+	r.peers.Handle(peer.MsgCallBack, r.serveCallBack)
 	return r
 }
 
-// Run asks the voters to call back while this node leads, until ctx ends. If a majority does not in two rounds
-// in a row, it hands over to a voter that has tried in vain.
-func (r *Reachability) Run(ctx context.Context) {
+// Run periodically asks the voters to call back while this node is the leader, until ctx ends. If a majority fails to
+// call back twice in a row, Run hands leadership over to a voter that responded but could not connect.
+func (r *ReachabilityMonitor) Run(ctx context.Context) {
 	rounds := time.NewTicker(callBackEvery)
 	defer rounds.Stop()
 	wasCutOff := false
@@ -54,32 +54,32 @@ func (r *Reachability) Run(ctx context.Context) {
 			return
 		case <-rounds.C:
 		}
-		cutOff := r.cutOffVoters(ctx)
-		if cutOff != nil && wasCutOff && r.handover.handOver(ctx, cutOff, obeyPause) == nil {
+		cutOff := r.votersUnableToDialLeader(ctx)
+		if cutOff != nil && wasCutOff && r.handover.handOver(ctx, cutOff, respectCooldown) == nil {
 			r.env.Log.Warn("this node has stepped down as leader, because the others cannot connect to it. Check firewalls, proxies and DNS", "at", r.env.Peer)
 		}
 		wasCutOff = cutOff != nil
 	}
 }
 
-// contact is the result of asking a voter to call back.
-type contact int
+// callBackResult is the result of asking a voter to call back.
+type callBackResult int
 
 const (
-	silent contact = iota
+	noResponse callBackResult = iota
 	cannotDial
 	calledBack
 )
 
-// cutOffVoters returns the voters that answer this leader and cannot dial it. It returns nil unless they are a
-// majority together with the silent voters, so that one broken link deposes no leader.
-func (r *Reachability) cutOffVoters(ctx context.Context) (cutOff []id.Node) {
-	if !r.view.Leads() {
+// votersUnableToDialLeader returns the voters that respond to this leader but cannot dial it. It returns nil unless
+// these voters and the unresponsive voters together form a majority, so that one broken link cannot depose a leader.
+func (r *ReachabilityMonitor) votersUnableToDialLeader(ctx context.Context) (cutOff []id.Node) {
+	if !r.view.IsLeader() {
 		return nil
 	}
 	voters := r.view.Voters()
 	unserved := 0
-	for i, c := range base.Each(voters, func(voter id.Node) contact { return r.ask(ctx, voter) }) {
+	for i, c := range base.ParallelMap(voters, func(voter id.Node) callBackResult { return r.requestCallBack(ctx, voter) }) {
 		if c != calledBack {
 			unserved++
 		}
@@ -93,20 +93,21 @@ func (r *Reachability) cutOffVoters(ctx context.Context) (cutOff []id.Node) {
 	return cutOff
 }
 
-// ask asks a voter to call back. Releases up to 0.3.0 do not know the question, so their renewals decide.
-func (r *Reachability) ask(ctx context.Context, voter id.Node) contact {
+// requestCallBack asks a voter to connect back to this node. Releases up to 0.3.0 do not support the request, so such
+// a voter counts as having called back if its renewals arrive on time.
+func (r *ReachabilityMonitor) requestCallBack(ctx context.Context, voter id.Node) callBackResult {
 	if voter == r.env.Self {
 		return calledBack
 	}
-	limit := r.timing.Stretch(callBackTimeout) // the voter's own time-outs may be longer than this node waits
-	ctx, cancel := context.WithTimeout(ctx, limit+r.timing.Stretch(base.AskTimeout))
+	limit := r.timing.AdjustTimeout(callBackTimeout) // sent to the voter, whose own timeout may be longer than this node waits
+	ctx, cancel := context.WithTimeout(ctx, limit+r.timing.AdjustTimeout(base.RPCTimeout))
 	defer cancel()
 	answer, err := r.peers.Call(ctx, voter, peer.MsgCallBack, binary.AppendVarint(nil, limit.Milliseconds()))
-	reached := string(answer) == yes
+	reached := string(answer) == yesResponse
 	if errors.As(err, new(*transport.RemoteError)) {
-		reached = !r.renewalIsOverdue(voter)
+		reached = !r.isRenewalOverdue(voter)
 	} else if err != nil {
-		return silent
+		return noResponse
 	}
 	if reached {
 		return calledBack
@@ -114,20 +115,20 @@ func (r *Reachability) ask(ctx context.Context, voter id.Node) contact {
 	return cannotDial
 }
 
-// renewalIsOverdue reports whether a voter's renewal should have arrived.
-func (r *Reachability) renewalIsOverdue(voter id.Node) bool {
+// isRenewalOverdue reports whether a voter's renewal should have arrived.
+func (r *ReachabilityMonitor) isRenewalOverdue(voter id.Node) bool {
 	ttl := fsm.Query(r.machine.View, func(s *fsm.State) time.Duration { return base.Duration(s.Settings().Span(setting.LeaseTTL)) })
-	return r.forwarder.renewals.since(voter) > ttl/fsm.RenewalsPerTTL+r.timing.Stretch(renewalSlack)
+	return r.forwarder.renewals.timeSinceLast(voter) > ttl/fsm.RenewalsPerTTL+r.timing.AdjustTimeout(renewalSlack)
 }
 
-// callBack answers peer.MsgCallBack. It tries the connection for commands and that for renewals, because a
-// firewall may refuse only new connections.
-func (r *Reachability) callBack(ctx context.Context, leader id.Node, payload []byte) ([]byte, error) {
-	limit, _ := binary.Varint(payload) // zero if it is malformed
+// serveCallBack handles peer.MsgCallBack. It tests both the command connection and the renewal connection, because a
+// firewall may block only new connections.
+func (r *ReachabilityMonitor) serveCallBack(ctx context.Context, leader id.Node, payload []byte) ([]byte, error) {
+	limit, _ := binary.Varint(payload) // zero if the payload is malformed
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(limit)*time.Millisecond)
 	defer cancel()
-	reached := base.Agree(ctx, forwardedKinds, len(forwardedKinds), func(ctx context.Context, kind peer.Kind) bool {
-		return base.Retry(ctx, func() bool { return r.peers.Reaches(ctx, leader, kind) })
+	reached := base.AtLeastN(ctx, forwardedKinds, len(forwardedKinds), func(ctx context.Context, kind peer.Kind) bool {
+		return base.Retry(ctx, func() bool { return r.peers.CanReach(ctx, leader, kind) })
 	})
-	return answerOf(reached), nil
+	return encodeYesNo(reached), nil
 }

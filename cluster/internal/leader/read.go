@@ -27,23 +27,23 @@ type Reader struct {
 	reads      atomic.Int64
 }
 
-// NewReader returns a Reader, which answers peer.MsgRead.
+// NewReader returns a Reader and registers it as the handler of peer.MsgRead.
 func NewReader(l *Leadership, t *timing.Timing, peers *peer.Peers) *Reader {
 	r := &Reader{env: l.env, view: l.view, machine: l.machine, timing: t, peers: peers, leadership: l}
-	peers.Handle(peer.MsgRead, r.serve)
+	peers.Handle(peer.MsgRead, r.serveReadIndex)
 	return r
 }
 
-// Confirmed returns how many reads have succeeded.
-func (r *Reader) Confirmed() int64 { return r.reads.Load() }
+// ReadCount returns how many reads have succeeded.
+func (r *Reader) ReadCount() int64 { return r.reads.Load() }
 
-// Read waits until this node has applied the index that the leader names. See cluster.Node.Read.
+// Read gets a read index from the leader and waits until this node has applied it. See cluster.Node.Read.
 func (r *Reader) Read(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(r.env.Stopped(), cancel)()
 	for {
-		index, err := r.askIndex(ctx)
+		index, err := r.fetchReadIndex(ctx)
 		if err == nil {
 			if err = r.machine.AwaitIndex(ctx, index); err == nil {
 				r.reads.Add(1)
@@ -58,7 +58,7 @@ func (r *Reader) Read(ctx context.Context) error {
 	}
 }
 
-func (r *Reader) askIndex(ctx context.Context) (id.Index, error) {
+func (r *Reader) fetchReadIndex(ctx context.Context) (id.Index, error) {
 	leader, self, ok := r.view.Leader()
 	if !ok {
 		return 0, base.ErrNoLeader
@@ -66,7 +66,7 @@ func (r *Reader) askIndex(ctx context.Context) (id.Index, error) {
 	if self {
 		return r.readIndex(ctx)
 	}
-	ctx, cancel := r.timing.Within(ctx, base.ProgressTimeout)
+	ctx, cancel := r.timing.WithTimeout(ctx, base.ProgressTimeout)
 	defer cancel()
 	answer, err := r.peers.Call(ctx, leader, peer.MsgRead, nil)
 	if err != nil {
@@ -78,8 +78,8 @@ func (r *Reader) askIndex(ctx context.Context) (id.Index, error) {
 	return id.Index(binary.BigEndian.Uint64(answer)), nil
 }
 
-func (r *Reader) serve(ctx context.Context, _ id.Node, _ []byte) ([]byte, error) {
-	ctx, cancel := r.timing.Within(ctx, base.ProgressTimeout) // the caller does not wait any longer
+func (r *Reader) serveReadIndex(ctx context.Context, _ id.Node, _ []byte) ([]byte, error) {
+	ctx, cancel := r.timing.WithTimeout(ctx, base.ProgressTimeout) // the requesting node uses the same timeout
 	defer cancel()
 	index, err := r.readIndex(ctx)
 	if err != nil {
@@ -98,7 +98,7 @@ func (r *Reader) serve(ctx context.Context, _ id.Node, _ []byte) ([]byte, error)
 // the state machine.
 func (r *Reader) readIndex(ctx context.Context) (id.Index, error) {
 	b := r.leadership.current.Load()
-	if b == nil || !r.view.Leads() {
+	if b == nil || !r.view.IsLeader() {
 		return 0, base.ErrNoLeader
 	}
 	if err := b.awaitApplied(ctx); err != nil {
@@ -115,14 +115,14 @@ func (r *Reader) readIndex(ctx context.Context) (id.Index, error) {
 // answered that it knows of no later term. The leader of a later term needs a vote from
 // that majority, so no other node has acknowledged anything before this call.
 //
-// raft.VerifyLeader cannot be used. It also accepts the answer to a heartbeat that was
-// sent before the call, and a process that was stopped for a minute finds such answers
-// when it continues. A heartbeat may also count as answered before it is (see package raftguard).
+// raft.VerifyLeader cannot be used, because it also counts responses to heartbeats that were sent before the call. A
+// process that resumes after a long pause finds such stale responses waiting. In addition, package raftguard may
+// report a heartbeat as acknowledged before the follower has responded.
 func (r *Reader) confirmLeadership(ctx context.Context, term uint64) error {
-	ctx, cancel := r.timing.Within(ctx, base.AskTimeout)
+	ctx, cancel := r.timing.WithTimeout(ctx, base.RPCTimeout)
 	defer cancel()
 	voters := r.view.Voters()
-	if !base.Agree(ctx, voters, len(voters)/2+1, func(ctx context.Context, node id.Node) bool {
+	if !base.AtLeastN(ctx, voters, len(voters)/2+1, func(ctx context.Context, node id.Node) bool {
 		report, err := r.peers.Report(ctx, node)
 		return err == nil && report.Term == term
 	}) {

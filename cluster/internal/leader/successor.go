@@ -12,59 +12,63 @@ import (
 	"moniker/transport"
 )
 
-// yes is the answer to peer.MsgElectable and peer.MsgCallBack. An empty answer means no.
-const yes = "\x01"
+// yesResponse is the positive response to peer.MsgElectable and peer.MsgCallBack. An empty response means no.
+const yesResponse = "\x01"
 
-func answerOf(is bool) []byte {
+func encodeYesNo(is bool) []byte {
 	if is {
-		return []byte(yes)
+		return []byte(yesResponse)
 	}
 	return nil
 }
 
-// lostElectionPause is how long a node of an old release is passed over after its nomination, unless it wins.
-const lostElectionPause = 30 * time.Second
+// nominationCooldown is how long a node is skipped as a successor after it was nominated and did not win. It applies
+// only to old releases that do not support peer.MsgElectable.
+const nominationCooldown = 30 * time.Second
 
-// pauseRule says whether lostElectionPause applies to a handover.
-type pauseRule int
+// cooldownPolicy says whether nominationCooldown applies to a handover.
+type cooldownPolicy int
 
 const (
-	obeyPause pauseRule = iota
-	skipPause
+	respectCooldown cooldownPolicy = iota
+	ignoreCooldown
 )
 
-// pauses holds one lostElectionPause for each nominee. It is safe for concurrent use.
-type pauses struct {
-	until sync.Map // by id.Node, a time.Duration on the boot clock
+// nominationCooldowns tracks the cooldown of each nominated node. It is safe for concurrent use.
+type nominationCooldowns struct {
+	until sync.Map // maps id.Node to the end of its cooldown, a time.Duration on the boot clock
 }
 
-func (p *pauses) start(node id.Node, now time.Duration) { p.until.Store(node, now+lostElectionPause) }
+func (c *nominationCooldowns) start(node id.Node, now time.Duration) {
+	c.until.Store(node, now+nominationCooldown)
+}
 
-func (p *pauses) end(node id.Node) { p.until.Delete(node) }
+func (c *nominationCooldowns) clear(node id.Node) { c.until.Delete(node) }
 
-func (p *pauses) has(node id.Node, now time.Duration) bool {
-	until, ok := p.until.Load(node)
+func (c *nominationCooldowns) isActive(node id.Node, now time.Duration) bool {
+	until, ok := c.until.Load(node)
 	return ok && now < until.(time.Duration)
 }
 
-// LeaderChanged must be called when raft knows another leader, or none.
-func (h *Handover) LeaderChanged() {
+// OnLeaderChanged clears the new leader's cooldown. It must be called whenever raft learns of a new leader or loses
+// the current one.
+func (h *Handover) OnLeaderChanged() {
 	if leader, _, known := h.view.Leader(); known {
-		h.pauses.end(leader)
+		h.cooldowns.clear(leader)
 	}
 }
 
-// maySucceed reports whether a node is another voter that keeps its vote.
-func (h *Handover) maySucceed(node id.Node) bool {
+// isEligibleSuccessor reports whether the node is another voter that is not being demoted or removed.
+func (h *Handover) isEligibleSuccessor(node id.Node) bool {
 	return node != h.env.Self && h.view.HasVote(node) && !h.view.IsOutgoing(node)
 }
 
 // chooseSuccessor returns the first candidate that has caught up and can be elected.
-func (h *Handover) chooseSuccessor(ctx context.Context, candidates []id.Node, rule pauseRule) (successor id.Node, ok bool) {
-	ctx, cancel := h.timing.Within(ctx, chooseTimeout)
+func (h *Handover) chooseSuccessor(ctx context.Context, candidates []id.Node, rule cooldownPolicy) (successor id.Node, ok bool) {
+	ctx, cancel := h.timing.WithTimeout(ctx, chooseTimeout)
 	defer cancel()
 	applied := h.view.Applied()
-	first := base.First(ctx, candidates, 1, func(ctx context.Context, node id.Node) bool {
+	first := base.FirstN(ctx, candidates, 1, func(ctx context.Context, node id.Node) bool {
 		return h.peers.AwaitApplied(ctx, node, applied) && h.isElectable(ctx, node, rule)
 	})
 	if first == nil {
@@ -73,25 +77,27 @@ func (h *Handover) chooseSuccessor(ctx context.Context, candidates []id.Node, ru
 	return first[0], true
 }
 
-// isElectable asks a node whether it can win an election. A successor that cannot would depose this leader for
-// nothing, again and again. Releases up to 0.3.0 do not know the question, so only an election shows it.
-func (h *Handover) isElectable(ctx context.Context, node id.Node, rule pauseRule) bool {
+// isElectable asks a node whether it can win an election. Nominating a node that cannot win would depose this leader
+// repeatedly for nothing. Releases up to 0.3.0 do not support the request, so such a node counts as electable unless
+// its cooldown applies.
+func (h *Handover) isElectable(ctx context.Context, node id.Node, rule cooldownPolicy) bool {
 	answer, err := h.peers.Call(ctx, node, peer.MsgElectable, nil)
 	if errors.As(err, new(*transport.RemoteError)) {
-		return rule == skipPause || !h.pauses.has(node, h.env.Clock.Boot())
+		return rule == ignoreCooldown || !h.cooldowns.isActive(node, h.env.Clock.Boot())
 	}
-	return string(answer) == yes
+	return string(answer) == yesResponse
 }
 
-// serveElectable answers peer.MsgElectable. It opens new connections to a majority, as a candidate must.
+// serveElectable handles peer.MsgElectable. It checks that this node can open new connections to a majority, as a
+// candidate has to.
 func (h *Handover) serveElectable(ctx context.Context, _ id.Node, _ []byte) ([]byte, error) {
-	if !h.trans.MayLead() || h.env.IsEnding() {
-		return answerOf(false), nil
+	if !h.trans.MayLead() || h.env.IsStopping() {
+		return encodeYesNo(false), nil
 	}
-	ctx, cancel := h.timing.Within(ctx, chooseTimeout)
+	ctx, cancel := h.timing.WithTimeout(ctx, chooseTimeout)
 	defer cancel()
 	voters := h.view.Voters()
-	return answerOf(base.Agree(ctx, voters, len(voters)/2+1, h.canDial)), nil
+	return encodeYesNo(base.AtLeastN(ctx, voters, len(voters)/2+1, h.canDial)), nil
 }
 
 func (h *Handover) canDial(ctx context.Context, node id.Node) bool {

@@ -5,24 +5,24 @@ import (
 	"time"
 )
 
-func TestEachNomineeHasItsOwnPause(t *testing.T) {
-	var p pauses
+func TestNominationCooldownIsPerNode(t *testing.T) {
+	var p nominationCooldowns
 	p.start("a", 0)
-	if !p.has("a", 0) || p.has("b", 0) {
+	if !p.isActive("a", 0) || p.isActive("b", 0) {
 		t.Error("want a pause for the nominee only")
 	}
 	p.start("b", time.Second)
-	if p.has("a", lostElectionPause) || !p.has("b", lostElectionPause) {
+	if p.isActive("a", nominationCooldown) || !p.isActive("b", nominationCooldown) {
 		t.Error("want only the first pause to be over")
 	}
 }
 
-func TestEndOfOnePauseLeavesTheOthers(t *testing.T) {
-	var p pauses
+func TestClearingOneCooldownKeepsOthers(t *testing.T) {
+	var p nominationCooldowns
 	p.start("a", 0)
 	p.start("b", 0)
-	p.end("b")
-	if !p.has("a", 0) || p.has("b", 0) {
+	p.clear("b")
+	if !p.isActive("a", 0) || p.isActive("b", 0) {
 		t.Error("want only the pause of b to be over")
 	}
 }

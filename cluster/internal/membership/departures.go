@@ -13,20 +13,19 @@ import (
 	"moniker/fsm/turn"
 )
 
-// LogDepartures logs which nodes go and come back, from the moment this node serves until ctx
-// ends. It reads the feed as a session does, so that applying entries never waits for the
-// log.
+// LogDepartures logs nodes that go down or come back, from the moment this node serves until ctx ends. It reads the
+// feed like a session does, so that applying entries never blocks on the logger.
 func LogDepartures(ctx context.Context, env *base.Env, v *view.View, m *replica.Machine) {
 	select {
 	case <-ctx.Done():
 		return
 	case <-env.Ready.Done():
 	}
-	d, wake := newDepartures(env, v, m), base.NewSignal()
-	defer m.Feed().Watch(wake.Poke)()
+	d, wake := newDepartureLogger(env, v, m), base.NewSignal()
+	defer m.Feed().Watch(wake.Notify)()
 	for {
-		d.read()
-		d.log()
+		d.readFeed()
+		d.logCompleted()
 		select {
 		case <-ctx.Done():
 			return
@@ -35,44 +34,44 @@ func LogDepartures(ctx context.Context, env *base.Env, v *view.View, m *replica.
 	}
 }
 
-// departure is a node whose incarnation has ended and whose names are being put in grace.
+// departure describes a node whose incarnation has ended and whose users' nicknames are entering their grace period.
 type departure struct {
-	node   id.Node
-	reason turn.Why
-	names  int
-	back   bool // the node has a new incarnation already
+	node     id.Node
+	reason   turn.Why
+	names    int
+	returned bool // the node has a new incarnation already
 }
 
-// departures has the nodes that have gone and are not logged yet.
-type departures struct {
-	env     *base.Env
-	view    *view.View
-	machine *replica.Machine
-	at      uint64 // the cursor up to which the feed was read
-	gone    map[id.Incarnation]*departure
-	away    map[id.Node]bool // the nodes that were logged as gone
+// departureLogger collects node departures from the feed and logs them.
+type departureLogger struct {
+	env        *base.Env
+	view       *view.View
+	machine    *replica.Machine
+	cursor     uint64 // the cursor up to which the feed was read
+	pending    map[id.Incarnation]*departure
+	loggedDown map[id.Node]bool // the nodes that were logged as gone
 }
 
-func newDepartures(env *base.Env, v *view.View, m *replica.Machine) *departures {
-	return &departures{env: env, view: v, machine: m, at: m.Feed().Head(), gone: map[id.Incarnation]*departure{}, away: map[id.Node]bool{}}
+func newDepartureLogger(env *base.Env, v *view.View, m *replica.Machine) *departureLogger {
+	return &departureLogger{env: env, view: v, machine: m, cursor: m.Feed().Head(), pending: map[id.Incarnation]*departure{}, loggedDown: map[id.Node]bool{}}
 }
 
-// read reads the feed to its end.
-func (all *departures) read() {
+// readFeed reads the feed to its end.
+func (dl *departureLogger) readFeed() {
 	for {
 		var events []turn.Event
-		events, all.at, _ = all.machine.Feed().Next(all.at, 1000)
+		events, dl.cursor, _ = dl.machine.Feed().Next(dl.cursor, 1000)
 		if len(events) == 0 {
 			return
 		}
 		for _, e := range events {
 			switch e.Kind {
 			case turn.NodeDown:
-				all.gone[e.Session.Incarnation] = &departure{node: e.Node, reason: e.Why}
+				dl.pending[e.Session.Incarnation] = &departure{node: e.Node, reason: e.Why}
 			case turn.NodeUp:
-				all.logReturn(e.Node)
+				dl.logReturn(e.Node)
 			case turn.Graced:
-				for _, d := range all.gone {
+				for _, d := range dl.pending {
 					if d.node == e.Node && d.reason == e.Why {
 						d.names++
 					}
@@ -82,51 +81,52 @@ func (all *departures) read() {
 	}
 }
 
-// log logs the nodes that have gone. It waits until all names of a node are in
-// grace and all events up to that moment were read.
-func (all *departures) log() {
-	for inc, d := range all.gone {
-		over := fsm.Query(all.machine.View, func(s *fsm.State) bool { return s.Lease().Carried(inc) == 0 && all.machine.Feed().Head() == all.at })
-		if !over {
+// logCompleted logs each pending departure once all of the node's nicknames have entered their grace period and the
+// feed has been read up to that point.
+func (dl *departureLogger) logCompleted() {
+	for inc, d := range dl.pending {
+		complete := fsm.Query(dl.machine.View, func(s *fsm.State) bool { return s.Lease().Carried(inc) == 0 && dl.machine.Feed().Head() == dl.cursor })
+		if !complete {
 			continue
 		}
-		delete(all.gone, inc)
-		level, what := hclog.Warn, all.view.NameOf(d.node)+" is gone: "
+		delete(dl.pending, inc)
+		level, what := hclog.Warn, dl.view.NameOf(d.node)+" is gone: "
 		switch {
-		case d.node == all.env.Self:
+		case d.node == dl.env.Self:
 			what = "this node's incarnation has ended: "
-			if all.env.IsEnding() {
+			if dl.env.IsStopping() {
 				level = hclog.Info
 			}
 		case d.reason == turn.NodeRemoved:
 			level = hclog.Info
-			delete(all.away, d.node)
+			delete(dl.loggedDown, d.node)
 		case d.reason == turn.NodeExited:
 			level = hclog.Info
 			fallthrough
 		default:
-			all.away[d.node] = true
+			dl.loggedDown[d.node] = true
 		}
-		all.env.Log.Log(level, what+departureReason(d.reason), "names_in_grace", d.names)
-		if d.back {
-			all.logReturn(d.node)
+		dl.env.Log.Log(level, what+departureReason(d.reason), "names_in_grace", d.names)
+		if d.returned {
+			dl.logReturn(d.node)
 		}
 	}
 }
 
-// logReturn logs that a node serves again, after the line that it was gone.
-func (all *departures) logReturn(node id.Node) {
-	for _, d := range all.gone {
-		d.back = d.back || d.node == node
+// logReturn logs that a node is serving again. If the node's departure has not been logged yet, the message is
+// deferred until it has.
+func (dl *departureLogger) logReturn(node id.Node) {
+	for _, d := range dl.pending {
+		d.returned = d.returned || d.node == node
 	}
-	if all.away[node] {
-		delete(all.away, node)
-		all.env.Log.Info(all.view.NameOf(node) + " is back")
+	if dl.loggedDown[node] {
+		delete(dl.loggedDown, node)
+		dl.env.Log.Info(dl.view.NameOf(node) + " is back")
 	}
 }
 
-func departureReason(why turn.Why) string {
-	switch why {
+func departureReason(reason turn.Why) string {
+	switch reason {
 	case turn.NodeExpired:
 		return "its lease has ended"
 	case turn.NodeReplaced:

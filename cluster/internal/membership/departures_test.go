@@ -11,26 +11,27 @@ import (
 	"moniker/fsm/id"
 )
 
-// More names may be put in grace while LogDepartures reads the feed.
-func TestDepartureIsLoggedWhenAllNamesAreInGrace(t *testing.T) {
+// More nicknames enter their grace period after the feed was read. The departure must not be logged until they have
+// been counted.
+func TestDepartureIsLoggedAfterAllNicknamesEnterGracePeriod(t *testing.T) {
 	env := fake.Env("me", fake.NewClock())
-	m, log := replica.New(env), fake.Record(env)
+	m, log := replica.New(env), fake.CaptureLog(env)
 	n := fake.NewLog(t, m, "me")
 	const inc = id.Incarnation(7)
 	n.Register("me", inc)
 	n.Apply(inc, fsm.Attach{Session: id.Session{Incarnation: inc, Number: 1}, Identity: "SHA256:alice", Nick: fake.Nick("alice")})
-	d := newDepartures(env, view.New("me", m, nil), m)
+	d := newDepartureLogger(env, view.New("me", m, nil), m)
 	n.Apply(0, fsm.Exit{Incarnation: inc})
-	d.read()
+	d.readFeed()
 	for range 10 {
 		n.Apply(0, fsm.Tick{})
 	}
-	d.log()
+	d.logCompleted()
 	if log.Len() > 0 {
 		t.Errorf("logged before the feed was read: %s", log)
 	}
-	d.read()
-	d.log()
+	d.readFeed()
+	d.logCompleted()
 	if !strings.Contains(log.String(), "names_in_grace=1") {
 		t.Errorf("logged: %s", log)
 	}

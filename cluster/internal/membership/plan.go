@@ -7,9 +7,9 @@ import (
 	"moniker/fsm/member"
 )
 
-// change is one step that brings raft's configuration in line with the members in the
+// configChange is one step that brings raft's configuration in line with the members in the
 // state.
-type change struct {
+type configChange struct {
 	kind changeKind
 	id   id.Node
 	addr string
@@ -23,21 +23,20 @@ const (
 	promote
 	demote
 	remove
-	readdress // keeps its suffrage
-	repeat    // changes nothing, and gives the configuration to a node that has lost it
+	updateAddress // changes the server's address but not its suffrage
+	resendConfig  // appends the unchanged configuration again, for a node that has lost it
 )
 
-// plan returns the next step, one at a time.
+// planNextChange returns the next single change that brings raft's configuration closer to the members in the state.
 //
-// A new node is added as a non-voter and promoted when caughtUp says so, because AddVoter
-// does not wait for a node to catch up. Removals come first, because raft refuses two
-// servers with one address, and a new node may have the address of a removed one. While an
-// address is taken, the new node waits, and others behind it do not.
+// A new node is added as a non-voter and promoted once isReadyForPromotion returns true, because AddVoter does not
+// wait for a node to catch up. Removals come first, because raft refuses two servers with the same address and a new
+// node may reuse a removed node's address. A node whose address is still in use is skipped, so that it does not block
+// changes to other nodes.
 //
-// A voter is removed or demoted only if spare says that a majority of the remaining voters
-// is up to date. Raft counts by the new configuration at once, and would otherwise wait
-// for dead voters for ever.
-func plan(members []member.Member, servers []raft.Server, caughtUp, spare func(id.Node) bool) change {
+// A voter is removed or demoted only if canRemoveVoter reports that a majority of the remaining voters is up to date.
+// Raft uses the new configuration for its quorum immediately, so it could otherwise wait forever for dead voters.
+func planNextChange(members []member.Member, servers []raft.Server, caughtUp, canRemoveVoter func(id.Node) bool) configChange {
 	have := map[id.Node]raft.Server{}
 	at := map[string]id.Node{}
 	for _, s := range servers {
@@ -46,8 +45,8 @@ func plan(members []member.Member, servers []raft.Server, caughtUp, spare func(i
 	}
 	for _, m := range members {
 		s, in := have[m.ID]
-		if in && m.Role == member.Removed && (s.Suffrage != raft.Voter || spare(m.ID)) {
-			return change{remove, m.ID, ""}
+		if in && m.Role == member.Removed && (s.Suffrage != raft.Voter || canRemoveVoter(m.ID)) {
+			return configChange{remove, m.ID, ""}
 		}
 	}
 	for _, m := range members {
@@ -58,17 +57,17 @@ func plan(members []member.Member, servers []raft.Server, caughtUp, spare func(i
 		switch {
 		case m.Role == member.Removed:
 		case !in && !occupied:
-			return change{addNonVoter, m.ID, m.Peer}
+			return configChange{addNonVoter, m.ID, m.Peer}
 		case !in:
 		case string(s.Address) != m.Peer && !occupied:
-			return change{readdress, m.ID, m.Peer}
+			return configChange{updateAddress, m.ID, m.Peer}
 		case m.Role == member.Voter && !voter && caughtUp(m.ID):
-			return change{promote, m.ID, string(s.Address)} // m.Peer may still be occupied
-		case m.Role == member.NonVoter && voter && spare(m.ID):
-			return change{demote, m.ID, ""}
+			return configChange{promote, m.ID, string(s.Address)} // m.Peer may still be occupied
+		case m.Role == member.NonVoter && voter && canRemoveVoter(m.ID):
+			return configChange{demote, m.ID, ""}
 		}
 	}
-	return change{}
+	return configChange{}
 }
 
 func (k changeKind) String() string {

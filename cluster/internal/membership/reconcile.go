@@ -24,13 +24,13 @@ const (
 	warnEvery      = 30 * time.Second
 )
 
-// Hooks connect a Reconciler with other parts.
+// Hooks connect a Reconciler to other components.
 type Hooks struct {
-	OpenTerm      func() (term uint64, ok bool)                          // see leader.Leadership
-	HandOver      func(context.Context) error                            // see leader.Handover.ToAny
-	Propose       func(context.Context, fsm.Command) (fsm.Answer, error) // see incarnation.Keeper
-	LostElsewhere func() bool                                            // see raftguard.Configuration
-	BeginMove     func(context.Context, id.Node, string) (end func())    // see raftguard.Transport
+	EstablishedTerm    func() (term uint64, ok bool)                          // see leader.Leadership
+	HandOver           func(context.Context) error                            // see leader.Handover.TransferToAnyVoter
+	Propose            func(context.Context, fsm.Command) (fsm.Answer, error) // see incarnation.Renewer
+	PeerLostConfig     func() bool                                            // see raftguard.ConfigurationGuard
+	BeginAddressChange func(context.Context, id.Node, string) (end func())    // see raftguard.Transport
 }
 
 // Reconciler changes raft's configuration.
@@ -43,8 +43,8 @@ type Reconciler struct {
 	hooks   Hooks
 	wake    base.Signal
 
-	warnRemoval  rate.Sometimes // that a voter cannot be removed yet
-	warnHandover rate.Sometimes // that this node cannot hand over yet
+	warnRemoval  rate.Sometimes // rate-limits the warning that a voter cannot be removed yet
+	warnHandover rate.Sometimes // rate-limits the warning that this node cannot hand over yet
 }
 
 // NewReconciler returns a Reconciler.
@@ -55,58 +55,59 @@ func NewReconciler(env *base.Env, v *view.View, m *replica.Machine, t *timing.Ti
 	}
 }
 
-// Wake makes Run look at once. It does not block.
-func (r *Reconciler) Wake() { r.wake.Poke() }
+// Wake makes Run reconcile immediately. It does not block.
+func (r *Reconciler) Wake() { r.wake.Notify() }
 
-// Run brings raft's configuration in line with the members in the state while this node leads, until
-// ctx ends. It waits until the leadership is open, because the state of a new leader may be older than
-// raft's configuration, and would undo its changes.
+// Run keeps raft's configuration in line with the members in the state while this node is the leader, until ctx ends.
+// A new leader first waits until it has applied all entries of earlier terms. Before that, its state may be older
+// than raft's configuration, and reconciling would undo recent changes.
 func (r *Reconciler) Run(ctx context.Context) {
-	look := time.NewTicker(reconcileEvery)
-	defer look.Stop()
+	ticker := time.NewTicker(reconcileEvery)
+	defer ticker.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-r.wake:
-		case <-look.C:
+		case <-ticker.C:
 		}
-		for r.step(ctx) {
+		for r.reconcileOnce(ctx) {
 		}
 	}
 }
 
-// step takes one step, and reports whether another may follow at once.
-func (r *Reconciler) step(ctx context.Context) bool {
-	term, open := r.hooks.OpenTerm()
-	if !open {
+// reconcileOnce makes at most one change, and reports whether it should be called again immediately.
+func (r *Reconciler) reconcileOnce(ctx context.Context) bool {
+	term, established := r.hooks.EstablishedTerm()
+	if !established {
 		return false
 	}
-	// A leader never takes its own vote away, because it could be deposed with the only copy of that entry.
-	// If the handover fails, the other steps continue, because a successor may have to be promoted first.
-	if (r.view.IsOutgoing(r.env.Self) || !r.view.HasVote(r.env.Self)) && r.handOver(ctx) {
+	// A leader never demotes or removes itself, because it could be deposed while holding the only copy of that
+	// entry. If the handover fails, carry on with the other changes, because a successor may have to be promoted
+	// first.
+	if (r.view.IsOutgoing(r.env.Self) || !r.view.HasVote(r.env.Self)) && r.tryHandOver(ctx) {
 		return false
 	}
 	members, servers := r.view.Members(), r.view.Servers()
-	c := plan(members, servers,
-		func(node id.Node) bool { return r.caughtUp(ctx, node) },
-		func(node id.Node) bool { return node != r.env.Self && r.canSpare(ctx, node, servers) })
-	if addr, ok := r.view.VoterAt(r.env.Self); c.kind == noChange && ok && r.hooks.LostElsewhere() {
-		c = change{repeat, r.env.Self, string(addr)}
+	c := planNextChange(members, servers,
+		func(node id.Node) bool { return r.isReadyForPromotion(ctx, node) },
+		func(node id.Node) bool { return node != r.env.Self && r.canRemoveVoter(ctx, node, servers) })
+	if addr, ok := r.view.VoterAddress(r.env.Self); c.kind == noChange && ok && r.hooks.PeerLostConfig() {
+		c = configChange{resendConfig, r.env.Self, string(addr)}
 	}
 	if c.kind == noChange {
-		return r.forgetOne(ctx, members)
+		return r.purgeOneRemovedMember(ctx, members)
 	}
-	if c.kind == readdress {
+	if c.kind == updateAddress {
 		if r.view.Raft().Barrier(changeTimeout).Error() != nil { // raft waits for earlier changes to be committed, which may need this follower
 			return false
 		}
-		defer r.hooks.BeginMove(ctx, c.id, c.addr)()
+		defer r.hooks.BeginAddressChange(ctx, c.id, c.addr)()
 	}
-	if now, open := r.hooks.OpenTerm(); !open || now != term { // the plan took time, and another node may have led meanwhile
+	if now, established := r.hooks.EstablishedTerm(); !established || now != term { // the plan took time, and another node may have led meanwhile
 		return false
 	}
-	err := r.changeServers(c).Error() // not bounded by ctx, see batcher.start in package leader
+	err := r.applyChange(c).Error() // not bounded by ctx, see batcher.start in package leader
 	if err != nil {
 		r.env.Log.Warn("changing raft's members failed", "node", r.view.NameOf(c.id), "why", err)
 		return false
@@ -115,10 +116,10 @@ func (r *Reconciler) step(ctx context.Context) bool {
 	return true
 }
 
-// handOver reports whether this node has handed its leadership over.
-func (r *Reconciler) handOver(ctx context.Context) bool {
+// tryHandOver tries to hand leadership over, and reports whether it succeeded.
+func (r *Reconciler) tryHandOver(ctx context.Context) bool {
 	err := r.hooks.HandOver(ctx)
-	if err != nil && r.view.Leads() && !r.env.IsEnding() {
+	if err != nil && r.view.IsLeader() && !r.env.IsStopping() {
 		r.warnHandover.Do(func() {
 			r.env.Log.Warn("this node cannot hand leadership over yet: it needs another voter that is up to date and can dial a majority")
 		})
@@ -126,12 +127,12 @@ func (r *Reconciler) handOver(ctx context.Context) bool {
 	return err == nil
 }
 
-func (r *Reconciler) changeServers(c change) raft.Future {
+func (r *Reconciler) applyChange(c configChange) raft.Future {
 	server, addr := raft.ServerID(c.id), raft.ServerAddress(c.addr)
 	switch c.kind {
 	case addNonVoter:
 		return r.view.Raft().AddNonvoter(server, addr, 0, changeTimeout)
-	case promote, repeat:
+	case promote, resendConfig:
 		return r.view.Raft().AddVoter(server, addr, 0, changeTimeout)
 	case demote:
 		return r.view.Raft().DemoteVoter(server, 0, changeTimeout)
@@ -144,37 +145,36 @@ func (r *Reconciler) changeServers(c change) raft.Future {
 	return r.view.Raft().AddNonvoter(server, addr, 0, changeTimeout)
 }
 
-// caughtUp reports whether a node lacks at most base.MaxLag entries and shall still be a voter. The
-// node may have been removed or demoted meanwhile, and its operator may have switched it off.
-func (r *Reconciler) caughtUp(ctx context.Context, node id.Node) bool {
-	ctx, cancel := r.timing.Within(ctx, base.AskTimeout)
+// isReadyForPromotion reports whether a node lags by at most base.MaxLag entries and still has the voter role. The
+// role is checked again because an operator may have removed or demoted the node in the meantime and shut it down.
+func (r *Reconciler) isReadyForPromotion(ctx context.Context, node id.Node) bool {
+	ctx, cancel := r.timing.WithTimeout(ctx, base.RPCTimeout)
 	defer cancel()
 	report, err := r.peers.Report(ctx, node)
 	if err != nil || report.Applied+base.MaxLag < r.view.Applied() {
 		return false
 	}
-	if own, _ := r.peers.Report(ctx, r.env.Self); own.Admits && report.Process != 0 && !report.Admits {
-		return false // it fetches the CA's key first, so that this is not lost with the first voters
+	if own, _ := r.peers.Report(ctx, r.env.Self); own.HasCAKey && report.Process != 0 && !report.HasCAKey {
+		return false // the node must fetch the CA key first, so that the key survives the loss of the original voters
 	}
 	m, ok := r.view.Member(node)
 	return ok && m.Role == member.Voter
 }
 
-// canSpare reports whether the other voters could decide without one: a majority of them
-// has applied everything that this node has. An answer alone is not enough, because raft
-// may have backed off from a voter that was away, and does not replicate to it for many
-// seconds.
-func (r *Reconciler) canSpare(ctx context.Context, without id.Node, servers []raft.Server) bool {
-	ctx, cancel := r.timing.Within(ctx, base.AskTimeout)
+// canRemoveVoter reports whether a majority of the other voters has applied everything that this node has, so that
+// they can commit without the given voter. Being reachable is not enough, because raft may have backed off from a
+// voter that was down and may not replicate to it for many seconds.
+func (r *Reconciler) canRemoveVoter(ctx context.Context, voter id.Node, servers []raft.Server) bool {
+	ctx, cancel := r.timing.WithTimeout(ctx, base.RPCTimeout)
 	defer cancel()
 	var voters []id.Node
 	for _, s := range servers {
-		if s.Suffrage == raft.Voter && id.Node(s.ID) != without {
+		if s.Suffrage == raft.Voter && id.Node(s.ID) != voter {
 			voters = append(voters, id.Node(s.ID))
 		}
 	}
 	applied, up := r.view.Applied(), 0
-	for _, has := range base.Each(voters, func(v id.Node) bool { return r.peers.AwaitApplied(ctx, v, applied) }) {
+	for _, has := range base.ParallelMap(voters, func(v id.Node) bool { return r.peers.AwaitApplied(ctx, v, applied) }) {
 		if has {
 			up++
 		}
@@ -183,14 +183,14 @@ func (r *Reconciler) canSpare(ctx context.Context, without id.Node, servers []ra
 		return true
 	}
 	r.warnRemoval.Do(func() {
-		r.env.Log.Warn("a voter cannot be removed yet, because too few of the others are up to date", "node", r.view.NameOf(without), "up_to_date", up, "of", len(voters))
+		r.env.Log.Warn("a voter cannot be removed yet, because too few of the others are up to date", "node", r.view.NameOf(voter), "up_to_date", up, "of", len(voters))
 	})
 	return false
 }
 
-// forgetOne deletes a node from the state that was removed long ago and has left raft's
-// configuration. It reports whether it did.
-func (r *Reconciler) forgetOne(ctx context.Context, members []member.Member) bool {
+// purgeOneRemovedMember deletes the record of one member that was removed long ago and has left raft's configuration.
+// It reports whether it deleted a record.
+func (r *Reconciler) purgeOneRemovedMember(ctx context.Context, members []member.Member) bool {
 	i := slices.IndexFunc(members, func(m member.Member) bool {
 		due := fsm.Query(r.machine.View, func(s *fsm.State) bool { return s.Members().MayForget(m.ID, s.Time()) })
 		return due && !r.view.IsServer(m.ID)

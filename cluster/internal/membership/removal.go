@@ -16,32 +16,32 @@ import (
 
 const (
 	removalCheckEvery = 500 * time.Millisecond
-	settledLooks      = 50 // with one every voteCheckEvery, a second
+	selfRemovalChecks = 50 // consecutive checks after which this node assumes that its removal is committed; one second in total
 	voteCheckEvery    = 20 * time.Millisecond
-	unneededAfter     = 2 * time.Second // how long no other node has needed a removed node's part in raft
+	unneededAfter     = 2 * time.Second // a removed node stops after this long without entries or vote requests
 )
 
-// Removal follows the removal of nodes. Its methods are safe for concurrent use.
+// RemovalWatcher tracks the removal of nodes from raft's configuration. Its methods are safe for concurrent use.
 //
-// A removed node serves no users from the moment it has applied its removal. It stays in
-// raft as long as raft counts its vote, because the others may need it for any decision,
-// including its own removal: with two voters, one alone decides nothing. When raft's
-// configuration no longer has the node, the others refuse its connections.
-type Removal struct {
+// A removed node stops serving users as soon as it has applied its removal. It keeps running raft for as long as it
+// is a voter, because the others may need its vote. With two voters, for example, even the removal cannot be
+// committed without it. Once the node has left raft's configuration, the other nodes refuse its connections.
+type RemovalWatcher struct {
 	env    *base.Env
 	view   *view.View
 	timing *timing.Timing
 	peers  *peer.Peers
 }
 
-// NewRemoval returns a Removal.
-func NewRemoval(env *base.Env, v *view.View, t *timing.Timing, peers *peer.Peers) *Removal {
-	return &Removal{env: env, view: v, timing: t, peers: peers}
+// NewRemovalWatcher returns a RemovalWatcher.
+func NewRemovalWatcher(env *base.Env, v *view.View, t *timing.Timing, peers *peer.Peers) *RemovalWatcher {
+	return &RemovalWatcher{env: env, view: v, timing: t, peers: peers}
 }
 
-// Run stops a removed node when no majority needs it any more. That is when a member has shut it out,
-// and for 2 s no node has sent it entries or asked for its vote. Run returns when ctx ends.
-func (r *Removal) Run(ctx context.Context) {
+// Run stops this node once it has been removed and is no longer needed for a quorum. That is the case when a member
+// has rejected it as removed, and no node has sent it entries or requested its vote for 2 s. Run also returns when
+// ctx ends.
+func (r *RemovalWatcher) Run(ctx context.Context) {
 	var voteWanted atomic.Int64 // boot clock when another node last asked for this node's vote
 	o := raft.NewObserver(nil, false, func(o *raft.Observation) bool {
 		switch o.Data.(type) {
@@ -58,26 +58,26 @@ func (r *Removal) Run(ctx context.Context) {
 		return
 	}
 	r.env.Log.Warn("this node was removed from the cluster: it serves no users any more, and stops when the other nodes no longer need its vote")
-	look := time.NewTicker(removalCheckEvery)
-	defer look.Stop()
+	ticker := time.NewTicker(removalCheckEvery)
+	defer ticker.Stop()
 	for {
 		r.contactServers(ctx)
 		wanted := r.env.Clock.Boot() - time.Duration(voteWanted.Load())
-		if r.peers.IsShutOut() && !r.view.Leads() && wanted > unneededAfter && time.Since(r.view.Raft().LastContact()) > unneededAfter {
+		if r.peers.WasRejectedAsRemoved() && !r.view.IsLeader() && wanted > unneededAfter && time.Since(r.view.Raft().LastContact()) > unneededAfter {
 			r.env.Halt(base.ErrRemoved)
 			return
 		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-look.C:
+		case <-ticker.C:
 		}
 	}
 }
 
-// contactServers calls the other servers, so that this node learns whether they shut it out.
-func (r *Removal) contactServers(ctx context.Context) {
-	ctx, cancel := r.timing.Within(ctx, base.AskTimeout)
+// contactServers calls the other servers to find out whether they reject this node as removed.
+func (r *RemovalWatcher) contactServers(ctx context.Context) {
+	ctx, cancel := r.timing.WithTimeout(ctx, base.RPCTimeout)
 	defer cancel()
 	var servers []id.Node
 	for _, s := range r.view.Servers() {
@@ -88,41 +88,40 @@ func (r *Removal) contactServers(ctx context.Context) {
 
 // AwaitNoVote waits for a committed configuration in which a node has no vote. See
 // cluster.Node.AwaitNoVote.
-func (r *Removal) AwaitNoVote(ctx context.Context, node id.Node) error {
-	look := time.NewTicker(voteCheckEvery)
-	defer look.Stop()
-	looks, newest := 0, uint64(0) // looks in a row that showed no vote, and the newest entry at the second
+func (r *RemovalWatcher) AwaitNoVote(ctx context.Context, node id.Node) error {
+	ticker := time.NewTicker(voteCheckEvery)
+	defer ticker.Stop()
+	checks, newest := 0, uint64(0) // consecutive checks that found no vote, and the last log index at the second of those checks
 	for {
-		looks++
+		checks++
 		if r.hasVote(node) {
-			looks = 0
+			checks = 0
 		}
 		switch self := node == r.env.Self && r.view.IsRemoved(node); {
-		case self && looks >= settledLooks:
-			return nil // one member has shut it out, and the others had time to commit that
-		case self || looks == 0:
-		case looks == 2: // not 1: raft shows a new configuration just before it counts its entry
+		case self && checks >= selfRemovalChecks:
+			return nil // a member has rejected this node, and the others have had time to commit the removal
+		case self || checks == 0:
+		case checks == 2: // not the first check, because raft publishes a new configuration just before it updates LastIndex
 			newest = r.view.Raft().LastIndex()
 		}
 		// This node may have the new configuration before it is committed. Once the newest
 		// entry is committed, the configuration is as well.
-		if looks >= 2 && newest > 0 && r.view.Raft().CommitIndex() >= newest {
+		if checks >= 2 && newest > 0 && r.view.Raft().CommitIndex() >= newest {
 			return nil
 		}
 		select {
-		case <-look.C:
+		case <-ticker.C:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
 }
 
-// hasVote reports whether a node is a voter in the newest configuration that this node
-// has. A removed node does not receive the configuration without it, and learns of it when
-// a member shuts it out.
-func (r *Removal) hasVote(node id.Node) bool {
+// hasVote reports whether a node is a voter in this node's latest configuration. A removed node never receives the
+// configuration that excludes it, so it considers itself a voter until a member rejects its connections.
+func (r *RemovalWatcher) hasVote(node id.Node) bool {
 	if node == r.env.Self && r.view.IsRemoved(node) {
-		return !r.peers.IsShutOut()
+		return !r.peers.WasRejectedAsRemoved()
 	}
 	return r.view.HasVote(node)
 }

@@ -20,11 +20,11 @@ type Upgrade struct {
 	SendUrgent func(context.Context, id.Incarnation, fsm.Command) error // see leader.Forwarder
 }
 
-// RaiseLevel proposes a level until this node has applied it. See cluster.Node.RaiseLevel.
+// RaiseLevel proposes the new feature level, and retries until this node has applied it. See cluster.Node.RaiseLevel.
 //
-// A replica that does not know the command stops at it. So RaiseLevel proposes it only
-// after a read has shown that all nodes know the level, and the leader checks that again.
-// The command stands outside of streams, because a leader of an older release drops it.
+// A replica halts on a command that it cannot decode. RaiseLevel therefore proposes the command only after a
+// linearizable read has shown that all nodes support the level, and the leader checks again. The command bypasses the
+// stream, because a leader of an older release would drop it and leave a gap.
 func (u Upgrade) RaiseLevel(ctx context.Context, level uint64, by id.Identity) error {
 	sent := false
 	for {
@@ -38,9 +38,9 @@ func (u Upgrade) RaiseLevel(ctx context.Context, level uint64, by id.Identity) e
 		switch {
 		case u.View.Level() >= level:
 			return nil
-		case u.View.IsHeldBack(level) && sent:
+		case u.View.AnyNodeLacksLevel(level) && sent:
 			return base.ErrUnknown // a node of an older release has just started, and the command may be in flight
-		case u.View.IsHeldBack(level):
+		case u.View.AnyNodeLacksLevel(level):
 			return base.ErrHeldBack
 		}
 		sent = u.SendUrgent(ctx, 0, fsm.RaiseLevel{Level: level, By: by}) == nil || sent

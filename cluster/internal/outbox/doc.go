@@ -1,14 +1,15 @@
-// Package outbox keeps the commands of this node until it has applied them, and sends them to
-// whichever node leads. It is the sending half of "exactly once". Package fsm/stream is the other.
+// Package outbox retains this node's commands until the node has applied them, and sends them to the current leader.
+// It is the sending half of exactly-once execution. Package fsm/stream is the receiving half.
 //
 // # Invariants
 //
-//   - Commands are numbered from 1 in each incarnation, without gaps. Propose gives no number to a
-//     command that a leader or a replica could not read.
+//   - Commands are numbered from 1 in each incarnation, without gaps. Propose does not assign a number to a command
+//     that a leader or replica could not decode.
 //   - When commands may have been lost, they are sent again from the first unapplied one.
-//   - Each caller is completed exactly once, in the order of the numbers, and without a lock.
+//   - Each command's callback is called exactly once, in sequence order, with no lock held.
 //   - A caller gets ErrUnsent only if its command can never be applied.
-//   - The Gate holds messages back before they have a number, so they delay no other command.
-//   - Beyond MaxQueued commands, callers get ErrBusy: that is the backpressure. Only the commands that
-//     end a session or attach it again are accepted then.
+//   - Backpressure holds messages back before they are numbered, so that they do not delay the commands of other
+//     sessions.
+//   - Once MaxQueued commands are pending, callers get ErrBusy. Only commands that end or reattach a session are
+//     still accepted.
 package outbox

@@ -21,26 +21,26 @@ const MaxQueued = 16 << 10
 // have been lost, it sends them again from the first unapplied one. Package fsm/stream has
 // the rules by which the state machine executes each command once.
 type Stream struct {
-	mu       sync.Mutex
-	inc      id.Incarnation // zero if none is live, so that nothing can be proposed
-	next     uint64         // number of the next command
-	queue    []*pending     // unapplied commands, in the order of their numbers
-	sent     uint64         // newest number sent to a leader since the last rewind
-	progress time.Duration  // boot clock of the last applied command, rewind, or command added to an empty queue
-	afterGap bool           // a gap caused the last rewind, and no command was applied since
-	wake     base.Signal
-	clock    base.Clock
-	level    func() uint64 // the feature level of the state; must not block
-	timing   *timing.Timing
-	proposed int64 // total
-	resent   int64 // total
+	mu           sync.Mutex
+	inc          id.Incarnation    // zero while no incarnation is live, in which case nothing can be proposed
+	next         uint64            // number of the next command
+	queue        []*pendingCommand // unapplied commands, in the order of their numbers
+	sent         uint64            // newest number sent to a leader since the last rewind
+	lastProgress time.Duration     // boot clock of the last applied command, rewind, or command added to an empty queue
+	afterGap     bool              // a gap caused the last rewind, and no command was applied since
+	wake         base.Signal
+	clock        base.Clock
+	level        func() uint64 // the feature level of the state; must not block
+	timing       *timing.Timing
+	proposed     int64 // total number of commands proposed
+	resent       int64 // total number of resends
 }
 
-type pending struct {
-	number uint64
-	body   []byte
-	first  time.Duration // boot clock when it was first sent; negative if it was not
-	done   func(fsm.Answer, error)
+type pendingCommand struct {
+	number    uint64
+	body      []byte
+	firstSent time.Duration // boot clock when the command was first sent; negative if it has not been sent
+	done      func(fsm.Answer, error)
 }
 
 // New returns a stream that is closed. level returns the feature level of the state, and must not block.
@@ -48,36 +48,35 @@ func New(clock base.Clock, t *timing.Timing, level func() uint64) *Stream {
 	return &Stream{wake: base.NewSignal(), clock: clock, timing: t, level: level}
 }
 
-// Open begins the stream of a new incarnation. The stream of the last one must be closed.
-// The caller must be inside a View that shows inc live, so that the goroutine that applies
-// the end of inc finds the stream open and closes it.
+// Open starts the stream of a new incarnation. The previous incarnation's stream must be closed. Open must be called
+// inside a Machine.View call that sees inc as live, so that the goroutine that applies the end of inc finds the
+// stream open and closes it.
 func (s *Stream) Open(inc id.Incarnation) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.openLocked(inc)
 }
 
-// OpenWith opens the stream with a first command, which no other caller can overtake.
-func (s *Stream) OpenWith(inc id.Incarnation, first fsm.Command, done func(fsm.Answer, error)) {
+// OpenWithCommand opens the stream with a first command, which no other caller can overtake.
+func (s *Stream) OpenWithCommand(inc id.Incarnation, first fsm.Command, done func(fsm.Answer, error)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.openLocked(inc)
-	_ = s.addLocked(inc, first, true, done) // an open stream takes a command that must be sent
+	_ = s.addLocked(inc, first, true, done) // cannot fail, because the stream is open and the command is forced
 }
 
 func (s *Stream) openLocked(inc id.Incarnation) {
 	s.inc = inc
 	s.next = 1
 	s.sent = 0
-	s.progress = s.clock.Boot()
+	s.lastProgress = s.clock.Boot()
 	s.afterGap = false
 }
 
-// Close ends the stream and completes all callers. Commands that were never sent get
-// ErrUnsent. The others get the error sent: ErrUnsent if this node has applied the end of
-// inc, because nothing can be applied after it, or ErrUnknown if it has not seen how inc
-// ended.
-func (s *Stream) Close(inc id.Incarnation, sent error) {
+// Close ends the stream and fails all pending commands. Commands that were never sent fail with ErrUnsent, and the
+// others with sentErr. Pass ErrUnsent if this node has applied the end of inc, because no command can be applied
+// after that. Pass ErrUnknown if the node has not seen how inc ended.
+func (s *Stream) Close(inc id.Incarnation, sentErr error) {
 	s.mu.Lock()
 	if s.inc != inc {
 		s.mu.Unlock()
@@ -87,20 +86,19 @@ func (s *Stream) Close(inc id.Incarnation, sent error) {
 	s.inc, s.queue = 0, nil
 	s.mu.Unlock()
 	for _, p := range failed {
-		if p.first < 0 {
+		if p.firstSent < 0 {
 			p.done(fsm.Answer{}, base.ErrUnsent)
 			continue
 		}
-		p.done(fsm.Answer{}, sent)
+		p.done(fsm.Answer{}, sentErr)
 	}
 }
 
-// Propose adds c to the stream. done is called once, from this goroutine or one of the
-// node, and must not block. must is for commands that end something, which are accepted
-// even if the queue is full. Propose refuses a command that is larger than its kind may
-// be, because replicas could not decode it and would all stop. It also refuses a command
-// that is newer than the cluster's feature level.
-func (s *Stream) Propose(inc id.Incarnation, c fsm.Command, must bool, done func(fsm.Answer, error)) {
+// Propose adds c to the stream. done is called once, from either the calling goroutine or a goroutine of the node,
+// and must not block. If force is set, c is accepted even if the queue is full, which is meant for commands such as
+// Detach. Propose refuses a command that exceeds the size limit of its kind, because all replicas would fail to
+// decode it and halt. It also refuses a command that needs a higher feature level than the cluster has.
+func (s *Stream) Propose(inc id.Incarnation, c fsm.Command, force bool, done func(fsm.Answer, error)) {
 	if !fsm.Readable(c) {
 		done(fsm.Answer{Code: fsm.BadName}, nil)
 		return
@@ -109,40 +107,40 @@ func (s *Stream) Propose(inc id.Incarnation, c fsm.Command, must bool, done func
 		done(refusal, nil)
 		return
 	}
-	if err := s.Add(inc, c, must, done); err != nil {
+	if err := s.Add(inc, c, force, done); err != nil {
 		done(fsm.Answer{}, err)
 	}
 }
 
-// Add is Propose for callers that hold a lock. If it returns an error, it does not call
-// done.
-func (s *Stream) Add(inc id.Incarnation, c fsm.Command, must bool, done func(fsm.Answer, error)) error {
+// Add appends c to the stream without checking its size or feature level. If it fails, it returns the error instead
+// of calling done, so it is safe to call while holding a lock that done takes.
+func (s *Stream) Add(inc id.Incarnation, c fsm.Command, force bool, done func(fsm.Answer, error)) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.addLocked(inc, c, must, done)
+	return s.addLocked(inc, c, force, done)
 }
 
-func (s *Stream) addLocked(inc id.Incarnation, c fsm.Command, must bool, done func(fsm.Answer, error)) error {
+func (s *Stream) addLocked(inc id.Incarnation, c fsm.Command, force bool, done func(fsm.Answer, error)) error {
 	switch {
 	case s.inc == 0 || s.inc != inc:
 		return base.ErrUnsent
-	case len(s.queue) >= MaxQueued && !must:
+	case len(s.queue) >= MaxQueued && !force:
 		return base.ErrBusy
 	}
-	p := &pending{number: s.next, first: -1, done: done}
+	p := &pendingCommand{number: s.next, firstSent: -1, done: done}
 	p.body = fsm.Proposal{From: s.inc, Number: p.number, Command: c}.Encode(nil)
 	s.next++
 	s.proposed++
 	if len(s.queue) == 0 {
-		s.progress = s.clock.Boot()
+		s.lastProgress = s.clock.Boot()
 	}
 	s.queue = append(s.queue, p)
-	s.wake.Poke()
+	s.wake.Notify()
 	return nil
 }
 
-// NextBundle returns the next commands to send, in order. They stay within the window of
-// answers that the state keeps.
+// NextBundle returns the next commands to send, in order. At most stream.Window commands are in flight, because the
+// state machine retains only that many answers.
 func (s *Stream) NextBundle() [][]byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -156,11 +154,11 @@ func (s *Stream) NextBundle() [][]byte {
 	for n := start; n < s.next && n < first+stream.Window; n++ {
 		p := s.queue[n-first]
 		size += len(p.body)
-		if size > base.BundleBytes && len(bundle) > 0 {
+		if size > base.MaxBundleBytes && len(bundle) > 0 {
 			break
 		}
-		if p.first < 0 {
-			p.first = s.clock.Boot()
+		if p.firstSent < 0 {
+			p.firstSent = s.clock.Boot()
 		} else {
 			s.resent++
 		}
@@ -175,22 +173,22 @@ func (s *Stream) NextBundle() [][]byte {
 func (s *Stream) Rewind() {
 	s.mu.Lock()
 	s.sent, s.afterGap = 0, false
-	s.progress = s.clock.Boot()
+	s.lastProgress = s.clock.Boot()
 	waiting := len(s.queue) > 0
 	s.mu.Unlock()
 	if waiting {
-		s.wake.Poke()
+		s.wake.Notify()
 	}
 }
 
-// gap is called when the state has refused a command because one before it is missing. If
-// one command is lost, all commands after it are refused. So gap rewinds for the first of
-// them only, until a command is applied.
-func (s *Stream) gap() {
+// rewindAfterGap is called when the state machine has refused a command because an earlier command is missing. One
+// lost command causes all later commands to be refused, so only the first refusal triggers a rewind. Further refusals
+// are ignored until a command is applied.
+func (s *Stream) rewindAfterGap() {
 	s.mu.Lock()
-	again := s.afterGap
+	alreadyRewound := s.afterGap
 	s.mu.Unlock()
-	if again {
+	if alreadyRewound {
 		return
 	}
 	s.Rewind()
@@ -199,23 +197,24 @@ func (s *Stream) gap() {
 	s.mu.Unlock()
 }
 
-// rewindIfStuck rewinds if commands wait and none was applied for a second, or for longer if the cluster is slow.
+// rewindIfStuck rewinds the stream if commands are pending and none has been applied for a second. The limit is
+// longer in a slow cluster.
 func (s *Stream) rewindIfStuck() {
 	s.mu.Lock()
-	stuck := len(s.queue) > 0 && s.clock.Boot()-s.progress > s.timing.Stretch(base.ProgressTimeout)
+	stuck := len(s.queue) > 0 && s.clock.Boot()-s.lastProgress > s.timing.AdjustTimeout(base.ProgressTimeout)
 	s.mu.Unlock()
 	if stuck {
 		s.Rewind()
 	}
 }
 
-// Applied handles an answer that this node's own state has given to a command of this
-// stream. It completes the caller only if the command was executed now. It rewinds after a
-// gap. It returns when the command was first sent.
-func (s *Stream) Applied(a fsm.Answer) (first time.Duration, ok bool) {
+// OnApplied handles the local state machine's answer to a command of this stream. If the command has just been
+// executed, OnApplied calls its callback and returns the time at which it was first sent. If the answer reports a
+// gap, OnApplied rewinds the stream. Other answers are ignored.
+func (s *Stream) OnApplied(a fsm.Answer) (first time.Duration, ok bool) {
 	switch a.Verdict {
 	case stream.Gap:
-		s.gap()
+		s.rewindAfterGap()
 		return 0, false
 	case stream.Next:
 	default:
@@ -229,14 +228,14 @@ func (s *Stream) Applied(a fsm.Answer) (first time.Duration, ok bool) {
 	p := s.popLocked()
 	s.mu.Unlock()
 	p.done(a, nil)
-	s.wake.Poke()
-	return p.first, p.first >= 0
+	s.wake.Notify()
+	return p.firstSent, p.firstSent >= 0
 }
 
-// Restored completes the commands up to last, which a restored snapshot includes,
-// with the answers that the snapshot has. It must be called by the goroutine that applies
-// entries, so that the answers do not change meanwhile.
-func (s *Stream) Restored(last uint64, answer func(n uint64) (stream.Answer, bool)) {
+// OnRestored completes the pending commands that a restored snapshot includes, using the answers stored in the
+// snapshot. last is the highest command number in the snapshot. OnRestored must be called by the goroutine that
+// applies entries, so that the answers do not change meanwhile.
+func (s *Stream) OnRestored(last uint64, answer func(n uint64) (stream.Answer, bool)) {
 	for {
 		s.mu.Lock()
 		if len(s.queue) == 0 || s.queue[0].number > last {
@@ -259,23 +258,23 @@ func (s *Stream) Restored(last uint64, answer func(n uint64) (stream.Answer, boo
 }
 
 // popLocked removes the first command from the queue.
-func (s *Stream) popLocked() *pending {
+func (s *Stream) popLocked() *pendingCommand {
 	p := s.queue[0]
 	s.queue[0] = nil
 	s.queue = s.queue[1:]
-	s.progress = s.clock.Boot()
+	s.lastProgress = s.clock.Boot()
 	s.afterGap = false
 	return p
 }
 
-// Oldest returns when the oldest unapplied command was first sent.
-func (s *Stream) Oldest() (time.Duration, bool) {
+// OldestSendTime returns the time at which the oldest unapplied command was first sent.
+func (s *Stream) OldestSendTime() (time.Duration, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.queue) == 0 || s.queue[0].first < 0 {
+	if len(s.queue) == 0 || s.queue[0].firstSent < 0 {
 		return 0, false
 	}
-	return s.queue[0].first, true
+	return s.queue[0].firstSent, true
 }
 
 // Incarnation returns the live incarnation, or zero.
@@ -293,7 +292,7 @@ func (s *Stream) Counts() (proposed, resent, pending int64) {
 	return s.proposed, s.resent, int64(len(s.queue))
 }
 
-// Forwarder brings commands to the leader. leader.Forwarder is one.
+// Forwarder delivers commands to the leader. leader.Forwarder implements it.
 type Forwarder interface {
 	CanSend() bool
 	SendBundle(ctx context.Context, bundle [][]byte) (*transport.Peer, error)
@@ -301,8 +300,8 @@ type Forwarder interface {
 
 // Run sends the stream to the leader until ctx ends.
 func (s *Stream) Run(ctx context.Context, to Forwarder) {
-	look := time.NewTicker(base.IdleInterval)
-	defer look.Stop()
+	ticker := time.NewTicker(base.IdleInterval)
+	defer ticker.Stop()
 	var last *transport.Peer
 	var connects uint64
 	for {
@@ -310,7 +309,7 @@ func (s *Stream) Run(ctx context.Context, to Forwarder) {
 		case <-ctx.Done():
 			return
 		case <-s.wake:
-		case <-look.C:
+		case <-ticker.C:
 			s.rewindIfStuck()
 			if last != nil && last.Connects() != connects {
 				s.Rewind() // messages on the old connection may be lost
@@ -325,7 +324,7 @@ func (s *Stream) Run(ctx context.Context, to Forwarder) {
 			link, err := to.SendBundle(ctx, bundle)
 			if err != nil {
 				s.Rewind()
-				base.Pause(ctx, base.RetryInterval) // the next try may fail at once as well
+				base.Sleep(ctx, base.RetryInterval) // avoid spinning if the next attempt also fails immediately
 				break
 			}
 			if link != last && link != nil {

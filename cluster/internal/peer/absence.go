@@ -10,18 +10,18 @@ import (
 )
 
 const (
-	absentAfter = 4 * time.Second // longer than a restart, and shorter than two rounds of the survey
-	absentAgain = 10 * time.Minute
+	logAbsenceAfter    = 4 * time.Second // longer than a restart, and shorter than two rounds of the survey
+	logAbsenceInterval = 10 * time.Minute
 )
 
-// absence is a node that has not answered since a request for its report failed.
+// absence tracks how long a node has been unresponsive, starting at the first failed request for its report.
 type absence struct {
-	since, loggedAt time.Duration // boot clock; loggedAt is zero until it is logged
+	since, loggedAt time.Duration // boot clock times; loggedAt is zero until the first warning
 }
 
-// recordSilence records that a node has sent no report, and logs that if it lasts.
-func (p *Peers) recordSilence(node id.Node, why error) {
-	if errors.Is(why, context.Canceled) || p.env.IsEnding() || p.env.Removed.IsSet() || p.view.IsRemoved(node) {
+// recordNoResponse records a failed request for a node's report, and logs a warning if the node stays unresponsive.
+func (p *Peers) recordNoResponse(node id.Node, err error) {
+	if errors.Is(err, context.Canceled) || p.env.IsStopping() || p.env.Removed.IsSet() || p.view.IsRemoved(node) {
 		return
 	}
 	now := p.env.Clock.Boot()
@@ -30,22 +30,22 @@ func (p *Peers) recordSilence(node id.Node, why error) {
 	if !known {
 		a.since = now
 	}
-	due := now-a.since >= absentAfter && (a.loggedAt == 0 || now-a.loggedAt >= absentAgain)
+	due := now-a.since >= logAbsenceAfter && (a.loggedAt == 0 || now-a.loggedAt >= logAbsenceInterval)
 	if due {
 		a.loggedAt = now
 	}
 	p.absent[node] = a
 	p.mu.Unlock()
-	if op := new(net.OpError); errors.As(why, &op) {
-		why = op.Err // without the advice, which is for an address that was typed
+	if op := new(net.OpError); errors.As(err, &op) {
+		err = op.Err // strip the advice, which is meant for addresses typed by an operator
 	}
 	if due {
-		p.env.Log.Warn(p.view.NameOf(node)+" does not answer", "at", p.Address(node), "for", (now - a.since).Round(time.Second), "why", why)
+		p.env.Log.Warn(p.view.NameOf(node)+" does not answer", "at", p.Address(node), "for", (now - a.since).Round(time.Second), "why", err)
 	}
 }
 
-// recordAnswer records that a node has answered a call, and logs the end of its absence.
-func (p *Peers) recordAnswer(node id.Node) {
+// recordResponse records that a node has answered a call, and logs the end of its absence.
+func (p *Peers) recordResponse(node id.Node) {
 	now := p.env.Clock.Boot()
 	p.mu.Lock()
 	p.answeredAt[node] = now

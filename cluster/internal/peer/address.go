@@ -20,39 +20,41 @@ import (
 
 const (
 	nextAddressAfter = 200 * time.Millisecond // how long a dial may take before the node's next address is tried as well
-	addressesKey     = "moniker.addresses"    // where the store has the addresses at which nodes last answered
-	ipsKey           = "moniker.ips"          // and the IP addresses; release 0.3.0 accepts no further field at addressesKey
+	addressesKey     = "moniker.addresses"    // stable store key for the addresses at which nodes last responded
+	ipsKey           = "moniker.ips"          // stable store key for the nodes' IP addresses; separate because release 0.3.0 rejects extra fields under addressesKey
 
-	// ipTimeout limits a dial to a remembered IP address, so that a dead one does not delay the next try of the
-	// name. An empty node at that name listens for only 2 s whether a cluster dials it.
+	// ipTimeout limits a dial to a cached IP address, so that a dead address does not delay the next attempt by host
+	// name. A new, empty node at that host name waits only 2 s to see whether an existing cluster dials it.
 	ipTimeout = 1500 * time.Millisecond
 )
 
-// MaxNodes bounds the lists of nodes that other nodes can make grow.
+// MaxNodes limits the length of node lists that grow with input from peers.
 const MaxNodes = 256
 
-// addressBook knows where the other nodes are. It has three sources, and each can be out of date:
+// addressBook tracks the addresses of the other nodes. It has three sources, each of which can be out of date:
 //
-//   - where a node last answered, which is stored, because the next process may have no other source;
-//   - the state, which after a start is that of the last snapshot until there is a leader;
-//   - raft's configuration, which the leader changes only after the node has registered.
+//   - The address at which a node last responded. It is persisted, because there may be no other source after a
+//     restart.
+//   - The replicated state. After a restart, it is only as new as the last snapshot until there is a leader.
+//   - Raft's configuration. The leader updates it only after the node has registered.
 //
-// So a dial tries all of them. Last it tries the IP address at which the node has answered, because DNS may
-// be down or wrong. The book never takes the state's lock, because raft asks it for every message.
+// A dial therefore tries all three. As a last resort it tries the IP address at which the node last responded,
+// because DNS may be down or wrong. The address book never takes the state lock, because raft consults it for every
+// message.
 type addressBook struct {
-	member  func(id.Node) (member.Member, bool) // from the state
+	member  func(id.Node) (member.Member, bool) // looks up a member in the replicated state
 	servers func() []raft.Server                // raft's newest configuration
 	connect func(ctx context.Context, proto, addr string, want id.Node) (*transport.Conn, error)
 	stable  raft.StableStore
-	changed base.Signal // receives when found and ips are to be stored
+	changed base.Signal // signaled when the verified or ips map needs to be saved
 
-	mu    sync.Mutex
-	found map[id.Node]string // where each node last answered
-	ips   map[id.Node]string // the same as IP address and port
+	mu       sync.Mutex
+	verified map[id.Node]string // the address at which each node last responded
+	ips      map[id.Node]string // the resolved IP address and port at which each node last responded
 }
 
-// recorded returns a node's addresses in the state and in raft's configuration.
-func (b *addressBook) recorded(node id.Node) (all []string) {
+// replicatedAddresses returns a node's addresses in the state and in raft's configuration.
+func (b *addressBook) replicatedAddresses(node id.Node) (all []string) {
 	if m, ok := b.member(node); ok && m.Role != member.Removed {
 		all = append(all, m.Peer)
 	}
@@ -64,58 +66,58 @@ func (b *addressBook) recorded(node id.Node) (all []string) {
 	return all
 }
 
-// all returns the addresses at which a node may be, the likeliest first.
-func (b *addressBook) all(node id.Node) []string {
-	all := b.recorded(node)
+// candidateAddresses returns all known addresses of a node, the most likely first.
+func (b *addressBook) candidateAddresses(node id.Node) []string {
+	all := b.replicatedAddresses(node)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if addr, ok := b.found[node]; ok {
+	if addr, ok := b.verified[node]; ok {
 		all = slices.Insert(slices.DeleteFunc(all, func(a string) bool { return a == addr }), 0, addr)
 	}
 	return all
 }
 
-// likeliest returns the address of a node, or "" if none is known.
-func (b *addressBook) likeliest(node id.Node) string {
-	if all := b.all(node); len(all) > 0 {
+// bestAddress returns the most likely address of a node, or "" if none is known.
+func (b *addressBook) bestAddress(node id.Node) string {
+	if all := b.candidateAddresses(node); len(all) > 0 {
 		return all[0]
 	}
 	return ""
 }
 
-// answeredAt records that a node has proven its key at an address. It reports whether the node
-// was expected elsewhere.
-func (b *addressBook) answeredAt(node id.Node, addr string) (moved bool) {
-	moved = b.likeliest(node) != addr
+// recordAddress records that a node has authenticated at addr. It reports whether the node was expected at a
+// different address.
+func (b *addressBook) recordAddress(node id.Node, addr string) (moved bool) {
+	moved = b.bestAddress(node) != addr
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if _, known := b.found[node]; len(addr) > member.MaxAddr || (!known && len(b.found) >= MaxNodes) {
+	if _, known := b.verified[node]; len(addr) > member.MaxAddr || (!known && len(b.verified) >= MaxNodes) {
 		return false
 	}
-	if b.found[node] != addr {
-		b.found[node] = addr
-		b.changed.Poke()
+	if b.verified[node] != addr {
+		b.verified[node] = addr
+		b.changed.Notify()
 	}
 	return moved
 }
 
-// forget deletes where a removed node has answered.
+// forget deletes the cached addresses of a removed node.
 func (b *addressBook) forget(node id.Node) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	delete(b.found, node)
+	delete(b.verified, node)
 	delete(b.ips, node)
 }
 
-// route is one way to a node.
+// route is one address to try when dialing a node.
 type route struct {
 	addr string
-	isIP bool // addr is from ips
+	isIP bool // addr is a cached IP address from addressBook.ips
 }
 
-// routes returns the ways to a node, the likeliest first.
+// routes returns the routes to a node, the most likely first.
 func (b *addressBook) routes(node id.Node) (routes []route) {
-	all := b.all(node)
+	all := b.candidateAddresses(node)
 	for _, addr := range all {
 		routes = append(routes, route{addr: addr})
 	}
@@ -127,17 +129,18 @@ func (b *addressBook) routes(node id.Node) (routes []route) {
 	return routes
 }
 
-// recordIP records the IP address of a node that is in found.
+// recordIP caches a node's IP address. It does nothing unless the node has a verified address.
 func (b *addressBook) recordIP(node id.Node, ip string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if _, known := b.found[node]; known && b.ips[node] != ip {
+	if _, known := b.verified[node]; known && b.ips[node] != ip {
 		b.ips[node] = ip
-		b.changed.Poke()
+		b.changed.Notify()
 	}
 }
 
-// dial connects to a node by the first route on which it answers. The error is that of the likeliest route.
+// dial connects to a node over the first route that works. If all routes fail, it returns the error of the most
+// likely route.
 func (b *addressBook) dial(ctx context.Context, proto string, node id.Node) (*transport.Conn, error) {
 	routes := b.routes(node)
 	if len(routes) == 0 {
@@ -152,14 +155,15 @@ func (b *addressBook) dial(ctx context.Context, proto string, node id.Node) (*tr
 		return b.connect(ctx, proto, r.addr, node)
 	})
 	if err == nil && !taken.isIP {
-		b.answeredAt(node, taken.addr)
+		b.recordAddress(node, taken.addr)
 		b.recordIP(node, conn.RemoteAddr().String())
 	}
 	return conn, err
 }
 
-// dialFirst returns the first connection that any route gives, or the error of the first route. Each route is
-// tried when the one before has failed, or has taken nextAddressAfter.
+// dialFirst dials the routes with staggered starts and returns the first connection that succeeds. Each dial starts
+// when the previous dial has failed or has taken nextAddressAfter. If all fail, dialFirst returns the first route's
+// error.
 func dialFirst(ctx context.Context, routes []route, connect func(context.Context, route) (*transport.Conn, error)) (*transport.Conn, route, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -193,17 +197,17 @@ func dialFirst(ctx context.Context, routes []route, connect func(context.Context
 	return conns[first], routes[first], nil
 }
 
-// load reads where the nodes answered in earlier processes.
+// load reads the saved addresses from the stable store.
 func (b *addressBook) load() error {
-	b.found = map[id.Node]string{}
+	b.verified = map[id.Node]string{}
 	b.ips = map[id.Node]string{}
 	read := func(key string, into map[id.Node]string) error {
-		return ReadByNode(b.stable, key, func(node id.Node, d *wire.Decoder) { into[node] = d.String(member.MaxAddr) })
+		return ReadPerNodeValues(b.stable, key, func(node id.Node, d *wire.Decoder) { into[node] = d.String(member.MaxAddr) })
 	}
-	return errors.Join(read(addressesKey, b.found), read(ipsKey, b.ips))
+	return errors.Join(read(addressesKey, b.verified), read(ipsKey, b.ips))
 }
 
-// save writes b.found or b.ips to its key.
+// save writes addresses, which is b.verified or b.ips, to the stable store under key.
 func (b *addressBook) save(key string, addresses map[id.Node]string) error {
 	var e wire.Encoder
 	b.mu.Lock()
@@ -215,16 +219,16 @@ func (b *addressBook) save(key string, addresses map[id.Node]string) error {
 	return b.stable.Set([]byte(key), e.Bytes())
 }
 
-// ReadByNode reads a list from the store in which each node's id is followed by a value. value
-// decodes that. A missing key is an empty list.
-func ReadByNode(stable raft.StableStore, key string, value func(id.Node, *wire.Decoder)) error {
+// ReadPerNodeValues reads a list of (node id, value) pairs from the stable store, calling decodeValue for each pair.
+// A missing key is treated as an empty list.
+func ReadPerNodeValues(stable raft.StableStore, key string, decodeValue func(id.Node, *wire.Decoder)) error {
 	b, err := stable.Get([]byte(key))
-	if err != nil && err.Error() != raftboltdb.ErrKeyNotFound.Error() { // raft's in-memory store has no sentinel for it
+	if err != nil && err.Error() != raftboltdb.ErrKeyNotFound.Error() { // compared by text, because raft's in-memory store has no sentinel error for a missing key
 		return fmt.Errorf("read the store: %w", err)
 	}
 	d := wire.NewDecoder(b)
 	for d.Left() > 0 && d.Err() == nil {
-		value(id.Node(d.String(MaxFingerprint)), d)
+		decodeValue(id.Node(d.String(MaxFingerprint)), d)
 	}
 	if d.Err() != nil {
 		return fmt.Errorf("read what this node knows of other nodes: %w", d.Err())

@@ -16,14 +16,14 @@ import (
 	"moniker/transport"
 )
 
-// Packets to the addresses at which the node is not get lost, so a dial there never ends by itself.
+// Packets to the wrong addresses are dropped, so dials to those addresses hang until they are canceled.
 func TestDialFindsANodeAtEachOfItsAddresses(t *testing.T) {
 	for _, at := range []string{"found", "state", "raft", "elsewhere"} {
 		synctest.Test(t, func(t *testing.T) {
 			b := &addressBook{
-				found:  map[id.Node]string{},
-				ips:    map[id.Node]string{},
-				member: func(id.Node) (member.Member, bool) { return member.Member{Peer: "state", Role: member.Voter}, true },
+				verified: map[id.Node]string{},
+				ips:      map[id.Node]string{},
+				member:   func(id.Node) (member.Member, bool) { return member.Member{Peer: "state", Role: member.Voter}, true },
 				servers: func() []raft.Server {
 					return []raft.Server{{ID: "n", Address: "raft"}, {ID: "other", Address: "elsewhere"}}
 				},
@@ -36,10 +36,10 @@ func TestDialFindsANodeAtEachOfItsAddresses(t *testing.T) {
 					return &transport.Conn{Conn: near}, nil
 				},
 			}
-			if !b.answeredAt("n", "found") || b.answeredAt("n", "found") {
+			if !b.recordAddress("n", "found") || b.recordAddress("n", "found") {
 				t.Error("a move is not reported once")
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), base.AskTimeout)
+			ctx, cancel := context.WithTimeout(t.Context(), base.RPCTimeout)
 			defer cancel()
 			began := time.Now()
 			_, err := b.dial(ctx, Proto, "n")
@@ -48,15 +48,16 @@ func TestDialFindsANodeAtEachOfItsAddresses(t *testing.T) {
 				if err == nil || err.Error() != "found" {
 					t.Errorf("a node that is at none of its addresses: %v", err)
 				}
-			case err != nil || b.likeliest("n") != at || time.Since(began) == base.AskTimeout:
-				t.Errorf("a node at %q is expected at %q after %v: %v", at, b.likeliest("n"), time.Since(began), err)
+			case err != nil || b.bestAddress("n") != at || time.Since(began) == base.RPCTimeout:
+				t.Errorf("a node at %q is expected at %q after %v: %v", at, b.bestAddress("n"), time.Since(began), err)
 			}
 		})
 	}
 }
 
-// A node that comes back at another IP address is found only by its name.
-func TestDeadIPAddressDelaysTheNextDialBriefly(t *testing.T) {
+// A node that restarts with a new IP address can be found only by host name, so its old IP address must not block
+// retries for long.
+func TestDialToDeadCachedIPTimesOutQuickly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		unknown := errors.New("no such host")
 		b := &addressBook{

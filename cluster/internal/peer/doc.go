@@ -1,15 +1,15 @@
-// Package peer talks to the other nodes: where they are, the connections to them, and the calls and
-// one-way messages on those connections. Raft's own messages use only Dial.
+// Package peer handles communication with the other nodes. It tracks their addresses, manages the connections, and
+// carries calls and one-way messages. Raft uses only Dial and has its own message protocol.
 //
-// Other parts register a handler for their kind of message with Handle or HandleOneway, and send
-// with Call or Send. The one message that this package answers itself is the Report.
+// Other components register a handler for a message kind with Handle or HandleOneway, and send messages with Call or
+// Send. This package itself handles only MsgReport.
 //
 // # Invariants
 //
-//   - The numbers of the kinds are append-only, and Decode ignores added fields at the end. A node
-//     drops a one-way message of an unknown kind, and answers such a call with an error, which the
-//     caller gets as a transport.RemoteError.
-//   - A connection to a node is used only after that node has proven its key. An address is a hint.
-//   - A removed node may only ask for a report, and whether this node can succeed it as leader.
-//   - Finding an address never waits for the state's lock, because raft asks for every message.
+//   - Message kinds are never renumbered, and Decode ignores unknown trailing fields. A node drops a one-way message
+//     of an unknown kind. It responds to a call of an unknown kind with an error, which the caller gets as a
+//     transport.RemoteError.
+//   - A connection is used only after the peer has authenticated with its key. An address is only a hint.
+//   - A removed node may send only MsgReport and MsgElectable.
+//   - Address lookups never wait for the state lock, because raft looks up an address for every message.
 package peer

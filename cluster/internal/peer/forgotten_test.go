@@ -12,20 +12,20 @@ import (
 	"moniker/transport"
 )
 
-// Raft's last index is zero here, as it is for a moment when a new node has restored its first snapshot
-// or stored its first entries. A member that lags refuses the node meanwhile.
-func TestNewNodeDoesNotTakeALaggingMemberForItsRemoval(t *testing.T) {
+// A lagging member refuses a new node whose raft still reports a last index of zero. Raft does that briefly after the
+// node has restored its first snapshot or stored its first entries.
+func TestRefusalByLaggingMemberDoesNotImplyRemoval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, log := replica.New(fake.Env("me", fake.NewClock())), raft.NewInmemStore()
 		n, v := fake.NewLog(t, m, "me"), view.New("me", m, log)
 		v.SetRaft(fake.Raft(t, "me"))
-		if wasForgotten(v, transport.StrangerError{AbsentAt: n.Index}) {
+		if refusalImpliesRemoval(v, transport.StrangerError{AbsentAt: n.Index}) {
 			t.Error("the entries of its state do not count")
 		}
-		if err := log.StoreLog(&raft.Log{Index: 10}); err != nil || wasForgotten(v, transport.StrangerError{AbsentAt: 10}) {
+		if err := log.StoreLog(&raft.Log{Index: 10}); err != nil || refusalImpliesRemoval(v, transport.StrangerError{AbsentAt: 10}) {
 			t.Error("the entries of its store do not count", err)
 		}
-		if !wasForgotten(v, transport.StrangerError{AbsentAt: 11}) {
+		if !refusalImpliesRemoval(v, transport.StrangerError{AbsentAt: 11}) {
 			t.Error("a member that is ahead of it is not believed")
 		}
 	})

@@ -8,30 +8,31 @@ import (
 // Proto is the name of the protocol in the TLS handshake.
 const Proto = "moniker-node/1"
 
-// Kind says what a message between nodes is.
+// Kind identifies the type of a message between nodes.
 type Kind byte
 
-// Kinds of messages, with the package that answers each. The numbers are append-only.
+// Message kinds. Each comment starts with the package that handles the message. Existing values must never be
+// renumbered.
 const (
-	MsgStream    Kind = iota + 1 // leader, one-way: commands of a stream
-	MsgUrgent                    // leader, one-way: a command outside of streams
-	MsgRead                      // leader: returns the index to read at
+	MsgStream    Kind = iota + 1 // leader: one-way; carries commands of a stream
+	MsgUrgent                    // leader: one-way; carries a command that is not part of a stream
+	MsgRead                      // leader: returns the read index
 	MsgReport                    // peer: returns a Report
-	MsgLead                      // leader: makes the node with this id lead; returns one byte
+	MsgLead                      // leader: transfers leadership to the given node; returns a status byte
 	MsgHash                      // integrity: returns the rolling hash at an entry
 	MsgMember                    // roster: returns 1 if the node with this id is a member, else 0
-	MsgFind                      // membership, with the caller's process and address: returns whereabouts
-	MsgSecrets                   // secrets, with what the caller has: returns newer secrets
-	MsgRows                      // archiver, with two versions: returns a page of the rows between them
-	MsgDigest                    // archiver, likewise: returns their digest
-	MsgSuspect                   // failover, with a term: returns whether its leader seems gone, and how new the log is
-	MsgCallBack                  // leader, with a limit in milliseconds: returns whether the node's commands and renewals reach the caller
+	MsgFind                      // membership: takes the caller's process id and address; returns the known member addresses
+	MsgSecrets                   // secrets: takes the versions of the caller's secrets; returns any newer secrets
+	MsgRows                      // archiver: takes two versions; returns a page of the rows between them
+	MsgDigest                    // archiver: takes two versions; returns the digest of the rows between them
+	MsgSuspect                   // failover: takes a term; returns whether its leader seems to have failed, and the receiver's last log entry
+	MsgCallBack                  // leader: takes a timeout in milliseconds; returns whether the receiver's commands and renewals can reach the caller
 	MsgElectable                 // leader: returns whether the node may lead and can dial a majority
 )
 
 // Limits of fields, in bytes.
 const (
-	MaxFingerprint = 128 // of a node or a CA
+	MaxFingerprint = 128 // fingerprint of a node or a CA
 	MaxRelease     = 128
 	MaxSecret      = 64 << 10 // a key or a certificate
 )
@@ -50,7 +51,7 @@ func Decode(b []byte, m wire.Coded) error {
 	return d.Err()
 }
 
-// CodeSecrets codes keys and certificates. An empty one is read as nil.
+// CodeSecrets encodes or decodes keys and certificates. An empty value decodes as nil.
 func CodeSecrets(x *wire.Coder, secrets ...*[]byte) {
 	for _, b := range secrets {
 		s := string(*b)
@@ -61,7 +62,7 @@ func CodeSecrets(x *wire.Coder, secrets ...*[]byte) {
 	}
 }
 
-// CodeCA codes the version of a CA.
+// CodeCA encodes or decodes the version of a CA.
 func CodeCA(x *wire.Coder, v *transport.CAVersion) {
 	wire.Uint(x, &v.Generation)
 	wire.String(x, &v.Fingerprint, MaxFingerprint)

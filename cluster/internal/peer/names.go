@@ -9,21 +9,21 @@ import (
 	"moniker/fsm/wire"
 )
 
-// namesKey is where the store has the names of the nodes. A node that starts without a snapshot has no other
-// source until there is a leader, and that is when its operator reads who is missing.
+// namesKey is the stable store key for the names of the nodes. A node that starts without a snapshot has no other
+// source of names until there is a leader. That is exactly when the operator needs the log to name the missing nodes.
 const namesKey = "moniker.names"
 
-// MembersChanged must be called when the state may have new members. It does not block.
-func (p *Peers) MembersChanged() { p.newMembers.Poke() }
+// OnMembersChanged must be called when the state may have new members. It does not block.
+func (p *Peers) OnMembersChanged() { p.newMembers.Notify() }
 
 func loadNames(stable raft.StableStore, v *view.View) error {
 	names := map[id.Node]string{}
-	err := ReadByNode(stable, namesKey, func(node id.Node, d *wire.Decoder) { names[node] = d.String(member.MaxName) })
+	err := ReadPerNodeValues(stable, namesKey, func(node id.Node, d *wire.Decoder) { names[node] = d.String(member.MaxName) })
 	v.SetStoredNames(names)
 	return err
 }
 
-// saveNames writes the names of the members, unless the store has them.
+// saveNames writes the members' names to the stable store if they have changed.
 func saveNames(stable raft.StableStore, v *view.View) error {
 	var e wire.Encoder
 	for _, node := range v.Nodes() {

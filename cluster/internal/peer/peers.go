@@ -17,27 +17,27 @@ import (
 	"moniker/transport"
 )
 
-// Hooks connect Peers with the parts that know what a report has. They must not block.
+// Hooks connect Peers to the components that produce and consume reports. They must not block.
 type Hooks struct {
-	Own   func() Report         // returns this node's report
-	Heard func(id.Node, Report) // is called with each report of another node
+	LocalReport    func() Report         // returns this node's report
+	ReportReceived func(id.Node, Report) // called with each report received from another node
 }
 
-// Peers has the connections to the other nodes. Its methods are safe for concurrent use, but hooks and
-// handlers must be set before the port runs.
+// Peers manages the connections to the other nodes. Its methods are safe for concurrent use, but hooks and handlers
+// must be set before the port runs.
 type Peers struct {
 	Hooks Hooks
 
-	env     *base.Env
-	view    *view.View
-	timing  *timing.Timing
-	port    *transport.Port
-	book    *addressBook
-	calls   map[Kind]Handler
-	oneways map[Kind]func(from id.Node, payload []byte)
-	shutOut atomic.Bool
+	env               *base.Env
+	view              *view.View
+	timing            *timing.Timing
+	port              *transport.Port
+	book              *addressBook
+	calls             map[Kind]Handler
+	oneways           map[Kind]func(from id.Node, payload []byte)
+	rejectedAsRemoved atomic.Bool
 
-	newMembers base.Signal // receives when the names are to be stored
+	newMembers base.Signal // signaled when the node names need to be saved
 
 	mu         sync.Mutex
 	open       map[linkKey]*transport.Peer
@@ -46,16 +46,17 @@ type Peers struct {
 	absent     map[id.Node]absence
 }
 
-// Handler answers a call of another node. The caller gets the text of an error.
+// Handler handles a call from another node. If it returns an error, the caller receives the error's text.
 type Handler func(ctx context.Context, from id.Node, payload []byte) ([]byte, error)
 
 type linkKey struct {
-	node id.Node
-	addr string // a connection is replaced when the node moves
-	own  Kind   // renewals and pages of the archive have connections of their own, so that no message waits behind a long one
+	node          id.Node
+	addr          string // a connection is replaced when the node moves
+	dedicatedKind Kind   // set for renewals and archive pages, which use dedicated connections to avoid head-of-line blocking
 }
 
-// New serves Proto on the port. It reads where the nodes answered in earlier processes from stable.
+// New returns a Peers that serves Proto on the port. It loads the saved node addresses and names from the stable
+// store.
 func New(env *base.Env, v *view.View, t *timing.Timing, port *transport.Port, stable raft.StableStore) (*Peers, error) {
 	p := &Peers{
 		env: env, view: v, timing: t, port: port, calls: map[Kind]Handler{}, oneways: map[Kind]func(id.Node, []byte){},
@@ -69,10 +70,11 @@ func New(env *base.Env, v *view.View, t *timing.Timing, port *transport.Port, st
 	return p, errors.Join(p.book.load(), loadNames(stable, v))
 }
 
-// Handle makes h answer the calls of a kind.
+// Handle registers h as the handler for calls of the given kind.
 func (p *Peers) Handle(kind Kind, h Handler) { p.calls[kind] = h }
 
-// HandleOneway makes h receive the one-way messages of a kind, in order. h must not block.
+// HandleOneway registers h as the handler for one-way messages of the given kind. h receives the messages in order
+// and must not block.
 func (p *Peers) HandleOneway(kind Kind, h func(from id.Node, payload []byte)) { p.oneways[kind] = h }
 
 func (p *Peers) serveCall(ctx context.Context, from string, kind byte, payload []byte) ([]byte, error) {
@@ -94,13 +96,13 @@ func (p *Peers) serveOneway(_ context.Context, from string, kind byte, payload [
 
 // Call sends a message to another node and returns its answer.
 func (p *Peers) Call(ctx context.Context, node id.Node, kind Kind, payload []byte) ([]byte, error) {
-	link, err := p.link(node, kind)
+	link, err := p.getOrCreateLink(node, kind)
 	if err != nil {
 		return nil, err
 	}
 	answer, err := link.Call(ctx, byte(kind), payload)
 	if err == nil {
-		p.recordAnswer(node)
+		p.recordResponse(node)
 	}
 	return answer, err
 }
@@ -108,16 +110,16 @@ func (p *Peers) Call(ctx context.Context, node id.Node, kind Kind, payload []byt
 // Send sends a one-way message to another node, and returns the link that it has used. The message
 // may be lost when the link connects again.
 func (p *Peers) Send(ctx context.Context, node id.Node, kind Kind, payload []byte) (*transport.Peer, error) {
-	link, err := p.link(node, kind)
+	link, err := p.getOrCreateLink(node, kind)
 	if err != nil {
 		return nil, err
 	}
 	return link, link.Send(ctx, byte(kind), payload)
 }
 
-// Reaches reports whether another node answers on the connection that messages of a kind use.
-func (p *Peers) Reaches(ctx context.Context, node id.Node, kind Kind) bool {
-	link, err := p.link(node, kind)
+// CanReach reports whether the node responds on the connection used for messages of the given kind.
+func (p *Peers) CanReach(ctx context.Context, node id.Node, kind Kind) bool {
+	link, err := p.getOrCreateLink(node, kind)
 	if err != nil {
 		return false
 	}
@@ -125,12 +127,12 @@ func (p *Peers) Reaches(ctx context.Context, node id.Node, kind Kind) bool {
 	return err == nil
 }
 
-// link returns the connection to a node. If the address has changed, link closes the old connection
-// and makes a new one.
-func (p *Peers) link(node id.Node, kind Kind) (*transport.Peer, error) {
+// getOrCreateLink returns the connection to a node for the given message kind. If the node's address has changed, it
+// closes the old connection and creates a new one.
+func (p *Peers) getOrCreateLink(node id.Node, kind Kind) (*transport.Peer, error) {
 	k := linkKey{node: node, addr: p.Address(node)}
 	if kind == MsgUrgent || kind == MsgRows {
-		k.own = kind
+		k.dedicatedKind = kind
 	}
 	if k.addr == "" {
 		return nil, base.ErrNoAddress
@@ -167,8 +169,8 @@ func (p *Peers) Close() {
 	}
 }
 
-// SinceAnswer returns how long ago a node last answered a call. ok is false if it never has.
-func (p *Peers) SinceAnswer(node id.Node) (since time.Duration, ok bool) {
+// TimeSinceLastResponse returns how long ago a node last answered a call. ok is false if it never has.
+func (p *Peers) TimeSinceLastResponse(node id.Node) (since time.Duration, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	at, ok := p.answeredAt[node]
@@ -180,29 +182,31 @@ func (p *Peers) Address(node id.Node) string {
 	if node == p.env.Self {
 		return p.env.Peer
 	}
-	return p.book.likeliest(node)
+	return p.book.bestAddress(node)
 }
 
-// Addresses returns the addresses at which a node may be, the likeliest first. For this node they are
-// those that the cluster has recorded.
-func (p *Peers) Addresses(node id.Node) []string { return p.book.all(node) }
+// Addresses returns all known addresses of a node, the most likely first. For the local node, it returns the
+// addresses that the cluster has on record.
+func (p *Peers) Addresses(node id.Node) []string { return p.book.candidateAddresses(node) }
 
-// FoundAt records that a node has proven its key at an address. It reports whether the node was
-// expected elsewhere.
-func (p *Peers) FoundAt(node id.Node, addr string) (moved bool) { return p.book.answeredAt(node, addr) }
+// RecordAddress records that a node has authenticated at addr. It reports whether the node was expected at a
+// different address.
+func (p *Peers) RecordAddress(node id.Node, addr string) (moved bool) {
+	return p.book.recordAddress(node, addr)
+}
 
-// Forget deletes where a removed node has answered.
+// Forget deletes the cached addresses of a removed node.
 func (p *Peers) Forget(node id.Node) { p.book.forget(node) }
 
-// KeepAddresses stores each change of an address or of the names at once, until ctx ends. write is
-// store.Store.Write, whose error ends the node.
-func (p *Peers) KeepAddresses(ctx context.Context, write func(what string, write func() error) error) {
+// PersistAddresses saves the nodes' addresses and names whenever they change, until ctx ends. write must be
+// store.Store.Write, which stops the node on an error.
+func (p *Peers) PersistAddresses(ctx context.Context, write func(what string, write func() error) error) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-p.book.changed:
-			_ = write("save where other nodes are", func() error { return p.book.save(addressesKey, p.book.found) })
+			_ = write("save where other nodes are", func() error { return p.book.save(addressesKey, p.book.verified) })
 			_ = write("save the IP addresses of other nodes", func() error { return p.book.save(ipsKey, p.book.ips) })
 		case <-p.newMembers:
 			_ = write("save the names of the nodes", func() error { return saveNames(p.book.stable, p.view) })
@@ -215,26 +219,26 @@ func (p *Peers) Dial(ctx context.Context, proto string, node id.Node) (*transpor
 	return p.book.dial(ctx, proto, node)
 }
 
-// DialAt connects to the node want at an address, or to any member if want is empty. If the other node
-// answers that this one was removed, DialAt believes it, because the other has proven to be a member. A
-// removed node may have no other way to learn it, because it is not sent the entry with its removal.
+// DialAt connects to addr and checks that the peer's id equals want. If want is empty, any member is accepted. If the
+// peer responds that this node was removed, DialAt trusts it, because the peer has authenticated as a member. A
+// removed node may have no other way to find out, because it is not sent the entry that removes it.
 func (p *Peers) DialAt(ctx context.Context, proto, addr string, want id.Node) (*transport.Conn, error) {
 	conn, err := p.port.Dial(ctx, proto, addr, string(want))
-	if errors.Is(err, transport.ErrRemoved) || wasForgotten(p.view, err) {
-		p.shutOut.Store(true)
+	if errors.Is(err, transport.ErrRemoved) || refusalImpliesRemoval(p.view, err) {
+		p.rejectedAsRemoved.Store(true)
 		p.env.Removed.Set()
 	}
 	return conn, err
 }
 
-// IsShutOut reports whether a member has refused this node as removed. Raft's configuration there does
-// not have this node then.
-func (p *Peers) IsShutOut() bool { return p.shutOut.Load() }
+// WasRejectedAsRemoved reports whether a member has refused a connection because this node was removed. This implies
+// that the member's raft configuration no longer includes this node.
+func (p *Peers) WasRejectedAsRemoved() bool { return p.rejectedAsRemoved.Load() }
 
-// wasForgotten reports whether a refusal shows that this node was removed and forgotten. The
-// other node has applied more than this node's log has, including the entry that added this
-// node, and still does not know it.
-func wasForgotten(v *view.View, refusal error) bool {
-	var stranger transport.StrangerError
-	return errors.As(refusal, &stranger) && v.Raft() != nil && v.HasJoined() && stranger.AbsentAt > v.NewestEntry()
+// refusalImpliesRemoval reports whether a peer's refusal proves that this node was removed and its member record
+// purged. That is the case if the peer does not know this node despite having applied entries beyond the end of this
+// node's log, and therefore the entry that added this node.
+func refusalImpliesRemoval(v *view.View, refusal error) bool {
+	var unknown transport.StrangerError
+	return errors.As(refusal, &unknown) && v.Raft() != nil && v.HasJoined() && unknown.AbsentAt > v.LastIndex()
 }

@@ -19,14 +19,14 @@ import (
 	"moniker/transport"
 )
 
-func TestRemovedNodeGetsReportsAndNothingElse(t *testing.T) {
+func TestRemovedNodeMayOnlyRequestReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, ports := fake.Ports(t, 2)
 		caller, callee := id.Node(ports[0].ID()), id.Node(ports[1].ID())
 		m := replica.New(fake.Env("me", fake.NewClock()))
 		log := fake.NewLog(t, m, "me")
 		log.Register("me", 1)
-		log.Add(1, caller, member.Voter)
+		log.AddMember(1, caller, member.Voter)
 		var peers [2]*Peers
 		for i, port := range ports {
 			self := id.Node(port.ID())
@@ -35,7 +35,7 @@ func TestRemovedNodeGetsReportsAndNothingElse(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer p.Close()
-			p.Hooks = Hooks{Own: func() Report { return Report{Term: 9} }, Heard: func(id.Node, Report) {}}
+			p.Hooks = Hooks{LocalReport: func() Report { return Report{Term: 9} }, ReportReceived: func(id.Node, Report) {}}
 			peers[i] = p
 		}
 		received := make(chan id.Node, 9)
@@ -47,7 +47,7 @@ func TestRemovedNodeGetsReportsAndNothingElse(t *testing.T) {
 		if _, err := p.Call(t.Context(), callee, MsgHash, nil); err != base.ErrNoAddress {
 			t.Errorf("a node without an address: %v", err)
 		}
-		p.FoundAt(callee, "host1:1")
+		p.RecordAddress(callee, "host1:1")
 		if _, err := p.Call(t.Context(), callee, MsgSecrets+1, nil); !errors.As(err, new(*transport.RemoteError)) {
 			t.Errorf("a call of a later release: %v", err)
 		}
@@ -59,7 +59,7 @@ func TestRemovedNodeGetsReportsAndNothingElse(t *testing.T) {
 			if r, err := p.Report(t.Context(), callee); err != nil || r.Term != 9 {
 				t.Errorf("removed %v: the report is %+v, %v", removed, r, err)
 			}
-			for _, kind := range []Kind{MsgStream, MsgHash} { // the second is no one-way message
+			for _, kind := range []Kind{MsgStream, MsgHash} { // MsgHash is not a one-way kind, so it is dropped
 				if _, err := p.Send(t.Context(), callee, kind, nil); err != nil {
 					t.Fatal(err)
 				}
@@ -73,18 +73,18 @@ func TestRemovedNodeGetsReportsAndNothingElse(t *testing.T) {
 	})
 }
 
-func TestRaftsMessagesNeedNoLockOfTheState(t *testing.T) {
+func TestAddressLookupDoesNotTakeStateLock(t *testing.T) {
 	env := fake.Env("me", fake.NewClock())
 	m := replica.New(env)
 	log := fake.NewLog(t, m, "me")
 	log.Register("me", 1)
-	log.Add(1, "other", member.Voter)
+	log.AddMember(1, "other", member.Voter)
 	_, ports := fake.Ports(t, 1)
 	p, err := New(env, view.New("me", m, nil), timing.New(), ports[0], raft.NewInmemStore())
 	if err != nil {
 		t.Fatal(err)
 	}
-	fake.WhileLocked(m, func() {
+	fake.RunWhileStateLocked(m, func() {
 		if addr := p.Address("other"); addr != "other:1" {
 			t.Fatalf("raft dials %q", addr)
 		}

@@ -14,28 +14,28 @@ import (
 	"moniker/transport"
 )
 
-// Report is what a node says of itself. Nodes of release 0.1.0 send the short form, which ends after
-// Leader, and refuse any other. They ignore the request's payload, so a node that understands the long
-// form asks with wantLong.
+// Report is the status that a node reports about itself. Nodes of release 0.1.0 send and accept only the short form,
+// which ends after Leader. They ignore the request payload, so newer nodes send wantLong as the payload to request
+// the long form.
 type Report struct {
 	Applied  id.Index
 	Sessions uint64
 	Term     uint64
 	Leader   id.Node
 	Release  string
-	Level    uint64 // the newest feature level that the node knows
-	Process  uint64 // the node's process; zero if it does not say
-	Write    uint64 // microseconds that a write to its disk typically takes; zero if it is not known
-	Wall     int64  // its clock, in milliseconds of Unix time; zero if it is not known
-	Admits   bool   // it has the key of the CA
-	HostKeys uint64 // the version of its SSH host keys
+	Level    uint64 // the highest feature level that the node supports
+	Process  uint64 // random id of the node's process; zero if not reported
+	Write    uint64 // typical disk write latency in microseconds; zero if unknown
+	Wall     int64  // the node's wall clock in Unix milliseconds; zero if unknown
+	HasCAKey bool   // the node holds the CA key, so it can admit new nodes
+	HostKeys uint64 // version of the node's SSH host keys
 	CA       transport.CAVersion
 
-	Configuration, LostConfiguration uint64 // see raftguard.Configuration.Report
+	Configuration, LostConfiguration uint64 // see raftguard.ConfigurationGuard.Report
 
 	Archive    Archive
 	Unscrubbed Unscrubbed
-	Standing   string // the word for its incarnation.Standing; empty for releases up to 0.3.0
+	Health     string // the node's incarnation.Standing as a string; empty for releases up to 0.3.0
 
 	Disk         store.Space // zero for releases up to 0.3.0
 	ErasedBySize ErasedBySize
@@ -44,7 +44,7 @@ type Report struct {
 // ErasedBySize counts the messages that retention.bytes has erased in the cluster, as far as a node knows.
 type ErasedBySize struct {
 	Messages int64
-	Last     id.Wall // when it has last erased some
+	Last     id.Wall // when the size limit last caused messages to be erased
 }
 
 // Code implements wire.Coded.
@@ -53,36 +53,36 @@ func (e *ErasedBySize) Code(x *wire.Coder) {
 	wire.Int(x, &e.Last)
 }
 
-// Unscrubbed says whether a node's files may have text that was erased.
+// Unscrubbed reports whether a node's files may still contain erased text.
 type Unscrubbed struct {
-	Since   int64 // in milliseconds of Unix time; zero if they have none
-	Overdue bool  // for longer than erase.within
+	Since   int64 // Unix milliseconds since which the files may contain erased text; zero if they contain none
+	Overdue bool  // the text has remained for longer than erase.within
 }
 
-// Archive is the condition of a node's archive.
+// Archive describes the status of a node's archive.
 type Archive struct {
 	Kept bool // the node has an archive; false below feature level 3
 	archival.Coverage
 	archival.Size
-	Stored  id.Index // where the coverage ends after a crash; the entries after that one have no changes
-	Queued  uint64   // how full its queue is, in percent
-	Trouble string   // why it cannot be written, such as a full disk; empty if it can
+	Stored  id.Index // index at which the coverage would end after a crash; later covered entries did not change the archive
+	Queued  uint64   // fill level of the write queue, in percent
+	Trouble string   // the error that prevents writes, such as a full disk; empty if there is none
 
-	Sought     archival.Ranges // the part of its gaps and holes that the node's log does not have
-	Unfillable archival.Ranges // the part that no member has; the node has copied what the others have left of it
-	Waits      string          // why the rest is not filled; empty while it is
+	Sought     archival.Ranges // the missing ranges that cannot be backfilled from the node's own log
+	Unfillable archival.Ranges // the missing ranges that no member has in full; the node has copied whatever the others still have
+	Waits      string          // the reason that backfilling is blocked; empty if it is not
 }
 
 // Complete reports whether the archive has neither gaps nor holes.
 func (a Archive) Complete() bool { return a.Kept && len(a.Lacks()) == 0 }
 
-// Filling reports whether the archive has a gap that a member may still fill.
+// Filling reports whether the archive has a gap that may still be backfilled from another member.
 func (a Archive) Filling() bool { return len(a.Gaps.Without(a.Unfillable...)) > 0 }
 
-// Seeking reports whether the archive has a gap or a hole that a member may still fill.
+// Seeking reports whether the archive has a gap or a hole that may still be backfilled from another member.
 func (a Archive) Seeking() bool { return len(a.Lacks().Without(a.Unfillable...)) > 0 }
 
-func (a *Archive) code(x *wire.Coder) {
+func (a *Archive) codeFields(x *wire.Coder) {
 	x.Bool(&a.Kept)
 	a.Coverage.Code(x)
 	wire.Int(x, &a.Messages)
@@ -90,20 +90,21 @@ func (a *Archive) code(x *wire.Coder) {
 	wire.Int(x, &a.Unindexed)
 	wire.Uint(x, &a.Stored)
 	wire.Uint(x, &a.Queued)
-	wire.String(x, &a.Trouble, maxTrouble)
+	wire.String(x, &a.Trouble, maxReasonLen)
 	a.Sought.Code(x)
-	wire.String(x, &a.Waits, maxTrouble)
+	wire.String(x, &a.Waits, maxReasonLen)
 }
 
 const (
-	wantLong    byte   = 1    // the payload of MsgReport
-	maxWrite    uint64 = 60e6 // microseconds of a write that a node may report
-	maxTrouble         = 512  // bytes
-	maxStanding        = 32   // bytes
+	wantLong       byte   = 1    // MsgReport payload that requests the long form
+	maxWriteMicros uint64 = 60e6 // cap on the write latency that a node may report
+	maxReasonLen          = 512  // max bytes in Archive.Trouble and Archive.Waits
+	maxHealthLen          = 32   // max bytes in Report.Health
 )
 
-// code codes the short form, and the groups of fields after it as long as more returns true.
-func (r *Report) code(x *wire.Coder, more func() bool) {
+// codeFields encodes or decodes the short form, followed by each optional group of fields for which more returns
+// true.
+func (r *Report) codeFields(x *wire.Coder, more func() bool) {
 	wire.Uint(x, &r.Applied)
 	wire.Uint(x, &r.Sessions)
 	wire.Uint(x, &r.Term)
@@ -120,7 +121,7 @@ func (r *Report) code(x *wire.Coder, more func() bool) {
 		wire.Int(x, &r.Wall)
 	}
 	if more() {
-		x.Bool(&r.Admits)
+		x.Bool(&r.HasCAKey)
 		wire.Uint(x, &r.HostKeys)
 	}
 	if more() {
@@ -131,14 +132,14 @@ func (r *Report) code(x *wire.Coder, more func() bool) {
 		wire.Uint(x, &r.LostConfiguration)
 	}
 	if more() {
-		r.Archive.code(x)
+		r.Archive.codeFields(x)
 	}
 	if more() {
 		wire.Int(x, &r.Unscrubbed.Since)
 		x.Bool(&r.Unscrubbed.Overdue)
 	}
 	if more() {
-		wire.String(x, &r.Standing, maxStanding)
+		wire.String(x, &r.Health, maxHealthLen)
 	}
 	if more() {
 		r.Archive.CodeHoles(x)
@@ -155,41 +156,41 @@ func (r *Report) code(x *wire.Coder, more func() bool) {
 func (r Report) encode(long bool) []byte {
 	var e wire.Encoder
 	r.Release = r.Release[:min(len(r.Release), MaxRelease)]
-	r.Archive.Trouble = r.Archive.Trouble[:min(len(r.Archive.Trouble), maxTrouble)]
-	r.Archive.Waits = r.Archive.Waits[:min(len(r.Archive.Waits), maxTrouble)]
-	r.code(e.Coder(), func() bool { return long })
+	r.Archive.Trouble = r.Archive.Trouble[:min(len(r.Archive.Trouble), maxReasonLen)]
+	r.Archive.Waits = r.Archive.Waits[:min(len(r.Archive.Waits), maxReasonLen)]
+	r.codeFields(e.Coder(), func() bool { return long })
 	return e.Bytes()
 }
 
-// decodeReport ignores fields that a later release has added at the end.
+// decodeReport decodes a report. It ignores trailing fields added by later releases.
 func decodeReport(b []byte) (Report, error) {
 	d, r := wire.NewDecoder(b), Report{Level: 1}
-	r.code(d.Coder(), func() bool { return d.Left() > 0 })
+	r.codeFields(d.Coder(), func() bool { return d.Left() > 0 })
 	return r, d.Err()
 }
 
-// measure returns what a report shows of its node's speed and clock. now is this node's wall clock
-// when it arrived.
-func (r Report) measure(roundTrip time.Duration, now time.Time) timing.Answer {
-	return timing.Answer{
-		RoundTrip: roundTrip, Write: time.Duration(min(r.Write, maxWrite)) * time.Microsecond, ReportsWrite: r.Process != 0,
+// timingSample derives the sender's latency and clock offset from a report. now is the local wall clock time at which
+// the report arrived.
+func (r Report) timingSample(roundTrip time.Duration, now time.Time) timing.Sample {
+	return timing.Sample{
+		RoundTrip: roundTrip, Write: time.Duration(min(r.Write, maxWriteMicros)) * time.Microsecond, ReportsWrite: r.Process != 0,
 		Ahead: time.UnixMilli(r.Wall).Sub(now.Add(-roundTrip / 2)), ReportsClock: r.Wall != 0,
 	}
 }
 
 func (p *Peers) serveReport(_ context.Context, _ id.Node, payload []byte) ([]byte, error) {
-	return p.Hooks.Own().encode(len(payload) > 0), nil
+	return p.Hooks.LocalReport().encode(len(payload) > 0), nil
 }
 
 // Report returns the report of a node, which may be this one.
 func (p *Peers) Report(ctx context.Context, node id.Node) (Report, error) {
 	if node == p.env.Self {
-		return p.Hooks.Own(), nil
+		return p.Hooks.LocalReport(), nil
 	}
 	asked := time.Now()
 	answer, err := p.Call(ctx, node, MsgReport, []byte{wantLong})
 	if err != nil {
-		p.recordSilence(node, err)
+		p.recordNoResponse(node, err)
 		return Report{}, err
 	}
 	roundTrip := time.Since(asked)
@@ -197,14 +198,14 @@ func (p *Peers) Report(ctx context.Context, node id.Node) (Report, error) {
 	if err != nil {
 		return Report{}, fmt.Errorf("the report of %s: %w", node, err)
 	}
-	p.timing.Answered(node, r.measure(roundTrip, p.env.Clock.Now()))
-	p.Hooks.Heard(node, r)
+	p.timing.RecordSample(node, r.timingSample(roundTrip, p.env.Clock.Now()))
+	p.Hooks.ReportReceived(node, r)
 	return r, nil
 }
 
-// Reports asks all nodes at the same time. The report of a node that did not answer is nil.
+// Reports fetches the reports of the given nodes concurrently. The result is nil for each node that did not respond.
 func (p *Peers) Reports(ctx context.Context, nodes []id.Node) []*Report {
-	return base.Each(nodes, func(node id.Node) *Report {
+	return base.ParallelMap(nodes, func(node id.Node) *Report {
 		if r, err := p.Report(ctx, node); err == nil {
 			return &r
 		}
@@ -212,8 +213,7 @@ func (p *Peers) Reports(ctx context.Context, nodes []id.Node) []*Report {
 	})
 }
 
-// AwaitApplied asks a node again and again until it has applied the entry at index. It
-// reports false if ctx ends first.
+// AwaitApplied polls a node until it has applied the entry at index. It returns false if ctx ends first.
 func (p *Peers) AwaitApplied(ctx context.Context, node id.Node, index id.Index) bool {
 	return base.Retry(ctx, func() bool {
 		r, err := p.Report(ctx, node)
@@ -221,9 +221,9 @@ func (p *Peers) AwaitApplied(ctx context.Context, node id.Node, index id.Index) 
 	})
 }
 
-// ProcessAt returns the process that has the key of a node and answers at an address, or zero if none
-// does. It uses a connection of its own, because those to the node may be to another address.
-func (p *Peers) ProcessAt(ctx context.Context, node id.Node, addr string) uint64 {
+// FetchProcessID returns the id of the process that responds at addr with the node's key, or zero if there is none.
+// It opens a new connection, because existing connections to the node may use a different address.
+func (p *Peers) FetchProcessID(ctx context.Context, node id.Node, addr string) uint64 {
 	link := transport.NewPeer(func(ctx context.Context) (*transport.Conn, error) { return p.DialAt(ctx, Proto, addr, node) })
 	defer link.Close()
 	answer, err := link.Call(ctx, byte(MsgReport), []byte{wantLong})

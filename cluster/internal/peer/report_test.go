@@ -13,7 +13,7 @@ import (
 	"moniker/transport"
 )
 
-// A decoded report encodes to a prefix of what was decoded, in one of its forms.
+// Re-encoding a decoded report, in the short or the long form, reproduces the input apart from trailing fields.
 func FuzzDecodeReport(f *testing.F) {
 	f.Add(Report{Applied: 1 << 40, Sessions: 7, Term: 3, Leader: "SHA256:x"}.encode(false))
 	f.Add(Report{Applied: 1, Leader: "SHA256:x", Release: "v1.2.3", Level: 2}.encode(true))
@@ -25,7 +25,7 @@ func FuzzDecodeReport(f *testing.F) {
 	})
 }
 
-func TestReportIsBounded(t *testing.T) {
+func TestReportRoundTripsAndRejectsMalformedInput(t *testing.T) {
 	want := Report{Applied: 1 << 40, Sessions: 7, Term: 3, Leader: "SHA256:x", Release: "v1.2.3", Level: 2}
 	if got, err := decodeReport(want.encode(true)); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v, %v", got, err)
@@ -49,27 +49,27 @@ func TestReportIsBounded(t *testing.T) {
 	}
 }
 
-func TestReportOfTheFirstReleaseShowsNeitherDiskNorClock(t *testing.T) {
+func TestReportFromOldReleaseHasNoDiskOrClockSample(t *testing.T) {
 	now := time.UnixMilli(1_000_000)
-	if a := (Report{}).measure(time.Second, now); a.ReportsWrite || a.ReportsClock {
+	if a := (Report{}).timingSample(time.Second, now); a.ReportsWrite || a.ReportsClock {
 		t.Errorf("from release 0.1.0: %+v", a)
 	}
-	want := timing.Answer{RoundTrip: 2 * time.Second, Write: time.Minute, ReportsWrite: true, Ahead: time.Second, ReportsClock: true}
-	if a := (Report{Process: 1, Write: 1 << 62, Wall: now.UnixMilli()}).measure(2*time.Second, now); a != want {
+	want := timing.Sample{RoundTrip: 2 * time.Second, Write: time.Minute, ReportsWrite: true, Ahead: time.Second, ReportsClock: true}
+	if a := (Report{Process: 1, Write: 1 << 62, Wall: now.UnixMilli()}).timingSample(2*time.Second, now); a != want {
 		t.Errorf("%+v, want %+v", a, want)
 	}
 }
 
-// Other releases read these bytes.
-func TestReportKeepsItsBytes(t *testing.T) {
+// The encoding must not change, because other releases decode it.
+func TestReportWireFormatIsStable(t *testing.T) {
 	r := Report{
-		Applied: 1, Sessions: 2, Term: 3, Leader: "l", Release: "r", Level: 4, Process: 5, Write: 6, Wall: 7, Admits: true, HostKeys: 8,
+		Applied: 1, Sessions: 2, Term: 3, Leader: "l", Release: "r", Level: 4, Process: 5, Write: 6, Wall: 7, HasCAKey: true, HostKeys: 8,
 		CA: transport.CAVersion{Generation: 9, Fingerprint: "f"}, Configuration: 10, LostConfiguration: 11,
 		Archive: Archive{
 			Kept: true, Coverage: archival.Coverage{Through: 12, Gaps: archival.Ranges{{After: 1, Through: 2}}}, Size: archival.Size{Messages: 1},
 			Stored: 11, Queued: 13, Trouble: "t", Waits: "w",
 		},
-		Unscrubbed: Unscrubbed{Since: 7, Overdue: true}, Standing: "s", ErasedBySize: ErasedBySize{Messages: 2, Last: 3}, Disk: store.Space{Size: 3, Free: 2, Copies: 1},
+		Unscrubbed: Unscrubbed{Since: 7, Overdue: true}, Health: "s", ErasedBySize: ErasedBySize{Messages: 2, Last: 3}, Disk: store.Space{Size: 3, Free: 2, Copies: 1},
 	}
 	if got, want := string(r.encode(true)), "\x01\x02\x03\x01l\x01r\x04\x05\x06\x0e\x01\x08\x09\x01f\x0a\x0b"+
 		"\x01\x0c\x01\x01\x02\x00\x02\x00\x00\x0b\x0d\x01t\x00\x01w"+"\x0e\x01"+"\x01s"+"\x00\x00\x00"+"\x04\x06"+"\x06\x04\x02"; got != want {

@@ -10,36 +10,37 @@ import (
 	"moniker/cluster/internal/base"
 )
 
-// absenceCheck is how often a failed append looks whether its follower is back.
-const absenceCheck = 50 * time.Millisecond
+// followerPollInterval is how often a failed append checks whether its follower is reachable again.
+const followerPollInterval = 50 * time.Millisecond
 
-// appendBackoff gets entries to a follower as soon as it is back. Raft doubles its pause after each
-// failed append, up to 10 s, and nothing ends the pause early. Heartbeats continue meanwhile, so a
-// leader that needs this follower would stay leader and commit nothing.
+// appendBackoff resumes replication to a follower as soon as the follower is reachable again. Raft doubles its
+// backoff after each failed append, up to 10 s, and cannot be woken early. Heartbeats continue meanwhile, so a leader
+// that needs this follower would remain leader but commit nothing.
 //
-// So a failed append returns to raft only when the follower has answered a heartbeat. Raft
-// counts one failure, however long the follower was away.
+// appendBackoff therefore blocks a failed append until the follower responds to a heartbeat. Raft then counts only
+// one failure, however long the follower was down.
 type appendBackoff struct {
-	ctx        context.Context // ends with the node
-	replicates func(to raft.ServerID, term uint64) bool
+	ctx           context.Context // canceled when the node stops
+	isReplicating func(to raft.ServerID, term uint64) bool
 
 	mu     sync.Mutex
 	absent map[raft.ServerID]bool
 }
 
 func newAppendBackoff(ctx context.Context, replicates func(raft.ServerID, uint64) bool) *appendBackoff {
-	return &appendBackoff{ctx: ctx, replicates: replicates, absent: map[raft.ServerID]bool{}}
+	return &appendBackoff{ctx: ctx, isReplicating: replicates, absent: map[raft.ServerID]bool{}}
 }
 
-// wait is called after a failed append. It returns when the follower is back, or when raft has
-// no more to send to it in this term: raft stops its heartbeats only after the append has returned.
-func (a *appendBackoff) wait(to raft.ServerID, term uint64) {
+// waitForFollower blocks after a failed append until the follower is reachable again. It also returns when this node
+// stops replicating to the follower in the given term, because raft stops its heartbeats only after the append has
+// returned.
+func (a *appendBackoff) waitForFollower(to raft.ServerID, term uint64) {
 	a.mu.Lock()
 	a.absent[to] = true
 	a.mu.Unlock()
-	defer a.end(to)
-	for a.ctx.Err() == nil && a.isAbsent(to) && a.replicates(to, term) {
-		base.Pause(a.ctx, absenceCheck)
+	defer a.markReachable(to)
+	for a.ctx.Err() == nil && a.isAbsent(to) && a.isReplicating(to, term) {
+		base.Sleep(a.ctx, followerPollInterval)
 	}
 }
 
@@ -49,8 +50,8 @@ func (a *appendBackoff) isAbsent(to raft.ServerID) bool {
 	return a.absent[to]
 }
 
-// end lets the append to a follower return.
-func (a *appendBackoff) end(to raft.ServerID) {
+// markReachable unblocks the failed append that is waiting for the follower, if any.
+func (a *appendBackoff) markReachable(to raft.ServerID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	delete(a.absent, to)

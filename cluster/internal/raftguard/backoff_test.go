@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-func TestFailedAppendWaitsOnlyWhileItsFollowerIsAwaited(t *testing.T) {
+func TestFailedAppendBlocksUntilFollowerReturnsOrReplicationStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var (
 			a       *appendBackoff
@@ -18,7 +18,7 @@ func TestFailedAppendWaitsOnlyWhileItsFollowerIsAwaited(t *testing.T) {
 			deposed atomic.Bool
 		)
 		for reason, happen := range map[string]func(){
-			"the follower answers":  func() { a.end("n2") },
+			"the follower answers":  func() { a.markReachable("n2") },
 			"the leader steps down": func() { deposed.Store(true) },
 			"the node is shut down": func() { stop() },
 		} {
@@ -28,17 +28,17 @@ func TestFailedAppendWaitsOnlyWhileItsFollowerIsAwaited(t *testing.T) {
 			a = newAppendBackoff(ctx, func(raft.ServerID, uint64) bool { return !deposed.Load() })
 			var returned atomic.Bool
 			go func() {
-				a.wait("n2", 7)
+				a.waitForFollower("n2", 7)
 				returned.Store(true)
 			}()
 			synctest.Wait()
-			a.end("n3")
+			a.markReachable("n3")
 			time.Sleep(time.Minute) // virtual time
 			if returned.Load() {
 				t.Errorf("the append returns before %s", reason)
 			}
 			happen()
-			time.Sleep(2 * absenceCheck)
+			time.Sleep(2 * followerPollInterval)
 			if !returned.Load() {
 				t.Errorf("the append still waits after %s", reason)
 			}

@@ -8,46 +8,47 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// StaleConfigurationAdvice is the way out for a node whose raft configuration was put back.
+// StaleConfigurationAdvice tells the operator how to recover a node whose raft configuration has reverted to an older
+// one.
 const StaleConfigurationAdvice = "A leader of release 0.3.0 or later repairs that within seconds. " +
 	"If no node leads, start the other voters. If they are lost, see 'moniker recover --help'"
 
 var errStaleConfiguration = errors.New("raft's configuration on this node is stale, so it must not lead")
 
-// Configuration finds out whether raft's configuration on this node was put back. Releases 0.1.0 and
-// 0.2.0 do that when a snapshot arrives late (see snapshots.go). The stale configuration goes into
-// the node's next snapshots, and with them to other nodes.
+// ConfigurationGuard detects that this node's raft configuration has reverted to an older one. That happens in
+// releases 0.1.0 and 0.2.0 when a snapshot arrives late (see snapshots.go). The stale configuration is then written
+// into the node's snapshots, which spread it to other nodes.
 //
-// Nodes report the index of the newest configuration that they have applied. If this node has applied
-// the log beyond such an index and has an older configuration, it has lost that entry. No majority is
-// needed to know this, and a node that only lags is never suspected.
+// Nodes report the index of the latest configuration that they have applied. If this node has applied the log past
+// such an index but has an older configuration, it has lost that entry. This check needs no majority, and never flags
+// a node that is merely lagging.
 //
-// Such a node may count a minority as a majority, so it sends no appends and asks for no votes. It
-// still votes, because a vote depends only on terms and logs, and the others may need it for a
-// leader. That leader appends its configuration again, which replaces the stale one.
-type Configuration struct {
+// A node with a stale configuration may mistake a minority for a majority, so it sends no appends and requests no
+// votes. It still votes, because a vote depends only on terms and logs, and the others may need it to elect a leader.
+// That leader appends its configuration again, which replaces the stale configuration.
+type ConfigurationGuard struct {
 	entries   raft.LogStore
 	snapshots raft.SnapshotStore
 	log       hclog.Logger
 
-	mu      sync.Mutex
-	index   uint64 // of the newest configuration that was applied here
-	through uint64 // the newest entry that was applied here
-	lost    uint64 // the newest configuration that this node has lost; zero if there is none
-	asked   uint64 // the newest configuration that another node has lost
+	mu         sync.Mutex
+	index      uint64 // index of the latest configuration applied here
+	applied    uint64 // index of the latest entry applied here
+	lost       uint64 // index of the latest configuration that this node has lost; zero if there is none
+	lostByPeer uint64 // index of the latest configuration that another node has lost
 }
 
-// NewConfiguration returns the Configuration of a node with this store, before raft starts.
-func NewConfiguration(entries raft.LogStore, snapshots raft.SnapshotStore, log hclog.Logger) *Configuration {
-	return &Configuration{entries: entries, snapshots: snapshots, log: log}
+// NewConfigurationGuard returns a ConfigurationGuard for the given stores. It must be called before raft starts.
+func NewConfigurationGuard(entries raft.LogStore, snapshots raft.SnapshotStore, log hclog.Logger) *ConfigurationGuard {
+	return &ConfigurationGuard{entries: entries, snapshots: snapshots, log: log}
 }
 
-// Applied records entries that raft has given to the state machine.
-func (c *Configuration) Applied(entries []*raft.Log) {
+// OnApplied records entries that raft has given to the state machine.
+func (c *ConfigurationGuard) OnApplied(entries []*raft.Log) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, e := range entries {
-		c.through = max(c.through, e.Index)
+		c.applied = max(c.applied, e.Index)
 		if e.Type == raft.LogConfiguration {
 			c.index = max(c.index, e.Index)
 		}
@@ -57,47 +58,49 @@ func (c *Configuration) Applied(entries []*raft.Log) {
 	}
 }
 
-// Restored records that the newest snapshot has replaced the state, and with it raft's configuration.
-func (c *Configuration) Restored() {
+// OnRestored records that the newest snapshot has replaced the state, and with it raft's configuration.
+func (c *ConfigurationGuard) OnRestored() {
 	kept, err := c.snapshots.List()
 	if err != nil || len(kept) == 0 {
-		return // raft has just opened one of them
+		return // unexpected, because raft has just restored a snapshot
 	}
 	c.mu.Lock()
 	had := max(c.index, c.lost)
 	c.index = kept[0].ConfigurationIndex
-	c.through = kept[0].Index
+	c.applied = kept[0].Index
 	c.lost = 0
 	c.mu.Unlock()
-	c.Compare(had, 0) // the leader may have a stale one
+	c.CompareWithPeer(had, 0) // the leader's snapshot may contain a stale configuration
 }
 
-// Report returns what other nodes compare with.
-func (c *Configuration) Report() (index, lost uint64) {
+// Report returns the index of the latest configuration applied here, and the index of a configuration that this node
+// has lost, or zero. Other nodes pass both to CompareWithPeer.
+func (c *ConfigurationGuard) Report() (index, lost uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.index, c.lost
 }
 
-// Compare takes the result of Report on another node.
-func (c *Configuration) Compare(index, lost uint64) {
+// CompareWithPeer checks this node's configuration against the result of another node's Report, and records whether
+// either node has lost a configuration.
+func (c *ConfigurationGuard) CompareWithPeer(index, lost uint64) {
 	c.mu.Lock()
-	c.asked = max(c.asked, lost)
-	found := max(c.index, c.lost) < index && index <= c.through
+	c.lostByPeer = max(c.lostByPeer, lost)
+	found := max(c.index, c.lost) < index && index <= c.applied
 	if found {
 		c.lost = index
 	}
 	c.mu.Unlock()
-	if found && c.MayLead() != nil {
+	if found && c.CheckNotStale() != nil {
 		c.log.Error("this node does not stand for election, because it has lost a change of raft's members. "+StaleConfigurationAdvice, "entry", index)
 	}
 }
 
-// MayLead returns an error while raft uses a stale configuration here. It uses a newer one as soon as
-// that is in the log, before it is applied.
-func (c *Configuration) MayLead() error {
+// CheckNotStale returns an error while this node's raft uses a stale configuration. A newer configuration counts as
+// soon as it is in the log, because raft uses it before it is applied.
+func (c *ConfigurationGuard) CheckNotStale() error {
 	c.mu.Lock()
-	lost, next := c.lost, c.through+1
+	lost, next := c.lost, c.applied+1
 	c.mu.Unlock()
 	if lost == 0 {
 		return nil
@@ -110,9 +113,9 @@ func (c *Configuration) MayLead() error {
 	return errStaleConfiguration
 }
 
-// IsLostElsewhere reports whether another node has lost the very configuration that this node has.
-func (c *Configuration) IsLostElsewhere() bool {
+// IsLostByPeer reports whether another node has lost this node's current configuration.
+func (c *ConfigurationGuard) IsLostByPeer() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.asked != 0 && c.asked == c.index && c.lost == 0
+	return c.lostByPeer != 0 && c.lostByPeer == c.index && c.lost == 0
 }

@@ -7,14 +7,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-func TestOnlyANodeThatHasLostAConfigurationMayNotLead(t *testing.T) {
+func TestConfigurationIsStaleOnlyWhenEntryWasLost(t *testing.T) {
 	log, snapshots := raft.NewInmemStore(), raft.NewInmemSnapshotStore()
-	c := NewConfiguration(log, snapshots, hclog.NewNullLogger())
+	c := NewConfigurationGuard(log, snapshots, hclog.NewNullLogger())
 	restore := func(configuration, through uint64) {
 		if _, err := snapshots.Create(1, through, 1, raft.Configuration{}, configuration, nil); err != nil {
 			t.Fatal(err)
 		}
-		c.Restored()
+		c.OnRestored()
 	}
 	repair := []*raft.Log{{Index: 101}, {Index: 102, Type: raft.LogConfiguration}}
 	for _, step := range []struct {
@@ -23,18 +23,18 @@ func TestOnlyANodeThatHasLostAConfigurationMayNotLead(t *testing.T) {
 		stale bool
 	}{
 		{"it starts from a snapshot", func() { restore(10, 100) }, false},
-		{"another node lags, or is of release 0.2.0", func() { c.Compare(5, 0); c.Compare(0, 0) }, false},
-		{"it lags itself", func() { c.Compare(101, 0) }, false},
-		{"another node has applied a configuration that its snapshot should have", func() { c.Compare(100, 0) }, true},
+		{"another node lags, or is of release 0.2.0", func() { c.CompareWithPeer(5, 0); c.CompareWithPeer(0, 0) }, false},
+		{"it lags itself", func() { c.CompareWithPeer(101, 0) }, false},
+		{"another node has applied a configuration that its snapshot should have", func() { c.CompareWithPeer(100, 0) }, true},
 		{"an entry follows", func() { log.StoreLog(repair[0]) }, true},
 		{"a configuration is in its log", func() { log.StoreLog(repair[1]) }, false},
-		{"that is applied", func() { c.Applied(repair) }, false},
+		{"that is applied", func() { c.OnApplied(repair) }, false},
 		{"the leader's snapshot has an older configuration", func() { restore(10, 200) }, true},
 		{"the next has the right one", func() { restore(102, 300) }, false},
 	} {
 		step.do()
-		if (c.MayLead() != nil) != step.stale {
-			t.Errorf("%s: %v", step.what, c.MayLead())
+		if (c.CheckNotStale() != nil) != step.stale {
+			t.Errorf("%s: %v", step.what, c.CheckNotStale())
 		}
 	}
 }

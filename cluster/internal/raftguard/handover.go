@@ -9,26 +9,27 @@ import (
 	"moniker/fsm/id"
 )
 
-// A handover does not use raft's LeadershipTransfer, which can wedge a node for ever (hashicorp/raft#696).
-// The leader stops appending, waits until HasStored, and calls Nominate (Raft thesis, section 3.10).
+// A handover does not use raft's LeadershipTransfer, which can wedge a node forever (hashicorp/raft#696). Instead,
+// the leader stops appending, waits until HasStored returns true for the successor, and calls Nominate (Raft thesis,
+// section 3.10).
 
 // nominateTimeout is short, because commands wait during a handover.
 const nominateTimeout = 250 * time.Millisecond
 
 // HasStored reports whether a follower has confirmed this leader's log up to index, in this term.
 func (t *Transport) HasStored(follower id.Node, term, index uint64) bool {
-	return t.news.hasStored(raft.ServerID(follower), term, index)
+	return t.notifier.hasStored(raft.ServerID(follower), term, index)
 }
 
 // Nominate sends TimeoutNow to a follower, which stands for election at once. After an error the message may
 // still arrive.
 func (t *Transport) Nominate(ctx context.Context, follower id.Node) error {
-	ctx, cancel := t.timing.Within(ctx, nominateTimeout)
+	ctx, cancel := t.timing.WithTimeout(ctx, nominateTimeout)
 	defer cancel()
 	sent := make(chan error, 1)
-	go func() { // ends when the transport's timeout is over or the transport is closed
+	go func() { // exits at the latest when the transport times out or is closed
 		request := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
-		sent <- t.TimeoutNow(raft.ServerID(follower), "", request, new(raft.TimeoutNowResponse)) // provider has the address
+		sent <- t.TimeoutNow(raft.ServerID(follower), "", request, new(raft.TimeoutNowResponse)) // addressProvider supplies the address
 	}()
 	select {
 	case err := <-sent:

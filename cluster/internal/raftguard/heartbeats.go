@@ -7,61 +7,62 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// heartbeatPause is how long raft waits for the answer to a heartbeat at a time. With the
-// pause between two heartbeats it must be less than LeaderLeaseTimeout.
-const heartbeatPause = 100 * time.Millisecond
+// heartbeatWait is how long send waits for a heartbeat response before it may return to raft without one.
+// heartbeatWait plus the heartbeat interval must be less than LeaderLeaseTimeout.
+const heartbeatWait = 100 * time.Millisecond
 
-// minPatience is how long a leader waits for a follower's answer at least. A follower answers nothing while it
-// writes, and a write may take 1 s. Failover does not depend on this time, because followers start it.
-const minPatience = 2 * time.Second
+// minFollowerTimeout is the minimum time that a leader waits for a follower's response. A follower does not respond
+// while it writes to disk, which may take 1 s. This timeout does not delay failover, because followers initiate
+// failover.
+const minFollowerTimeout = 2 * time.Second
 
-// heartbeats sends raft's heartbeats, so that a slow write or link deposes no leader. Raft steps down when a
-// majority has not answered for LeaderLeaseTimeout, which may not exceed the followers' time-out. So a heartbeat
-// that is in flight counts as answered until the last answer is older than minPatience and contact.
+// heartbeatSender sends raft's heartbeats in a way that keeps a slow disk or link from deposing the leader. Raft
+// steps down when a majority has not responded for LeaderLeaseTimeout, which cannot exceed the followers' timeout.
+// heartbeatSender therefore reports an in-flight heartbeat as successful until the last real response is older than
+// both minFollowerTimeout and contactTimeout.
 //
-// That is safe, because the lease only decides when a leader that is cut off gives up.
-// Commits need a majority, and so do reads (see leader.Reader).
-type heartbeats struct {
-	contact func() time.Duration // see timing.Timing.Contact
+// This is safe because the leader lease only determines when a partitioned leader steps down. Commits and reads still
+// need a real majority (see leader.Reader).
+type heartbeatSender struct {
+	contactTimeout func() time.Duration // see timing.Timing.ContactTimeout
 
-	mu sync.Mutex
-	to map[raft.ServerID]*heartbeat
+	mu        sync.Mutex
+	followers map[raft.ServerID]*heartbeatState
 }
 
-// heartbeat is what a leader knows of the heartbeats to one follower. It belongs to the
-// goroutine that sends them.
-type heartbeat struct {
-	request  *raft.AppendEntriesRequest // raft has one for each follower and term
+// heartbeatState tracks the heartbeats to one follower. Only the goroutine that sends them uses it.
+type heartbeatState struct {
+	request  *raft.AppendEntriesRequest // raft reuses one request per follower and term
 	answered time.Time                  // when the newest answer came, or when the first heartbeat was sent
-	inFlight chan heartbeatAnswer       // nil if none is
+	inFlight chan heartbeatResult       // receives the result of the in-flight heartbeat; nil if there is none
 }
 
-type heartbeatAnswer struct {
+type heartbeatResult struct {
 	resp raft.AppendEntriesResponse
 	err  error
 }
 
-// send sends a heartbeat with call. It returns nil while the answer is late, but not too
-// late.
-func (h *heartbeats) send(to raft.ServerID, request *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, call func(*raft.AppendEntriesResponse) error) error {
+// send sends a heartbeat by invoking call, unless a heartbeat is already in flight. If the response takes longer than
+// heartbeatWait, send reports success as long as the follower has not timed out.
+func (h *heartbeatSender) send(to raft.ServerID, request *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, call func(*raft.AppendEntriesResponse) error) error {
 	h.mu.Lock()
-	b := h.to[to]
+	b := h.followers[to]
 	if b == nil || b.request != request {
-		b = &heartbeat{request: request, answered: time.Now()}
-		h.to[to] = b
+		b = &heartbeatState{request: request, answered: time.Now()}
+		h.followers[to] = b
 	}
 	h.mu.Unlock()
 	if b.inFlight == nil {
-		answers := make(chan heartbeatAnswer, 1)
+		answers := make(chan heartbeatResult, 1)
 		b.inFlight = answers
-		go func() { // ends when the transport's timeout is over or the transport is closed
-			var a heartbeatAnswer
+		go func() { // exits at the latest when the transport times out or is closed
+			var a heartbeatResult
 			a.err = call(&a.resp)
 			answers <- a
 		}()
 	}
-	look := time.NewTicker(heartbeatPause)
-	defer look.Stop()
+	ticker := time.NewTicker(heartbeatWait)
+	defer ticker.Stop()
 	for {
 		select {
 		case a := <-b.inFlight:
@@ -70,8 +71,8 @@ func (h *heartbeats) send(to raft.ServerID, request *raft.AppendEntriesRequest, 
 				*resp, b.answered = a.resp, time.Now()
 			}
 			return a.err
-		case <-look.C:
-			if time.Since(b.answered) < max(minPatience, h.contact()) {
+		case <-ticker.C:
+			if time.Since(b.answered) < max(minFollowerTimeout, h.contactTimeout()) {
 				return nil
 			}
 		}

@@ -9,10 +9,10 @@ import (
 )
 
 // Raft counts a follower as contacted when a heartbeat returns without an error.
-func TestLateHeartbeatCountsForALimitedTime(t *testing.T) {
-	for contact, patience := range map[time.Duration]time.Duration{0: minPatience, 5 * time.Second: 5 * time.Second} {
+func TestUnansweredHeartbeatCountsAsContactUntilTimeout(t *testing.T) {
+	for contact, timeout := range map[time.Duration]time.Duration{0: minFollowerTimeout, 5 * time.Second: 5 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			h := &heartbeats{contact: func() time.Duration { return contact }, to: map[raft.ServerID]*heartbeat{}}
+			h := &heartbeatSender{contactTimeout: func() time.Duration { return contact }, followers: map[raft.ServerID]*heartbeatState{}}
 			var request raft.AppendEntriesRequest
 			send := func() time.Duration {
 				began := time.Now()
@@ -24,13 +24,13 @@ func TestLateHeartbeatCountsForALimitedTime(t *testing.T) {
 				}
 				return time.Since(began)
 			}
-			for range 2 { // each answer renews the patience
+			for range 2 { // each real response restarts the timeout
 				var counted time.Duration
-				for send() == heartbeatPause {
-					counted += heartbeatPause
+				for send() == heartbeatWait {
+					counted += heartbeatWait
 				}
-				if counted != patience-heartbeatPause {
-					t.Errorf("with a patience of %v, a silent follower counts as contacted for %v", patience, counted)
+				if counted != timeout-heartbeatWait {
+					t.Errorf("with a patience of %v, a silent follower counts as contacted for %v", timeout, counted)
 				}
 			}
 		})

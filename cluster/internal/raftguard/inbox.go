@@ -11,66 +11,66 @@ import (
 	"moniker/cluster/internal/timing"
 )
 
-// inbox stands between the network and raft's main loop. Every request of another node passes it,
-// one at a time, so that the rules which raft v1.7.3 lacks can be applied first. They are in
-// snapshots.go and votes.go.
+// inbox sits between the network and raft's main loop. It delivers requests from other nodes one at a time, after
+// applying the checks that raft v1.7.3 lacks. The checks are in snapshots.go and votes.go.
 type inbox struct {
-	network    <-chan raft.RPC
-	raft       chan raft.RPC
-	own        chan func()               // work of this node that no request may interrupt
-	applied    func() uint64             // the newest entry that raft has given to the state machine
-	servers    func() []raft.Server      // raft's newest configuration
-	lostLeader func() raft.ServerAddress // see view.View.LostLeader
-	halt       func(error)               // ends the node, and with it the context of run
-	timing     *timing.Timing
-	snapshots  snapshotLock
-	log        hclog.Logger
+	network        <-chan raft.RPC
+	raft           chan raft.RPC
+	localWork      chan func()               // functions that must run while no network request is being delivered
+	applied        func() uint64             // the newest entry that raft has given to the state machine
+	servers        func() []raft.Server      // raft's newest configuration
+	timedOutLeader func() raft.ServerAddress // see view.View.TimedOutLeader
+	halt           func(error)               // stops the node, which cancels run's context
+	timing         *timing.Timing
+	snapshots      snapshotLock
+	log            hclog.Logger
 
-	standsUntil time.Time   // the end of the election that TimeoutNow has begun; belongs to run
-	installed   snapshotEnd // of the last snapshot that raft has installed; belongs to run
+	campaignDeadline time.Time   // when the election started by TimeoutNow times out; used only by run's goroutine
+	installed        snapshotEnd // last entry of the most recently installed snapshot; used only by run's goroutine
 }
 
 // run passes requests to raft until ctx ends.
 func (in *inbox) run(ctx context.Context) {
 	var receiving sync.WaitGroup
-	defer receiving.Wait() // the port closes their connections when ctx ends
+	defer receiving.Wait() // does not hang, because the port closes the snapshot connections when ctx ends
 	received := make(chan raft.RPC)
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
 			return
-		case work := <-in.own:
+		case work := <-in.localWork:
 			work()
 		case rpc := <-received:
-			in.offerSnapshot(ctx, rpc)
+			in.installSnapshotIfNeeded(ctx, rpc)
 			in.snapshots.unlock()
 		case rpc := <-in.network:
 			if _, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok {
 				receiving.Go(func() { in.receiveSnapshot(ctx, rpc, received) })
-			} else if !in.refusesRival(rpc) {
-				in.pass(ctx, rpc)
+			} else if !in.rejectCompetingPreVote(rpc) {
+				in.deliver(ctx, rpc)
 			}
 		}
 	}
 }
 
-// pass gives a request to raft. It returns when raft has taken it, or when ctx ends.
-func (in *inbox) pass(ctx context.Context, rpc raft.RPC) {
+// deliver adjusts a request as needed and passes it to raft. It returns when raft has received the request or ctx
+// ends.
+func (in *inbox) deliver(ctx context.Context, rpc raft.RPC) {
 	switch req := rpc.Command.(type) {
 	case *raft.AppendEntriesRequest:
-		skipApplied(req, in.applied())
-		in.installed.skipComparison(req)
+		trimAppliedEntries(req, in.applied())
+		in.installed.skipPrevLogCheck(req)
 	case *raft.TimeoutNowRequest:
-		in.standsUntil = time.Now().Add(in.timing.Stretch(timing.FastTimeout))
+		in.campaignDeadline = time.Now().Add(in.timing.AdjustTimeout(timing.FastTimeout))
 	case *raft.RequestVoteRequest:
-		presentAsVoter(&req.RPCHeader, in.servers())
-		if in.lostLeader() != "" {
-			req.LeadershipTransfer = true // raft then votes although it names a leader
+		bypassMembershipCheck(&req.RPCHeader, in.servers())
+		if in.timedOutLeader() != "" {
+			req.LeadershipTransfer = true // makes raft vote even though it still remembers a leader
 		}
 	case *raft.RequestPreVoteRequest:
-		presentAsVoter(&req.RPCHeader, in.servers())
-		if lost := in.lostLeader(); lost != "" {
-			req.Addr = []byte(lost) // raft grants a pre-vote only to its leader, and records none
+		bypassMembershipCheck(&req.RPCHeader, in.servers())
+		if lost := in.timedOutLeader(); lost != "" {
+			req.Addr = []byte(lost) // raft would grant the pre-vote only to the leader it remembers; safe because pre-votes are not recorded
 		}
 	}
 	select {
@@ -79,11 +79,12 @@ func (in *inbox) pass(ctx context.Context, rpc raft.RPC) {
 	}
 }
 
-// ask gives a request to raft and returns its answer, or the error of ctx.
-func (in *inbox) ask(ctx context.Context, rpc raft.RPC) raft.RPCResponse {
+// deliverAndWait passes a request to raft and returns raft's response. If ctx ends first, the response carries ctx's
+// error.
+func (in *inbox) deliverAndWait(ctx context.Context, rpc raft.RPC) raft.RPCResponse {
 	answers := make(chan raft.RPCResponse, 1)
 	rpc.RespChan = answers
-	in.pass(ctx, rpc)
+	in.deliver(ctx, rpc)
 	select {
 	case answer := <-answers:
 		return answer

@@ -12,83 +12,83 @@ import (
 // readdressWait limits how long a change of an address waits for the next append.
 const readdressWait = time.Second
 
-var errAddressChanges = errors.New("the follower's address is being changed")
+var errAddressChanging = errors.New("the follower's address is being changed")
 
-// readdressing keeps raft from confirming a follower's entries while the leader changes that
-// follower's address in raft's configuration. When it confirms entries, raft (v1.7.3,
-// updateLastAppended) reads the follower's server without a lock.
+// addressChangeGuard keeps raft from processing a follower's successful append while the leader changes that
+// follower's address. Raft v1.7.3 reads the follower's Server without a lock at that point (updateLastAppended),
+// which is a data race.
 //
-// The id that it reads stays the same, so only the race detector minds. It is not enough to refuse
-// appends to an old address, because one that has just succeeded may still be confirmed.
-type readdressing struct {
+// The id that raft reads does not change, so the race matters only to the race detector. Refusing new appends to the
+// old address is not enough, because raft may still be processing an append that has just succeeded.
+type addressChangeGuard struct {
 	mu        sync.Mutex
-	followers map[raft.ServerID]*confirming
+	followers map[raft.ServerID]*replicationState
 }
 
-// confirming is what is known of the goroutine in which raft sends entries to a follower.
-type confirming struct {
-	to   raft.ServerAddress // the new address while it is being changed
-	busy chan struct{}      // closed by the next append; nil unless the last one succeeded
+// replicationState tracks raft's replication goroutine for one follower.
+type replicationState struct {
+	newAddr raft.ServerAddress // the follower's new address; empty unless a change is in progress
+	busy    chan struct{}      // non-nil after a successful append, and closed when the next append starts
 }
 
-func newReaddressing() *readdressing {
-	return &readdressing{followers: map[raft.ServerID]*confirming{}}
+func newAddressChangeGuard() *addressChangeGuard {
+	return &addressChangeGuard{followers: map[raft.ServerID]*replicationState{}}
 }
 
-func (r *readdressing) ofLocked(id raft.ServerID) *confirming {
-	f := r.followers[id]
+func (g *addressChangeGuard) followerLocked(id raft.ServerID) *replicationState {
+	f := g.followers[id]
 	if f == nil {
-		f = &confirming{}
-		r.followers[id] = f
+		f = &replicationState{}
+		g.followers[id] = f
 	}
 	return f
 }
 
-// append calls send, unless target is an address that is being replaced.
-func (r *readdressing) append(id raft.ServerID, target raft.ServerAddress, send func() error) error {
-	r.mu.Lock()
-	f := r.ofLocked(id)
+// guardAppend calls send, unless target is an address that is being replaced.
+func (g *addressChangeGuard) guardAppend(id raft.ServerID, target raft.ServerAddress, send func() error) error {
+	g.mu.Lock()
+	f := g.followerLocked(id)
 	if f.busy != nil {
 		close(f.busy)
 		f.busy = nil
 	}
-	replaced := f.to != "" && f.to != target
-	r.mu.Unlock()
+	replaced := f.newAddr != "" && f.newAddr != target
+	g.mu.Unlock()
 	if replaced {
-		return errAddressChanges
+		return errAddressChanging
 	}
 	if err := send(); err != nil {
 		return err
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if f.to != "" && f.to != target {
-		return errAddressChanges
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if f.newAddr != "" && f.newAddr != target {
+		return errAddressChanging
 	}
 	f.busy = make(chan struct{})
 	return nil
 }
 
-// begin waits until raft confirms nothing of a follower, which takes a CommitTimeout or two. Then
-// the caller changes the follower's address and calls end.
-func (r *readdressing) begin(ctx context.Context, id raft.ServerID, to raft.ServerAddress) (end func()) {
-	r.mu.Lock()
-	f := r.ofLocked(id)
-	f.to = to
+// beginChange blocks appends to the follower's old address and waits until raft has processed the last successful
+// append, which takes one or two CommitTimeouts. The caller then changes the address and calls end.
+func (g *addressChangeGuard) beginChange(ctx context.Context, id raft.ServerID, to raft.ServerAddress) (end func()) {
+	g.mu.Lock()
+	f := g.followerLocked(id)
+	f.newAddr = to
 	busy := f.busy
-	r.mu.Unlock()
+	g.mu.Unlock()
 	if busy != nil {
-		late := time.NewTimer(readdressWait)
-		defer late.Stop()
+		timeout := time.NewTimer(readdressWait)
+		defer timeout.Stop()
 		select {
 		case <-busy:
-		case <-late.C: // this node leads no more
+		case <-timeout.C: // this node is no longer the leader
 		case <-ctx.Done():
 		}
 	}
 	return func() {
-		r.mu.Lock()
-		f.to = ""
-		r.mu.Unlock()
+		g.mu.Lock()
+		f.newAddr = ""
+		g.mu.Unlock()
 	}
 }

@@ -7,11 +7,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-var errSnapshotWaits = errors.New("another snapshot waits to be installed")
+var errSnapshotPending = errors.New("another snapshot waits to be installed")
 
-// snapshotLock makes a node's own snapshot and the install of a leader's exclude each other. Raft v1.7.3
-// records the one that ends last as the newest (takeSnapshot). If that is the older one, the end of the log
-// goes back below committed entries, which the node would overwrite as a leader.
+// snapshotLock makes taking a local snapshot and installing a leader's snapshot mutually exclusive. Raft v1.7.3
+// records whichever finishes last as the newest snapshot (takeSnapshot). If the older snapshot finishes last, the
+// node's last index drops below committed entries, which the node would overwrite as leader.
 type snapshotLock struct {
 	held    chan struct{}
 	waiting chan struct{} // only one install waits, because each has a whole snapshot in memory
@@ -21,13 +21,13 @@ func newSnapshotLock() snapshotLock {
 	return snapshotLock{held: make(chan struct{}, 1), waiting: make(chan struct{}, 1)}
 }
 
-// lock waits for the lock until ctx ends. It fails at once if another caller waits.
+// lock acquires the lock, or fails when ctx ends. It fails immediately if another caller is already waiting.
 func (l snapshotLock) lock(ctx context.Context) error {
 	select {
 	case l.waiting <- struct{}{}:
 		defer func() { <-l.waiting }()
 	default:
-		return errSnapshotWaits
+		return errSnapshotPending
 	}
 	select {
 	case l.held <- struct{}{}:
@@ -48,7 +48,7 @@ func (l snapshotLock) tryLock() bool {
 
 func (l snapshotLock) unlock() { <-l.held }
 
-// lockingFSM holds the lock during each snapshot that raft takes of a state machine.
+// lockingFSM wraps a state machine and holds the snapshotLock while raft takes a snapshot of it.
 type lockingFSM struct {
 	raft.BatchingFSM
 	snapshots snapshotLock

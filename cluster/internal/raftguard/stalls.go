@@ -8,7 +8,7 @@ import (
 	"moniker/transport"
 )
 
-// stallLimit is how long a request of raft may bring no byte.
+// stallLimit is how long a partially received raft request may go without new data.
 const stallLimit = 5 * time.Second
 
 // Accept implements net.Listener.
@@ -17,7 +17,7 @@ func (l *streamLayer) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &requestConn{Conn: conn, closed: l.callers.add(id.Node(conn.(*transport.Conn).PeerID))}, nil
+	return &requestConn{Conn: conn, closed: l.inbound.add(id.Node(conn.(*transport.Conn).PeerID))}, nil
 }
 
 // requestConn is a connection on which another node sends requests to raft. It closes when a request
@@ -28,8 +28,8 @@ func (l *streamLayer) Accept() (net.Conn, error) {
 // Requests and answers alternate, so Read and Write are not called concurrently.
 type requestConn struct {
 	net.Conn
-	begun  bool // a part of a request was read, and there is no answer yet
-	closed func()
+	inRequest bool // part of a request has been read, and the response has not been written yet
+	closed    func()
 }
 
 // Close implements io.Closer. Raft calls it as soon as a read fails.
@@ -40,16 +40,16 @@ func (c *requestConn) Close() error {
 
 // Read implements io.Reader.
 func (c *requestConn) Read(b []byte) (int, error) {
-	if c.begun {
+	if c.inRequest {
 		stalled := time.AfterFunc(stallLimit, func() { c.Conn.Close() })
 		defer stalled.Stop()
 	}
-	c.begun = true
+	c.inRequest = true
 	return c.Conn.Read(b)
 }
 
 // Write implements io.Writer.
 func (c *requestConn) Write(b []byte) (int, error) {
-	c.begun = false
+	c.inRequest = false
 	return c.Conn.Write(b)
 }

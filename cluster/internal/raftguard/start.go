@@ -17,7 +17,7 @@ import (
 	"moniker/fsm/id"
 )
 
-const logCache = 512 // entries
+const logCacheSize = 512 // number of log entries cached in memory
 
 // raftConfig returns raft's settings. docs/raft.md has the reasons for the timeouts.
 func raftConfig(self id.Node, log hclog.Logger) *raft.Config {
@@ -27,29 +27,29 @@ func raftConfig(self id.Node, log hclog.Logger) *raft.Config {
 	c.HeartbeatTimeout = timing.FastTimeout
 	c.ElectionTimeout = timing.FastTimeout
 	c.LeaderLeaseTimeout = 250 * time.Millisecond
-	c.CommitTimeout = 100 * time.Millisecond // commitNews is faster
-	c.MaxAppendEntries = 512                 // a follower gets one append in a round trip
-	c.SnapshotThreshold = math.MaxUint64     // replica.Machine.TakeSnapshots decides
-	c.TrailingLogs = 1                       // the store keeps more: the log since the oldest snapshot
+	c.CommitTimeout = 100 * time.Millisecond // only a fallback, because commitNotifier sends the commit index sooner
+	c.MaxAppendEntries = 512                 // large, because a follower gets only one append per round trip
+	c.SnapshotThreshold = math.MaxUint64     // disabled, because replica.Machine.TakeSnapshots decides when to snapshot
+	c.TrailingLogs = 1                       // the store itself retains the log back to the oldest snapshot
 	c.ShutdownOnRemove = false
 	c.PreVoteDisabled = false
 	c.BatchApplyCh = false // the leader's batcher puts commands into batches itself
 	return c
 }
 
-// Start starts raft on a store. If the node founds its cluster and the store is empty, the node becomes
-// the first voter. tune changes raft's settings in tests, and may be nil.
+// Start starts raft on a store. If env.Bootstrap is set and the store is empty, the node becomes the first voter.
+// tune changes raft's settings in tests, and may be nil.
 func Start(env *base.Env, s store.Store, machine *replica.Machine, trans *Transport, tune func(*raft.Config)) (*raft.Raft, error) {
 	c := raftConfig(env.Self, raftlog.New(env, "raft"))
 	if tune != nil {
 		tune(c)
 	}
-	if env.Found {
+	if env.Bootstrap {
 		if err := bootstrap(c, s, trans, env.Peer); err != nil {
 			return nil, err
 		}
 	}
-	log, err := s.RaftLog(logCache, env.Log)
+	log, err := s.RaftLog(logCacheSize, env.Log)
 	if err != nil {
 		return nil, err
 	}
@@ -75,8 +75,8 @@ func bootstrap(c *raft.Config, s store.Store, trans raft.Transport, addr string)
 	return nil
 }
 
-// newRaft is raft.NewRaft with an error in place of a panic. Raft panics if it cannot write its term,
-// for example on a full disk, and if the log does not continue where the restored snapshot ends.
+// newRaft calls raft.NewRaft and converts a panic into an error. Raft panics if it cannot write its term, for example
+// on a full disk, or if there is a gap between the restored snapshot and the log.
 func newRaft(c *raft.Config, machine raft.FSM, log raft.LogStore, s store.Store, trans raft.Transport) (r *raft.Raft, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -86,27 +86,27 @@ func newRaft(c *raft.Config, machine raft.FSM, log raft.LogStore, s store.Store,
 	return raft.NewRaft(c, machine, log, s.Stable, s.Snapshots, trans)
 }
 
-// Timeouts keeps raft's time-outs in line with the speed of the cluster.
-type Timeouts struct {
-	raft   *raft.Raft
-	fast   raft.ReloadableConfig // as raft has started
-	timing *timing.Timing
-	log    hclog.Logger
+// TimeoutTuner adapts raft's timeouts to the measured latency of the cluster.
+type TimeoutTuner struct {
+	raft    *raft.Raft
+	initial raft.ReloadableConfig // raft's settings at startup, which suit a fast cluster
+	timing  *timing.Timing
+	log     hclog.Logger
 }
 
-// NewTimeouts returns the Timeouts of a raft that has just started.
-func NewTimeouts(r *raft.Raft, t *timing.Timing, log hclog.Logger) *Timeouts {
-	return &Timeouts{raft: r, fast: r.ReloadableConfig(), timing: t, log: log}
+// NewTimeoutTuner returns a TimeoutTuner for a raft instance that has just started.
+func NewTimeoutTuner(r *raft.Raft, t *timing.Timing, log hclog.Logger) *TimeoutTuner {
+	return &TimeoutTuner{raft: r, initial: r.ReloadableConfig(), timing: t, log: log}
 }
 
 // Update gives raft the time-outs that suit the cluster. A leader continues to send heartbeats as often
 // as in a fast cluster, because some followers may still have short time-outs.
-func (t *Timeouts) Update() {
+func (t *TimeoutTuner) Update() {
 	old := t.raft.ReloadableConfig()
 	c := old
-	c.HeartbeatTimeout, c.ElectionTimeout = t.fast.HeartbeatTimeout, t.timing.Stretch(t.fast.ElectionTimeout)
+	c.HeartbeatTimeout, c.ElectionTimeout = t.initial.HeartbeatTimeout, t.timing.AdjustTimeout(t.initial.ElectionTimeout)
 	if t.raft.State() != raft.Leader {
-		c.HeartbeatTimeout = max(c.HeartbeatTimeout, t.timing.Contact())
+		c.HeartbeatTimeout = max(c.HeartbeatTimeout, t.timing.ContactTimeout())
 	}
 	if c == old {
 		return

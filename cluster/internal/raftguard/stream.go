@@ -12,26 +12,26 @@ import (
 	"moniker/transport"
 )
 
-// provider gives raft the id of a server and its address. Raft keeps idle connections under that
-// text, so it uses none to an address that the server has left.
-type provider struct{ address func(id.Node) string }
+// addressProvider gives raft server addresses of the form "id@address". Raft pools idle connections by that string,
+// so it never reuses a connection to a server's old address.
+type addressProvider struct{ address func(id.Node) string }
 
 // ServerAddr implements raft.ServerAddressProvider.
-func (p provider) ServerAddr(server raft.ServerID) (raft.ServerAddress, error) {
+func (p addressProvider) ServerAddr(server raft.ServerID) (raft.ServerAddress, error) {
 	return raft.ServerAddress(string(server) + "@" + p.address(id.Node(server))), nil
 }
 
 // streamLayer provides the node's port to raft.
 type streamLayer struct {
 	*transport.Layer
-	ctx        context.Context // ends with the node, so that no dial delays its shutdown
+	ctx        context.Context // canceled when the node stops, so that dials do not delay shutdown
 	dial       func(ctx context.Context, proto string, node id.Node) (*transport.Conn, error)
-	advertised advertised
-	callers    *callers
+	advertised advertisedAddr
+	inbound    *inboundConns
 }
 
-// Dial implements raft.StreamLayer. The address begins with the id of the node that must answer,
-// see provider. So if another member has taken over an address, the wrong node cannot vote.
+// Dial implements raft.StreamLayer. It connects only to the node whose id is in the address (see addressProvider). A
+// member that has taken over another member's address therefore cannot vote in its place.
 func (l *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	node, _, _ := strings.Cut(string(address), "@")
 	ctx, cancel := context.WithTimeout(l.ctx, timeout)
@@ -55,10 +55,10 @@ func (e dialError) Unwrap() error { return e.error }
 // Addr implements net.Listener. Raft sends this address to other nodes.
 func (l *streamLayer) Addr() net.Addr { return l.advertised }
 
-// advertised is the address at which other nodes reach this one.
-type advertised string
+// advertisedAddr is the address at which other nodes reach this one.
+type advertisedAddr string
 
 // Network implements net.Addr.
-func (advertised) Network() string { return "tcp" }
+func (advertisedAddr) Network() string { return "tcp" }
 
-func (a advertised) String() string { return string(a) }
+func (a advertisedAddr) String() string { return string(a) }

@@ -19,40 +19,40 @@ import (
 // Proto is the name of raft's protocol in the TLS handshake.
 const Proto = "moniker-raft/2"
 
-// maxAppendBytes limits the entries of one append, which must arrive within the transport's timeout.
-// It is what the batcher has in flight, so it only slows down a follower that catches up.
-const maxAppendBytes = base.MaxInFlight * base.BundleBytes
+// maxAppendBytes limits the size of one append, so that it arrives within the transport's timeout. It equals the
+// maximum that the batcher has in flight, so it affects only a follower that is catching up.
+const maxAppendBytes = base.MaxInFlight * base.MaxBundleBytes
 
 // maxPool is how many idle connections raft keeps to each node.
 const maxPool = 4
 
-// Directory finds other nodes. peer.Peers is one.
-type Directory interface {
+// PeerDialer looks up and dials other nodes. peer.Peers implements it.
+type PeerDialer interface {
 	Address(id.Node) string
 	Dial(ctx context.Context, proto string, node id.Node) (*transport.Conn, error)
 }
 
-// Transport is raft's own network transport with the guards around it.
+// Transport wraps raft.NetworkTransport with this package's guards.
 type Transport struct {
 	*raft.NetworkTransport
-	timing     *timing.Timing
-	inbox      *inbox
-	callers    *callers
-	heartbeats *heartbeats
-	backoff    *appendBackoff
-	moves      *readdressing
-	news       *commitNews
-	term       func() uint64 // this node's current term
-	mayLead    func() error  // see Configuration
+	timing         *timing.Timing
+	inbox          *inbox
+	inbound        *inboundConns
+	heartbeats     *heartbeatSender
+	backoff        *appendBackoff
+	addressChanges *addressChangeGuard
+	notifier       *commitNotifier
+	term           func() uint64 // this node's current term
+	mayLead        func() error  // see ConfigurationGuard.CheckNotStale
 }
 
 // NewTransport returns a transport that accepts connections from layer. layer.Greet must be set.
-func NewTransport(env *base.Env, v *view.View, speed *timing.Timing, c *Configuration, layer *transport.Layer, nodes Directory) *Transport {
+func NewTransport(env *base.Env, v *view.View, speed *timing.Timing, c *ConfigurationGuard, layer *transport.Layer, nodes PeerDialer) *Transport {
 	log := raftlog.New(env, "raft-net")
-	accepted := &callers{left: base.NewSignal(), open: map[id.Node]int{}}
+	accepted := &inboundConns{disconnected: base.NewSignal(), open: map[id.Node]int{}}
 	net := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream:                  &streamLayer{Layer: layer, ctx: env.Stopped(), dial: nodes.Dial, advertised: advertised(env.Peer), callers: accepted},
-		ServerAddressProvider:   provider{nodes.Address},
+		Stream:                  &streamLayer{Layer: layer, ctx: env.Stopped(), dial: nodes.Dial, advertised: advertisedAddr(env.Peer), inbound: accepted},
+		ServerAddressProvider:   addressProvider{nodes.Address},
 		MaxPool:                 maxPool,
 		MaxRPCsInFlight:         1, // the default of 2 turns on pipelining, which can deadlock and make Shutdown hang (hashicorp/raft#612)
 		Timeout:                 5 * time.Second,
@@ -60,20 +60,20 @@ func NewTransport(env *base.Env, v *view.View, speed *timing.Timing, c *Configur
 		MsgpackUseNewTimeFormat: true,
 	})
 	t := &Transport{
-		NetworkTransport: net, timing: speed, term: v.Term, mayLead: c.MayLead, callers: accepted,
-		heartbeats: &heartbeats{contact: speed.Contact, to: map[raft.ServerID]*heartbeat{}},
-		moves:      newReaddressing(),
+		NetworkTransport: net, timing: speed, term: v.Term, mayLead: c.CheckNotStale, inbound: accepted,
+		heartbeats:     &heartbeatSender{contactTimeout: speed.ContactTimeout, followers: map[raft.ServerID]*heartbeatState{}},
+		addressChanges: newAddressChangeGuard(),
 		backoff: newAppendBackoff(env.Stopped(), func(to raft.ServerID, term uint64) bool {
-			return v.LeadsIn(term) && v.IsServer(id.Node(to))
+			return v.IsLeaderInTerm(term) && v.IsServer(id.Node(to))
 		}),
 		inbox: &inbox{
-			network: net.Consumer(), raft: make(chan raft.RPC), own: make(chan func()), servers: v.Servers, log: log,
-			lostLeader: v.LostLeader, halt: env.Halt, timing: speed, snapshots: newSnapshotLock(),
+			network: net.Consumer(), raft: make(chan raft.RPC), localWork: make(chan func()), servers: v.Servers, log: log,
+			timedOutLeader: v.TimedOutLeader, halt: env.Halt, timing: speed, snapshots: newSnapshotLock(),
 			applied: func() uint64 { return v.Raft().AppliedIndex() },
 		},
 	}
-	t.news = newCommitNews(v.CommitIndex, func(id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest) {
-		_ = t.sendInTerm(id, to, args, new(raft.AppendEntriesResponse)) // raft sends it again after CommitTimeout
+	t.notifier = newCommitNotifier(v.CommitIndex, func(id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest) {
+		_ = t.sendIfTermCurrent(id, to, args, new(raft.AppendEntriesResponse)) // on failure, raft sends the commit index itself after CommitTimeout
 	})
 	return t
 }
@@ -81,20 +81,21 @@ func NewTransport(env *base.Env, v *view.View, speed *timing.Timing, c *Configur
 // Run passes the requests of other nodes to raft until ctx ends. Raft must have started.
 func (t *Transport) Run(ctx context.Context) { t.inbox.run(ctx) }
 
-// Committed must be called after entries were committed. It does not block.
-func (t *Transport) Committed() { t.news.committed() }
+// OnCommitted must be called after entries were committed. It does not block.
+func (t *Transport) OnCommitted() { t.notifier.onCommitted() }
 
-// BeginMove must be called before the leader gives a follower another address in raft's configuration,
-// and end afterwards. Earlier changes must be committed, because the follower confirms nothing meanwhile.
-func (t *Transport) BeginMove(ctx context.Context, follower id.Node, to string) (end func()) {
-	return t.moves.begin(ctx, raft.ServerID(follower), raft.ServerAddress(to))
+// BeginAddressChange must be called before the leader changes a follower's address in raft's configuration. The
+// caller must call end afterwards. Earlier configuration changes must already be committed, because appends to the
+// follower's old address fail in the meantime.
+func (t *Transport) BeginAddressChange(ctx context.Context, follower id.Node, to string) (end func()) {
+	return t.addressChanges.beginChange(ctx, raft.ServerID(follower), raft.ServerAddress(to))
 }
 
 // Shutdown stops raft and closes the transport.
 func (t *Transport) Shutdown(r *raft.Raft) error {
 	t.CloseStreams() // Close alone leaves pooled connections open
 	err := r.Shutdown().Error()
-	t.news.close()
+	t.notifier.close()
 	return errors.Join(err, t.Close())
 }
 
@@ -105,10 +106,9 @@ func (t *Transport) Consumer() <-chan raft.RPC { return t.inbox.raft }
 // loop. On the fast path a heartbeat can overtake that loop, and replicas diverge (hashicorp/raft#695).
 func (*Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 
-// AppendEntries implements raft.Transport. It limits the commit index in the message to
-// the entries that the message is about: the one before it and those in it. A follower
-// (raft v1.7.3, appendEntries) applies that index to its whole log. With a higher index, a
-// former leader could apply entries at the end of its log that were never committed.
+// AppendEntries implements raft.Transport. It caps the commit index at the request's last entry, or at PrevLogEntry
+// if the request has no entries. A follower (raft v1.7.3, appendEntries) applies the commit index to its whole log.
+// Without the cap, a former leader could apply entries at the end of its log that were never committed.
 func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if err := t.mayLead(); err != nil {
 		return err
@@ -117,24 +117,25 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		return t.heartbeats.send(id, args, resp, func(resp *raft.AppendEntriesResponse) error {
 			err := t.NetworkTransport.AppendEntries(id, target, args, resp)
 			if err == nil {
-				t.backoff.end(id)
+				t.backoff.markReachable(id)
 			}
 			return err
 		})
 	}
-	args.Entries = firstEntries(args.Entries, maxAppendBytes) // raft reads from args how far it got
+	args.Entries = limitEntriesBySize(args.Entries, maxAppendBytes) // modified in place, because raft reads args to see which entries were sent
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries)))
-	done := t.news.appending(id, target, args)
-	err := t.moves.append(id, target, func() error { return t.sendInTerm(id, target, args, resp) })
+	done := t.notifier.beginAppend(id, target, args)
+	err := t.addressChanges.guardAppend(id, target, func() error { return t.sendIfTermCurrent(id, target, args, resp) })
 	done(err == nil && resp.Success)
 	if err != nil {
-		t.backoff.wait(id, args.Term)
+		t.backoff.waitForFollower(id, args.Term)
 	}
 	return err
 }
 
-// firstEntries returns as many entries as have at most limit bytes, and at least one.
-func firstEntries(entries []*raft.Log, limit int) []*raft.Log {
+// limitEntriesBySize returns the longest prefix of entries that fits in limit bytes. It always includes the first
+// entry.
+func limitEntriesBySize(entries []*raft.Log, limit int) []*raft.Log {
 	for i, e := range entries {
 		limit -= len(e.Data)
 		if limit < 0 {
@@ -144,25 +145,26 @@ func firstEntries(entries []*raft.Log, limit int) []*raft.Log {
 	return entries
 }
 
-// InstallSnapshot implements raft.Transport. After a failure it waits like an append, see appendBackoff.
+// InstallSnapshot implements raft.Transport. After a failure, it blocks until the follower is reachable again. See
+// appendBackoff.
 func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	if err := t.mayLead(); err != nil {
 		return err
 	}
 	err := t.NetworkTransport.InstallSnapshot(id, target, args, resp, data)
 	if err != nil {
-		t.backoff.wait(id, args.Term)
+		t.backoff.waitForFollower(id, args.Term)
 	}
 	return err
 }
 
 var errTermOver = errors.New("the term of this message is over")
 
-// sendInTerm sends an append, unless this node has seen a later term. The append may then have the
-// commit index of a later leader, and a follower that is still in the old term would apply entries
-// that were never committed. Raft raises its term before it takes anything from a later leader, so
-// it is enough to look at the term after the message was put together.
-func (t *Transport) sendInTerm(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+// sendIfTermCurrent sends an append, unless this node has seen a later term. In that case the append may carry a
+// later leader's commit index, and a follower that is still in the old term would apply entries that were never
+// committed. Raft raises its term before it accepts anything from a later leader, so it is enough to check the term
+// after the request was built.
+func (t *Transport) sendIfTermCurrent(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if t.term() > args.Term {
 		return errTermOver
 	}

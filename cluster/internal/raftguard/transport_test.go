@@ -29,7 +29,7 @@ func TestRaftConfig(t *testing.T) {
 		{"no BatchApplyCh", !c.BatchApplyCh, "the leader's batcher does it"},
 		{"no ShutdownOnRemove", !c.ShutdownOnRemove, "the state says who is removed"},
 		{"no NotifyCh", c.NotifyCh == nil, "it blocks raft's main goroutine"},
-		{"a cache that holds an append", logCache >= 512 && c.MaxAppendEntries <= logCache, "otherwise the leader reads from disk what it sends"},
+		{"a cache that holds an append", logCacheSize >= 512 && c.MaxAppendEntries <= logCacheSize, "otherwise the leader reads from disk what it sends"},
 	} {
 		if !n.ok {
 			t.Errorf("want %s: %s", n.what, n.why)
@@ -39,16 +39,16 @@ func TestRaftConfig(t *testing.T) {
 
 // Replicas can diverge if raft installs its fast path for heartbeats (hashicorp/raft#695).
 func TestRaftCannotInstallItsHeartbeatFastPath(t *testing.T) {
-	r := new(Transport) // reaching the nil transport would panic
+	r := new(Transport) // delegating to the nil NetworkTransport would panic
 	r.SetHeartbeatHandler(func(raft.RPC) { t.Error("called") })
 }
 
-// An append of 64 large entries would not arrive in time over a narrow link, however often it is sent.
+// Without a size limit, an append of 64 large entries would time out on a slow link at every retry.
 func TestAppendIsLimitedInBytes(t *testing.T) {
-	for _, c := range []struct{ size, want int }{{100, 64}, {base.BundleBytes, base.MaxInFlight}, {2 * maxAppendBytes, 1}} {
+	for _, c := range []struct{ size, want int }{{100, 64}, {base.MaxBundleBytes, base.MaxInFlight}, {2 * maxAppendBytes, 1}} {
 		trans := &Transport{
 			mayLead: func() error { return nil }, term: func() uint64 { return 2 }, // the term is over, so nothing is sent
-			news: newCommitNews(nil, nil), moves: newReaddressing(),
+			notifier: newCommitNotifier(nil, nil), addressChanges: newAddressChangeGuard(),
 			backoff: newAppendBackoff(t.Context(), func(raft.ServerID, uint64) bool { return false }),
 		}
 		args := &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 10, LeaderCommitIndex: 1000, Entries: slices.Repeat([]*raft.Log{{Data: make([]byte, c.size)}}, 64)}

@@ -1,8 +1,8 @@
-// Package raftlog decides which of raft's lines an operator sees.
+// Package raftlog filters raft's log output for operators.
 //
-// Raft logs each step of an election, and each message that a stopped node did not get as an error. The
-// node has lines of its own for what matters of that: who leads, and who does not answer. So those
-// of raft have level Debug. A warning or an error that the table does not know keeps its level.
+// Raft logs every step of an election, and logs an error for every RPC to a stopped node. The node itself already
+// logs the important facts, namely who leads and which nodes do not respond. This package therefore lowers those raft
+// messages to Debug. Warnings and errors that it does not recognize keep their level.
 package raftlog
 
 import (
@@ -20,148 +20,151 @@ import (
 	"moniker/transport"
 )
 
-// New returns the logger for a part of raft. It applies the table, and limits repeated lines.
+// New returns the logger for a raft component. It adjusts the levels of known messages and rate-limits repeated
+// lines.
 func New(env *base.Env, name string) hclog.Logger {
 	log := env.Log.Named(name)
-	seen := newRepeats(env.Clock)
-	cut := newCuts(env.Clock)
+	seen := newRepeatLimiter(env.Clock)
+	flaps := newFlapDetector(env.Clock)
 	return base.FilterLog(log, func(l *base.LogLine) bool {
-		k, leaving := kindOf(l), env.IsEnding() || env.Removed.IsSet()
-		judge(l, leaving)
-		if k == link && !leaving && cut.lasts(l) {
+		k, leaving := classifyLine(l), env.IsStopping() || env.Removed.IsSet()
+		rewriteLine(l, leaving)
+		if k == classRPCFailure && !leaving && flaps.isFlapping(l) {
 			l.Level = hclog.Warn
 		}
-		outage := l.Level == hclog.Warn && (k == silence || k == quorum) // each one has its line
+		outage := l.Level == hclog.Warn && (k == classHeartbeatTimeout || k == classQuorumLost) // outages are never rate-limited
 		return l.Level >= log.GetLevel() && (outage || seen.allow(l))
 	})
 }
 
-// Plain returns a logger that only applies the table, for a part of raft that exists before the node.
-func Plain(log hclog.Logger) hclog.Logger {
+// NewStateless returns a logger that adjusts the levels of known messages but does not rate-limit. It is for raft
+// components that are created before the node.
+func NewStateless(log hclog.Logger) hclog.Logger {
 	return base.FilterLog(log, func(l *base.LogLine) bool {
-		judge(l, false)
+		rewriteLine(l, false)
 		return true
 	})
 }
 
-// kind says what becomes of a line.
-type kind byte
+// messageClass determines the level at which a raft message is logged.
+type messageClass byte
 
 const (
-	chatter kind = iota + 1 // level Debug
-	news                    // level Info
-	link                    // a message to or from another node failed: Debug if that node is away, else Warn; see also cuts
-	silence                 // no leader has sent a heartbeat: Warn if there was one, else Debug
-	quorum                  // this leader has no majority: Warn, unless it is leaving
+	classNoise            messageClass = iota + 1 // logged at Debug
+	classNotable                                  // logged at Info
+	classRPCFailure                               // an RPC to or from a peer failed: Debug if the peer is unavailable, else Warn; see also flapDetector
+	classHeartbeatTimeout                         // the heartbeat timeout fired: Warn if there was a leader, else Debug
+	classQuorumLost                               // this leader lost its quorum: Warn, unless the node is stopping or was removed
 )
 
-// table has the beginnings of raft's messages. Those of level Info that it lacks are chatter.
-var table = []struct {
+// classByPrefix classifies raft's messages by prefix. Info messages that are not listed count as classNoise.
+var classByPrefix = []struct {
 	begins string
-	kind   kind
+	kind   messageClass
 }{
-	{"snapshot complete up to", news},
-	{"installing snapshot on", news},
-	{"ignored a snapshot of the leader", news}, // of raftguard
-	{"clearing log suffix", news},              // entries of an earlier leader that were never committed
+	{"snapshot complete up to", classNotable},
+	{"installing snapshot on", classNotable},
+	{"ignored a snapshot of the leader", classNotable}, // logged by package raftguard
+	{"clearing log suffix", classNotable},              // entries of an earlier leader that were never committed
 
-	{"heartbeat timeout reached, starting election", silence},
-	{"failed to contact quorum of nodes", quorum},
+	{"heartbeat timeout reached, starting election", classHeartbeatTimeout},
+	{"failed to contact quorum of nodes", classQuorumLost},
 
-	{"failed to heartbeat to", link},
-	{"failed to appendEntries to", link},
-	{"failed to make requestVote RPC", link},
-	{"failed to send snapshot to", link},
-	{"failed to decode incoming command", link},
-	{"failed to flush response", link},
-	{"failed to accept connection", link},
+	{"failed to heartbeat to", classRPCFailure},
+	{"failed to appendEntries to", classRPCFailure},
+	{"failed to make requestVote RPC", classRPCFailure},
+	{"failed to send snapshot to", classRPCFailure},
+	{"failed to decode incoming command", classRPCFailure},
+	{"failed to flush response", classRPCFailure},
+	{"failed to accept connection", classRPCFailure},
 
-	{"failed to contact", chatter}, // after the longer text above
-	{"Election timeout reached", chatter},
-	{"heartbeat timeout reached, not part of", chatter},
-	{"no known peers", chatter},
-	{"found temporary snapshot", chatter}, // one that is being written; the store deletes older ones
-	{"not part of stable configuration", chatter},
-	{"rejecting vote request", chatter},
-	{"rejecting pre-vote request", chatter},
-	{"duplicate requestVote", chatter},
-	{"new leader elected, stepping down", chatter},
-	{"peer has newer term", chatter},
-	{"appendEntries rejected, sending older logs", chatter},
-	{"previous log term mis-match", chatter},
-	{"failed to get previous log", chatter}, // see kindOf
+	{"failed to contact", classNoise}, // must come after the longer prefix "failed to contact quorum of nodes"
+	{"Election timeout reached", classNoise},
+	{"heartbeat timeout reached, not part of", classNoise},
+	{"no known peers", classNoise},
+	{"found temporary snapshot", classNoise}, // a snapshot that is still being written; the store deletes leftovers
+	{"not part of stable configuration", classNoise},
+	{"rejecting vote request", classNoise},
+	{"rejecting pre-vote request", classNoise},
+	{"duplicate requestVote", classNoise},
+	{"new leader elected, stepping down", classNoise},
+	{"peer has newer term", classNoise},
+	{"appendEntries rejected, sending older logs", classNoise},
+	{"previous log term mis-match", classNoise},
+	{"failed to get previous log", classNoise}, // classifyLine makes an exception for disk errors
 }
 
-// kindOf returns the kind of a line, or zero if it keeps its level.
-func kindOf(l *base.LogLine) kind {
-	err, _ := valueOf(l, "error").(error)
+// classifyLine returns the class of a log line, or zero if the line keeps its level.
+func classifyLine(l *base.LogLine) messageClass {
+	err, _ := argValue(l, "error").(error)
 	switch {
 	case l.Text == "failed to get previous log" && !errors.Is(err, raft.ErrLogNotFound):
-		return 0 // the disk has failed, and this is no follower that lags
+		return 0 // a disk error, not just a lagging follower
 	case errors.Is(err, raft.ErrNothingNewToSnapshot):
-		return chatter // a snapshot of the leader is being installed
-	case l.Text == "failed to install snapshot" && valueOf(l, "peer") != nil:
-		return link // the same text without a peer is about this node
+		return classNoise // a snapshot of the leader is being installed
+	case l.Text == "failed to install snapshot" && argValue(l, "peer") != nil:
+		return classRPCFailure // the same text without a peer is about this node
 	}
-	for _, row := range table {
+	for _, row := range classByPrefix {
 		if strings.HasPrefix(l.Text, row.begins) {
 			return row.kind
 		}
 	}
 	if l.Level == hclog.Info {
-		return chatter
+		return classNoise
 	}
 	return 0
 }
 
-// judge gives a line its level. leaving means that this node stops or was removed, so that it loses the
-// other nodes on purpose.
-func judge(l *base.LogLine, leaving bool) {
-	k := kindOf(l)
-	err, _ := valueOf(l, "error").(error)
-	leader, _ := valueOf(l, "last-leader-id").(raft.ServerID)
+// rewriteLine sets a log line's level according to its class, and rewords some lines. leaving means that this node is
+// stopping or was removed, so losing contact with peers is expected.
+func rewriteLine(l *base.LogLine, leaving bool) {
+	k := classifyLine(l)
+	err, _ := argValue(l, "error").(error)
+	leader, _ := argValue(l, "last-leader-id").(raft.ServerID)
 	switch {
 	case k == 0:
-	case k == news:
+	case k == classNotable:
 		l.Level = hclog.Info
-	case k == chatter, leaving, k == link && isAway(err), k == silence && leader == "":
+	case k == classNoise, leaving, k == classRPCFailure && isPeerUnavailable(err), k == classHeartbeatTimeout && leader == "":
 		l.Level = hclog.Debug
-	case k == silence:
+	case k == classHeartbeatTimeout:
 		l.Level = hclog.Warn
 		l.Text = "lost the leader, which sends no heartbeats"
 		l.Args = []any{"leader", leader}
-	case k == quorum:
+	case k == classQuorumLost:
 		l.Level, l.Text = hclog.Warn, "lost the majority, so this node no longer leads"
 	default:
 		l.Level = hclog.Warn
 	}
-	if why := cause(err); k == link && (isCut(why) || errors.Is(why, os.ErrDeadlineExceeded)) {
+	if inner := unwrapMsgpackError(err); k == classRPCFailure && (isBrokenConnection(inner) || errors.Is(inner, os.ErrDeadlineExceeded)) {
 		l.Args = slices.Clone(l.Args)
-		l.Args[slices.Index(l.Args, any("error"))+1] = why // "msgpack decode error" would read like damage
+		l.Args[slices.Index(l.Args, any("error"))+1] = inner // "msgpack decode error" would suggest data corruption
 	}
 }
 
-// isAway reports whether err says only that the other node has ended, does not run, was removed or does not know
-// this one yet.
-func isAway(err error) bool {
-	err = cause(err)
+// isPeerUnavailable reports whether err only means that the peer has stopped, is unreachable, was removed, or does
+// not know this node yet.
+func isPeerUnavailable(err error) bool {
+	err = unwrapMsgpackError(err)
 	var op *net.OpError
-	return (errors.As(err, &op) && op.Op == "dial") || isCut(err) || slices.ContainsFunc([]error{
+	return (errors.As(err, &op) && op.Op == "dial") || isBrokenConnection(err) || slices.ContainsFunc([]error{
 		net.ErrClosed, context.Canceled, context.DeadlineExceeded,
 		raft.ErrTransportShutdown, transport.ErrStranger, base.ErrNoAddress,
 	}, func(away error) bool { return errors.Is(err, away) })
 }
 
-// cause returns the error inside one of msgpack, which has no Unwrap, or else err.
-func cause(err error) error {
+// unwrapMsgpackError returns the cause of a msgpack error, which has no Unwrap method. It returns other errors
+// unchanged.
+func unwrapMsgpackError(err error) error {
 	if decoding, ok := err.(interface{ Cause() error }); ok {
 		return decoding.Cause()
 	}
 	return err
 }
 
-// valueOf returns the value of a key in a line, or nil.
-func valueOf(l *base.LogLine, key string) any {
+// argValue returns the value of a key in a line, or nil.
+func argValue(l *base.LogLine, key string) any {
 	for i := 0; i+1 < len(l.Args); i += 2 {
 		if l.Args[i] == key {
 			return l.Args[i+1]

@@ -18,7 +18,7 @@ import (
 	"moniker/cluster/internal/fake"
 )
 
-func TestChatterIsDemotedAndRealErrorsAreNot(t *testing.T) {
+func TestNoiseIsLoweredToDebugButRealErrorsAreNot(t *testing.T) {
 	const debug, info, warn, grave = hclog.Debug, hclog.Info, hclog.Warn, hclog.Error
 	refused := fmt.Errorf("cannot connect: %w", &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED})
 	peer := raft.ServerID("n2")
@@ -47,7 +47,7 @@ func TestChatterIsDemotedAndRealErrorsAreNot(t *testing.T) {
 	} {
 		for leaving, want := range map[bool]hclog.Level{false: c.want, true: c.leaving} {
 			l := base.LogLine{Level: c.from, Text: c.text, Args: c.args}
-			judge(&l, leaving)
+			rewriteLine(&l, leaving)
 			if l.Level != want {
 				t.Errorf("%s %v, leaving %t: %v, want %v", c.text, c.args, leaving, l.Level, want)
 			}
@@ -55,15 +55,15 @@ func TestChatterIsDemotedAndRealErrorsAreNot(t *testing.T) {
 	}
 }
 
-// decodeError is like the errors of msgpack.
+// decodeError mimics msgpack's errors, which have a Cause method but no Unwrap.
 type decodeError struct{ cause error }
 
 func (e decodeError) Error() string { return "msgpack decode error: " + e.cause.Error() }
 func (e decodeError) Cause() error  { return e.cause }
 
-func TestTimeoutDoesNotReadLikeDamage(t *testing.T) {
+func TestTimeoutIsNotLoggedAsDecodeError(t *testing.T) {
 	env := fake.Env("me", fake.NewClock())
-	out := fake.Record(env)
+	out := fake.CaptureLog(env)
 	New(env, "raft").Error("failed to heartbeat to", "peer", "n2", "error", decodeError{os.ErrDeadlineExceeded})
 	if want := "[WARN]  raft: failed to heartbeat to: peer=n2 error=\"i/o timeout\"\n"; out.String() != want {
 		t.Errorf("logged %q, want %q", out, want)
@@ -73,7 +73,7 @@ func TestTimeoutDoesNotReadLikeDamage(t *testing.T) {
 func TestConnectionsThatKeepBreakingAreLogged(t *testing.T) {
 	clock := fake.NewClock()
 	env := fake.Env("me", clock)
-	out := fake.Record(env)
+	out := fake.CaptureLog(env)
 	l := New(env, "raft")
 	for try := range 20 {
 		ended := error(&net.OpError{Op: "dial", Err: syscall.ECONNREFUSED})
@@ -91,7 +91,7 @@ func TestConnectionsThatKeepBreakingAreLogged(t *testing.T) {
 
 func TestEachOutageIsLogged(t *testing.T) {
 	env := fake.Env("me", fake.NewClock())
-	out := fake.Record(env)
+	out := fake.CaptureLog(env)
 	l := New(env, "raft")
 	for range 2 {
 		l.Warn("failed to contact quorum of nodes, stepping down")
@@ -102,10 +102,10 @@ func TestEachOutageIsLogged(t *testing.T) {
 	}
 }
 
-func TestRepeatedLinesAreCountedForEachNode(t *testing.T) {
+func TestRepeatedLinesAreRateLimitedPerNode(t *testing.T) {
 	clock := fake.NewClock()
 	env := fake.Env("me", clock)
-	out := fake.Record(env)
+	out := fake.CaptureLog(env)
 	l := New(env, "raft")
 	for try := range 5 {
 		l.Error("failed to commit logs", "try", try)
@@ -127,8 +127,8 @@ func TestRepeatedLinesAreCountedForEachNode(t *testing.T) {
 	}
 }
 
-func TestRememberedLinesAreBounded(t *testing.T) {
-	r := newRepeats(fake.NewClock())
+func TestRepeatLimiterMemoryIsBounded(t *testing.T) {
+	r := newRepeatLimiter(fake.NewClock())
 	for i := range 10 * maxMessages {
 		r.allow(&base.LogLine{Text: fmt.Sprint(i)})
 	}

@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	repeatAfter = 30 * time.Second // time between two lines that are alike
-	maxMessages = 256              // messages that are remembered
+	repeatAfter = 30 * time.Second // min time between two similar lines
+	maxMessages = 256              // max number of distinct messages that are tracked
 )
 
-// repeats limits lines that are alike, because raft repeats some of them many times a second. Lines are alike if
-// they have the same level and text, and are about the same node.
-type repeats struct {
+// repeatLimiter rate-limits similar log lines, because raft repeats some lines many times a second. Lines are similar
+// if they have the same level and text and concern the same node.
+type repeatLimiter struct {
 	clock    base.Clock
 	mu       sync.Mutex
 	messages map[messageKey]*messageRecord
@@ -29,7 +29,7 @@ type messageKey struct {
 	node  any
 }
 
-func keyOf(l *base.LogLine) messageKey {
+func messageKeyForLine(l *base.LogLine) messageKey {
 	key := messageKey{level: l.Level, text: l.Text}
 	for _, arg := range l.Args {
 		switch arg.(type) {
@@ -45,13 +45,14 @@ type messageRecord struct {
 	dropped   int
 }
 
-func newRepeats(clock base.Clock) *repeats {
-	return &repeats{clock: clock, messages: map[messageKey]*messageRecord{}}
+func newRepeatLimiter(clock base.Clock) *repeatLimiter {
+	return &repeatLimiter{clock: clock, messages: map[messageKey]*messageRecord{}}
 }
 
-// allow reports whether a line may be logged now. It adds to the line how many like it were dropped.
-func (r *repeats) allow(l *base.LogLine) bool {
-	now, key := r.clock.Mono(), keyOf(l)
+// allow reports whether a line may be logged now. If so, it adds the number of similar lines that were dropped to the
+// line's arguments.
+func (r *repeatLimiter) allow(l *base.LogLine) bool {
+	now, key := r.clock.Mono(), messageKeyForLine(l)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch last := r.messages[key]; {

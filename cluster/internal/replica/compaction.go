@@ -10,33 +10,34 @@ import (
 	"moniker/cluster/internal/base"
 )
 
-// A node starts from its newest snapshot and applies the log after it again. Writing a
-// snapshot takes as long as the state is large. So one is due when the log since the last
-// one has outgrown it: a large state is not written all the time, and the log that a node
-// keeps is in proportion to its state. A follower that was away for less than
-// snapshotInterval finds its next entries in the leader's log, however fast that grows.
+// A node starts from its newest snapshot and replays the log after it. The cost of a snapshot is proportional to the
+// size of the state, so a snapshot is due once the log written since the last snapshot is larger than that snapshot.
+// This avoids rewriting a large state constantly, and keeps the log proportional to the state. A follower that was
+// down for less than snapshotInterval can still catch up from the leader's log, however fast the log grows.
 
 const (
-	minLog           = 1 << 20 // bytes; a shorter log is applied again at once
-	entryCost        = 1 << 10 // bytes that an entry counts beside its data, because small ones take time too
+	minLogBytes      = 1 << 20 // a shorter log replays quickly and needs no snapshot
+	entryCost        = 1 << 10 // bytes charged per entry on top of its data, because small entries also take time to replay
 	snapshotInterval = 20 * time.Second
 )
 
-// logGrowth measures the log in bytes, and each entry counts entryCost more. The machine's
-// lock protects it.
+// logGrowth tracks the size of the log in bytes, charging entryCost extra per entry. It is protected by the machine's
+// lock.
 type logGrowth struct {
-	length   int64 // of all entries that were applied since the start
-	snapshot int64 // the length at which the newest snapshot was taken
-	size     int64 // of the newest snapshot
+	length           int64 // total size of the entries applied since startup
+	lengthAtSnapshot int64 // the length at which the newest snapshot was taken
+	snapshotSize     int64 // size of the newest snapshot in bytes
 }
 
-// due reports whether it is time for a snapshot.
-func (g *logGrowth) due() bool { return g.length-g.snapshot > max(minLog, g.size) }
+// isSnapshotDue reports whether it is time for a snapshot.
+func (g *logGrowth) isSnapshotDue() bool {
+	return g.length-g.lengthAtSnapshot > max(minLogBytes, g.snapshotSize)
+}
 
-// snapshotAt records a snapshot that was taken at this length.
-func (g *logGrowth) snapshotAt(length, size int64) {
-	if length >= g.snapshot { // else a newer one of the leader was installed meanwhile
-		g.snapshot, g.size = length, size
+// recordSnapshot records the size of a snapshot and the log length at which it was taken.
+func (g *logGrowth) recordSnapshot(length, size int64) {
+	if length >= g.lengthAtSnapshot { // otherwise a newer snapshot from the leader was installed in the meantime
+		g.lengthAtSnapshot, g.snapshotSize = length, size
 	}
 }
 
@@ -44,14 +45,14 @@ func (g *logGrowth) snapshotAt(length, size int64) {
 func (m *Machine) isSnapshotDue() bool {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	return m.growth.due()
+	return m.growth.isSnapshotDue()
 }
 
-// TakeSnapshots takes a snapshot when one is due, until ctx ends. The nodes of a cluster do not all
-// write theirs at the same time.
-func (m *Machine) TakeSnapshots(ctx context.Context, p *Pacer) {
+// TakeSnapshots takes a snapshot whenever one is due, until ctx ends. The checks are jittered, so that the nodes of a
+// cluster do not all take snapshots at the same time.
+func (m *Machine) TakeSnapshots(ctx context.Context, p *SnapshotPacer) {
 	for {
-		base.Pause(ctx, snapshotInterval+rand.N(snapshotInterval))
+		base.Sleep(ctx, snapshotInterval+rand.N(snapshotInterval))
 		if ctx.Err() != nil {
 			return
 		}
@@ -61,31 +62,33 @@ func (m *Machine) TakeSnapshots(ctx context.Context, p *Pacer) {
 	}
 }
 
-// Pacer keeps time between the snapshots of a node, because each deletes the log up to the one before.
-type Pacer struct {
+// SnapshotPacer enforces a minimum interval between a node's snapshots, because each snapshot truncates the log up to
+// the previous snapshot.
+type SnapshotPacer struct {
 	take func() raft.SnapshotFuture
-	last chan time.Time // when the last snapshot ended; empty while one is taken
+	last chan time.Time // holds the time at which the last snapshot finished; empty while a snapshot is in progress
 }
 
-// NewPacer returns a Pacer that calls take for each snapshot.
-func NewPacer(take func() raft.SnapshotFuture) *Pacer {
-	p := &Pacer{take, make(chan time.Time, 1)}
+// NewSnapshotPacer returns a SnapshotPacer that calls take for each snapshot.
+func NewSnapshotPacer(take func() raft.SnapshotFuture) *SnapshotPacer {
+	p := &SnapshotPacer{take, make(chan time.Time, 1)}
 	p.last <- time.Time{}
 	return p
 }
 
-// Take takes a snapshot when the last one is as old as apart, or as snapshotInterval.
-func (p *Pacer) Take(ctx context.Context, apart time.Duration) error {
+// Take waits until minInterval has passed since the last snapshot, and then takes a snapshot. minInterval is capped
+// at snapshotInterval.
+func (p *SnapshotPacer) Take(ctx context.Context, minInterval time.Duration) error {
 	for ctx.Err() == nil {
 		last := <-p.last
-		wait := time.Until(last.Add(min(apart, snapshotInterval)))
+		wait := time.Until(last.Add(min(minInterval, snapshotInterval)))
 		if wait <= 0 {
 			err := p.take().Error()
 			p.last <- time.Now()
 			return err
 		}
 		p.last <- last
-		base.Pause(ctx, wait)
+		base.Sleep(ctx, wait)
 	}
 	return ctx.Err()
 }

@@ -12,23 +12,22 @@ import (
 )
 
 const (
-	feedSize = 16 << 10 // events that are kept; a reader that falls further behind skips events
+	feedSize = 16 << 10 // number of events retained; a reader that falls further behind misses events
 	pageSize = 512      // events in one page; divides feedSize
 )
 
-// Feed has the events that this node has applied, in order, in a ring of bounded size.
-// Each reader has its own cursor. Publishing costs one non-blocking send, however many
-// readers there are.
+// Feed holds the events that this node has applied, in order, in a bounded ring buffer. Each reader has its own
+// cursor. Publishing costs one non-blocking send, however many readers there are.
 //
-// The ring consists of pages, and a written event is never overwritten. So readers get
-// parts of the pages instead of copies, and may keep them.
+// The ring consists of pages, which are replaced rather than overwritten. Readers therefore get slices of the pages
+// instead of copies, and may retain them.
 type Feed struct {
-	mu    sync.RWMutex
-	ring  [feedSize/pageSize + 1][]turn.Event // one page more than is kept, for the page that is being written
-	first uint64                              // the cursor after the last restored snapshot
-	head  uint64                              // number of events published so far, which is the newest cursor
-	top   atomic.Uint64                       // a copy of head that Head reads without a lock, because each reader calls it for each event
-	lost  atomic.Int64                        // events that readers have skipped
+	mu         sync.RWMutex
+	ring       [feedSize/pageSize + 1][]turn.Event // the extra page is the one being written
+	first      uint64                              // the cursor after the last restored snapshot
+	head       uint64                              // number of events published so far, which is the newest cursor
+	atomicHead atomic.Uint64                       // a copy of head that Head reads without a lock, because each reader calls it for each event
+	lost       atomic.Int64                        // events that readers have skipped
 
 	published base.Signal
 	watchMu   sync.Mutex
@@ -37,9 +36,8 @@ type Feed struct {
 
 func newFeed() *Feed { return &Feed{published: base.NewSignal(), watchers: map[*func()]struct{}{}} }
 
-// publish appends events. Only the goroutine that applies entries calls it, while it holds
-// the machine's write lock. So a cursor that is read inside View fits the state that View
-// shows.
+// publish appends events. Only the goroutine that applies entries calls it, while holding the machine's write lock. A
+// cursor read inside View is therefore consistent with the state that View shows.
 func (f *Feed) publish(events []turn.Event) {
 	if len(events) == 0 {
 		return
@@ -56,7 +54,7 @@ func (f *Feed) publish(events []turn.Event) {
 		f.head += uint64(n)
 		events = events[n:]
 	}
-	f.top.Store(f.head)
+	f.atomicHead.Store(f.head)
 	f.mu.Unlock()
 }
 
@@ -70,22 +68,22 @@ func (f *Feed) oldestLocked() uint64 {
 	return max(f.first, f.head-min(f.head, feedSize))
 }
 
-// skip moves the head so far that every reader skips. It is called after a snapshot was
-// restored, because this node never sees the events that the snapshot replaces.
-func (f *Feed) skip() {
+// invalidateCursors discards all events and advances the head so that every reader is told that it missed events. It
+// is called after a snapshot restore, because this node never sees the events that the snapshot covers.
+func (f *Feed) invalidateCursors() {
 	f.mu.Lock()
 	f.head = (f.head/feedSize + 2) * feedSize
 	f.first = f.head
-	f.top.Store(f.head)
+	f.atomicHead.Store(f.head)
 	clear(f.ring[:])
 	f.mu.Unlock()
 }
 
-// poke wakes the goroutine that wakes the readers.
-func (f *Feed) poke() { f.published.Poke() }
+// notifyWatchers signals the run goroutine to call the watchers. It does not block.
+func (f *Feed) notifyWatchers() { f.published.Notify() }
 
 // Head returns the newest cursor. It takes no lock.
-func (f *Feed) Head() uint64 { return f.top.Load() }
+func (f *Feed) Head() uint64 { return f.atomicHead.Load() }
 
 // Next returns up to limit events after a cursor, and the cursor after them. The caller
 // must not change the events. skipped is the number of events that the reader has missed
@@ -106,11 +104,11 @@ func (f *Feed) Next(after uint64, limit int) (events []turn.Event, next uint64, 
 	if to := from + n; to <= pageSize {
 		return (*f.pageLocked(after))[from:to:to], after + n, skipped
 	}
-	return f.gatherLocked(after, n), after + n, skipped
+	return f.copyEventsLocked(after, n), after + n, skipped
 }
 
-// gatherLocked copies n events that lie in more than one page.
-func (f *Feed) gatherLocked(after, n uint64) []turn.Event {
+// copyEventsLocked copies n events that lie in more than one page.
+func (f *Feed) copyEventsLocked(after, n uint64) []turn.Event {
 	events := make([]turn.Event, 0, n)
 	for end := after + n; after < end; {
 		from := after % pageSize
@@ -121,9 +119,9 @@ func (f *Feed) gatherLocked(after, n uint64) []turn.Event {
 	return events
 }
 
-// Since returns the cursor after an event. It reports false if the feed may have lost events that
-// came after it.
-func (f *Feed) Since(e id.Event) (cursor uint64, whole bool) {
+// Since returns the cursor just after the event e. complete is false if the feed may have dropped events that
+// followed e.
+func (f *Feed) Since(e id.Event) (cursor uint64, complete bool) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	oldest := f.oldestLocked()
@@ -134,9 +132,8 @@ func (f *Feed) Since(e id.Event) (cursor uint64, whole bool) {
 	return oldest + uint64(before), before > 0
 }
 
-// Watch calls wake after events were published, from a goroutine of the node. One call may
-// stand for several events. wake must not block. A call that is in flight when stop
-// returns may still finish.
+// Watch registers wake to be called from a goroutine of the node after events are published. Several events may be
+// coalesced into one call. wake must not block. A call that is in flight when stop returns may still finish.
 func (f *Feed) Watch(wake func()) (stop func()) {
 	f.watchMu.Lock()
 	defer f.watchMu.Unlock()

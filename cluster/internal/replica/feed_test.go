@@ -10,7 +10,7 @@ import (
 	"moniker/fsm/turn"
 )
 
-func events(from, n int) []turn.Event {
+func makeEvents(from, n int) []turn.Event {
 	es := make([]turn.Event, n)
 	for i := range es {
 		es[i].ID = id.Event{Index: id.Index(from + i)}
@@ -23,7 +23,7 @@ func TestCursorSeesEveryEventOnce(t *testing.T) {
 	at, want := f.Head(), 1
 	for i := 1; i < 3*feedSize; {
 		n := min(1+i%700, 3*feedSize-i)
-		f.publish(events(i, n))
+		f.publish(makeEvents(i, n))
 		i += n
 		for {
 			es, next, skipped := f.Next(at, 100)
@@ -50,7 +50,7 @@ func TestCursorSeesEveryEventOnce(t *testing.T) {
 func TestSlowReaderLearnsHowManyEventsItMissed(t *testing.T) {
 	f := newFeed()
 	at := f.Head()
-	f.publish(events(1, feedSize+312))
+	f.publish(makeEvents(1, feedSize+312))
 	es, next, skipped := f.Next(at, 1)
 	if skipped != 312 || len(es) != 1 || es[0].ID.Index != 313 || next != 313 {
 		t.Errorf("skipped %d, got %v, next %d", skipped, es, next)
@@ -63,13 +63,13 @@ func TestSlowReaderLearnsHowManyEventsItMissed(t *testing.T) {
 	}
 }
 
-func TestReaderFindsItsPlaceByAnEvent(t *testing.T) {
+func TestSinceReturnsCursorAfterEvent(t *testing.T) {
 	f := newFeed()
 	if at, whole := f.Since(id.Event{Index: 9}); at != 0 || whole {
 		t.Errorf("an empty feed: %d, %v", at, whole)
 	}
-	f.publish(events(1, 100))
-	f.publish(events(201, feedSize))
+	f.publish(makeEvents(1, 100))
+	f.publish(makeEvents(201, feedSize))
 	for _, want := range []struct {
 		after, next int
 		whole       bool
@@ -84,24 +84,23 @@ func TestReaderFindsItsPlaceByAnEvent(t *testing.T) {
 			t.Errorf("after %d comes %d, %v, skipping %d", want.after, next, whole, skipped)
 		}
 	}
-	f.skip()
-	f.publish(events(3*feedSize, 10))
+	f.invalidateCursors()
+	f.publish(makeEvents(3*feedSize, 10))
 	if at, whole := f.Since(id.Event{Index: 300}); at != f.Head()-10 || whole {
 		t.Errorf("behind a snapshot: %d of %d, %v", at, f.Head(), whole)
 	}
 }
 
-// Readers get parts of the ring's own memory, which must not change before they have read
-// it.
-func TestEventsOfAReaderAreNeverOverwritten(t *testing.T) {
+// Next returns slices of the ring's own memory, so later publishing must not change their contents.
+func TestEventsReturnedToReaderAreNeverOverwritten(t *testing.T) {
 	f := newFeed()
-	f.publish(events(1, pageSize-3))
-	near, _, _ := f.Next(uint64(pageSize-10), 100)     // ends where the page is not full yet
-	f.publish(events(pageSize-2, 2*pageSize))          // fills the page
-	whole, _, _ := f.Next(0, pageSize)                 // one page
-	over, _, _ := f.Next(uint64(pageSize-5), 10)       // parts of two pages
-	all, _, _ := f.Next(0, feedSize)                   // all pages
-	f.publish(events(3*pageSize-2, feedSize+pageSize)) // replaces every event in the ring
+	f.publish(makeEvents(1, pageSize-3))
+	near, _, _ := f.Next(uint64(pageSize-10), 100)         // ends where the page is not full yet
+	f.publish(makeEvents(pageSize-2, 2*pageSize))          // fills the page
+	whole, _, _ := f.Next(0, pageSize)                     // one page
+	over, _, _ := f.Next(uint64(pageSize-5), 10)           // parts of two pages
+	all, _, _ := f.Next(0, feedSize)                       // all pages
+	f.publish(makeEvents(3*pageSize-2, feedSize+pageSize)) // replaces every event in the ring
 	for what, got := range map[string][]turn.Event{"a part": near, "a page": whole, "two pages": over, "all": all} {
 		for i, e := range got {
 			if e.ID.Index != got[0].ID.Index+id.Index(i) {
@@ -120,19 +119,19 @@ func TestEventsOfAReaderAreNeverOverwritten(t *testing.T) {
 // A thousand sessions may read each event, so an allocation here is made a thousand times.
 func TestReadingAllocatesNothing(t *testing.T) {
 	f := newFeed()
-	f.publish(events(1, pageSize))
+	f.publish(makeEvents(1, pageSize))
 	if n := testing.AllocsPerRun(100, func() { f.Next(pageSize-10, 256) }); n > 0 {
 		t.Errorf("%v allocations", n)
 	}
 }
 
-func TestSnapshotMakesEveryCursorSkip(t *testing.T) {
+func TestSnapshotRestoreReportsMissedEventsToAllReaders(t *testing.T) {
 	for _, before := range []int{0, 1, 100, feedSize, feedSize + 1} {
 		f := newFeed()
 		old := f.Head()
-		f.publish(events(1, before))
+		f.publish(makeEvents(1, before))
 		read := f.Head()
-		f.skip()
+		f.invalidateCursors()
 		for _, at := range []uint64{old, read} {
 			es, next, skipped := f.Next(at, 10)
 			if skipped == 0 || len(es) != 0 || next != f.Head() {
@@ -140,7 +139,7 @@ func TestSnapshotMakesEveryCursorSkip(t *testing.T) {
 			}
 		}
 		at := f.Head()
-		f.publish(events(1000, 3))
+		f.publish(makeEvents(1000, 3))
 		if es, _, skipped := f.Next(at, 10); skipped != 0 || len(es) != 3 || es[0].ID.Index != 1000 {
 			t.Errorf("after the snapshot: %v, %d skipped", es, skipped)
 		}
@@ -157,10 +156,10 @@ func TestWatchersAreWokenUntilTheyStop(t *testing.T) {
 		var stops []func()
 		for i := range woken {
 			woken[i] = base.NewSignal()
-			stops = append(stops, f.Watch(func() { woken[i].Poke() }))
+			stops = append(stops, f.Watch(func() { woken[i].Notify() }))
 		}
-		f.publish(events(1, 1))
-		f.poke()
+		f.publish(makeEvents(1, 1))
+		f.notifyWatchers()
 		synctest.Wait()
 		for i, w := range woken {
 			if len(w) != 1 {
@@ -169,7 +168,7 @@ func TestWatchersAreWokenUntilTheyStop(t *testing.T) {
 		}
 		stops[0]()
 		<-woken[0]
-		f.poke()
+		f.notifyWatchers()
 		synctest.Wait()
 		if len(woken[0]) != 0 {
 			t.Error("woken after it had stopped")
@@ -177,14 +176,14 @@ func TestWatchersAreWokenUntilTheyStop(t *testing.T) {
 	})
 }
 
-// No goroutine runs the feed, and publishing must not wait for them.
+// Publishing must not block, even though no goroutine is running the feed and the watcher would hang.
 func TestPublishingDoesNotBlock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFeed()
 		f.Watch(func() { select {} })
 		for i := range 1000 {
-			f.publish(events(i, 100))
-			f.poke()
+			f.publish(makeEvents(i, 100))
+			f.notifyWatchers()
 		}
 	})
 }

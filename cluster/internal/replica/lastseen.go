@@ -10,22 +10,21 @@ import (
 	"moniker/fsm/turn"
 )
 
-// lastSeen is when each node last gave a sign of life in the log, which is a renewal or a
-// command of its stream. The state does not keep that after an incarnation has ended. Of
-// the time before the last restored snapshot, only what the snapshot has is known. The
-// machine's lock guards lastSeen.
+// lastSeen records when each node last appeared in the log, with either a renewal or a stream command. The state
+// machine discards that time when an incarnation ends. For entries replaced by a snapshot, only the times in the
+// snapshot are known. The machine's lock guards lastSeen.
 type lastSeen struct {
-	nodes map[id.Incarnation]id.Node // of live incarnations
-	at    map[id.Node]id.Time        // of members
+	nodes map[id.Incarnation]id.Node // the node of each live incarnation
+	at    map[id.Node]id.Time        // cluster time at which each member was last seen
 }
 
 func newLastSeen() lastSeen {
 	return lastSeen{nodes: map[id.Incarnation]id.Node{}, at: map[id.Node]id.Time{}}
 }
 
-// recordEntry records the signs of life in an applied entry.
+// recordEntry updates the last-seen times from an applied entry.
 func (l *lastSeen) recordEntry(out fsm.Outcome, now id.Time) {
-	var heard id.Incarnation // an entry has many commands, but of few nodes
+	var heard id.Incarnation // avoids repeated lookups, because an entry has many commands from few nodes
 	for _, r := range out.Answers {
 		if r.From == heard || r.Verdict != stream.Next || r.Code == fsm.Stale {
 			continue
@@ -46,8 +45,8 @@ func (l *lastSeen) recordEntry(out fsm.Outcome, now id.Time) {
 	}
 }
 
-// restore records what a snapshot has. It keeps what is known of nodes that the snapshot
-// does not have.
+// restore updates the last-seen times from a restored snapshot. It keeps the times of nodes that have no incarnation
+// in the snapshot.
 func (l *lastSeen) restore(s *fsm.State) {
 	clear(l.nodes)
 	for _, i := range s.Lease().Incarnations() {
@@ -58,16 +57,15 @@ func (l *lastSeen) restore(s *fsm.State) {
 	}
 }
 
-// SinceSeen returns how long ago each node last gave a sign of life in the log. Nodes of which
-// nothing is known are missing. Cluster time stands still without a leader, so the time since the
-// last stamp is added.
-func (m *Machine) SinceSeen() map[id.Node]time.Duration {
+// TimeSinceLastSeen returns how long ago each node last appeared in the log. Nodes that were never seen are omitted.
+// It adds the local time since the last timestamp, because cluster time does not advance without a leader.
+func (m *Machine) TimeSinceLastSeen() map[id.Node]time.Duration {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	still := m.env.Clock.Boot() - m.lastStamp
+	sinceLastStamp := m.env.Clock.Boot() - m.lastStamp
 	since := make(map[id.Node]time.Duration, len(m.lastSeen.at))
 	for node, at := range m.lastSeen.at {
-		since[node] = base.Duration(m.state.Time().Sub(at)) + still
+		since[node] = base.Duration(m.state.Time().Sub(at)) + sinceLastStamp
 	}
 	return since
 }

@@ -24,25 +24,28 @@ import (
 // Hooks are called by the goroutine that applies entries, without the machine's lock. They must not
 // block. Each may be nil.
 type Hooks struct {
-	Committed func([]*raft.Log) // after each batch of entries of any type, before Applied
-	Applied   func(fsm.Outcome) // for each entry with commands
-	Servers   func()            // after a batch that has changed raft's configuration
-	Restored  func()            // after a snapshot has replaced the state
+	Committed      func([]*raft.Log) // called after each batch of entries of any type, before Applied
+	Applied        func(fsm.Outcome) // called for each entry with commands
+	ServersChanged func()            // called after a batch that changed raft's configuration
+	Restored       func()            // called after a snapshot has replaced the state
 
-	Archive Archive
+	Archive ArchiveHooks
 }
 
-// Archive has the hooks of the node's archive. All of them are nil, or none. They are called from feature level 3 on.
-type Archive struct {
-	// Applied and Jumped are called under the lock, so the archive knows of every change that View has shown.
-	Applied func(id.Index, archival.Changes) // for each entry with commands
-	Jumped  func(id.Index)                   // when a snapshot replaces the state
-	// Sync is called before a snapshot at an index counts, and may wait. After an error the log is kept.
+// ArchiveHooks connect the machine to the node's archive. Either all hooks are set or none is. They are called from
+// feature level 3 on.
+type ArchiveHooks struct {
+	// Applied and Restored are called under the machine's lock, so the archive knows of every change that View has
+	// shown.
+	Applied  func(id.Index, archival.Changes) // called for each entry with commands
+	Restored func(id.Index)                   // called when a snapshot replaces the state
+	// Sync makes the archive durable up to the given index before a snapshot is written. It may block. If it fails,
+	// the snapshot is canceled and the log is retained.
 	Sync func(id.Index) error
 }
 
-// Machine is the state machine as raft uses it. It adds a lock and the feed to fsm.State,
-// and wakes callers that wait for an entry.
+// Machine implements raft.FSM. It wraps fsm.State with a lock and the event feed, and wakes callers that are waiting
+// for an entry.
 type Machine struct {
 	// Hooks must be set before raft starts.
 	Hooks Hooks
@@ -54,33 +57,33 @@ type Machine struct {
 
 	mu        sync.RWMutex
 	state     *fsm.State
-	failed    error // why the replica has stopped; it applies nothing more
+	failed    error // the error that stopped the replica; once it is set, no more entries are applied
 	lastSeen  lastSeen
 	lastStamp time.Duration // boot clock when cluster time last moved here
 	growth    logGrowth
 
 	restoreError error // read while raft starts
 
-	entries, messages, snapshots atomic.Int64 // see Counts
+	entries, messages, snapshots atomic.Int64 // counters returned by Counts
 
 	waitMu  sync.Mutex
-	waiters chan struct{} // closed at the next entry
+	waiters chan struct{} // closed when the next entries are applied
 }
 
-// Summary is what can be known of the state without its lock, as of the last batch of entries.
-// Raft's messages and connections must not wait for that lock.
+// Summary is a copy of selected state fields as of the last applied batch. It can be read without the state lock,
+// which raft's messages and connections must never wait for.
 type Summary struct {
-	Members  []member.Member // shared, so callers must not change it
-	Applied  id.Index
-	Level    uint64
-	Time     id.Time
-	Check    fsm.Check
-	Due      id.Time // when the next lease or anything else expires, if HasDue
-	HasDue   bool
-	Restless bool // see fsm.State.Restless
+	Members         []member.Member // shared, so callers must not change it
+	Applied         id.Index
+	Level           uint64
+	Time            id.Time
+	Check           fsm.Check
+	Due             id.Time // the next deadline in the state, such as a lease expiry; valid only if HasDue
+	HasDue          bool
+	NeedsTimestamps bool // see fsm.State.Restless
 
 	Erased      id.Index      // see fsm.State.Erased
-	EraseWithin time.Duration // the setting; zero below feature level 3
+	EraseWithin time.Duration // the erase.within setting; zero below feature level 3
 }
 
 // Result is the response of raft's future for an applied entry. It has the term in which
@@ -110,12 +113,12 @@ func (m *Machine) View(f func(*fsm.State)) {
 
 // Image returns an image of the state. It takes microseconds.
 func (m *Machine) Image() *fsm.Image {
-	image, _ := m.ImageAt()
+	image, _ := m.ImageWithIndex()
 	return image
 }
 
-// ImageAt is Image, and also returns the newest entry in the image.
-func (m *Machine) ImageAt() (*fsm.Image, id.Index) {
+// ImageWithIndex returns an image of the state and the index of the last entry that it includes.
+func (m *Machine) ImageWithIndex() (*fsm.Image, id.Index) {
 	m.mu.Lock() // taking an image marks the rows as shared
 	defer m.mu.Unlock()
 	return m.state.Image(), m.state.Applied()
@@ -124,11 +127,12 @@ func (m *Machine) ImageAt() (*fsm.Image, id.Index) {
 // Summary returns the newest summary. It takes no lock.
 func (m *Machine) Summary() Summary { return *m.sum.Load() }
 
-// Mismatch receives after an entry whose check differs from this state.
-func (m *Machine) Mismatch() <-chan struct{} { return m.mismatch }
+// HashMismatch returns a channel that is signaled when the hash stamped into an entry does not match this node's
+// state.
+func (m *Machine) HashMismatch() <-chan struct{} { return m.mismatch }
 
-// RestoreError returns why the last snapshot could not be restored, or nil. It is for a raft that
-// has failed to start.
+// RestoreError returns the error of the last failed snapshot restore, or nil. It is used to explain why raft failed
+// to start.
 func (m *Machine) RestoreError() error { return m.restoreError }
 
 // Counts returns how many entries and users' messages were applied, how many snapshots were written,
@@ -151,7 +155,8 @@ func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 	return results
 }
 
-// maxEntriesLocked is how many entries are applied while readers wait. Raft's batches are larger.
+// maxEntriesLocked limits how many entries are applied per lock acquisition, so that raft's larger batches do not
+// block readers for long.
 const maxEntriesLocked = 64
 
 // apply applies entries under one lock, and returns their results.
@@ -164,11 +169,11 @@ func (m *Machine) apply(logs []*raft.Log) []any {
 		m.growth.length += int64(len(l.Data)) + entryCost
 		serversChanged = serversChanged || l.Type == raft.LogConfiguration
 		if l.Type != raft.LogCommand || m.failed != nil {
-			continue // without a result, a leadership that waits for the entry ends
+			continue // a nil result stops a batcher that is waiting for the entry
 		}
 		out, err := m.state.Apply(id.Index(l.Index), l.Term, l.Data)
 		if errors.As(err, new(fsm.Diverged)) {
-			m.mismatch.Poke() // the leader that wrote the check may have been wrong
+			m.mismatch.Notify() // do not halt yet, because the leader that stamped the hash may be the node that diverged
 			out, err = m.state.ApplyUnchecked(id.Index(l.Index), l.Term, l.Data)
 		}
 		if err != nil {
@@ -177,18 +182,18 @@ func (m *Machine) apply(logs []*raft.Log) []any {
 		}
 		results[i] = Result{l.Term}
 		m.feed.publish(out.Events)
-		if m.isArchivedLocked() {
+		if m.hasArchiveLocked() {
 			m.Hooks.Archive.Applied(id.Index(l.Index), out.Archive)
 		}
 		m.lastSeen.recordEntry(out, m.state.Time())
 		outcomes = append(outcomes, out)
 	}
-	m.summariseLocked()
+	m.updateSummaryLocked()
 	failed := m.failed
 	m.mu.Unlock()
 
-	m.announce(logs, outcomes, serversChanged)
-	m.feed.poke()
+	m.countAndRunHooks(logs, outcomes, serversChanged)
+	m.feed.notifyWatchers()
 	m.WakeWaiters()
 	if failed != nil {
 		m.env.Halt(failed)
@@ -196,12 +201,12 @@ func (m *Machine) apply(logs []*raft.Log) []any {
 	return results
 }
 
-func (m *Machine) isArchivedLocked() bool {
+func (m *Machine) hasArchiveLocked() bool {
 	return m.Hooks.Archive.Applied != nil && m.state.HasArchive()
 }
 
-// announce counts what was applied, and calls the hooks.
-func (m *Machine) announce(logs []*raft.Log, outcomes []fsm.Outcome, serversChanged bool) {
+// countAndRunHooks updates the counters and calls the hooks for a batch of applied entries.
+func (m *Machine) countAndRunHooks(logs []*raft.Log, outcomes []fsm.Outcome, serversChanged bool) {
 	if m.Hooks.Committed != nil {
 		m.Hooks.Committed(logs)
 	}
@@ -216,24 +221,24 @@ func (m *Machine) announce(logs []*raft.Log, outcomes []fsm.Outcome, serversChan
 			m.Hooks.Applied(out)
 		}
 	}
-	if serversChanged && m.Hooks.Servers != nil {
-		m.Hooks.Servers()
+	if serversChanged && m.Hooks.ServersChanged != nil {
+		m.Hooks.ServersChanged()
 	}
 }
 
-func (m *Machine) summariseLocked() {
+func (m *Machine) updateSummaryLocked() {
 	s := m.state
 	if s.Time() != m.Summary().Time {
 		m.lastStamp = m.env.Clock.Boot()
 	}
-	sum := Summary{Members: s.Members().Members(), Applied: s.Applied(), Level: s.Level(), Time: s.Time(), Check: s.Check(), Restless: s.Restless()}
+	sum := Summary{Members: s.Members().Members(), Applied: s.Applied(), Level: s.Level(), Time: s.Time(), Check: s.Check(), NeedsTimestamps: s.Restless()}
 	sum.Due, sum.HasDue = s.Due()
 	sum.Erased, sum.EraseWithin = s.Erased(), base.Duration(s.Settings().Span(setting.EraseWithin))
 	m.sum.Store(&sum)
 }
 
-// WakeWaiters closes the channel that Changed has returned. Call it after a change outside the state
-// that callers wait for as well.
+// WakeWaiters closes the channel returned by Changed. Call it when waiters also depend on a condition outside the
+// state and that condition has changed.
 func (m *Machine) WakeWaiters() {
 	m.waitMu.Lock()
 	close(m.waiters)
@@ -275,14 +280,14 @@ func (m *Machine) Snapshot() (raft.FSMSnapshot, error) {
 	length := m.growth.length
 	index := m.state.Applied()
 	sync := func() error { return nil }
-	if m.isArchivedLocked() {
+	if m.hasArchiveLocked() {
 		sync = func() error { return m.Hooks.Archive.Sync(index) }
 	}
 	return &snapshotWriter{m.state.Image(), m.newThrottle().pause, sync, func(size int64) {
 		m.snapshots.Add(1)
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.growth.snapshotAt(length, size)
+		m.growth.recordSnapshot(length, size)
 	}}, nil
 }
 
@@ -301,18 +306,18 @@ func (m *Machine) Restore(rc io.ReadCloser) error {
 		return fmt.Errorf("this replica has stopped and restores no snapshot: %w", failed)
 	}
 	m.state = state
-	if m.isArchivedLocked() {
-		m.Hooks.Archive.Jumped(state.Applied())
+	if m.hasArchiveLocked() {
+		m.Hooks.Archive.Restored(state.Applied())
 	}
 	m.lastSeen.restore(state)
-	m.feed.skip()
-	m.growth.snapshotAt(m.growth.length, in.n)
-	m.summariseLocked()
+	m.feed.invalidateCursors()
+	m.growth.recordSnapshot(m.growth.length, in.n)
+	m.updateSummaryLocked()
 	m.mu.Unlock()
 	if m.Hooks.Restored != nil {
 		m.Hooks.Restored()
 	}
-	m.feed.poke()
+	m.feed.notifyWatchers()
 	m.WakeWaiters()
 	return nil
 }

@@ -36,24 +36,24 @@ func newTestMachine(t *testing.T) *testMachine {
 // stopReason returns why the machine has halted its node, or nil.
 func (s *testMachine) stopReason() error { return context.Cause(s.machine.env.Stopped()) }
 
-// sink keeps what a snapshot writes.
-type sink struct {
+// fakeSnapshotSink is an in-memory raft.SnapshotSink.
+type fakeSnapshotSink struct {
 	bytes.Buffer
 	fail      error
 	closed    bool
 	cancelled bool
 }
 
-func (s *sink) ID() string { return "sink" }
-func (s *sink) Close() error {
+func (s *fakeSnapshotSink) ID() string { return "sink" }
+func (s *fakeSnapshotSink) Close() error {
 	s.closed = true
 	return nil
 }
-func (s *sink) Cancel() error {
+func (s *fakeSnapshotSink) Cancel() error {
 	s.cancelled = true
 	return nil
 }
-func (s *sink) Write(p []byte) (int, error) {
+func (s *fakeSnapshotSink) Write(p []byte) (int, error) {
 	if s.fail != nil {
 		return 0, s.fail
 	}
@@ -64,9 +64,9 @@ func TestConfigurationEntriesAreSkipped(t *testing.T) {
 	n := newTestMachine(t)
 	exit := fsm.Proposal{Command: fsm.Exit{Incarnation: 1}}.Encode(nil)
 	logs := []*raft.Log{
-		n.Next(raft.LogConfiguration, []byte("raft's own")),
-		n.Next(raft.LogCommand, n.Entry(exit)),
-		n.Next(raft.LogConfiguration, []byte("raft's own")),
+		n.NextEntry(raft.LogConfiguration, []byte("raft's own")),
+		n.NextEntry(raft.LogCommand, n.EncodeEntry(exit)),
+		n.NextEntry(raft.LogConfiguration, []byte("raft's own")),
 	}
 	got := n.machine.ApplyBatch(logs)
 	if len(got) != 3 || got[1] != (Result{1}) {
@@ -83,10 +83,10 @@ func TestConfigurationEntriesAreSkipped(t *testing.T) {
 func TestReplicaStopsAtAnUnreadableEntry(t *testing.T) {
 	exit := fsm.Proposal{Command: fsm.Exit{Incarnation: 1}}.Encode(nil)
 	var log fake.Log
-	good := log.Entry(exit)
+	good := log.EncodeEntry(exit)
 	damaged := slices.Clone(good)
 	damaged[7] ^= 1
-	unknown := log.Entry(append([]byte{200}, exit[1:]...))
+	unknown := log.EncodeEntry(append([]byte{200}, exit[1:]...))
 	for _, c := range []struct {
 		name string
 		data func(*testMachine) []byte
@@ -101,9 +101,9 @@ func TestReplicaStopsAtAnUnreadableEntry(t *testing.T) {
 			before := n.machine.Summary().Applied
 			head := n.feed.Head()
 			got := n.machine.ApplyBatch([]*raft.Log{
-				n.Next(raft.LogCommand, good),
-				n.Next(raft.LogCommand, c.data(n)),
-				n.Next(raft.LogCommand, good),
+				n.NextEntry(raft.LogCommand, good),
+				n.NextEntry(raft.LogCommand, c.data(n)),
+				n.NextEntry(raft.LogCommand, good),
 			})
 			if len(got) != 3 || got[0] != (Result{1}) || got[1] != nil || got[2] != nil {
 				t.Errorf("results: %v; what was not applied must not look as if it was", got)
@@ -114,7 +114,7 @@ func TestReplicaStopsAtAnUnreadableEntry(t *testing.T) {
 			if err := n.stopReason(); !c.is(err) {
 				t.Errorf("it stops because: %v", err)
 			}
-			if got := n.machine.Apply(n.Next(raft.LogCommand, good)); got != nil {
+			if got := n.machine.Apply(n.NextEntry(raft.LogCommand, good)); got != nil {
 				t.Errorf("it goes on: %v", got)
 			}
 			if _, err := n.machine.Snapshot(); err == nil {
@@ -127,15 +127,15 @@ func TestReplicaStopsAtAnUnreadableEntry(t *testing.T) {
 	}
 }
 
-// A leader whose state was wrong has left its hash in the log for ever. A replica that is
-// right applies such an entry like any other, and starts a comparison.
-func TestEntryWithAnotherHashIsAppliedAndStartsAComparison(t *testing.T) {
-	n, sound := newTestMachine(t), newTestMachine(t)
+// A diverged leader's wrong hash stays in the log forever. A correct replica applies such an entry normally and
+// triggers a hash comparison with the voters.
+func TestEntryWithMismatchedHashIsAppliedAndTriggersDivergenceCheck(t *testing.T) {
+	n, reference := newTestMachine(t), newTestMachine(t)
 	exit := fsm.Proposal{Command: fsm.Exit{Incarnation: 1}}.Encode(nil)
 	check := n.machine.Summary().Check
 	check.Hash++
 	data := fsm.EncodeEntry(nil, fsm.Stamp{Term: 1, Check: check}, 1, exit)
-	if got := n.machine.Apply(n.Next(raft.LogCommand, data)); got != (Result{1}) {
+	if got := n.machine.Apply(n.NextEntry(raft.LogCommand, data)); got != (Result{1}) {
 		t.Errorf("it was not applied: %v", got)
 	}
 	if n.stopReason() != nil {
@@ -146,10 +146,10 @@ func TestEntryWithAnotherHashIsAppliedAndStartsAComparison(t *testing.T) {
 	default:
 		t.Error("no comparison was started")
 	}
-	if _, err := sound.machine.state.ApplyUnchecked(id.Index(sound.Index+1), 1, data); err != nil {
+	if _, err := reference.machine.state.ApplyUnchecked(id.Index(reference.Index+1), 1, data); err != nil {
 		t.Fatal(err)
 	}
-	if have, want := n.machine.Summary().Check, sound.machine.state.Check(); have != want {
+	if have, want := n.machine.Summary().Check, reference.machine.state.Check(); have != want {
 		t.Errorf("the hash is %+v, want %+v", have, want)
 	}
 }
@@ -162,7 +162,7 @@ func TestSnapshotCarriesItsIndex(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.Apply(0, fsm.Exit{Incarnation: inc}) // after the snapshot was taken, before it is written
-	var s sink
+	var s fakeSnapshotSink
 	if err := im.Persist(&s); err != nil || !s.closed {
 		t.Fatalf("%v, closed %v", err, s.closed)
 	}
@@ -190,19 +190,19 @@ func TestSnapshotCarriesItsIndex(t *testing.T) {
 	}
 }
 
-func TestSnapshotThatCannotBeWrittenOrReadIsAnError(t *testing.T) {
+func TestSnapshotWriteFailureAndCorruptionReturnErrors(t *testing.T) {
 	n := newTestMachine(t)
 	im, err := n.machine.Snapshot()
 	if err != nil {
 		t.Fatal(err)
 	}
 	full := errors.New("no space left")
-	s := sink{fail: full}
+	s := fakeSnapshotSink{fail: full}
 	if err := im.Persist(&s); !errors.Is(err, full) || !s.cancelled {
 		t.Errorf("%v, cancelled %v", err, s.cancelled)
 	}
-	var whole, spoilt sink
-	if err := im.Persist(&whole); err != nil {
+	var valid, corrupt fakeSnapshotSink
+	if err := im.Persist(&valid); err != nil {
 		t.Fatal(err)
 	}
 	var damaged []byte
@@ -210,15 +210,15 @@ func TestSnapshotThatCannotBeWrittenOrReadIsAnError(t *testing.T) {
 		t.Fatal(err)
 	}
 	damaged[len(damaged)/2] ^= 1
-	z, err := zstd.NewWriter(&spoilt)
+	z, err := zstd.NewWriter(&corrupt)
 	if err != nil {
 		t.Fatal(err)
 	}
-	z.Write(fold(t, damaged, false, len(damaged)))
+	z.Write(dedupEncode(t, damaged, false, len(damaged)))
 	z.Close()
 	for _, data := range []string{
 		"", "not a snapshot at all, but long enough to be looked at by those who look at such things",
-		whole.String()[:whole.Len()/2], whole.String() + "x", spoilt.String(),
+		valid.String()[:valid.Len()/2], valid.String() + "x", corrupt.String(),
 	} {
 		if err := n.machine.Restore(io.NopCloser(bytes.NewReader([]byte(data)))); err == nil {
 			t.Errorf("%d bytes were restored", len(data))
@@ -226,7 +226,7 @@ func TestSnapshotThatCannotBeWrittenOrReadIsAnError(t *testing.T) {
 	}
 }
 
-func TestAwaitIndexWaitsForTheIndexOrItsContext(t *testing.T) {
+func TestAwaitIndexReturnsWhenAppliedOrCanceled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestMachine(t)
 		ctx, cancel := context.WithCancel(t.Context())
@@ -251,7 +251,7 @@ func TestAwaitIndexWaitsForTheIndexOrItsContext(t *testing.T) {
 	})
 }
 
-func TestHooksSeeTheirEntryAndHoldNoLock(t *testing.T) {
+func TestHooksRunAfterApplyWithoutLock(t *testing.T) {
 	n := newTestMachine(t)
 	live := false
 	n.machine.Hooks.Applied = func(fsm.Outcome) {

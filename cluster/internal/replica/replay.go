@@ -12,41 +12,41 @@ import (
 	"moniker/fsm/id"
 )
 
-// Replay applies the log to a second state, and passes what the entries of a range change in the archive to
-// each. The range must have been applied before. Replay returns the part of it that the log still has.
+// Replay replays the log on a scratch state and calls emit with the archive changes of each entry in r. The node must
+// already have applied those entries. Replay returns the part of r that was still available in the log.
 func Replay(ctx context.Context, log raft.LogStore, snapshots raft.SnapshotStore, r archival.Range,
-	each func(archival.Changes) error,
-) (had archival.Range, err error) {
-	from, state, err := startBefore(log, snapshots, r)
+	emit func(archival.Changes) error,
+) (replayed archival.Range, err error) {
+	from, state, err := loadReplayStartState(log, snapshots, r)
 	if state == nil {
-		return had, err
+		return replayed, err
 	}
-	had = r
-	if state.HasArchive() { // else the archive begins later, with all that there is
-		had.After = max(r.After, from)
+	replayed = r
+	if state.HasArchive() { // otherwise the archive starts at a later entry, which seeds it with all existing messages
+		replayed.After = max(r.After, from)
 	}
 	for index := from + 1; index <= r.Through || !state.HasArchive(); index++ {
 		var l raft.Log
 		if err := errors.Join(ctx.Err(), log.GetLog(uint64(index), &l)); err != nil {
-			return had, fmt.Errorf("read entry %d: %w", index, err)
+			return replayed, fmt.Errorf("read entry %d: %w", index, err)
 		}
 		if l.Type != raft.LogCommand {
 			continue
 		}
 		out, err := state.ApplyUnchecked(index, l.Term, l.Data)
 		if err == nil && index > r.After {
-			err = each(out.Archive)
+			err = emit(out.Archive)
 		}
 		if err != nil {
-			return had, err
+			return replayed, err
 		}
 	}
-	return had, nil
+	return replayed, nil
 }
 
-// startBefore returns the state from which the log leads through most of a range, and its index. The state is
-// nil if the log has nothing of the range.
-func startBefore(log raft.LogStore, snapshots raft.SnapshotStore, r archival.Range) (id.Index, *fsm.State, error) {
+// loadReplayStartState returns the index and state of the snapshot from which the log can replay as much of r as
+// possible. The state is nil if no part of r can be replayed.
+func loadReplayStartState(log raft.LogStore, snapshots raft.SnapshotStore, r archival.Range) (id.Index, *fsm.State, error) {
 	first, err := log.FirstIndex()
 	all, e := snapshots.List() // the newest first
 	if err = errors.Join(err, e); err != nil || first == 0 {

@@ -15,10 +15,10 @@ import (
 	"moniker/fsm/turn"
 )
 
-const crowd = 100_000
+const largeStateUsers = 100_000
 
-// crowdedState returns a state with 100,000 users, each with a key of their own.
-func crowdedState(t testing.TB) *fsm.State {
+// newLargeState returns a state with 100,000 users, each with a key of their own.
+func newLargeState(t testing.TB) *fsm.State {
 	s := fsm.New()
 	const inc = id.Incarnation(0x1a2b3c4d5e6f7788)
 	var body []byte
@@ -41,7 +41,7 @@ func crowdedState(t testing.TB) *fsm.State {
 	put(fsm.Proposal{Command: fsm.Found{Cluster: "c", Node: "SHA256:n1", Name: "n1", Peer: "p", SSH: "s"}})
 	flush()
 	put(fsm.Proposal{Command: fsm.Register{Node: "SHA256:n1", Incarnation: inc, Version: 1}})
-	for i := range crowd {
+	for i := range largeStateUsers {
 		sum := sha256.Sum256(fmt.Append(nil, i))
 		name := base64.RawURLEncoding.EncodeToString(sum[:])[:6+i%6]
 		number++
@@ -52,7 +52,7 @@ func crowdedState(t testing.TB) *fsm.State {
 		}})
 	}
 	flush()
-	if names, _ := s.Lease().Counts(); names != crowd {
+	if names, _ := s.Lease().Counts(); names != largeStateUsers {
 		t.Fatalf("%d names", names)
 	}
 	return s
@@ -61,11 +61,11 @@ func crowdedState(t testing.TB) *fsm.State {
 // BenchmarkSnapshot measures writing and reading a snapshot of 100,000 leases, and its
 // size.
 func BenchmarkSnapshot(b *testing.B) {
-	im := &snapshotWriter{crowdedState(b).Image(), noPause, func() error { return nil }, func(int64) {}}
-	var s sink
+	im := &snapshotWriter{newLargeState(b).Image(), noPause, func() error { return nil }, func(int64) {}}
+	var s fakeSnapshotSink
 	b.Run("write", func(b *testing.B) {
 		for b.Loop() {
-			s = sink{}
+			s = fakeSnapshotSink{}
 			if err := im.Persist(&s); err != nil {
 				b.Fatal(err)
 			}
@@ -81,15 +81,15 @@ func BenchmarkSnapshot(b *testing.B) {
 	})
 }
 
-// The state has two members of one name, which no command can cause.
-func TestStateThatBreaksAnInvariantGivesNoSnapshot(t *testing.T) {
+// The test corrupts the state by giving two members the same name, which no command can do.
+func TestSnapshotFailsIfStateViolatesInvariant(t *testing.T) {
 	n := newTestMachine(t)
 	n.machine.state.Members().NoteIncarnation(new(turn.Turn), member.Member{ID: "other", Name: "me", Role: member.Voter})
 	snapshot, err := n.machine.Snapshot()
 	if err != nil {
 		t.Fatal(err)
 	}
-	var s sink
+	var s fakeSnapshotSink
 	if err := snapshot.Persist(&s); err == nil || !strings.Contains(err.Error(), "both called me") || !s.cancelled {
 		t.Errorf("%v, cancelled %v", err, s.cancelled)
 	}

@@ -9,13 +9,14 @@ import (
 	"time"
 )
 
-// pausesOf returns how long a snapshot pauses whose pieces take 10 ms each. The node applies so many messages during each.
-func pausesOf(t *testing.T, m *Machine, pieces int, messages int64) (paused time.Duration) {
+// measureSnapshotPauses returns the total pause time of a simulated snapshot. Each chunk takes 10 ms, during which
+// the node applies the given number of messages.
+func measureSnapshotPauses(t *testing.T, m *Machine, chunks int, messages int64) (paused time.Duration) {
 	snapshot, err := m.Snapshot()
 	if err != nil {
 		t.Fatal(err)
 	}
-	for range pieces {
+	for range chunks {
 		<-time.After(10 * time.Millisecond)
 		m.messages.Add(messages)
 		began := time.Now()
@@ -27,7 +28,7 @@ func pausesOf(t *testing.T, m *Machine, pieces int, messages int64) (paused time
 	return paused
 }
 
-func TestSnapshotPausesOnlyWhileUsersWriteAndNotForEver(t *testing.T) {
+func TestSnapshotPausesOnlyUnderLoadAndWithinBudget(t *testing.T) {
 	for name, c := range map[string]struct {
 		pieces      int
 		messages    int64
@@ -36,35 +37,35 @@ func TestSnapshotPausesOnlyWhileUsersWriteAndNotForEver(t *testing.T) {
 	}{
 		"a quiet node":         {100, 0, time.Hour, 0},
 		"a busy node":          {100, 1, time.Hour, pauseFactor * time.Second},
-		"a huge state":         {10_000, 1, time.Hour, maxPauses},
+		"a huge state":         {10_000, 1, time.Hour, maxTotalPause},
 		"a short erase.within": {100, 1, 64 * time.Second, time.Second},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			m := newTestMachine(t).machine
 			m.sum.Store(&Summary{EraseWithin: c.eraseWithin})
-			if got := pausesOf(t, m, c.pieces, c.messages); got != c.want {
+			if got := measureSnapshotPauses(t, m, c.pieces, c.messages); got != c.want {
 				t.Errorf("%s: it pauses for %v, and not %v", name, got, c.want)
 			}
 		})
 	}
 }
 
-func TestSnapshotEndsAtAnyPieceWhenTheNodeStops(t *testing.T) {
+func TestSnapshotAbortsAtAnyChunkWhenNodeStops(t *testing.T) {
 	image := newTestMachine(t).machine.Image()
 	var writing, reading bool
 	for stopAt := 1; ; stopAt++ {
-		pieces := 0
-		_, err := writeChecked(io.Discard, image, func() error {
-			pieces++
-			if pieces >= stopAt {
-				return errStops
+		chunks := 0
+		_, err := writeAndVerifySnapshot(io.Discard, image, func() error {
+			chunks++
+			if chunks >= stopAt {
+				return errNodeStopping
 			}
 			return nil
 		})
-		if pieces < stopAt {
+		if chunks < stopAt {
 			break
 		}
-		if !errors.Is(err, errStops) || strings.Contains(err.Error(), "bug") {
+		if !errors.Is(err, errNodeStopping) || strings.Contains(err.Error(), "bug") {
 			t.Fatalf("a stop at piece %d gives %v", stopAt, err)
 		}
 		if strings.HasPrefix(err.Error(), "read the snapshot") {

@@ -8,73 +8,74 @@ import (
 )
 
 const (
-	// slack is how far stamps may be out of order, or ahead of the present, and still count as right.
-	slack = id.Wall(id.Minute)
-	// earliest is the beginning of 1999. An earlier stamp is from a clock that was never set.
-	earliest = id.Wall(915_148_800 * id.Second)
+	// clockTolerance is how far a timestamp may be out of order or in the future and still be trusted.
+	clockTolerance = id.Wall(id.Minute)
+	// minValidTimestamp is the start of 1999. An earlier timestamp comes from a clock that was never set.
+	minValidTimestamp = id.Wall(915_148_800 * id.Second)
 )
 
-// present returns the latest time that more than half of the clocks have reached, and the leader's newest stamp
-// too, because the messages of a leader whose clock is behind would expire at once. It reports false if the clocks
-// are fewer than a majority of the voters.
-func present(clocks []id.Wall, voters int, stamp id.Wall) (now id.Wall, known bool) {
+// majorityTime returns the latest time that more than half of the clocks have reached. The result is capped at stamp,
+// the leader's newest timestamp, because new messages would otherwise expire immediately if the leader's clock is
+// behind. known is false if there are fewer clocks than a majority of the voters.
+func majorityTime(clocks []id.Wall, voters int, stamp id.Wall) (now id.Wall, known bool) {
 	if len(clocks) <= voters/2 {
 		return 0, false
 	}
 	return min(slices.Sorted(slices.Values(clocks))[(len(clocks)-1)/2], stamp), true
 }
 
-// ageing finds the floor of an age in messages that it is shown in their order.
+// ageScanner finds the low watermark for a retention period. It is fed messages in id order.
 //
-// Ids have the true order, and stamps are those of changing leaders. A stamp that is absurd, in the
-// future, or before an earlier one says nothing about its message. That message expires with the next one
-// whose stamp is right, because it is older than that. The message before a step back stays as long,
-// so that the next look sees the step, too.
-type ageing struct {
+// Ids give the true order, whereas timestamps come from the clocks of different leaders. A timestamp is ignored if it
+// is implausibly old, in the future, or earlier than a preceding one. Its message expires together with the next
+// message that has a trusted timestamp, which is certainly newer. The message just before a backward step is kept
+// equally long, so that the next pass detects the step too.
+type ageScanner struct {
 	now, cutoff id.Wall
 
-	latest id.Wall  // of the stamps that count
-	sure   id.Event // has expired
-	last   id.Event // has expired, unless the next stamp steps back
+	latest    id.Wall  // the latest trusted timestamp
+	confirmed id.Event // the newest message that has certainly expired
+	tentative id.Event // this message has expired too, unless the next timestamp steps backward
 }
 
-// add takes the next message. It reports false when later ones cannot matter.
-func (a *ageing) add(at id.Event, stamp id.Wall) (more bool) {
+// add processes the next message. It returns false once later messages cannot change the result.
+func (a *ageScanner) add(at id.Event, stamp id.Wall) (more bool) {
 	switch {
-	case stamp < earliest || stamp > a.now+slack:
-	case stamp < a.latest-slack:
-		a.last = a.sure
+	case stamp < minValidTimestamp || stamp > a.now+clockTolerance:
+	case stamp < a.latest-clockTolerance:
+		a.tentative = a.confirmed
 	case stamp >= a.cutoff:
 		return false
 	default:
-		a.sure = a.last
-		a.last = at
+		a.confirmed = a.tentative
+		a.tentative = at
 		a.latest = max(a.latest, stamp)
 	}
 	return true
 }
 
-// floor returns the newest message that has expired, or zero.
-func (a *ageing) floor() id.Event { return a.last }
+// lowWatermark returns the newest message that has expired, or zero.
+func (a *ageScanner) lowWatermark() id.Event { return a.tentative }
 
-// distrustJump is how long the operator of a single node has to correct a clock that has jumped ahead.
-const distrustJump = 24 * time.Hour
+// clockJumpDelay is how long a forward clock jump is ignored on a single node, which gives the operator time to
+// correct the clock.
+const clockJumpDelay = 24 * time.Hour
 
-// steadyClock is the wall clock of a node that has no other one to compare with. It follows a jump ahead only
-// when that has lasted for distrustJump.
+// steadyClock is the wall clock for a node that has no peers to compare with. It accepts a forward jump only after
+// the jump has persisted for clockJumpDelay.
 type steadyClock struct {
-	booted  id.Wall       // the wall clock minus the boot clock, when it was last trusted
-	trusted time.Duration // the boot clock then
+	booted  id.Wall       // wall clock minus boot clock at the last trusted reading
+	trusted time.Duration // boot clock at the last trusted reading
 }
 
 func newSteadyClock(wall id.Wall, boot time.Duration) steadyClock {
 	return steadyClock{booted: wall - id.Wall(boot.Microseconds()), trusted: boot}
 }
 
-// read takes the present readings of both clocks, and returns the time to go by.
+// read returns the time that retention should use, given the current wall clock and boot clock readings.
 func (c *steadyClock) read(wall id.Wall, boot time.Duration) id.Wall {
 	expected := c.booted + id.Wall(boot.Microseconds())
-	if wall > expected+slack && boot-c.trusted < distrustJump {
+	if wall > expected+clockTolerance && boot-c.trusted < clockJumpDelay {
 		return expected
 	}
 	*c = newSteadyClock(wall, boot)

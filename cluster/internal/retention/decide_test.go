@@ -22,7 +22,7 @@ const (
 	today = 20_000 * day
 )
 
-func TestPresentIsWhatMostClocksHaveReached(t *testing.T) {
+func TestMajorityTimeIsReachedByMostClocks(t *testing.T) {
 	for _, c := range []struct {
 		clocks []id.Wall
 		voters int
@@ -31,36 +31,36 @@ func TestPresentIsWhatMostClocksHaveReached(t *testing.T) {
 		{[]id.Wall{5}, 1, 5}, {[]id.Wall{99, 5}, 1, 5}, {[]id.Wall{99, 5}, 3, 5}, {[]id.Wall{99, 5, 6}, 3, 6}, {[]id.Wall{1, 5, 6}, 3, 5},
 		{[]id.Wall{99, 99, 5, 5}, 4, 5}, {[]id.Wall{99}, 3, 0}, {[]id.Wall{99}, 2, 0},
 	} {
-		if now, known := present(c.clocks, c.voters, 99); now != c.want || known != (c.want != 0) {
+		if now, known := majorityTime(c.clocks, c.voters, 99); now != c.want || known != (c.want != 0) {
 			t.Errorf("%v of %d voters give %d, %v", c.clocks, c.voters, now, known)
 		}
 	}
 }
 
-func TestPresentWaitsForALeaderWhoseClockIsBehind(t *testing.T) {
-	if now, _ := present([]id.Wall{1, 5, 6}, 3, 1); now != 1 {
+func TestMajorityTimeIsCappedByLeaderClock(t *testing.T) {
+	if now, _ := majorityTime([]id.Wall{1, 5, 6}, 3, 1); now != 1 {
 		t.Errorf("the present is %d", now)
 	}
 }
 
 func event(n int) id.Event { return id.Event{Index: id.Index(n), Sub: 1} }
 
-func add(a *memarchive.Archive, n int, place string, stamp id.Wall) {
-	m := history.Message{ID: event(n), Wall: stamp, Text: strings.Repeat("x", 4)} // it costs 100 bytes
+func addMessage(a *memarchive.Archive, n int, place string, stamp id.Wall) {
+	m := history.Message{ID: event(n), Wall: stamp, Text: strings.Repeat("x", 4)} // each message counts as 100 bytes
 	a.Write(archival.Batch{Rows: []archival.Row{{Place: place, Version: m.ID, Message: m}}}, archival.Coverage{})
 }
 
-func erase(a *memarchive.Archive, floors []fsm.Floor) {
+func applyWatermarks(a *memarchive.Archive, floors []fsm.Floor) {
 	for _, f := range floors {
 		a.Write(archival.Batch{Erasures: []archival.Erasure{{Version: f.Through, Place: f.Place, After: f.Made, Through: f.Through}}}, archival.Coverage{})
 	}
 }
 
-func TestWrongStampsExpireNothingEarly(t *testing.T) {
+func TestWrongTimestampsDoNotExpireMessagesEarly(t *testing.T) {
 	const unset, future = 20_000, -30_000 // days ago
 	for name, c := range map[string]struct {
 		daysAgo []id.Wall
-		expire  int // with an age of 30 days
+		expire  int // messages that expire with a retention period of 30 days
 	}{
 		"right stamps":                {[]id.Wall{50, 40, 31, 29, 1}, 3},
 		"all young":                   {[]id.Wall{29, 1}, 0},
@@ -75,11 +75,11 @@ func TestWrongStampsExpireNothingEarly(t *testing.T) {
 	} {
 		a := &memarchive.Archive{PageWork: 2}
 		for i, ago := range c.daysAgo {
-			add(a, i+1, "#a", today-ago*day)
+			addMessage(a, i+1, "#a", today-ago*day)
 		}
-		for range 3 { // a floor must not take away what holds the next one back
-			floors, _ := byAge(t.Context(), a, today, 30*id.Day, nil)
-			erase(a, floors)
+		for range 3 { // repeat, because one pass must not erase the timestamp that limits the next pass
+			floors, _ := lowWatermarksByAge(t.Context(), a, today, 30*id.Day, nil)
+			applyWatermarks(a, floors)
 		}
 		if expired := len(c.daysAgo) - int(a.Size().Messages); expired != c.expire {
 			t.Errorf("%s: %d messages expire, want %d", name, expired, c.expire)
@@ -87,35 +87,35 @@ func TestWrongStampsExpireNothingEarly(t *testing.T) {
 	}
 }
 
-func TestAgeOfARoomSparesEarlierRoomsOfItsName(t *testing.T) {
+func TestRoomRetentionIgnoresEarlierRoomWithSameName(t *testing.T) {
 	a := new(memarchive.Archive)
-	add(a, 1, "#a", today-9*day)
-	add(a, 3, "#b", today-9*day)
+	addMessage(a, 1, "#a", today-9*day)
+	addMessage(a, 3, "#b", today-9*day)
 	room := fsm.Floor{Place: "#a", Keeps: id.Day, Made: event(2)}
-	if floors, _ := byAge(t.Context(), a, today, 0, []fsm.Floor{room}); len(floors) != 0 {
+	if floors, _ := lowWatermarksByAge(t.Context(), a, today, 0, []fsm.Floor{room}); len(floors) != 0 {
 		t.Errorf("an empty room has the floors %v", floors)
 	}
-	add(a, 4, "#a", today-2*day)
-	add(a, 5, "#a", today)
-	floors, _ := byAge(t.Context(), a, today, 0, []fsm.Floor{room})
+	addMessage(a, 4, "#a", today-2*day)
+	addMessage(a, 5, "#a", today)
+	floors, _ := lowWatermarksByAge(t.Context(), a, today, 0, []fsm.Floor{room})
 	room.Through = event(4)
 	if !slices.Equal(floors, []fsm.Floor{room}) {
 		t.Errorf("the floors are %v", floors)
 	}
 }
 
-// filled returns an archive with 5 old messages in #quiet, then 30 in #busy and 100 in #noisy.
-func filled() *memarchive.Archive {
+// newPopulatedArchive returns an archive with 5 old messages in #quiet, then 30 in #busy and 100 in #noisy.
+func newPopulatedArchive() *memarchive.Archive {
 	a := &memarchive.Archive{PageWork: 7}
 	for i, place := range slices.Concat(slices.Repeat([]string{"#quiet"}, 5), slices.Repeat([]string{"#busy"}, 30), slices.Repeat([]string{"#noisy"}, 100)) {
-		add(a, i+1, place, today)
+		addMessage(a, i+1, place, today)
 	}
 	return a
 }
 
-var allOpen = OpenRooms{made: map[string]id.Event{"#quiet": {}, "#busy": {}, "#noisy": {}}, at: 135}
+var allOpen = OpenRooms{createdAt: map[string]id.Event{"#quiet": {}, "#busy": {}, "#noisy": {}}, at: 135}
 
-func TestClosedRoomsLoseFirst(t *testing.T) {
+func TestSizeLimitEvictsClosedRoomsFirst(t *testing.T) {
 	busyClosed := map[string]id.Event{"#quiet": {}, "#noisy": {}}
 	for name, c := range map[string]struct {
 		open  OpenRooms
@@ -127,10 +127,10 @@ func TestClosedRoomsLoseFirst(t *testing.T) {
 		"it has opened since":       {OpenRooms{busyClosed, 15}, 10_000, map[string]int64{"#busy": 10, "#noisy": 26}},
 		"an open room has its name": {OpenRooms{map[string]id.Event{"#quiet": {}, "#busy": {Index: 16}, "#noisy": {}}, 135}, 10_000, map[string]int64{"#busy": 10, "#noisy": 26}},
 	} {
-		cuts, err := bySize(t.Context(), filled(), c.open, c.limit)
+		cuts, err := evictionsForSizeLimit(t.Context(), newPopulatedArchive(), c.open, c.limit)
 		lost := map[string]int64{}
 		for _, cut := range cuts {
-			lost[cut.had.Place] = cut.messages
+			lost[cut.usage.Place] = cut.messages
 		}
 		if err != nil || !maps.Equal(lost, c.lose) {
 			t.Errorf("%s: the places lose %v, %v", name, lost, err)
@@ -138,15 +138,15 @@ func TestClosedRoomsLoseFirst(t *testing.T) {
 	}
 }
 
-func TestConversationIsNoClosedRoom(t *testing.T) {
-	a := filled()
-	add(a, 136, room.Conversation("ann", "bob"), today)
-	if cuts, _ := bySize(t.Context(), a, OpenRooms{allOpen.made, 136}, 10_000); len(cuts) != 1 || cuts[0].had.Place != "#noisy" {
+func TestDirectConversationIsNotEvictedAsClosedRoom(t *testing.T) {
+	a := newPopulatedArchive()
+	addMessage(a, 136, room.Conversation("ann", "bob"), today)
+	if cuts, _ := evictionsForSizeLimit(t.Context(), a, OpenRooms{allOpen.createdAt, 136}, 10_000); len(cuts) != 1 || cuts[0].usage.Place != "#noisy" {
 		t.Errorf("the cuts are %v", cuts)
 	}
 }
 
-func TestSteadyClockFollowsAJumpAheadAfterADay(t *testing.T) {
+func TestSteadyClockAcceptsForwardJumpAfterOneDay(t *testing.T) {
 	const hour = id.Wall(id.Hour)
 	clock := newSteadyClock(today, 0)
 	for _, c := range []struct{ boot, ahead, want id.Wall }{
@@ -159,30 +159,30 @@ func TestSteadyClockFollowsAJumpAheadAfterADay(t *testing.T) {
 	}
 }
 
-func TestLargestPlacesLoseFirst(t *testing.T) {
+func TestSizeLimitTrimsLargestPlacesFirst(t *testing.T) {
 	for limit, want := range map[int64][3]int64{13_500: {30, 100, 5}, 10_000: {30, 64, 5}, 4_600: {20, 20, 5}, 1_000: {3, 3, 3}} {
-		a := filled()
-		cuts, _ := bySize(t.Context(), a, allOpen, limit)
-		erase(a, floorsOf(cuts))
+		a := newPopulatedArchive()
+		cuts, _ := evictionsForSizeLimit(t.Context(), a, allOpen, limit)
+		applyWatermarks(a, evictionWatermarks(cuts))
 		left, _ := a.Places(t.Context())
 		if got := [3]int64{left[0].Messages, left[1].Messages, left[2].Messages}; got != want {
 			t.Errorf("%d bytes leave %v, want %v", limit, got, want)
 		}
-		if again, _ := bySize(t.Context(), a, allOpen, limit); len(again) > 0 {
+		if again, _ := evictionsForSizeLimit(t.Context(), a, allOpen, limit); len(again) > 0 {
 			t.Errorf("%d bytes: the next look has %v", limit, again)
 		}
 	}
 }
 
-// stale counts erased rows at first.
-type stale struct {
+// staleUsageArchive returns outdated counts, which include erased rows, from its first calls of Places.
+type staleUsageArchive struct {
 	*memarchive.Archive
 	counts []archival.Usage
 	times  int
 	err    error
 }
 
-func (s *stale) Places(ctx context.Context) ([]archival.Usage, error) {
+func (s *staleUsageArchive) Places(ctx context.Context) ([]archival.Usage, error) {
 	s.times--
 	if s.times >= 0 {
 		return s.counts, s.err
@@ -190,14 +190,14 @@ func (s *stale) Places(ctx context.Context) ([]archival.Usage, error) {
 	return s.Archive.Places(ctx)
 }
 
-func TestStaleCountsRemoveNothing(t *testing.T) {
+func TestStaleUsageCountsCauseNoEviction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for _, s := range []stale{{times: 1}, {times: 5, err: archival.ErrPurging}, {times: 1e6, err: archival.ErrPurging}} {
-			s.Archive = filled()
+		for _, s := range []staleUsageArchive{{times: 1}, {times: 5, err: archival.ErrPurging}, {times: 1e6, err: archival.ErrPurging}} {
+			s.Archive = newPopulatedArchive()
 			s.counts, _ = s.Archive.Places(t.Context())
-			cuts, _ := bySize(t.Context(), s.Archive, allOpen, 10_000)
-			erase(s.Archive, floorsOf(cuts))
-			if again, _ := bySize(t.Context(), &s, allOpen, 10_000); len(again) > 0 {
+			cuts, _ := evictionsForSizeLimit(t.Context(), s.Archive, allOpen, 10_000)
+			applyWatermarks(s.Archive, evictionWatermarks(cuts))
+			if again, _ := evictionsForSizeLimit(t.Context(), &s, allOpen, 10_000); len(again) > 0 {
 				t.Errorf("counts with the error %v give %v", s.err, again)
 			}
 		}

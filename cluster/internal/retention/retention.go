@@ -17,26 +17,26 @@ import (
 )
 
 const (
-	lookEvery    = time.Minute
-	restBetween  = 2 * time.Second        // two looks, however often the rules change
-	answerWithin = 10 * time.Second       // for a proposal
-	purgePoll    = 250 * time.Millisecond // while erased rows still count
+	passInterval      = time.Minute
+	minPassInterval   = 2 * time.Second // applies however often the rules change
+	proposeTimeout    = 10 * time.Second
+	purgePollInterval = 250 * time.Millisecond // used while the counts still include erased rows
 )
 
-// Archive is this node's archive. See archiver.Stored.
+// Archive provides read access to this node's archive. See archiver.Stored.
 type Archive interface {
 	Select(context.Context, archival.Query) (archival.Page, error)
 	Places(context.Context) ([]archival.Usage, error)
 }
 
-// Hooks are what an Expirer needs of other parts.
+// Hooks holds the callbacks through which an Expirer uses the rest of the node.
 type Hooks struct {
 	Report       func() peer.Archive
 	Propose      func(context.Context, fsm.Command) (fsm.Answer, error)
 	ErasedBySize func(messages int64, at id.Wall)
 }
 
-// Expirer proposes the floors of retention.
+// Expirer enforces retention by proposing low watermarks, below which messages are erased.
 type Expirer struct {
 	env     *base.Env
 	view    *view.View
@@ -47,9 +47,9 @@ type Expirer struct {
 	hooks   Hooks
 	wake    base.Signal
 
-	// These belong to the goroutine of Run.
-	clock steadyClock
-	jump  base.Trouble
+	// These fields are accessed only by Run's goroutine.
+	clock       steadyClock
+	jumpWarning base.WarningLimiter
 }
 
 // New returns an Expirer.
@@ -60,37 +60,37 @@ func New(env *base.Env, v *view.View, m *replica.Machine, t *timing.Timing, peer
 	}
 }
 
-// Wake makes Run look soon, because the rules may have changed. It does not block.
-func (x *Expirer) Wake() { x.wake.Poke() }
+// Wake makes Run start a pass soon, because the retention rules may have changed. It does not block.
+func (x *Expirer) Wake() { x.wake.Notify() }
 
-// Run looks for messages that expire, until ctx ends.
+// Run periodically erases expired messages, until ctx is done.
 func (x *Expirer) Run(ctx context.Context) {
-	var trouble base.Trouble
+	var warning base.WarningLimiter
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-x.wake:
-		case <-time.After(lookEvery):
+		case <-time.After(passInterval):
 		}
-		switch err := x.look(ctx); {
+		switch err := x.runPass(ctx); {
 		case err == nil:
-			trouble.Ends()
-		case ctx.Err() == nil && !errors.Is(err, errLater) && !errors.Is(err, archival.ErrIncomplete) && trouble.Begins(x.env.Clock.Boot(), false):
+			warning.ShouldLogRecovery()
+		case ctx.Err() == nil && !errors.Is(err, errRetryLater) && !errors.Is(err, archival.ErrIncomplete) && warning.ShouldWarn(x.env.Clock.Boot(), false):
 			x.env.Log.Warn("retention cannot remove messages for now", "error", err)
 		}
-		base.Pause(ctx, restBetween)
+		base.Sleep(ctx, minPassInterval)
 	}
 }
 
-// errLater ends a look for a reason that needs no warning, because it passes or is logged elsewhere.
-var errLater = errors.New("retention has to wait")
+// errRetryLater aborts a pass without a warning, because the cause is transient or is logged elsewhere.
+var errRetryLater = errors.New("retention has to wait")
 
-// look applies the ages and then the size, if this node leads.
-func (x *Expirer) look(ctx context.Context) error {
-	steady := x.clock.read(x.wall(), x.env.Clock.Boot())
+// runPass enforces the retention periods and then the size limit. It does nothing unless this node is the leader.
+func (x *Expirer) runPass(ctx context.Context) error {
+	steady := x.clock.read(x.wallClock(), x.env.Clock.Boot())
 	own := x.hooks.Report()
-	if !x.view.Leads() || !own.Kept || (own.Filling() && own.Waits == "") {
+	if !x.view.IsLeader() || !own.Kept || (own.Filling() && own.Waits == "") {
 		return nil
 	}
 	var rules fsm.Retention
@@ -104,9 +104,9 @@ func (x *Expirer) look(ctx context.Context) error {
 		}
 	})
 	if rules.Age > 0 || len(rooms) > 0 {
-		if now, known := x.now(ctx, steady); known {
-			floors, err := byAge(ctx, x.archive, now, rules.Age, rooms)
-			if err = errors.Join(err, x.propose(ctx, rules, floors)); err != nil {
+		if now, known := x.pollClocks(ctx, steady); known {
+			floors, err := lowWatermarksByAge(ctx, x.archive, now, rules.Age, rooms)
+			if err = errors.Join(err, x.proposeLowWatermarks(ctx, rules, floors)); err != nil {
 				return err
 			}
 		}
@@ -114,32 +114,33 @@ func (x *Expirer) look(ctx context.Context) error {
 	if rules.Bytes == 0 {
 		return nil
 	}
-	if len(own.Gaps) > 0 { // rows that were erased in the gap would count, and push live ones out
+	if len(own.Gaps) > 0 { // rows erased during the gap would still be counted, and cause live rows to be evicted
 		return errors.New("retention.bytes waits until the gap in the archive of the leader is closed")
 	}
-	return x.applySize(ctx, rules)
+	return x.enforceSizeLimit(ctx, rules)
 }
 
-// applySize erases what exceeds retention.bytes, and counts it.
-func (x *Expirer) applySize(ctx context.Context, rules fsm.Retention) error {
+// enforceSizeLimit erases the messages that exceed retention.bytes, and reports their number to Hooks.ErasedBySize.
+func (x *Expirer) enforceSizeLimit(ctx context.Context, rules fsm.Retention) error {
 	open := fsm.Query(x.machine.View, func(s *fsm.State) OpenRooms { return OpenRoomsOf(s) })
-	cuts, err := bySize(ctx, x.archive, open, rules.Bytes)
+	cuts, err := evictionsForSizeLimit(ctx, x.archive, open, rules.Bytes)
 	if len(cuts) == 0 {
 		return err
 	}
-	for some := range slices.Chunk(cuts, fsm.MaxFloors) {
-		if err := x.propose(ctx, rules, floorsOf(some)); err != nil {
+	for chunk := range slices.Chunk(cuts, fsm.MaxFloors) {
+		if err := x.proposeLowWatermarks(ctx, rules, evictionWatermarks(chunk)); err != nil {
 			return err
 		}
-		x.hooks.ErasedBySize(messagesOf(some), x.wall())
+		x.hooks.ErasedBySize(countEvictedMessages(chunk), x.wallClock())
 	}
-	x.env.Log.Info("the archive has reached retention.bytes, and old messages are erased", "messages", messagesOf(cuts), "places", len(cuts))
+	x.env.Log.Info("the archive has reached retention.bytes, and old messages are erased", "messages", countEvictedMessages(cuts), "places", len(cuts))
 	return nil
 }
 
-// now asks all nodes for their clocks, and returns the present. A node that is alone goes by its steady clock.
-func (x *Expirer) now(ctx context.Context, steady id.Wall) (now id.Wall, known bool) {
-	ctx, cancel := x.timing.Within(ctx, base.AskTimeout)
+// pollClocks reads the clocks of all nodes, and returns the time that a majority has reached. If only one node
+// responds, the steady clock replaces its reading.
+func (x *Expirer) pollClocks(ctx context.Context, steady id.Wall) (now id.Wall, known bool) {
+	ctx, cancel := x.timing.WithTimeout(ctx, base.RPCTimeout)
 	defer cancel()
 	var clocks []id.Wall
 	for _, r := range x.peers.Reports(ctx, x.view.Nodes()) {
@@ -148,37 +149,37 @@ func (x *Expirer) now(ctx context.Context, steady id.Wall) (now id.Wall, known b
 		}
 	}
 	if len(clocks) == 1 {
-		x.logJump(clocks[0] - steady)
+		x.logClockJump(clocks[0] - steady)
 		clocks[0] = steady
 	}
 	x.machine.View(func(s *fsm.State) { now = s.Clock() })
-	return present(clocks, len(x.view.Voters()), now)
+	return majorityTime(clocks, len(x.view.Voters()), now)
 }
 
-// logJump warns if the wall clock is ahead of the steady one.
-func (x *Expirer) logJump(ahead id.Wall) {
-	if ahead <= slack {
-		x.jump.Ends()
-	} else if x.jump.Begins(x.env.Clock.Boot(), false) {
+// logClockJump logs a warning if the wall clock is ahead of the steady clock.
+func (x *Expirer) logClockJump(ahead id.Wall) {
+	if ahead <= clockTolerance {
+		x.jumpWarning.ShouldLogRecovery()
+	} else if x.jumpWarning.ShouldWarn(x.env.Clock.Boot(), false) {
 		x.env.Log.Warn("the clock has jumped ahead; if it is wrong, correct it, because messages expire by it after a day or a restart",
 			"by", base.Duration(id.Duration(ahead)).Round(time.Second))
 	}
 }
 
-// wall returns this node's wall clock.
-func (x *Expirer) wall() id.Wall { return id.Wall(x.env.Clock.Now().UnixMicro()) }
+// wallClock returns this node's wall clock.
+func (x *Expirer) wallClock() id.Wall { return id.Wall(x.env.Clock.Now().UnixMicro()) }
 
-// propose returns when this node has applied the floors, and the state has no message below them.
-func (x *Expirer) propose(ctx context.Context, under fsm.Retention, floors []fsm.Floor) error {
-	for some := range slices.Chunk(floors, fsm.MaxFloors) {
-		for len(some) > 0 {
-			within, cancel := x.timing.Within(ctx, answerWithin)
-			answer, err := x.hooks.Propose(within, fsm.Expire{Under: under, Floors: slices.Clone(some)})
+// proposeLowWatermarks proposes the given watermarks repeatedly until this node's state has no messages below them.
+func (x *Expirer) proposeLowWatermarks(ctx context.Context, rules fsm.Retention, floors []fsm.Floor) error {
+	for chunk := range slices.Chunk(floors, fsm.MaxFloors) {
+		for len(chunk) > 0 {
+			proposeCtx, cancel := x.timing.WithTimeout(ctx, proposeTimeout)
+			answer, err := x.hooks.Propose(proposeCtx, fsm.Expire{Under: rules, Floors: slices.Clone(chunk)})
 			cancel()
 			if err != nil || answer.Code != fsm.OK {
-				return errLater
+				return errRetryLater
 			}
-			x.machine.View(func(s *fsm.State) { some = slices.DeleteFunc(some, func(f fsm.Floor) bool { return !s.HasBelow(f) }) })
+			x.machine.View(func(s *fsm.State) { chunk = slices.DeleteFunc(chunk, func(f fsm.Floor) bool { return !s.HasBelow(f) }) })
 		}
 	}
 	return nil

@@ -14,62 +14,64 @@ import (
 	"moniker/fsm/room"
 )
 
-// margin is the part of retention.bytes that is freed beyond the limit, so that a full archive does not
-// need an erasure every minute.
-const margin = 100
+// headroomDivisor makes retention free an extra 1% of retention.bytes, so that a full archive does not need an
+// erasure every minute.
+const headroomDivisor = 100
 
-// OpenRooms is the rooms that were open at one entry.
+// OpenRooms is the set of rooms that were open at a given log index.
 type OpenRooms struct {
-	made map[string]id.Event
-	at   id.Index
+	createdAt map[string]id.Event
+	at        id.Index
 }
 
 // OpenRoomsOf returns the open rooms of a state.
 func OpenRoomsOf(s *fsm.State) OpenRooms {
-	open := OpenRooms{made: map[string]id.Event{}, at: s.Applied()}
+	open := OpenRooms{createdAt: map[string]id.Event{}, at: s.Applied()}
 	for _, r := range s.Rooms().Rooms() {
-		open.made[r.Name] = r.Made
+		open.createdAt[r.Name] = r.Made
 	}
 	return open
 }
 
-// closedBefore returns the event before which the rows of a place are those of closed rooms, or zero if none are.
-func (o OpenRooms) closedBefore(place string) id.Event {
-	if made, open := o.made[place]; open || !room.Valid(place) {
+// closedRoomBoundary returns the event before which the rows of place belong to closed rooms of that name. It returns
+// zero if there can be no such rows.
+func (o OpenRooms) closedRoomBoundary(place string) id.Event {
+	if made, open := o.createdAt[place]; open || !room.Valid(place) {
 		return made
 	}
 	return archival.End(o.at) // a room of that name may have opened since
 }
 
-// cut describes the rows that a size limit erases in one place.
-type cut struct {
-	had      archival.Usage
+// eviction describes the rows that a size limit erases in one place.
+type eviction struct {
+	usage    archival.Usage
 	through  id.Event
-	messages int64 // without deleted ones
+	messages int64 // excludes messages that were already deleted
 	bytes    int64
 }
 
-func (c *cut) left() int64 { return c.had.Bytes - c.bytes }
+func (e *eviction) remainingBytes() int64 { return e.usage.Bytes - e.bytes }
 
-// extend adds the next oldest rows until they have so many bytes. It ends before an event, unless that is zero.
-func (c *cut) extend(ctx context.Context, a Archive, bytes int64, before id.Event) error {
+// extend adds the next oldest rows to the eviction until it has grown by the given number of bytes. If before is not
+// zero, it is an exclusive upper bound.
+func (e *eviction) extend(ctx context.Context, a Archive, bytes int64, before id.Event) error {
 	if bytes <= 0 {
 		return nil
 	}
-	goal := c.bytes + bytes
-	return walk(ctx, a, archival.Span{Place: c.had.Place, After: c.through}, before, func(r *archival.Row) bool {
-		c.through = r.ID
-		c.bytes += int64(r.Cost())
+	goal := e.bytes + bytes
+	return forEachRow(ctx, a, archival.Span{Place: e.usage.Place, After: e.through}, before, func(r *archival.Row) bool {
+		e.through = r.ID
+		e.bytes += int64(r.Cost())
 		if !r.Deleted() {
-			c.messages++
+			e.messages++
 		}
-		return c.bytes < goal
+		return e.bytes < goal
 	})
 }
 
-// plan returns the cuts that bring places below a limit, some of which may be empty. Closed rooms lose first,
-// because no user can read them. With an error, the cuts are too small.
-func plan(ctx context.Context, a Archive, places []archival.Usage, open OpenRooms, limit int64) (cuts []cut, err error) {
+// planEvictions returns the evictions that bring the total size of places below limit. Some of them may be empty.
+// Closed rooms are evicted first, because no user can read them. On error, the returned evictions are incomplete.
+func planEvictions(ctx context.Context, a Archive, places []archival.Usage, open OpenRooms, limit int64) (evictions []eviction, err error) {
 	total := int64(0)
 	for _, u := range places {
 		total += u.Bytes
@@ -78,92 +80,95 @@ func plan(ctx context.Context, a Archive, places []archival.Usage, open OpenRoom
 		return nil, nil
 	}
 	for _, u := range places {
-		cuts = append(cuts, cut{had: u})
+		evictions = append(evictions, eviction{usage: u})
 	}
-	slices.SortStableFunc(cuts, func(a, b cut) int { return cmp.Compare(b.had.Bytes, a.had.Bytes) })
-	goal := limit - limit/margin
-	for i := range cuts {
-		c := &cuts[i]
-		before := open.closedBefore(c.had.Place)
+	slices.SortStableFunc(evictions, func(a, b eviction) int { return cmp.Compare(b.usage.Bytes, a.usage.Bytes) })
+	goal := limit - limit/headroomDivisor
+	for i := range evictions {
+		c := &evictions[i]
+		before := open.closedRoomBoundary(c.usage.Place)
 		if before.IsZero() {
 			continue
 		}
 		if err := c.extend(ctx, a, total-goal, before); err != nil {
-			return cuts, err
+			return evictions, err
 		}
 		total -= c.bytes
 	}
-	most := share(cuts, goal)
-	for i := range cuts {
-		if err := cuts[i].extend(ctx, a, cuts[i].left()-most, id.Event{}); err != nil {
-			return cuts, err
+	maxBytes := maxBytesPerPlace(evictions, goal)
+	for i := range evictions {
+		if err := evictions[i].extend(ctx, a, evictions[i].remainingBytes()-maxBytes, id.Event{}); err != nil {
+			return evictions, err
 		}
 	}
-	return cuts, nil
+	return evictions, nil
 }
 
-// share returns how many bytes each place may keep of a total, so that the largest places lose first.
-func share(cuts []cut, total int64) (most int64) {
-	sizes := make([]int64, len(cuts))
-	for i := range cuts {
-		sizes[i] = cuts[i].left()
+// maxBytesPerPlace returns the per-place cap that makes all places fit into total. A common cap ensures that the
+// largest places are trimmed first.
+func maxBytesPerPlace(evictions []eviction, total int64) (maxBytes int64) {
+	sizes := make([]int64, len(evictions))
+	for i := range evictions {
+		sizes[i] = evictions[i].remainingBytes()
 	}
 	slices.Sort(sizes)
 	for i, size := range sizes {
-		most = total / int64(len(sizes)-i)
-		if size > most {
+		maxBytes = total / int64(len(sizes)-i)
+		if size > maxBytes {
 			break
 		}
 		total -= size
 	}
-	return most
+	return maxBytes
 }
 
-// bySize returns the cuts that bring the archive below a limit.
-func bySize(ctx context.Context, a Archive, open OpenRooms, limit int64) ([]cut, error) {
-	before, err := count(ctx, a)
+// evictionsForSizeLimit returns the evictions that bring the archive's size below limit.
+func evictionsForSizeLimit(ctx context.Context, a Archive, open OpenRooms, limit int64) ([]eviction, error) {
+	before, err := usageAfterPurge(ctx, a)
 	if err != nil {
 		return nil, err
 	}
-	cuts, err := plan(ctx, a, before, open, limit)
-	if err != nil || len(cuts) == 0 {
+	evictions, err := planEvictions(ctx, a, before, open, limit)
+	if err != nil || len(evictions) == 0 {
 		return nil, err
 	}
-	after, err := count(ctx, a) // an erasure since the first count would be taken twice
+	after, err := usageAfterPurge(ctx, a) // measure again, so that space freed by a concurrent erasure is not freed twice
 	has := map[string]int64{}
 	for _, u := range after {
 		has[u.Place] = u.Bytes
 	}
-	return slices.DeleteFunc(cuts, func(c cut) bool { return c.bytes == 0 || has[c.had.Place] < c.had.Bytes }), err
+	return slices.DeleteFunc(evictions, func(c eviction) bool { return c.bytes == 0 || has[c.usage.Place] < c.usage.Bytes }), err
 }
 
-// CostOfSize returns how many messages a limit erases now. With an error it erases at least so many.
-func CostOfSize(ctx context.Context, a Archive, open OpenRooms, limit int64) (int64, error) {
-	places, err := count(ctx, a)
+// CountMessagesOverLimit returns how many messages the given size limit would erase now. On error, the count is a
+// lower bound.
+func CountMessagesOverLimit(ctx context.Context, a Archive, open OpenRooms, limit int64) (int64, error) {
+	places, err := usageAfterPurge(ctx, a)
 	if err != nil {
 		return 0, err
 	}
-	cuts, err := plan(ctx, a, places, open, limit)
-	return messagesOf(cuts), err
+	evictions, err := planEvictions(ctx, a, places, open, limit)
+	return countEvictedMessages(evictions), err
 }
 
-func messagesOf(cuts []cut) (n int64) {
-	for _, c := range cuts {
+func countEvictedMessages(evictions []eviction) (n int64) {
+	for _, c := range evictions {
 		n += c.messages
 	}
 	return n
 }
 
-func floorsOf(cuts []cut) (floors []fsm.Floor) {
-	for _, c := range cuts {
-		floors = append(floors, fsm.Floor{Place: c.had.Place, Through: c.through})
+func evictionWatermarks(evictions []eviction) (floors []fsm.Floor) {
+	for _, c := range evictions {
+		floors = append(floors, fsm.Floor{Place: c.usage.Place, Through: c.through})
 	}
 	return floors
 }
 
-// count returns the places once no erased row counts. It waits until the next look is due.
-func count(ctx context.Context, a Archive) ([]archival.Usage, error) {
-	for began := time.Now(); time.Since(began) < lookEvery && ctx.Err() == nil; base.Pause(ctx, purgePoll) {
+// usageAfterPurge returns the usage per place once all erased rows have been purged. It returns archival.ErrPurging
+// if that takes longer than passInterval.
+func usageAfterPurge(ctx context.Context, a Archive) ([]archival.Usage, error) {
+	for began := time.Now(); time.Since(began) < passInterval && ctx.Err() == nil; base.Sleep(ctx, purgePollInterval) {
 		switch places, err := a.Places(ctx); {
 		case err == nil:
 			return places, nil

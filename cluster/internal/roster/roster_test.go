@@ -11,20 +11,22 @@ import (
 	"moniker/fsm/member"
 )
 
-// The port accepts a node that the roster knows with a certificate of any CA. A node keeps the list of
-// members from its join for ever, although they may be removed and forgotten.
-func TestMembersFromTheJoinAreTrustedOnlyUntilTheLogArrives(t *testing.T) {
+// A node stores the member list from its join response forever, although those members may later be removed and
+// purged. The list must stop counting, because the port accepts any node that the roster knows, whichever CA signed
+// its certificate.
+func TestMembersInJoinResponseAreTrustedOnlyUntilLogArrives(t *testing.T) {
 	log, _, r := newTestRoster(t, "new", "forgotten")
-	if !r.Knows("forgotten") || r.IsStranger("any") {
+	if !r.Knows("forgotten") || r.IsUnknownPeer("any") {
 		t.Error("a node that waits for the log does not trust a member from its join")
 	}
-	log.Add(1, "new", member.Voter)
-	if r.Knows("forgotten") || !r.IsStranger("forgotten") {
+	log.AddMember(1, "new", member.Voter)
+	if r.Knows("forgotten") || !r.IsUnknownPeer("forgotten") {
 		t.Error("a node that has the log trusts a node that is no member")
 	}
 }
 
-// newTestRoster returns the roster of self in a cluster that "me" has founded, with incarnation 1.
+// newTestRoster returns the Roster of the given node in a cluster that was bootstrapped by the node "me", whose
+// incarnation is 1.
 func newTestRoster(t *testing.T, self id.Node, joined ...id.Node) (*fake.Log, *replica.Machine, *Roster) {
 	m := replica.New(fake.Env(self, fake.NewClock()))
 	log := fake.NewLog(t, m, "me")
@@ -32,45 +34,45 @@ func newTestRoster(t *testing.T, self id.Node, joined ...id.Node) (*fake.Log, *r
 	return log, m, New(view.New(self, m, nil), joined)
 }
 
-func TestStrangerIsAskedAboutAndAcceptedUntilTheRecheck(t *testing.T) {
+func TestUnknownPeerIsQueuedAndStaysAcceptedUntilRevoked(t *testing.T) {
 	_, _, r := newTestRoster(t, "me")
-	for range 2 * maxStrangers { // a full queue does not block
-		if !r.IsStranger("x") {
+	for range 2 * maxQueuedUnknownPeers { // a full queue does not block
+		if !r.IsUnknownPeer("x") {
 			t.Fatal("a stranger may connect")
 		}
 	}
-	r.Accept(<-r.ask)
-	if r.IsStranger("x") || !r.Knows("x") {
+	r.Accept(<-r.unknownPeers)
+	if r.IsUnknownPeer("x") || !r.Knows("x") {
 		t.Error("an accepted node is refused")
 	}
-	r.forgetAll()
-	if !r.IsStranger("x") {
+	r.revokeAllAcceptances()
+	if !r.IsUnknownPeer("x") {
 		t.Error("it is accepted for ever")
 	}
 }
 
-func TestRemovedNodeIsShutOutOnlyWhenRaftHasDroppedIt(t *testing.T) {
+func TestRemovedNodeIsRejectedOnlyAfterLeavingRaftConfiguration(t *testing.T) {
 	log, _, r := newTestRoster(t, "me")
-	log.Add(1, "other", member.Voter)
+	log.AddMember(1, "other", member.Voter)
 	log.Apply(1, fsm.RemoveMember{Node: "other"})
-	if r.IsShutOut("other") {
+	if r.IsFullyRemoved("other") {
 		t.Error("it is shut out before raft's configuration is known")
 	}
 	r.view.SetRaft(fake.Raft(t, "me", "me", "other"))
-	if r.IsShutOut("other") {
+	if r.IsFullyRemoved("other") {
 		t.Error("it is shut out while its vote counts")
 	}
 	r.view.SetRaft(fake.Raft(t, "me", "me"))
-	if !r.IsShutOut("other") {
+	if !r.IsFullyRemoved("other") {
 		t.Error("it is never shut out")
 	}
 }
 
-func TestConnectionsNeedNoLockOfTheState(t *testing.T) {
+func TestConnectionChecksDoNotTakeStateLock(t *testing.T) {
 	log, m, r := newTestRoster(t, "me")
-	log.Add(1, "other", member.Voter)
-	fake.WhileLocked(m, func() {
-		if !r.Knows("other") || r.AbsentAt("other") != 0 || r.IsStranger("other") || r.IsShutOut("other") {
+	log.AddMember(1, "other", member.Voter)
+	fake.RunWhileStateLocked(m, func() {
+		if !r.Knows("other") || r.AbsentAt("other") != 0 || r.IsUnknownPeer("other") || r.IsFullyRemoved("other") {
 			t.Fatal("the port refuses a member")
 		}
 	})

@@ -1,11 +1,11 @@
-// Package scrub removes erased text from the files of this node within the setting erase.within.
+// Package scrub removes erased text from this node's files within the time set by erase.within.
 //
-// The state says which entry has last erased text. A round removes the text of all entries up to that
-// one. It begins when the oldest such text has waited for a little over half of erase.within, so deletions
-// share a round. The store has how far the rounds have come and since when text waits, so a restart delays
-// nothing.
+// The state machine records the last log entry that erased text. A scrub round removes the text erased by all entries
+// up to that entry. A round starts when the oldest erased text has waited for a little over half of erase.within, so
+// that several deletions share one round. The progress and the start of the wait are persisted, so a restart does not
+// delay scrubbing.
 //
-// Raft's files and the archive have rounds of their own, because the archive may have to wait for other nodes.
+// Raft's files and the archive are scrubbed in separate rounds, because the archive may have to wait for other nodes.
 package scrub
 
 import (
@@ -27,43 +27,43 @@ import (
 )
 
 const (
-	lookEvery = time.Second // at most
-	steps     = 16          // a pause within a round takes this part of erase.within at most
-	maxRetry  = 10 * time.Minute
+	maxPollInterval = time.Second
+	pauseDivisor    = 16 // a pause within a round lasts at most erase.within/pauseDivisor
+	maxRetryDelay   = 10 * time.Minute
 )
 
-// Hooks are what a Scrubber needs of other parts.
+// Hooks holds the callbacks through which a Scrubber uses the rest of the node.
 type Hooks struct {
-	Snapshot func(ctx context.Context, apart time.Duration) error // see replica.Pacer.Take
-	Renew    func()                                               // makes the log grow by an entry soon
-	Archive  func(context.Context) error                          // scrubs the archive of all that is applied
-	Write    func(what string, write func() error) error          // store.Store.Write, whose error ends the node
+	Snapshot func(ctx context.Context, apart time.Duration) error // see replica.SnapshotPacer.Take
+	Renew    func()                                               // causes a new log entry to be appended soon
+	Archive  func(context.Context) error                          // scrubs the text of all applied erasures from the archive
+	Write    func(what string, write func() error) error          // store.Store.Write, which halts the node on error
 }
 
-// Scrubber runs the rounds of a node.
+// Scrubber schedules and runs the scrub rounds of a node.
 type Scrubber struct {
 	env     *base.Env
 	machine *replica.Machine
 	store   store.Store
 	hooks   Hooks
-	booted  time.Time // the wall clock at zero of the boot clock, so that a clock that is set moves no round
-	parts   [2]part
+	booted  time.Time // wall time at boot; times derive from it so that setting the clock does not shift rounds
+	targets [2]scrubTarget
 }
 
-// part is files that have their own rounds.
-type part struct {
+// scrubTarget is a group of files that are scrubbed together, either raft's files or the archive.
+type scrubTarget struct {
 	name     string
-	key      string // where the store has progress
+	key      string // stable store key of the saved progress
 	round    func(ctx context.Context, goal id.Index) error
 	progress atomic.Pointer[progress]
 }
 
-// progress says how far a part is scrubbed. Times are milliseconds of Unix time.
+// progress records how far a target has been scrubbed. Times are Unix milliseconds.
 type progress struct {
-	done  id.Index // the files have no text that was erased up to this entry
-	since int64    // when this node first had text that was erased later; zero if it has none
-	goal  id.Index // of the round that has begun; zero if there is none
-	began int64    // that round
+	done  id.Index // text erased up to this index is gone from the files
+	since int64    // when this node first noticed an erasure after that index; zero if there is none
+	goal  id.Index // index that the running round scrubs up to; zero if no round is running
+	began int64    // start time of the running round
 }
 
 func (p *progress) code(x *wire.Coder) {
@@ -73,9 +73,9 @@ func (p *progress) code(x *wire.Coder) {
 	wire.Int(x, &p.began)
 }
 
-// planned returns the progress at a time. A round begins when text has waited for delay, or since a time in
-// the future, because the clock is of no use then.
-func (p progress) planned(erased id.Index, now int64, delay time.Duration) progress {
+// scheduleRound returns p updated for the current time. It starts a round once erased text has waited for delay. It
+// also starts one if the wait appears to begin in the future, because the clock is then unreliable.
+func (p progress) scheduleRound(erased id.Index, now int64, delay time.Duration) progress {
 	switch waited := now - p.since; {
 	case erased <= p.done || p.goal != 0:
 	case p.since == 0:
@@ -86,43 +86,45 @@ func (p progress) planned(erased id.Index, now int64, delay time.Duration) progr
 	return p
 }
 
-// finished returns the progress after its round. Text that was erased meanwhile waits since the round began.
-func (p progress) finished(erased id.Index) progress {
+// finishRound returns the progress after the running round completes. Text erased during the round counts as waiting
+// since the round started.
+func (p progress) finishRound(erased id.Index) progress {
 	if erased > p.goal {
 		return progress{done: p.goal, since: p.began}
 	}
 	return progress{done: p.goal}
 }
 
-// New reads what the store has from earlier processes.
+// New returns a Scrubber that resumes from the progress saved in the store.
 func New(env *base.Env, m *replica.Machine, disk store.Store, hooks Hooks) (*Scrubber, error) {
 	s := &Scrubber{env: env, machine: m, store: disk, hooks: hooks, booted: env.Clock.Now().Add(-env.Clock.Boot())}
-	s.parts = [2]part{
+	s.targets = [2]scrubTarget{
 		{name: "raft.db and the snapshots", key: "moniker.scrubbed.log", round: s.scrubLog},
 		{name: "the archive", key: "moniker.scrubbed.archive", round: func(ctx context.Context, _ id.Index) error { return hooks.Archive(ctx) }},
 	}
-	for i := range s.parts {
-		b, err := disk.Stable.Get([]byte(s.parts[i].key))
-		if err != nil && err.Error() != raftboltdb.ErrKeyNotFound.Error() { // raft's in-memory store has no sentinel for it
+	for i := range s.targets {
+		b, err := disk.Stable.Get([]byte(s.targets[i].key))
+		if err != nil && err.Error() != raftboltdb.ErrKeyNotFound.Error() { // raft's in-memory store has no sentinel error for a missing key
 			return nil, fmt.Errorf("read the store: %w", err)
 		}
 		p, d := new(progress), wire.NewDecoder(b)
 		p.code(d.Coder())
-		if d.Err() != nil { // there is none; at worst a round is repeated
+		if d.Err() != nil { // no saved progress; at worst a round is repeated
 			p = new(progress)
 		}
-		s.parts[i].progress.Store(p)
+		s.targets[i].progress.Store(p)
 	}
 	return s, nil
 }
 
 func (s *Scrubber) now() int64 { return s.booted.Add(s.env.Clock.Boot()).UnixMilli() }
 
-// Report returns whether this node's files may have erased text. It does not block.
+// Report returns since when this node's files may have contained erased text, and whether scrubbing is overdue. It
+// does not block.
 func (s *Scrubber) Report() (r peer.Unscrubbed) {
 	sum, now := s.machine.Summary(), s.now()
-	for i := range s.parts {
-		p := s.parts[i].progress.Load().planned(sum.Erased, now, sum.EraseWithin)
+	for i := range s.targets {
+		p := s.targets[i].progress.Load().scheduleRound(sum.Erased, now, sum.EraseWithin)
 		if p.since != 0 && (r.Since == 0 || p.since < r.Since) {
 			r.Since = p.since
 		}
@@ -131,66 +133,66 @@ func (s *Scrubber) Report() (r peer.Unscrubbed) {
 	return r
 }
 
-// Run runs rounds until ctx ends. It waits until the node has caught up, because an older state does not
-// know of all that was erased.
+// Run runs scrub rounds until ctx is done. It first waits until the node has caught up, because an outdated state
+// does not include all erasures.
 func (s *Scrubber) Run(ctx context.Context) {
 	select {
 	case <-ctx.Done():
 	case <-s.env.Ready.Done():
-		base.Each([]*part{&s.parts[0], &s.parts[1]}, func(p *part) error { return s.keep(ctx, p) })
+		base.ParallelMap([]*scrubTarget{&s.targets[0], &s.targets[1]}, func(p *scrubTarget) error { return s.runRounds(ctx, p) })
 	}
 }
 
-// keep runs the rounds of a part until ctx ends or the store fails.
-func (s *Scrubber) keep(ctx context.Context, of *part) error {
-	var trouble base.Trouble
-	share := 0.5 + rand.Float64()/8 // so that the nodes do not all begin at the same time
+// runRounds runs the scrub rounds of target until ctx is done or the store fails.
+func (s *Scrubber) runRounds(ctx context.Context, target *scrubTarget) error {
+	var warning base.WarningLimiter
+	fraction := 0.5 + rand.Float64()/8 // jitter, so that the nodes do not all start at the same time
 	for ctx.Err() == nil {
-		sum, pause := s.machine.Summary(), lookEvery
+		sum, pause := s.machine.Summary(), maxPollInterval
 		if sum.EraseWithin != 0 {
-			pause = min(pause, sum.EraseWithin/steps)
+			pause = min(pause, sum.EraseWithin/pauseDivisor)
 		}
-		p := of.progress.Load().planned(sum.Erased, s.now(), time.Duration(share*float64(sum.EraseWithin)))
-		if err := s.save(of, p); err != nil {
+		p := target.progress.Load().scheduleRound(sum.Erased, s.now(), time.Duration(fraction*float64(sum.EraseWithin)))
+		if err := s.saveProgress(target, p); err != nil {
 			return err
 		}
 		if p.goal != 0 {
-			switch err := of.round(ctx, p.goal); {
+			switch err := target.round(ctx, p.goal); {
 			case err == nil:
-				if err := s.save(of, p.finished(s.machine.Summary().Erased)); err != nil {
+				if err := s.saveProgress(target, p.finishRound(s.machine.Summary().Erased)); err != nil {
 					return err
 				}
-				if trouble.Ends() {
-					s.env.Log.Info("erased text has left " + of.name)
+				if warning.ShouldLogRecovery() {
+					s.env.Log.Info("erased text has left " + target.name)
 				}
-			case ctx.Err() == nil && !s.env.IsEnding():
-				if trouble.Begins(s.env.Clock.Boot(), false) {
-					s.env.Log.Warn("erased text could not be removed from "+of.name+", so this node tries again", "why", err)
+			case ctx.Err() == nil && !s.env.IsStopping():
+				if warning.ShouldWarn(s.env.Clock.Boot(), false) {
+					s.env.Log.Warn("erased text could not be removed from "+target.name+", so this node tries again", "why", err)
 				}
-				pause = min(maxRetry, sum.EraseWithin/steps)
+				pause = min(maxRetryDelay, sum.EraseWithin/pauseDivisor)
 			}
 		}
-		base.Pause(ctx, pause)
+		base.Sleep(ctx, pause)
 	}
 	return ctx.Err()
 }
 
-// save writes the progress of a part, if it has changed.
-func (s *Scrubber) save(of *part, p progress) error {
-	if p == *of.progress.Load() {
+// saveProgress persists the progress of target if it has changed.
+func (s *Scrubber) saveProgress(target *scrubTarget, p progress) error {
+	if p == *target.progress.Load() {
 		return nil
 	}
 	var e wire.Encoder
 	p.code(e.Coder())
-	err := s.hooks.Write("save how far it has scrubbed", func() error { return s.store.Stable.Set([]byte(of.key), e.Bytes()) })
+	err := s.hooks.Write("save how far it has scrubbed", func() error { return s.store.Stable.Set([]byte(target.key), e.Bytes()) })
 	if err == nil {
-		of.progress.Store(&p)
+		target.progress.Store(&p)
 	}
 	return err
 }
 
-// scrubLog takes snapshots until raft has deleted the entries up to goal and the snapshots before it, and
-// then rewrites the log's file. That takes two snapshots, and the entries between them stay for followers.
+// scrubLog takes snapshots until raft has deleted the entries up to goal and the snapshots older than goal, and then
+// rewrites raft.db. This needs two snapshots. The entries between them remain available to followers.
 func (s *Scrubber) scrubLog(ctx context.Context, goal id.Index) error {
 	if s.machine.Summary().Applied <= goal { // raft never deletes its last entry
 		s.hooks.Renew()
@@ -199,7 +201,7 @@ func (s *Scrubber) scrubLog(ctx context.Context, goal id.Index) error {
 		}
 	}
 	for taken := 0; ; taken++ {
-		switch has, err := s.hasUpTo(goal); {
+		switch has, err := s.hasDataThroughIndex(goal); {
 		case err != nil:
 			return err
 		case !has:
@@ -207,14 +209,15 @@ func (s *Scrubber) scrubLog(ctx context.Context, goal id.Index) error {
 		case taken == 2:
 			return errors.New("raft has kept old entries after two snapshots")
 		}
-		if err := s.hooks.Snapshot(ctx, s.machine.Summary().EraseWithin/steps); err != nil {
+		if err := s.hooks.Snapshot(ctx, s.machine.Summary().EraseWithin/pauseDivisor); err != nil {
 			return err
 		}
 	}
 }
 
-// hasUpTo reports whether the store has an entry up to goal, or a snapshot before it.
-func (s *Scrubber) hasUpTo(goal id.Index) (bool, error) {
+// hasDataThroughIndex reports whether the store still has a log entry at or before goal, or a snapshot older than
+// goal.
+func (s *Scrubber) hasDataThroughIndex(goal id.Index) (bool, error) {
 	first, err := s.store.Log.FirstIndex()
 	kept, e := s.store.Snapshots.List()
 	has := first != 0 && first <= uint64(goal)

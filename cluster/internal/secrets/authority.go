@@ -14,7 +14,7 @@ import (
 	"moniker/transport"
 )
 
-// Grant is what a node gets from one that has the key of the CA.
+// Grant holds the credentials that a node with the CA key issues to a member.
 type Grant struct {
 	CA, Cert  []byte // the certificates of the CA and of the node
 	Authority []byte // the CA with its key, for voters; empty for others
@@ -32,18 +32,18 @@ func NewGrant(a *transport.Authority, m member.Member, pub ed25519.PublicKey) (g
 	return g, err
 }
 
-// takeGrant stores a grant and uses it, if its CA is newer than this node's, or if it has the
-// key that this node lacks. The caller has called Read since the CA was made.
-func (k *Keeper) takeGrant(g Grant) error {
-	k.changing.Lock()
-	defer k.changing.Unlock()
-	credentials, have := k.port.Credentials()
+// installGrant persists a grant and starts using it if the grant's CA is newer than this node's, or if the grant
+// provides the CA key that this node lacks. The caller must have done a linearizable read since the CA was created.
+func (sy *Syncer) installGrant(g Grant) error {
+	sy.installMu.Lock()
+	defer sy.installMu.Unlock()
+	credentials, have := sy.port.Credentials()
 	credentials.CA, credentials.Cert = g.CA, g.Cert
 	version, err := credentials.CAVersion()
 	if err != nil {
 		return err
 	}
-	if version.Generation > uint64(k.view.Applied()) { // no rotation could replace it
+	if version.Generation > uint64(sy.view.Applied()) { // a CA with a future generation could not be replaced by a rotation
 		return fmt.Errorf("the CA was made at entry %d, which the log does not have", version.Generation)
 	}
 	var authority *transport.Authority
@@ -55,64 +55,64 @@ func (k *Keeper) takeGrant(g Grant) error {
 			return errors.New("the key belongs to another CA")
 		}
 	}
-	had, _ := k.Get()
+	had, _ := sy.Get()
 	getsKey := had == nil && authority != nil
 	if have.After(version) || (have == version && !getsKey) {
 		return nil
 	}
-	if k.hooks.KeepCA != nil {
-		if err := k.hooks.KeepCA(credentials, authority); err != nil {
+	if sy.hooks.SaveCA != nil {
+		if err := sy.hooks.SaveCA(credentials, authority); err != nil {
 			return err
 		}
 	}
 	// The key changes first, so that a node that reports the new CA signs with it.
-	k.mu.Lock()
-	k.authority = authority
-	k.mu.Unlock()
-	if err := k.port.SetCredentials(credentials); err != nil {
+	sy.mu.Lock()
+	sy.authority = authority
+	sy.mu.Unlock()
+	if err := sy.port.SetCredentials(credentials); err != nil {
 		return err
 	}
 	if getsKey {
-		k.env.Log.Info("this node can admit new nodes: it has the key of the cluster's CA")
+		sy.env.Log.Info("this node can admit new nodes: it has the key of the cluster's CA")
 	}
 	if version != have {
-		k.env.Log.Info("the cluster's CA has changed, and this node has a new certificate", "ca", version.Fingerprint)
-		k.hooks.CAChanged() // a certificate of the old CA may be why strangers were accepted
+		sy.env.Log.Info("the cluster's CA has changed, and this node has a new certificate", "ca", version.Fingerprint)
+		sy.hooks.CAChanged() // unknown peers may have been accepted because of a certificate from the old CA
 	}
 	return nil
 }
 
-// RotateCA makes a new CA and spreads it. See cluster.Node.RotateCA.
-func (k *Keeper) RotateCA(ctx context.Context) (fingerprint string, missing []string, err error) {
-	if err := k.hooks.Read(ctx); err != nil {
+// RotateCA creates a new CA and distributes it to the other nodes. See cluster.Node.RotateCA.
+func (sy *Syncer) RotateCA(ctx context.Context) (fingerprint string, missing []string, err error) {
+	if err := sy.hooks.Read(ctx); err != nil {
 		return "", nil, err
 	}
-	self, _ := k.view.Member(k.env.Self)
+	self, _ := sy.view.Member(sy.env.Self)
 	if self.Role != member.Voter {
 		return "", nil, base.ErrNotVoter
 	}
-	// The generation is an index of the log. So a CA that is made after a removal replaces each
-	// one that the removed node can have, even one that this node has never seen.
-	credentials, have := k.port.Credentials()
-	for uint64(k.view.Applied()) <= have.Generation {
-		base.Pause(ctx, spreadEvery)
+	// The generation is a log index. A CA created after a removal therefore supersedes every CA that the removed node
+	// may hold, even a CA that this node has never seen.
+	credentials, have := sy.port.Credentials()
+	for uint64(sy.view.Applied()) <= have.Generation {
+		base.Sleep(ctx, propagationPollInterval)
 		if ctx.Err() != nil {
 			return "", nil, base.ErrNoLeader
 		}
 	}
-	authority, err := transport.NewAuthorityAt(k.env.Cluster, uint64(k.view.Applied()), rand.Reader)
+	authority, err := transport.NewAuthorityAt(sy.env.Cluster, uint64(sy.view.Applied()), rand.Reader)
 	if err != nil {
 		return "", nil, err
 	}
 	g, err := NewGrant(authority, self, credentials.Key.Public())
 	if err == nil {
-		err = k.takeGrant(g)
+		err = sy.installGrant(g)
 	}
 	if err != nil {
 		return "", nil, err
 	}
-	missing = k.spread(ctx, func(s survey.NodeStatus) bool {
-		_, have = k.port.Credentials()
+	missing = sy.propagateSecrets(ctx, func(s survey.NodeStatus) bool {
+		_, have = sy.port.Credentials()
 		return s.CA == have
 	})
 	return have.Fingerprint, missing, nil

@@ -1,12 +1,12 @@
-// Package secrets spreads what members give each other and never put into the log: the SSH host keys,
-// and for voters the CA with its key. Each node fetches newer secrets from all others. A node that has
-// changed them only makes the others fetch sooner.
+// Package secrets distributes the secrets that must never be written to the log: the SSH host keys and, for voters,
+// the CA with its key. Each node pulls newer secrets from all other nodes. A node that changes a secret does not push
+// it, but only prompts the others to pull sooner.
 //
 // # Invariants
 //
-//   - Secrets are given and taken only after a linearizable read has shown that the other node is a
-//     member. So a removed node gets no new secret, and plants none.
+//   - A node sends or accepts secrets only after a linearizable read has shown that the peer is a member. A removed
+//     node can therefore neither obtain nor inject new secrets.
 //   - Only voters get the key of the CA.
-//   - Versions only rise. The generation of a CA is an index of the log.
+//   - Versions only increase. The generation of a CA is a log index.
 //   - A secret is stored before it is used.
 package secrets

@@ -19,31 +19,32 @@ import (
 )
 
 const (
-	fetchEvery  = 10 * time.Second       // between two questions whether others have newer secrets
-	fetchPause  = 100 * time.Millisecond // at least, because two nodes that cannot give their secrets may wake each other
-	spreadEvery = 20 * time.Millisecond  // between two looks whether all nodes have new secrets
+	fetchEvery              = 10 * time.Second       // how often a node polls the others for newer secrets
+	minFetchInterval        = 100 * time.Millisecond // prevents a busy loop when two nodes that cannot exchange their secrets keep waking each other
+	propagationPollInterval = 20 * time.Millisecond  // how often a node checks whether its new secrets have reached all nodes
 )
 
-// HostKeys are the SSH host keys of a cluster, as PEM. All nodes have the same.
+// HostKeys holds a cluster's SSH host keys in PEM format. All nodes use the same keys.
 type HostKeys struct {
-	Version uint64 // rises with each change; zero for the key that the cluster began with
-	Now     []byte // the key that nodes show to clients
-	Next    []byte // the key that nodes will show; clients learn it meanwhile. Empty if there is none
+	Version uint64 // increases with each change; zero for the cluster's initial key
+	Now     []byte // the key that nodes currently present to clients
+	Next    []byte // the upcoming key, which is announced to clients in advance; empty if there is none
 }
 
-// Hooks connect a Keeper with the disk and with other parts. See cluster.Config for the first two,
-// which may be nil.
+// Hooks connect a Syncer to storage and to other components. SaveHostKeys and SaveCA come from cluster.Config and may
+// be nil.
 type Hooks struct {
-	KeepHostKeys func(HostKeys) error
-	KeepCA       func(transport.Credentials, *transport.Authority) error
+	SaveHostKeys func(HostKeys) error
+	SaveCA       func(transport.Credentials, *transport.Authority) error
 
 	Read      func(context.Context) error         // see leader.Reader
 	Status    func(context.Context) survey.Status // see survey.Survey
-	CAChanged func()                              // is called when the port uses a new CA
+	CAChanged func()                              // called after the port has switched to a new CA
 }
 
-// Keeper has the secrets of this node. Its methods are safe for concurrent use.
-type Keeper struct {
+// Syncer holds this node's secrets and keeps them in sync with the other members. Its methods are safe for concurrent
+// use.
+type Syncer struct {
 	env    *base.Env
 	view   *view.View
 	timing *timing.Timing
@@ -52,42 +53,43 @@ type Keeper struct {
 	hooks  Hooks
 	wake   base.Signal
 
-	changing sync.Mutex // held while secrets are stored, which is rare and delays no reader
+	installMu sync.Mutex // held while secrets are persisted; separate from mu so that readers do not wait for the disk
 
 	mu        sync.Mutex
 	authority *transport.Authority
 	host      HostKeys
 }
 
-// New returns a Keeper with the secrets from the node's folder. It answers peer.MsgSecrets.
-func New(env *base.Env, v *view.View, t *timing.Timing, port *transport.Port, peers *peer.Peers, a *transport.Authority, host HostKeys, hooks Hooks) *Keeper {
-	k := &Keeper{env: env, view: v, timing: t, port: port, peers: peers, wake: base.NewSignal(), hooks: hooks, authority: a, host: host}
-	peers.Handle(peer.MsgSecrets, k.serve)
-	return k
+// New returns a Syncer that starts with the given secrets from the node's data directory, and registers it as the
+// handler of peer.MsgSecrets.
+func New(env *base.Env, v *view.View, t *timing.Timing, port *transport.Port, peers *peer.Peers, a *transport.Authority, host HostKeys, hooks Hooks) *Syncer {
+	sy := &Syncer{env: env, view: v, timing: t, port: port, peers: peers, wake: base.NewSignal(), hooks: hooks, authority: a, host: host}
+	peers.Handle(peer.MsgSecrets, sy.serveSecrets)
+	return sy
 }
 
-// Get returns the CA with its key, which is nil if this node cannot admit others, and the host keys.
-func (k *Keeper) Get() (*transport.Authority, HostKeys) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.authority, k.host
+// Get returns the CA with its key, and the host keys. The CA is nil if this node cannot admit other nodes.
+func (sy *Syncer) Get() (*transport.Authority, HostKeys) {
+	sy.mu.Lock()
+	defer sy.mu.Unlock()
+	return sy.authority, sy.host
 }
 
 // HostKeys returns the SSH host keys that this node has.
-func (k *Keeper) HostKeys() HostKeys {
-	_, host := k.Get()
+func (sy *Syncer) HostKeys() HostKeys {
+	_, host := sy.Get()
 	return host
 }
 
 // Wake makes Run fetch at once. It does not block.
-func (k *Keeper) Wake() { k.wake.Poke() }
+func (sy *Syncer) Wake() { sy.wake.Notify() }
 
-// request is the payload of peer.MsgSecrets: what the caller has.
+// request is the payload of peer.MsgSecrets. It describes the secrets that the caller already has.
 type request struct {
-	hostKeys uint64 // their version
-	wantsKey bool   // it is a voter without the key of the CA
+	hostKeys uint64 // version of the caller's host keys
+	wantsKey bool   // the caller is a voter that lacks the CA key
 	ca       transport.CAVersion
-	pub      []byte // its public key, for a new certificate
+	pub      []byte // the caller's public key, for issuing a new certificate
 }
 
 // Code implements wire.Coded.
@@ -98,126 +100,126 @@ func (r *request) Code(x *wire.Coder) {
 	peer.CodeSecrets(x, &r.pub)
 }
 
-// answer has the secrets that are newer than those of a request. The others are zero.
-type answer struct {
+// response carries the secrets that are newer than the caller's. A field is zero if the caller is up to date.
+type response struct {
 	host  HostKeys
 	grant Grant
 }
 
 // Code implements wire.Coded.
-func (a *answer) Code(x *wire.Coder) {
-	wire.Uint(x, &a.host.Version)
-	peer.CodeSecrets(x, &a.host.Now, &a.host.Next, &a.grant.Authority, &a.grant.CA, &a.grant.Cert)
+func (r *response) Code(x *wire.Coder) {
+	wire.Uint(x, &r.host.Version)
+	peer.CodeSecrets(x, &r.host.Now, &r.host.Next, &r.grant.Authority, &r.grant.CA, &r.grant.Cert)
 }
 
 // Run asks the other members for newer secrets until ctx ends: every 10 s, when this
 // node has started, and after Wake.
-func (k *Keeper) Run(ctx context.Context) {
-	look := time.NewTicker(fetchEvery)
-	defer look.Stop()
-	for ready := k.env.Ready.Done(); ; {
+func (sy *Syncer) Run(ctx context.Context) {
+	ticker := time.NewTicker(fetchEvery)
+	defer ticker.Stop()
+	for ready := sy.env.Ready.Done(); ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-ready:
 			ready = nil
-		case <-k.wake:
-		case <-look.C:
+		case <-sy.wake:
+		case <-ticker.C:
 		}
-		if err := k.fetch(ctx); err != nil {
-			k.env.Log.Error("cannot take over the cluster's secrets", "why", err)
+		if err := sy.fetchFromMembers(ctx); err != nil {
+			sy.env.Log.Error("cannot take over the cluster's secrets", "why", err)
 		}
-		base.Pause(ctx, fetchPause)
+		base.Sleep(ctx, minFetchInterval)
 	}
 }
 
-// fetch asks all other members at the same time.
-func (k *Keeper) fetch(ctx context.Context) error {
-	within, cancel := k.timing.Within(ctx, base.ProgressTimeout)
+// fetchFromMembers asks all other members concurrently for newer secrets, and installs any that it receives.
+func (sy *Syncer) fetchFromMembers(ctx context.Context) error {
+	callCtx, cancel := sy.timing.WithTimeout(ctx, base.ProgressTimeout)
 	defer cancel()
-	authority, host := k.Get()
-	self, _ := k.view.Member(k.env.Self)
-	credentials, ca := k.port.Credentials()
-	ask := peer.Encode(&request{host.Version, self.Role == member.Voter && authority == nil, ca, credentials.Key.Public()})
-	return errors.Join(base.Each(k.view.Members(), func(m member.Member) error {
-		if m.ID == k.env.Self || m.Role == member.Removed {
+	authority, host := sy.Get()
+	self, _ := sy.view.Member(sy.env.Self)
+	credentials, ca := sy.port.Credentials()
+	req := peer.Encode(&request{host.Version, self.Role == member.Voter && authority == nil, ca, credentials.Key.Public()})
+	return errors.Join(base.ParallelMap(sy.view.Members(), func(m member.Member) error {
+		if m.ID == sy.env.Self || m.Role == member.Removed {
 			return nil
 		}
-		payload, err := k.peers.Call(within, m.ID, peer.MsgSecrets, ask)
+		payload, err := sy.peers.Call(callCtx, m.ID, peer.MsgSecrets, req)
 		if err != nil {
-			return nil // it is asked again later, and release 0.1.0 does not know the question
+			return nil // a later fetch retries, and release 0.1.0 does not support the request
 		}
-		return k.take(ctx, m.ID, payload)
+		return sy.installResponse(ctx, m.ID, payload)
 	})...)
 }
 
-// take stores what a node's answer has. It first makes sure that the node was not removed, because
-// this one would pass its secrets on to all others.
-func (k *Keeper) take(ctx context.Context, from id.Node, payload []byte) error {
-	var a answer
+// installResponse installs the secrets in a peer's response. It first checks that the peer has not been removed,
+// because this node would pass the secrets on to all other nodes.
+func (sy *Syncer) installResponse(ctx context.Context, from id.Node, payload []byte) error {
+	var a response
 	if err := peer.Decode(payload, &a); err != nil || (a.host.Version == 0 && len(a.grant.CA) == 0) {
 		return err
 	}
-	if _, err := k.readMember(ctx, from); err != nil {
-		return nil // members are asked again later
+	if _, err := sy.readMember(ctx, from); err != nil {
+		return nil // a later fetch retries if the peer is a member
 	}
-	if err := k.takeHostKeys(a.host); err != nil || len(a.grant.CA) == 0 {
+	if err := sy.installHostKeys(a.host); err != nil || len(a.grant.CA) == 0 {
 		return err
 	}
-	return k.takeGrant(a.grant)
+	return sy.installGrant(a.grant)
 }
 
-// takeHostKeys stores host keys if they are newer than this node's.
-func (k *Keeper) takeHostKeys(host HostKeys) error {
-	k.changing.Lock()
-	defer k.changing.Unlock()
-	if host.Version <= k.HostKeys().Version {
+// installHostKeys stores host keys if they are newer than this node's.
+func (sy *Syncer) installHostKeys(host HostKeys) error {
+	sy.installMu.Lock()
+	defer sy.installMu.Unlock()
+	if host.Version <= sy.HostKeys().Version {
 		return nil
 	}
-	if k.hooks.KeepHostKeys != nil {
-		if err := k.hooks.KeepHostKeys(host); err != nil {
+	if sy.hooks.SaveHostKeys != nil {
+		if err := sy.hooks.SaveHostKeys(host); err != nil {
 			return err
 		}
 	}
-	k.mu.Lock()
-	k.host = host
-	k.mu.Unlock()
+	sy.mu.Lock()
+	sy.host = host
+	sy.mu.Unlock()
 	return nil
 }
 
-// readMember returns a member from the newest state, or ErrRemoved if the node is none.
-func (k *Keeper) readMember(ctx context.Context, node id.Node) (member.Member, error) {
-	ctx, cancel := k.timing.Within(ctx, base.ProgressTimeout)
+// readMember looks up a member after a linearizable read. It returns ErrRemoved if the node is not a current member.
+func (sy *Syncer) readMember(ctx context.Context, node id.Node) (member.Member, error) {
+	ctx, cancel := sy.timing.WithTimeout(ctx, base.ProgressTimeout)
 	defer cancel()
-	if err := k.hooks.Read(ctx); err != nil {
+	if err := sy.hooks.Read(ctx); err != nil {
 		return member.Member{}, err
 	}
-	m, known := k.view.Member(node)
+	m, known := sy.view.Member(node)
 	if !known || m.Role == member.Removed {
 		return m, base.ErrRemoved
 	}
 	return m, nil
 }
 
-// serve answers peer.MsgSecrets. Before it gives anything away it makes sure that this node
-// knows all removals.
-func (k *Keeper) serve(ctx context.Context, node id.Node, payload []byte) ([]byte, error) {
+// serveSecrets handles peer.MsgSecrets. Before sending any secret, it confirms with a linearizable read that the
+// caller is still a member.
+func (sy *Syncer) serveSecrets(ctx context.Context, node id.Node, payload []byte) ([]byte, error) {
 	var theirs request
 	if err := peer.Decode(payload, &theirs); err != nil {
 		return nil, err
 	}
-	_, ca := k.port.Credentials()
-	authority, host := k.Get()
+	_, ca := sy.port.Credentials()
+	authority, host := sy.Get()
 	if host.Version < theirs.hostKeys || theirs.ca.After(ca) {
-		k.Wake()
+		sy.Wake()
 	}
-	var a answer
+	var a response
 	if host.Version > theirs.hostKeys {
 		a.host = host
 	}
 	grants := authority != nil && (ca.After(theirs.ca) || (ca == theirs.ca && theirs.wantsKey))
 	if a.host.Version > 0 || grants {
-		m, err := k.readMember(ctx, node)
+		m, err := sy.readMember(ctx, node)
 		if err == nil && grants {
 			a.grant, err = NewGrant(authority, m, theirs.pub)
 		}
@@ -228,36 +230,36 @@ func (k *Keeper) serve(ctx context.Context, node id.Node, payload []byte) ([]byt
 	return peer.Encode(&a), nil
 }
 
-// SetHostKeys stores new host keys and spreads them. See cluster.Node.SetHostKeys.
-func (k *Keeper) SetHostKeys(ctx context.Context, keys HostKeys) (missing []string, err error) {
-	keys.Version = max(k.HostKeys().Version+1, uint64(k.env.Clock.Now().UnixMicro())) // so that two operators do not choose the same
-	if err := k.takeHostKeys(keys); err != nil {
+// SetHostKeys stores new host keys and distributes them to the other nodes. See cluster.Node.SetHostKeys.
+func (sy *Syncer) SetHostKeys(ctx context.Context, keys HostKeys) (missing []string, err error) {
+	keys.Version = max(sy.HostKeys().Version+1, uint64(sy.env.Clock.Now().UnixMicro())) // a timestamp, so that concurrent changes get different versions
+	if err := sy.installHostKeys(keys); err != nil {
 		return nil, err
 	}
-	return k.spread(ctx, func(s survey.NodeStatus) bool { return s.HostKeys >= keys.Version }), nil
+	return sy.propagateSecrets(ctx, func(s survey.NodeStatus) bool { return s.HostKeys >= keys.Version }), nil
 }
 
-// spread makes the other nodes fetch this node's secrets, until has is true of all nodes
-// or ctx ends. It returns the names of those of which it is not.
-func (k *Keeper) spread(ctx context.Context, has func(survey.NodeStatus) bool) (missing []string) {
-	look := time.NewTicker(spreadEvery)
-	defer look.Stop()
+// propagateSecrets prompts the other nodes to fetch this node's secrets, until isUpToDate is true for all nodes or
+// ctx ends. It returns the names of the nodes that are still out of date.
+func (sy *Syncer) propagateSecrets(ctx context.Context, isUpToDate func(survey.NodeStatus) bool) (missing []string) {
+	ticker := time.NewTicker(propagationPollInterval)
+	defer ticker.Stop()
 	for {
 		var without []string
-		for _, s := range k.hooks.Status(ctx).Nodes {
-			if !has(s) && !s.Leaving {
+		for _, s := range sy.hooks.Status(ctx).Nodes {
+			if !isUpToDate(s) && !s.Leaving {
 				without = append(without, s.Name)
 			}
 		}
 		if len(without) == 0 {
 			return nil
 		}
-		if ctx.Err() == nil || missing == nil { // else ctx may have ended before they could answer
+		if ctx.Err() == nil || missing == nil { // ignore a round that ctx may have cut short before the nodes could respond
 			missing = without
 		}
-		_ = k.fetch(ctx) // shows the others that there is something newer here
+		_ = sy.fetchFromMembers(ctx) // the request shows the other nodes that this node has newer secrets
 		select {
-		case <-look.C:
+		case <-ticker.C:
 		case <-ctx.Done():
 			return missing
 		}
@@ -265,17 +267,17 @@ func (k *Keeper) spread(ctx context.Context, has func(survey.NodeStatus) bool) (
 }
 
 // FetchHostKeys fetches until no node that answers has newer keys. See cluster.Node.FetchHostKeys.
-func (k *Keeper) FetchHostKeys(ctx context.Context) error {
+func (sy *Syncer) FetchHostKeys(ctx context.Context) error {
 	for ctx.Err() == nil {
-		status, have := k.hooks.Status(ctx), k.HostKeys().Version
+		status, have := sy.hooks.Status(ctx), sy.HostKeys().Version
 		if slices.ContainsFunc(status.Nodes, func(s survey.NodeStatus) bool { return s.HostKeys > have && !s.Leaving }) {
-			if err := k.fetch(ctx); err != nil {
+			if err := sy.fetchFromMembers(ctx); err != nil {
 				return err
 			}
 		} else if status.Quorum {
 			return nil
 		}
-		base.Pause(ctx, fetchPause)
+		base.Sleep(ctx, minFetchInterval)
 	}
 	return base.ErrNoLeader
 }

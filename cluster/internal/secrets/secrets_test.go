@@ -19,8 +19,9 @@ import (
 	"moniker/transport"
 )
 
-// The read is where a lagging node learns of a removal.
-func TestSecretsGoOnlyToMembersAndTheKeyOnlyToVoters(t *testing.T) {
+// Nodes with different roles request secrets. In the last case, the serving node lags and learns of the caller's
+// removal only during its linearizable read.
+func TestOnlyMembersGetSecretsAndOnlyVotersGetCAKey(t *testing.T) {
 	for _, c := range []struct {
 		what          string
 		role          member.Role
@@ -40,8 +41,8 @@ func TestSecretsGoOnlyToMembersAndTheKeyOnlyToVoters(t *testing.T) {
 		m := replica.New(env)
 		log := fake.NewLog(t, m, "me")
 		log.Register("me", 1)
-		log.Add(1, asker, c.role)
-		k := &Keeper{env: env, view: view.New("me", m, nil), timing: timing.New(), port: ports[0], authority: ca, host: HostKeys{Version: 5, Now: []byte("key")}}
+		log.AddMember(1, asker, c.role)
+		k := &Syncer{env: env, view: view.New("me", m, nil), timing: timing.New(), port: ports[0], authority: ca, host: HostKeys{Version: 5, Now: []byte("key")}}
 		k.hooks.Read = func(context.Context) error {
 			if c.read == nil {
 				return nil
@@ -49,8 +50,8 @@ func TestSecretsGoOnlyToMembersAndTheKeyOnlyToVoters(t *testing.T) {
 			return c.read(log, asker)
 		}
 		credentials, version := ports[1].Credentials()
-		payload, err := k.serve(t.Context(), asker, peer.Encode(&request{wantsKey: true, ca: version, pub: credentials.Key.Public()}))
-		var a answer
+		payload, err := k.serveSecrets(t.Context(), asker, peer.Encode(&request{wantsKey: true, ca: version, pub: credentials.Key.Public()}))
+		var a response
 		if err == nil {
 			err = peer.Decode(payload, &a)
 		}
@@ -60,25 +61,25 @@ func TestSecretsGoOnlyToMembersAndTheKeyOnlyToVoters(t *testing.T) {
 	}
 }
 
-func TestHostKeysAreStoredBeforeTheyAreUsedAndNeverGoBack(t *testing.T) {
+func TestHostKeysArePersistedBeforeUseAndNeverDowngraded(t *testing.T) {
 	var stored error
-	k := &Keeper{env: fake.Env("me", fake.NewClock()), hooks: Hooks{KeepHostKeys: func(HostKeys) error { return stored }}}
+	k := &Syncer{env: fake.Env("me", fake.NewClock()), hooks: Hooks{SaveHostKeys: func(HostKeys) error { return stored }}}
 	for _, c := range []struct {
 		version, want uint64
 		stored        error
 	}{{5, 5, nil}, {4, 5, nil}, {6, 5, errors.New("the disk is full")}, {6, 6, nil}} {
 		stored = c.stored
-		if err := k.takeHostKeys(HostKeys{Version: c.version}); err != c.stored || k.HostKeys().Version != c.want {
+		if err := k.installHostKeys(HostKeys{Version: c.version}); err != c.stored || k.HostKeys().Version != c.want {
 			t.Errorf("after version %d it has %d: %v", c.version, k.HostKeys().Version, err)
 		}
 	}
 }
 
-// Other releases read these bytes.
-func TestMessagesKeepTheirBytes(t *testing.T) {
+// The encoding must not change, because other releases decode it.
+func TestSecretsWireFormatIsStable(t *testing.T) {
 	for want, m := range map[string]wire.Coded{
 		"\x05\x01\x06\x01f\x01p": &request{hostKeys: 5, wantsKey: true, ca: transport.CAVersion{Generation: 6, Fingerprint: "f"}, pub: []byte("p")},
-		"\x05\x01n\x01x\x01a\x01c\x01e": &answer{
+		"\x05\x01n\x01x\x01a\x01c\x01e": &response{
 			HostKeys{Version: 5, Now: []byte("n"), Next: []byte("x")}, Grant{Authority: []byte("a"), CA: []byte("c"), Cert: []byte("e")},
 		},
 	} {
@@ -90,9 +91,9 @@ func TestMessagesKeepTheirBytes(t *testing.T) {
 
 func FuzzDecodeSecrets(f *testing.F) {
 	f.Add(peer.Encode(&request{hostKeys: 5, pub: []byte("p")}))
-	f.Add(peer.Encode(&answer{host: HostKeys{Version: 5, Now: []byte("n")}}))
+	f.Add(peer.Encode(&response{host: HostKeys{Version: 5, Now: []byte("n")}}))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		for _, m := range []wire.Coded{new(request), new(answer)} {
+		for _, m := range []wire.Coded{new(request), new(response)} {
 			if peer.Decode(b, m) == nil && !bytes.HasPrefix(b, peer.Encode(m)) {
 				t.Errorf("%x is read and written as %x", b, peer.Encode(m))
 			}

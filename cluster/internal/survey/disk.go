@@ -9,18 +9,18 @@ import (
 	"moniker/cluster/store"
 )
 
-const diskEvery = 250 * time.Millisecond // a flood takes only a small part of the reserve in this time
+const diskCheckInterval = 250 * time.Millisecond // short enough that a message flood uses only a small part of the reserve between checks
 
-// Disk measures the space on this node's disk in the background, so that a disk that hangs delays no report.
-type Disk struct {
+// DiskMonitor measures this node's free disk space in the background, so that a hung disk does not delay reports.
+type DiskMonitor struct {
 	env     *base.Env
 	measure func() store.Space // nil on a node without a disk
 	last    atomic.Pointer[store.Space]
 }
 
-// NewDisk takes the first measurement. measure may be nil.
-func NewDisk(env *base.Env, measure func() store.Space) *Disk {
-	d := &Disk{env: env, measure: measure}
+// NewDiskMonitor returns a DiskMonitor that has taken its first measurement. measure may be nil.
+func NewDiskMonitor(env *base.Env, measure func() store.Space) *DiskMonitor {
+	d := &DiskMonitor{env: env, measure: measure}
 	var first store.Space
 	if measure != nil {
 		first = measure()
@@ -30,33 +30,33 @@ func NewDisk(env *base.Env, measure func() store.Space) *Disk {
 }
 
 // Space returns the last measurement. It does not block.
-func (d *Disk) Space() store.Space { return *d.last.Load() }
+func (d *DiskMonitor) Space() store.Space { return *d.last.Load() }
 
 // Run measures the disk, and logs when it is low or full, until ctx ends.
-func (d *Disk) Run(ctx context.Context) {
-	var low, full base.Trouble
+func (d *DiskMonitor) Run(ctx context.Context) {
+	var low, full base.WarningLimiter
 	for d.measure != nil && ctx.Err() == nil {
 		s, now := d.measure(), d.env.Clock.Boot()
 		d.last.Store(&s)
-		if s.IsLow() && low.Begins(now, false) {
+		if s.IsLow() && low.ShouldWarn(now, false) {
 			d.env.Log.Warn("the disk is almost full; make room before only its reserve is left", "free_bytes", s.Free, "reserve_bytes", s.Reserve())
 		}
-		if s.IsFull() && full.Begins(now, false) {
+		if s.IsFull() && full.ShouldWarn(now, false) {
 			d.env.Log.Error("the disk is full except for its reserve; see admin status", "free_bytes", s.Free, "reserve_bytes", s.Reserve())
 		}
-		if !s.IsFull() && full.Ends() {
+		if !s.IsFull() && full.ShouldLogRecovery() {
 			d.env.Log.Info("the disk has more than its reserve again")
 		}
-		if !s.IsLow() && low.Ends() {
+		if !s.IsLow() && low.ShouldLogRecovery() {
 			d.env.Log.Info("the disk has enough room again")
 		}
-		base.Pause(ctx, diskEvery)
+		base.Sleep(ctx, diskCheckInterval)
 	}
 }
 
 // SawFullDisk reports whether any node had a full disk in the last round of measurements.
 func (s *Survey) SawFullDisk() bool {
-	for _, r := range s.progress.last() {
+	for _, r := range s.progress.lastReports() {
 		if r != nil && r.Disk.IsFull() {
 			return true
 		}

@@ -1,12 +1,11 @@
-// Package survey asks the other nodes how they are: for an operator who wants the Status, and every few
-// seconds to measure their speed, their clocks and their lag. It logs what is slow, a wrong clock, and
-// other clusters that share an address with this one.
+// Package survey collects status reports from the other nodes. It does so on demand for an operator's Status, and
+// every few seconds to measure the nodes' latency, clock offset and lag. It logs slow disks and links, a wrong clock,
+// and other clusters that share an address with this cluster.
 //
 // # Invariants
 //
-//   - A survey needs no leader and no majority, and ends within a time-out. It guesses nothing: each
-//     field of NodeStatus has a value for "not known".
-//   - It changes nothing in the cluster. Other clusters cannot be authenticated, so they cause only
-//     warnings.
-//   - A trouble that lasts or comes back is logged rarely (see base.Trouble).
+//   - A survey needs neither a leader nor a majority, and finishes within a timeout. It never guesses, so each field
+//     of NodeStatus has a value that means "unknown".
+//   - A survey changes nothing in the cluster. Other clusters cannot be authenticated, so they cause only warnings.
+//   - Warnings about persistent or recurring problems are rate-limited (see base.WarningLimiter).
 package survey

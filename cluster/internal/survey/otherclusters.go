@@ -14,12 +14,13 @@ import (
 	"moniker/transport"
 )
 
-// callsLast is how long a call of another cluster is shown. Its nodes dial every few seconds.
-const callsLast = 30 * time.Second
+// callWarningTTL is how long a connection attempt from another cluster stays in the status. That cluster's nodes
+// redial every few seconds.
+const callWarningTTL = 30 * time.Second
 
-// OtherClusters is what a node has seen of clusters that share an address with its own. That is a
-// split brain: a node has lost its folder and made a new cluster, or nodes of an old epoch still run.
-// Other clusters cannot be authenticated, so they cause only warnings.
+// OtherClusters describes foreign clusters that a node has seen using an address of its own cluster. This indicates a
+// split brain. Either a node lost its data directory and bootstrapped a new cluster, or nodes of an old epoch are
+// still running. Other clusters cannot be authenticated, so they cause only warnings.
 type OtherClusters struct {
 	Caller *transport.Caller // the last node of another cluster that has dialled this one; nil if none has lately
 	Taken  []TakenAddress    // sorted by the name of the node
@@ -28,10 +29,10 @@ type OtherClusters struct {
 // TakenAddress is the address of a member at which another cluster answers.
 type TakenAddress struct{ Node, Addr, Cluster string }
 
-// Warning is a trouble and what the operator can do about it.
+// Warning describes a problem and what the operator can do about it.
 type Warning struct{ What, Do string }
 
-// Warnings returns the troubles of the node with this name.
+// Warnings returns a warning for each sighting of another cluster. self is the name of the node that saw them.
 func (o OtherClusters) Warnings(self string) (all []Warning) {
 	if o.Caller != nil {
 		all = append(all, callWarning(*o.Caller, self))
@@ -42,8 +43,8 @@ func (o OtherClusters) Warnings(self string) (all []Warning) {
 	return all
 }
 
-// unmounted comes first in the advice, because all other steps empty a folder.
-const unmounted = "First check that each node's volume is mounted, and which cluster has your users' data.\n"
+// checkMountsAdvice comes first in the advice, because all other steps wipe a data directory.
+const checkMountsAdvice = "First check that each node's volume is mounted, and which cluster has your users' data.\n"
 
 func callWarning(c transport.Caller, self string) Warning {
 	other := "another cluster"
@@ -52,27 +53,28 @@ func callWarning(c transport.Caller, self string) Warning {
 	}
 	return Warning{
 		What: fmt.Sprintf("nodes of %s dial %s from %s, so there may be two chats with the same names", other, self, c.Host),
-		Do: fmt.Sprintf(unmounted+"If this cluster was recovered or restored from theirs, stop them and let them join here with an empty folder.\n"+
-			"If %s was their member and has made this cluster with --init, %s", self, rejoin(self, "one of them")),
+		Do: fmt.Sprintf(checkMountsAdvice+"If this cluster was recovered or restored from theirs, stop them and let them join here with an empty folder.\n"+
+			"If %s was their member and has made this cluster with --init, %s", self, rejoinAdvice(self, "one of them")),
 	}
 }
 
 func (t TakenAddress) warning() Warning {
 	return Warning{
 		What: fmt.Sprintf("another cluster (%s) answers at %s, the address of %s, so there may be two chats with the same names", t.Cluster, t.Addr, t.Node),
-		Do: fmt.Sprintf(unmounted+"If %s has lost its folder and was started with --init, %s\nIf that cluster was recovered or restored from this one, stop this node and let it join there with an empty folder.",
-			t.Node, rejoin(t.Node, "this node")),
+		Do: fmt.Sprintf(checkMountsAdvice+"If %s has lost its folder and was started with --init, %s\nIf that cluster was recovered or restored from this one, stop this node and let it join there with an empty folder.",
+			t.Node, rejoinAdvice(t.Node, "this node")),
 	}
 }
 
-// rejoin returns the way back for a node that has made a second cluster. member is where the first
-// one is reached.
-func rejoin(node, member string) string {
+// rejoinAdvice tells the operator how to return a node that bootstrapped a second cluster to its original cluster.
+// member describes the node of the original cluster on which to run the commands.
+func rejoinAdvice(node, member string) string {
 	return fmt.Sprintf("stop it and empty its folder again.\nOn %s run 'moniker admin node remove %s', or see 'moniker recover --help' if there is no majority.\n"+
 		"Then start %[2]s with --join and a new token in place of --init.", member, node)
 }
 
-// Observer records what the port of a node sees of other clusters. It is a transport.Observer.
+// Observer records the connections to and from other clusters that this node's port sees. It implements
+// transport.Observer.
 type Observer struct {
 	env     *base.Env
 	view    *view.View
@@ -81,15 +83,15 @@ type Observer struct {
 	mu       sync.Mutex
 	calls    int64
 	caller   transport.Caller
-	calledAt time.Duration // boot clock
-	called   base.Trouble
+	calledAt time.Duration // boot clock at the last connection attempt from another cluster
+	called   base.WarningLimiter
 	taken    map[id.Node]transport.OtherClusterError
-	logged   map[id.Node]*base.Trouble
+	logged   map[id.Node]*base.WarningLimiter
 }
 
-// NewObserver returns an Observer. address returns where a member is.
+// NewObserver returns an Observer. The address function looks up a member's current address.
 func NewObserver(env *base.Env, v *view.View, address func(id.Node) string) *Observer {
-	return &Observer{env: env, view: v, address: address, taken: map[id.Node]transport.OtherClusterError{}, logged: map[id.Node]*base.Trouble{}}
+	return &Observer{env: env, view: v, address: address, taken: map[id.Node]transport.OtherClusterError{}, logged: map[id.Node]*base.WarningLimiter{}}
 }
 
 // Called implements transport.Observer. A caller that does not name its cluster counts only if this
@@ -100,7 +102,7 @@ func (o *Observer) Called(c transport.Caller) {
 	}
 	now := o.env.Clock.Boot()
 	o.mu.Lock()
-	log := o.called.Begins(now, now-o.calledAt > callsLast)
+	log := o.called.ShouldWarn(now, now-o.calledAt > callWarningTTL)
 	o.calls = o.calls + 1
 	o.caller = c
 	o.calledAt = now
@@ -114,15 +116,15 @@ func (o *Observer) Called(c transport.Caller) {
 func (o *Observer) Dialled(nodeID, addr, otherCluster string) {
 	node := id.Node(nodeID)
 	if otherCluster != "" && addr != o.address(node) {
-		return // the node has moved away from there
+		return // the member no longer uses that address
 	}
 	o.mu.Lock()
 	log := false
 	switch was := o.taken[node]; {
 	case otherCluster != "":
 		o.taken[node] = transport.OtherClusterError{Addr: addr, Cluster: otherCluster}
-		o.logged[node] = cmp.Or(o.logged[node], new(base.Trouble))
-		log = o.logged[node].Begins(o.env.Clock.Boot(), was != o.taken[node])
+		o.logged[node] = cmp.Or(o.logged[node], new(base.WarningLimiter))
+		log = o.logged[node].ShouldWarn(o.env.Clock.Boot(), was != o.taken[node])
 	case was.Addr == addr:
 		delete(o.taken, node)
 	}
@@ -136,11 +138,12 @@ func (o *Observer) warn(w Warning) {
 	o.env.Log.Warn(w.What + ". To see what to do: moniker admin status")
 }
 
-// Seen returns what is current, and the number of all calls.
-func (o *Observer) Seen() (seen OtherClusters, calls int64) {
+// OtherClusters returns the current sightings of other clusters, and the total number of connection attempts from
+// them.
+func (o *Observer) OtherClusters() (seen OtherClusters, calls int64) {
 	o.mu.Lock()
 	calls, taken := o.calls, maps.Clone(o.taken)
-	if calls > 0 && o.env.Clock.Boot()-o.calledAt <= callsLast {
+	if calls > 0 && o.env.Clock.Boot()-o.calledAt <= callWarningTTL {
 		seen.Caller = new(o.caller)
 	}
 	o.mu.Unlock()
@@ -153,8 +156,8 @@ func (o *Observer) Seen() (seen OtherClusters, calls int64) {
 	return seen, calls
 }
 
-// IsOnlyMember reports whether this node has made its cluster and knows no other member, not even a
-// removed one.
+// IsOnlyMember reports whether this node bootstrapped its cluster and knows of no other member, not even a removed
+// one.
 func (o *Observer) IsOnlyMember() bool {
-	return o.env.Found && len(o.view.Members()) <= 1 && len(o.view.Servers()) == 1
+	return o.env.Bootstrap && len(o.view.Members()) <= 1 && len(o.view.Servers()) == 1
 }

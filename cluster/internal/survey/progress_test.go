@@ -9,9 +9,9 @@ import (
 )
 
 func TestLagIsTheAgeOfTheOldestMissingEntry(t *testing.T) {
-	var p progress
+	var p progressTracker
 	for i, applied := range []id.Index{10, 20, 20, 15, 30} { // in the fourth round, the node that is ahead does not answer
-		p.record(map[id.Node]*peer.Report{"ahead": {Applied: applied}, "slow": {Applied: 1}, "down": nil}, time.Duration(i)*time.Second)
+		p.recordRound(map[id.Node]*peer.Report{"ahead": {Applied: applied}, "slow": {Applied: 1}, "down": nil}, time.Duration(i)*time.Second)
 	}
 	for applied, want := range map[id.Index]time.Duration{9: 10, 10: 9, 19: 9, 20: 6, 30: 0, 31: 0} {
 		if got := p.lag(applied, 10*time.Second); got != want*time.Second {
@@ -23,12 +23,12 @@ func TestLagIsTheAgeOfTheOldestMissingEntry(t *testing.T) {
 	}
 }
 
-func TestMarksAreBounded(t *testing.T) {
-	var p progress
-	for i := 1; i <= 3*maxMarks; i++ {
-		p.record(map[id.Node]*peer.Report{"n": {Applied: id.Index(i)}}, time.Duration(i))
+func TestIndexSampleHistoryIsBounded(t *testing.T) {
+	var p progressTracker
+	for i := 1; i <= 3*maxIndexSamples; i++ {
+		p.recordRound(map[id.Node]*peer.Report{"n": {Applied: id.Index(i)}}, time.Duration(i))
 	}
-	if got := p.lag(0, 3*maxMarks); len(p.marks) != maxMarks || got != maxMarks-1 {
-		t.Errorf("%d marks, lag %d", len(p.marks), got)
+	if got := p.lag(0, 3*maxIndexSamples); len(p.samples) != maxIndexSamples || got != maxIndexSamples-1 {
+		t.Errorf("%d marks, lag %d", len(p.samples), got)
 	}
 }

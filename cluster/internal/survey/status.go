@@ -12,41 +12,41 @@ import (
 	"moniker/transport"
 )
 
-// farBehind is the lag from which a node counts as behind.
-const farBehind = 10 * time.Second
+// lagThreshold is the lag at which a node counts as behind.
+const lagThreshold = 10 * time.Second
 
-// NodeStatus is what is known of one node.
+// NodeStatus is the status of one node, as seen by the reporting node.
 type NodeStatus struct {
-	Name      string // its address for nodes, if the node that was asked has not applied the entry with its name
+	Name      string // falls back to the peer address if the reporting node has not applied the entry with the name
 	ID        id.Node
 	Peer, SSH string
 	Leader    bool
-	Voter     bool          // raft's configuration has it as a voter
-	Leaving   bool          // it was removed, but raft still counts its vote, so it must keep running
-	Reachable bool          // it answered now, or is the node that was asked
-	Unheard   time.Duration // while not Reachable: time since it last answered this node or renewed its lease; negative if not known
-	Applied   id.Index      // zero if it did not answer
-	Lag       time.Duration // for how long, at least, another node has had an entry that it has not applied; zero if it did not answer
-	Sessions  int           // zero if it did not answer
-	Release   string        // the version of its program; empty if it did not answer, or runs release 0.1.0
-	Knows     uint64        // the newest feature level that it knows; zero if it has never run
-	Ahead     time.Duration // how far its wall clock is ahead of the others'; zero if that is not known
-	Admits    bool          // it has the key of the CA, with which nodes are admitted; false if it did not answer or runs release 0.1.0
-	HostKeys  uint64        // the version of its SSH host keys; zero if it did not answer
-	Stale     bool          // raft's configuration there has lost a change of members, so it does not stand for election
+	Voter     bool          // the node is a voter in raft's configuration
+	Leaving   bool          // the node was removed, but raft still counts its vote, so it must keep running
+	Reachable bool          // the node responded to this survey, or is the reporting node
+	Unheard   time.Duration // if not Reachable, the time since the node last responded or renewed its lease; negative if unknown
+	Applied   id.Index      // the node's applied index; zero if unreachable
+	Lag       time.Duration // lower bound on how long the node has been missing an entry that another node has applied; zero if unreachable
+	Sessions  int           // number of sessions on the node; zero if unreachable
+	Release   string        // software version; empty if unreachable or on release 0.1.0
+	Knows     uint64        // highest feature level that the node supports; zero if it has never run
+	Ahead     time.Duration // how far the node's wall clock is ahead of the other nodes' clocks; zero if unknown
+	Admits    bool          // the node holds the CA key, so it can admit nodes; false if unreachable or on release 0.1.0
+	HostKeys  uint64        // version of the node's SSH host keys; zero if unreachable
+	Stale     bool          // the node's raft configuration has lost a membership change, so the node does not campaign
 
-	NotServing string // why it accepts no lines: starting, waiting, read-only or lost; empty if it serves or did not answer
+	NotServing string // why the node accepts no messages: starting, waiting, read-only or lost; empty if serving or unreachable
 
-	ErasedSince   time.Time // since when its files may have erased text; zero if they have none, or it did not answer
-	ErasedOverdue bool      // for longer than erase.within
+	ErasedSince   time.Time // since when the node's files may contain erased text; zero if they contain none or the node is unreachable
+	ErasedOverdue bool      // erased text has remained for longer than erase.within
 
-	ErasedBySize peer.ErasedBySize // zero if it did not answer
+	ErasedBySize peer.ErasedBySize // messages erased by the size limit; zero if unreachable
 
-	CA transport.CAVersion // the CA that it uses; zero if it did not answer or runs release 0.1.0
+	CA transport.CAVersion // the CA that the node uses; zero if unreachable or on release 0.1.0
 
-	Disk store.Space // zero if it did not answer or runs a release up to 0.3.0
+	Disk store.Space // disk space; zero if unreachable or on a release up to 0.3.0
 
-	Archive *peer.Archive // nil if it did not answer or has none
+	Archive *peer.Archive // nil if the node is unreachable or has no archive
 }
 
 // ArchiveIsUnwell reports whether the node's archive has a gap or a hole, or cannot be written.
@@ -55,15 +55,16 @@ func (s NodeStatus) ArchiveIsUnwell() bool {
 }
 
 // ClockIsWrong reports whether the node's wall clock is far from the others'.
-func (s NodeStatus) ClockIsWrong() bool { return s.Ahead.Abs() >= timing.WrongClock }
+func (s NodeStatus) ClockIsWrong() bool { return s.Ahead.Abs() >= timing.ClockSkewThreshold }
 
 // IsBehind reports whether the node answers, but lacks entries that others have had for a while.
-func (s NodeStatus) IsBehind() bool { return s.Lag >= farBehind }
+func (s NodeStatus) IsBehind() bool { return s.Lag >= lagThreshold }
 
-// Serves reports whether the node answers, and accepts the lines of its users.
+// Serves reports whether the node is reachable and accepts messages from its users.
 func (s NodeStatus) Serves() bool { return s.Reachable && s.NotServing == "" }
 
-// State returns one word for the node: unreachable, leaving, behind, the word of NotServing, leader or up.
+// State summarizes the node's status as "unreachable", "leaving", "behind", "leader", "up", or the value of
+// NotServing.
 func (s NodeStatus) State() string {
 	switch {
 	case !s.Reachable:
@@ -82,24 +83,24 @@ func (s NodeStatus) State() string {
 
 // Status is the cluster as one node sees it.
 type Status struct {
-	Self   string // name of the node that was asked
+	Self   string // name of the reporting node
 	Leader string // name of the leader; empty if none is known
 	Term   uint64
 	Quorum bool // a leader is known and a majority of voters answers
 	Time   id.Time
 	Level  uint64       // the cluster's feature level
 	Nodes  []NodeStatus // sorted by name
-	Slow   *Slow        // what makes the cluster slow for the node that was asked; nil if nothing does
-	Waits  string       // why the node that was asked knows no leader, and what to do; empty if it knows one or has not found out yet
+	Slow   *Slow        // the disk or link that slows the reporting node down; nil if there is none
+	Waits  string       // why the reporting node has no leader, with advice; empty if it has a leader or no explanation yet
 
-	Awaits  string // why the node that was asked admits no users yet; empty if it does
+	Awaits  string // why the reporting node does not admit users yet; empty if it admits them
 	Cluster string // the cluster's id
 	Others  OtherClusters
 
-	RefusesMessages bool // the node that was asked refuses new messages because of full disks
+	RefusesMessages bool // the reporting node refuses new messages because of full disks
 }
 
-// Voters returns how many voters answer, and how many there are.
+// Voters returns the number of reachable voters and the total number of voters.
 func (s Status) Voters() (up, all int) {
 	for _, n := range s.Nodes {
 		if !n.Voter {
@@ -123,8 +124,8 @@ func (s Status) VotersServing() (serving int) {
 	return serving
 }
 
-// Degraded returns the voters that do not serve or are behind, whose archive is unwell, or whose disk is low. With them
-// the cluster survives fewer failures than its size promises.
+// Degraded returns the voters that are not serving, are lagging, have an unhealthy archive, or are low on disk space.
+// Such voters reduce the number of failures that the cluster can tolerate.
 func (s Status) Degraded() (voters []NodeStatus) {
 	for _, n := range s.Nodes {
 		if n.Voter && (!n.Serves() || n.IsBehind() || n.ArchiveIsUnwell() || n.Disk.IsLow()) {
@@ -134,20 +135,21 @@ func (s Status) Degraded() (voters []NodeStatus) {
 	return voters
 }
 
-// OnlyOn returns the entries whose messages are lost with a node, because no other one that answers has them
-// in its archive. That includes entries of which the node has only a part, until another node has copied that. A node that
-// does not answer may have all that the others still look for.
+// OnlyOn returns the entry ranges whose messages would be lost if the node were removed, because no other reachable
+// node has them in its archive. Ranges that the node holds only in part are included until another node has copied
+// that part. If the node is unreachable, it is assumed to hold everything that the others are still trying to
+// backfill.
 func (s Status) OnlyOn(node id.Node) archival.Ranges {
 	var own *peer.Archive
 	var has, remains archival.Ranges
-	var newest id.Index // the other nodes have later entries in their logs
+	var newest id.Index // highest index applied by the other nodes; later entries are still in their logs
 	for _, n := range s.Nodes {
 		switch {
 		case n.ID == node:
 			own = n.Archive
 		case n.Archive != nil && !n.Leaving:
 			c := n.Archive.Coverage
-			if n.Archive.Trouble == "" { // it is about to write its queue
+			if n.Archive.Trouble == "" { // a writable archive will soon store its queued entries
 				c.Through = max(c.Through, n.Applied)
 			}
 			has = append(has, c.Has()...)
@@ -163,9 +165,9 @@ func (s Status) OnlyOn(node id.Node) archival.Ranges {
 	return lacked.Without(remains...)
 }
 
-// Levels returns the feature level to which the cluster can be raised, which is the newest
-// that all nodes know, the newest one that any node knows, and the nodes that do not know
-// that one. A node that is leaving counts, because raft still needs its vote.
+// Levels returns the highest feature level that all nodes support (possible), the highest level that any node
+// supports (newest), and the nodes that do not support the newest level. A leaving node is included, because raft
+// still needs its vote.
 func (s Status) Levels() (possible, newest uint64, behind []NodeStatus) {
 	for i, n := range s.Nodes {
 		newest = max(newest, n.Knows)

@@ -21,9 +21,9 @@ import (
 )
 
 const (
-	measureEvery   = 5 * time.Second
-	measureSoon    = 500 * time.Millisecond // while no leader is known
-	measureTimeout = 3 * time.Second
+	measureEvery           = 5 * time.Second
+	measureEveryLeaderless = 500 * time.Millisecond // interval between rounds while no leader is known
+	measureTimeout         = 3 * time.Second
 )
 
 // Survey asks all nodes for their reports. Its methods are safe for concurrent use.
@@ -35,7 +35,7 @@ type Survey struct {
 	peers   *peer.Peers
 	others  *Observer
 
-	progress progress
+	progress progressTracker
 }
 
 // New returns a Survey.
@@ -43,37 +43,37 @@ func New(env *base.Env, v *view.View, m *replica.Machine, t *timing.Timing, peer
 	return &Survey{env: env, view: v, machine: m, timing: t, peers: peers, others: others}
 }
 
-// Run measures the other nodes until ctx ends. After each round it decides the timing, logs what is
-// slow and whether this node's clock is wrong, and calls measured.
-func (s *Survey) Run(ctx context.Context, measured func()) {
-	var logged troubles
+// Run measures the other nodes periodically until ctx ends. After each round it updates the timeouts, logs any
+// slowness, lag or clock skew, and calls onMeasured.
+func (s *Survey) Run(ctx context.Context, onMeasured func()) {
+	var logged loggedProblems
 	for ctx.Err() == nil {
-		s.measure(ctx)
-		s.logTroubles(&logged)
-		measured()
+		s.measureRound(ctx)
+		s.logProblems(&logged)
+		onMeasured()
 		if _, _, known := s.view.Leader(); known {
-			base.Pause(ctx, measureEvery)
+			base.Sleep(ctx, measureEvery)
 		} else {
-			base.Pause(ctx, measureSoon)
+			base.Sleep(ctx, measureEveryLeaderless)
 		}
 	}
 }
 
-func (s *Survey) measure(ctx context.Context) {
+func (s *Survey) measureRound(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, measureTimeout)
 	defer cancel()
-	voters, reports := s.view.Voters(), s.ask(ctx)
-	s.progress.record(reports, s.env.Clock.Boot())
+	voters, reports := s.view.Voters(), s.fetchReports(ctx)
+	s.progress.recordRound(reports, s.env.Clock.Boot())
 	answered := map[id.Node]bool{}
 	for node, r := range reports {
 		answered[node] = r != nil
 	}
-	s.timing.Asked(answered)
-	s.timing.Decide(s.env.Self, voters)
+	s.timing.RecordRound(answered)
+	s.timing.UpdateTimeouts(s.env.Self, voters)
 }
 
-// ask returns the reports of all nodes. That of a node that did not answer is nil.
-func (s *Survey) ask(ctx context.Context) map[id.Node]*peer.Report {
+// fetchReports fetches the reports of all nodes. The report is nil for a node that did not respond.
+func (s *Survey) fetchReports(ctx context.Context) map[id.Node]*peer.Report {
 	nodes, reports := s.view.Nodes(), map[id.Node]*peer.Report{}
 	for i, r := range s.peers.Reports(ctx, nodes) {
 		reports[nodes[i]] = r
@@ -81,15 +81,15 @@ func (s *Survey) ask(ctx context.Context) map[id.Node]*peer.Report {
 	return reports
 }
 
-// Recent returns how many voters answered in the last round of measurements, and the lag of this node.
-// The lag is negative if it is not known, because a majority that does not answer may be ahead. Recent
-// asks no node and does not block.
-func (s *Survey) Recent() (votersUp int, lag time.Duration) {
+// VotersUpAndLag returns the number of voters that responded in the last measurement round, and this node's lag. The
+// lag is negative if it is unknown because too few voters responded. VotersUpAndLag uses cached reports and does not
+// block.
+func (s *Survey) VotersUpAndLag() (votersUp int, lag time.Duration) {
 	now, applied := s.env.Clock.Boot(), s.view.Applied()
 	reports := map[id.Node]*peer.Report{}
-	maps.Copy(reports, s.progress.last())
-	reports[s.env.Self] = &peer.Report{Applied: applied} // also before the first round
-	up, all := Status{Nodes: s.nodes(reports, now)}.Voters()
+	maps.Copy(reports, s.progress.lastReports())
+	reports[s.env.Self] = &peer.Report{Applied: applied} // this node counts as up even before the first round
+	up, all := Status{Nodes: s.buildNodeStatuses(reports, now)}.Voters()
 	lag = s.progress.lag(applied, now)
 	if lag == 0 && up <= all/2 {
 		lag = -1
@@ -99,45 +99,45 @@ func (s *Survey) Recent() (votersUp int, lag time.Duration) {
 
 // ClockAhead returns how far this node's wall clock is ahead of the others', or zero if that is not
 // known.
-func (s *Survey) ClockAhead() time.Duration { return s.timing.Clocks(s.env.Self)[s.env.Self] }
+func (s *Survey) ClockAhead() time.Duration { return s.timing.ClockOffsets(s.env.Self)[s.env.Self] }
 
-// Status asks all nodes for their reports, for less than a second if the cluster is fast, and returns
-// what this node knows of the cluster. It leaves Waits empty.
+// Status collects reports from all nodes and returns this node's view of the cluster. It takes less than a second
+// unless the cluster is slow. It does not set the Waits field.
 func (s *Survey) Status(ctx context.Context) Status {
-	ctx, cancel := s.timing.Within(ctx, base.AskTimeout)
+	ctx, cancel := s.timing.WithTimeout(ctx, base.RPCTimeout)
 	defer cancel()
-	asked := s.env.Clock.Boot()
-	reports := s.ask(ctx)
-	nodes := s.nodes(reports, asked)
+	requestedAt := s.env.Clock.Boot()
+	reports := s.fetchReports(ctx)
+	nodes := s.buildNodeStatuses(reports, requestedAt)
 	sum := s.machine.Summary()
-	seen := s.machine.SinceSeen()
-	clocks := s.timing.Clocks(s.env.Self)
+	seen := s.machine.TimeSinceLastSeen()
+	clocks := s.timing.ClockOffsets(s.env.Self)
 	st := Status{Self: s.env.Name, Cluster: s.env.Cluster, Term: s.view.Term(), Time: sum.Time, Level: sum.Level, Nodes: nodes}
 	for i := range nodes {
 		n := &nodes[i]
 		n.Ahead = clocks[n.ID]
 		if n.Reachable {
-			n.NotServing = s.notServing(n.ID, reports[n.ID])
+			n.NotServing = s.notServingReason(n.ID, reports[n.ID])
 		} else {
-			n.Unheard = s.unheard(n.ID, seen)
+			n.Unheard = s.timeSinceLastContact(n.ID, seen)
 		}
 		if n.Leader {
 			st.Leader = n.Name
 		}
 	}
-	if cause, slow := s.slowest(); slow {
+	if cause, slow := s.findBottleneck(); slow {
 		st.Slow = &cause
 	}
-	st.Others, _ = s.others.Seen()
+	st.Others, _ = s.others.OtherClusters()
 	up, all := st.Voters()
 	st.Quorum = up > all/2 && st.Leader != ""
 	return st
 }
 
-// nodes returns the nodes with their reports, which were asked for at a time of the boot clock. It
-// leaves out Ahead, Unheard and NotServing.
-func (s *Survey) nodes(reports map[id.Node]*peer.Report, asked time.Duration) []NodeStatus {
-	nodes := s.members()
+// buildNodeStatuses combines the known nodes with their reports. requestedAt is the boot clock time at which the
+// reports were requested. Ahead, Unheard and NotServing are left unset.
+func (s *Survey) buildNodeStatuses(reports map[id.Node]*peer.Report, requestedAt time.Duration) []NodeStatus {
+	nodes := s.knownNodes()
 	for i := range nodes {
 		n := &nodes[i]
 		r := reports[n.ID]
@@ -147,9 +147,9 @@ func (s *Survey) nodes(reports map[id.Node]*peer.Report, asked time.Duration) []
 		}
 		n.Reachable = true
 		n.Applied = r.Applied
-		n.Lag = s.progress.lag(r.Applied, asked)
+		n.Lag = s.progress.lag(r.Applied, requestedAt)
 		n.Sessions = int(r.Sessions)
-		n.Admits = r.Admits
+		n.Admits = r.HasCAKey
 		n.HostKeys = r.HostKeys
 		n.CA = r.CA
 		n.Disk = r.Disk
@@ -161,15 +161,15 @@ func (s *Survey) nodes(reports map[id.Node]*peer.Report, asked time.Duration) []
 		if r.Archive.Kept {
 			n.Archive = &r.Archive
 		}
-		n.Release, n.Knows = r.Release, min(n.Knows, r.Level) // the state knows a new release only once the node has registered
+		n.Release, n.Knows = r.Release, min(n.Knows, r.Level) // an upgraded node's level counts only once the node has registered it in the state
 	}
 	return nodes
 }
 
-// members returns what this node knows of the nodes without asking them, sorted by name. It has every
-// node whose vote raft counts: one that was removed, and one that the state does not have. The state
-// lacks voters after a start without a majority, because no entry is known to be committed then.
-func (s *Survey) members() (nodes []NodeStatus) {
+// knownNodes returns the locally known information about each node, sorted by name. It includes every raft voter,
+// even one that was removed or is missing from the state. Voters can be missing after a restart without a majority,
+// because no entry is known to be committed yet.
+func (s *Survey) knownNodes() (nodes []NodeStatus) {
 	voters := s.view.Voters()
 	leader, _, _ := s.view.Leader()
 	for _, m := range s.view.Members() {
@@ -192,14 +192,14 @@ func (s *Survey) members() (nodes []NodeStatus) {
 	return nodes
 }
 
-// notServing returns the standing of a node unless it serves. Releases up to 0.3.0 do not report one, so the
-// leader that they know and their lease decide.
-func (s *Survey) notServing(node id.Node, r *peer.Report) string {
+// notServingReason returns the node's health state as a string, or "" if the node is serving. Releases up to 0.3.0 do
+// not report their health, so it is inferred from whether they know a leader and hold a lease.
+func (s *Survey) notServingReason(node id.Node, r *peer.Report) string {
 	switch {
-	case r.Standing == incarnation.Serving.String():
+	case r.Health == incarnation.Serving.String():
 		return ""
-	case r.Standing != "":
-		return r.Standing
+	case r.Health != "":
+		return r.Health
 	case r.Leader == "":
 		return incarnation.Waiting.String()
 	case !s.hasLease(node):
@@ -216,11 +216,11 @@ func (s *Survey) hasLease(node id.Node) (live bool) {
 	return live
 }
 
-// unheard returns how long ago a node last answered this one or was seen in the log, whichever is
-// later, or -1 if neither is known.
-func (s *Survey) unheard(node id.Node, seen map[id.Node]time.Duration) time.Duration {
+// timeSinceLastContact returns the time since a node last responded to this node or appeared in the log, whichever is
+// more recent. It returns -1 if neither is known.
+func (s *Survey) timeSinceLastContact(node id.Node, seen map[id.Node]time.Duration) time.Duration {
 	since, known := seen[node]
-	if answered, ok := s.peers.SinceAnswer(node); ok && (!known || answered < since) {
+	if answered, ok := s.peers.TimeSinceLastResponse(node); ok && (!known || answered < since) {
 		return answered
 	}
 	if !known {

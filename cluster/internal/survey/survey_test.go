@@ -20,7 +20,7 @@ import (
 )
 
 // The node knows two other members, and can reach neither. One of them has never run.
-func TestStatusSaysOnlyWhatIsKnown(t *testing.T) {
+func TestStatusDoesNotGuessValuesForUnreachableNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, ports := fake.Ports(t, 1)
 		clock := fake.NewClock()
@@ -29,7 +29,7 @@ func TestStatusSaysOnlyWhatIsKnown(t *testing.T) {
 		log, v := fake.NewLog(t, m, "me"), view.New("me", m, nil)
 		log.Register("me", 1)
 		for _, node := range []id.Node{"down", "new", "removed"} {
-			log.Add(1, node, member.Voter)
+			log.AddMember(1, node, member.Voter)
 		}
 		log.Apply(1, fsm.RemoveMember{Node: "removed"})
 		log.Now++
@@ -41,7 +41,7 @@ func TestStatusSaysOnlyWhatIsKnown(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer peers.Close()
-		peers.Hooks.Own = func() peer.Report { return peer.Report{Sessions: 3} }
+		peers.Hooks.LocalReport = func() peer.Report { return peer.Report{Sessions: 3} }
 
 		status := New(env, v, m, pace, peers, NewObserver(env, v, peers.Address)).Status(t.Context())
 		var got []string
@@ -54,12 +54,12 @@ func TestStatusSaysOnlyWhatIsKnown(t *testing.T) {
 	})
 }
 
-func TestNodeThatStaysBehindIsLogged(t *testing.T) {
+func TestPersistentlyLaggingNodeIsLogged(t *testing.T) {
 	s := &Survey{env: fake.Env("me", fake.NewClock())}
-	log := fake.Record(s.env)
+	log := fake.CaptureLog(s.env)
 	var rounds map[id.Node]int
 	for _, lag := range []time.Duration{60, 0, 5, 10, 15, 20, 25, 0, 0} {
-		rounds = s.logBehind(rounds, []NodeStatus{{Name: "n3", ID: "c", Reachable: true, Lag: lag * time.Second}})
+		rounds = s.logLaggingNodes(rounds, []NodeStatus{{Name: "n3", ID: "c", Reachable: true, Lag: lag * time.Second}})
 	}
 	want := "[WARN]  n3 is behind: it answers, but lacks entries that other nodes have: for=15s\n[INFO]  n3 has caught up\n"
 	if log.String() != want {

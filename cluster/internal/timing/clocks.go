@@ -7,27 +7,26 @@ import (
 	"moniker/fsm/id"
 )
 
-// WrongClock is how far a wall clock may be from the others' before it counts as wrong.
-const WrongClock = 2 * time.Second
+// ClockSkewThreshold is how far a wall clock may be from the others' before it counts as wrong.
+const ClockSkewThreshold = 2 * time.Second
 
-// Clocks returns how far the wall clock of each node is ahead of the others'. Nodes that do
-// not say their time are missing, and so is everything if no other node says it.
-func (t *Timing) Clocks(self id.Node) map[id.Node]time.Duration {
+// ClockOffsets returns how far each node's wall clock is ahead of the other nodes' clocks. Nodes that do not report
+// their time are omitted. The result is empty if no other node reports its time.
+func (t *Timing) ClockOffsets(self id.Node) map[id.Node]time.Duration {
 	t.mu.Lock()
 	ahead := map[id.Node]time.Duration{self: 0}
 	for node, m := range t.nodes {
-		if m.clock.have > 0 {
-			ahead[node] = m.clock.typical()
+		if m.clock.count > 0 {
+			ahead[node] = m.clock.median()
 		}
 	}
 	t.mu.Unlock()
-	return clockErrors(ahead)
+	return offsetsFromMedian(ahead)
 }
 
-// clockErrors returns how far each clock is ahead of the median of the others. If two of the
-// others are in the middle, the nearer one counts, so that one wrong clock among three does not
-// make the right ones look wrong.
-func clockErrors(ahead map[id.Node]time.Duration) map[id.Node]time.Duration {
+// offsetsFromMedian returns how far each clock is ahead of the median of the other clocks. If there are two middle
+// values, it uses the nearer one, so that one wrong clock among three does not make the correct clocks look wrong.
+func offsetsFromMedian(ahead map[id.Node]time.Duration) map[id.Node]time.Duration {
 	wrong := map[id.Node]time.Duration{}
 	for node, at := range ahead {
 		var others []time.Duration

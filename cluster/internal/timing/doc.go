@@ -1,13 +1,13 @@
-// Package timing derives time-outs from how long the nodes take to write to their disks and to
-// answer each other. It does no I/O and reads no clock: other parts give it their measurements.
+// Package timing derives timeouts from the nodes' disk write latencies and round-trip times. It does no I/O and reads
+// no clock. Other components supply the measurements.
 //
-// The time-outs are short while a majority is fast, so that a dead leader is replaced quickly. Where
-// a majority is far away or has slow disks they are longer, because no election would succeed
-// otherwise, and no leader would last. There is nothing to configure.
+// The timeouts are short while a majority is fast, so that a failed leader is replaced quickly. They grow when a
+// majority is far away or has slow disks, because elections would otherwise never succeed and leaders would keep
+// being deposed. No configuration is needed.
 //
 // # Invariants
 //
-//   - Each node decides for itself, by what a majority needs, so one slow node delays no other.
-//   - Stretch never shortens a limit, and lengthens it to 10 s at most.
-//   - Safety depends on no time-out. Wrong measurements cost only time.
+//   - Each node computes its own timeouts from the fastest majority, so one slow node does not delay the others.
+//   - AdjustTimeout never shortens a timeout, and never extends it beyond 10 s.
+//   - Safety does not depend on any timeout. Wrong measurements only cause delays.
 package timing

@@ -13,127 +13,128 @@ import (
 
 // Thresholds.
 const (
-	FastTimeout = 300 * time.Millisecond // how long followers of a fast cluster wait for a heartbeat, and candidates for votes
-	SlowStep    = 100 * time.Millisecond // a write or a round trip that takes longer is slow
+	FastTimeout   = 300 * time.Millisecond // heartbeat and election timeout in a fast cluster
+	SlowThreshold = 100 * time.Millisecond // a disk write or round trip that takes at least this long counts as slow
 
-	electionSteps = 8 // round trips and writes that an election may take: new connections, two terms and two votes
-	maxElection   = 10 * time.Second
-	muchFaster    = 4 // how many times faster than the leader's disk a majority must be for a handover
+	electionSteps      = 8 // round trips and disk writes that an election may need, for new connections and for storing two terms and two votes
+	maxElection        = 10 * time.Second
+	minHandoverSpeedup = 4 // how many times faster than the leader's disk a majority must be for a handover
 )
 
-// Timing has the measurements of one node. Its methods are safe for concurrent use.
+// Timing holds one node's latency measurements and the timeouts derived from them. Its methods are safe for
+// concurrent use.
 type Timing struct {
 	election atomic.Int64 // how long an election may take, a time.Duration; zero if the cluster is fast
 
 	mu     sync.Mutex
-	writes recent // of this node
-	nodes  map[id.Node]*measured
+	writes sampleWindow // recent write latencies of this node's disk
+	nodes  map[id.Node]*peerStats
 }
 
-// measured is what a node knows of the speed and the clock of another.
-type measured struct {
-	roundTrip    recent
-	clock        recent        // how far its wall clock is ahead of this node's; empty if it does not say
-	write        time.Duration // typical time of a write to its disk; zero if it does not say
-	silent       bool          // it did not answer the last time
-	reportsWrite bool          // release 0.1.0 does not
+// peerStats holds the measured latency and clock offset of another node.
+type peerStats struct {
+	roundTrip    sampleWindow
+	clock        sampleWindow  // how far the peer's wall clock is ahead of this node's; empty if not reported
+	write        time.Duration // the peer's typical disk write latency; zero if not reported
+	unresponsive bool          // the peer did not respond in the last round
+	reportsWrite bool          // false for release 0.1.0, which does not report its write latency
 }
 
-// recent holds the newest measurements of one thing.
-type recent struct {
-	all  [9]time.Duration
-	next int
-	have int
+// sampleWindow is a ring buffer of the most recent measurements of one quantity.
+type sampleWindow struct {
+	samples [9]time.Duration
+	next    int
+	count   int
 }
 
-func (r *recent) add(d time.Duration) {
-	r.all[r.next] = d
-	r.next = (r.next + 1) % len(r.all)
-	r.have = min(r.have+1, len(r.all))
+func (w *sampleWindow) add(d time.Duration) {
+	w.samples[w.next] = d
+	w.next = (w.next + 1) % len(w.samples)
+	w.count = min(w.count+1, len(w.samples))
 }
 
-// typical returns the median, so that a few outliers do not count. It is zero if nothing was
-// measured.
-func (r *recent) typical() time.Duration {
-	if r.have == 0 {
+// median returns the median sample, which is robust against a few outliers. It returns zero if there are no samples.
+func (w *sampleWindow) median() time.Duration {
+	if w.count == 0 {
 		return 0
 	}
-	sorted := slices.Sorted(slices.Values(r.all[:r.have]))
-	return sorted[r.have/2]
+	sorted := slices.Sorted(slices.Values(w.samples[:w.count]))
+	return sorted[w.count/2]
 }
 
-// least returns the shortest measurement, or zero if nothing was measured.
-func (r *recent) least() time.Duration {
-	if r.have == 0 {
+// minimum returns the shortest measurement, or zero if nothing was measured.
+func (w *sampleWindow) minimum() time.Duration {
+	if w.count == 0 {
 		return 0
 	}
-	return slices.Min(r.all[:r.have])
+	return slices.Min(w.samples[:w.count])
 }
 
-// New returns the Timing of a fast cluster.
-func New() *Timing { return &Timing{nodes: map[id.Node]*measured{}} }
+// New returns a Timing that assumes a fast cluster until it has measurements.
+func New() *Timing { return &Timing{nodes: map[id.Node]*peerStats{}} }
 
-// Wrote records how long a write to this node's disk took.
-func (t *Timing) Wrote(took time.Duration) {
+// RecordWrite records how long a write to this node's disk took.
+func (t *Timing) RecordWrite(took time.Duration) {
 	t.mu.Lock()
 	t.writes.add(took)
 	t.mu.Unlock()
 }
 
-// Write returns the typical time of a write to this node's disk.
-func (t *Timing) Write() time.Duration {
+// WriteLatency returns the typical time of a write to this node's disk.
+func (t *Timing) WriteLatency() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.writes.typical()
+	return t.writes.median()
 }
 
-// Answer is what one answer of another node shows.
-type Answer struct {
+// Sample holds the measurements taken from one response of another node.
+type Sample struct {
 	RoundTrip    time.Duration
-	Write        time.Duration // typical time of a write to its disk; zero if it does not say
-	ReportsWrite bool          // release 0.1.0 does not
-	Ahead        time.Duration // how far its wall clock is ahead of this node's, if ReportsClock
+	Write        time.Duration // the peer's typical disk write latency; zero if not reported
+	ReportsWrite bool          // false for release 0.1.0, which does not report its write latency
+	Ahead        time.Duration // how far the peer's wall clock is ahead of this node's; valid only if ReportsClock
 	ReportsClock bool
 }
 
-// Answered records an answer of another node.
-func (t *Timing) Answered(node id.Node, a Answer) {
+// RecordSample records the measurements from one response of another node.
+func (t *Timing) RecordSample(node id.Node, a Sample) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	m := t.nodes[node]
 	if m == nil {
-		m = &measured{}
+		m = &peerStats{}
 		t.nodes[node] = m
 	}
 	m.roundTrip.add(a.RoundTrip)
 	m.write = a.Write
 	m.reportsWrite = a.ReportsWrite
-	m.silent = false
+	m.unresponsive = false
 	if a.ReportsClock {
 		m.clock.add(a.Ahead)
 	}
 }
 
-// Asked records which nodes have answered a round of questions, and forgets all that were not asked.
-func (t *Timing) Asked(answered map[id.Node]bool) {
+// RecordRound records which nodes responded in a measurement round. It discards the measurements of nodes that are
+// not in the map.
+func (t *Timing) RecordRound(answered map[id.Node]bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for node, m := range t.nodes {
 		if did, asked := answered[node]; asked {
-			m.silent = !did
+			m.unresponsive = !did
 		} else {
 			delete(t.nodes, node)
 		}
 	}
 }
 
-// Decide sets the time-outs for a cluster with these voters. This node's own disk always counts.
-// Otherwise a slow candidate would begin its next election before it has stored its own vote.
-func (t *Timing) Decide(self id.Node, voters []id.Node) {
-	step := t.Write()
-	if last, ok := t.LastOfMajority(self, voters); ok {
+// UpdateTimeouts recomputes the timeouts for a cluster with the given voters. It always takes the local disk into
+// account, because a slow candidate would otherwise start its next election before it has stored its own vote.
+func (t *Timing) UpdateTimeouts(self id.Node, voters []id.Node) {
+	step := t.WriteLatency()
+	if last, ok := t.SlowestInQuorum(self, voters); ok {
 		t.mu.Lock()
-		step = max(step, t.nodes[last].delay())
+		step = max(step, t.nodes[last].replicationLatency())
 		t.mu.Unlock()
 	}
 	d := min(electionSteps*step, maxElection)
@@ -143,25 +144,25 @@ func (t *Timing) Decide(self id.Node, voters []id.Node) {
 	t.election.Store(int64(d))
 }
 
-// delay returns how long a node takes to store something that another one sends.
-// The way to the node is as long as the fastest message says: the others met a new connection, a
-// cut or a busy process.
-func (m *measured) delay() time.Duration { return m.roundTrip.least() + m.write }
+// replicationLatency estimates how long it takes to send an entry to the peer and have it stored. It uses the minimum
+// round-trip time, because longer samples reflect connection setup, an outage or a busy process.
+func (s *peerStats) replicationLatency() time.Duration { return s.roundTrip.minimum() + s.write }
 
-// rank is delay, with the nodes last that do not answer.
-func (m *measured) rank() time.Duration {
-	if m.silent {
-		return m.delay() + time.Hour
+// rankingLatency returns the latency by which peers are sorted. Unresponsive peers get a large penalty, so that they
+// sort last.
+func (s *peerStats) rankingLatency() time.Duration {
+	if s.unresponsive {
+		return s.replicationLatency() + time.Hour
 	}
-	return m.delay()
+	return s.replicationLatency()
 }
 
-// LastOfMajority returns the slowest of the other voters that this node needs for a majority
-// with the fastest ones. ok is false if it needs none, or knows none.
-func (t *Timing) LastOfMajority(self id.Node, voters []id.Node) (last id.Node, ok bool) {
+// SlowestInQuorum returns the slowest other voter in the fastest majority that this node can form. ok is false if
+// this node needs no other voter or has measured none.
+func (t *Timing) SlowestInQuorum(self id.Node, voters []id.Node) (last id.Node, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	needed, others := len(voters)/2+1, t.rankedLocked(self, voters)
+	needed, others := len(voters)/2+1, t.votersByLatencyLocked(self, voters)
 	if slices.Contains(voters, self) {
 		needed--
 	}
@@ -171,49 +172,49 @@ func (t *Timing) LastOfMajority(self id.Node, voters []id.Node) (last id.Node, o
 	return others[min(needed, len(others))-1], true
 }
 
-// rankedLocked returns the other voters that were measured, the fastest first.
-func (t *Timing) rankedLocked(self id.Node, voters []id.Node) []id.Node {
+// votersByLatencyLocked returns the other voters that were measured, the fastest first.
+func (t *Timing) votersByLatencyLocked(self id.Node, voters []id.Node) []id.Node {
 	others := slices.DeleteFunc(slices.Clone(voters), func(v id.Node) bool { return v == self || t.nodes[v] == nil })
-	slices.SortStableFunc(others, func(a, b id.Node) int { return cmp.Compare(t.nodes[a].rank(), t.nodes[b].rank()) })
+	slices.SortStableFunc(others, func(a, b id.Node) int { return cmp.Compare(t.nodes[a].rankingLatency(), t.nodes[b].rankingLatency()) })
 	return others
 }
 
-// Stretch returns a time limit that suits a fast cluster, or a longer one if this cluster is
-// slow.
-func (t *Timing) Stretch(limit time.Duration) time.Duration {
+// AdjustTimeout adapts a timeout that was chosen for a fast cluster. It returns limit unchanged, or a longer duration
+// if the cluster is slow.
+func (t *Timing) AdjustTimeout(limit time.Duration) time.Duration {
 	return max(limit, time.Duration(t.election.Load()))
 }
 
-// Contact returns how long a leader and its followers may hear nothing of each other. It is
-// zero if the cluster is fast.
-func (t *Timing) Contact() time.Duration { return time.Duration(t.election.Load()) / 2 }
+// ContactTimeout returns how long a leader and its followers may go without hearing from each other. It returns zero
+// if the cluster is fast.
+func (t *Timing) ContactTimeout() time.Duration { return time.Duration(t.election.Load()) / 2 }
 
-// Of returns what is typical of another node.
-func (t *Timing) Of(node id.Node) (roundTrip, write time.Duration) {
+// PeerLatency returns a peer's minimum recent round-trip time and its typical disk write latency.
+func (t *Timing) PeerLatency(node id.Node) (roundTrip, write time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	m := t.nodes[node]
 	if m == nil {
 		return 0, 0
 	}
-	return m.roundTrip.least(), m.write
+	return m.roundTrip.minimum(), m.write
 }
 
-// Within returns ctx with the time limit that Stretch gives.
-func (t *Timing) Within(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, t.Stretch(limit))
+// WithTimeout returns a child of ctx that times out after limit, or later if the cluster is slow.
+func (t *Timing) WithTimeout(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, t.AdjustTimeout(limit))
 }
 
-// FasterMajority returns the fastest of the other voters, if this node's disk is slow and a
-// majority without this node is much faster.
-func (t *Timing) FasterMajority(self id.Node, voters []id.Node) (fastest id.Node, ok bool) {
+// FindFasterLeader returns the fastest other voter. ok is true only if this node's disk is slow and the other voters
+// can form a much faster majority.
+func (t *Timing) FindFasterLeader(self id.Node, voters []id.Node) (fastest id.Node, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	own := t.writes.typical()
-	others := t.rankedLocked(self, voters)
+	own := t.writes.median()
+	others := t.votersByLatencyLocked(self, voters)
 	last := len(voters) / 2
 	others = slices.DeleteFunc(others, func(v id.Node) bool { return !t.nodes[v].reportsWrite })
-	if own < SlowStep || len(others) <= last || muchFaster*t.nodes[others[last]].rank() > own {
+	if own < SlowThreshold || len(others) <= last || minHandoverSpeedup*t.nodes[others[last]].rankingLatency() > own {
 		return "", false
 	}
 	return others[0], true

@@ -7,7 +7,7 @@ import (
 	"moniker/fsm/id"
 )
 
-func TestTimeoutsSuitTheFastestMajority(t *testing.T) {
+func TestTimeoutsAreDerivedFromFastestMajority(t *testing.T) {
 	const ms = time.Millisecond
 	type other struct {
 		roundTrip, write time.Duration
@@ -29,32 +29,32 @@ func TestTimeoutsSuitTheFastestMajority(t *testing.T) {
 		p, nodes, answered := New(), []id.Node{"me"}, map[id.Node]bool{}
 		for i, o := range c.others {
 			node := id.Node(rune('a' + i))
-			p.Answered(node, Answer{RoundTrip: o.roundTrip, Write: o.write})
+			p.RecordSample(node, Sample{RoundTrip: o.roundTrip, Write: o.write})
 			nodes, answered[node] = append(nodes, node), !o.silent
 		}
-		p.Asked(answered)
-		p.Decide("me", nodes)
+		p.RecordRound(answered)
+		p.UpdateTimeouts("me", nodes)
 		if got := time.Duration(p.election.Load()); got != c.want {
 			t.Errorf("%s: an election may take %v, want %v", c.what, got, c.want)
 		}
 	}
 }
 
-func TestOnlyNodesThatReportTheirDisksCountAsFaster(t *testing.T) {
+func TestFindFasterLeaderIgnoresNodesWithoutWriteLatency(t *testing.T) {
 	for _, reports := range []bool{false, true} {
 		p := New()
-		p.Wrote(time.Second)
-		p.Answered("a", Answer{RoundTrip: time.Millisecond, ReportsWrite: true})
-		p.Answered("b", Answer{RoundTrip: 2 * time.Millisecond, ReportsWrite: reports})
-		if to, ok := p.FasterMajority("me", []id.Node{"me", "a", "b"}); ok != reports || ok && to != "a" {
+		p.RecordWrite(time.Second)
+		p.RecordSample("a", Sample{RoundTrip: time.Millisecond, ReportsWrite: true})
+		p.RecordSample("b", Sample{RoundTrip: 2 * time.Millisecond, ReportsWrite: reports})
+		if to, ok := p.FindFasterLeader("me", []id.Node{"me", "a", "b"}); ok != reports || ok && to != "a" {
 			t.Errorf("b reports its disk: %v; the successor is %q", reports, to)
 		}
 	}
 }
 
-func TestFewOutliersDoNotCount(t *testing.T) {
-	var r recent
-	if r.typical() != 0 {
+func TestSampleMedianIgnoresOutliers(t *testing.T) {
+	var r sampleWindow
+	if r.median() != 0 {
 		t.Error("something is typical of nothing")
 	}
 	for range 20 {
@@ -63,21 +63,21 @@ func TestFewOutliersDoNotCount(t *testing.T) {
 	for range 4 {
 		r.add(time.Minute)
 	}
-	if got := r.typical(); got != time.Millisecond {
+	if got := r.median(); got != time.Millisecond {
 		t.Errorf("after 4 outliers: %v", got)
 	}
-	if r.least() != time.Millisecond {
-		t.Errorf("the least is %v", r.least())
+	if r.minimum() != time.Millisecond {
+		t.Errorf("the least is %v", r.minimum())
 	}
 	r.add(time.Minute)
-	if r.typical() != time.Minute {
+	if r.median() != time.Minute {
 		t.Error("most were long")
 	}
 }
 
-// A clock is compared with the others, so that one wrong clock among three is the only one that
-// looks wrong.
-func TestOnlyWrongClocksLookWrong(t *testing.T) {
+// Each clock is compared with the median of the others. If one of three clocks is wrong, only that clock gets an
+// offset.
+func TestClockOffsetIsAttributedOnlyToSkewedNode(t *testing.T) {
 	for _, c := range []struct{ ahead, want map[id.Node]time.Duration }{
 		{map[id.Node]time.Duration{"me": 0}, map[id.Node]time.Duration{}},
 		{map[id.Node]time.Duration{"me": 0, "a": 9}, map[id.Node]time.Duration{"me": -9, "a": 9}},
@@ -85,7 +85,7 @@ func TestOnlyWrongClocksLookWrong(t *testing.T) {
 		{map[id.Node]time.Duration{"me": 0, "a": 9, "b": 9}, map[id.Node]time.Duration{"me": -9, "a": 0, "b": 0}},
 		{map[id.Node]time.Duration{"me": 0, "a": 0, "b": 9, "c": 0}, map[id.Node]time.Duration{"me": 0, "a": 0, "b": 9, "c": 0}},
 	} {
-		got := clockErrors(c.ahead)
+		got := offsetsFromMedian(c.ahead)
 		for node, want := range c.want {
 			if got[node] != want {
 				t.Errorf("%v: %s is %v ahead, want %v", c.ahead, node, got[node], want)

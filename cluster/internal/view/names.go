@@ -12,10 +12,10 @@ import (
 	"moniker/fsm/id"
 )
 
-var nodeID = regexp.MustCompile(`SHA256:[A-Za-z0-9+/]{43}`)
+var nodeIDPattern = regexp.MustCompile(`SHA256:[A-Za-z0-9+/]{43}`)
 
-// SetStoredNames gives NameOf the names that an earlier process knew, because the state may be empty
-// until there is a leader. The caller must not change them afterwards.
+// SetStoredNames sets the persisted node names that NameOf falls back to, because the state may be empty until there
+// is a leader. The caller must not modify the map afterwards.
 func (v *View) SetStoredNames(names map[id.Node]string) { v.storedNames.Store(&names) }
 
 // NameOf returns the name of a node, or its id if this node does not know the name.
@@ -29,25 +29,25 @@ func (v *View) NameOf(node id.Node) string {
 	return string(node)
 }
 
-// NamingLog returns a logger that writes the names of nodes in place of their ids, and of the addresses by
-// which raft names them. The value of the key "id" stays.
-func (v *View) NamingLog(to hclog.Logger) hclog.Logger {
+// LoggerWithNodeNames returns a logger that replaces node ids and raft server addresses with node names. It leaves
+// the value of the key "id" unchanged.
+func (v *View) LoggerWithNodeNames(to hclog.Logger) hclog.Logger {
 	return base.FilterLog(to, func(l *base.LogLine) bool {
 		if l.Level < to.GetLevel() {
 			return false
 		}
-		l.Text = v.withNames(l.Text)
+		l.Text = v.replaceIDsWithNames(l.Text)
 		for i := 1; i < len(l.Args); i += 2 {
 			if l.Args[i-1] != "id" {
-				l.Args[i] = v.named(l.Args[i])
+				l.Args[i] = v.substituteNamesInArg(l.Args[i])
 			}
 		}
 		return true
 	})
 }
 
-// named returns a value of a line with names in it.
-func (v *View) named(value any) any {
+// substituteNamesInArg returns a log argument with node ids and raft server addresses replaced by node names.
+func (v *View) substituteNamesInArg(value any) any {
 	switch value := value.(type) {
 	case raft.Server:
 		return v.NameOf(id.Node(value.ID))
@@ -58,16 +58,16 @@ func (v *View) named(value any) any {
 			}
 		}
 	case hclog.Format:
-		return v.withNames(fmt.Sprintf(value[0].(string), value[1:]...))
+		return v.replaceIDsWithNames(fmt.Sprintf(value[0].(string), value[1:]...))
 	case string, error, id.Node, raft.ServerID:
-		return v.withNames(fmt.Sprint(value))
+		return v.replaceIDsWithNames(fmt.Sprint(value))
 	}
 	return value
 }
 
-func (v *View) withNames(text string) string {
+func (v *View) replaceIDsWithNames(text string) string {
 	if !strings.Contains(text, "SHA256:") {
 		return text
 	}
-	return nodeID.ReplaceAllStringFunc(text, func(node string) string { return v.NameOf(id.Node(node)) })
+	return nodeIDPattern.ReplaceAllStringFunc(text, func(node string) string { return v.NameOf(id.Node(node)) })
 }

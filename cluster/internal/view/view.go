@@ -1,16 +1,16 @@
-// Package view answers who leads, who votes and who is a member, as far as this node knows.
+// Package view provides this node's local view of the cluster's leader, voters and members.
 //
-// A node has two lists of the nodes. The members in the state are what operators have decided. The
-// servers in raft's configuration are those whose votes count. The leader brings the second in line
-// with the first (see package membership), and either may be ahead on any one node.
+// There are two lists of nodes. The members in the replicated state reflect the operators' decisions. The servers in
+// raft's configuration determine whose votes count. The leader updates the servers to match the members (see package
+// membership). On any given node, either list may be ahead of the other.
 //
 // # Invariants
 //
-//   - No answer waits for the state's lock or for raft's main loop, because raft's own messages and
-//     connections ask here.
-//   - Raft's goroutines run before raft.NewRaft returns. Until SetRaft, there is no leader, no server
-//     and no term.
-//   - Answers may be stale. A decision that needs the newest state calls leader.Reader.Read first.
+//   - No method waits for the state lock or for raft's main loop, because the methods are called while handling
+//     raft's own messages and connections.
+//   - Raft's goroutines start before raft.NewRaft returns, so methods may be called before SetRaft. Until then, the
+//     view reports no leader, no servers and term zero.
+//   - Results may be stale. Callers that need the latest state must call leader.Reader.Read first.
 package view
 
 import (
@@ -36,7 +36,7 @@ type View struct {
 	storedNames atomic.Pointer[map[id.Node]string]
 }
 
-// New returns the view of the node self, which has this machine and log.
+// New returns a View for the given node, backed by its state machine and log.
 func New(self id.Node, machine *replica.Machine, log raft.LogStore) *View {
 	return &View{self: self, machine: machine, log: log}
 }
@@ -63,14 +63,14 @@ func (v *View) CommitIndex() uint64 {
 	return 0
 }
 
-// NewestEntry returns the index at which this node's log or snapshot ends. Raft must have started.
-// Its own count lags for a moment after the store has entries, or the state has a snapshot.
-func (v *View) NewestEntry() uint64 {
+// LastIndex returns the index at which this node's log or snapshot ends. Raft must have started. It also consults the
+// store and the state, because raft's own LastIndex lags briefly after entries are stored or a snapshot is restored.
+func (v *View) LastIndex() uint64 {
 	stored, _ := v.log.LastIndex() // zero after an error
 	return max(stored, v.Raft().LastIndex(), uint64(v.Applied()))
 }
 
-// Applied returns the newest entry in the state.
+// Applied returns the index of the last applied entry.
 func (v *View) Applied() id.Index { return v.machine.Summary().Applied }
 
 // Level returns the feature level of the state.
@@ -79,17 +79,17 @@ func (v *View) Level() uint64 { return v.machine.Summary().Level }
 // Leader returns the leader that this node knows of. self is true if that is this node.
 func (v *View) Leader() (node id.Node, self, ok bool) {
 	r := v.Raft()
-	if r == nil || v.LostLeader() != "" {
+	if r == nil || v.TimedOutLeader() != "" {
 		return "", false, false
 	}
 	_, server := r.LeaderWithID()
 	return id.Node(server), id.Node(server) == v.self, server != ""
 }
 
-// LostLeader returns the address of a leader that raft still names after its heartbeat time-out, or "". In raft
-// v1.7.3, a candidate by TimeoutNow records the winner of its term and stays a candidate. Only a follower
-// forgets a silent leader. Raft must have started.
-func (v *View) LostLeader() raft.ServerAddress {
+// TimedOutLeader returns the address of a leader that raft still reports although its heartbeat timeout has passed,
+// or "" if there is none. In raft v1.7.3, a node that became a candidate through TimeoutNow records the winner of its
+// term but remains a candidate, and only followers forget a silent leader. Raft must have started.
+func (v *View) TimedOutLeader() raft.ServerAddress {
 	r := v.Raft()
 	leader, _ := r.LeaderWithID()
 	if r.State() != raft.Candidate || time.Since(r.LastContact()) < r.ReloadableConfig().HeartbeatTimeout {
@@ -98,14 +98,14 @@ func (v *View) LostLeader() raft.ServerAddress {
 	return leader
 }
 
-// Leads reports whether raft is the leader on this node.
-func (v *View) Leads() bool {
+// IsLeader reports whether this node is the raft leader.
+func (v *View) IsLeader() bool {
 	r := v.Raft()
 	return r != nil && r.State() == raft.Leader
 }
 
-// LeadsIn reports whether raft is the leader on this node, in this term.
-func (v *View) LeadsIn(term uint64) bool { return v.Leads() && v.Term() == term }
+// IsLeaderInTerm reports whether this node is the raft leader in the given term.
+func (v *View) IsLeaderInTerm(term uint64) bool { return v.IsLeader() && v.Term() == term }
 
 // WatchLeader calls changed when the result of Leader may have changed, until ctx ends. Raft must
 // have started.
@@ -127,7 +127,7 @@ func (v *View) WatchLeader(ctx context.Context, changed func()) {
 	}
 }
 
-// Servers returns raft's newest configuration here, which may not be committed yet.
+// Servers returns the servers in this node's latest raft configuration, which may not be committed yet.
 func (v *View) Servers() []raft.Server {
 	r := v.Raft()
 	if r == nil {
@@ -136,7 +136,7 @@ func (v *View) Servers() []raft.Server {
 	return r.GetConfiguration().Configuration().Servers
 }
 
-// Server returns a node from Servers.
+// Server looks up a node in raft's latest configuration.
 func (v *View) Server(node id.Node) (raft.Server, bool) {
 	for _, s := range v.Servers() {
 		if s.ID == raft.ServerID(node) {
@@ -146,16 +146,16 @@ func (v *View) Server(node id.Node) (raft.Server, bool) {
 	return raft.Server{}, false
 }
 
-// IsServer reports whether Servers has a node.
+// IsServer reports whether the node is in raft's latest configuration.
 func (v *View) IsServer(node id.Node) bool {
 	_, ok := v.Server(node)
 	return ok
 }
 
-// HasVote reports whether Servers has a node as a voter. It may have been removed from the state.
+// HasVote reports whether the node is a voter in raft's latest configuration, even if the state marks it as removed.
 func (v *View) HasVote(node id.Node) bool { return slices.Contains(v.Voters(), node) }
 
-// Voters returns the voters in Servers.
+// Voters returns the voters in raft's latest configuration.
 func (v *View) Voters() (voters []id.Node) {
 	for _, s := range v.Servers() {
 		if s.Suffrage == raft.Voter {
@@ -165,19 +165,20 @@ func (v *View) Voters() (voters []id.Node) {
 	return voters
 }
 
-// VoterAt returns raft's address of a voter. ok is false if the node is no voter or was removed.
-func (v *View) VoterAt(node id.Node) (addr raft.ServerAddress, ok bool) {
+// VoterAddress returns a voter's address in raft's configuration. ok is false if the node is not a voter or was
+// removed.
+func (v *View) VoterAddress(node id.Node) (addr raft.ServerAddress, ok bool) {
 	s, ok := v.Server(node)
 	return s.Address, ok && s.Suffrage == raft.Voter && !v.IsRemoved(node)
 }
 
-// IsOutgoing reports whether the state says that a node shall have no vote. Raft may still count its vote.
+// IsOutgoing reports whether the state marks the node as a non-voter or as removed. Raft may still count its vote.
 func (v *View) IsOutgoing(node id.Node) bool {
 	m, known := v.Member(node)
 	return known && m.Role != member.Voter
 }
 
-// Members returns the nodes in the state, with the removed ones. The caller must not change them.
+// Members returns the members in the state, including removed members. The caller must not modify the result.
 func (v *View) Members() []member.Member { return v.machine.Summary().Members }
 
 // Member returns a node from the state, even if it was removed.
@@ -190,7 +191,7 @@ func (v *View) Member(node id.Node) (member.Member, bool) {
 	return member.Member{}, false
 }
 
-// AbsentAt returns the applied index of a state that does not have a node, or zero if it has it.
+// AbsentAt returns the applied index if the state has no record of the node, and zero otherwise.
 func (v *View) AbsentAt(node id.Node) id.Index {
 	sum := v.machine.Summary()
 	if slices.ContainsFunc(sum.Members, func(m member.Member) bool { return m.ID == node }) {
@@ -205,14 +206,14 @@ func (v *View) IsRemoved(node id.Node) bool {
 	return ok && m.Role == member.Removed
 }
 
-// IsMember reports whether the state or Servers has a node as a member. Servers may have members that
-// the state does not have yet.
+// IsMember reports whether the node is a current member in the state or is in raft's configuration. The configuration
+// may include nodes that the state does not have yet.
 func (v *View) IsMember(node id.Node) bool {
 	m, known := v.Member(node)
 	return (known && m.Role != member.Removed) || v.IsServer(node)
 }
 
-// Nodes returns all nodes of which IsMember is true.
+// Nodes returns all nodes that are current members in the state or are in raft's configuration.
 func (v *View) Nodes() (all []id.Node) {
 	for _, s := range v.Servers() {
 		all = append(all, id.Node(s.ID))
@@ -225,15 +226,15 @@ func (v *View) Nodes() (all []id.Node) {
 	return all
 }
 
-// HasJoined reports whether this node has received the entry with itself.
+// HasJoined reports whether this node has received the entry that adds it to the cluster.
 func (v *View) HasJoined() bool {
 	_, known := v.Member(v.self)
 	return known || v.IsServer(v.self)
 }
 
-// IsHeldBack reports whether a node does not know a feature level. A removed node counts as long as
-// raft needs its vote, because it would stop.
-func (v *View) IsHeldBack(level uint64) bool {
+// AnyNodeLacksLevel reports whether some node does not support the feature level. A removed node counts while it is
+// still in raft's configuration, because raising the level would halt it while its vote may be needed.
+func (v *View) AnyNodeLacksLevel(level uint64) bool {
 	return slices.ContainsFunc(v.Members(), func(m member.Member) bool {
 		return m.Version < level && (m.Role != member.Removed || v.IsServer(m.ID))
 	})

@@ -1,4 +1,4 @@
-// Package accept retries accepting connections while the system has no resources for them.
+// Package accept retries a listener's Accept after temporary errors, such as running out of file descriptors.
 package accept
 
 import (
@@ -9,14 +9,14 @@ import (
 )
 
 const (
-	shortestPause = 5 * time.Millisecond
-	longestPause  = time.Second
+	minBackoff = 5 * time.Millisecond
+	maxBackoff = time.Second
 )
 
-// Next returns the next connection of l. After an error, such as too many open files, it
-// tries again with growing pauses. It returns an error only if l is closed or ctx has ended.
+// Next accepts the next connection on l. After an error, such as too many open files, it retries with exponential
+// backoff. It returns an error only if l is closed or ctx is done.
 func Next(ctx context.Context, l net.Listener) (net.Conn, error) {
-	for pause := shortestPause; ; pause = min(2*pause, longestPause) {
+	for pause := minBackoff; ; pause = min(2*pause, maxBackoff) {
 		conn, err := l.Accept()
 		if err == nil || errors.Is(err, net.ErrClosed) || ctx.Err() != nil {
 			return conn, err

@@ -1,13 +1,11 @@
-// Package admin is the operators' command line. Each call builds a tree of commands and
-// runs it on a node. The local socket and SSH exec pass the same arguments and get the same
-// answer.
+// Package admin implements the command line for operators. Each call builds a command tree and runs it on a node.
+// Calls over the local socket and over SSH exec take the same arguments and produce the same output.
 //
-// Scripts rely on this: answers go to Stdout; errors, hints and the age of stale data go to
-// Stderr. Without --stale, a command reads everything that was acknowledged on any node
-// before the call. The exit statuses are those of package cli. The fields of the types
-// whose names end in JSON are the output of -o json.
+// Scripts rely on the following guarantees. Results go to Stdout, while errors, hints and the age of stale data go to
+// Stderr. Without --stale, a command sees every write that any node acknowledged before the call. Package cli defines
+// the exit statuses. The types whose names end in JSON define the output of -o json.
 //
-// A call that does not come through the local socket must be by an operator.
+// The caller must be an operator unless the call comes through the local socket.
 package admin
 
 import (
@@ -35,48 +33,50 @@ type Node interface {
 	View(f func(*fsm.State))
 	// Read returns when View shows everything that was acknowledged before Read was called.
 	Read(ctx context.Context) error
-	// Propose returns the state machine's answer to c, or one of cluster's errors.
+	// Propose replicates c and returns the state machine's answer, or an error from package cluster.
 	Propose(ctx context.Context, c fsm.Command) (fsm.Answer, error)
 }
 
-// Cluster knows the condition of all nodes.
+// Cluster provides the status and the operations that involve all nodes.
 type Cluster interface {
-	// Status asks all nodes. It takes about 1 s at most.
+	// Status queries all nodes for their status. It takes at most about 1 s.
 	Status(ctx context.Context) cluster.Status
-	// Lead returns nil once target leads, or one of cluster's errors.
+	// Lead transfers leadership to target. It returns nil once target is the leader, or an error from package
+	// cluster.
 	Lead(ctx context.Context, target id.Node) error
-	// AwaitNoVote returns nil once raft does not count the vote of a node that was removed
-	// or demoted, and ctx's error if that is not known in time.
+	// AwaitNoVote waits until Raft no longer counts the vote of a removed or demoted node. It returns ctx's error if
+	// ctx ends first.
 	AwaitNoVote(ctx context.Context, node id.Node) error
-	// RaiseLevel returns nil once the cluster is at a feature level, or one of cluster's errors.
+	// RaiseLevel returns nil once the cluster has reached the given feature level, or an error from package cluster.
 	RaiseLevel(ctx context.Context, level uint64, by id.Identity) error
 	// HostKeys returns the SSH host keys.
 	HostKeys() cluster.HostKeys
-	// SetHostKeys changes them on all nodes, and returns the names of those that it cannot
-	// reach before ctx ends.
+	// SetHostKeys replaces the SSH host keys on all nodes. It returns the names of the nodes that it cannot reach
+	// before ctx ends.
 	SetHostKeys(ctx context.Context, keys cluster.HostKeys) (missing []string, err error)
-	// RotateCA gives the cluster a new CA. It returns its fingerprint, and the names of the
-	// nodes that it cannot reach before ctx ends.
+	// RotateCA gives the cluster a new CA. It returns the CA's fingerprint and the names of the nodes that it cannot
+	// reach before ctx ends.
 	RotateCA(ctx context.Context) (fingerprint string, missing []string, err error)
 }
 
-// Feed has the events that the node has applied, in order. It keeps a bounded number.
+// Feed provides the events that the node has applied, in order. It retains a bounded number of events.
 type Feed interface {
 	// Head returns the cursor after the newest event.
 	Head() uint64
-	// Next returns up to limit events after a cursor, and the cursor after them. The
-	// caller does not write to the events. skipped counts events that are gone already.
+	// Next returns up to limit events after the given cursor, and the cursor for the next call. The caller must not
+	// modify the events. skipped is the number of events that were already discarded.
 	Next(after uint64, limit int) (events []turn.Event, next uint64, skipped int)
-	// Watch calls wake when there are new events. wake does not block.
+	// Watch calls wake when there are new events. wake must not block.
 	Watch(wake func()) (stop func())
 }
 
-// Archive is the node's archive, which has all messages. Its methods read a file, so they are never called
-// inside View. They return archival.ErrNone below feature level 3, and archival.ErrIncomplete while it has a gap.
+// Archive is the node's on-disk store of all messages. Its methods read a file, so they must not be called inside
+// View. They return archival.ErrNone below feature level 3, and archival.ErrIncomplete while the archive has a gap.
 type Archive interface {
-	// Select returns a page of rows, with every change that View has shown before the call.
+	// Select returns a page of rows. The rows reflect every change that was visible through View before the call.
 	Select(context.Context, archival.Query) (archival.Page, error)
-	// Places returns what it has of each place, or archival.ErrPurging while erased rows would still count.
+	// Places returns the archive's usage for each place. It returns archival.ErrPurging while the counts would still
+	// include erased rows.
 	Places(context.Context) ([]archival.Usage, error)
 }
 
@@ -91,37 +91,37 @@ func (noArchive) Places(context.Context) ([]archival.Usage, error) { return nil,
 // Config configures New.
 type Config struct {
 	Self     string               // this node's name
-	Age      func() time.Duration // time since this node last had the newest state for sure
+	Age      func() time.Duration // time since this node's state was last known to be current
 	Feed     Feed
-	Archive  Archive               // nil: the node has none
-	Stored   Archive               // for counts; it also answers while the disk is full; nil: Archive
-	Secret   string                // the fingerprint of this node's shared secret; empty: it has none
+	Archive  Archive               // nil if the node has no archive
+	Stored   Archive               // used for counts, and works while the disk is full; defaults to Archive
+	Secret   string                // fingerprint of this node's shared secret, if it has one
 	Backup   func(io.Writer) error // writes a backup of what this node has applied, without the archive
-	Stopping <-chan struct{}       // closed when the node is about to stop; nil: never
-	Logger   hclog.Logger          // gets a line for each command that may have changed something; nil: none
+	Stopping <-chan struct{}       // closed when the node is about to stop; may be nil
+	Logger   hclog.Logger          // logs each command that may have changed something; may be nil
 
-	// Ready is closed when the node has caught up for the first time since its start. Until then its copy may lack
-	// all entries after its last snapshot, and Age says nothing about it. nil: it has caught up.
+	// Ready is closed when the node first catches up after starting. Until then the node's state may lack all entries
+	// after its last snapshot, and Age is meaningless. A nil channel means that the node has caught up.
 	Ready <-chan struct{}
 
-	// BackupAll is Backup with the archive. It writes nothing while that is being filled, and returns
-	// archival.ErrIncomplete. nil: Backup is used.
+	// BackupAll writes a backup that includes the archive. While the archive is backfilling, it writes nothing and
+	// returns archival.ErrIncomplete. If BackupAll is nil, Backup is used.
 	BackupAll func(context.Context, io.Writer) error
 
-	// BackupEnded gets the result of each backup that was begun, except of one with --stale or --without-archive.
-	// It may be nil.
+	// BackupEnded is called with the result of each started backup, except for backups with --stale or
+	// --without-archive. It may be nil.
 	BackupEnded func(good bool)
 
-	// FetchHostKeys returns nil once Cluster.HostKeys has the newest keys of the cluster, or one of cluster's
-	// errors. If it is nil, this node's keys count as the newest.
+	// FetchHostKeys returns nil once Cluster.HostKeys has the cluster's newest keys, or an error from package
+	// cluster. If FetchHostKeys is nil, this node's keys are assumed to be the newest.
 	FetchHostKeys func(context.Context) error
 
-	Repairer  Repairer              // nil: the commands of `archive` fail
-	Spool     func() (Spool, error) // makes a temporary file; it is needed with Repairer
-	Ancestors func() []string       // returns the audit's lines of restore and recover, which the state may have dropped; it is needed with Repairer
+	Repairer  Repairer              // if nil, the `archive` commands fail
+	Spool     func() (Spool, error) // creates a temporary file; required with Repairer
+	Ancestors func() []string       // returns the audit lines of past restores and recoveries, which the state may have dropped; required with Repairer
 }
 
-// Validate reports a missing field.
+// Validate returns an error if a required field is missing.
 func (c Config) Validate() error {
 	if c.Self == "" || c.Age == nil || c.Feed == nil || c.Backup == nil {
 		return errors.New("admin config: Self, Age, Feed or Backup is missing")
@@ -132,19 +132,19 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// Request is one call. Without a terminal its Width is 0, and nothing is cut.
+// Request is one invocation of an admin command. Without a terminal its Width is 0, and output is not truncated.
 type Request = sshfront.AdminRequest
 
-// Commands runs calls on a node. Its methods may be called from any goroutine.
+// Commands runs admin commands on a node. It is safe for concurrent use.
 type Commands struct {
 	node    Node
 	cluster Cluster
 	config  Config
-	watches chan struct{} // holds an element for each running watch
+	watches chan struct{} // semaphore with one element per running watch
 }
 
 // New returns the commands of a node. It panics if config is not valid.
-func New(node Node, whole Cluster, config Config) *Commands {
+func New(node Node, clusterAPI Cluster, config Config) *Commands {
 	if err := config.Validate(); err != nil {
 		panic(err)
 	}
@@ -157,7 +157,7 @@ func New(node Node, whole Cluster, config Config) *Commands {
 	if config.Stored == nil {
 		config.Stored = config.Archive
 	}
-	return &Commands{node, whole, config, make(chan struct{}, maxWatches)}
+	return &Commands{node, clusterAPI, config, make(chan struct{}, maxWatches)}
 }
 
 // Run runs a call and returns its exit status. r.Who must be an operator.
@@ -165,54 +165,53 @@ func (c *Commands) Run(ctx context.Context, r Request) (exit int) {
 	return cli.Print(r.Stderr, (&call{Request: r, Commands: c}).run(ctx))
 }
 
-// RunLocal runs a call that came through the local socket, which only the node's user can
-// open. stopping is called before a watch ends because this node is about to stop. The watch
-// then writes that to Stderr.
+// RunLocal runs a call that came through the local socket, which only the node's OS user can open. If a watch has to
+// end because this node is shutting down, RunLocal first calls stopping, and then reports the shutdown on Stderr.
 func (c *Commands) RunLocal(ctx context.Context, r Request, stopping func(node string)) (exit int) {
 	return cli.Print(r.Stderr, (&call{Request: r, Commands: c, local: true, stopping: stopping}).run(ctx))
 }
 
-// Help answers a call of the program that only asks for help, for which no node is needed.
+// Help prints the help text that r asks for and returns the exit status. It does not need a running node.
 func Help(ctx context.Context, r Request) int {
-	c := &call{Request: r, program: true}
+	c := &call{Request: r, localHelp: true}
 	return cli.Print(r.Stderr, c.run(ctx))
 }
 
-// call is one call and its options.
+// call holds the request, global flags and audit entry of one admin command invocation.
 type call struct {
 	Request
 	*Commands
-	local    bool
-	program  bool              // the help is for the program, which has --dir, and not for SSH
-	stopping func(node string) // may be nil
+	local     bool
+	localHelp bool              // show the help of the local client, which unlike SSH has --dir
+	stopping  func(node string) // may be nil
 
 	output string
 	json   bool
 	stale  bool
 	yes    bool
-	act    act
+	audit  auditEntry
 }
 
 func (c *call) run(ctx context.Context) error {
-	root := c.tree()
+	root := c.rootCommand()
 	root.SetOut(c.Stdout)
 	root.SetErr(c.Stderr)
 	root.SetIn(c.stdin())
-	args := shieldDashes(c.Args)
+	args := escapeKeyDashes(c.Args)
 	cli.Warn(c.Stderr, cli.Overridden(root, args)...)
 	err := cli.Execute(ctx, root, args)
-	c.endAct(ctx, err)
+	c.endAudit(ctx, err)
 	if err == nil && c.Changed != nil && Changes(c.Args) {
 		c.Changed()
 	}
 	return err
 }
 
-// Tree returns all commands, for their manual pages.
-func Tree() *cobra.Command { return (&call{program: true}).tree() }
+// Tree returns the full command tree, from which the manual pages are generated.
+func Tree() *cobra.Command { return (&call{localHelp: true}).rootCommand() }
 
-// tree returns the root command. A new command is added here and in the file of its subject.
-func (c *call) tree() *cobra.Command {
+// rootCommand builds the command tree. To add a command, define it in the file for its subject and list it here.
+func (c *call) rootCommand() *cobra.Command {
 	root := cli.Group("admin", "inspect and change the cluster",
 		c.statusCommand(), c.nickCommand(), c.personCommand(), c.keyCommand(), c.botCommand(), c.sessionCommand(), c.roomCommand(), c.messageCommand(),
 		c.banCommand(), c.muteCommand(), c.allowCommand(), c.teamCommand(), c.motdCommand(),
@@ -227,36 +226,36 @@ func (c *call) tree() *cobra.Command {
 	flags.StringVarP(&c.output, "output", "o", "table", "output format: table or json")
 	flags.BoolVar(&c.json, "json", false, "the same as -o json")
 	flags.BoolVar(&c.stale, "stale", false, "read this node's own copy, which may be out of date; works without a majority")
-	if c.program {
+	if c.localHelp {
 		flags.String("dir", "", "folder of the node to ask, or of a demo; without it, MONIKER_DIR, or else the first in which a node runs of ./moniker-demo, /var/lib/moniker and that of serve --init")
 	}
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
-		c.act = describe(cmd, args)
-		return c.checkOutput(cmd)
+		c.audit = newAuditEntry(cmd, args)
+		return c.resolveOutputFormat(cmd)
 	}
 	return root
 }
 
-// Annotations of commands.
+// These constants are keys in cobra.Command.Annotations.
 const (
-	query   = "query"   // it changes nothing
-	endless = "endless" // it runs until the caller stops it
-	file    = "file"    // its answer is a file, not text
-	grants  = "grants"  // its keys get a right, so they must pass pubkey.Key.Check
+	annotationReadOnly     = "query"   // the command changes nothing
+	annotationStreaming    = "endless" // the command runs until the caller stops it
+	annotationFileOutput   = "file"    // the command's output is a file, not text
+	annotationGrantsAccess = "grants"  // the command grants access to keys, which must pass pubkey.Key.Check
 
-	slow        = "slow"         // it writes its progress to standard error
-	readsBackup = "reads backup" // from standard input
+	annotationShowsProgress = "slow"         // the command writes its progress to standard error
+	annotationReadsBackup   = "reads backup" // the command reads a backup from standard input
 )
 
-func granting(cmd *cobra.Command) *cobra.Command {
-	cmd.Annotations[grants] = "yes"
+func markGrantsAccess(cmd *cobra.Command) *cobra.Command {
+	cmd.Annotations[annotationGrantsAccess] = "yes"
 	return cmd
 }
 
 // queryCommand returns a command that changes nothing.
 func queryCommand(use, short string, run func(cmd *cobra.Command, args []string) error) *cobra.Command {
 	cmd := cli.Command(use, short, run)
-	cmd.Annotations = map[string]string{query: "yes"}
+	cmd.Annotations = map[string]string{annotationReadOnly: "yes"}
 	return cmd
 }
 
@@ -267,7 +266,7 @@ func (c *call) stdin() io.Reader {
 	return c.Stdin
 }
 
-func (c *call) checkOutput(cmd *cobra.Command) error {
+func (c *call) resolveOutputFormat(cmd *cobra.Command) error {
 	if c.json && cmd.Flags().Changed("output") && c.output != "json" {
 		cli.Warn(c.Stderr, "-o is ignored, because --json is given.")
 	}
@@ -282,8 +281,8 @@ func (c *call) checkOutput(cmd *cobra.Command) error {
 	return nil
 }
 
-// permitted returns an error if the caller is neither local nor an operator.
-func (c *call) permitted() error {
+// authorize returns an error if the caller is neither local nor an operator.
+func (c *call) authorize() error {
 	if c.local {
 		return nil
 	}

@@ -14,86 +14,87 @@ import (
 
 func TestReadNeedsLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := peopled(t)
+		f := newPopulatedCluster(t)
 		f.readErr = cluster.ErrNoLeader
 		f.status.Quorum, f.status.Leader = false, ""
 		for i := range f.status.Nodes {
 			f.status.Nodes[i].Reachable = i == 0
 		}
 		const none = "moniker: no leader: n1 reaches 1 of 3 voters, and a majority is 2.\n  Nothing was changed. To read n1's own copy, which may be out of date: add --stale\n"
-		golden(t, f.run(80, "nick list"), 3, "", none)
-		golden(t, f.run(80, "setting set lease.ttl 20s"), 3, "", "moniker: no leader: n1 reaches 1 of 3 voters, and a majority is 2.\n  Nothing was changed. To see which nodes are up: moniker admin status\n")
+		expectExactOutput(t, f.run(80, "nick list"), 3, "", none)
+		expectExactOutput(t, f.run(80, "setting set lease.ttl 20s"), 3, "", "moniker: no leader: n1 reaches 1 of 3 voters, and a majority is 2.\n  Nothing was changed. To see which nodes are up: moniker admin status\n")
 		if got := f.run(80, "status"); got.exit != 0 {
 			t.Errorf("status exits %d without a majority", got.exit)
 		}
 		f.status.Nodes[1].Reachable = true
-		golden(t, f.run(80, "room list"), 3, "", "moniker: no leader answered n1 within 5 s.\n  Nothing was changed. To read n1's own copy, which may be out of date: add --stale\n")
+		expectExactOutput(t, f.run(80, "room list"), 3, "", "moniker: no leader answered n1 within 5 s.\n  Nothing was changed. To read n1's own copy, which may be out of date: add --stale\n")
 	})
 }
 
 func TestStaleReadWorksWithoutMajority(t *testing.T) {
-	f := empty(t)
+	f := newEmptyCluster(t)
 	f.readErr = cluster.ErrNoLeader
-	golden(t, f.run(80, "nick list --stale"), 0, "NAME  STATE  TOKEN  LEFT  KEY  SESSIONS\n", "n1's own copy, up to 41 s old\n")
-	golden(t, f.run(80, "--stale node promote n2"), 2, "", "moniker: --stale is for commands that only read.\n  Leave --stale out.\n")
+	expectExactOutput(t, f.run(80, "nick list --stale"), 0, "NAME  STATE  TOKEN  LEFT  KEY  SESSIONS\n", "n1's own copy, up to 41 s old\n")
+	expectExactOutput(t, f.run(80, "--stale node promote n2"), 2, "", "moniker: --stale is for commands that only read.\n  Leave --stale out.\n")
 }
 
-func TestProposeErrorsHaveOwnExitStatuses(t *testing.T) {
+func TestProposeErrorsMapToExitStatuses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := empty(t)
-		f.status.Nodes[0].Reachable = true // a majority stays without n2
+		f := newEmptyCluster(t)
+		f.status.Nodes[0].Reachable = true // so that a quorum remains without n2
 		f.hang = true
-		golden(t, f.run(80, "node demote n2"), 4, "",
+		expectExactOutput(t, f.run(80, "node demote n2"), 4, "",
 			"moniker: no answer within 5 s: the command may or may not have been applied.\n  Check the current state before you repeat it.\n")
-		golden(t, f.run(80, "token create"), 4, "",
+		expectExactOutput(t, f.run(80, "token create"), 4, "",
 			"moniker: no answer within 5 s: the command may or may not have been applied.\n  Check the current state before you repeat it.\n")
 		f.hang = false
 		f.proposeErr = cluster.ErrUnsent
-		golden(t, f.run(80, "node demote n2"), 3, "",
+		expectExactOutput(t, f.run(80, "node demote n2"), 3, "",
 			"moniker: the cluster declared n1 dead before the command was sent.\n  Nothing was changed. Try again.\n")
 		f.proposeErr = cluster.ErrBusy
-		golden(t, f.run(80, "node demote n2"), 1, "",
+		expectExactOutput(t, f.run(80, "node demote n2"), 1, "",
 			"moniker: too many commands are waiting for the leader.\n  Nothing was changed. Try again in a moment.\n")
 		f.proposeErr = cluster.ErrNoLeader
-		golden(t, f.run(80, "node demote n2"), 3, "",
+		expectExactOutput(t, f.run(80, "node demote n2"), 3, "",
 			"moniker: no leader answered n1 within 5 s.\n  Nothing was changed. To see which nodes are up: moniker admin status\n")
 	})
 }
 
 func TestRemoteCallsNeedAnOperator(t *testing.T) {
-	f := empty(t)
+	f := newEmptyCluster(t)
 	const refused = "moniker: only operators may use admin.\n  An operator can add your key: moniker admin operator add " + string(alice) + "\n"
 	for _, line := range [][]string{{"status"}, {"nick", "list"}, {"nick", "list", "--stale"}, {"token", "create"}, {"node", "remove", "n2"}} {
-		golden(t, f.call(Request{Args: line, Who: alice}), 1, "", refused)
+		expectExactOutput(t, f.runRequest(Request{Args: line, Who: alice}), 1, "", refused)
 	}
 	var errs strings.Builder
 	if exit := f.commands().Run(t.Context(), Request{Args: []string{"status"}, Stderr: &errs}); exit != 1 || !strings.HasPrefix(errs.String(), "moniker: only operators may use admin.\n") {
 		t.Errorf("a guest got exit status %d\n%s", exit, errs.String())
 	}
-	f.ok(inc1, fsm.AddOperator{Identity: alice})
-	if got := f.call(Request{Args: []string{"status"}, Who: alice}); got.exit != 0 {
+	f.mustApply(inc1, fsm.AddOperator{Identity: alice})
+	if got := f.runRequest(Request{Args: []string{"status"}, Who: alice}); got.exit != 0 {
 		t.Errorf("an operator got %+v", got)
 	}
-	golden(t, f.call(Request{Args: []string{"setting", "set", "limit.names", "7"}, Who: alice}), 0, "", "")
+	expectExactOutput(t, f.runRequest(Request{Args: []string{"setting", "set", "limit.names", "7"}, Who: alice}), 0, "", "")
 	if rows := f.State.Settings().Rows(); len(rows) != 1 || rows[0].By != alice {
 		t.Errorf("rows are %+v", rows)
 	}
 }
 
-// Each command checks the caller by itself, once it has the newest state. So a new one can forget it.
+// Each command authorizes the caller itself, after reading the latest state. This test catches a new command that
+// omits the check.
 func TestEveryCommandNeedsAnOperator(t *testing.T) {
-	f := recorded(t)
-	everyCommand(t, func(words []string) {
+	f := newAuditedCluster(t)
+	forEachCommand(t, func(words []string) {
 		index := f.Index
-		got := f.call(Request{Args: words, Who: mallory})
+		got := f.runRequest(Request{Args: words, Who: mallory})
 		if got.exit != 1 || got.out != "" || !strings.Contains(got.err, "only operators may use admin") || f.Index != index {
 			t.Errorf("%q: %+v", words, got)
 		}
 	})
 }
 
-func TestWrongUsageMessages(t *testing.T) {
-	f := empty(t)
+func TestUsageErrorMessages(t *testing.T) {
+	f := newEmptyCluster(t)
 	const all = "  Commands: allow, archive, audit, backup, ban, bot, ca, hostkey, key, message, motd, mute, nick, node, operator, person, room, session, setting, status, team, token, upgrade, watch\n"
 	for _, c := range []struct{ line, err string }{
 		{"lits", "moniker: unknown command: moniker admin lits.\n" + all},
@@ -118,12 +119,12 @@ func TestWrongUsageMessages(t *testing.T) {
 		{"operator add my key", "moniker: this is not a key.\n  KEY is a fingerprint (SHA256:...) or the line of a .pub file.\n"},
 		{"help lits", "moniker: unknown command: lits.\n" + all},
 	} {
-		golden(t, f.run(80, c.line), 2, "", c.err)
+		expectExactOutput(t, f.run(80, c.line), 2, "", c.err)
 	}
 }
 
 func TestHelpNeedsNoNode(t *testing.T) {
-	f := empty(t)
+	f := newEmptyCluster(t)
 	for _, line := range []string{"", "--help", "nick --help", "help nick list"} {
 		if got := f.run(80, line); got.exit != 0 || got.err != "" || got.out == "" {
 			t.Errorf("%q: %+v", line, got)
@@ -132,91 +133,92 @@ func TestHelpNeedsNoNode(t *testing.T) {
 }
 
 func TestNodeCommandsTakeNameOrID(t *testing.T) {
-	f := empty(t)
+	f := newEmptyCluster(t)
 	f.status.Nodes = []cluster.NodeStatus{
 		{Name: "n1", ID: node1, Voter: true, Reachable: true, Leader: true}, {Name: "n2", ID: node2, Voter: true, Reachable: true},
 	}
-	golden(t, f.run(80, "node demote n2"), 0, "", "")
-	golden(t, f.run(80, "node demote n1"), 1, "",
+	expectExactOutput(t, f.run(80, "node demote n2"), 0, "", "")
+	expectExactOutput(t, f.run(80, "node demote n1"), 1, "",
 		"moniker: n1 is the last voter, and the cluster needs one.\n  Make another node a voter first: moniker admin node promote NAME\n")
-	golden(t, f.run(80, "node list"), 0, ""+
+	expectExactOutput(t, f.run(80, "node list"), 0, ""+
 		"NODE  ROLE       SSH             PEER            LEVEL  KEY              RELEASE\n"+
 		"n1    voter      127.0.0.1:2201  127.0.0.1:7201      4  SHA256:n1n1n1n1  -\n"+
 		"n2    non-voter  127.0.0.1:2202  127.0.0.1:7202      4  SHA256:n2n2n2n2  -\n"+
 		"feature level 2\n", "")
-	golden(t, f.run(80, "node promote "+string(node2)), 0, "", "")
-	golden(t, f.run(80, "node remove n2"), 0, "", removedN2)
-	golden(t, f.run(80, "node remove n2"), 1, "", "moniker: there is no node n2.\n  To list all nodes: moniker admin node list\n")
+	expectExactOutput(t, f.run(80, "node promote "+string(node2)), 0, "", "")
+	expectExactOutput(t, f.run(80, "node remove n2"), 0, "", removedN2)
+	expectExactOutput(t, f.run(80, "node remove n2"), 1, "", "moniker: there is no node n2.\n  To list all nodes: moniker admin node list\n")
 	n1, n2 := cluster.NodeStatus{Name: "n1", ID: node1, Leader: true, Voter: true}, cluster.NodeStatus{Name: "n2", ID: node2}
 	f.status.Nodes = []cluster.NodeStatus{n1}
-	golden(t, f.run(80, "node remove n1"), 1, "",
+	expectExactOutput(t, f.run(80, "node remove n1"), 1, "",
 		"moniker: n1 is the only node of the cluster.\n  To replace it, add another node first: moniker admin token create\n")
 	f.status.Nodes = []cluster.NodeStatus{n1, n2}
-	golden(t, f.run(80, "node remove "+string(node1)), 1, "",
+	expectExactOutput(t, f.run(80, "node remove "+string(node1)), 1, "",
 		"moniker: n1 is the last voter, and the cluster needs one.\n  Make another node a voter first: moniker admin node promote NAME\n")
 	n2.Voter = true
 	f.status.Nodes = []cluster.NodeStatus{n1, n2}
-	golden(t, f.run(80, "node remove n1"), 1, "",
+	expectExactOutput(t, f.run(80, "node remove n1"), 1, "",
 		"moniker: n1 is the leader and cannot be removed.\n  Make another node the leader first: moniker admin node lead NAME\n")
-	golden(t, f.run(40, "node list --json"), 0,
+	expectExactOutput(t, f.run(40, "node list --json"), 0,
 		`[{"name":"n1","id":"SHA256:n1n1n1n1n1n1","role":"voter","version":4,"ssh":"127.0.0.1:2201","peer":"127.0.0.1:7201","since":"2026-01-06T10:31:00Z","release":null,"holds_back":false}]`+"\n", "")
 }
 
 func TestTokenSecretIsShownOnce(t *testing.T) {
-	f := empty(t)
+	f := newEmptyCluster(t)
 	got := f.run(80, "token create --ttl 90s --non-voter")
 	token, err := transport.ParseJoinToken(got.out)
 	if err != nil {
 		t.Fatalf("%q: %v", got.out, err)
 	}
-	golden(t, got, 0, token.Text()+"\n",
+	expectExactOutput(t, got, 0, token.Text()+"\n",
 		"One node can join with this token within 1 min 30 s: moniker serve ... --join ADDR --token @FILE\n"+
 			"Other machines cannot reach n1 at 127.0.0.1:7201. For a node there, first restart n1 with: --peer :7201 --advertise-peer HOST:7201\n")
 	k, ok := f.State.Members().Token(token.ID)
 	if !ok || k.Expires != f.Now.Add(90*id.Second) {
 		t.Fatalf("token is %+v", k)
 	}
-	golden(t, f.run(80, "token list"), 0, ""+
+	expectExactOutput(t, f.run(80, "token list"), 0, ""+
 		"TOKEN             ROLE       LEFT        USED BY  BY\n"+
 		token.ID+"  non-voter  1 min 30 s  -        a local user\n"+
 		"t1                voter      1 min       n2       a local user\n", "")
-	golden(t, f.run(80, "token revoke t2"), 1, "", "moniker: there is no token t2.\n")
-	golden(t, f.run(80, "token revoke "+token.ID), 0, "", "")
-	golden(t, f.run(80, "token list -o json"), 0,
+	expectExactOutput(t, f.run(80, "token revoke t2"), 1, "", "moniker: there is no token t2.\n")
+	expectExactOutput(t, f.run(80, "token revoke "+token.ID), 0, "", "")
+	expectExactOutput(t, f.run(80, "token list -o json"), 0,
 		`[{"id":"t1","role":"voter","expires_in_ms":60000,"by":null,"since":"2026-01-06T10:31:00Z","used_by":"n2"}]`+"\n", "")
 }
 
 func TestSettingValuesAreChecked(t *testing.T) {
-	f := empty(t)
-	golden(t, f.run(80, "setting get lease.ttl"), 0, "10s\n", "")
-	golden(t, f.run(80, "setting set lease.ttl 20s"), 0, "", "")
-	golden(t, f.run(80, "setting get lease.ttl -o json"), 0,
+	f := newEmptyCluster(t)
+	expectExactOutput(t, f.run(80, "setting get lease.ttl"), 0, "10s\n", "")
+	expectExactOutput(t, f.run(80, "setting set lease.ttl 20s"), 0, "", "")
+	expectExactOutput(t, f.run(80, "setting get lease.ttl -o json"), 0,
 		`{"name":"lease.ttl","value":"20s","default":"10s","min":"3s","max":"10m","help":"how long a node that is not heard from keeps the names of its users","set_by":null,"set_at":"2026-01-06T10:31:00Z"}`+"\n", "")
-	golden(t, f.run(80, "setting set lease.ttl 1s"), 1, "", "moniker: lease.ttl is between 3s and 10m.\n")
-	golden(t, f.run(80, "setting get misses"), 1, "", "moniker: there is no setting misses.\n  Did you mean keepalive.misses?\n")
-	golden(t, f.run(80, "setting get names"), 1, "", "moniker: there is no setting names.\n  Did you mean limit.all.names, limit.names, page.names?\n")
-	golden(t, f.run(80, "setting get nonsense"), 1, "", "moniker: there is no setting nonsense.\n  To list all settings: moniker admin setting list\n")
+	expectExactOutput(t, f.run(80, "setting set lease.ttl 1s"), 1, "", "moniker: lease.ttl is between 3s and 10m.\n")
+	expectExactOutput(t, f.run(80, "setting get misses"), 1, "", "moniker: there is no setting misses.\n  Did you mean keepalive.misses?\n")
+	expectExactOutput(t, f.run(80, "setting get names"), 1, "", "moniker: there is no setting names.\n  Did you mean limit.all.names, limit.names, page.names?\n")
+	expectExactOutput(t, f.run(80, "setting get nonsense"), 1, "", "moniker: there is no setting nonsense.\n  To list all settings: moniker admin setting list\n")
 }
 
 func TestOperatorsAreAddedAndRemovedByKey(t *testing.T) {
-	f := empty(t)
-	golden(t, f.run(80, "operator list"), 0, "KEY  NOTE  SINCE (UTC)  BY\n", "")
-	golden(t, f.run(0, "operator add ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGPKSUTyz1HwHReFVvD5obVsALAgJRNarH4TRpNePnAS alice at home"), 0, "", "")
-	golden(t, f.run(0, "operator add --note x "+string(alice)), 0, "", "")
+	f := newEmptyCluster(t)
+	expectExactOutput(t, f.run(80, "operator list"), 0, "KEY  NOTE  SINCE (UTC)  BY\n", "")
+	expectExactOutput(t, f.run(0, "operator add ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGPKSUTyz1HwHReFVvD5obVsALAgJRNarH4TRpNePnAS alice at home"), 0, "", "")
+	expectExactOutput(t, f.run(0, "operator add --note x "+string(alice)), 0, "", "")
 	got := f.run(80, "operator list -o json")
 	if want := 2; len(f.State.Members().Operators()) != want || got.exit != 0 {
 		t.Fatalf("operators are %+v", f.State.Members().Operators())
 	}
-	golden(t, f.run(0, "operator remove "+string(alice)), 0, "", "")
-	golden(t, f.run(80, "operator remove "+string(alice)), 1, "", "moniker: there is no operator SHA256:JKd708Me.\n")
+	expectExactOutput(t, f.run(0, "operator remove "+string(alice)), 0, "", "")
+	expectExactOutput(t, f.run(80, "operator remove "+string(alice)), 1, "", "moniker: there is no operator SHA256:JKd708Me.\n")
 	if o := f.State.Members().Operators(); len(o) != 1 || o[0].Note != "alice at home" {
 		t.Errorf("operators are %+v", o)
 	}
 }
 
-// Of five voters two are dead. Without another one, the remaining two are no majority.
+// Two of five voters are down. Removing or demoting a live voter would leave two of four voters up, which is not a
+// quorum.
 func TestVoterIsNotRemovedIfMajorityWouldBeLost(t *testing.T) {
-	f := empty(t)
+	f := newEmptyCluster(t)
 	f.status.Nodes = []cluster.NodeStatus{
 		{Name: "n1", ID: node1, Voter: true, Reachable: true, Leader: true},
 		{Name: "n2", ID: node2, Voter: true, Reachable: true},
@@ -225,7 +227,7 @@ func TestVoterIsNotRemovedIfMajorityWouldBeLost(t *testing.T) {
 		{Name: "n5", ID: "SHA256:n5", Voter: true},
 	}
 	for _, what := range []string{"remov", "demot"} {
-		golden(t, f.run(80, "node "+what+"e n2"), 1, "", "moniker: "+what+"ing n2 leaves 2 of 4 voters up, and a majority is 3.\n"+
+		expectExactOutput(t, f.run(80, "node "+what+"e n2"), 1, "", "moniker: "+what+"ing n2 leaves 2 of 4 voters up, and a majority is 3.\n"+
 			"  Remove the dead nodes first: moniker admin node remove n4, moniker admin node remove n5\n")
 	}
 	if _, role := f.member(node2); role != member.Voter {
@@ -233,42 +235,43 @@ func TestVoterIsNotRemovedIfMajorityWouldBeLost(t *testing.T) {
 	}
 	f.status.Nodes[1].Reachable = false // a dead voter can be removed, because 3 of the other 4 are up
 	f.status.Nodes[3].Reachable = true
-	golden(t, f.run(80, "node remove n2"), 0, "", removedN2)
-	if len(f.awaited) != 1 || f.awaited[0] != node2 {
-		t.Errorf("the votes of %v were waited for to end", f.awaited)
+	expectExactOutput(t, f.run(80, "node remove n2"), 0, "", removedN2)
+	if len(f.awaitNoVoteCalls) != 1 || f.awaitNoVoteCalls[0] != node2 {
+		t.Errorf("the votes of %v were waited for to end", f.awaitNoVoteCalls)
 	}
 }
 
 const removedN2 = "n2 is removed. You may switch it off and delete its folder.\n"
 
 func TestNodeRemoveCanBeRepeatedAfterTimeout(t *testing.T) {
-	f := empty(t)
+	f := newEmptyCluster(t)
 	f.status.Nodes = []cluster.NodeStatus{
 		{Name: "n1", ID: node1, Voter: true, Reachable: true, Leader: true}, {Name: "n2", ID: node2, Voter: true, Reachable: true},
 	}
-	f.votes = true
+	f.voteStillCounts = true
 	const pending = "moniker: the cluster still counts the vote of n2 after 5 s.\n  Keep n2 running until its vote does not count any more: moniker admin status\n"
-	golden(t, f.run(80, "node remove n2"), 4, "", pending)
+	expectExactOutput(t, f.run(80, "node remove n2"), 4, "", pending)
 	f.status.Nodes[1].Leaving = true
-	golden(t, f.run(80, "node remove n2"), 4, "", pending)
-	golden(t, f.run(80, "status"), 0, ""+
+	expectExactOutput(t, f.run(80, "node remove n2"), 4, "", pending)
+	expectExactOutput(t, f.run(80, "status"), 0, ""+
 		"leader n3   term 5   quorum yes, 2 of 2 voters up   cluster time 1 h 12 min\n"+
 		"NODE  VOTER  STATE    APPLIED  SESSIONS  SSH  RELEASE\n"+
 		"n1    yes    leader         0         0       -\n"+
 		"n2    yes    leaving        0         0       -\n"+
 		"feature level 2\n", "")
-	f.votes = false
-	golden(t, f.run(80, "node remove n2"), 0, "", removedN2)
+	f.voteStillCounts = false
+	expectExactOutput(t, f.run(80, "node remove n2"), 0, "", removedN2)
 }
 
-func (f *fake) member(node id.Node) (name string, role member.Role) {
+func (f *fakeCluster) member(node id.Node) (name string, role member.Role) {
 	m, _ := f.State.Members().Member(node)
 	return m.Name, m.Role
 }
 
-// The program checks options before it calls a node, but a call over SSH reaches the node as it was typed.
+// The local client checks flags before it calls a node. A call over SSH arrives unchecked, so the node must warn as
+// well.
 func TestNodeWarnsOfOverriddenOptions(t *testing.T) {
-	f := peopled(t)
-	golden(t, f.run(0, "ban list -o table -o json"), 0, "[]\n", "moniker: --output is given more than once, so its last value counts.\n")
-	golden(t, f.run(0, "ban list -o table --json"), 0, "[]\n", "moniker: -o is ignored, because --json is given.\n")
+	f := newPopulatedCluster(t)
+	expectExactOutput(t, f.run(0, "ban list -o table -o json"), 0, "[]\n", "moniker: --output is given more than once, so its last value counts.\n")
+	expectExactOutput(t, f.run(0, "ban list -o table --json"), 0, "[]\n", "moniker: -o is ignored, because --json is given.\n")
 }

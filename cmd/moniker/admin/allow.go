@@ -14,45 +14,46 @@ import (
 
 // allowedJSON is a key that the allowlist admits.
 type allowedJSON struct {
-	Identity id.Identity    `json:"identity"` // of its user
-	Nick     text           `json:"nick"`     // the latest name of this identity; null if it never logged in
-	Note     text           `json:"note"`
-	By       text           `json:"by"`
-	Since    stamp          `json:"since"`
+	Identity id.Identity    `json:"identity"` // identity of the key's user
+	Nick     nullString     `json:"nick"`     // the user's latest nickname; null if the user never logged in
+	Note     nullString     `json:"note"`
+	By       nullString     `json:"by"`
+	Since    timestamp      `json:"since"`
 	Key      id.Fingerprint `json:"key"`
 }
 
 func (c *call) allowCommand() *cobra.Command {
 	list := keyList{
-		entry: "%s on the allowlist", limit: setting.LimitAllowed,
-		len:    func(s *fsm.State) int { return s.Bans().AllowedLen() },
-		ofKeys: listsKeys, warnings: allowWarnings,
+		entryFormat: "%s on the allowlist", limit: setting.LimitAllowed,
+		len:      func(s *fsm.State) int { return s.Bans().AllowedLen() },
+		isPerKey: isAllowlistPerKey, warnings: allowWarnings,
 		note: func(s *fsm.State, who id.Identity) (string, bool) {
 			a, listed := s.Bans().Allowance(who)
 			return a.Note, listed
 		},
 		add: func(who id.Identity, note string) fsm.Command { return fsm.Allow{Identity: who, Note: note, By: c.Who} },
 		remove: func(s *fsm.State, entry id.Identity) fsm.Command {
-			if listsKeys(s) {
+			if isAllowlistPerKey(s) {
 				return fsm.DisallowKey{Key: entry.First(), By: c.Who}
 			}
 			return fsm.Disallow{Identity: entry, By: c.Who}
 		},
 	}
 	cmd := cli.Group("allow", "the allowlist: keys that may log in",
-		c.addCommand(list, "add a key", c.warnIfAllowlistOff),
-		queryCommand("list", "list all keys on the allowlist", c.allowList),
-		c.removeCommand(list, "remove a key and all other keys of its user; their sessions end if the list is in force"),
-		c.syncCommand(list))
+		c.addKeysCommand(list, "add a key", c.warnIfAllowlistOff),
+		queryCommand("list", "list all keys on the allowlist", c.runAllowList),
+		c.removeKeysCommand(list, "remove a key and all other keys of its user; their sessions end if the list is in force"),
+		c.allowSyncCommand(list))
 	cmd.Long = "The allowlist: keys that may log in while the setting allowlist is 1. Operators can\n" +
 		"always log in. Open sessions stay when the list is turned on. For a team with names\n" +
 		"and several devices, `moniker admin team sync` keeps this list."
 	return cmd
 }
 
-func listsKeys(s *fsm.State) bool { return s.Level() >= fsm.KeyListLevel }
+func isAllowlistPerKey(s *fsm.State) bool { return s.Level() >= fsm.KeyListLevel }
 
-// allowWarnings returns the warnings of `allow add` or `allow remove` for some keys, from the state before the changes.
+// allowWarnings returns the warnings that `allow add` or `allow remove` prints. named is the set of keys given to the
+// command, and s is the state before the changes.
 func allowWarnings(s *fsm.State, named map[id.Fingerprint]bool, changes []changeJSON) (warnings []string) {
 	seen := map[id.Identity]bool{}
 	for _, ch := range changes {
@@ -61,12 +62,12 @@ func allowWarnings(s *fsm.State, named map[id.Fingerprint]bool, changes []change
 			continue
 		}
 		seen[who] = true
-		if ch.Change == removed {
+		if ch.Change == changeRemoved {
 			warnings = append(warnings, removalWarnings(s, who, named)...)
 			continue
 		}
-		for _, key := range alsoAdmitted(s, who, named) {
-			warnings = append(warnings, fmt.Sprintf("%s can log in too, as a key of %s. To lock it out: moniker admin key remove NAME KEY", key, nameOf(s, who)))
+		for _, key := range implicitlyAllowedKeys(s, who, named) {
+			warnings = append(warnings, fmt.Sprintf("%s can log in too, as a key of %s. To lock it out: moniker admin key remove NAME KEY", key, userLabel(s, who)))
 		}
 	}
 	return warnings
@@ -75,18 +76,19 @@ func allowWarnings(s *fsm.State, named map[id.Fingerprint]bool, changes []change
 func removalWarnings(s *fsm.State, who id.Identity, named map[id.Fingerprint]bool) (warnings []string) {
 	for _, key := range s.ListedKeysOf(who) {
 		if !named[key] {
-			warnings = append(warnings, fmt.Sprintf("%s is removed too, as a key of %s.", key, nameOf(s, who)))
+			warnings = append(warnings, fmt.Sprintf("%s is removed too, as a key of %s.", key, userLabel(s, who)))
 		}
 	}
 	if s.IsOperator(who) {
-		warnings = append(warnings, nameOf(s, who)+" is an operator, and can still log in with every key.")
+		warnings = append(warnings, userLabel(s, who)+" is an operator, and can still log in with every key.")
 	}
 	return append(warnings, teamWarning(s, who)...)
 }
 
-// alsoAdmitted returns the keys of a listed user that are not named, and can log in without an entry of their own.
-func alsoAdmitted(s *fsm.State, who id.Identity, named map[id.Fingerprint]bool) (keys []id.Fingerprint) {
-	if listsKeys(s) && !s.IsOperator(who) {
+// implicitlyAllowedKeys returns the keys of an allowlisted user that can log in without their own allowlist entry. It
+// omits the keys in the set named.
+func implicitlyAllowedKeys(s *fsm.State, who id.Identity, named map[id.Fingerprint]bool) (keys []id.Fingerprint) {
+	if isAllowlistPerKey(s) && !s.IsOperator(who) {
 		return nil
 	}
 	for _, k := range s.Keys().Of(who) {
@@ -97,30 +99,30 @@ func alsoAdmitted(s *fsm.State, who id.Identity, named map[id.Fingerprint]bool) 
 	return keys
 }
 
-const allowlistOff = "The allowlist is off, so every key may log in. To turn it on: moniker admin setting set allowlist 1"
+const allowlistOffHint = "The allowlist is off, so every key may log in. To turn it on: moniker admin setting set allowlist 1"
 
 func (c *call) warnIfAllowlistOff() {
 	inForce := fsm.QuerySetting(c.node.View, setting.Allowlist) == 1
 	if !inForce {
-		fmt.Fprintln(c.Stderr, allowlistOff)
+		fmt.Fprintln(c.Stderr, allowlistOffHint)
 	}
 }
 
-func nameOf(s *fsm.State, who id.Identity) string {
+func userLabel(s *fsm.State, who id.Identity) string {
 	p, _ := s.People().Get(who)
-	return banTarget{subject: string(who), nick: text(p.Nick)}.fullName()
+	return resolvedTarget{subject: string(who), nick: nullString(p.Nick)}.fullName()
 }
 
-func (c *call) allowList(cmd *cobra.Command, _ []string) error {
+func (c *call) runAllowList(cmd *cobra.Command, _ []string) error {
 	all := []allowedJSON{}
-	var now stamp
+	var now timestamp
 	var exceptions []string
-	err := c.read(cmd.Context(), func(s *fsm.State) {
-		now = stamp(s.Clock())
+	err := c.readState(cmd.Context(), func(s *fsm.State) {
+		now = timestamp(s.Clock())
 		for _, a := range s.ListedKeys() {
 			who, _ := s.Keys().Who(a.Who.First())
 			p, _ := s.People().Get(who)
-			all = append(all, allowedJSON{Key: a.Who.First(), Identity: who, Nick: text(p.Nick), Note: text(a.Note), By: text(a.By), Since: stamp(a.Wall)})
+			all = append(all, allowedJSON{Key: a.Who.First(), Identity: who, Nick: nullString(p.Nick), Note: nullString(a.Note), By: nullString(a.By), Since: timestamp(a.Wall)})
 		}
 		exceptions = allowlistExceptions(s, all)
 	})
@@ -128,21 +130,21 @@ func (c *call) allowList(cmd *cobra.Command, _ []string) error {
 		return err
 	}
 	if !c.json {
-		defer c.warn(exceptions)
+		defer c.printWarnings(exceptions)
 	}
 	return showList(c, all, []column[allowedJSON]{
 		{title: "KEY", cell: func(a allowedJSON) string { return string(a.Key) }},
 		{title: "NAME", cell: func(a allowedJSON) string { return a.Nick.orDash() }},
 		{title: "NOTE", cell: func(a allowedJSON) string { return a.Note.orDash() }},
-		{title: "SINCE (UTC)", cell: func(a allowedJSON) string { return a.Since.clock(now) }},
-		{title: "BY", cell: func(a allowedJSON) string { return by(a.By) }},
+		{title: "SINCE (UTC)", cell: func(a allowedJSON) string { return a.Since.format(now) }},
+		{title: "BY", cell: func(a allowedJSON) string { return formatActor(a.By) }},
 	})
 }
 
-// allowlistExceptions names the listed keys that cannot log in, and the other keys that can.
+// allowlistExceptions returns a warning for each listed key that cannot log in, and for each unlisted key that can.
 func allowlistExceptions(s *fsm.State, listed []allowedJSON) (lines []string) {
 	if s.Settings().Get(setting.Allowlist) == 0 {
-		return []string{allowlistOff}
+		return []string{allowlistOffHint}
 	}
 	for _, a := range listed {
 		if _, banned := s.Barred("", ban.Out, a.Identity); banned {

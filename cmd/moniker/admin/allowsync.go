@@ -15,20 +15,20 @@ import (
 	"moniker/sshfront/pubkey"
 )
 
-// syncedJSON is the answer to `allow sync`.
-type syncedJSON struct {
+// allowSyncJSON is the output of `allow sync`.
+type allowSyncJSON struct {
 	Changes   []changeJSON `json:"changes"`
 	Unchanged int          `json:"unchanged"`
 	DryRun    bool         `json:"dry_run"`
 }
 
-func (c *call) syncCommand(l keyList) *cobra.Command {
+func (c *call) allowSyncCommand(l keyList) *cobra.Command {
 	var dry bool
-	cmd := granting(takes(Keys, cli.Command("sync FILE", "make the list equal to a file of keys", func(cmd *cobra.Command, args []string) error {
-		if err := c.checkWholeList(cmd, args); err != nil {
+	cmd := markGrantsAccess(withOperand(Keys, cli.Command("sync FILE", "make the list equal to a file of keys", func(cmd *cobra.Command, args []string) error {
+		if err := c.requireStdinOperand(cmd, args); err != nil {
 			return err
 		}
-		return c.allowSync(cmd, l, args, dry)
+		return c.runAllowSync(cmd, l, args, dry)
 	})))
 	cmd.Long = "Make the allowlist equal to a file, and show the difference: moniker admin allow sync < authorized_keys\n\n" +
 		"The file has keys in any form that `allow add` takes. Their comments become the notes. Nothing is\n" +
@@ -38,22 +38,22 @@ func (c *call) syncCommand(l keyList) *cobra.Command {
 	return cmd
 }
 
-func (c *call) allowSync(cmd *cobra.Command, l keyList, args []string, dry bool) error {
+func (c *call) runAllowSync(cmd *cobra.Command, l keyList, args []string, dry bool) error {
 	ctx := cmd.Context()
 	if c.stale && !dry {
-		return c.changeBlind(ctx) // it refuses --stale
+		return c.beginChangeWithoutState(ctx) // returns the error that rejects --stale
 	}
-	keys, err := c.keys(cmd, args)
+	keys, err := c.parseKeyOperand(cmd, args)
 	if err != nil {
 		return err
 	}
-	var answer syncedJSON
+	var answer allowSyncJSON
 	var warnings []string
 	var refused error
-	if err := c.read(ctx, func(s *fsm.State) {
-		answer, warnings = planSync(s, l, keys)
-		refused = l.fits(s, answer.Changes)
-		if answer.Unchanged+len(answer.Changes) == count(answer.Changes, removed) {
+	if err := c.readState(ctx, func(s *fsm.State) {
+		answer, warnings = planAllowSync(s, l, keys)
+		refused = l.checkLimit(s, answer.Changes)
+		if answer.Unchanged+len(answer.Changes) == countChanges(answer.Changes, changeRemoved) {
 			refused = cli.Failf("Nothing was changed.", "every key of the file was removed from its person, and cannot log in.")
 		}
 	}); err != nil || refused != nil {
@@ -61,29 +61,29 @@ func (c *call) allowSync(cmd *cobra.Command, l keyList, args []string, dry bool)
 	}
 	answer.DryRun = dry
 	if !dry && len(answer.Changes) > 0 {
-		c.act.input = answer.summary() + ":"
+		c.audit.input = answer.summary() + ":"
 		for _, ch := range answer.Changes {
-			c.act.input += " " + map[string]string{removed: "-", added: "+", changed: "~"}[ch.Change] + short(ch.Key)
-			if len(c.act.input) > audit.MaxCommand {
+			c.audit.input += " " + map[string]string{changeRemoved: "-", changeAdded: "+", changeUpdated: "~"}[ch.Change] + shortKey(ch.Key)
+			if len(c.audit.input) > audit.MaxCommand {
 				break
 			}
 		}
-		if err := c.changeBlind(ctx); err != nil {
+		if err := c.beginChangeWithoutState(ctx); err != nil {
 			return err
 		}
-		answer.Changes, err = c.apply(ctx, l, answer.Changes)
+		answer.Changes, err = c.applyListChanges(ctx, l, answer.Changes)
 	}
 	if err != nil && len(answer.Changes) == 0 {
 		return err
 	}
-	c.warn(warnings)
+	c.printWarnings(warnings)
 	c.warnIfAllowlistOff()
-	return cmp.Or(err, c.showSynced(answer))
+	return cmp.Or(err, c.showAllowSyncResult(answer))
 }
 
-// planSync returns how the allowlist differs from keys, the removals first, and a warning for each
-// key that logs in otherwise than the file suggests.
-func planSync(s *fsm.State, l keyList, keys []pubkey.Key) (plan syncedJSON, warnings []string) {
+// planAllowSync returns the changes that make the allowlist equal to keys, with removals first. It also returns a
+// warning for each key whose ability to log in will differ from what the file suggests.
+func planAllowSync(s *fsm.State, l keyList, keys []pubkey.Key) (plan allowSyncJSON, warnings []string) {
 	var entries []id.Identity // in the order of the file
 	wanted, inFile := map[id.Identity]pubkey.Key{}, map[id.Fingerprint]bool{}
 	for _, k := range keys {
@@ -91,14 +91,14 @@ func planSync(s *fsm.State, l keyList, keys []pubkey.Key) (plan syncedJSON, warn
 		inFile[k.Print] = true
 		who, admitted := s.Keys().Who(k.Print)
 		if !admitted {
-			warnings = append(warnings, fmt.Sprintf("%s is in the file, but was removed from %s and cannot log in.", k.Print, nameOf(s, who)))
-			if _, listed := l.note(s, who); !listed || who != k.Print.Own() { // a first key still names the entry of its person
+			warnings = append(warnings, fmt.Sprintf("%s is in the file, but was removed from %s and cannot log in.", k.Print, userLabel(s, who)))
+			if _, listed := l.note(s, who); !listed || who != k.Print.Own() { // a user's first key identifies the user's entry even after it is removed
 				continue
 			}
 		}
-		entry := l.entryOf(s, k.Print)
-		first, again := wanted[entry]
-		if !again {
+		entry := l.entryForKey(s, k.Print)
+		first, duplicate := wanted[entry]
+		if !duplicate {
 			entries, first = append(entries, entry), k
 		}
 		first.Comment = cmp.Or(first.Comment, k.Comment)
@@ -109,34 +109,34 @@ func planSync(s *fsm.State, l keyList, keys []pubkey.Key) (plan syncedJSON, warn
 		if _, stays := wanted[a.Who]; stays {
 			continue
 		}
-		ch := l.newChange(s, removed, a.Who.First(), a.Who, a.Note)
+		ch := l.newChange(s, changeRemoved, a.Who.First(), a.Who, a.Note)
 		plan.Changes = append(plan.Changes, ch)
 		warnings = append(warnings, teamWarning(s, ch.Identity)...)
 		if s.IsOperator(ch.Identity) && !slices.ContainsFunc(s.Keys().Of(ch.Identity), func(k keyring.Key) bool { return inFile[k.Print] }) {
-			warnings = append(warnings, fmt.Sprintf("%s is not in the file, but is an operator and can log in.", nameOf(s, ch.Identity)))
+			warnings = append(warnings, fmt.Sprintf("%s is not in the file, but is an operator and can log in.", userLabel(s, ch.Identity)))
 		}
 	}
 	for _, entry := range entries {
 		was, _ := l.note(s, entry)
-		ch := l.put(s, wanted[entry].Print, cmp.Or(cutTo(wanted[entry].Comment, fsm.MaxNote), was))
-		if ch.Change == unchanged {
+		ch := l.planUpsert(s, wanted[entry].Print, cmp.Or(truncateBytes(wanted[entry].Comment, fsm.MaxNote), was))
+		if ch.Change == changeNone {
 			plan.Unchanged++
 		} else {
 			plan.Changes = append(plan.Changes, ch)
 		}
-		for _, key := range alsoAdmitted(s, ch.Identity, inFile) {
-			warnings = append(warnings, fmt.Sprintf("%s is not in the file, but can log in as a key of %s.", key, nameOf(s, ch.Identity)))
+		for _, key := range implicitlyAllowedKeys(s, ch.Identity, inFile) {
+			warnings = append(warnings, fmt.Sprintf("%s is not in the file, but can log in as a key of %s.", key, userLabel(s, ch.Identity)))
 		}
 	}
 	slices.Sort(warnings)
 	return plan, slices.Compact(warnings)
 }
 
-func (j syncedJSON) summary() string {
-	return fmt.Sprintf("%d added, %d removed, %d changed, %d unchanged", count(j.Changes, added), count(j.Changes, removed), count(j.Changes, changed), j.Unchanged)
+func (j allowSyncJSON) summary() string {
+	return fmt.Sprintf("%d added, %d removed, %d changed, %d unchanged", countChanges(j.Changes, changeAdded), countChanges(j.Changes, changeRemoved), countChanges(j.Changes, changeUpdated), j.Unchanged)
 }
 
-func (c *call) showSynced(j syncedJSON) error {
+func (c *call) showAllowSyncResult(j allowSyncJSON) error {
 	if c.json {
 		return c.showJSON(j)
 	}

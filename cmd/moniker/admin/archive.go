@@ -25,41 +25,41 @@ type Repairer interface {
 	Import(ctx context.Context, has archival.Coverage, read func(put func(archival.Batch) error) error) error
 }
 
-// repairJSON is the answer to the commands of `archive`.
+// repairJSON is the output of the `archive` commands.
 type repairJSON struct {
 	Node     string       `json:"node"`
-	Damage   text         `json:"damage"`   // that check has found; null if none
-	Filled   []rangeJSON  `json:"filled"`   // by fill
-	Accepted []rangeJSON  `json:"accepted"` // by accept-loss
-	Archive  *archiveJSON `json:"archive"`  // afterwards
+	Damage   nullString   `json:"damage"`   // damage found by `archive check`; null if none
+	Filled   []rangeJSON  `json:"filled"`   // ranges filled by `archive fill`
+	Accepted []rangeJSON  `json:"accepted"` // ranges accepted as lost by `archive accept-loss`
+	Archive  *archiveJSON `json:"archive"`  // state of the archive after the command
 }
 
-// repair is the result of a command of `archive`.
-type repair struct {
+// repairResult is the result of an `archive` command.
+type repairResult struct {
 	summary          string
 	damage           string
 	filled, accepted archival.Ranges
 }
 
 func (c *call) archiveCommand() *cobra.Command {
-	check := queryCommand("check", "read the whole archive of this node, and repair damage", c.archiveCheck)
+	check := queryCommand("check", "read the whole archive of this node, and repair damage", c.runArchiveCheck)
 	check.Long = "Read the whole archive of this node, and repair what is damaged. The node serves meanwhile.\n" +
 		"It also does this by itself, after its start and once a day.\n\n" +
 		"The exit status is 6 if the archive lacks messages afterwards."
-	check.Annotations[slow] = "yes"
-	accept := c.asking(cli.Command("accept-loss", "give up the messages that no member has", c.acceptLoss))
+	check.Annotations[annotationShowsProgress] = "yes"
+	accept := c.withYesFlag(cli.Command("accept-loss", "give up the messages that no member has", c.runArchiveAcceptLoss))
 	accept.Long = "Give up the messages that no member has, so that users see the older ones again. Text that was\n" +
 		"deleted or erased in the lost time may return. The command shows that time and asks. Without a\n" +
 		"terminal it needs --yes.\n\nFirst try a backup: moniker admin archive fill --from FILE"
-	return cli.Group("archive", "check the archive of messages, and close its gaps", check, c.fillCommand(), accept)
+	return cli.Group("archive", "check the archive of messages, and close its gaps", check, c.archiveFillCommand(), accept)
 }
 
-func (c *call) archiveCheck(cmd *cobra.Command, _ []string) error {
+func (c *call) runArchiveCheck(cmd *cobra.Command, _ []string) error {
 	ctx := cmd.Context()
-	if err := c.permitted(); err != nil {
+	if err := c.authorize(); err != nil {
 		return err
 	}
-	if err := c.needArchive(ctx); err != nil {
+	if err := c.requireArchive(ctx); err != nil {
 		return err
 	}
 	began := time.Now()
@@ -67,131 +67,133 @@ func (c *call) archiveCheck(cmd *cobra.Command, _ []string) error {
 	found, err := c.config.Repairer.Check(ctx)
 	stop()
 	if err != nil {
-		return c.unlessStopping(cli.Failf(seeArchives, "the archive of %s was not checked to its end: %s.", c.config.Self, err))
+		return c.preferShutdownError(cli.Failf(archiveStatusHint, "the archive of %s was not checked to its end: %s.", c.config.Self, err))
 	}
-	done := repair{summary: "The check has found no new damage in the archive of " + c.config.Self + ".\n", damage: found}
+	done := repairResult{summary: "The check has found no new damage in the archive of " + c.config.Self + ".\n", damage: found}
 	if found != "" {
 		done.summary = fmt.Sprintf("The check has found damage in the archive of %s, and removed it: %s.\n", c.config.Self, safe.Line(found))
 	}
-	after := c.settledArchive(ctx, patience)
-	if err := c.showRepair(ctx, done, after); err != nil || after.Complete() {
+	after := c.awaitArchiveBackfill(ctx, callTimeout)
+	if err := c.showRepairResult(ctx, done, after); err != nil || after.Complete() {
 		return err
 	}
-	return &cli.Error{Exit: cli.Degraded, What: "the archive of " + c.config.Self + " " + archivetext.Condition(after) + "."}
+	return &cli.Error{Exit: cli.Degraded, What: "the archive of " + c.config.Self + " " + archivetext.DescribeProblem(after) + "."}
 }
 
-func (c *call) acceptLoss(cmd *cobra.Command, _ []string) error {
+func (c *call) runArchiveAcceptLoss(cmd *cobra.Command, _ []string) error {
 	ctx := cmd.Context()
-	if err := c.mayRepair(ctx); err != nil {
+	if err := c.checkCanRepair(ctx); err != nil {
 		return err
 	}
-	own := c.settledArchive(ctx, patience)
+	own := c.awaitArchiveBackfill(ctx, callTimeout)
 	lost := own.Unfillable
 	if len(lost) > 0 {
-		c.act.command += " (" + archivetext.Entries(lost) + ")"
+		c.audit.command += " (" + archivetext.FormatEntries(lost) + ")"
 	}
-	if err := c.beginAct(ctx); err != nil {
+	if err := c.beginAudit(ctx); err != nil {
 		return err
 	}
 	switch {
 	case own.Complete():
-		return c.showRepair(ctx, repair{summary: "There is no loss to accept.\n"}, own)
+		return c.showRepairResult(ctx, repairResult{summary: "There is no loss to accept.\n"}, own)
 	case len(lost) == 0:
-		return c.mayStillBeFilled(own)
+		return c.stillFillableError(own)
 	}
-	when := c.when(ctx, lost)
-	if err := c.confirmErasure(ctx, lossWarning(own, when), "accept"); err != nil {
+	when := c.describeTimeRanges(ctx, lost)
+	if err := c.confirmIrreversible(ctx, lossWarning(own, when), "accept"); err != nil {
 		return err
 	}
 	err := c.config.Repairer.AcceptLoss(ctx, lost)
 	if errors.Is(err, archival.ErrIncomplete) {
-		return c.mayStillBeFilled(c.ownArchive(ctx))
+		return c.stillFillableError(c.localArchiveReport(ctx))
 	} else if err != nil {
-		return cli.Failf(seeArchives, "the loss was not accepted: %s.", err)
+		return cli.Failf(archiveStatusHint, "the loss was not accepted: %s.", err)
 	}
-	done := repair{summary: "The loss of messages " + when + " is accepted. The other nodes follow.\n", accepted: lost}
-	return c.showRepair(ctx, done, c.settledArchive(ctx, patience))
+	done := repairResult{summary: "The loss of messages " + when + " is accepted. The other nodes follow.\n", accepted: lost}
+	return c.showRepairResult(ctx, done, c.awaitArchiveBackfill(ctx, callTimeout))
 }
 
-const settleAfterRemoval = 30 * time.Second
+const backfillTimeoutAfterRemoval = 30 * time.Second
 
-// acceptLossOf accepts the loss of the entries that only a removed node had. It says how to continue if this node cannot do
-// that, because it is the removed one or because the members still compare what they have.
-func (c *call) acceptLossOf(ctx context.Context, entries archival.Ranges) {
+// acceptLossAfterRemoval accepts the loss of the entries that only a removed node had. This is not possible if this
+// node is the removed one, or if the members are still comparing their archives. In that case it prints instructions
+// for the operator.
+func (c *call) acceptLossAfterRemoval(ctx context.Context, entries archival.Ranges) {
 	if c.config.Repairer == nil {
 		return
 	}
-	lacked := entries.Within(c.settledArchive(ctx, settleAfterRemoval).Unfillable)
+	lacked := entries.Within(c.awaitArchiveBackfill(ctx, backfillTimeoutAfterRemoval).Unfillable)
 	if len(lacked) == 0 || c.config.Repairer.AcceptLoss(ctx, lacked) != nil {
-		fmt.Fprintf(c.Stderr, "What only that node had stays a gap for now: see moniker admin status on a member.\n%s\n", archivetext.WaysOut)
+		fmt.Fprintf(c.Stderr, "What only that node had stays a gap for now: see moniker admin status on a member.\n%s\n", archivetext.MissingMessagesHint)
 		return
 	}
-	io.WriteString(c.Stderr, c.missingLines(ctx, c.ownArchive(ctx)))
+	io.WriteString(c.Stderr, c.missingMessageLines(ctx, c.localArchiveReport(ctx)))
 }
 
-// lossWarning says what it costs to give up the unfillable part of an archive.
+// lossWarning describes the consequences of accepting the loss of an archive's unfillable ranges.
 func lossWarning(a cluster.ArchiveReport, when string) string {
 	warning := "this gives up the messages " + when + " that no member has."
 	if len(a.Unfillable.Within(a.Gaps)) > 0 {
 		warning += " Older text that was deleted or erased in that time may return."
 	}
-	return warning + " " + deletesDamagedFiles
+	return warning + " " + damagedFilesWarning
 }
 
-const deletesDamagedFiles = "The nodes delete the files that they have set aside (archive.db-damaged-*)."
+const damagedFilesWarning = "The nodes delete the files that they have set aside (archive.db-damaged-*)."
 
-func (c *call) mayStillBeFilled(own cluster.ArchiveReport) error {
-	do := "Nothing was changed. " + seeArchives
+func (c *call) stillFillableError(own cluster.ArchiveReport) error {
+	do := "Nothing was changed. " + archiveStatusHint
 	if own.Waits != "" {
 		do = "Nothing was changed. It waits: " + safe.Line(own.Waits) + "."
 	}
 	return cli.Failf(do, "a member may still have what the archive of %s lacks.", c.config.Self)
 }
 
-// needArchive returns an error if this node has no archive.
-func (c *call) needArchive(ctx context.Context) error {
-	if c.config.Repairer == nil || !c.ownArchive(ctx).Kept {
+// requireArchive returns an error if this node has no archive.
+func (c *call) requireArchive(ctx context.Context) error {
+	if c.config.Repairer == nil || !c.localArchiveReport(ctx).Kept {
 		return cli.Failf("There is none below feature level 3, and before a node has caught up: moniker admin status", "%s has no archive.", c.config.Self)
 	}
 	return nil
 }
 
-// mayRepair returns an error unless the caller can change this node's archive. It records the act only if there is
-// no archive, because the command adds its details to the record otherwise.
-func (c *call) mayRepair(ctx context.Context) error {
-	if err := c.mayChange(ctx); err != nil {
+// checkCanRepair returns an error unless the caller can change this node's archive. If the node has no archive, it
+// records the failed command in the audit log. Otherwise the command begins the audit entry itself, after adding its
+// details.
+func (c *call) checkCanRepair(ctx context.Context) error {
+	if err := c.checkCanChange(ctx); err != nil {
 		return err
 	}
-	if err := c.needArchive(ctx); err != nil {
-		return cmp.Or(c.beginAct(ctx), err)
+	if err := c.requireArchive(ctx); err != nil {
+		return cmp.Or(c.beginAudit(ctx), err)
 	}
 	return nil
 }
 
-// settledArchive returns the report of this node's archive, when the node has asked the other members for what it
-// lacks, or after a limit.
-func (c *call) settledArchive(ctx context.Context, limit time.Duration) cluster.ArchiveReport {
-	waiting, cancel := context.WithTimeout(ctx, limit)
+// awaitArchiveBackfill waits until this node has finished asking the other members for missing messages, or until the
+// timeout. It returns the latest report on this node's archive.
+func (c *call) awaitArchiveBackfill(ctx context.Context, timeout time.Duration) cluster.ArchiveReport {
+	waiting, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for {
-		own := c.ownArchive(ctx)
+		own := c.localArchiveReport(ctx)
 		if !own.Seeking() {
 			return own
 		}
 		select {
-		case <-time.After(retryEvery):
+		case <-time.After(retryInterval):
 		case <-waiting.Done():
 			return own
 		}
 	}
 }
 
-// showRepair prints what a command has done, and what the archive still lacks.
-func (c *call) showRepair(ctx context.Context, done repair, after cluster.ArchiveReport) error {
+// showRepairResult prints what a command has done, and what the archive still lacks.
+func (c *call) showRepairResult(ctx context.Context, done repairResult, after cluster.ArchiveReport) error {
 	if c.json {
-		return c.showJSON(repairJSON{c.config.Self, text(done.damage), rangesAsJSON(done.filled), rangesAsJSON(done.accepted), archiveAsJSON(after)})
+		return c.showJSON(repairJSON{c.config.Self, nullString(done.damage), rangesToJSON(done.filled), rangesToJSON(done.accepted), archiveToJSON(after)})
 	}
-	rest := c.missingLines(ctx, after)
+	rest := c.missingMessageLines(ctx, after)
 	if rest == "" {
 		rest = "The archive of " + c.config.Self + " is complete.\n"
 	}

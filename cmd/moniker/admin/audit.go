@@ -18,22 +18,22 @@ import (
 	"moniker/sshfront/pubkey"
 )
 
-// actJSON is an act of an operator.
-type actJSON struct {
-	Time    stamp   `json:"time"`
-	By      text    `json:"by"`      // the operator; null for a local user, and for a node that joined by the secret
-	ByNick  text    `json:"by_nick"` // the operator's name at that time
-	UID     *uint32 `json:"uid"`     // of the local user; null for an operator with a key
-	User    text    `json:"user"`    // the name of the local user
-	Address text    `json:"address"` // from which the operator came; null for a local user
-	Node    string  `json:"node"`    // that ran the command
-	Command string  `json:"command"`
-	Exit    *byte   `json:"exit_status"` // null: the command runs, or its node died meanwhile
-	Error   text    `json:"error"`
+// auditEntryJSON is an entry of the audit log.
+type auditEntryJSON struct {
+	Time    timestamp  `json:"time"`
+	By      nullString `json:"by"`      // the operator; null for a local user or a node that joined with the shared secret
+	ByNick  nullString `json:"by_nick"` // the operator's nickname at the time of the command
+	UID     *uint32    `json:"uid"`     // UID of the local user; null for an operator with a key
+	User    nullString `json:"user"`    // the name of the local user
+	Address nullString `json:"address"` // the operator's remote address; null for a local user
+	Node    string     `json:"node"`    // node that ran the command
+	Command string     `json:"command"`
+	Exit    *byte      `json:"exit_status"` // null if the command is still running or its node died
+	Error   nullString `json:"error"`
 }
 
 func (c *call) auditCommand() *cobra.Command {
-	var f actFilter
+	var f auditFilter
 	cmd := queryCommand("audit", "list the commands that changed something, and who gave them", func(cmd *cobra.Command, _ []string) error {
 		if f.last < 0 {
 			return cli.UsageErrorf(cmd, "--last cannot be negative.")
@@ -42,14 +42,14 @@ func (c *call) auditCommand() *cobra.Command {
 			return cli.UsageErrorf(cmd, "--by takes a name or a key, and no file.")
 		}
 		f.by = strings.TrimSpace(f.by)
-		if pubkey.Resembles(f.by) && (len(strings.Fields(f.by)) > 1 || !strings.HasPrefix(f.by, "SHA256:")) { // more than a fingerprint
-			key, err := c.key(cmd, []string{f.by})
+		if pubkey.Resembles(f.by) && (len(strings.Fields(f.by)) > 1 || !strings.HasPrefix(f.by, "SHA256:")) { // a key in some form other than a bare fingerprint
+			key, err := c.parseSingleKeyOperand(cmd, []string{f.by})
 			if err != nil {
 				return err
 			}
 			f.by = string(key.Print)
 		}
-		return c.auditList(cmd, f)
+		return c.runAudit(cmd, f)
 	})
 	cmd.Long = "List the commands by which operators changed something, newest last: who gave them, from\n" +
 		"which address or through the node's socket, and their results. A command without a result\n" +
@@ -62,21 +62,21 @@ func (c *call) auditCommand() *cobra.Command {
 	return cmd
 }
 
-// actFilter says which acts to list.
-type actFilter struct {
-	last  int    // 0: all
-	by    string // empty: of all operators
-	since string // as it was typed; empty: of any age
+// auditFilter selects the audit entries to list.
+type auditFilter struct {
+	last  int    // number of newest entries to list; 0 lists all
+	by    string // value of --by; empty matches all operators
+	since string // unparsed value of --since; empty matches any time
 }
 
-func (c *call) auditList(cmd *cobra.Command, f actFilter) error {
-	var acts []audit.Act
-	var now stamp
+func (c *call) runAudit(cmd *cobra.Command, f auditFilter) error {
+	var entries []audit.Act
+	var now timestamp
 	var level uint64
-	err := c.read(cmd.Context(), func(s *fsm.State) {
-		now, level = stamp(s.Clock()), s.Level()
-		by := f.operator(s)
-		acts = slices.DeleteFunc(slices.Clone(s.Acts().Acts()), func(a audit.Act) bool { return !by(a) })
+	err := c.readState(cmd.Context(), func(s *fsm.State) {
+		now, level = timestamp(s.Clock()), s.Level()
+		by := f.operatorMatcher(s)
+		entries = slices.DeleteFunc(slices.Clone(s.Acts().Acts()), func(a audit.Act) bool { return !by(a) })
 	})
 	switch {
 	case err != nil:
@@ -88,40 +88,40 @@ func (c *call) auditList(cmd *cobra.Command, f actFilter) error {
 	if c.Width > 0 && !c.json {
 		notes = c.Stderr
 	}
-	since, _, err := timeFlags(withMinutes(notes, f.since), "", now)
+	since, _, err := parseTimeFlags(disambiguateMinutes(notes, f.since), "", now)
 	if err != nil {
 		return err
 	}
-	all := []actJSON{}
-	for _, a := range acts {
+	all := []auditEntryJSON{}
+	for _, a := range entries {
 		if a.Wall >= since {
-			all = append(all, copyAct(a))
+			all = append(all, auditEntryToJSON(a))
 		}
 	}
 	if f.last > 0 {
 		all = all[max(0, len(all)-f.last):]
 	}
-	return showList(c, all, []column[actJSON]{
-		{title: "TIME (UTC)", cell: func(a actJSON) string { return a.Time.clock(now) }},
-		{title: "BY", cell: actJSON.name},
-		{title: "FROM", cell: actJSON.from},
-		{title: "NODE", cell: func(a actJSON) string { return a.Node }},
-		{title: "RESULT", cell: actJSON.result},
-		{title: "COMMAND", cut: true, cell: func(a actJSON) string { return a.Command }},
-		{title: "ERROR", cut: true, cell: func(a actJSON) string { return a.Error.orDash() }},
-		{title: "KEY", cell: actJSON.key},
+	return showList(c, all, []column[auditEntryJSON]{
+		{title: "TIME (UTC)", cell: func(a auditEntryJSON) string { return a.Time.format(now) }},
+		{title: "BY", cell: auditEntryJSON.actorName},
+		{title: "FROM", cell: auditEntryJSON.origin},
+		{title: "NODE", cell: func(a auditEntryJSON) string { return a.Node }},
+		{title: "RESULT", cell: auditEntryJSON.result},
+		{title: "COMMAND", cut: true, cell: func(a auditEntryJSON) string { return a.Command }},
+		{title: "ERROR", cut: true, cell: func(a auditEntryJSON) string { return a.Error.orDash() }},
+		{title: "KEY", cell: auditEntryJSON.actorKey},
 	})
 }
 
-// operator returns a function that reports whether an act is by the operator in the filter.
-// It accepts what the table shows. A name means its owner, and everyone who had it when
-// they gave a command.
-func (f actFilter) operator(s *fsm.State) func(audit.Act) bool {
+// operatorMatcher returns a predicate that reports whether an audit entry matches --by. The flag accepts the names
+// and keys as the audit table prints them. A nickname matches its latest owner, and also any operator who had that
+// nickname when running the command.
+func (f auditFilter) operatorMatcher(s *fsm.State) func(audit.Act) bool {
 	if f.by == "" {
 		return func(audit.Act) bool { return true }
 	}
 	if name, err := nick.Parse(f.by); err == nil {
-		owner := lookUp(s, name).last
+		owner := lookupNick(s, name).lastOwner
 		return func(a audit.Act) bool {
 			if a.Who == "" {
 				return a.Name == f.by
@@ -133,22 +133,22 @@ func (f actFilter) operator(s *fsm.State) func(audit.Act) bool {
 	who, _ := s.Keys().Who(id.Fingerprint(f.by))
 	return func(a audit.Act) bool {
 		if a.Who == "" {
-			return a.Name == f.by || localUser(a.UID) == f.by
+			return a.Name == f.by || formatUID(a.UID) == f.by
 		}
 		return a.Who == who || strings.HasPrefix(string(a.Who), f.by)
 	}
 }
 
-func copyAct(a audit.Act) actJSON {
-	j := actJSON{
-		Time: stamp(a.Wall), By: text(a.Who), ByNick: text(a.Name), Address: text(a.Address), Node: a.Node, Command: a.Command, Error: text(a.Error),
+func auditEntryToJSON(a audit.Act) auditEntryJSON {
+	j := auditEntryJSON{
+		Time: timestamp(a.Wall), By: nullString(a.Who), ByNick: nullString(a.Name), Address: nullString(a.Address), Node: a.Node, Command: a.Command, Error: nullString(a.Error),
 	}
 	switch {
-	case a.Who == "" && a.Address != "": // audit.BySecret
-		j.User, j.ByNick = text(a.Name), ""
+	case a.Who == "" && a.Address != "": // a node joined with the shared secret; see audit.BySecret
+		j.User, j.ByNick = nullString(a.Name), ""
 	case a.Who == "":
 		j.UID = &a.UID
-		j.User = text(a.Name)
+		j.User = nullString(a.Name)
 		j.ByNick = ""
 	}
 	if a.Ended {
@@ -157,17 +157,19 @@ func copyAct(a audit.Act) actJSON {
 	return j
 }
 
-func (a actJSON) name() string { return cmp.Or(string(a.ByNick), string(a.User), a.key()) }
-
-func (a actJSON) key() string {
-	if a.UID != nil {
-		return localUser(*a.UID)
-	}
-	return cmp.Or(short(string(a.By)), "-")
+func (a auditEntryJSON) actorName() string {
+	return cmp.Or(string(a.ByNick), string(a.User), a.actorKey())
 }
 
-func (a actJSON) from() string {
-	if name, _, _ := strings.Cut(a.Command, " "); name == "restore" || name == "recover" { // no node ran
+func (a auditEntryJSON) actorKey() string {
+	if a.UID != nil {
+		return formatUID(*a.UID)
+	}
+	return cmp.Or(shortKey(string(a.By)), "-")
+}
+
+func (a auditEntryJSON) origin() string {
+	if name, _, _ := strings.Cut(a.Command, " "); name == "restore" || name == "recover" { // these commands run offline, on the data directory
 		return "folder"
 	}
 	if a.UID != nil {
@@ -176,7 +178,7 @@ func (a actJSON) from() string {
 	return a.Address.orDash()
 }
 
-func (a actJSON) result() string {
+func (a auditEntryJSON) result() string {
 	switch {
 	case a.Exit == nil:
 		return "no result"
@@ -188,5 +190,5 @@ func (a actJSON) result() string {
 	return "failed"
 }
 
-// localUser describes a user of a node's machine.
-func localUser(uid uint32) string { return "uid:" + strconv.FormatUint(uint64(uid), 10) }
+// formatUID formats the UID of an OS user as "uid:NUMBER".
+func formatUID(uid uint32) string { return "uid:" + strconv.FormatUint(uint64(uid), 10) }

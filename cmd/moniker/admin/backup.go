@@ -19,8 +19,9 @@ import (
 	"moniker/sshfront/safe"
 )
 
-// The program adds the option Confirm to a backup. The node then reads standard input after the last byte, and
-// the backup counts only if that is Saved. Anything else is the reason why the file is not on the disk.
+// Confirm is a hidden flag that the local client adds to the backup command. It makes the node read an
+// acknowledgement from standard input after sending the backup. The backup succeeds only if the acknowledgement is
+// Saved. Any other text is the reason why the client could not save the file.
 const (
 	Confirm = "--confirm-saved"
 	Saved   = "saved"
@@ -30,10 +31,10 @@ func (c *call) backupCommand() *cobra.Command {
 	var to string
 	var confirm, stateOnly bool
 	cmd := queryCommand("backup", "write a backup of the cluster to a file or to standard output", func(cmd *cobra.Command, _ []string) error {
-		if to != "" && to != "-" { // the program has taken the option out
-			return &cli.Error{Exit: cli.Usage, What: "a node opens no files, so --to does not work over SSH.", Do: overSSH}
+		if to != "" && to != "-" { // the local client strips this flag, so the call came over SSH
+			return &cli.Error{Exit: cli.Usage, What: "a node opens no files, so --to does not work over SSH.", Do: sshBackupHint}
 		}
-		return c.backup(cmd, confirm, stateOnly)
+		return c.runBackup(cmd, confirm, stateOnly)
 	})
 	cmd.Long = "Write a backup of the cluster: moniker admin backup --to FILE\n" +
 		"Over SSH it goes to standard output: ssh HOST admin backup > FILE\n\n" +
@@ -42,7 +43,7 @@ func (c *call) backupCommand() *cobra.Command {
 		"The file is whole if the exit status is 0.\n\n" +
 		"For backups on a schedule: moniker serve --backup-dir DIR\n" +
 		"To check a file, or to make a new cluster from it: moniker restore"
-	cmd.Annotations[file] = "yes"
+	cmd.Annotations[annotationFileOutput] = "yes"
 	cmd.Flags().StringVar(&to, "to", "", "file to write, with mode 0600; it is replaced only by a whole backup; not over SSH")
 	cmd.Flags().BoolVar(&stateOnly, "without-archive", false, "leave out all but the newest messages of each room; for a node whose archive is incomplete or fails")
 	cmd.Flags().BoolVar(&confirm, Confirm[2:], false, "")
@@ -51,23 +52,23 @@ func (c *call) backupCommand() *cobra.Command {
 		if len(args) == 0 && (c.output == "table" || c.output == "json") {
 			return nil
 		}
-		return &cli.Error{Exit: cli.Usage, What: "backup takes no file name as an argument or after -o.", Do: c.toFile()}
+		return &cli.Error{Exit: cli.Usage, What: "backup takes no file name as an argument or after -o.", Do: c.backupToFileHint()}
 	}
 	return cmd
 }
 
-func (c *call) backup(cmd *cobra.Command, confirm, stateOnly bool) error {
+func (c *call) runBackup(cmd *cobra.Command, confirm, stateOnly bool) error {
 	switch {
 	case c.Width > 0:
-		return notForTerminal(c.toFile())
+		return terminalOutputError(c.backupToFileHint())
 	case c.json:
 		return &cli.Error{Exit: cli.Usage, What: "a backup is not JSON.", Do: "Leave -o json out."}
 	}
 	var cluster string
-	if err := c.read(cmd.Context(), func(s *fsm.State) { cluster = s.Cluster() }); err != nil {
+	if err := c.readState(cmd.Context(), func(s *fsm.State) { cluster = s.Cluster() }); err != nil {
 		return err
 	}
-	if c.stale && !c.caughtUp() {
+	if c.stale && !c.hasCaughtUp() {
 		return cli.Failf("Start the missing nodes, or use a node that was not restarted.\nIf the others are lost for good, this keeps all entries: moniker recover --help",
 			"%s has not caught up since its start, so a backup would lack entries that it has on its disk.", c.config.Self)
 	}
@@ -79,11 +80,11 @@ func (c *call) backup(cmd *cobra.Command, confirm, stateOnly bool) error {
 			return err
 		}
 	}
-	// It changes nothing, but it hands out secrets, so the record has it. Without a majority only
-	// the log does.
+	// A backup changes nothing, but it is audited because it exposes secrets. With --stale it must work without a
+	// quorum, so only the local log line is guaranteed.
 	if c.stale {
-		c.act.begun = true
-	} else if err := c.beginAct(cmd.Context()); err != nil {
+		c.audit.begun = true
+	} else if err := c.beginAudit(cmd.Context()); err != nil {
 		return err
 	}
 	err := c.sendBackup(cmd.Context(), confirm, stateOnly)
@@ -91,7 +92,7 @@ func (c *call) backup(cmd *cobra.Command, confirm, stateOnly bool) error {
 		c.config.BackupEnded(err == nil)
 	}
 	if err == nil && !stateOnly {
-		c.noteMissing(cmd.Context(), "backup")
+		c.warnIfMessagesMissing(cmd.Context(), "backup")
 	}
 	return err
 }
@@ -100,8 +101,8 @@ func (c *call) sendBackup(ctx context.Context, confirm, stateOnly bool) error {
 	fmt.Fprintln(c.Stderr, backup.Notice)
 	out := &stdio.CheckedWriter{Writer: c.Stdout}
 	stop := func() {}
-	if !confirm { // else the program shows it
-		stop = cli.ProgressContext(ctx, c.Stderr, func() string { return archivetext.Size(out.Count()) + " written" })
+	if !confirm { // otherwise the local client shows the progress
+		stop = cli.ProgressContext(ctx, c.Stderr, func() string { return archivetext.FormatSize(out.Count()) + " written" })
 	}
 	var err error
 	if stateOnly || c.config.BackupAll == nil {
@@ -110,15 +111,15 @@ func (c *call) sendBackup(ctx context.Context, confirm, stateOnly bool) error {
 		err = c.config.BackupAll(ctx, out)
 	}
 	stop()
-	if errors.Is(err, archival.ErrIncomplete) || errors.Is(err, archival.ErrDamaged) { // a damaged one is filled next
-		return cli.Failf(c.otherArchive(ctx)+"\nTo save all but the older messages: --without-archive",
+	if errors.Is(err, archival.ErrIncomplete) || errors.Is(err, archival.ErrDamaged) { // a damaged archive is about to be backfilled
+		return cli.Failf(c.completeArchiveHint(ctx)+"\nTo save all but the older messages: --without-archive",
 			"no backup was made, because the archive of %s is being filled or repaired.", c.config.Self)
 	}
 	if errors.Is(err, backup.ErrUnreadable) {
-		return cli.Failf(discardBackup+" Try another node, and report this as a bug.", "the backup cannot be restored: %s.", err)
+		return cli.Failf(discardBackupHint+" Try another node, and report this as a bug.", "the backup cannot be restored: %s.", err)
 	}
 	if err != nil {
-		return cli.Failf(discardBackup+" Then try again.", "the backup is not whole: %s.", err)
+		return cli.Failf(discardBackupHint+" Then try again.", "the backup is not whole: %s.", err)
 	}
 	if !confirm {
 		return nil
@@ -131,23 +132,23 @@ func (c *call) sendBackup(ctx context.Context, confirm, stateOnly bool) error {
 }
 
 const (
-	discardBackup = "With --to, no file was changed. Otherwise discard the output, and keep the earlier backups."
+	discardBackupHint = "With --to, no file was changed. Otherwise discard the output, and keep the earlier backups."
 
-	toFile  = "Write it to a file: moniker admin backup --to FILE"
-	overSSH = "Write it to a private file on your machine: (umask 077; ssh HOST admin backup > FILE)"
+	localBackupHint = "Write it to a file: moniker admin backup --to FILE"
+	sshBackupHint   = "Write it to a private file on your machine: (umask 077; ssh HOST admin backup > FILE)"
 )
 
-// toFile returns how the caller gets a backup into a file.
-func (c *call) toFile() string {
+// backupToFileHint returns a hint on how the caller can write a backup to a file.
+func (c *call) backupToFileHint() string {
 	if c.local {
-		return toFile
+		return localBackupHint
 	}
-	return overSSH
+	return sshBackupHint
 }
 
 // BackupToTerminal returns the error for a backup whose output is a terminal.
-func BackupToTerminal() error { return notForTerminal(toFile) }
+func BackupToTerminal() error { return terminalOutputError(localBackupHint) }
 
-func notForTerminal(do string) error {
-	return &cli.Error{Exit: cli.Usage, What: "a backup is not text for a terminal.", Do: do}
+func terminalOutputError(hint string) error {
+	return &cli.Error{Exit: cli.Usage, What: "a backup is not text for a terminal.", Do: hint}
 }

@@ -18,25 +18,25 @@ import (
 const secretNote = "Keep this backup secret: it has the SSH host key and all private messages.\n"
 
 func TestBackupIsWrittenToFilesOnly(t *testing.T) {
-	f := empty(t)
-	golden(t, f.run(0, "backup"), 0, "a backup", secretNote)
-	golden(t, f.run(80, "backup"), 2, "", "moniker: a backup is not text for a terminal.\n  Write it to a file: moniker admin backup --to FILE\n")
-	golden(t, f.run(0, "backup -o json"), 2, "", "moniker: a backup is not JSON.\n  Leave -o json out.\n")
+	f := newEmptyCluster(t)
+	expectExactOutput(t, f.run(0, "backup"), 0, "a backup", secretNote)
+	expectExactOutput(t, f.run(80, "backup"), 2, "", "moniker: a backup is not text for a terminal.\n  Write it to a file: moniker admin backup --to FILE\n")
+	expectExactOutput(t, f.run(0, "backup -o json"), 2, "", "moniker: a backup is not JSON.\n  Leave -o json out.\n")
 }
 
-func TestBackupWithoutMajorityNeedsStale(t *testing.T) {
+func TestBackupWithoutQuorumRequiresStaleFlag(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := empty(t)
+		f := newEmptyCluster(t)
 		f.readErr = cluster.ErrNoLeader
 		if got := f.run(0, "backup"); got.exit != cli.NoLeader || got.out != "" {
 			t.Errorf("without a leader: %+v", got)
 		}
-		golden(t, f.run(0, "backup --stale"), 0, "a backup", "n1's own copy, up to 41 s old\n"+secretNote)
+		expectExactOutput(t, f.run(0, "backup --stale"), 0, "a backup", "n1's own copy, up to 41 s old\n"+secretNote)
 	})
 }
 
 func TestNodeWithoutDataMakesNoBackup(t *testing.T) {
-	f := empty(t)
+	f := newEmptyCluster(t)
 	f.State = fsm.New()
 	got := f.run(0, "backup --stale")
 	if want := "moniker: n1 has no data of the cluster yet.\n  Make the backup on another node.\n"; got.exit != cli.Failed || got.out != "" || !strings.HasSuffix(got.err, want) {
@@ -44,36 +44,36 @@ func TestNodeWithoutDataMakesNoBackup(t *testing.T) {
 	}
 }
 
-// goneReader is an output whose reader went away.
-type goneReader struct{}
+// brokenPipeWriter is a writer that always fails with "broken pipe".
+type brokenPipeWriter struct{}
 
-func (goneReader) Write([]byte) (int, error) { return 0, errors.New("broken pipe") }
+func (brokenPipeWriter) Write([]byte) (int, error) { return 0, errors.New("broken pipe") }
 
-func TestBackupThatIsNotWholeFails(t *testing.T) {
-	f := empty(t)
+func TestBackupFailsOnWriteError(t *testing.T) {
+	f := newEmptyCluster(t)
 	var errs strings.Builder
-	exit := f.commands().RunLocal(t.Context(), Request{Args: []string{"backup"}, Stdout: goneReader{}, Stderr: &errs}, nil)
-	if want := secretNote + "moniker: the backup is not whole: broken pipe.\n  " + discardBackup + " Then try again.\n"; exit != cli.Failed || errs.String() != want {
+	exit := f.commands().RunLocal(t.Context(), Request{Args: []string{"backup"}, Stdout: brokenPipeWriter{}, Stderr: &errs}, nil)
+	if want := secretNote + "moniker: the backup is not whole: broken pipe.\n  " + discardBackupHint + " Then try again.\n"; exit != cli.Failed || errs.String() != want {
 		t.Errorf("exit status %d\n%s", exit, errs.String())
 	}
 }
 
-func TestBackupThatCannotBeReadBackFailsByEveryWayIn(t *testing.T) {
-	f := empty(t)
-	f.ok(inc1, fsm.AddOperator{Identity: alice})
+func TestUnreadableBackupFailsLocallyAndOverSSH(t *testing.T) {
+	f := newEmptyCluster(t)
+	f.mustApply(inc1, fsm.AddOperator{Identity: alice})
 	config := f.config()
 	config.Backup = func(io.Writer) error { return backup.ErrUnreadable }
 	for _, r := range []Request{{Args: []string{"backup"}}, {Args: []string{"backup", "--stale"}}, {Args: []string{"backup"}, Who: alice}} {
 		var errs strings.Builder
 		r.Stdout, r.Stderr = io.Discard, &errs
-		if exit := run(t.Context(), New(f, f, config), r); exit != cli.Failed || !strings.Contains(errs.String(), "keep the earlier backups") {
+		if exit := dispatchRequest(t.Context(), New(f, f, config), r); exit != cli.Failed || !strings.Contains(errs.String(), "keep the earlier backups") {
 			t.Errorf("%v by %q: exit status %d, %s", r.Args, r.Who, exit, &errs)
 		}
 	}
 }
 
-func TestStatusTellsHowToRecover(t *testing.T) {
-	f := empty(t)
+func TestStatusSuggestsRecoveryAfterLongQuorumLoss(t *testing.T) {
+	f := newEmptyCluster(t)
 	lost := func(n int, silent time.Duration) {
 		f.status.Nodes[n].Reachable, f.status.Nodes[n].Leader, f.status.Nodes[n].Unheard = false, false, silent
 	}
@@ -92,23 +92,23 @@ func TestStatusTellsHowToRecover(t *testing.T) {
 	}
 }
 
-func TestBackupWithAFileNameShowsHowToWriteAFile(t *testing.T) {
-	f := empty(t)
+func TestBackupWithFileArgumentPrintsUsageHint(t *testing.T) {
+	f := newEmptyCluster(t)
 	for _, line := range []string{"backup chat.backup", "backup -o chat.backup"} {
-		golden(t, f.run(0, line), 2, "",
+		expectExactOutput(t, f.run(0, line), 2, "",
 			"moniker: backup takes no file name as an argument or after -o.\n  Write it to a file: moniker admin backup --to FILE\n")
 	}
 }
 
 func TestBackupToAFileIsRefusedOverSSH(t *testing.T) {
-	f := empty(t)
-	f.ok(inc1, fsm.AddOperator{Identity: alice})
-	golden(t, f.call(Request{Args: []string{"backup", "--to", "chat.backup"}, Who: alice}), 2, "",
+	f := newEmptyCluster(t)
+	f.mustApply(inc1, fsm.AddOperator{Identity: alice})
+	expectExactOutput(t, f.runRequest(Request{Args: []string{"backup", "--to", "chat.backup"}, Who: alice}), 2, "",
 		"moniker: a node opens no files, so --to does not work over SSH.\n"+
 			"  Write it to a private file on your machine: (umask 077; ssh HOST admin backup > FILE)\n")
 }
 
-func TestBackupCountsOnlyIfTheClientHasSavedIt(t *testing.T) {
+func TestBackupSucceedsOnlyIfClientConfirmsSave(t *testing.T) {
 	for _, c := range []struct {
 		line, answer string
 		exit         int
@@ -120,12 +120,12 @@ func TestBackupCountsOnlyIfTheClientHasSavedIt(t *testing.T) {
 		{"backup", "", cli.Done, []bool{true}},
 		{"backup --stale", "", cli.Done, nil},
 	} {
-		f := empty(t)
+		f := newEmptyCluster(t)
 		var results []bool
 		config := f.config()
 		config.BackupEnded = func(good bool) { results = append(results, good) }
 		r := Request{Args: strings.Fields(c.line), Stdin: strings.NewReader(c.answer), Stdout: io.Discard, Stderr: io.Discard}
-		if exit := run(t.Context(), New(f, f, config), r); exit != c.exit || !slices.Equal(results, c.results) {
+		if exit := dispatchRequest(t.Context(), New(f, f, config), r); exit != c.exit || !slices.Equal(results, c.results) {
 			t.Errorf("%s with %q: exit status %d, results %v", c.line, c.answer, exit, results)
 		}
 	}

@@ -16,45 +16,45 @@ import (
 const carol = id.Identity("SHA256:cccccccccccccccccccccccccccccccccccccccccc0")
 
 func TestBanAppliesToWholeCluster(t *testing.T) {
-	f := peopled(t)
-	f.again()
-	golden(t, f.run(80, "ban add alice --for 2h --reason spam"), 0, "alice (SHA256:JKd708Me) is banned for 2 h. 1 session ended.\n", "")
-	if a := f.do(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 9}, Identity: alice, Nick: nickOf("alice")}); a.Code != fsm.Barred {
+	f := newPopulatedCluster(t)
+	f.restartNode1()
+	expectExactOutput(t, f.run(80, "ban add alice --for 2h --reason spam"), 0, "alice (SHA256:JKd708Me) is banned for 2 h. 1 session ended.\n", "")
+	if a := f.apply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 9}, Identity: alice, Nick: testNick("alice")}); a.Code != fsm.Barred {
 		t.Errorf("she is back: %v", a.Code)
 	}
-	golden(t, f.run(80, "ban add "+string(carol)), 0, string(carol)+" is banned.\n", "This is a ban without an end.\n")
-	f.ok(inc3, fsm.AddOperator{Identity: mallory})
-	golden(t, f.call(Request{Args: strings.Fields("ban add 192.0.2.77/24 --for 90s"), Who: mallory}), 0, "192.0.2.0/24 is banned for 1 min 30 s.\n", "")
-	f.pass(30 * time.Second)
-	f.ok(0, fsm.Renew{Incarnation: inc3, Counter: 9})
-	golden(t, f.run(80, "ban list"), 0, ""+
+	expectExactOutput(t, f.run(80, "ban add "+string(carol)), 0, string(carol)+" is banned.\n", "This is a ban without an end.\n")
+	f.mustApply(inc3, fsm.AddOperator{Identity: mallory})
+	expectExactOutput(t, f.runRequest(Request{Args: strings.Fields("ban add 192.0.2.77/24 --for 90s"), Who: mallory}), 0, "192.0.2.0/24 is banned for 1 min 30 s.\n", "")
+	f.advanceTime(30 * time.Second)
+	f.mustApply(0, fsm.Renew{Incarnation: inc3, Counter: 9})
+	expectExactOutput(t, f.run(80, "ban list"), 0, ""+
 		"WHO                                                 KEY              LEFT\n"+
 		"192.0.2.0/24                                        -                1 min\n"+
 		"alice                                               SHA256:JKd708Me  2 h\n"+
 		string(carol)+"  SHA256:cccccccc  for good\n", "")
-	golden(t, f.run(80, "ban remove "+string(carol)), 0, string(carol)+" is no longer banned.\n", "")
-	golden(t, f.run(80, "ban list"), 0, ""+
+	expectExactOutput(t, f.run(80, "ban remove "+string(carol)), 0, string(carol)+" is no longer banned.\n", "")
+	expectExactOutput(t, f.run(80, "ban list"), 0, ""+
 		"WHO           KEY              LEFT   BY            SINCE (UTC)  REASON\n"+
 		"192.0.2.0/24  -                1 min  mallory       10:52:08     -\n"+
 		"alice         SHA256:JKd708Me  2 h    a local user  10:52:08     spam\n", "")
-	golden(t, f.run(40, "ban list -o json"), 0, ""+
+	expectExactOutput(t, f.run(40, "ban list -o json"), 0, ""+
 		`[{"nick":null,"identity":null,"network":"192.0.2.0/24","reason":null,"by":"`+string(mallory)+`","by_nick":"mallory","since":"2026-01-06T10:52:08Z","expires_in_ms":60000},`+
 		`{"nick":"alice","identity":"`+string(alice)+`","network":null,"reason":"spam","by":null,"by_nick":null,"since":"2026-01-06T10:52:08Z","expires_in_ms":7170000}]`+"\n", "")
-	golden(t, f.run(80, "ban remove ALICE"), 0, "alice is no longer banned.\n", "")
-	golden(t, f.run(80, "ban remove alice"), 1, "", "moniker: alice is not banned.\n  To list all: moniker admin ban list\n")
-	f.pass(61 * time.Second)
-	f.ok(0, fsm.Tick{})
-	golden(t, f.run(80, "ban list"), 0, "WHO  KEY  LEFT  BY  SINCE (UTC)  REASON\n", "")
+	expectExactOutput(t, f.run(80, "ban remove ALICE"), 0, "alice is no longer banned.\n", "")
+	expectExactOutput(t, f.run(80, "ban remove alice"), 1, "", "moniker: alice is not banned.\n  To list all: moniker admin ban list\n")
+	f.advanceTime(61 * time.Second)
+	f.mustApply(0, fsm.Tick{})
+	expectExactOutput(t, f.run(80, "ban list"), 0, "WHO  KEY  LEFT  BY  SINCE (UTC)  REASON\n", "")
 }
 
-// Operators and users read the same remaining time.
+// The admin list and the chat interface show the same remaining time for a mute.
 func TestBanListShowsRemainingTime(t *testing.T) {
-	f := peopled(t)
-	f.again()
-	golden(t, f.run(80, "mute add alice --for 400d"), 0, "alice (SHA256:JKd708Me) is muted for 400 d.\n", "")
-	f.pass(200 * time.Millisecond)
-	f.ok(0, fsm.Renew{Incarnation: inc3, Counter: 9})
-	golden(t, f.run(80, "mute list"), 0, ""+
+	f := newPopulatedCluster(t)
+	f.restartNode1()
+	expectExactOutput(t, f.run(80, "mute add alice --for 400d"), 0, "alice (SHA256:JKd708Me) is muted for 400 d.\n", "")
+	f.advanceTime(200 * time.Millisecond)
+	f.mustApply(0, fsm.Renew{Incarnation: inc3, Counter: 9})
+	expectExactOutput(t, f.run(80, "mute list"), 0, ""+
 		"WHO    KEY              LEFT   BY            SINCE (UTC)  REASON\n"+
 		"alice  SHA256:JKd708Me  400 d  a local user  10:52:08     -\n", "")
 	b, _ := f.State.Bans().Get(ban.Key{Kind: ban.Mute, Subject: string(alice)})
@@ -64,61 +64,61 @@ func TestBanListShowsRemainingTime(t *testing.T) {
 }
 
 func TestBanAsJSON(t *testing.T) {
-	f := peopled(t)
-	f.again()
-	golden(t, f.run(80, "ban add alice --json"), 0, `{"nick":"alice","identity":"`+string(alice)+`","network":null,"reason":null,"by":null,"by_nick":null,`+
+	f := newPopulatedCluster(t)
+	f.restartNode1()
+	expectExactOutput(t, f.run(80, "ban add alice --json"), 0, `{"nick":"alice","identity":"`+string(alice)+`","network":null,"reason":null,"by":null,"by_nick":null,`+
 		`"since":"2026-01-06T10:52:08Z","expires_in_ms":null,"sessions_ended":1}`+"\n", "")
-	golden(t, f.run(80, "ban add 2001:db8:1:2:3::4 --for 1m --json"), 0, `{"nick":null,"identity":null,"network":"2001:db8:1:2::/64","reason":null,"by":null,"by_nick":null,`+
+	expectExactOutput(t, f.run(80, "ban add 2001:db8:1:2:3::4 --for 1m --json"), 0, `{"nick":null,"identity":null,"network":"2001:db8:1:2::/64","reason":null,"by":null,"by_nick":null,`+
 		`"since":"2026-01-06T10:52:08Z","expires_in_ms":60000,"sessions_ended":null,"networks":[{"network":"2001:db8:1:2::/64","banned":true,"others":[]}]}`+"\n", "")
-	golden(t, f.run(80, "ban remove 2001:db8:1:2::9 --json"), 0, `{"nick":null,"identity":null,"network":"2001:db8:1:2::/64","reason":null,"by":null,"by_nick":null,`+
+	expectExactOutput(t, f.run(80, "ban remove 2001:db8:1:2::9 --json"), 0, `{"nick":null,"identity":null,"network":"2001:db8:1:2::/64","reason":null,"by":null,"by_nick":null,`+
 		`"since":"2026-01-06T10:52:08Z","expires_in_ms":60000}`+"\n", "")
-	golden(t, f.run(80, "mute list --json"), 0, "[]\n", "")
+	expectExactOutput(t, f.run(80, "mute list --json"), 0, "[]\n", "")
 }
 
 func TestMuteIsAddedListedAndRemoved(t *testing.T) {
-	f := peopled(t)
-	f.again()
-	golden(t, f.run(80, "mute add alice --for 10m"), 0, "alice (SHA256:JKd708Me) is muted for 10 min.\n", "")
+	f := newPopulatedCluster(t)
+	f.restartNode1()
+	expectExactOutput(t, f.run(80, "mute add alice --for 10m"), 0, "alice (SHA256:JKd708Me) is muted for 10 min.\n", "")
 	session := id.Session{Incarnation: inc2, Number: 0xc1}
-	if a := f.do(inc2, fsm.Post{Session: session, Token: 2, Room: "#lobby", Text: "x"}); a.Code != fsm.Silenced {
+	if a := f.apply(inc2, fsm.Post{Session: session, Token: 2, Room: "#lobby", Text: "x"}); a.Code != fsm.Silenced {
 		t.Errorf("she speaks: %v", a.Code)
 	}
 	if n := len(f.State.Lease().Of(alice)); n != 1 {
 		t.Errorf("she has %d sessions", n)
 	}
-	golden(t, f.run(80, "mute list"), 0, ""+
+	expectExactOutput(t, f.run(80, "mute list"), 0, ""+
 		"WHO    KEY              LEFT    BY            SINCE (UTC)  REASON\n"+
 		"alice  SHA256:JKd708Me  10 min  a local user  10:52:08     -\n", "")
-	golden(t, f.run(80, "ban list"), 0, "WHO  KEY  LEFT  BY  SINCE (UTC)  REASON\n", "")
-	golden(t, f.run(80, "mute add 192.0.2.7"), 2, "",
+	expectExactOutput(t, f.run(80, "ban list"), 0, "WHO  KEY  LEFT  BY  SINCE (UTC)  REASON\n", "")
+	expectExactOutput(t, f.run(80, "mute add 192.0.2.7"), 2, "",
 		"moniker: 192.0.2.7 is a network, and only people can be muted.\n  To ban it: moniker admin ban add 192.0.2.7\n")
-	golden(t, f.run(80, "mute remove alice"), 0, "alice is no longer muted.\n", "")
-	f.ok(inc2, fsm.Post{Session: session, Token: 2, Room: "#lobby", Text: "x"})
+	expectExactOutput(t, f.run(80, "mute remove alice"), 0, "alice is no longer muted.\n", "")
+	f.mustApply(inc2, fsm.Post{Session: session, Token: 2, Room: "#lobby", Text: "x"})
 }
 
-// A ban of a name means its owner or its last owner. It is removed by the name that the
-// person had when they were banned.
-func TestBanOfNameWithTwoOwnersIsAmbiguous(t *testing.T) {
-	f := peopled(t)
-	f.again()
-	f.ok(inc2, fsm.Release{Session: id.Session{Incarnation: inc2, Number: 0xc1}})
-	golden(t, f.run(80, "ban add alice"), 0, "alice (SHA256:JKd708Me) is banned.\n", "This is a ban without an end.\n")
-	f.ok(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 2}, Identity: carol, Nick: nickOf("alice")})
-	golden(t, f.run(80, "ban add alice"), 0, "alice (SHA256:cccccccc) is banned. 1 session ended.\n", "This is a ban without an end.\n")
-	golden(t, f.run(80, "ban remove alice"), 1, "",
+// `ban add` resolves a nickname to its current or last owner, while `ban remove` matches the nickname that a user had
+// when banned. Removal by nickname is therefore ambiguous if two successive owners are banned.
+func TestBanRemoveRejectsNickSharedByTwoBans(t *testing.T) {
+	f := newPopulatedCluster(t)
+	f.restartNode1()
+	f.mustApply(inc2, fsm.Release{Session: id.Session{Incarnation: inc2, Number: 0xc1}})
+	expectExactOutput(t, f.run(80, "ban add alice"), 0, "alice (SHA256:JKd708Me) is banned.\n", "This is a ban without an end.\n")
+	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 2}, Identity: carol, Nick: testNick("alice")})
+	expectExactOutput(t, f.run(80, "ban add alice"), 0, "alice (SHA256:cccccccc) is banned. 1 session ended.\n", "This is a ban without an end.\n")
+	expectExactOutput(t, f.run(80, "ban remove alice"), 1, "",
 		"moniker: 2 people who had the name alice are banned.\n  Use a key instead of the name: "+string(alice)+", "+string(carol)+"\n")
-	golden(t, f.run(80, "ban remove "+string(carol)), 0, "alice is no longer banned.\n", "")
-	golden(t, f.run(80, "ban remove alice"), 0, "alice is no longer banned.\n", "")
-	golden(t, f.run(80, "ban add zed"), 1, "", "moniker: no user has the name zed.\n  To list all names: moniker admin nick list\n")
+	expectExactOutput(t, f.run(80, "ban remove "+string(carol)), 0, "alice is no longer banned.\n", "")
+	expectExactOutput(t, f.run(80, "ban remove alice"), 0, "alice is no longer banned.\n", "")
+	expectExactOutput(t, f.run(80, "ban add zed"), 1, "", "moniker: no user has the name zed.\n  To list all names: moniker admin nick list\n")
 }
 
-func TestBanRefusals(t *testing.T) {
-	f := peopled(t)
-	f.again()
-	f.ok(inc3, fsm.AddOperator{Identity: alice})
-	f.ok(inc3, fsm.SetSetting{Name: setting.Guests, Value: 1})
-	f.ok(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 2}, Identity: id.Guest("g"), Nick: nickOf("gus")})
-	f.ok(inc3, fsm.SetSetting{Name: setting.LimitBans, Value: 1})
+func TestBanRejectsInvalidRequests(t *testing.T) {
+	f := newPopulatedCluster(t)
+	f.restartNode1()
+	f.mustApply(inc3, fsm.AddOperator{Identity: alice})
+	f.mustApply(inc3, fsm.SetSetting{Name: setting.Guests, Value: 1})
+	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 2}, Identity: id.Guest("g"), Nick: testNick("gus")})
+	f.mustApply(inc3, fsm.SetSetting{Name: setting.LimitBans, Value: 1})
 	for _, c := range []struct {
 		line string
 		exit int
@@ -151,14 +151,14 @@ func TestBanRefusals(t *testing.T) {
 	}
 }
 
-func TestLongestBan(t *testing.T) {
-	f := peopled(t)
-	f.again()
-	golden(t, f.run(80, "ban add alice --for 3650d"), 0, "alice (SHA256:JKd708Me) is banned for 3,650 d. 1 session ended.\n", "")
-	golden(t, f.run(80, "ban add alice --for 3651d"), 2, "", "moniker: --for is between 1s and 3650d, not 3651d.\n  Usage: moniker admin ban add WHO\n")
+func TestBanDurationLimit(t *testing.T) {
+	f := newPopulatedCluster(t)
+	f.restartNode1()
+	expectExactOutput(t, f.run(80, "ban add alice --for 3650d"), 0, "alice (SHA256:JKd708Me) is banned for 3,650 d. 1 session ended.\n", "")
+	expectExactOutput(t, f.run(80, "ban add alice --for 3651d"), 2, "", "moniker: --for is between 1s and 3650d, not 3651d.\n  Usage: moniker admin ban add WHO\n")
 }
 
-func TestNetworksAreCanonical(t *testing.T) {
+func TestParseNetworkReturnsCanonicalPrefix(t *testing.T) {
 	for typed, want := range map[string]string{
 		"192.0.2.7": "192.0.2.7/32", "192.0.2.7/24": "192.0.2.0/24", "::ffff:192.0.2.7": "192.0.2.7/32",
 		"::ffff:192.0.2.7/120": "192.0.2.0/24", "2001:DB8::1": "2001:db8::/64", "2001:db8::1/128": "2001:db8::1/128",
@@ -176,19 +176,19 @@ func TestNetworksAreCanonical(t *testing.T) {
 }
 
 func TestNickRename(t *testing.T) {
-	f := peopled(t)
-	f.again()
-	f.ok(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 2}, Identity: alice, Nick: nickOf("alice")})
-	golden(t, f.run(80, "nick rename ALICE anna"), 0, "alice is now called anna.\n", "")
+	f := newPopulatedCluster(t)
+	f.restartNode1()
+	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 2}, Identity: alice, Nick: testNick("alice")})
+	expectExactOutput(t, f.run(80, "nick rename ALICE anna"), 0, "alice is now called anna.\n", "")
 	if n := f.State.Lease().Name("anna"); n.Owner != alice || len(n.Live) != 2 || f.State.Lease().Name("alice").State != lease.Free {
 		t.Errorf("anna is %+v", n)
 	}
-	golden(t, f.run(80, "nick rename anna mallory"), 1, "",
+	expectExactOutput(t, f.run(80, "nick rename anna mallory"), 1, "",
 		"moniker: mallory belongs to another key, "+string(mallory)+".\n  To free it: moniker admin nick release mallory\n")
-	golden(t, f.run(80, "nick rename mallory zed"), 1, "", "moniker: mallory has no open session.\n  To free it: moniker admin nick release mallory\n")
-	golden(t, f.run(80, "nick rename zed a"), 1, "", "moniker: no user has the name zed.\n  To list all names: moniker admin nick list\n")
-	golden(t, f.run(80, "nick rename anna a:b"), 1, "", "moniker: \":\" cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.\n")
-	golden(t, f.run(80, "nick rename anna Anna --json"), 0, `{"nick":"Anna","old":"anna","owner":"`+string(alice)+`","sessions":2}`+"\n", "")
+	expectExactOutput(t, f.run(80, "nick rename mallory zed"), 1, "", "moniker: mallory has no open session.\n  To free it: moniker admin nick release mallory\n")
+	expectExactOutput(t, f.run(80, "nick rename zed a"), 1, "", "moniker: no user has the name zed.\n  To list all names: moniker admin nick list\n")
+	expectExactOutput(t, f.run(80, "nick rename anna a:b"), 1, "", "moniker: \":\" cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.\n")
+	expectExactOutput(t, f.run(80, "nick rename anna Anna --json"), 0, `{"nick":"Anna","old":"anna","owner":"`+string(alice)+`","sessions":2}`+"\n", "")
 	got := f.run(80, "nick history anna")
 	if !strings.Contains(got.out, "renamed by an operator") {
 		t.Errorf("its history is\n%s", got.out)
@@ -196,38 +196,38 @@ func TestNickRename(t *testing.T) {
 }
 
 func TestAllowlist(t *testing.T) {
-	f := peopled(t)
-	f.again()
-	golden(t, f.run(80, "setting set allowlist 1"), 0, "", "The allowlist is on and empty, so only operators can log in. Open sessions stay.\n"+
+	f := newPopulatedCluster(t)
+	f.restartNode1()
+	expectExactOutput(t, f.run(80, "setting set allowlist 1"), 0, "", "The allowlist is on and empty, so only operators can log in. Open sessions stay.\n"+
 		"  To add a key: moniker admin allow add KEY\n")
 	comes := func() fsm.Code {
-		return f.do(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 9}, Identity: mallory, Nick: nickOf("mallory")}).Code
+		return f.apply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 9}, Identity: mallory, Nick: testNick("mallory")}).Code
 	}
 	if c := comes(); c != fsm.NotAllowed {
 		t.Errorf("who is not on it comes in: %v", c)
 	}
-	golden(t, f.run(0, "allow add "+string(mallory)+" --note phone"), 0, "", "")
-	golden(t, f.run(80, "setting set allowlist 1"), 0, "", "")
+	expectExactOutput(t, f.run(0, "allow add "+string(mallory)+" --note phone"), 0, "", "")
+	expectExactOutput(t, f.run(80, "setting set allowlist 1"), 0, "", "")
 	if c := comes(); c != fsm.OK {
 		t.Errorf("who is on it does not: %v", c)
 	}
-	golden(t, f.run(100, "allow list"), 0, ""+
+	expectExactOutput(t, f.run(100, "allow list"), 0, ""+
 		"KEY                                                 NAME     NOTE   SINCE (UTC)  BY\n"+
 		string(mallory)+"  mallory  phone  10:52:08     a local user\n", "")
-	golden(t, f.run(80, "allow list -o json"), 0,
+	expectExactOutput(t, f.run(80, "allow list -o json"), 0,
 		`[{"identity":"`+string(mallory)+`","nick":"mallory","note":"phone","by":null,"since":"2026-01-06T10:52:08Z","key":"`+string(mallory)+`"}]`+"\n", "")
-	golden(t, f.run(0, "allow remove "+string(mallory)), 0, "", "")
-	golden(t, f.run(80, "allow remove "+string(mallory)), 1, "", "moniker: there is no SHA256:wKSXdhsX on the allowlist.\n")
-	golden(t, f.run(80, "setting set allowlist 0"), 0, "", "")
-	golden(t, f.run(0, "allow add "+string(carol)), 0, "", "The allowlist is off, so every key may log in. To turn it on: moniker admin setting set allowlist 1\n")
-	golden(t, f.run(80, "allow add carol"), 2, "", "moniker: carol is a name, not a key.\n  To see its key: moniker admin nick show carol\n")
+	expectExactOutput(t, f.run(0, "allow remove "+string(mallory)), 0, "", "")
+	expectExactOutput(t, f.run(80, "allow remove "+string(mallory)), 1, "", "moniker: there is no SHA256:wKSXdhsX on the allowlist.\n")
+	expectExactOutput(t, f.run(80, "setting set allowlist 0"), 0, "", "")
+	expectExactOutput(t, f.run(0, "allow add "+string(carol)), 0, "", "The allowlist is off, so every key may log in. To turn it on: moniker admin setting set allowlist 1\n")
+	expectExactOutput(t, f.run(80, "allow add carol"), 2, "", "moniker: carol is a name, not a key.\n  To see its key: moniker admin nick show carol\n")
 }
 
-// No replica could decode such a note.
+// An oversized note must never reach the log, because no replica could decode it.
 func TestLongNoteIsRefusedBeforeProposal(t *testing.T) {
-	f := empty(t)
+	f := newEmptyCluster(t)
 	for _, who := range []string{"operator", "allow"} {
-		golden(t, f.run(80, who+" add "+string(alice)+" --note "+strings.Repeat("x", 129)), 1, "", "moniker: the note is too long: the limit is 128 bytes.\n")
+		expectExactOutput(t, f.run(80, who+" add "+string(alice)+" --note "+strings.Repeat("x", 129)), 1, "", "moniker: the note is too long: the limit is 128 bytes.\n")
 		if got := f.run(80, who+" add "+string(alice)+" --note "+strings.Repeat("x", 128)); got.exit != 0 {
 			t.Errorf("%s: %+v", who, got)
 		}

@@ -10,18 +10,20 @@ import (
 	"moniker/cmd/moniker/cli"
 )
 
-// maxInFlight limits the changes that are proposed together, and so share entries.
+// maxInFlight is the maximum number of changes that are proposed concurrently. Concurrent proposals share Raft log
+// entries.
 const maxInFlight = 128
 
-// inBatches calls propose for the changes of one group after the other, and for several of a group at a time. It
-// returns the changes that were made, and stops after a batch with a failure. An unknown result outranks other errors.
-func inBatches[T any](ctx context.Context, propose func(T) error, groups ...[]T) (made []T, err error) {
+// proposeInBatches calls propose for each change and returns the changes that succeeded. The groups run in order, and
+// the changes within a group run in concurrent batches. It stops after the first batch with a failure. An error with
+// an unknown outcome takes precedence over other errors.
+func proposeInBatches[T any](ctx context.Context, propose func(T) error, groups ...[]T) (made []T, err error) {
 	for _, group := range groups {
 		for batch := range slices.Chunk(group, maxInFlight) {
 			if ctx.Err() != nil {
 				return made, cli.Failf("", "the command was interrupted.")
 			}
-			for i, failure := range concurrently(batch, propose) {
+			for i, failure := range runConcurrently(batch, propose) {
 				var e *cli.Error
 				if failure == nil {
 					made = append(made, batch[i])
@@ -37,8 +39,8 @@ func inBatches[T any](ctx context.Context, propose func(T) error, groups ...[]T)
 	return made, nil
 }
 
-// concurrently calls f for all items at the same time, and returns the result of each.
-func concurrently[T any](items []T, f func(T) error) []error {
+// runConcurrently calls f for all items at the same time, and returns the result of each.
+func runConcurrently[T any](items []T, f func(T) error) []error {
 	results := make([]error, len(items))
 	var all sync.WaitGroup
 	for i, item := range items {
@@ -48,20 +50,22 @@ func concurrently[T any](items []T, f func(T) error) []error {
 	return results
 }
 
-// unfinished returns the error of a command that may have made some of its changes, with new advice.
-func unfinished(err error, do string) error {
+// partialFailureError adapts err for a command that may have applied only some of its changes. It replaces the hint
+// and changes the exit status cli.NoLeader to cli.Failed.
+func partialFailureError(err error, hint string) error {
 	var e *cli.Error
 	if errors.As(err, &e) {
-		e.Do = do
-		if e.Exit == cli.NoLeader { // that status promises that nothing was changed
+		e.Do = hint
+		if e.Exit == cli.NoLeader { // NoLeader promises that nothing was changed
 			e.Exit = cli.Failed
 		}
 	}
 	return err
 }
 
-// nothingChanged returns the refusal of a command with several changes, and adds that none was made.
-func nothingChanged(err error) error {
+// withNothingChangedHint prepends "Nothing was changed." to the hint of err. It is used when a command with several
+// changes is rejected as a whole.
+func withNothingChangedHint(err error) error {
 	var e *cli.Error
 	if errors.As(err, &e) {
 		e.Do = strings.TrimSpace("Nothing was changed. " + e.Do)

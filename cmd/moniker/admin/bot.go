@@ -12,9 +12,9 @@ import (
 
 // botJSON is a bot.
 type botJSON struct {
-	Nick     text        `json:"nick"` // its latest name
+	Nick     nullString  `json:"nick"` // the bot's latest nickname
 	Identity id.Identity `json:"identity"`
-	Operator bool        `json:"marked_by_operator"` // else the bot says so itself
+	Operator bool        `json:"marked_by_operator"` // false if the bot marked itself
 	Online   bool        `json:"online"`
 	Commands []string    `json:"commands"`
 }
@@ -24,29 +24,29 @@ func (c *call) botCommand() *cobra.Command {
 	remove := cli.Command("remove NAME", "remove the mark, with the commands that the bot offers", func(cmd *cobra.Command, args []string) error {
 		return c.markBot(cmd, args[0], false)
 	})
-	group := cli.Group("bot", "programs that chat", queryCommand("list", "list the bots", c.botList), takes(Person, add), takes(Person, remove))
-	group.Long = "Bots have a mark behind their names. They can set it themselves, and cannot remove the mark of\nan operator." + whoHasKeys + keyOfPerson
+	group := cli.Group("bot", "programs that chat", queryCommand("list", "list the bots", c.runBotList), withOperand(Person, add), withOperand(Person, remove))
+	group.Long = "Bots have a mark behind their names. They can set it themselves, and cannot remove the mark of\nan operator." + userArgHelp + userKeyHelp
 	return group
 }
 
-func (c *call) markBot(cmd *cobra.Command, typed string, is bool) error {
-	who, err := c.parsePerson(cmd, typed)
+func (c *call) markBot(cmd *cobra.Command, arg string, isBot bool) error {
+	who, err := c.parseUserArg(cmd, arg)
 	if err != nil {
 		return err
 	}
-	found, err := who.resolve(cmd.Context(), c.change, nil)
+	found, err := who.resolve(cmd.Context(), c.beginChange, nil)
 	if err != nil {
 		return err
 	}
-	return c.propose(cmd.Context(), fsm.MarkBot{Who: id.Identity(found.subject), Bot: is, By: c.Who}, "bot "+found.shortName())
+	return c.propose(cmd.Context(), fsm.MarkBot{Who: id.Identity(found.subject), Bot: isBot, By: c.Who}, "bot "+found.shortName())
 }
 
-func (c *call) botList(cmd *cobra.Command, _ []string) error {
+func (c *call) runBotList(cmd *cobra.Command, _ []string) error {
 	bots := []botJSON{}
-	if err := c.read(cmd.Context(), func(s *fsm.State) {
+	if err := c.readState(cmd.Context(), func(s *fsm.State) {
 		for _, b := range s.Bots().Bots() {
 			p, _ := s.People().Get(b.ID)
-			j := botJSON{text(p.Nick), b.ID, b.Marked, s.Lease().Present(b.ID), []string{}}
+			j := botJSON{nullString(p.Nick), b.ID, b.Marked, s.Lease().Present(b.ID), []string{}}
 			for _, o := range b.Commands {
 				j.Commands = append(j.Commands, o.Name)
 			}
@@ -57,7 +57,7 @@ func (c *call) botList(cmd *cobra.Command, _ []string) error {
 	}
 	return showList(c, bots, []column[botJSON]{
 		{title: "NAME", cell: func(b botJSON) string { return string(b.Nick) }},
-		{title: "KEY", cell: func(b botJSON) string { return short(b.Identity) }},
+		{title: "KEY", cell: func(b botJSON) string { return shortKey(b.Identity) }},
 		{title: "ONLINE", cell: func(b botJSON) string { return yesNo(b.Online) }},
 		{title: "COMMANDS", cell: func(b botJSON) string { return strings.Join(b.Commands, " ") }},
 	})

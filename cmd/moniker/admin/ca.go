@@ -14,30 +14,30 @@ import (
 
 // nodeCAJSON is the CA that a node uses.
 type nodeCAJSON struct {
-	Node        string `json:"node"`
-	Fingerprint text   `json:"fingerprint"` // null if the node does not say
-	HasKey      bool   `json:"has_key"`
+	Node        string     `json:"node"`
+	Fingerprint nullString `json:"fingerprint"` // null if the node did not report it
+	HasKey      bool       `json:"has_key"`
 }
 
-// rotatedJSON is the result of a rotation.
-type rotatedJSON struct {
+// caRotateJSON is the output of `ca rotate`.
+type caRotateJSON struct {
 	Fingerprint string   `json:"fingerprint"`
 	NotReached  []string `json:"not_reached"`
 }
 
 func (c *call) caCommand() *cobra.Command {
 	return cli.Group("ca", "the CA, which signs the certificates of the nodes",
-		queryCommand("show", "show which CA each node uses, and which nodes have its key", c.caShow),
-		cli.Command("rotate", "make a new CA, and new certificates for all nodes", c.caRotate))
+		queryCommand("show", "show which CA each node uses, and which nodes have its key", c.runCAShow),
+		cli.Command("rotate", "make a new CA, and new certificates for all nodes", c.runCARotate))
 }
 
-func (c *call) caShow(cmd *cobra.Command, _ []string) error {
-	if err := c.permitted(); err != nil {
+func (c *call) runCAShow(cmd *cobra.Command, _ []string) error {
+	if err := c.authorize(); err != nil {
 		return err
 	}
 	var nodes []nodeCAJSON
 	for _, n := range c.cluster.Status(cmd.Context()).Nodes {
-		nodes = append(nodes, nodeCAJSON{n.Name, text(n.CA.Fingerprint), n.Admits})
+		nodes = append(nodes, nodeCAJSON{n.Name, nullString(n.CA.Fingerprint), n.Admits})
 	}
 	if len(nodes) == 0 {
 		return &cli.Error{
@@ -57,23 +57,23 @@ func (c *call) caShow(cmd *cobra.Command, _ []string) error {
 	})
 }
 
-func (c *call) caRotate(cmd *cobra.Command, _ []string) error {
+func (c *call) runCARotate(cmd *cobra.Command, _ []string) error {
 	ctx := cmd.Context()
-	if err := c.changeSecrets(ctx); err != nil {
+	if err := c.beginSecretsChange(ctx); err != nil {
 		return err
 	}
-	within, cancel := context.WithTimeout(ctx, patience)
+	timeoutCtx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	fingerprint, missing, err := c.cluster.RotateCA(within)
+	fingerprint, missing, err := c.cluster.RotateCA(timeoutCtx)
 	switch {
 	case errors.Is(err, cluster.ErrNotVoter):
 		return cli.Failf("Run this on a voter. To see them: moniker admin node list", "%s is a non-voter, and only voters have the key of the CA.", c.config.Self)
 	case errors.Is(err, cluster.ErrNoLeader):
-		return c.noLeader(ctx, seeNodes)
+		return c.noLeaderError(ctx, statusHint)
 	case err != nil:
 		return err
 	case c.json:
-		return c.showJSON(rotatedJSON{fingerprint, append([]string{}, missing...)})
+		return c.showJSON(caRotateJSON{fingerprint, append([]string{}, missing...)})
 	}
 	fmt.Fprintf(c.Stdout, "The new CA is %s\n", fingerprint)
 	if len(missing) > 0 {

@@ -9,12 +9,12 @@ import (
 )
 
 func TestCARotateNeedsLevel2AndAVoter(t *testing.T) {
-	f := peopled(t)
+	f := newPopulatedCluster(t)
 	if r := f.run(100, "ca rotate"); r.exit != 1 || !strings.Contains(r.err, "admin upgrade") {
 		t.Errorf("at level 1: exit %d, %s%s", r.exit, r.out, r.err)
 	}
-	f.again()
-	f.ok(0, fsm.RaiseLevel{Level: 2})
+	f.restartNode1()
+	f.mustApply(0, fsm.RaiseLevel{Level: 2})
 	for _, step := range []struct {
 		args      string
 		fails     error
@@ -33,8 +33,8 @@ func TestCARotateNeedsLevel2AndAVoter(t *testing.T) {
 	}
 }
 
-func TestCAShowSaysWhyItKnowsNoNodes(t *testing.T) {
-	f := empty(t)
+func TestCAShowExplainsEmptyNodeList(t *testing.T) {
+	f := newEmptyCluster(t)
 	f.status.Nodes = nil
-	golden(t, f.run(80, "ca show"), 3, "", "moniker: n1 has not heard from a leader since it started, and knows no nodes yet.\n  Try again in a moment, or ask another node.\n")
+	expectExactOutput(t, f.run(80, "ca show"), 3, "", "moniker: n1 has not heard from a leader since it started, and knows no nodes yet.\n  Try again in a moment, or ask another node.\n")
 }

@@ -7,10 +7,11 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Complete returns the commands and options that can follow args and begin with prefix, each
-// with a tab and its description. It needs no node. Names come from Known.
+// Complete returns the subcommands or flags that can follow args and begin with prefix, for shell completion. Each is
+// followed by a tab and its description. Complete does not need a running node. To complete arguments such as
+// nicknames, see Known.
 func Complete(args []string, prefix string) []string {
-	cmd, _, err := (&call{program: true}).tree().Find(args)
+	cmd, _, err := (&call{localHelp: true}).rootCommand().Find(args)
 	if err != nil {
 		return nil
 	}
@@ -34,16 +35,17 @@ func Complete(args []string, prefix string) []string {
 	return all
 }
 
-// List is a command that lists what an argument can be, and the JSON field that has it.
+// List describes how to fetch completion candidates. Args is a list command to run on a node, and Field is the JSON
+// field of its output that holds the candidates.
 type List struct {
 	Args  []string
 	Field string
 }
 
-// Known returns how a node lists what the next argument after args can be. ok is false if there is
-// no list of it.
+// Known returns the list command that yields completion candidates for the argument that follows args. ok is false if
+// there is no such command.
 func Known(args []string) (l List, ok bool) {
-	cmd, rest, err := (&call{}).tree().Find(args)
+	cmd, rest, err := (&call{}).rootCommand().Find(args)
 	if err != nil || !cmd.Runnable() || cmd.HasSubCommands() {
 		return List{}, false
 	}
@@ -69,24 +71,23 @@ func Known(args []string) (l List, ok bool) {
 	return List{[]string{group, "list", "--stale", "-o", "json"}, field}, true
 }
 
-// Endless reports whether a command runs until the caller stops it, so that being stopped
-// is a success.
-func Endless(args []string) bool { return annotated(args, endless) }
+// Endless reports whether a command runs until the caller stops it. Interrupting such a command counts as success.
+func Endless(args []string) bool { return hasAnnotation(args, annotationStreaming) }
 
-// WritesFile reports whether the answer to a command is a file and not text.
-func WritesFile(args []string) bool { return annotated(args, file) }
+// WritesFile reports whether a command outputs a file rather than text.
+func WritesFile(args []string) bool { return hasAnnotation(args, annotationFileOutput) }
 
 // IsSlow reports whether a command writes its progress to standard error.
-func IsSlow(args []string) bool { return annotated(args, slow) }
+func IsSlow(args []string) bool { return hasAnnotation(args, annotationShowsProgress) }
 
 // ReadsBackup reports whether a command reads a backup from standard input.
-func ReadsBackup(args []string) bool { return annotated(args, readsBackup) }
+func ReadsBackup(args []string) bool { return hasAnnotation(args, annotationReadsBackup) }
 
 // Changes reports whether a command may change something. It returns true for a command
 // that does not exist.
-func Changes(args []string) bool { return !annotated(args, query) }
+func Changes(args []string) bool { return !hasAnnotation(args, annotationReadOnly) }
 
-func annotated(args []string, annotation string) bool {
-	cmd, _, err := (&call{}).tree().Find(args)
+func hasAnnotation(args []string, annotation string) bool {
+	cmd, _, err := (&call{}).rootCommand().Find(args)
 	return err == nil && cmd.Annotations[annotation] != ""
 }

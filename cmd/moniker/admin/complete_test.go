@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func TestCompleteNeedsNoNode(t *testing.T) {
+func TestCompletionWorksWithoutNode(t *testing.T) {
 	for _, c := range []struct{ line, begun, want string }{
 		{"", "", "allow archive audit backup ban bot ca hostkey key message motd mute nick node operator person room session setting status team token upgrade watch"},
 		{"", "s", "session setting status"},
@@ -39,8 +39,8 @@ func TestCompleteNeedsNoNode(t *testing.T) {
 	}
 }
 
-func TestArgumentsAreCompletedFromLists(t *testing.T) {
-	f := peopled(t)
+func TestArgumentCompletionUsesListCommands(t *testing.T) {
+	f := newPopulatedCluster(t)
 	for line, want := range map[string]string{
 		"node remove": "node name", "nick show": "nick nick", "nick rename": "nick nick", "key add": "nick nick", "ban add": "nick nick",
 		"room show": "room room", "session kick": "session id", "setting set": "setting name", "token revoke": "token id", "watch alice": "nick nick", "node remove --json": "node name",
@@ -53,13 +53,13 @@ func TestArgumentsAreCompletedFromLists(t *testing.T) {
 	}
 	for _, line := range []string{"node remove", "nick show", "room show", "session kick", "setting set", "token revoke"} {
 		list, _ := Known(strings.Fields(line))
-		if got := f.call(Request{Args: list.Args}); got.exit != 0 || got.out != "[]\n" && !strings.Contains(got.out, `"`+list.Field+`":"`) {
+		if got := f.runRequest(Request{Args: list.Args}); got.exit != 0 || got.out != "[]\n" && !strings.Contains(got.out, `"`+list.Field+`":"`) {
 			t.Errorf("%q: %+v", line, got)
 		}
 	}
 }
 
-func TestOnlyWatchIsEndless(t *testing.T) {
+func TestOnlyWatchRunsUntilInterrupted(t *testing.T) {
 	for line, want := range map[string]bool{
 		"watch": true, "watch alice": true, "--json watch": true, "-o json watch": true, "nick show watch": false, "status": false, "": false,
 	} {
@@ -69,8 +69,8 @@ func TestOnlyWatchIsEndless(t *testing.T) {
 	}
 }
 
-// everyCommand calls try with the words of each command, with examples of its arguments.
-func everyCommand(t *testing.T, try func(words []string)) {
+// forEachCommand calls visit with an example command line for each admin command except watch.
+func forEachCommand(t *testing.T, visit func(words []string)) {
 	arguments := map[string]string{
 		"NAME": "alice", "OLD": "alice", "NEW": "alicia", "KEY": string(mallory), "WHO": "alice", "ROOM": "#lobby", "TEXT": "hello", "ID": "n2-c1", "VALUE": "0",
 		"[NAME...]": "alice", "FILE": "-", "AGE": "30d",
@@ -94,15 +94,16 @@ func everyCommand(t *testing.T, try func(words []string)) {
 			}
 			words = append(words, value)
 		}
-		try(words)
+		visit(words)
 	}
-	walk((&call{}).tree(), nil)
+	walk((&call{}).rootCommand(), nil)
 }
 
-// Every command that changes something refuses --stale, so the test runs each one with it.
-func TestChangesKnowsEveryCommand(t *testing.T) {
-	f := peopled(t)
-	everyCommand(t, func(words []string) {
+// Exactly the mutating commands reject --stale. The test runs every command with that flag and compares the outcome
+// with what Changes reports.
+func TestChangesIdentifiesEveryMutatingCommand(t *testing.T) {
+	f := newPopulatedCluster(t)
+	forEachCommand(t, func(words []string) {
 		changes := strings.Contains(f.run(0, strings.Join(words, " ")+" --stale").err, "commands that only read")
 		if got := Changes(words); got != changes {
 			t.Errorf("Changes(%q) is %v", words, got)

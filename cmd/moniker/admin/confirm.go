@@ -15,48 +15,53 @@ import (
 	"moniker/sshfront/safe"
 )
 
-// asking gives a command that calls confirm its option.
-func (c *call) asking(cmd *cobra.Command) *cobra.Command {
+// withYesFlag adds the --yes flag to a command that asks for confirmation.
+func (c *call) withYesFlag(cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().BoolVar(&c.yes, "yes", false, "do not ask at a terminal")
 	return cmd
 }
 
-// answerWithin is how long a question waits, because a script can have a terminal that looks like a user's.
-const answerWithin = 30 * time.Second
+// promptTimeout limits how long a prompt waits for an answer, because a script may run with a terminal and never
+// answer.
+const promptTimeout = 30 * time.Second
 
-// confirm shows a warning and asks a question, and returns an error unless the answer is yes. Without a
-// terminal, and with --yes, it returns nil at once. An answer takes time, so confirm then checks the
-// caller's right again, and returns the result of recheck.
+// confirm shows a warning and a yes/no question, and returns an error unless the answer is yes. It returns nil
+// immediately if there is no terminal or --yes is set. Because the state can change during the prompt, confirm
+// authorizes the caller again after a yes and returns the result of recheck.
 func (c *call) confirm(ctx context.Context, warning *cli.Error, question string, recheck func() error) error {
-	err := c.ask(ctx, warning, question+" [y/N] ", recheck, "y", "yes")
+	err := c.prompt(ctx, warning, question+" [y/N] ", recheck, "y", "yes")
 	if errors.Is(err, sshfront.ErrNoKeyboard) {
 		return nil
 	}
 	return err
 }
 
-// confirmErasure is confirm for what cannot be undone. The answer is a word, and without a terminal it needs --yes.
-func (c *call) confirmErasure(ctx context.Context, warning, word string) error {
-	return c.insist(ctx, &cli.Error{Exit: cli.Failed, What: warning}, "Type "+safe.Line(word)+" to go on: ", word)
+// confirmIrreversible asks the operator to confirm an irreversible action by typing the given word. Without a
+// terminal it fails unless --yes is set.
+func (c *call) confirmIrreversible(ctx context.Context, warning, word string) error {
+	return c.requireConfirmation(ctx, &cli.Error{Exit: cli.Failed, What: warning}, "Type "+safe.Line(word)+" to go on: ", word)
 }
 
-// insist is ask for a command that needs --yes without a terminal.
-func (c *call) insist(ctx context.Context, warning *cli.Error, question string, yes ...string) error {
-	err := c.ask(ctx, warning, question, func() error { return nil }, yes...)
+// requireConfirmation prompts the operator and returns an error unless the reply is one of the accepted answers.
+// Without a terminal it fails unless --yes is set.
+func (c *call) requireConfirmation(ctx context.Context, warning *cli.Error, question string, accepted ...string) error {
+	err := c.prompt(ctx, warning, question, func() error { return nil }, accepted...)
 	if errors.Is(err, sshfront.ErrNoKeyboard) {
 		return cli.Failf(strings.TrimSpace(warning.Do+"\nNothing was changed. To go on without a terminal, add --yes"), "%s", warning.What)
 	}
 	return err
 }
 
-// ask is confirm with the answers that mean yes. It returns sshfront.ErrNoKeyboard if there is no terminal.
-func (c *call) ask(ctx context.Context, warning *cli.Error, question string, recheck func() error, yes ...string) error {
+// prompt shows a warning and a question, and returns an error unless the reply is one of the accepted answers. It
+// then authorizes the caller again and runs recheck. It returns nil immediately if --yes is set, and otherwise
+// sshfront.ErrNoKeyboard if there is no terminal.
+func (c *call) prompt(ctx context.Context, warning *cli.Error, question string, recheck func() error, accepted ...string) error {
 	if c.yes {
 		return nil
 	} else if c.Ask == nil {
 		return sshfront.ErrNoKeyboard
 	}
-	waiting, cancel := context.WithTimeout(ctx, answerWithin)
+	waiting, cancel := context.WithTimeout(ctx, promptTimeout)
 	defer cancel()
 	go func() {
 		select {
@@ -72,11 +77,11 @@ func (c *call) ask(ctx context.Context, warning *cli.Error, question string, rec
 	case errors.Is(err, sshfront.ErrNoKeyboard):
 		return err
 	case err != nil && errors.Is(waiting.Err(), context.DeadlineExceeded):
-		return cli.Failf("To leave the question out, as a script must: add --yes", "no answer within %s, so nothing was changed.", render.Ago(answerWithin))
-	case err != nil || !slices.ContainsFunc(yes, func(w string) bool { return strings.EqualFold(w, strings.TrimSpace(answer)) }):
-		return c.unlessStopping(cli.Failf("", "nothing was changed."))
+		return cli.Failf("To leave the question out, as a script must: add --yes", "no answer within %s, so nothing was changed.", render.Ago(promptTimeout))
+	case err != nil || !slices.ContainsFunc(accepted, func(w string) bool { return strings.EqualFold(w, strings.TrimSpace(answer)) }):
+		return c.preferShutdownError(cli.Failf("", "nothing was changed."))
 	}
-	if err := c.changeBlind(ctx); err != nil {
+	if err := c.beginChangeWithoutState(ctx); err != nil {
 		return err
 	}
 	return recheck()

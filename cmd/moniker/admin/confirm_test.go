@@ -16,60 +16,61 @@ import (
 	"moniker/sshfront"
 )
 
-const declined = "moniker: nothing was changed.\n"
+const declinedMessage = "moniker: nothing was changed.\n"
 
-// asked runs a call at a terminal, and returns its result and the question.
-func (f *fake) asked(line string, answer func(context.Context) (string, error)) (r result, question string) {
-	r = f.call(Request{Args: strings.Fields(line), Ask: func(ctx context.Context, q string) (string, error) {
+// runWithPrompt runs a command as if at a terminal and calls answer to reply to its prompt. It returns the result and
+// the text of the prompt.
+func (f *fakeCluster) runWithPrompt(line string, answer func(context.Context) (string, error)) (r callResult, question string) {
+	r = f.runRequest(Request{Args: strings.Fields(line), Ask: func(ctx context.Context, q string) (string, error) {
 		question = q
 		return answer(ctx)
 	}})
 	return r, question
 }
 
-func types(answer string) func(context.Context) (string, error) {
+func fixedAnswer(answer string) func(context.Context) (string, error) {
 	return func(context.Context) (string, error) { return answer, nil }
 }
 
-// shared returns a cluster in which mallory and carol are connected from 192.0.2.7, which dave has left.
-// erin has an address of her own.
-func shared(t *testing.T) *fake {
-	f := empty(t)
-	f.ok(0, fsm.RaiseLevel{Level: fsm.Newest})
+// newSharedAddressCluster returns a fake cluster in which mallory and carol are connected from 192.0.2.7. The user
+// dave used the same address and has disconnected, and erin is connected from a different address.
+func newSharedAddressCluster(t *testing.T) *fakeCluster {
+	f := newEmptyCluster(t)
+	f.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	for i, u := range []struct {
 		who           id.Identity
 		name, address string
 	}{{"SHA256:dave", "dave", "192.0.2.7"}, {mallory, "mallory", "192.0.2.7"}, {carol, "carol", "192.0.2.7"}, {alice, "erin", "192.0.2.8"}} {
-		f.ok(inc1, fsm.Attach{Session: id.Session{Incarnation: inc1, Number: uint64(i + 1)}, Identity: u.who, Nick: nickOf(u.name), Address: u.address})
+		f.mustApply(inc1, fsm.Attach{Session: id.Session{Incarnation: inc1, Number: uint64(i + 1)}, Identity: u.who, Nick: testNick(u.name), Address: u.address})
 	}
-	f.ok(inc1, fsm.Detach{Session: id.Session{Incarnation: inc1, Number: 1}})
+	f.mustApply(inc1, fsm.Detach{Session: id.Session{Incarnation: inc1, Number: 1}})
 	return f
 }
 
-func TestBanOfSharedAddressAsksFirst(t *testing.T) {
+func TestBanOfSharedAddressNeedsConfirmation(t *testing.T) {
 	const hint = "  Behind a load balancer, see serve --proxy-from.\n"
 	for line, want := range map[string]string{
 		"ban add mallory --address":       "moniker: 192.0.2.7 is also the address of 2 other users (1 connected): carol, dave.\n" + hint + "Ban the address all the same? [y/N] ",
 		"ban add 192.0.2.0/24":            "moniker: 192.0.2.0/24 is the address of 4 users (3 connected): carol, dave, erin, mallory.\n" + hint + "Ban it all the same? [y/N] ",
 		"ban add mallory --address --yes": "", "ban add mallory": "", "ban add erin --address": "", "ban add 198.51.100.1": "",
 	} {
-		f := shared(t)
-		r, question := f.asked(line, types("n"))
+		f := newSharedAddressCluster(t)
+		r, question := f.runWithPrompt(line, fixedAnswer("n"))
 		if banned := len(f.State.Bans().In("")) > 0; question != want || banned != (want == "") || (r.exit == 0) != banned {
 			t.Errorf("%s asked %q and ended with %+v; banned: %v", line, question, r, banned)
 		}
 	}
 }
 
-func TestBannedUsersAreNoReasonToAsk(t *testing.T) {
-	f := shared(t)
+func TestNetworkBanSkipsPromptIfUsersAlreadyBanned(t *testing.T) {
+	f := newSharedAddressCluster(t)
 	f.run(80, "ban add erin")
-	if r, question := f.asked("ban add 192.0.2.8", types("n")); question != "" || r.exit != 0 {
+	if r, question := f.runWithPrompt("ban add 192.0.2.8", fixedAnswer("n")); question != "" || r.exit != 0 {
 		t.Errorf("asked %q: %+v", question, r)
 	}
 }
 
-func TestOnlyYesConfirms(t *testing.T) {
+func TestPromptAcceptsOnlyYes(t *testing.T) {
 	for _, c := range []struct {
 		answer string
 		err    error
@@ -78,22 +79,22 @@ func TestOnlyYesConfirms(t *testing.T) {
 		{"y", nil, 2}, {" Yes ", nil, 2}, {"", sshfront.ErrNoKeyboard, 2},
 		{"", nil, 0}, {"no", nil, 0}, {"yy", nil, 0}, {"y", io.EOF, 0},
 	} {
-		f := shared(t)
-		r, _ := f.asked("ban add mallory --address", func(context.Context) (string, error) { return c.answer, c.err })
-		if n := len(f.State.Bans().In("")); n != c.bans || n == 0 && r != (result{1, "", declined}) {
+		f := newSharedAddressCluster(t)
+		r, _ := f.runWithPrompt("ban add mallory --address", func(context.Context) (string, error) { return c.answer, c.err })
+		if n := len(f.State.Bans().In("")); n != c.bans || n == 0 && r != (callResult{1, "", declinedMessage}) {
 			t.Errorf("%q, %v: %d bans, %+v", c.answer, c.err, n, r)
 		}
 	}
 }
 
 func TestDryRunOfBanChangesNothing(t *testing.T) {
-	f := shared(t)
-	f.ok(inc1, fsm.AddOperator{Identity: alice})
+	f := newSharedAddressCluster(t)
+	f.mustApply(inc1, fsm.AddOperator{Identity: alice})
 	before := f.Index
-	r, question := f.asked("ban add mallory --address --for 2h --dry-run", types("y"))
-	golden(t, r, 0, "mallory (SHA256:wKSXdhsX) would be banned for 2 h. 1 session would end.\n"+
+	r, question := f.runWithPrompt("ban add mallory --address --for 2h --dry-run", fixedAnswer("y"))
+	expectExactOutput(t, r, 0, "mallory (SHA256:wKSXdhsX) would be banned for 2 h. 1 session would end.\n"+
 		"The address 192.0.2.7/32 would be banned. 2 other users from there: carol, dave.\nThis was a dry run, so nothing was changed.\n", "")
-	golden(t, f.run(80, "ban add 192.0.2.7 --for 1m --dry-run --json"), 0, `{"nick":null,"identity":null,"network":"192.0.2.7/32","reason":null,"by":null,"by_nick":null,`+
+	expectExactOutput(t, f.run(80, "ban add 192.0.2.7 --for 1m --dry-run --json"), 0, `{"nick":null,"identity":null,"network":"192.0.2.7/32","reason":null,"by":null,"by_nick":null,`+
 		`"since":"2026-01-06T10:31:00Z","expires_in_ms":60000,"sessions_ended":null,`+
 		`"networks":[{"network":"192.0.2.7/32","banned":true,"others":["carol","dave","mallory"]}],"dry_run":true}`+"\n", "")
 	if r := f.run(80, "ban add erin --dry-run"); r.exit != 1 || !strings.Contains(r.err, "erin is an operator") {
@@ -104,35 +105,35 @@ func TestDryRunOfBanChangesNothing(t *testing.T) {
 	}
 }
 
-// threeUp returns a cluster whose status shows three voters that are up.
-func threeUp(t *testing.T) *fake {
-	f := empty(t)
+// newHealthyCluster returns a cluster whose status shows three voters that are up.
+func newHealthyCluster(t *testing.T) *fakeCluster {
+	f := newEmptyCluster(t)
 	f.status.Nodes[0].Reachable = true
 	return f
 }
 
-func TestNodeRemoveAsksFirst(t *testing.T) {
-	f := threeUp(t)
-	r, question := f.asked("node remove n2", types(""))
-	golden(t, r, 1, "", declined)
+func TestNodeRemoveNeedsConfirmation(t *testing.T) {
+	f := newHealthyCluster(t)
+	r, question := f.runWithPrompt("node remove n2", fixedAnswer(""))
+	expectExactOutput(t, r, 1, "", declinedMessage)
 	if want := "moniker: n2 is up and has 1 session. Without it, 2 of 2 voters are up.\n" +
 		"  It can join again only with an empty folder, after `token secret permit n2` or with a new token.\nRemove n2 for good? [y/N] "; question != want {
 		t.Errorf("it asked\n%s", question)
 	}
-	r, _ = f.asked("node remove n2", types("y"))
-	golden(t, r, 0, "", removedN2)
+	r, _ = f.runWithPrompt("node remove n2", fixedAnswer("y"))
+	expectExactOutput(t, r, 0, "", removedN2)
 }
 
-func TestStateIsCheckedAgainAfterTheAnswer(t *testing.T) {
-	for says, meanwhile := range map[string]func(*fake){
-		"leaves 1 of 2 voters up": func(f *fake) { f.status.Nodes[0].Reachable = false },
-		"n2 is the leader":        func(f *fake) { f.status.Nodes[1].Leader = true },
-		"only operators":          func(f *fake) { f.ok(inc1, fsm.RemoveOperator{Identity: alice}) },
-		"no leader":               func(f *fake) { f.readErr = cluster.ErrUnknown },
+func TestPreconditionsAreRecheckedAfterConfirmation(t *testing.T) {
+	for says, meanwhile := range map[string]func(*fakeCluster){
+		"leaves 1 of 2 voters up": func(f *fakeCluster) { f.status.Nodes[0].Reachable = false },
+		"n2 is the leader":        func(f *fakeCluster) { f.status.Nodes[1].Leader = true },
+		"only operators":          func(f *fakeCluster) { f.mustApply(inc1, fsm.RemoveOperator{Identity: alice}) },
+		"no leader":               func(f *fakeCluster) { f.readErr = cluster.ErrUnknown },
 	} {
-		f := threeUp(t)
-		f.ok(inc1, fsm.AddOperator{Identity: alice})
-		r := f.call(Request{Args: []string{"node", "remove", "n2"}, Who: alice, Ask: func(context.Context, string) (string, error) {
+		f := newHealthyCluster(t)
+		f.mustApply(inc1, fsm.AddOperator{Identity: alice})
+		r := f.runRequest(Request{Args: []string{"node", "remove", "n2"}, Who: alice, Ask: func(context.Context, string) (string, error) {
 			meanwhile(f)
 			return "y", nil
 		}})
@@ -142,36 +143,36 @@ func TestStateIsCheckedAgainAfterTheAnswer(t *testing.T) {
 	}
 }
 
-func TestStoppingNodeEndsWaitForOperator(t *testing.T) {
+func TestShutdownInterruptsPromptAndStdinRead(t *testing.T) {
 	const stopping = "moniker: n1 is stopping.\n  Nothing was changed. Use another node.\n"
-	f := threeUp(t)
+	f := newHealthyCluster(t)
 	f.stopping = make(chan struct{})
-	r, _ := f.asked("node remove n2", func(ctx context.Context) (string, error) {
+	r, _ := f.runWithPrompt("node remove n2", func(ctx context.Context) (string, error) {
 		close(f.stopping)
 		<-ctx.Done()
 		return "", ctx.Err()
 	})
-	golden(t, r, 3, "", stopping)
-	golden(t, f.call(Request{Args: []string{"allow", "add", "-"}, Stdin: iotest.ErrReader(errors.New("aborted"))}), 3, "", stopping)
+	expectExactOutput(t, r, 3, "", stopping)
+	expectExactOutput(t, f.runRequest(Request{Args: []string{"allow", "add", "-"}, Stdin: iotest.ErrReader(errors.New("aborted"))}), 3, "", stopping)
 }
 
-func TestUnansweredQuestionEnds(t *testing.T) {
+func TestUnansweredPromptTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, _ := threeUp(t).asked("node remove n2", func(ctx context.Context) (string, error) {
+		r, _ := newHealthyCluster(t).runWithPrompt("node remove n2", func(ctx context.Context) (string, error) {
 			<-ctx.Done()
 			return "", io.ErrClosedPipe
 		})
-		golden(t, r, 1, "", "moniker: no answer within 30 s, so nothing was changed.\n  To leave the question out, as a script must: add --yes\n")
+		expectExactOutput(t, r, 1, "", "moniker: no answer within 30 s, so nothing was changed.\n  To leave the question out, as a script must: add --yes\n")
 	})
 }
 
-func TestNodeThatWasReplacedDuringTheQuestionStays(t *testing.T) {
-	f := threeUp(t)
-	r, _ := f.asked("node remove n2", func(context.Context) (string, error) {
-		f.ok(inc1, fsm.RemoveMember{Node: node2})
-		f.ok(inc1, fsm.MakeToken{ID: "t2", Role: member.Voter, TTL: id.Minute})
-		f.ok(inc1, fsm.AddMember{Token: "t2", Node: "SHA256:new", Name: "n2", Peer: "127.0.0.1:7202", SSH: "127.0.0.1:2202"})
+func TestNodeReplacedDuringPromptIsNotRemoved(t *testing.T) {
+	f := newHealthyCluster(t)
+	r, _ := f.runWithPrompt("node remove n2", func(context.Context) (string, error) {
+		f.mustApply(inc1, fsm.RemoveMember{Node: node2})
+		f.mustApply(inc1, fsm.MakeToken{ID: "t2", Role: member.Voter, TTL: id.Minute})
+		f.mustApply(inc1, fsm.AddMember{Token: "t2", Node: "SHA256:new", Name: "n2", Peer: "127.0.0.1:7202", SSH: "127.0.0.1:2202"})
 		return "y", nil
 	})
-	golden(t, r, 1, "", "moniker: n2 was replaced in the meantime.\n  Nothing was changed. To remove the new node, repeat the command.\n")
+	expectExactOutput(t, r, 1, "", "moniker: n2 was replaced in the meantime.\n  Nothing was changed. To remove the new node, repeat the command.\n")
 }

@@ -15,52 +15,53 @@ import (
 )
 
 const (
-	patience     = 5 * time.Second        // time limit of a call
-	statusWithin = time.Second            // to ask all nodes for their status
-	retryEvery   = 100 * time.Millisecond // while there is no leader
+	callTimeout   = 5 * time.Second        // time limit for a request to the cluster
+	statusTimeout = time.Second            // time limit for collecting the status of all nodes
+	retryInterval = 100 * time.Millisecond // delay between attempts while there is no leader
 
-	seeNodes  = "To see which nodes are up: moniker admin status"
-	listNodes = "To list all nodes: moniker admin node list"
-	listNames = "To list all names: moniker admin nick list"
+	statusHint   = "To see which nodes are up: moniker admin status"
+	nodeListHint = "To list all nodes: moniker admin node list"
+	nickListHint = "To list all names: moniker admin nick list"
 )
 
-// read runs gather on the newest state. With --stale it runs gather on this node's own copy
-// and then reports how old that may be.
-func (c *call) read(ctx context.Context, gather func(*fsm.State)) error {
+// readState authorizes the caller and runs gather on the latest state. With --stale it uses this node's local state
+// instead, and prints how old that state may be.
+func (c *call) readState(ctx context.Context, gather func(*fsm.State)) error {
 	if c.stale {
-		if err := c.permitted(); err != nil {
+		if err := c.authorize(); err != nil {
 			return err
 		}
 		c.node.View(gather)
-		c.tellAge()
+		c.printStateAge()
 		return nil
 	}
-	return c.readNewest(ctx, gather, "To read "+c.config.Self+"'s own copy, which may be out of date: add --stale")
+	return c.readLinearizable(ctx, gather, "To read "+c.config.Self+"'s own copy, which may be out of date: add --stale")
 }
 
-// readGroups is read for long lists. After gather it calls each for every group of names and
-// sessions (see lease.Groups), and locks the state for one group at a time.
-func (c *call) readGroups(ctx context.Context, gather func(*fsm.State), each func(s *fsm.State, group int)) error {
-	if err := c.read(ctx, gather); err != nil {
+// readStateInGroups reads a long list without holding the state lock for long. It passes gather to readState, and
+// then calls visit for every group of nicknames and sessions (see lease.Groups). It locks the state separately for
+// each group.
+func (c *call) readStateInGroups(ctx context.Context, gather func(*fsm.State), visit func(s *fsm.State, group int)) error {
+	if err := c.readState(ctx, gather); err != nil {
 		return err
 	}
 	for group := range lease.Groups {
-		c.node.View(func(s *fsm.State) { each(s, group) })
+		c.node.View(func(s *fsm.State) { visit(s, group) })
 	}
 	return nil
 }
 
-// tellAge writes how old this node's copy of the state may be.
-func (c *call) tellAge() {
-	if !c.caughtUp() {
+// printStateAge writes how old this node's copy of the state may be.
+func (c *call) printStateAge() {
+	if !c.hasCaughtUp() {
 		fmt.Fprintf(c.Stderr, "%s's own copy, of unknown age\n", c.config.Self)
 		return
 	}
 	fmt.Fprintf(c.Stderr, "%s's own copy, up to %s old\n", c.config.Self, render.Ago(c.config.Age()))
 }
 
-// caughtUp reports whether this node has had the newest state at some time since its start.
-func (c *call) caughtUp() bool {
+// hasCaughtUp reports whether this node has caught up with the leader at least once since it started.
+func (c *call) hasCaughtUp() bool {
 	select {
 	case <-c.config.Ready:
 		return true
@@ -69,36 +70,37 @@ func (c *call) caughtUp() bool {
 	}
 }
 
-// readNewest runs gather on the newest state. hint is for the error if there is no leader.
-func (c *call) readNewest(ctx context.Context, gather func(*fsm.State), hint string) error {
-	if err := c.barrier(ctx, hint); err != nil {
+// readLinearizable waits for a read barrier, authorizes the caller and runs gather on the latest state. If there is
+// no leader, the error includes hint.
+func (c *call) readLinearizable(ctx context.Context, gather func(*fsm.State), hint string) error {
+	if err := c.awaitReadBarrier(ctx, hint); err != nil {
 		return err
 	}
-	if err := c.permitted(); err != nil {
+	if err := c.authorize(); err != nil {
 		return err
 	}
 	c.node.View(gather)
 	return nil
 }
 
-func (c *call) barrier(ctx context.Context, hint string) error {
-	within, cancel := context.WithTimeout(ctx, patience-statusWithin)
+func (c *call) awaitReadBarrier(ctx context.Context, hint string) error {
+	timeoutCtx, cancel := context.WithTimeout(ctx, callTimeout-statusTimeout)
 	defer cancel()
-	if err := retryWithoutLeader(within, c.node.Read); err != nil {
-		return c.noLeader(ctx, hint)
+	if err := retryWhileNoLeader(timeoutCtx, c.node.Read); err != nil {
+		return c.noLeaderError(ctx, hint)
 	}
 	return nil
 }
 
-// retryWithoutLeader calls f until it returns something other than ErrNoLeader, or ctx ends.
-// An election takes less time than a call may.
-func retryWithoutLeader(ctx context.Context, f func(context.Context) error) error {
+// retryWhileNoLeader calls f until it returns something other than ErrNoLeader, or ctx ends. Retrying helps because
+// an election is shorter than callTimeout.
+func retryWhileNoLeader(ctx context.Context, f func(context.Context) error) error {
 	for {
 		err := f(ctx)
 		if err == nil || !errors.Is(err, cluster.ErrNoLeader) {
 			return err
 		}
-		timer := time.NewTimer(retryEvery)
+		timer := time.NewTimer(retryInterval)
 		select {
 		case <-timer.C:
 		case <-ctx.Done():
@@ -108,37 +110,37 @@ func retryWithoutLeader(ctx context.Context, f func(context.Context) error) erro
 	}
 }
 
-// noLeader returns the error for a command that found no leader. It says how many voters
-// this node reaches.
-func (c *call) noLeader(ctx context.Context, hint string) error {
-	within, cancel := context.WithTimeout(ctx, statusWithin)
+// noLeaderError returns the error for a command that found no leader. If this node cannot reach a quorum, the error
+// says how many voters it can reach.
+func (c *call) noLeaderError(ctx context.Context, hint string) error {
+	timeoutCtx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	s := c.cluster.Status(within)
+	s := c.cluster.Status(timeoutCtx)
 	up, all := s.Voters()
 	e := &cli.Error{Exit: cli.NoLeader, Do: "Nothing was changed. " + hint}
 	if need := all/2 + 1; all > 0 && up < need {
 		e.What = fmt.Sprintf("no leader: %s reaches %d of %d voters, and a majority is %d.", c.config.Self, up, all, need)
 	} else {
-		e.What = fmt.Sprintf("no leader answered %s within %s.", c.config.Self, render.Ago(patience))
+		e.What = fmt.Sprintf("no leader answered %s within %s.", c.config.Self, render.Ago(callTimeout))
 	}
 	return e
 }
 
-// propose returns nil once command was applied. subject is what the command is about, for
-// the text of an error.
+// propose proposes command and returns nil if the state machine accepts it. subject names the command's target in
+// error messages.
 func (c *call) propose(ctx context.Context, command fsm.Command, subject string) error {
 	answer, err := c.submit(ctx, command)
 	if err != nil {
 		return err
 	}
-	return refusal(answer, subject)
+	return answerToError(answer, subject)
 }
 
-// submit returns the state machine's answer to command.
+// submit proposes command and returns the state machine's answer, even if that is a rejection.
 func (c *call) submit(ctx context.Context, command fsm.Command) (answer fsm.Answer, err error) {
-	within, cancel := context.WithTimeout(ctx, patience)
+	timeoutCtx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	err = retryWithoutLeader(within, func(ctx context.Context) (err error) {
+	err = retryWhileNoLeader(timeoutCtx, func(ctx context.Context) (err error) {
 		answer, err = c.node.Propose(ctx, command)
 		return err
 	})
@@ -146,7 +148,7 @@ func (c *call) submit(ctx context.Context, command fsm.Command) (answer fsm.Answ
 	case err == nil:
 		return answer, nil
 	case errors.Is(err, cluster.ErrNoLeader):
-		return answer, c.noLeader(ctx, seeNodes)
+		return answer, c.noLeaderError(ctx, statusHint)
 	case errors.Is(err, cluster.ErrUnsent):
 		return answer, &cli.Error{
 			Exit: cli.NoLeader, What: fmt.Sprintf("the cluster declared %s dead before the command was sent.", c.config.Self),
@@ -156,65 +158,70 @@ func (c *call) submit(ctx context.Context, command fsm.Command) (answer fsm.Answ
 		return answer, cli.Failf("Nothing was changed. Try again in a moment.", "too many commands are waiting for the leader.")
 	}
 	return answer, &cli.Error{
-		Exit: cli.Unknown, What: fmt.Sprintf("no answer within %s: the command may or may not have been applied.", render.Ago(patience)),
+		Exit: cli.Unknown, What: fmt.Sprintf("no answer within %s: the command may or may not have been applied.", render.Ago(callTimeout)),
 		Do: "Check the current state before you repeat it.",
 	}
 }
 
-// change records the operator's act and then runs gather on the newest state. Every command
-// that changes something calls it first. It refuses --stale.
-func (c *call) change(ctx context.Context, gather func(*fsm.State)) error {
-	if err := c.mayChange(ctx); err != nil {
+// beginChange checks that the caller may change the cluster, begins the audit entry and runs gather on the latest
+// state. Every command that changes something must call it first. It rejects --stale.
+func (c *call) beginChange(ctx context.Context, gather func(*fsm.State)) error {
+	if err := c.checkCanChange(ctx); err != nil {
 		return err
 	}
-	if err := c.beginAct(ctx); err != nil {
+	if err := c.beginAudit(ctx); err != nil {
 		return err
 	}
 	c.node.View(gather)
 	return nil
 }
 
-// mayChange returns an error unless there is a leader, and the caller may change something. It records nothing.
-func (c *call) mayChange(ctx context.Context) error {
+// checkCanChange returns an error if --stale is set, there is no leader, or the caller is not authorized. It does not
+// write to the audit log.
+func (c *call) checkCanChange(ctx context.Context) error {
 	if c.stale {
 		return &cli.Error{Exit: cli.Usage, What: "--stale is for commands that only read.", Do: "Leave --stale out."}
 	}
-	return c.readNewest(ctx, func(*fsm.State) {}, seeNodes)
+	return c.readLinearizable(ctx, func(*fsm.State) {}, statusHint)
 }
 
-// changeBlind is change for commands that need nothing from the state.
-func (c *call) changeBlind(ctx context.Context) error { return c.change(ctx, func(*fsm.State) {}) }
+// beginChangeWithoutState checks that the caller may change the cluster and begins the audit entry. It is for
+// commands that do not need to read the state.
+func (c *call) beginChangeWithoutState(ctx context.Context) error {
+	return c.beginChange(ctx, func(*fsm.State) {})
+}
 
-// refusal returns the error for an answer of the state machine, or nil if it accepted.
-func refusal(a fsm.Answer, subject string) error {
+// answerToError converts a rejection by the state machine into an error for the operator. It returns nil if the
+// command was accepted.
+func answerToError(a fsm.Answer, subject string) error {
 	limit := int64(0)
-	why := ""
+	reason := ""
 	if a.Refusal != nil {
-		limit, why = a.Refusal.Limit, a.Refusal.Why
+		limit, reason = a.Refusal.Limit, a.Refusal.Why
 	}
 	switch a.Code {
 	case fsm.OK:
 		return nil
 	case fsm.NoSuchNode:
-		return noSuchNode(subject)
+		return noSuchNodeError(subject)
 	case fsm.NoSuchName:
-		return cli.Failf(listNames, "no user has the name %s.", subject)
+		return cli.Failf(nickListHint, "no user has the name %s.", subject)
 	case fsm.NotThere, fsm.NoSuchToken:
 		return cli.Failf("", "there is no %s.", subject)
 	case fsm.Exists:
 		return cli.Failf("", "%s exists already.", subject)
 	case fsm.LastVoter:
-		return lastVoter(subject)
+		return lastVoterError(subject)
 	case fsm.TooMany:
 		return cli.Failf("To see all limits: moniker admin setting list", "there are %s already, and that is the limit.", render.Thousands(limit))
 	case fsm.Full:
 		return cli.Failf("To allow more: moniker admin setting set "+string(setting.LimitPeopleBytes)+" BYTES", "the memory for what is kept about people is full.")
 	case fsm.TooLong:
-		return tooLong(subject, limit)
+		return tooLongError(subject, limit)
 	case fsm.BadValue:
-		return cli.Failf("", "%s.", why)
+		return cli.Failf("", "%s.", reason)
 	case fsm.Taken:
-		return belongsToAnother(a.Refusal.Rival)
+		return nickTakenError(a.Refusal.Rival)
 	case fsm.IsOperator:
 		return cli.Failf("To remove an operator: moniker admin operator remove KEY", "%s is an operator. Operators cannot be banned or muted.", subject)
 	case fsm.NoKey:
@@ -223,7 +230,7 @@ func refusal(a fsm.Answer, subject string) error {
 	case fsm.KeyDenied:
 		return cli.Failf("Use another key of that user. To list them: moniker admin key list NAME", "%s was removed from its user, and cannot log in.", subject)
 	case fsm.OfTeam:
-		return errOfTeam(subject)
+		return teamNickError(subject)
 	case fsm.NeedsLevel:
 		return cli.Failf("", "this needs feature level %d: run 'moniker admin upgrade' when all nodes run this release.", limit)
 	case fsm.BadName:
@@ -232,8 +239,8 @@ func refusal(a fsm.Answer, subject string) error {
 	return cli.Failf("", "the cluster refused the command: %s (code %d).", a.Code, a.Code)
 }
 
-func tooLong(what string, limit int64) error {
+func tooLongError(what string, limit int64) error {
 	return cli.Failf("", "%s is too long: the limit is %s bytes.", what, render.Thousands(limit))
 }
 
-func noSuchNode(name string) error { return cli.Failf(listNodes, "there is no node %s.", name) }
+func noSuchNodeError(name string) error { return cli.Failf(nodeListHint, "there is no node %s.", name) }

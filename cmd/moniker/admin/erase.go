@@ -25,45 +25,45 @@ import (
 	"moniker/sshfront/safe"
 )
 
-// countWithin bounds the time for countQuickly.
-const countWithin = 3 * time.Second
+// countTimeout is the time limit of countMessagesWithTimeout.
+const countTimeout = 3 * time.Second
 
-// clearedJSON is the answer to `message delete`.
-type clearedJSON struct {
-	Nick     text        `json:"nick"`
+// messageDeleteJSON is the output of `message delete`.
+type messageDeleteJSON struct {
+	Nick     nullString  `json:"nick"`
 	Identity id.Identity `json:"identity"`
 	Deleted  int         `json:"deleted"`
 }
 
 func (c *call) messageCommand() *cobra.Command {
-	only := ""
+	onlyRoom := ""
 	cmd := cli.Command("delete WHO", "delete everything that a person said in open rooms", func(cmd *cobra.Command, args []string) error {
-		return c.messageDelete(cmd, args[0], only)
+		return c.runMessageDelete(cmd, args[0], onlyRoom)
 	})
 	cmd.Long = "Delete all messages of a person in open rooms, on every node. WHO is a name or a key\n" +
 		"(SHA256:...). A name that is not in use means its last owner. Private conversations\n" +
-		"and closed rooms stay as they are: see `person forget` and `room delete --closed`." + keyOfPerson
-	cmd.Flags().StringVar(&only, "room", "", "only in this room")
-	return cli.Group("message", "messages in rooms", takes(Person, cmd))
+		"and closed rooms stay as they are: see `person forget` and `room delete --closed`." + userKeyHelp
+	cmd.Flags().StringVar(&onlyRoom, "room", "", "only in this room")
+	return cli.Group("message", "messages in rooms", withOperand(Person, cmd))
 }
 
-func (c *call) messageDelete(cmd *cobra.Command, typed, only string) error {
+func (c *call) runMessageDelete(cmd *cobra.Command, arg, onlyRoom string) error {
 	ctx := cmd.Context()
-	who, err := c.parseAuthor(cmd, typed)
+	who, err := c.parseAuthor(cmd, arg)
 	if err != nil {
 		return err
 	}
-	if only != "" {
-		if only, err = chat.Room(only); err != nil {
+	if onlyRoom != "" {
+		if onlyRoom, err = chat.Room(onlyRoom); err != nil {
 			return cli.Failf("", "%s", err)
 		}
 	}
 	var all []id.Identity
-	open := map[string]id.Event{} // the events that made the rooms
-	found, err := who.resolve(ctx, c.change, func(s *fsm.State, is id.Identity) {
+	open := map[string]id.Event{} // maps each open room to the event that created it
+	found, err := who.resolve(ctx, c.beginChange, func(s *fsm.State, is id.Identity) {
 		all = export.Authors(s, is)
 		for _, r := range s.Rooms().Rooms() {
-			if only == "" || r.Name == only {
+			if onlyRoom == "" || r.Name == onlyRoom {
 				open[r.Name] = r.Made
 			}
 		}
@@ -71,31 +71,31 @@ func (c *call) messageDelete(cmd *cobra.Command, typed, only string) error {
 	if err != nil {
 		return err
 	}
-	out := clearedJSON{Nick: found.nick, Identity: id.Identity(found.subject)}
-	var unread error
+	out := messageDeleteJSON{Nick: found.nick, Identity: id.Identity(found.subject)}
+	var countErr error
 	for _, name := range slices.Sorted(maps.Keys(open)) {
 		for _, author := range all {
-			n, err := c.count(ctx, c.config.Archive, archival.Query{Spans: []archival.Span{{Place: name, After: open[name]}}}.From(author))
-			unread = cmp.Or(unread, err)
+			n, err := c.countMessages(ctx, c.config.Archive, archival.Query{Spans: []archival.Span{{Place: name, After: open[name]}}}.From(author))
+			countErr = cmp.Or(countErr, err)
 			if n > 0 {
-				if err := c.clear(ctx, fsm.Clear{Room: name, Who: author, By: c.Who}, n); err != nil {
+				if err := c.clearUserMessages(ctx, fsm.Clear{Room: name, Who: author, By: c.Who}, n); err != nil {
 					return err
 				}
 			}
 			out.Deleted += n
 		}
 	}
-	if unread != nil {
-		return cli.Failf("Run the command again later, or on another node.", "%s deleted, but older ones may be left: %s.", render.Plural(out.Deleted, "message"), unread)
+	if countErr != nil {
+		return cli.Failf("Run the command again later, or on another node.", "%s deleted, but older ones may be left: %s.", render.Plural(out.Deleted, "message"), countErr)
 	}
 	closed := archival.Query{Everywhere: true, Authors: all, Match: func(r *archival.Row) bool {
 		made, is := open[r.Place]
-		return slices.Contains(all, r.From) && room.Valid(r.Place) && (only == "" || r.Place == only) && !(is && r.ID.After(made))
+		return slices.Contains(all, r.From) && room.Valid(r.Place) && (onlyRoom == "" || r.Place == onlyRoom) && !(is && r.ID.After(made))
 	}}
-	if rest := c.countQuickly(ctx, closed); rest.Messages > 0 {
-		fmt.Fprintf(c.Stderr, "Closed rooms still have %s of theirs. To erase those: moniker admin person forget, or room delete --closed\n", rest.messages())
-	} else if len(open) == 0 { // no error, because a room may close before a script gets to it
-		fmt.Fprintf(c.Stderr, "There is no room %s.\n", only)
+	if rest := c.countMessagesWithTimeout(ctx, closed); rest.Messages > 0 {
+		fmt.Fprintf(c.Stderr, "Closed rooms still have %s of theirs. To erase those: moniker admin person forget, or room delete --closed\n", rest.formatCount())
+	} else if len(open) == 0 { // not an error, because a room may close just before a script runs the command
+		fmt.Fprintf(c.Stderr, "There is no room %s.\n", onlyRoom)
 	}
 	if c.json {
 		return c.showJSON(out)
@@ -104,8 +104,9 @@ func (c *call) messageDelete(cmd *cobra.Command, typed, only string) error {
 	return nil
 }
 
-// clear deletes the n messages of a person in a room. Without an archive that takes several commands.
-func (c *call) clear(ctx context.Context, command fsm.Clear, n int) error {
+// clearUserMessages deletes all n messages of a user in a room. If the cluster has no archive, it repeats the
+// proposal until no message is left.
+func (c *call) clearUserMessages(ctx context.Context, command fsm.Clear, n int) error {
 	for {
 		archived, left := false, 0
 		c.node.View(func(s *fsm.State) { archived, left = s.HasArchive(), s.History().Said(command.Room, command.Who) })
@@ -120,82 +121,85 @@ func (c *call) clear(ctx context.Context, command fsm.Clear, n int) error {
 	}
 }
 
-// parseAuthor reads a name, a key, or the identity of a guest.
-func (c *call) parseAuthor(cmd *cobra.Command, typed string) (who banArg, err error) {
-	if id.Identity(typed).Guest() && len(typed) <= lease.MaxIdentity && typed == safe.Line(typed) {
-		who.key.Print = id.Fingerprint(typed)
+// parseAuthor parses a nickname, a key, or the identity of a guest.
+func (c *call) parseAuthor(cmd *cobra.Command, arg string) (who targetArg, err error) {
+	if id.Identity(arg).Guest() && len(arg) <= lease.MaxIdentity && arg == safe.Line(arg) {
+		who.key.Print = id.Fingerprint(arg)
 		return who, nil
 	}
-	if who, err = c.parseBanArg(cmd, typed, ban.Out); err == nil && who.network.IsValid() {
-		err = cli.UsageErrorf(cmd, "%s is a network. Type a name or a key.", typed)
+	if who, err = c.parseBanArg(cmd, arg, ban.Out); err == nil && who.network.IsValid() {
+		err = cli.UsageErrorf(cmd, "%s is a network. Type a name or a key.", arg)
 	}
 	return who, err
 }
 
-// count returns how many messages of a query are not deleted. With an error there are at least so many.
-func (c *call) count(ctx context.Context, a Archive, q archival.Query) (int, error) {
+// countMessages returns the number of undeleted messages that match q. If it returns an error, the count is a lower
+// bound.
+func (c *call) countMessages(ctx context.Context, a Archive, q archival.Query) (int, error) {
 	return q.Count(func(q archival.Query) (archival.Page, error) {
 		if err := ctx.Err(); err != nil {
 			return archival.Page{}, err
 		}
 		return a.Select(ctx, q)
-	}, func() (kept []archival.Log) {
+	}, func() (inMemory []archival.Log) {
 		c.node.View(func(s *fsm.State) {
 			if q.Everywhere {
-				kept = s.Logs()
+				inMemory = s.Logs()
 			}
 			for _, span := range q.Spans {
-				kept = append(kept, archival.Log{Place: span.Place, Messages: s.History().After(span.Place, span.After)})
+				inMemory = append(inMemory, archival.Log{Place: span.Place, Messages: s.History().After(span.Place, span.After)})
 			}
 		})
-		return kept
+		return inMemory
 	})
 }
 
-// erasedJSON is the part of an answer that is about erased messages.
+// erasedJSON describes the erased messages in the output of `person forget` and `room delete`.
 type erasedJSON struct {
-	Messages   int   `json:"messages"`
-	AtLeast    bool  `json:"at_least"`     // not all messages could be counted
-	OffDisksBy stamp `json:"off_disks_by"` // on the nodes that run
+	Messages   int       `json:"messages"`
+	AtLeast    bool      `json:"at_least"`     // Messages is a lower bound because the count is incomplete
+	OffDisksBy timestamp `json:"off_disks_by"` // time by which running nodes remove the text from disk
 }
 
-// countQuickly counts the messages of queries within countWithin.
-func (c *call) countQuickly(ctx context.Context, queries ...archival.Query) (sum erasedJSON) {
-	ctx, cancel := context.WithTimeout(ctx, countWithin)
+// countMessagesWithTimeout returns the total number of messages that match the queries. It sets AtLeast if counting
+// fails or takes longer than countTimeout.
+func (c *call) countMessagesWithTimeout(ctx context.Context, queries ...archival.Query) (sum erasedJSON) {
+	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
 	for _, q := range queries {
-		n, err := c.count(ctx, c.config.Archive, q)
+		n, err := c.countMessages(ctx, c.config.Archive, q)
 		sum.Messages += n
 		sum.AtLeast = sum.AtLeast || err != nil
 	}
 	return sum
 }
 
-func (e erasedJSON) messages() string {
+func (e erasedJSON) formatCount() string {
 	if e.AtLeast {
 		return "at least " + render.Plural(e.Messages, "message")
 	}
 	return render.Plural(e.Messages, "message")
 }
 
-// showErased answers after an erasure. e is a part of all.
-func (c *call) showErased(all any, e *erasedJSON, done string) error {
+// showErasureResult sets e.OffDisksBy and prints the result of an erasure. e must point into result, which is the
+// JSON output.
+func (c *call) showErasureResult(result any, e *erasedJSON, summary string) error {
 	var within id.Duration
 	c.node.View(func(s *fsm.State) {
 		within = s.Settings().Span(setting.EraseWithin)
-		e.OffDisksBy = stamp(s.Clock() + id.Wall(within))
+		e.OffDisksBy = timestamp(s.Clock() + id.Wall(within))
 	})
 	if c.json {
-		return c.showJSON(all)
+		return c.showJSON(result)
 	}
 	fmt.Fprintf(c.Stdout, "%s\nThe text leaves the disks within %s, by %s UTC; on a node that is down, that long after its return.\nBackups that were made before keep it.\n",
-		safe.Line(done), left(within.Milliseconds()), e.OffDisksBy.time().Format("2006-01-02 15:04"))
+		safe.Line(summary), formatTimeLeft(within.Milliseconds()), e.OffDisksBy.time().Format("2006-01-02 15:04"))
 	return nil
 }
 
-// forgottenJSON is the answer to `person forget`.
-type forgottenJSON struct {
-	Nick     text        `json:"nick"`
+// personForgetJSON is the output of `person forget`.
+type personForgetJSON struct {
+	Nick     nullString  `json:"nick"`
 	Identity id.Identity `json:"identity"`
 	Names    int         `json:"names"`
 	Keys     int         `json:"keys"`
@@ -207,35 +211,35 @@ func (c *call) personCommand() *cobra.Command {
 }
 
 func (c *call) personForgetCommand() *cobra.Command {
-	cmd := cli.Command("forget WHO", "erase a person, with their messages and private conversations", c.personForget)
+	cmd := cli.Command("forget WHO", "erase a person, with their messages and private conversations", c.runPersonForget)
 	cmd.Long = "Erase a person on every node: their names, keys, settings, addresses, messages and reactions, and\n" +
 		"their private conversations with both sides. Their sessions end, and their names are free. Bans,\n" +
 		"mutes, the audit and backups stay. This cannot be undone. It asks first, or needs --yes.\n\n" +
 		"WHO is a name, a key (SHA256:...), or the identity of a guest (guest:...). A name that is not in\n" +
-		"use means its last owner, but not with --yes." + keyOfPerson
-	return takes(Person, c.asking(cmd))
+		"use means its last owner, but not with --yes." + userKeyHelp
+	return withOperand(Person, c.withYesFlag(cmd))
 }
 
-func (c *call) personForget(cmd *cobra.Command, args []string) error {
+func (c *call) runPersonForget(cmd *cobra.Command, args []string) error {
 	ctx := cmd.Context()
 	who, err := c.parseAuthor(cmd, args[0])
 	if err != nil {
 		return err
 	}
-	var out forgottenJSON
+	var out personForgetJSON
 	var all []id.Identity
-	var may fsm.Answer
+	var verdict fsm.Answer
 	var emptied []string
 	var ofOthers []archival.Query
 	addresses := 0
 	former := false
 	known := false
-	found, err := who.resolve(ctx, c.change, func(s *fsm.State, is id.Identity) {
+	found, err := who.resolve(ctx, c.beginChange, func(s *fsm.State, identity id.Identity) {
 		if who.key.Print != "" {
-			is = who.key.In(s).Own() // a removed key may be another person's by now
+			identity = who.key.In(s).Own() // a removed key may since have been given to another user
 		}
-		all, may = s.MayForget(is)
-		if may.Code == fsm.OK {
+		all, verdict = s.MayForget(identity)
+		if verdict.Code == fsm.OK {
 			out.Identity = all[0]
 			out.Names = len(s.Lease().Owned(all[0]))
 			addresses = len(s.Origins().Of(all[0]).Addresses())
@@ -248,11 +252,11 @@ func (c *call) personForget(cmd *cobra.Command, args []string) error {
 	switch {
 	case err != nil:
 		return err
-	case may.Code == fsm.IsOperator:
+	case verdict.Code == fsm.IsOperator:
 		return cli.Failf("First: moniker admin operator remove "+found.subject, "%s is an operator. Operators cannot be erased.", found.shortName())
-	case may.Code != fsm.OK:
-		return refusal(may, args[0])
-	case former && c.yes: // a repeated call would erase the owner before
+	case verdict.Code != fsm.OK:
+		return answerToError(verdict, args[0])
+	case former && c.yes: // repeating the call would erase the nickname's previous owner
 		return cli.Failf("To erase its last owner: moniker admin person forget "+found.subject, "no user has the name %s now.", found.nick)
 	}
 	if !out.Identity.Guest() {
@@ -261,14 +265,14 @@ func (c *call) personForget(cmd *cobra.Command, args []string) error {
 	q := archival.Query{Everywhere: true}.From(all...)
 	theirs := q.Match
 	q.Match = func(r *archival.Row) bool {
-		if found.nick == "" && theirs(r) { // only the archive knows the person
-			found.nick = text(r.Nick)
+		if found.nick == "" && theirs(r) { // the nickname is known only from the archive
+			found.nick = nullString(r.Nick)
 		}
 		return theirs(r)
 	}
-	out.erasedJSON = c.countQuickly(ctx, q)
+	out.erasedJSON = c.countMessagesWithTimeout(ctx, q)
 	out.Nick = found.nick
-	counts := strings.Join([]string{render.Plural(out.Names, "name"), render.Plural(out.Keys, "key"), out.messages(), strings.Replace(render.Plural(addresses, "address"), "sss", "sses", 1)}, ", ")
+	counts := strings.Join([]string{render.Plural(out.Names, "name"), render.Plural(out.Keys, "key"), out.formatCount(), strings.Replace(render.Plural(addresses, "address"), "sss", "sses", 1)}, ", ")
 	warning := fmt.Sprintf("this erases %s: %s, and their private conversations. Backups keep them.", found.fullName(), counts)
 	if len(emptied) > 0 {
 		fmt.Fprintf(c.Stderr, "%s is the last member of %s. A room with an age of its own loses all messages when it closes, also those of others.\n",
@@ -276,39 +280,39 @@ func (c *call) personForget(cmd *cobra.Command, args []string) error {
 	} else if !known && out.erasedJSON == (erasedJSON{}) {
 		fmt.Fprintf(c.Stderr, "No user and no message of %s is stored. Check it for a typo, unless it was erased before.\n", safe.Line(found.fullName()))
 	}
-	if others := c.countQuickly(ctx, ofOthers...); others.Messages > 0 {
-		fmt.Fprintf(c.Stderr, "Erasing %s also erases %s of other users.\n", safe.Line(found.shortName()), others.messages())
+	if others := c.countMessagesWithTimeout(ctx, ofOthers...); others.Messages > 0 {
+		fmt.Fprintf(c.Stderr, "Erasing %s also erases %s of other users.\n", safe.Line(found.shortName()), others.formatCount())
 	}
-	if err := c.confirmErasure(ctx, warning, found.shortName()); err != nil {
+	if err := c.confirmIrreversible(ctx, warning, found.shortName()); err != nil {
 		return err
 	}
 	if err := c.propose(ctx, fsm.ForgetPerson{Who: out.Identity, By: c.Who}, found.shortName()); err != nil {
 		return err
 	}
-	return c.showErased(&out, &out.erasedJSON, fmt.Sprintf("%s is erased, with %s.", found.fullName(), out.messages()))
+	return c.showErasureResult(&out, &out.erasedJSON, fmt.Sprintf("%s is erased, with %s.", found.fullName(), out.formatCount()))
 }
 
-// roomDeletedJSON is the answer to `room delete`.
+// roomDeletedJSON is the output of `room delete`.
 type roomDeletedJSON struct {
 	Room    string `json:"room"`
-	Members int    `json:"members"` // who were put out
+	Members int    `json:"members"` // number of members removed from the room
 	erasedJSON
 }
 
 func (c *call) roomDeleteCommand() *cobra.Command {
 	closed := false
 	cmd := cli.Command("delete ROOM", "end a room, and erase its messages", func(cmd *cobra.Command, args []string) error {
-		return c.roomDelete(cmd.Context(), args[0], closed)
+		return c.runRoomDelete(cmd.Context(), args[0], closed)
 	})
 	cmd.Long = "End a room, and erase its messages on every node, with those of closed rooms that had its name.\n" +
 		"Its members are told. The lobby is emptied, and stays. Backups keep the messages. This cannot be\n" +
 		"undone. It asks first, or needs --yes."
 	cmd.Flags().BoolVar(&closed, "closed", false, "erase only closed rooms of this name, and leave the one that is open")
-	return c.asking(cmd)
+	return c.withYesFlag(cmd)
 }
 
-func (c *call) roomDelete(ctx context.Context, typed string, closed bool) error {
-	name, err := chat.Room(typed)
+func (c *call) runRoomDelete(ctx context.Context, arg string, closed bool) error {
+	name, err := chat.Room(arg)
 	if err != nil {
 		return cli.Failf("", "%s", err)
 	}
@@ -316,7 +320,7 @@ func (c *call) roomDelete(ctx context.Context, typed string, closed bool) error 
 	var r room.Room
 	var open, newer bool
 	var needs fsm.Answer
-	if err := c.change(ctx, func(s *fsm.State) {
+	if err := c.beginChange(ctx, func(s *fsm.State) {
 		needs, newer = fsm.RefuseNewer(command, s.Level())
 		r, open = s.Rooms().Room(name)
 		if !closed && name != room.Lobby {
@@ -326,38 +330,38 @@ func (c *call) roomDelete(ctx context.Context, typed string, closed bool) error 
 		return err
 	}
 	if newer {
-		return refusal(needs, name)
+		return answerToError(needs, name)
 	}
-	rows := false // deleted messages leave rows, too
+	hasRows := false // tombstones of deleted messages count as rows
 	q := archival.Query{Spans: []archival.Span{{Place: name}}, Match: func(*archival.Row) bool {
-		rows = true
+		hasRows = true
 		return true
 	}}
 	if closed && open {
 		q.Before = r.Made
 	}
-	if !closed || !open || !r.Made.IsZero() { // else the room is older than the archive
-		out.erasedJSON = c.countQuickly(ctx, q)
+	if !closed || !open || !r.Made.IsZero() { // skip --closed if the open room predates the archive
+		out.erasedJSON = c.countMessagesWithTimeout(ctx, q)
 	}
 	var what string
-	switch none := !rows && !out.AtLeast; {
+	switch none := !hasRows && !out.AtLeast; {
 	case none && closed:
 		return cli.Failf("", "no messages are kept of a closed room %s.", name)
 	case none && !open:
-		return noSuchRoom(name)
+		return noSuchRoomError(name)
 	case closed || !open:
-		what = out.messages() + " of closed rooms " + name
+		what = out.formatCount() + " of closed rooms " + name
 	case name == room.Lobby:
-		what = out.messages() + " of " + name
+		what = out.formatCount() + " of " + name
 	default:
-		what = fmt.Sprintf("%s (%s), with %s", name, render.Plural(out.Members, "member"), out.messages())
+		what = fmt.Sprintf("%s (%s), with %s", name, render.Plural(out.Members, "member"), out.formatCount())
 	}
-	command.Closed = closed || !open // a room that is made during the question stays
-	if err := c.confirmErasure(ctx, "this erases "+what+". Backups keep them.", name); err != nil {
+	command.Closed = closed || !open // do not delete a room that is created during the prompt
+	if err := c.confirmIrreversible(ctx, "this erases "+what+". Backups keep them.", name); err != nil {
 		return err
 	}
 	if err := c.propose(ctx, command, "closed room "+name); err != nil {
 		return err
 	}
-	return c.showErased(&out, &out.erasedJSON, "Erased: "+what+".")
+	return c.showErasureResult(&out, &out.erasedJSON, "Erased: "+what+".")
 }

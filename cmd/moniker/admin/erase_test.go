@@ -12,97 +12,98 @@ import (
 	"moniker/sshfront/export"
 )
 
-// talked returns a cluster in which dave has said 25 messages in the lobby, and one in #ops, which is closed. The
-// state has 20 of them.
-func talked(t *testing.T) *fake {
-	f, s := empty(t), id.Session{Incarnation: inc1, Number: 1}
-	f.ok(0, fsm.RaiseLevel{Level: fsm.Newest})
-	f.ok(inc1, fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})
-	token := f.do(inc1, fsm.Attach{Session: s, Identity: mallory, Nick: nickOf("dave"), Address: "192.0.2.7"}).Token
+// newClusterWithMessages returns a fake cluster in which dave has posted 25 messages in the lobby and one in the
+// closed room #ops. Only 20 of the messages are still in memory.
+func newClusterWithMessages(t *testing.T) *fakeCluster {
+	f, s := newEmptyCluster(t), id.Session{Incarnation: inc1, Number: 1}
+	f.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
+	f.mustApply(inc1, fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})
+	token := f.apply(inc1, fsm.Attach{Session: s, Identity: mallory, Nick: testNick("dave"), Address: "192.0.2.7"}).Token
 	for range 25 {
-		f.ok(inc1, fsm.Post{Room: "#lobby", Text: "x"}.By(s, token))
+		f.mustApply(inc1, fsm.Post{Room: "#lobby", Text: "x"}.By(s, token))
 	}
-	f.ok(inc1, fsm.Join{Room: "#ops", Skeletons: [2]string{"ops", "ops"}}.By(s, token))
-	f.ok(inc1, fsm.Post{Room: "#ops", Text: "x"}.By(s, token))
-	f.ok(inc1, fsm.Part{Room: "#ops"}.By(s, token))
+	f.mustApply(inc1, fsm.Join{Room: "#ops", Skeletons: [2]string{"ops", "ops"}}.By(s, token))
+	f.mustApply(inc1, fsm.Post{Room: "#ops", Text: "x"}.By(s, token))
+	f.mustApply(inc1, fsm.Part{Room: "#ops"}.By(s, token))
 	return f
 }
 
-// leaves runs a call, and checks its exit status, a part of its output, and how many rows the archive has then.
-func (f *fake) leaves(line string, exit int, part string, rows int64) {
+// runAndExpectArchiveRows runs a command and checks its exit status, a substring of its output, and the number of
+// rows left in the archive.
+func (f *fakeCluster) runAndExpectArchiveRows(line string, exit int, part string, rows int64) {
 	f.t.Helper()
 	if r := f.run(0, line); r.exit != exit || !strings.Contains(r.out+r.err, part) || f.Archive.Size().Messages != rows {
 		f.t.Errorf("%s ends with %+v, and leaves %d rows; want %d, %q and %d", line, r, f.Archive.Size().Messages, exit, part, rows)
 	}
 }
 
-func TestPersonIsErasedOnlyAfterTheirNameIsTyped(t *testing.T) {
-	f := talked(t)
-	f.leaves("person forget dave", 1, "add --yes", 26)
-	r, question := f.asked("person forget dave", types("y"))
-	golden(t, r, 1, "", declined)
-	if want := "moniker: this erases dave (" + short(mallory) + "): 1 name, 1 key, 26 messages, 1 address, and their private conversations. " +
+func TestPersonForgetRequiresTypingNickToConfirm(t *testing.T) {
+	f := newClusterWithMessages(t)
+	f.runAndExpectArchiveRows("person forget dave", 1, "add --yes", 26)
+	r, question := f.runWithPrompt("person forget dave", fixedAnswer("y"))
+	expectExactOutput(t, r, 1, "", declinedMessage)
+	if want := "moniker: this erases dave (" + shortKey(mallory) + "): 1 name, 1 key, 26 messages, 1 address, and their private conversations. " +
 		"Backups keep them.\nType dave to go on: "; question != want {
 		t.Errorf("the question is %q", question)
 	}
-	r, _ = f.asked("person forget dave", types("dave"))
+	r, _ = f.runWithPrompt("person forget dave", fixedAnswer("dave"))
 	if r.exit != 0 || !strings.Contains(r.out, "leaves the disks within") {
 		t.Errorf("the answer is %+v", r)
 	}
-	f.leaves("audit", 0, "person forget dave", 0)
+	f.runAndExpectArchiveRows("audit", 0, "person forget dave", 0)
 }
 
-func TestNameThatIsNotInUseErasesNobodyWithoutAQuestion(t *testing.T) {
-	f := talked(t)
-	f.ok(inc1, fsm.FreeName{Key: nickOf("dave").Key})
-	f.leaves("person forget dave --yes", 1, "person forget "+string(mallory), 26)
-	f.ok(inc1, fsm.AddOperator{Identity: mallory})
-	f.leaves("person forget --yes "+string(mallory), 1, "Operators cannot be erased", 26)
-	f.ok(inc1, fsm.RemoveOperator{Identity: mallory})
-	f.leaves("person forget guest:1 --yes", 0, "Check it for a typo", 26)
-	f.leaves("person forget --yes --json "+string(mallory), 0, `"messages":26,"at_least":false`, 0)
+func TestPersonForgetWithYesFlagRejectsUnusedNick(t *testing.T) {
+	f := newClusterWithMessages(t)
+	f.mustApply(inc1, fsm.FreeName{Key: testNick("dave").Key})
+	f.runAndExpectArchiveRows("person forget dave --yes", 1, "person forget "+string(mallory), 26)
+	f.mustApply(inc1, fsm.AddOperator{Identity: mallory})
+	f.runAndExpectArchiveRows("person forget --yes "+string(mallory), 1, "Operators cannot be erased", 26)
+	f.mustApply(inc1, fsm.RemoveOperator{Identity: mallory})
+	f.runAndExpectArchiveRows("person forget guest:1 --yes", 0, "Check it for a typo", 26)
+	f.runAndExpectArchiveRows("person forget --yes --json "+string(mallory), 0, `"messages":26,"at_least":false`, 0)
 }
 
-func TestRoomIsDeletedWithItsClosedNamesakes(t *testing.T) {
-	f := talked(t)
-	f.leaves("room delete ops", 1, "this erases 1 message of closed rooms #ops", 26)
-	f.leaves("room delete lobby --closed --yes", 1, "no messages are kept of a closed room", 26)
-	f.leaves("room delete ops --closed --yes", 0, "Backups", 25)
-	f.leaves("room delete ops --yes", 1, "there is no room #ops", 25)
+func TestRoomDeleteErasesOpenAndClosedRooms(t *testing.T) {
+	f := newClusterWithMessages(t)
+	f.runAndExpectArchiveRows("room delete ops", 1, "this erases 1 message of closed rooms #ops", 26)
+	f.runAndExpectArchiveRows("room delete lobby --closed --yes", 1, "no messages are kept of a closed room", 26)
+	f.runAndExpectArchiveRows("room delete ops --closed --yes", 0, "Backups", 25)
+	f.runAndExpectArchiveRows("room delete ops --yes", 1, "there is no room #ops", 25)
 	f.Archive.Fail(errors.New("no disk"))
-	f.leaves("room delete lobby", 1, "at least 20 messages", 25)
+	f.runAndExpectArchiveRows("room delete lobby", 1, "at least 20 messages", 25)
 	f.Archive.Fail(nil)
-	f.leaves("room delete lobby --yes", 0, "Erased: 25 messages of #lobby.", 0)
+	f.runAndExpectArchiveRows("room delete lobby --yes", 0, "Erased: 25 messages of #lobby.", 0)
 }
 
-func TestMessageDeleteReachesIntoTheArchive(t *testing.T) {
-	talked(t).leaves("message delete dave", 0, "25 messages of dave", 1)
+func TestMessageDeleteIncludesArchivedMessages(t *testing.T) {
+	newClusterWithMessages(t).runAndExpectArchiveRows("message delete dave", 0, "25 messages of dave", 1)
 }
 
-func TestMessageDeleteSaysWhatItLeaves(t *testing.T) {
-	f := talked(t)
-	f.leaves("message delete dave --room opps", 0, "There is no room #opps.", 26)
-	f.leaves("message delete dave --room ops", 0, "Closed rooms still have 1 message of theirs", 26)
-	f.leaves("message delete dave", 0, "Closed rooms still have 1 message of theirs", 1)
+func TestMessageDeleteReportsMessagesLeftInClosedRooms(t *testing.T) {
+	f := newClusterWithMessages(t)
+	f.runAndExpectArchiveRows("message delete dave --room opps", 0, "There is no room #opps.", 26)
+	f.runAndExpectArchiveRows("message delete dave --room ops", 0, "Closed rooms still have 1 message of theirs", 26)
+	f.runAndExpectArchiveRows("message delete dave", 0, "Closed rooms still have 1 message of theirs", 1)
 }
 
-func TestPersonIncludesWhatAKeyWroteBeforeItWasAdded(t *testing.T) {
+func TestExportAndDeleteIncludeEarlierMessagesOfAddedKey(t *testing.T) {
 	for _, level := range []uint64{2, 3} {
-		f, u := talking(t, level)
+		f, u := newClusterWithUsers(t, level)
 		for _, user := range u {
-			user.say("#lobby", user.name)
+			user.post("#lobby", user.name)
 		}
-		f.ok(inc1, fsm.AssignKey{Who: u[0].who, Key: u[1].who.First()})
+		f.mustApply(inc1, fsm.AssignKey{Who: u[0].who, Key: u[1].who.First()})
 		if erased, _ := f.State.MayForget(u[0].who); level == 3 && !slices.Equal(erased, export.Authors(f.State, u[0].who)) {
 			t.Errorf("an erasure takes other identities: %q", erased)
 		}
-		if got := texts(t, f.run(0, "person export alice")); !slices.Equal(got, []string{"alice", "bob"}) {
+		if got := exportedTexts(t, f.run(0, "person export alice")); !slices.Equal(got, []string{"alice", "bob"}) {
 			t.Errorf("level %d: the export has %q", level, got)
 		}
 		if r := f.run(0, "message delete alice"); !strings.HasPrefix(r.out, "2 messages") || r.err != "" {
 			t.Errorf("level %d: got %+v", level, r)
 		}
-		if got := texts(t, f.run(0, "room export lobby")); !slices.Equal(got, []string{"carol"}) {
+		if got := exportedTexts(t, f.run(0, "room export lobby")); !slices.Equal(got, []string{"carol"}) {
 			t.Errorf("level %d: %q are left", level, got)
 		}
 	}

@@ -15,105 +15,107 @@ import (
 	"moniker/sshfront/safe"
 )
 
-// eventJSON is one event. Fields that a kind of event does not have are null.
+// eventJSON is one event in the output of `watch` or `nick history`. Fields that do not apply to the event's kind are
+// null.
 type eventJSON struct {
-	Time    stamp    `json:"time"`
-	Index   id.Index `json:"index"` // of the log entry; all events of an entry have the same
-	Event   string   `json:"event"`
-	Nick    text     `json:"nick"`
-	Old     text     `json:"old"` // the previous name, for "renamed"
-	Token   text     `json:"token"`
-	Owner   text     `json:"owner"`
-	Node    text     `json:"node"`
-	Session text     `json:"session"`
-	Setting text     `json:"setting"`
-	Value   text     `json:"value"` // of a setting; the key for "key added" and "key removed"; the note for "allowed"; the feature level for "upgraded"
-	By      text     `json:"by"`    // the key that made the change, if it is not the owner's; null for a local user
-	Why     text     `json:"why"`
-	Room    text     `json:"room"`    // of a moderation event; null: the whole cluster
-	Network text     `json:"network"` // for "banned" and "unbanned" of a network
-	For     *int64   `json:"for_ms"`  // null: permanent
-	Reason  text     `json:"reason"`
-	Key     text     `json:"key,omitempty"` // for "allowed" and "not allowed", from feature level 4 on
+	Time    timestamp  `json:"time"`
+	Index   id.Index   `json:"index"` // Raft log index, shared by all events of one log entry
+	Event   string     `json:"event"`
+	Nick    nullString `json:"nick"`
+	Old     nullString `json:"old"` // the previous nickname, for "renamed"
+	Token   nullString `json:"token"`
+	Owner   nullString `json:"owner"`
+	Node    nullString `json:"node"`
+	Session nullString `json:"session"`
+	Setting nullString `json:"setting"`
+	Value   nullString `json:"value"` // the new value for "set"; the key for "key added" and "key removed"; the note for "allowed"; the feature level for "upgraded"
+	By      nullString `json:"by"`    // the key that made the change, if it is not the owner's; null for a local user
+	Why     nullString `json:"why"`
+	Room    nullString `json:"room"`    // room of a moderation event; null if it is cluster-wide
+	Network nullString `json:"network"` // for "banned" and "unbanned" of a network
+	For     *int64     `json:"for_ms"`  // duration of a ban or mute; null if permanent
+	Reason  nullString `json:"reason"`
+	Key     nullString `json:"key,omitempty"` // for "allowed" and "not allowed", from feature level 4 on
 }
 
-// skippedJSON takes the place of events that were lost.
+// skippedJSON is printed in place of events that the watch missed.
 type skippedJSON struct {
 	Event  string `json:"event"`  // "skipped"
 	Events *int   `json:"events"` // null if the number is not known
 }
 
-// subject says what an event is about. It decides the fields of the event, and the names whose
-// watch shows it.
-type subject int
+// eventCategory classifies events for `watch`. The category determines which fields an event has and which nickname
+// filters match it.
+type eventCategory int
 
 const (
-	notShown     subject = iota
-	ofName               // the name Key
-	ofUser               // a key of Identity
-	ofModeration         // who may be in a place, who may write there and who runs it
-	ofCluster
+	categoryHidden     eventCategory = iota
+	categoryNick                     // a change to the nickname in Event.Key
+	categoryUserKey                  // a change to the keys of the user in Event.Identity
+	categoryModeration               // a change to who may enter, post in or operate a place
+	categoryCluster
 )
 
-// watched is how `watch` shows a kind of event. Scripts compare the names.
-type watched struct {
-	name    string
-	subject subject
+// eventKindInfo holds the name and category under which `watch` shows a kind of event. Scripts depend on the names.
+type eventKindInfo struct {
+	name     string
+	category eventCategory
 }
 
-// watchedAs returns how `watch` shows a kind of event, or zero if it does not.
-func watchedAs(k turn.Kind) watched {
-	return [256]watched{
-		turn.Granted:       {"claimed", ofName},
-		turn.Attached:      {"attached", ofName},
-		turn.Detached:      {"detached", ofName},
-		turn.Graced:        {"grace", ofName},
-		turn.Freed:         {"freed", ofName},
-		turn.Renamed:       {"renamed", ofName},
-		turn.Reserved:      {"reserved", ofName},
-		turn.Registered:    {"registered", ofName},
-		turn.NotRegistered: {"unregistered", ofName},
+// lookupEventKind returns the name and category of an event kind, or the zero value if `watch` does not show that
+// kind.
+func lookupEventKind(k turn.Kind) eventKindInfo {
+	return [256]eventKindInfo{
+		turn.Granted:       {"claimed", categoryNick},
+		turn.Attached:      {"attached", categoryNick},
+		turn.Detached:      {"detached", categoryNick},
+		turn.Graced:        {"grace", categoryNick},
+		turn.Freed:         {"freed", categoryNick},
+		turn.Renamed:       {"renamed", categoryNick},
+		turn.Reserved:      {"reserved", categoryNick},
+		turn.Registered:    {"registered", categoryNick},
+		turn.NotRegistered: {"unregistered", categoryNick},
 
-		turn.KeyAdded:   {"key added", ofUser},
-		turn.KeyRemoved: {"key removed", ofUser},
+		turn.KeyAdded:   {"key added", categoryUserKey},
+		turn.KeyRemoved: {"key removed", categoryUserKey},
 
-		turn.Banned:        {"banned", ofModeration},
-		turn.Unbanned:      {"unbanned", ofModeration},
-		turn.Muted:         {"muted", ofModeration},
-		turn.Unmuted:       {"unmuted", ofModeration},
-		turn.Allowed:       {"allowed", ofModeration},
-		turn.NotAllowed:    {"not allowed", ofModeration},
-		turn.RoomGiven:     {"room given", ofModeration},
-		turn.RoomTaken:     {"room taken", ofModeration},
-		turn.RoomParted:    {"put out", ofModeration},
-		turn.Amended:       {"deleted", ofModeration},
-		turn.Cleared:       {"cleared", ofModeration},
-		turn.Forgotten:     {"forgotten", ofModeration},
-		turn.RoomDeleted:   {"room deleted", ofModeration},
-		turn.ClosedDeleted: {"closed deleted", ofModeration},
-		turn.NameRefused:   {"refused", ofModeration},
-		turn.NamePermitted: {"permitted", ofModeration},
+		turn.Banned:        {"banned", categoryModeration},
+		turn.Unbanned:      {"unbanned", categoryModeration},
+		turn.Muted:         {"muted", categoryModeration},
+		turn.Unmuted:       {"unmuted", categoryModeration},
+		turn.Allowed:       {"allowed", categoryModeration},
+		turn.NotAllowed:    {"not allowed", categoryModeration},
+		turn.RoomGiven:     {"room given", categoryModeration},
+		turn.RoomTaken:     {"room taken", categoryModeration},
+		turn.RoomParted:    {"put out", categoryModeration},
+		turn.Amended:       {"deleted", categoryModeration},
+		turn.Cleared:       {"cleared", categoryModeration},
+		turn.Forgotten:     {"forgotten", categoryModeration},
+		turn.RoomDeleted:   {"room deleted", categoryModeration},
+		turn.ClosedDeleted: {"closed deleted", categoryModeration},
+		turn.NameRefused:   {"refused", categoryModeration},
+		turn.NamePermitted: {"permitted", categoryModeration},
 
-		turn.NodeUp:        {"up", ofCluster},
-		turn.NodeDown:      {"down", ofCluster},
-		turn.LeaderStarted: {"leads", ofCluster},
-		turn.SettingSet:    {"set", ofCluster},
-		turn.LevelRaised:   {"upgraded", ofCluster},
+		turn.NodeUp:        {"up", categoryCluster},
+		turn.NodeDown:      {"down", categoryCluster},
+		turn.LeaderStarted: {"leads", categoryCluster},
+		turn.SettingSet:    {"set", categoryCluster},
+		turn.LevelRaised:   {"upgraded", categoryCluster},
 	}[k]
 }
 
-// subjectOf returns the subject of an event. A user who leaves a room or changes their own message
-// is not moderated, so that is not shown.
-func subjectOf(e *turn.Event) subject {
+// classifyEvent returns the category of an event. Leaving a room voluntarily and changing one's own message are not
+// moderation, so those events are hidden.
+func classifyEvent(e *turn.Event) eventCategory {
 	if (e.Kind == turn.RoomParted && e.Why != turn.Kicked && e.Why != turn.Barred) || (e.Kind == turn.Amended && e.By == "") {
-		return notShown
+		return categoryHidden
 	}
-	return watchedAs(e.Kind).subject
+	return lookupEventKind(e.Kind).category
 }
 
-// appendEvent appends the line for an event.
+// appendEvent formats e as a line of JSON or a table row and appends it to out.
 func (w *watcher) appendEvent(out []byte, e *turn.Event) []byte {
-	j := w.copyEvent(e)
+	j := w.eventToJSON(e)
 	if w.json {
 		line, err := json.Marshal(j)
 		if err != nil {
@@ -121,67 +123,67 @@ func (w *watcher) appendEvent(out []byte, e *turn.Event) []byte {
 		}
 		return append(append(out, line...), '\n')
 	}
-	name, why := j.Nick, j.Why
+	name, details := j.Nick, j.Why
 	switch e.Kind {
 	case turn.Renamed:
-		why = "was " + j.Old
+		details = "was " + j.Old
 	case turn.SettingSet:
-		name, why = j.Setting, "is "+j.Value
+		name, details = j.Setting, "is "+j.Value
 	case turn.KeyAdded, turn.KeyRemoved:
-		why = text(short(string(j.Value)))
+		details = nullString(shortKey(string(j.Value)))
 	case turn.LevelRaised:
-		why = "to feature level " + j.Value
+		details = "to feature level " + j.Value
 	}
-	if subjectOf(e) == ofModeration {
-		name, why = cmp.Or(j.Nick, j.Network), text(moderationDetails(e))
+	if classifyEvent(e) == categoryModeration {
+		name, details = cmp.Or(j.Nick, j.Network), nullString(moderationDetails(e))
 	}
 	key := cmp.Or(j.Key, j.Owner)
 	if e.Kind == turn.SettingSet || e.Kind == turn.LevelRaised {
 		key = j.By
 	}
-	row := watchRow{at: stamp(e.Wall), event: j.Event, name: name, token: j.Token, key: key, node: j.Node, why: why}
+	row := watchRow{at: timestamp(e.Wall), event: j.Event, name: name, token: j.Token, key: key, node: j.Node, details: details}
 	return append(out, w.layout.row(row)...)
 }
 
-func (w *watcher) copyEvent(e *turn.Event) eventJSON {
-	j := eventJSON{Time: stamp(e.Wall), Index: e.ID.Index, Event: watchedAs(e.Kind).name, Why: text(record.Cause(e.Why))}
+func (w *watcher) eventToJSON(e *turn.Event) eventJSON {
+	j := eventJSON{Time: timestamp(e.Wall), Index: e.ID.Index, Event: lookupEventKind(e.Kind).name, Why: nullString(record.Cause(e.Why))}
 	if e.Kind == turn.SettingSet {
-		j.Setting = text(e.Key)
-		j.Value = text(e.Text)
-		j.By = text(e.Identity)
+		j.Setting = nullString(e.Key)
+		j.Value = nullString(e.Text)
+		j.By = nullString(e.Identity)
 		return j
 	}
 	if e.Kind == turn.LevelRaised {
-		j.Value, j.By = text(e.Text), text(e.Identity)
+		j.Value, j.By = nullString(e.Text), nullString(e.Identity)
 		return j
 	}
-	if subjectOf(e) == ofModeration {
-		w.copyModeration(&j, e)
+	if classifyEvent(e) == categoryModeration {
+		w.setModerationFields(&j, e)
 		return j
 	}
-	j.Nick = text(e.Nick)
-	j.Old = text(e.Old)
-	j.Owner = text(e.Identity)
-	j.By = text(e.By)
+	j.Nick = nullString(e.Nick)
+	j.Old = nullString(e.Old)
+	j.Owner = nullString(e.Identity)
+	j.By = nullString(e.By)
 	if e.Token != 0 {
-		j.Token = text(e.Token.String())
+		j.Token = nullString(e.Token.String())
 	}
 	if e.Kind == turn.KeyAdded || e.Kind == turn.KeyRemoved {
-		j.Nick, j.Value = text(w.nickOf(e)), text(e.Key)
+		j.Nick, j.Value = nullString(w.eventNick(e)), nullString(e.Key)
 	}
 	node := e.Node
 	if node == "" {
 		node = w.nodes[e.Session.Incarnation]
 	}
-	j.Node = text(w.nodeName(node))
+	j.Node = nullString(w.nodeName(node))
 	if e.Session.Number != 0 && j.Node != "" {
-		j.Session = j.Node + text("-"+e.Session.Short())
+		j.Session = j.Node + nullString("-"+e.Session.Short())
 	}
 	return j
 }
 
-// followNodes keeps the nodes of the running incarnations up to date.
-func (w *watcher) followNodes(e *turn.Event) {
+// trackIncarnations updates the map from running incarnations to nodes when a node goes up or down.
+func (w *watcher) trackIncarnations(e *turn.Event) {
 	switch e.Kind {
 	case turn.NodeUp:
 		w.nodes[e.Session.Incarnation] = e.Node
@@ -203,25 +205,25 @@ func (w *watcher) nodeName(node id.Node) string {
 			}
 		})
 		if !ok {
-			return short(string(node))
+			return shortKey(string(node))
 		}
 		w.names[node] = name
 	}
 	return name
 }
 
-// layout has the column widths of a table that is written row by row. A cell that is wider
-// than its column moves the rest of its row.
-type layout struct {
-	width   int // of the terminal; 0: there is none
+// watchLayout holds the column widths of a table that is written row by row. A cell that is wider than its column
+// shifts the rest of the row to the right.
+type watchLayout struct {
+	width   int // terminal width; 0 without a terminal
 	columns []watchColumn
 }
 
 // watchRow holds the values that watch shows for one event.
 type watchRow struct {
-	at                          stamp
-	event                       string
-	name, token, key, node, why text
+	at                              timestamp
+	event                           string
+	name, token, key, node, details nullString
 }
 
 // watchColumn is a column with a fixed width, because watch writes each row before it knows the next.
@@ -229,34 +231,34 @@ type watchColumn struct {
 	title string
 	cell  func(watchRow) string
 	right bool // align the cells to the right
-	width int  // of the cells; a longer title widens the column
+	width int  // cell width; a longer title widens the column
 }
 
-func newLayout(width, token, node int) layout {
-	return layout{width, []watchColumn{
+func newWatchLayout(width, token, node int) watchLayout {
+	return watchLayout{width, []watchColumn{
 		{title: "TIME (UTC)", cell: func(r watchRow) string { return r.at.time().Format("15:04:05") }},
 		{title: "EVENT", width: len("attached"), cell: func(r watchRow) string { return r.event }},
 		{title: "NAME", width: 8, cell: func(r watchRow) string { return r.name.orDash() }},
 		{title: "TOKEN", width: token, right: true, cell: func(r watchRow) string { return r.token.orDash() }},
-		{title: "KEY", width: len("SHA256:") + 8, cell: func(r watchRow) string { return text(short(r.key)).orDash() }},
+		{title: "KEY", width: len("SHA256:") + 8, cell: func(r watchRow) string { return nullString(shortKey(r.key)).orDash() }},
 		{title: "NODE", width: node, cell: func(r watchRow) string { return r.node.orDash() }},
-		{title: "WHY", cell: func(r watchRow) string { return r.why.orDash() }},
+		{title: "WHY", cell: func(r watchRow) string { return r.details.orDash() }},
 	}}
 }
 
-func (s layout) header() string {
-	return s.line(func(col watchColumn) string { return col.title })
+func (l watchLayout) header() string {
+	return l.formatLine(func(col watchColumn) string { return col.title })
 }
 
-func (s layout) row(r watchRow) string {
-	return s.line(func(col watchColumn) string { return col.cell(r) })
+func (l watchLayout) row(r watchRow) string {
+	return l.formatLine(func(col watchColumn) string { return col.cell(r) })
 }
 
-// line returns a row. Cells that do not fit are left out from the right.
-func (s layout) line(cellOf func(watchColumn) string) string {
+// formatLine formats one line of the table. It drops the rightmost cells if they do not fit the terminal.
+func (l watchLayout) formatLine(cellOf func(watchColumn) string) string {
 	var out strings.Builder
-	at, column := 0, 0 // end of the text so far, and begin of the column
-	for i, col := range s.columns {
+	at, column := 0, 0 // end of the text so far, and start of the current column
+	for i, col := range l.columns {
 		cell := safe.Line(cellOf(col))
 		size := displaywidth.String(cell)
 		width := max(col.width, len(col.title))
@@ -267,7 +269,7 @@ func (s layout) line(cellOf func(watchColumn) string) string {
 		if i > 0 {
 			start = max(start, at+len(render.ColumnGap))
 		}
-		if i > 0 && s.width > 0 && start+size > s.width {
+		if i > 0 && l.width > 0 && start+size > l.width {
 			break
 		}
 		out.WriteString(strings.Repeat(" ", start-at) + cell)
@@ -277,14 +279,14 @@ func (s layout) line(cellOf func(watchColumn) string) string {
 	return out.String() + "\n"
 }
 
-// moderationDetails returns the place, the duration, the operator and the reason.
+// moderationDetails formats the place, duration, operator and reason of a moderation event.
 func moderationDetails(e *turn.Event) string {
 	var parts []string
 	if e.Place != "" {
 		parts = append(parts, "in "+e.Place)
 	}
 	if e.For > 0 {
-		parts = append(parts, "for "+left(e.For.Milliseconds()))
+		parts = append(parts, "for "+formatTimeLeft(e.For.Milliseconds()))
 	}
 	switch {
 	case e.Why == turn.Over:
@@ -296,7 +298,7 @@ func moderationDetails(e *turn.Event) string {
 	case e.Kind == turn.Amended:
 		parts = append(parts, "by "+e.Old)
 	case e.By != "" || e.Place == "":
-		parts = append(parts, "by "+by(text(e.By)))
+		parts = append(parts, "by "+formatActor(nullString(e.By)))
 	}
 	if e.Text != "" && len(parts) > 0 {
 		parts[len(parts)-1] += ":"
@@ -304,8 +306,9 @@ func moderationDetails(e *turn.Event) string {
 	return strings.TrimSpace(strings.Join(parts, " ") + " " + e.Text)
 }
 
-// nickOf returns the name in an event, or else the last name of its user.
-func (w *watcher) nickOf(e *turn.Event) string {
+// eventNick returns the nickname in an event. If the event has none, it returns the latest nickname of the event's
+// user.
+func (w *watcher) eventNick(e *turn.Event) string {
 	name := e.Nick
 	if name == "" && e.Identity != "" {
 		w.node.View(func(s *fsm.State) {
@@ -316,21 +319,21 @@ func (w *watcher) nickOf(e *turn.Event) string {
 	return name
 }
 
-func (w *watcher) copyModeration(j *eventJSON, e *turn.Event) {
-	j.Nick = text(w.nickOf(e))
-	j.Owner = text(e.Identity)
-	j.By = text(e.By)
-	j.Room = text(e.Place)
+func (w *watcher) setModerationFields(j *eventJSON, e *turn.Event) {
+	j.Nick = nullString(w.eventNick(e))
+	j.Owner = nullString(e.Identity)
+	j.By = nullString(e.By)
+	j.Room = nullString(e.Place)
 	switch e.Kind {
 	case turn.Banned, turn.Unbanned:
 		if e.Identity == "" {
-			j.Network = text(e.Key)
+			j.Network = nullString(e.Key)
 		}
 	case turn.Allowed, turn.NotAllowed:
-		j.Key, j.Value = text(e.Key), text(e.Text)
+		j.Key, j.Value = nullString(e.Key), nullString(e.Text)
 		return
 	}
-	j.Reason = text(e.Text)
+	j.Reason = nullString(e.Text)
 	if e.For > 0 {
 		j.For = new(e.For.Milliseconds())
 	}

@@ -18,126 +18,128 @@ import (
 	"moniker/sshfront/render"
 )
 
-const exportIsWhole = "\n\nDeleted messages are left out. The export is whole if the exit status is 0, and `audit` records it."
+const exportHelp = "\n\nDeleted messages are left out. The export is whole if the exit status is 0, and `audit` records it."
 
 func (c *call) roomExportCommand() *cobra.Command {
-	cmd := c.exportCommand("export ROOM", "write the messages of a room as JSON lines", c.roomExport)
+	cmd := c.exportCommand("export ROOM", "write the messages of a room as JSON lines", c.runRoomExport)
 	cmd.Long = "Write the messages of a room to standard output as JSON lines, oldest first, with the fields of\n" +
-		"ssh HOST history --json. Those of closed rooms of that name have \"closed\":true." + exportIsWhole
+		"ssh HOST history --json. Those of closed rooms of that name have \"closed\":true." + exportHelp
 	return cmd
 }
 
 func (c *call) personExportCommand() *cobra.Command {
-	cmd := c.exportCommand("export WHO", "write what is stored about a person as JSON lines", c.personExport)
+	cmd := c.exportCommand("export WHO", "write what is stored about a person as JSON lines", c.runPersonExport)
 	cmd.Long = "Write what is stored about a person to standard output as JSON lines: first their names, keys,\n" +
 		"addresses, preferences and rooms, then their messages, private ones too, oldest first. What others\n" +
-		"wrote is left out. WHO is a name or a key (SHA256:...). A name that is not in use means its last owner." + exportIsWhole + keyOfPerson
-	return takes(Person, cmd)
+		"wrote is left out. WHO is a name or a key (SHA256:...). A name that is not in use means its last owner." + exportHelp + userKeyHelp
+	return withOperand(Person, cmd)
 }
 
-// exportCommand returns a command that exports its argument.
+// exportCommand builds an export subcommand with the --since and --until flags.
 func (c *call) exportCommand(use, short string, run func(*cobra.Command, string, export.Export) error) *cobra.Command {
 	var since, until string
 	cmd := queryCommand(use, short, func(cmd *cobra.Command, args []string) error {
-		now := fsm.Query(c.node.View, func(s *fsm.State) stamp { return stamp(s.Clock()) })
-		from, to, err := timeFlags(withMinutes(c.Stderr, since), withMinutes(c.Stderr, until), now)
+		now := fsm.Query(c.node.View, func(s *fsm.State) timestamp { return timestamp(s.Clock()) })
+		from, to, err := parseTimeFlags(disambiguateMinutes(c.Stderr, since), disambiguateMinutes(c.Stderr, until), now)
 		if err != nil {
 			return err
 		} else if to != 0 && to <= from {
 			return cli.UsageErrorf(cmd, "--since must be earlier than --until.")
 		}
-		return run(cmd, args[0], export.Export{View: c.node.View, Archive: c.config.Archive, Out: c.Stdout, Since: from, Until: to, Continue: c.permitted})
+		return run(cmd, args[0], export.Export{View: c.node.View, Archive: c.config.Archive, Out: c.Stdout, Since: from, Until: to, Continue: c.authorize})
 	})
 	cmd.Flags().StringVar(&since, "since", "", "only newer messages: "+timeExamples)
 	cmd.Flags().StringVar(&until, "until", "", "only messages from before such a time; a date includes its day")
 	return cmd
 }
 
-// disclose is read for a command that hands out what users wrote, so the record has it. Without a majority
-// only the log does.
-func (c *call) disclose(ctx context.Context, gather func(*fsm.State)) error {
+// readStateAudited runs gather on the state and audits the command. It is for read-only commands that expose users'
+// messages. Without a quorum, the command is recorded only in the node's log.
+func (c *call) readStateAudited(ctx context.Context, gather func(*fsm.State)) error {
 	if !c.stale {
-		return c.change(ctx, gather)
+		return c.beginChange(ctx, gather)
 	}
-	err := c.read(ctx, gather)
-	c.act.begun = err == nil
+	err := c.readState(ctx, gather)
+	c.audit.begun = err == nil
 	return err
 }
 
-func (c *call) roomExport(cmd *cobra.Command, typed string, x export.Export) error {
-	name, err := chat.Room(typed)
+func (c *call) runRoomExport(cmd *cobra.Command, arg string, x export.Export) error {
+	name, err := chat.Room(arg)
 	if err != nil {
 		return cli.Failf("", "%s", err)
 	}
-	if err := c.disclose(cmd.Context(), func(*fsm.State) {}); err != nil {
+	if err := c.readStateAudited(cmd.Context(), func(*fsm.State) {}); err != nil {
 		return err
 	}
-	done, err := x.Room(cmd.Context(), name)
-	if err == nil && c.unknown(cmd.Context(), done, archival.Query{Spans: []archival.Span{{Place: name}}}) {
-		return noSuchRoom(name)
+	result, err := x.Room(cmd.Context(), name)
+	if err == nil && c.isExportSubjectUnknown(cmd.Context(), result, archival.Query{Spans: []archival.Span{{Place: name}}}) {
+		return noSuchRoomError(name)
 	}
-	return c.exported(cmd.Context(), name, done, err)
+	return c.reportExportResult(cmd.Context(), name, result, err)
 }
 
-func (c *call) personExport(cmd *cobra.Command, typed string, x export.Export) error {
-	who, err := c.parseAuthor(cmd, typed)
+func (c *call) runPersonExport(cmd *cobra.Command, arg string, x export.Export) error {
+	who, err := c.parseAuthor(cmd, arg)
 	if err != nil {
 		return err
 	}
-	found, err := who.resolve(cmd.Context(), c.disclose, nil)
+	found, err := who.resolve(cmd.Context(), c.readStateAudited, nil)
 	if err != nil {
 		return err
 	}
-	done, err := x.Person(cmd.Context(), id.Identity(found.subject))
-	if err == nil && c.unknown(cmd.Context(), done, archival.Query{Everywhere: true}.From(id.Identity(found.subject))) {
-		return cli.Failf(listNames, "no user and no message of %s is stored.", found.fullName())
+	result, err := x.Person(cmd.Context(), id.Identity(found.subject))
+	if err == nil && c.isExportSubjectUnknown(cmd.Context(), result, archival.Query{Everywhere: true}.From(id.Identity(found.subject))) {
+		return cli.Failf(nickListHint, "no user and no message of %s is stored.", found.fullName())
 	}
-	return c.exported(cmd.Context(), found.fullName(), done, err)
+	return c.reportExportResult(cmd.Context(), found.fullName(), result, err)
 }
 
-// unknown reports whether nothing is stored of the subject of an export. ever selects its messages of all times.
-func (c *call) unknown(ctx context.Context, done export.Result, ever archival.Query) bool {
-	return !done.Known && done.Messages == 0 && c.countQuickly(ctx, ever) == erasedJSON{}
+// isExportSubjectUnknown reports whether the cluster stores nothing about the exported room or user. allTimeQuery
+// selects the subject's messages regardless of --since and --until.
+func (c *call) isExportSubjectUnknown(ctx context.Context, result export.Result, allTimeQuery archival.Query) bool {
+	return !result.Known && result.Messages == 0 && c.countMessagesWithTimeout(ctx, allTimeQuery) == erasedJSON{}
 }
 
-// exported reports the result of an export.
-func (c *call) exported(ctx context.Context, of string, done export.Result, err error) error {
+// reportExportResult prints a summary of a successful export, or converts err into an error for the operator.
+func (c *call) reportExportResult(ctx context.Context, subject string, result export.Result, err error) error {
 	if err == nil {
-		fmt.Fprintf(c.Stderr, "%s of %s exported.\n", render.Plural(done.Messages, "message"), of)
-		if done.StateOnly {
+		fmt.Fprintf(c.Stderr, "%s of %s exported.\n", render.Plural(result.Messages, "message"), subject)
+		if result.StateOnly {
 			fmt.Fprintln(c.Stderr, "There is no archive below feature level 3, so these are only the newest messages.")
 		} else {
-			c.noteMissing(ctx, "export")
+			c.warnIfMessagesMissing(ctx, "export")
 		}
 		return nil
 	}
-	do := "Try again, or use another node."
+	hint := "Try again, or use another node."
 	if errors.Is(err, archival.ErrIncomplete) || errors.Is(err, archival.ErrDamaged) {
-		do = c.otherArchive(ctx)
+		hint = c.completeArchiveHint(ctx)
 	}
-	if done.Begun {
-		return cli.Failf("Delete what was written. "+do, "the export is not whole: it ended after %s (%s).", render.Plural(done.Messages, "message"), err)
+	if result.Begun {
+		return cli.Failf("Delete what was written. "+hint, "the export is not whole: it ended after %s (%s).", render.Plural(result.Messages, "message"), err)
 	}
-	return cli.Failf(do, "%s cannot export (%s).", c.config.Self, err)
+	return cli.Failf(hint, "%s cannot export (%s).", c.config.Self, err)
 }
 
-// briefStatus returns the status of the nodes that answer within statusWithin.
-func (c *call) briefStatus(ctx context.Context) cluster.Status {
-	ctx, cancel := context.WithTimeout(ctx, statusWithin)
+// statusWithTimeout returns the status of the nodes that answer within statusTimeout.
+func (c *call) statusWithTimeout(ctx context.Context) cluster.Status {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	return c.cluster.Status(ctx)
 }
 
-// otherArchive names another node whose archive is complete, or says what else to do.
-func (c *call) otherArchive(ctx context.Context) string {
-	s := c.briefStatus(ctx)
+// completeArchiveHint returns a hint that names another node with a complete archive. If there is no such node, the
+// hint says what to do instead.
+func (c *call) completeArchiveHint(ctx context.Context) string {
+	s := c.statusWithTimeout(ctx)
 	for _, n := range s.Nodes {
 		if n.Name != c.config.Self && n.Archive != nil && !n.ArchiveIsUnwell() {
 			return "Run this on " + n.Name + ", whose archive is complete."
 		}
 	}
-	if own := archiveOfSelf(s); len(own.Gaps) > 0 && !own.Filling() {
-		return "No member can fill the gap.\n" + archivetext.WaysOut
+	if own := localArchiveFromStatus(s); len(own.Gaps) > 0 && !own.Filling() {
+		return "No member can fill the gap.\n" + archivetext.MissingMessagesHint
 	}
 	return "No node that answers has a complete archive. To see what they wait for: moniker admin status"
 }

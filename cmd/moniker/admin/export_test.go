@@ -21,39 +21,41 @@ import (
 	"moniker/fsm/setting"
 )
 
-// talker is a user of a fake cluster.
-type talker struct {
-	f       *fake
+// testUser is a user who is connected to a fake cluster.
+type testUser struct {
+	f       *fakeCluster
 	name    string
 	who     id.Identity
 	session id.Session
 }
 
-// talking returns a cluster at a level in which alice, bob and carol are connected.
-func talking(t *testing.T, level uint64) (*fake, []talker) {
-	f := empty(t)
-	f.ok(0, fsm.RaiseLevel{Level: level})
-	var all []talker
+// newClusterWithUsers returns a fake cluster at the given feature level, in which alice, bob and carol are connected.
+func newClusterWithUsers(t *testing.T, level uint64) (*fakeCluster, []testUser) {
+	f := newEmptyCluster(t)
+	f.mustApply(0, fsm.RaiseLevel{Level: level})
+	var all []testUser
 	for i, name := range []string{"alice", "bob", "carol"} {
-		u := talker{f, name, id.Identity("SHA256:" + name), id.Session{Incarnation: inc1, Number: uint64(i + 1)}}
-		f.ok(inc1, fsm.Attach{Session: u.session, Identity: u.who, Nick: nickOf(name), Address: fmt.Sprint("192.0.2.", i+1)})
+		u := testUser{f, name, id.Identity("SHA256:" + name), id.Session{Incarnation: inc1, Number: uint64(i + 1)}}
+		f.mustApply(inc1, fsm.Attach{Session: u.session, Identity: u.who, Nick: testNick(name), Address: fmt.Sprint("192.0.2.", i+1)})
 		all = append(all, u)
 	}
 	return f, all
 }
 
-func (u talker) do(command func(id.Session, id.Token) fsm.Command) fsm.Answer {
-	return u.f.do(inc1, command(u.session, u.f.State.Lease().Name(u.name).Token))
+func (u testUser) apply(command func(id.Session, id.Token) fsm.Command) fsm.Answer {
+	return u.f.apply(inc1, command(u.session, u.f.State.Lease().Name(u.name).Token))
 }
 
-func (u talker) join(name string) { u.do(fsm.Join{Room: name, Skeletons: [2]string{name, name}}.By) }
-
-func (u talker) say(place, text string) id.Event {
-	return u.do(fsm.Post{Room: place, Text: text}.By).Event
+func (u testUser) join(name string) {
+	u.apply(fsm.Join{Room: name, Skeletons: [2]string{name, name}}.By)
 }
 
-// texts returns the texts of the messages of an export, with a star after those of closed rooms.
-func texts(t *testing.T, r result) (all []string) {
+func (u testUser) post(place, text string) id.Event {
+	return u.apply(fsm.Post{Room: place, Text: text}.By).Event
+}
+
+// exportedTexts returns the text of each message in an export. It appends "*" to messages from closed rooms.
+func exportedTexts(t *testing.T, r callResult) (all []string) {
 	t.Helper()
 	for line := range strings.Lines(r.out) {
 		var m struct {
@@ -73,27 +75,27 @@ func texts(t *testing.T, r result) (all []string) {
 	return all
 }
 
-func TestRoomExportHasClosedRoomsAndWhatTheStateHasDropped(t *testing.T) {
-	f, u := talking(t, 3)
-	f.ok(inc1, fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})
+func TestRoomExportIncludesClosedRoomsAndArchivedMessages(t *testing.T) {
+	f, u := newClusterWithUsers(t, 3)
+	f.mustApply(inc1, fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})
 	u[0].join("#ops")
-	u[0].say("#ops", "first")
-	u[0].do(fsm.Part{Room: "#ops"}.By)
-	golden(t, f.run(0, "room list --closed"), 0, "ROOM  ARCHIVED  BYTES\n#ops         1    101\n", "")
-	f.pass(24 * time.Hour)
-	golden(t, f.run(0, "room export ops --since 2026-01-07"), 0, "", "0 messages of #ops exported.\n")
+	u[0].post("#ops", "first")
+	u[0].apply(fsm.Part{Room: "#ops"}.By)
+	expectExactOutput(t, f.run(0, "room list --closed"), 0, "ROOM  ARCHIVED  BYTES\n#ops         1    101\n", "")
+	f.advanceTime(24 * time.Hour)
+	expectExactOutput(t, f.run(0, "room export ops --since 2026-01-07"), 0, "", "0 messages of #ops exported.\n")
 	u[1].join("#ops")
 	want := []string{"first*"}
 	for i := range 1100 {
 		want = append(want, fmt.Sprint(i))
-		u[1].say("#ops", want[i+1])
+		u[1].post("#ops", want[i+1])
 	}
 	for line, want := range map[string][]string{
 		"": want, " --since 2026-01-07": want[1:], " --until 2026-01-06T11:00:00Z": want[:1],
 		" --since yesterday --until 2026-01-06": want[:1],
 	} {
-		if r := f.run(0, "room export ops"+line); r.exit != 0 || !slices.Equal(texts(t, r), want) {
-			t.Errorf("%q: exit %d, %d messages, %s", line, r.exit, len(texts(t, r)), r.err)
+		if r := f.run(0, "room export ops"+line); r.exit != 0 || !slices.Equal(exportedTexts(t, r), want) {
+			t.Errorf("%q: exit %d, %d messages, %s", line, r.exit, len(exportedTexts(t, r)), r.err)
 		}
 	}
 	if acts := f.State.Acts().Acts(); len(acts) != 5 || !strings.HasPrefix(acts[0].Command, "room export ops") {
@@ -112,12 +114,12 @@ func TestRoomExportHasClosedRoomsAndWhatTheStateHasDropped(t *testing.T) {
 	}
 }
 
-func TestPersonExportBeginsWithWhatIsStored(t *testing.T) {
-	f, u := talking(t, 2)
+func TestPersonExportBeginsWithAccountData(t *testing.T) {
+	f, u := newClusterWithUsers(t, 2)
 	u[0].join("#ops")
-	u[0].do(fsm.SetOwn{Name: profile.Bio, Value: "keeps the disks"}.By)
-	u[0].do(fsm.KeepDraft{Draft: draft.Text{Place: "#ops", Lines: []string{"half"}}}.By)
-	u[0].do(fsm.Post{To: "bob", Text: "psst"}.By)
+	u[0].apply(fsm.SetOwn{Name: profile.Bio, Value: "keeps the disks"}.By)
+	u[0].apply(fsm.KeepDraft{Draft: draft.Text{Place: "#ops", Lines: []string{"half"}}}.By)
+	u[0].apply(fsm.Post{To: "bob", Text: "psst"}.By)
 	const at = `"2026-01-06T10:31:00Z"`
 	r := f.run(0, "person export alice")
 	head, message, _ := strings.Cut(r.out, "\n")
@@ -135,26 +137,26 @@ func TestPersonExportBeginsWithWhatIsStored(t *testing.T) {
 	}
 }
 
-// failing fails the archive at the first write.
-type failing struct {
+// archiveBreakingWriter is a writer whose first write makes the fake archive start failing.
+type archiveBreakingWriter struct {
 	io.Writer
-	f *fake
+	f *fakeCluster
 }
 
-func (w failing) Write(b []byte) (int, error) {
+func (w archiveBreakingWriter) Write(b []byte) (int, error) {
 	w.f.Archive.Fail(archival.ErrIncomplete)
 	return w.Writer.Write(b)
 }
 
-func TestExportThatFailsSaysSo(t *testing.T) {
-	f, u := talking(t, 3)
+func TestExportReportsArchiveFailure(t *testing.T) {
+	f, u := newClusterWithUsers(t, 3)
 	f.Archive.PageWork = 1
 	f.status.Nodes[2].Archive = &cluster.ArchiveReport{Kept: true}
 	u[0].join("#ops")
-	u[0].say("#ops", "one")
-	u[0].say("#ops", "two")
+	u[0].post("#ops", "one")
+	u[0].post("#ops", "two")
 	var errs bytes.Buffer
-	exit := run(t.Context(), f.commands(), Request{Args: []string{"room", "export", "ops"}, Stdout: failing{io.Discard, f}, Stderr: &errs})
+	exit := dispatchRequest(t.Context(), f.commands(), Request{Args: []string{"room", "export", "ops"}, Stdout: archiveBreakingWriter{io.Discard, f}, Stderr: &errs})
 	if exit != 1 || !strings.Contains(errs.String(), "the export is not whole: it ended after 1 message") {
 		t.Errorf("exit %d: %s", exit, &errs)
 	}
@@ -163,8 +165,9 @@ func TestExportThatFailsSaysSo(t *testing.T) {
 	}
 }
 
-// Users talk, reply, react, edit, delete and close rooms at random. Each text is a word of its own.
-func TestExportsHaveExactlyTheirOwnText(t *testing.T) {
+// Users post, reply, react, edit, delete and close rooms at random. Every text is a unique word, so the test can
+// detect text that leaks into the wrong export.
+func TestExportContainsExactlyMessagesOfRequestedUserOrRoom(t *testing.T) {
 	type said struct {
 		place, text string
 		from        id.Identity
@@ -173,7 +176,7 @@ func TestExportsHaveExactlyTheirOwnText(t *testing.T) {
 	rooms := []string{"#a", "#b"}
 	for seed := range uint64(20) {
 		random, level := rand.New(rand.NewPCG(seed, 1)), 2+seed%2
-		f, users := talking(t, level)
+		f, users := newClusterWithUsers(t, level)
 		f.Archive.PageWork = 3
 		var alive []said
 		for step := range 200 {
@@ -189,21 +192,21 @@ func TestExportsHaveExactlyTheirOwnText(t *testing.T) {
 				u.join(place)
 				continue
 			case 2:
-				u.do(fsm.Part{Room: place}.By)
+				u.apply(fsm.Part{Room: place}.By)
 				if _, open := f.State.Rooms().Room(place); !open && level == 2 {
 					alive = slices.DeleteFunc(alive, func(m said) bool { return m.place == place })
 				}
 				continue
 			case 3:
-				u.do(fsm.React{Place: old.place, Of: old.at, Text: word, On: true}.By)
+				u.apply(fsm.React{Place: old.place, Of: old.at, Text: word, On: true}.By)
 				continue
 			case 4:
-				if u.do(fsm.Amend{Place: old.place, Of: old.at, Text: word}.By).Code == fsm.OK {
+				if u.apply(fsm.Amend{Place: old.place, Of: old.at, Text: word}.By).Code == fsm.OK {
 					alive[i].text = word
 				}
 				continue
 			case 5:
-				if u.do(fsm.Amend{Place: old.place, Of: old.at}.By).Code == fsm.OK {
+				if u.apply(fsm.Amend{Place: old.place, Of: old.at}.By).Code == fsm.OK {
 					alive = slices.Delete(alive, i, i+1)
 				}
 				continue
@@ -213,26 +216,26 @@ func TestExportsHaveExactlyTheirOwnText(t *testing.T) {
 			if old.place == place && level == 3 {
 				post.ReplyTo = old.at
 			}
-			if a := u.do(post.By); a.Code == fsm.OK {
+			if a := u.apply(post.By); a.Code == fsm.OK {
 				alive = append(alive, said{place, word, u.who, a.Event})
 			}
 		}
-		check := func(line string, has func(said) bool) result {
+		check := func(line string, has func(said) bool) callResult {
 			r, want := f.run(0, line), []string(nil)
 			for _, m := range alive {
 				if has(m) {
 					want = append(want, m.text)
 				}
 			}
-			if got := strings.ReplaceAll(strings.Join(texts(t, r), ""), "*", ""); got != strings.Join(want, "") {
+			if got := strings.ReplaceAll(strings.Join(exportedTexts(t, r), ""), "*", ""); got != strings.Join(want, "") {
 				t.Fatalf("seed %d: %s has %s, want %s", seed, line, got, want)
 			}
 			return r
 		}
 		for _, u := range users {
 			r := check("person export "+u.name, func(m said) bool { return m.from == u.who })
-			if words := strings.Count(r.out, "word"); words == 0 || words != len(texts(t, r)) {
-				t.Fatalf("seed %d: the export of %s has %d texts in %d messages", seed, u.name, words, len(texts(t, r)))
+			if words := strings.Count(r.out, "word"); words == 0 || words != len(exportedTexts(t, r)) {
+				t.Fatalf("seed %d: the export of %s has %d texts in %d messages", seed, u.name, words, len(exportedTexts(t, r)))
 			}
 		}
 		for _, name := range rooms {

@@ -31,21 +31,22 @@ func (c *call) showJSON(v any) error {
 	return e.Encode(v)
 }
 
-// stamp is a time of day. Zero is null in JSON.
-type stamp id.Wall
+// timestamp is a wall-clock time. The zero value is encoded as null in JSON.
+type timestamp id.Wall
 
 // MarshalJSON writes RFC 3339 in UTC.
-func (s stamp) MarshalJSON() ([]byte, error) {
+func (s timestamp) MarshalJSON() ([]byte, error) {
 	if s == 0 {
 		return []byte("null"), nil
 	}
 	return json.Marshal(s.time().Format(time.RFC3339))
 }
 
-func (s stamp) time() time.Time { return fsmtime.ToTime(id.Wall(s)).UTC() }
+func (s timestamp) time() time.Time { return fsmtime.ToTime(id.Wall(s)).UTC() }
 
-// clock returns the time to the second, with the day and the year if they are not those of now.
-func (s stamp) clock(now stamp) string {
+// format formats the time of day to the second. It adds the date and the year only where they differ from the current
+// time, now.
+func (s timestamp) format(now timestamp) string {
 	if s == 0 {
 		return "-"
 	}
@@ -59,22 +60,22 @@ func (s stamp) clock(now stamp) string {
 	return t.Format("2 Jan 15:04:05")
 }
 
-// text is a string. An empty one is null in JSON.
-type text string
+// nullString is a string that is encoded as null in JSON if it is empty.
+type nullString string
 
 // MarshalJSON writes null for an empty string.
-func (t text) MarshalJSON() ([]byte, error) {
-	if t == "" {
+func (s nullString) MarshalJSON() ([]byte, error) {
+	if s == "" {
 		return []byte("null"), nil
 	}
-	return json.Marshal(string(t))
+	return json.Marshal(string(s))
 }
 
-func (t text) orDash() string {
-	if t == "" {
+func (s nullString) orDash() string {
+	if s == "" {
 		return "-"
 	}
-	return string(t)
+	return string(s)
 }
 
 func yesNo(b bool) string {
@@ -84,36 +85,37 @@ func yesNo(b bool) string {
 	return "no"
 }
 
-// left formats the milliseconds until a deadline.
-func left(ms int64) string { return render.Exact(time.Duration(ms) * time.Millisecond) }
+// formatTimeLeft formats the milliseconds until a deadline.
+func formatTimeLeft(ms int64) string { return render.Exact(time.Duration(ms) * time.Millisecond) }
 
-// ago formats a number of milliseconds.
-func ago(ms int64) string { return render.Ago(time.Duration(ms) * time.Millisecond) }
+// formatMillis formats a number of milliseconds as an approximate duration.
+func formatMillis(ms int64) string { return render.Ago(time.Duration(ms) * time.Millisecond) }
 
-// until returns the cluster time from now to end in milliseconds, at least 0.
-func until(end, now id.Time) int64 { return max(end.Sub(now).Milliseconds(), 0) }
+// millisUntil returns the cluster time from now to end in milliseconds, at least 0.
+func millisUntil(end, now id.Time) int64 { return max(end.Sub(now).Milliseconds(), 0) }
 
-// formatSpan formats a duration of cluster time.
-func formatSpan(d id.Duration) string { return ago(d.Milliseconds()) }
+// formatDuration formats a duration of cluster time.
+func formatDuration(d id.Duration) string { return formatMillis(d.Milliseconds()) }
 
-// by returns the key that made a change, for a table cell.
-func by(who text) string {
+// formatActor formats the operator who made a change, for a table cell. It returns the abbreviated key, or "a local
+// user" if there is no key.
+func formatActor(who nullString) string {
 	if who == "" {
 		return "a local user"
 	}
-	return short(string(who))
+	return shortKey(string(who))
 }
 
-// short cuts a fingerprint to 8 digits.
-func short[S ~string](full S) string {
+// shortKey abbreviates a SHA256 fingerprint to 8 characters after the prefix. It returns other strings unchanged.
+func shortKey[S ~string](full S) string {
 	if strings.HasPrefix(string(full), "SHA256:") {
 		return id.Short(full)
 	}
 	return string(full)
 }
 
-// label returns the first column of an answer that is not a table.
-func label(s string) string {
+// padLabel pads s to the width of the label column in output that consists of label and value pairs.
+func padLabel(s string) string {
 	const cells = 8
 	return s + strings.Repeat(" ", max(cells-displaywidth.String(s), 0)+len(render.ColumnGap))
 }
@@ -121,10 +123,10 @@ func label(s string) string {
 // nodeName returns the name of the node that runs an incarnation, or else its short id.
 func nodeName(s *fsm.State, inc id.Incarnation) string {
 	i, _ := s.Lease().Incarnation(inc)
-	return cmp.Or(s.NodeName(inc), short(i.Node))
+	return cmp.Or(s.NodeName(inc), shortKey(i.Node))
 }
 
-// sessionID returns a session's id as operators type it: n2-4f1c.
+// sessionID formats a session ID in the form that operators type, such as n2-4f1c.
 func sessionID(s *fsm.State, sid id.Session) string {
 	return nodeName(s, sid.Incarnation) + "-" + sid.Short()
 }
@@ -139,31 +141,32 @@ func roleName(r member.Role) string {
 	return "removed"
 }
 
-// parseNick parses a user name. The error says what is wrong with it.
-func parseNick(typed string) (nick.Name, error) {
-	n, err := nick.Parse(typed)
+// parseNick parses a nickname. If the nickname is invalid, the error explains why.
+func parseNick(arg string) (nick.Name, error) {
+	n, err := nick.Parse(arg)
 	if err != nil {
 		return n, cli.Failf("", "%s", err)
 	}
 	return n, nil
 }
 
-// spanFlag parses the value of a flag that takes a duration from 1 s to limit.
-func spanFlag(cmd *cobra.Command, flag, typed string, limit id.Duration) (id.Duration, error) {
+// parseDurationFlag parses the value of a flag that takes a duration from 1 s to limit.
+func parseDurationFlag(cmd *cobra.Command, flag, arg string, limit id.Duration) (id.Duration, error) {
 	longest := setting.Format(setting.Span, int64(limit))
-	span, err := amount.Span(typed)
-	d := fsmtime.FromDuration(span)
+	duration, err := amount.Span(arg)
+	d := fsmtime.FromDuration(duration)
 	switch {
 	case err != nil:
 		return 0, &cli.Error{Exit: cli.Usage, What: err.Error() + ".", Do: flag + " is between 1s and " + longest + "."}
 	case d < id.Second || d > limit:
-		return 0, cli.UsageErrorf(cmd, "%s is between 1s and %s, not %s.", flag, longest, safe.Line(typed))
+		return 0, cli.UsageErrorf(cmd, "%s is between 1s and %s, not %s.", flag, longest, safe.Line(arg))
 	}
 	return d, nil
 }
 
-// timeFlags reads --since and --until, which may be empty. A time without a zone is in UTC, as those in the tables are.
-func timeFlags(since, until string, now stamp) (from, to id.Wall, err error) {
+// parseTimeFlags parses the values of --since and --until, either of which may be empty. A time without a zone is
+// read as UTC, to match the tables.
+func parseTimeFlags(since, until string, now timestamp) (from, to id.Wall, err error) {
 	from, to, err = when.Range(since, until, now.time())
 	if err != nil {
 		return 0, 0, &cli.Error{Exit: cli.Usage, What: err.Error(), Do: "Examples: " + timeExamples}
@@ -171,19 +174,19 @@ func timeFlags(since, until string, now stamp) (from, to id.Wall, err error) {
 	return from, to, nil
 }
 
-// withMinutes writes out the unit of a span such as 30m, and reports that to notes. Package when refuses that
-// form, because it may mean months, but operators' scripts rely on it.
-func withMinutes(notes io.Writer, typed string) string {
-	span, err := amount.Span(strings.TrimSuffix(strings.TrimSpace(typed), " ago"))
-	if err != nil || !amount.MayMeanMonths(typed) {
-		return typed
+// disambiguateMinutes rewrites a duration such as "30m" with an explicit unit and writes a notice to w. The time
+// parser rejects "30m" because it could mean months, but operators' scripts rely on it meaning minutes.
+func disambiguateMinutes(w io.Writer, arg string) string {
+	duration, err := amount.Span(strings.TrimSuffix(strings.TrimSpace(arg), " ago"))
+	if err != nil || !amount.MayMeanMonths(arg) {
+		return arg
 	}
-	exact := amount.FormatSpan(span)
-	fmt.Fprintf(notes, "That time is %s ago. For months, write mo.\n", exact)
+	exact := amount.FormatSpan(duration)
+	fmt.Fprintf(w, "That time is %s ago. For months, write mo.\n", exact)
 	return exact
 }
 
 const timeExamples = "30min, 7d, or in UTC: yesterday, 2026-01-31, 2026-01-31T08:00"
 
-// exactSpan formats a duration that was typed, for the answer that repeats it.
-func exactSpan(d id.Duration) string { return amount.FormatSpan(fsmtime.ToDuration(d)) }
+// formatExactDuration formats d without rounding, for output that echoes a duration given by the operator.
+func formatExactDuration(d id.Duration) string { return amount.FormatSpan(fsmtime.ToDuration(d)) }

@@ -23,51 +23,52 @@ import (
 
 // hostKeysJSON describes the SSH host keys.
 type hostKeysJSON struct {
-	Now        string   `json:"fingerprint"`
-	Next       text     `json:"next_fingerprint"` // null if there is none
-	KnownHosts []string `json:"known_hosts"`      // a line for each key and each address of a node
+	Now        string     `json:"fingerprint"`
+	Next       nullString `json:"next_fingerprint"` // null if there is none
+	KnownHosts []string   `json:"known_hosts"`      // a line for each key and each address of a node
 
-	// These are about the next key, or the one that --finish has made the present one. They are null if there
-	// is none, and Pending also below feature level 3.
+	// Recent and Pending count users with respect to the next host key, or the key that --finish has just activated.
+	// Both are null if there is no such key. Pending is also null below feature level 3.
 	Recent  *int `json:"recent_users"`
-	Pending *int `json:"pending_users"` // who have not learned it
+	Pending *int `json:"pending_users"` // recent users whose clients have not learned the key
 
-	// LockedOut lists their keys. Only --finish sets it, because pending has no list afterwards.
-	LockedOut []pendingJSON `json:"locked_out,omitempty"`
+	// LockedOut lists the login keys of the pending users. Only --finish sets it, because `hostkey pending` cannot
+	// list them after the rotation.
+	LockedOut []pendingKeyJSON `json:"locked_out,omitempty"`
 }
 
 func (c *call) hostKeyCommand() *cobra.Command {
 	group := cli.Group("hostkey", "the SSH host key, by which users recognise the cluster",
-		queryCommand("show", "show the key and the next one, with lines for known_hosts", c.hostKeyShow),
-		queryCommand("pending", "list the recent users who have not learned the next key", c.hostKeyPending),
-		c.hostKeyRotate())
-	group.Long = "The key changes in two steps, because clients refuse a key that they do not know.\n" + whoLearns
+		queryCommand("show", "show the key and the next one, with lines for known_hosts", c.runHostKeyShow),
+		queryCommand("pending", "list the recent users who have not learned the next key", c.runHostKeyPending),
+		c.hostKeyRotateCommand())
+	group.Long = "The key changes in two steps, because clients refuse a key that they do not know.\n" + hostKeyUpdateHelp
 	return group
 }
 
-const whoLearns = `If UpdateHostKeys is on, moniker chat learns the new key by itself. OpenSSH does so at a login, but only
+const hostKeyUpdateHelp = `If UpdateHostKeys is on, moniker chat learns the new key by itself. OpenSSH does so at a login, but only
 if it knows the cluster under one name and port. Other users at a terminal are shown a command that
 adds it. Scripts and bots are shown nothing.`
 
-// hostKeyShow works without a majority, too.
-func (c *call) hostKeyShow(cmd *cobra.Command, _ []string) error {
-	if err := c.permitted(); err != nil {
+// runHostKeyShow prints the current and next host keys. It works without a quorum.
+func (c *call) runHostKeyShow(cmd *cobra.Command, _ []string) error {
+	if err := c.authorize(); err != nil {
 		return err
 	}
 	keys, err := c.describeHostKeys(c.cluster.HostKeys())
 	if err != nil {
 		return err
 	}
-	within, cancel := context.WithTimeout(cmd.Context(), statusWithin)
+	timeoutCtx, cancel := context.WithTimeout(cmd.Context(), statusTimeout)
 	defer cancel()
-	if c.stale || c.node.Read(within) != nil {
-		c.tellAge()
+	if c.stale || c.node.Read(timeoutCtx) != nil {
+		c.printStateAge()
 	}
 	advice := ""
 	if keys.Next != "" {
-		l := countLearners(c.node, id.Fingerprint(keys.Next))
+		l := measureHostKeyAdoption(c.node, id.Fingerprint(keys.Next))
 		keys.setCounts(l)
-		advice = "\n" + l.advice()
+		advice = "\n" + l.summaryWithHint()
 	}
 	if c.json {
 		return c.showJSON(keys)
@@ -85,28 +86,28 @@ func (c *call) hostKeyShow(cmd *cobra.Command, _ []string) error {
 	return nil
 }
 
-func (c *call) hostKeyPending(cmd *cobra.Command, _ []string) error {
+func (c *call) runHostKeyPending(cmd *cobra.Command, _ []string) error {
 	level := uint64(0)
-	if err := c.read(cmd.Context(), func(s *fsm.State) { level = s.Level() }); err != nil {
+	if err := c.readState(cmd.Context(), func(s *fsm.State) { level = s.Level() }); err != nil {
 		return err
 	}
 	if a, newer := fsm.RefuseNewer(fsm.LearnHostKey{}, level); newer {
-		return refusal(a, "this command")
+		return answerToError(a, "this command")
 	}
 	keys, err := c.describeHostKeys(c.cluster.HostKeys())
 	if err != nil {
 		return err
 	}
-	l := learners{pending: []pendingJSON{}}
+	l := hostKeyAdoption{pending: []pendingKeyJSON{}}
 	if keys.Next == "" {
 		fmt.Fprintln(c.Stderr, "There is no next host key.")
 	} else {
-		l = countLearners(c.node, id.Fingerprint(keys.Next))
+		l = measureHostKeyAdoption(c.node, id.Fingerprint(keys.Next))
 	}
 	return showList(c, l.pending, l.columns())
 }
 
-// describeHostKeys returns the public side of the keys, without counts.
+// describeHostKeys returns the fingerprints and known_hosts lines of the keys. It leaves the user counts unset.
 func (c *call) describeHostKeys(keys cluster.HostKeys) (hostKeysJSON, error) {
 	var names []string
 	c.node.View(func(s *fsm.State) {
@@ -130,7 +131,7 @@ func (c *call) describeHostKeys(keys cluster.HostKeys) (hostKeysJSON, error) {
 		if print := ssh.FingerprintSHA256(signer.PublicKey()); i == 0 {
 			out.Now = print
 		} else {
-			out.Next = text(print)
+			out.Next = nullString(print)
 		}
 		for _, name := range names {
 			out.KnownHosts = append(out.KnownHosts, name+" "+strings.TrimSpace(string(ssh.MarshalAuthorizedKey(signer.PublicKey()))))
@@ -139,20 +140,20 @@ func (c *call) describeHostKeys(keys cluster.HostKeys) (hostKeysJSON, error) {
 	return out, nil
 }
 
-func (k *hostKeysJSON) setCounts(l learners) {
-	k.Recent = &l.recent
-	if l.known {
-		k.Pending = &l.behind
+func (k *hostKeysJSON) setCounts(l hostKeyAdoption) {
+	k.Recent = &l.recentUsers
+	if l.tracked {
+		k.Pending = &l.pendingUsers
 	}
 }
 
-// hostKeyRotate changes the key in two steps, because a client that does not know the new key
-// refuses to connect.
-func (c *call) hostKeyRotate() *cobra.Command {
+// hostKeyRotateCommand returns the `hostkey rotate` command. Rotation takes two steps, because a client that does not
+// know the new key refuses to connect.
+func (c *call) hostKeyRotateCommand() *cobra.Command {
 	finish := false
 	cmd := cli.Command("rotate", "make a new host key and offer it to clients; with --finish: use it from now on", func(cmd *cobra.Command, _ []string) error {
 		ctx := cmd.Context()
-		if err := c.changeSecrets(ctx); err != nil {
+		if err := c.beginSecretsChange(ctx); err != nil {
 			return err
 		}
 		if err := c.fetchHostKeys(ctx); err != nil {
@@ -163,7 +164,7 @@ func (c *call) hostKeyRotate() *cobra.Command {
 		case finish && len(keys.Next) == 0:
 			return cli.Failf("To make one: moniker admin hostkey rotate", "there is no new host key yet.")
 		case finish:
-			if err := c.confirmFinish(ctx, keys); err != nil {
+			if err := c.confirmFinishRotation(ctx, keys); err != nil {
 				return err
 			}
 			keys.Now, keys.Next = keys.Next, nil
@@ -178,24 +179,25 @@ func (c *call) hostKeyRotate() *cobra.Command {
 		return c.setHostKeys(ctx, keys, finish)
 	})
 	cmd.Flags().BoolVar(&finish, "finish", false, "show the new key to clients, and forget the old one")
-	return c.asking(cmd)
+	return c.withYesFlag(cmd)
 }
 
-// confirmFinish asks at a terminal if recent users may lack the next key.
-func (c *call) confirmFinish(ctx context.Context, keys cluster.HostKeys) error {
+// confirmFinishRotation asks for confirmation at a terminal if some recent users may not have learned the next host
+// key.
+func (c *call) confirmFinishRotation(ctx context.Context, keys cluster.HostKeys) error {
 	described, err := c.describeHostKeys(keys)
 	if err != nil {
 		return err
 	}
-	l := countLearners(c.node, id.Fingerprint(described.Next))
-	if l.behind == 0 {
+	l := measureHostKeyAdoption(c.node, id.Fingerprint(described.Next))
+	if l.pendingUsers == 0 {
 		return nil
 	}
-	do := lockedOut
-	if l.known {
-		do += " " + listPending
+	hint := lockedOutWarning
+	if l.tracked {
+		hint += " " + pendingListHint
 	}
-	return c.confirm(ctx, cli.Failf(do, "%s", l.summary()), "Use the new key all the same?", func() error {
+	return c.confirm(ctx, cli.Failf(hint, "%s", l.summary()), "Use the new key all the same?", func() error {
 		if err := c.fetchHostKeys(ctx); err != nil {
 			return err
 		}
@@ -206,38 +208,38 @@ func (c *call) confirmFinish(ctx context.Context, keys cluster.HostKeys) error {
 	})
 }
 
-// fetchHostKeys brings this node's host keys up to date. A node that was cut off may have a retired key,
-// and a rotation or a backup would bring that back.
+// fetchHostKeys brings this node's host keys up to date. A node that was partitioned may still have a retired key,
+// which a rotation or a backup would otherwise bring back.
 func (c *call) fetchHostKeys(ctx context.Context) error {
 	if c.config.FetchHostKeys == nil {
 		return nil
 	}
-	within, cancel := context.WithTimeout(ctx, patience)
+	timeoutCtx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	err := c.config.FetchHostKeys(within)
+	err := c.config.FetchHostKeys(timeoutCtx)
 	if errors.Is(err, cluster.ErrNoLeader) {
-		return c.noLeader(ctx, seeNodes)
+		return c.noLeaderError(ctx, statusHint)
 	}
 	return err
 }
 
-// changeSecrets begins a change of the host key or the CA. It needs feature level 2, because
-// nodes of release 0.1.0 would keep the old one.
-func (c *call) changeSecrets(ctx context.Context) error {
+// beginSecretsChange begins a change of the host key or the CA. It requires feature level 2, because nodes of release
+// 0.1.0 would keep using the old secret.
+func (c *call) beginSecretsChange(ctx context.Context) error {
 	level := uint64(0)
-	if err := c.change(ctx, func(s *fsm.State) { level = s.Level() }); err != nil {
+	if err := c.beginChange(ctx, func(s *fsm.State) { level = s.Level() }); err != nil {
 		return err
 	}
 	if level < 2 {
-		return refusal(fsm.Answer{Code: fsm.NeedsLevel, Refusal: &fsm.Refusal{Limit: 2}}, "this command")
+		return answerToError(fsm.Answer{Code: fsm.NeedsLevel, Refusal: &fsm.Refusal{Limit: 2}}, "this command")
 	}
 	return nil
 }
 
 func (c *call) setHostKeys(ctx context.Context, keys cluster.HostKeys, finish bool) error {
-	within, cancel := context.WithTimeout(ctx, patience)
+	timeoutCtx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	missing, err := c.cluster.SetHostKeys(within, keys)
+	missing, err := c.cluster.SetHostKeys(timeoutCtx, keys)
 	if err != nil {
 		return err
 	}
@@ -248,8 +250,8 @@ func (c *call) setHostKeys(ctx context.Context, keys cluster.HostKeys, finish bo
 	if err != nil {
 		return err
 	}
-	l := countLearners(c.node, id.Fingerprint(cmp.Or(string(now.Next), now.Now)))
-	if finish && l.known {
+	l := measureHostKeyAdoption(c.node, id.Fingerprint(cmp.Or(string(now.Next), now.Now)))
+	if finish && l.tracked {
 		now.LockedOut = l.pending
 	}
 	now.setCounts(l)
@@ -260,17 +262,17 @@ func (c *call) setHostKeys(ctx context.Context, keys cluster.HostKeys, finish bo
 		if len(now.LockedOut) > 0 {
 			fmt.Fprintln(c.Stdout, newTable(l.pending, l.columns()).Text(c.Width, c.Color))
 		}
-		fmt.Fprintf(c.Stdout, "All nodes show this host key from now on: %s\n%s\n", now.Now, l.sentence())
-		if l.behind > 0 {
-			fmt.Fprintln(c.Stdout, lockedOut, "For lines to hand out: moniker admin hostkey show")
+		fmt.Fprintf(c.Stdout, "All nodes show this host key from now on: %s\n%s\n", now.Now, l.capitalizedSummary())
+		if l.pendingUsers > 0 {
+			fmt.Fprintln(c.Stdout, lockedOutWarning, "For lines to hand out: moniker admin hostkey show")
 		}
 	default:
-		who := whoLearns
-		if !l.known {
+		who := hostKeyUpdateHelp
+		if !l.tracked {
 			who += "\nNor are the users of nodes that still run release 0.2.0."
 		}
 		fmt.Fprintf(c.Stdout, "The new host key is %s\n%s\n%sThe nodes show the old key until you run:\n  moniker admin hostkey rotate --finish\n",
-			now.Next, who, l.advice())
+			now.Next, who, l.summaryWithHint())
 	}
 	return nil
 }

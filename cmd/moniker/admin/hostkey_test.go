@@ -15,14 +15,14 @@ import (
 )
 
 func TestHostKeyIsChangedInTwoSteps(t *testing.T) {
-	f := peopled(t)
+	f := newPopulatedCluster(t)
 	old, _, err := folder.NewHostKey()
 	if err != nil {
 		t.Fatal(err)
 	}
 	f.hostKeys.Now = old
-	f.again()
-	f.ok(0, fsm.RaiseLevel{Level: 2})
+	f.restartNode1()
+	f.mustApply(0, fsm.RaiseLevel{Level: 2})
 	for _, step := range []struct {
 		args      string
 		exit      int
@@ -45,11 +45,12 @@ func TestHostKeyIsChangedInTwoSteps(t *testing.T) {
 	}
 }
 
-// rotating returns peopled at a feature level, after the first step of a rotation.
-func rotating(t *testing.T, level uint64) (f *fake, keys hostKeysJSON) {
-	f = peopled(t)
-	f.again()
-	f.ok(0, fsm.RaiseLevel{Level: level})
+// newClusterMidRotation returns a populated fake cluster at the given feature level, after the first step of a host
+// key rotation.
+func newClusterMidRotation(t *testing.T, level uint64) (f *fakeCluster, keys hostKeysJSON) {
+	f = newPopulatedCluster(t)
+	f.restartNode1()
+	f.mustApply(0, fsm.RaiseLevel{Level: level})
 	var err error
 	if f.hostKeys.Now, _, err = folder.NewHostKey(); err == nil {
 		err = json.Unmarshal([]byte(f.run(0, "hostkey rotate --json").out), &keys)
@@ -60,7 +61,7 @@ func rotating(t *testing.T, level uint64) (f *fake, keys hostKeysJSON) {
 	return f, keys
 }
 
-func (f *fake) answers(line string, texts ...string) {
+func (f *fakeCluster) runAndExpectOutput(line string, texts ...string) {
 	f.t.Helper()
 	r := f.run(0, line)
 	for _, text := range texts {
@@ -70,78 +71,80 @@ func (f *fake) answers(line string, texts ...string) {
 	}
 }
 
-func TestHostKeyShowHasLinesForKnownHostsAlsoWithoutAMajority(t *testing.T) {
-	f, keys := rotating(t, 3)
+func TestHostKeyShowPrintsKnownHostsLinesWithoutQuorum(t *testing.T) {
+	f, keys := newClusterMidRotation(t, 3)
 	if len(keys.KnownHosts) != 4 || !strings.HasPrefix(keys.KnownHosts[3], "[127.0.0.1]:2202 ssh-ed25519 ") {
 		t.Fatalf("two nodes with two keys have the lines %q", keys.KnownHosts)
 	}
 	f.readErr = cluster.ErrNoLeader
-	f.answers("hostkey show", "\n"+strings.Join(keys.KnownHosts, "\n")+"\n", "n1's own copy")
+	f.runAndExpectOutput("hostkey show", "\n"+strings.Join(keys.KnownHosts, "\n")+"\n", "n1's own copy")
 	f.hostKeys.Next = nil // as on a node that has missed the rotation
-	f.answers("hostkey show", "n1's own copy")
+	f.runAndExpectOutput("hostkey show", "n1's own copy")
 }
 
 func TestRecentUsersWithoutTheNextHostKeyAreCounted(t *testing.T) {
 	const laptop = id.Fingerprint("SHA256:laptoplaptop")
-	f, keys := rotating(t, 3)
-	learn := func(key id.Fingerprint) { f.ok(inc2, fsm.LearnHostKey{Key: key, HostKey: id.Fingerprint(keys.Next)}) }
-	f.answers("hostkey show", "Of 2 users in the last 30 days, 2 have not")
+	f, keys := newClusterMidRotation(t, 3)
+	learn := func(key id.Fingerprint) {
+		f.mustApply(inc2, fsm.LearnHostKey{Key: key, HostKey: id.Fingerprint(keys.Next)})
+	}
+	f.runAndExpectOutput("hostkey show", "Of 2 users in the last 30 days, 2 have not")
 	learn(alice.First())
-	f.ok(inc2, fsm.AssignKey{Who: alice, Key: laptop})
-	f.answers("hostkey show --json", `"recent_users":2,"pending_users":2`) // the laptop may have logged in as another user
-	f.ok(inc2, fsm.Attach{Session: id.Session{Incarnation: inc2, Number: 0xc2}, Identity: alice, By: laptop, Nick: nickOf("alice")})
-	f.answers("hostkey pending", "alice    SHA256:laptopla  online", "mallory  SHA256:wKSXdhsX")
+	f.mustApply(inc2, fsm.AssignKey{Who: alice, Key: laptop})
+	f.runAndExpectOutput("hostkey show --json", `"recent_users":2,"pending_users":2`) // the new laptop key counts, because it may have logged in as another user
+	f.mustApply(inc2, fsm.Attach{Session: id.Session{Incarnation: inc2, Number: 0xc2}, Identity: alice, By: laptop, Nick: testNick("alice")})
+	f.runAndExpectOutput("hostkey pending", "alice    SHA256:laptopla  online", "mallory  SHA256:wKSXdhsX")
 
-	f.pass(31 * 24 * time.Hour)
-	f.ok(0, fsm.Renew{Incarnation: inc2, Counter: 3})
-	f.answers("hostkey show", "Of 1 user in the last 30 days, 1 has not")
+	f.advanceTime(31 * 24 * time.Hour)
+	f.mustApply(0, fsm.Renew{Incarnation: inc2, Counter: 3})
+	f.runAndExpectOutput("hostkey show", "Of 1 user in the last 30 days, 1 has not")
 	learn(laptop)
-	f.answers("hostkey rotate --finish --json", `"recent_users":1,"pending_users":0`)
+	f.runAndExpectOutput("hostkey rotate --finish --json", `"recent_users":1,"pending_users":0`)
 }
 
-func TestFinishListsTheUsersWhomItLocksOut(t *testing.T) {
+func TestRotateFinishListsLockedOutUsers(t *testing.T) {
 	for flag, want := range map[string]string{"": "mallory  SHA256:wKSXdhsX", " --json": `"locked_out":[{"nick":"mallory"`} {
-		f, keys := rotating(t, 3)
-		f.ok(inc2, fsm.LearnHostKey{Key: alice.First(), HostKey: id.Fingerprint(keys.Next)})
-		f.answers("hostkey rotate --finish"+flag, want)
+		f, keys := newClusterMidRotation(t, 3)
+		f.mustApply(inc2, fsm.LearnHostKey{Key: alice.First(), HostKey: id.Fingerprint(keys.Next)})
+		f.runAndExpectOutput("hostkey rotate --finish"+flag, want)
 	}
 }
 
-func TestWhoHasLearnedTheHostKeyIsUnknownBelowLevel3(t *testing.T) {
-	f, _ := rotating(t, 2)
-	f.answers("hostkey show", "Of 2 users in the last 30 days, any may lack")
-	f.answers("hostkey show --json", `"recent_users":2,"pending_users":null`)
-	f.answers("hostkey pending", "feature level 3")
+func TestHostKeyAdoptionIsUntrackedBelowLevel3(t *testing.T) {
+	f, _ := newClusterMidRotation(t, 2)
+	f.runAndExpectOutput("hostkey show", "Of 2 users in the last 30 days, any may lack")
+	f.runAndExpectOutput("hostkey show --json", `"recent_users":2,"pending_users":null`)
+	f.runAndExpectOutput("hostkey pending", "feature level 3")
 	f.hostKeys.Next = nil
-	f.answers("hostkey rotate", "release 0.2.0")
+	f.runAndExpectOutput("hostkey rotate", "release 0.2.0")
 }
 
-func TestFinishAsksIfUsersMayLackTheHostKey(t *testing.T) {
+func TestRotateFinishPromptsIfUsersMayLackHostKey(t *testing.T) {
 	for _, c := range []struct {
 		level       uint64
 		learned     []id.Identity
-		flag, about string // about is a part of the question; "" if there is none
+		flag, about string // about is a substring of the expected prompt, or "" for no prompt
 	}{
 		{3, []id.Identity{alice}, "", "1 has not learned"},
 		{3, []id.Identity{alice}, " --yes", ""},
 		{3, []id.Identity{alice, mallory}, "", ""},
 		{2, nil, "", "any may lack"},
 	} {
-		f, keys := rotating(t, c.level)
+		f, keys := newClusterMidRotation(t, c.level)
 		for _, who := range c.learned {
-			f.ok(inc2, fsm.LearnHostKey{Key: who.First(), HostKey: id.Fingerprint(keys.Next)})
+			f.mustApply(inc2, fsm.LearnHostKey{Key: who.First(), HostKey: id.Fingerprint(keys.Next)})
 		}
-		r, question := f.asked("hostkey rotate --finish"+c.flag, types("n"))
+		r, question := f.runWithPrompt("hostkey rotate --finish"+c.flag, fixedAnswer("n"))
 		if finished := f.hostKeys.Next == nil; !strings.Contains(question, c.about) || finished != (c.about == "") {
 			t.Errorf("%+v: asked %q, and ended with %+v", c, question, r)
 		}
 	}
 }
 
-func TestFinishIsRefusedIfTheHostKeysChangeDuringItsQuestion(t *testing.T) {
-	f, _ := rotating(t, 3)
+func TestRotateFinishFailsIfHostKeysChangeDuringPrompt(t *testing.T) {
+	f, _ := newClusterMidRotation(t, 3)
 	newer := cluster.HostKeys{Now: f.hostKeys.Next, Next: f.hostKeys.Now}
-	r, _ := f.asked("hostkey rotate --finish", func(context.Context) (string, error) {
+	r, _ := f.runWithPrompt("hostkey rotate --finish", func(context.Context) (string, error) {
 		f.newerKeys = &newer
 		return "y", nil
 	})
@@ -150,10 +153,10 @@ func TestFinishIsRefusedIfTheHostKeysChangeDuringItsQuestion(t *testing.T) {
 	}
 }
 
-func TestNodeThatMissedARotationBringsNoRetiredKeyBack(t *testing.T) {
-	f := peopled(t)
-	f.again()
-	f.ok(0, fsm.RaiseLevel{Level: 2})
+func TestStaleNodeDoesNotRestoreRetiredHostKey(t *testing.T) {
+	f := newPopulatedCluster(t)
+	f.restartNode1()
+	f.mustApply(0, fsm.RaiseLevel{Level: 2})
 	var keys [3][]byte
 	for i := range keys {
 		var err error
@@ -181,7 +184,7 @@ func TestNodeThatMissedARotationBringsNoRetiredKeyBack(t *testing.T) {
 	}
 }
 
-func TestLastNodeThatAdmitsOthersIsNotRemoved(t *testing.T) {
+func TestLastNodeWithCAKeyCannotBeRemoved(t *testing.T) {
 	up := func(name string, admits bool, release string) cluster.NodeStatus {
 		return cluster.NodeStatus{Name: name, ID: id.Node(name), Voter: true, Reachable: true, Admits: admits, Release: release}
 	}
@@ -194,7 +197,7 @@ func TestLastNodeThatAdmitsOthersIsNotRemoved(t *testing.T) {
 		"it does not have it":    {[]cluster.NodeStatus{up("n1", false, "v2"), up("n2", false, "v2")}, false},
 		"release 0.1.0 may have": {[]cluster.NodeStatus{up("n1", true, "v2"), up("n2", false, "")}, false},
 	} {
-		if err := authorityStays(cluster.Status{Nodes: c.nodes}, "n1"); (err != nil) != c.refuse {
+		if err := checkCAKeyRemains(cluster.Status{Nodes: c.nodes}, "n1"); (err != nil) != c.refuse {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -14,54 +14,57 @@ import (
 	"moniker/sshfront/render"
 )
 
-// recentDays is for how long after the last session a user counts as recent.
+// recentDays is the number of days after their last session for which a user counts as recent.
 const recentDays = 30
 
-// pendingJSON is a login key whose client has not learned the next host key.
-type pendingJSON struct {
-	Nick     text           `json:"nick"` // the user's latest name
+// pendingKeyJSON is a login key whose client has not learned the next host key.
+type pendingKeyJSON struct {
+	Nick     nullString     `json:"nick"` // the user's latest nickname
 	Identity id.Identity    `json:"identity"`
 	Key      id.Fingerprint `json:"key"`
 	Online   bool           `json:"online"` // the key has a session
-	Seen     stamp          `json:"last_seen"`
+	Seen     timestamp      `json:"last_seen"`
 	Bot      bool           `json:"bot"`
 }
 
-// learners says how far the recent users are with a host key. Guests are left out, because they have no key.
-type learners struct {
-	known   bool          // the cluster records who learns; if not, all recent users are pending
-	recent  int           // users
-	behind  int           // users with a key in pending
-	pending []pendingJSON // by name
-	now     stamp
+// hostKeyAdoption summarizes which recent users have not yet learned a host key. It excludes guests, because they
+// have no login key.
+type hostKeyAdoption struct {
+	tracked      bool // the cluster records who has learned the key; if false, all recent users are pending
+	recentUsers  int
+	pendingUsers int              // number of users with at least one pending key
+	pending      []pendingKeyJSON // sorted by nickname
+	now          timestamp
 }
 
-// countLearners reads the users in groups, so that it does not lock the state for long.
-func countLearners(node Node, hostKey id.Fingerprint) learners {
-	l := learners{pending: []pendingJSON{}}
+// measureHostKeyAdoption finds the recent users who have not learned hostKey. It reads the users in groups, so that
+// it does not lock the state for long.
+func measureHostKeyAdoption(node Node, hostKey id.Fingerprint) hostKeyAdoption {
+	l := hostKeyAdoption{pending: []pendingKeyJSON{}}
 	pending := l.pending
 	for group := range lease.Groups {
 		node.View(func(s *fsm.State) {
-			l.known, l.now = s.Level() >= fsm.KindLearnHostKey.Level(), stamp(s.Clock())
+			l.tracked, l.now = s.Level() >= fsm.KindLearnHostKey.Level(), timestamp(s.Clock())
 			for p := range s.People().In(group) {
-				l.add(s, p, hostKey)
+				l.addUser(s, p, hostKey)
 			}
 		})
-		pending, l.pending = append(pending, l.pending...), nil // so that a long list is not copied under the lock
+		pending, l.pending = append(pending, l.pending...), nil // avoid copying a long list while holding the lock
 	}
 	l.pending = pending
-	slices.SortFunc(l.pending, func(a, b pendingJSON) int { return cmp.Or(cmp.Compare(a.Nick, b.Nick), cmp.Compare(a.Key, b.Key)) })
+	slices.SortFunc(l.pending, func(a, b pendingKeyJSON) int { return cmp.Or(cmp.Compare(a.Nick, b.Nick), cmp.Compare(a.Key, b.Key)) })
 	return l
 }
 
-// add counts a user who is recent. Of several keys, those count that were used or added recently, and the one that was used last.
-func (l *learners) add(s *fsm.State, p people.Person, hostKey id.Fingerprint) {
+// addUser counts p if p is a recent user, and records the user's login keys whose clients have not learned hostKey.
+// It considers only the keys that were recently used or added, and the key that was used last.
+func (h *hostKeyAdoption) addUser(s *fsm.State, p people.Person, hostKey id.Fingerprint) {
 	const recent = recentDays * 24 * 60 * id.Minute
 	sessions := s.Lease().Of(p.ID)
 	if p.ID.Guest() || (len(sessions) == 0 && s.Time().Sub(p.Seen) > recent) {
 		return
 	}
-	keys, before := s.Keys().Of(p.ID), len(l.pending)
+	keys, before := s.Keys().Of(p.ID), len(h.pending)
 	last := slices.MaxFunc(keys, func(a, b keyring.Key) int { return cmp.Compare(a.Used, b.Used) })
 	_, bot := s.Bots().Get(p.ID)
 	for _, k := range keys {
@@ -74,56 +77,57 @@ func (l *learners) add(s *fsm.State, p people.Person, hostKey id.Fingerprint) {
 			seen = p.Wall
 		}
 		if (online || k == last || id.Duration(s.Clock()-max(seen, k.Wall)) <= recent) && !s.KnowsHostKey(k.Print, hostKey) {
-			l.pending = append(l.pending, pendingJSON{text(p.Nick), p.ID, k.Print, online, stamp(seen), bot})
+			h.pending = append(h.pending, pendingKeyJSON{nullString(p.Nick), p.ID, k.Print, online, timestamp(seen), bot})
 		}
 	}
-	l.recent++
-	if len(l.pending) > before {
-		l.behind++
+	h.recentUsers++
+	if len(h.pending) > before {
+		h.pendingUsers++
 	}
 }
 
 const (
-	lockedOut   = "A client without it refuses to connect."
-	listPending = "To list the users: moniker admin hostkey pending"
+	lockedOutWarning = "A client without it refuses to connect."
+	pendingListHint  = "To list the users: moniker admin hostkey pending"
 )
 
-// summary says how many users have not learned the key. It begins in lower case, as errors do.
-func (l learners) summary() string {
-	users := fmt.Sprintf("of %s in the last %d days", render.Plural(l.recent, "user"), recentDays)
+// summary returns a sentence that says how many users have not learned the key. It begins in lower case for use in
+// errors.
+func (h hostKeyAdoption) summary() string {
+	users := fmt.Sprintf("of %s in the last %d days", render.Plural(h.recentUsers, "user"), recentDays)
 	switch {
-	case !l.known:
+	case !h.tracked:
 		return fmt.Sprintf("%s, any may lack the new key. To know who does, the cluster needs feature level %d.", users, fsm.KindLearnHostKey.Level())
-	case l.behind == 1:
+	case h.pendingUsers == 1:
 		return users + ", 1 has not learned the new key."
 	}
-	return fmt.Sprintf("%s, %d have not learned the new key.", users, l.behind)
+	return fmt.Sprintf("%s, %d have not learned the new key.", users, h.pendingUsers)
 }
 
-// sentence is summary for the start of a line.
-func (l learners) sentence() string {
-	s := l.summary()
+// capitalizedSummary returns the summary with its first letter in upper case.
+func (h hostKeyAdoption) capitalizedSummary() string {
+	s := h.summary()
 	return strings.ToUpper(s[:1]) + s[1:]
 }
 
-// advice returns lines with the summary and the command that lists the users.
-func (l learners) advice() string {
-	if !l.known || l.behind == 0 {
-		return l.sentence() + "\n"
+// summaryWithHint returns the summary line. If any users are known to be pending, it adds a hint on how to list them.
+func (h hostKeyAdoption) summaryWithHint() string {
+	if !h.tracked || h.pendingUsers == 0 {
+		return h.capitalizedSummary() + "\n"
 	}
-	return l.sentence() + "\n  " + listPending + "\n"
+	return h.capitalizedSummary() + "\n  " + pendingListHint + "\n"
 }
 
-func (l learners) columns() []column[pendingJSON] {
-	return []column[pendingJSON]{
-		{title: "NAME", cell: func(p pendingJSON) string { return p.Nick.orDash() }},
-		{title: "KEY", cell: func(p pendingJSON) string { return short(p.Key) }},
-		{title: "LAST SEEN", cell: func(p pendingJSON) string {
+func (h hostKeyAdoption) columns() []column[pendingKeyJSON] {
+	return []column[pendingKeyJSON]{
+		{title: "NAME", cell: func(p pendingKeyJSON) string { return p.Nick.orDash() }},
+		{title: "KEY", cell: func(p pendingKeyJSON) string { return shortKey(p.Key) }},
+		{title: "LAST SEEN", cell: func(p pendingKeyJSON) string {
 			if p.Online {
 				return "online"
 			}
-			return p.Seen.clock(l.now)
+			return p.Seen.format(h.now)
 		}},
-		{title: "BOT", cell: func(p pendingJSON) string { return yesNo(p.Bot) }},
+		{title: "BOT", cell: func(p pendingKeyJSON) string { return yesNo(p.Bot) }},
 	}
 }

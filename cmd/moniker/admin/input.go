@@ -15,15 +15,15 @@ import (
 )
 
 const (
-	// maxText is how many bytes of free text are read, with escape sequences.
-	maxText = 256 << 10
-	// inputWithin is how long a command waits for standard input before it says so.
-	inputWithin = time.Second
+	// maxTextBytes is the maximum size of free-form text input, including escape sequences.
+	maxTextBytes = 256 << 10
+	// stdinNoticeDelay is how long a command waits for standard input before it prints stdinNotice.
+	stdinNoticeDelay = time.Second
 )
 
-// ReadText returns the free text of a stream. It has visible characters.
+// ReadText reads free-form text from r. It returns an error if the text has no visible characters.
 func ReadText(r io.Reader) (string, error) {
-	text, err := plain.Read(r, maxText)
+	text, err := plain.Read(r, maxTextBytes)
 	switch {
 	case err != nil:
 		return "", cli.Failf("", "cannot read standard input: %s.", err)
@@ -33,26 +33,27 @@ func ReadText(r io.Reader) (string, error) {
 	return text, nil
 }
 
-// readInput passes standard input to read, if the caller is permitted and there is a leader.
+// readInput calls read with standard input, after checking that the caller is authorized and that there is a leader.
 func (c *call) readInput(cmd *cobra.Command, read func(io.Reader) error) error {
 	ctx := cmd.Context()
-	if err := c.mayRead(ctx); err != nil {
+	if err := c.checkBeforeInput(ctx); err != nil {
 		return err
 	}
 	if !c.local && c.Width > 0 {
-		err := missing(cmd)
+		err := missingOperandError(cmd)
 		err.Do += "\nThe node does not read it when ssh asks for a terminal. Use ssh -T."
 		return err
 	}
 	err := read(Announce(c.stdin(), c.Stderr))
 	if err != nil {
-		return c.unlessStopping(err)
+		return c.preferShutdownError(err)
 	}
 	return nil
 }
 
-// unlessStopping returns err, which has ended a wait for the operator, or says that the node is stopping.
-func (c *call) unlessStopping(err error) error {
+// preferShutdownError returns a shutdown error if the node is stopping, and err otherwise. It is used for errors that
+// the shutdown may have caused, such as an interrupted wait for input.
+func (c *call) preferShutdownError(err error) error {
 	select {
 	case <-c.config.Stopping:
 		return &cli.Error{Exit: cli.NoLeader, What: c.config.Self + " is stopping.", Do: "Nothing was changed. Use another node."}
@@ -61,43 +62,45 @@ func (c *call) unlessStopping(err error) error {
 	}
 }
 
-// awaitsInput is the notice of a command that reads a terminal, or may do so.
-const awaitsInput = "Reading standard input. At a terminal, Ctrl-D ends it and Ctrl-C cancels."
+// stdinNotice tells the operator that the command is waiting for standard input.
+const stdinNotice = "Reading standard input. At a terminal, Ctrl-D ends it and Ctrl-C cancels."
 
-// Announce returns a reader of standard input that writes a notice to w if nothing comes within a second.
+// Announce wraps standard input in a reader that writes a notice to w if the first read blocks for more than a
+// second.
 func Announce(in io.Reader, w io.Writer) io.Reader {
-	return &announcer{in: in, w: w}
+	return &stdinNoticeReader{in: in, w: w}
 }
 
-type announcer struct {
+type stdinNoticeReader struct {
 	in    io.Reader
 	w     io.Writer
 	begun bool
 }
 
-func (a *announcer) Read(p []byte) (int, error) {
-	if a.begun {
-		return a.in.Read(p)
+func (r *stdinNoticeReader) Read(p []byte) (int, error) {
+	if r.begun {
+		return r.in.Read(p)
 	}
-	a.begun = true
+	r.begun = true
 	written := make(chan struct{})
-	timer := time.AfterFunc(inputWithin, func() {
+	timer := time.AfterFunc(stdinNoticeDelay, func() {
 		defer close(written)
-		fmt.Fprintln(a.w, awaitsInput)
+		fmt.Fprintln(r.w, stdinNotice)
 	})
-	n, err := a.in.Read(p)
+	n, err := r.in.Read(p)
 	if !timer.Stop() {
 		<-written
 	}
 	return n, err
 }
 
-// mayRead returns an error if the command will fail whatever its input is.
-func (c *call) mayRead(ctx context.Context) error {
+// checkBeforeInput returns an error if the command would fail regardless of its input, because there is no leader or
+// the caller is not authorized.
+func (c *call) checkBeforeInput(ctx context.Context) error {
 	if !c.stale {
-		if err := c.barrier(ctx, seeNodes); err != nil {
+		if err := c.awaitReadBarrier(ctx, statusHint); err != nil {
 			return err
 		}
 	}
-	return c.permitted()
+	return c.authorize()
 }

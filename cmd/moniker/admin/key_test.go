@@ -12,41 +12,42 @@ import (
 
 const newKey = "SHA256:nnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnn"
 
-// mallory has lost her key, and her name is in its grace period.
+// The user mallory has lost her key, and her nickname is in its grace period. An operator adds a new key and removes
+// the lost one.
 func TestOperatorReplacesLostKey(t *testing.T) {
-	f := recorded(t)
-	golden(t, f.run(0, "key add Mallory "+newKey), 0, "SHA256:nnnnnnnn is a key of mallory (SHA256:wKSXdhsX) now.\n", "")
-	golden(t, f.run(0, "key list mallory"), 0, ""+
+	f := newAuditedCluster(t)
+	expectExactOutput(t, f.run(0, "key add Mallory "+newKey), 0, "SHA256:nnnnnnnn is a key of mallory (SHA256:wKSXdhsX) now.\n", "")
+	expectExactOutput(t, f.run(0, "key list mallory"), 0, ""+
 		"KEY                                                 ADDED (UTC)  LAST LOGIN (UTC)  SESSIONS\n"+
 		string(mallory)+"  first key    -                        0\n"+
 		newKey+"  10:52:08     -                        0\n", "")
 	her := id.Session{Incarnation: inc3, Number: 1}
-	f.ok(inc3, fsm.Attach{Session: her, Identity: mallory, Nick: nickOf("mallory"), By: newKey})
+	f.mustApply(inc3, fsm.Attach{Session: her, Identity: mallory, Nick: testNick("mallory"), By: newKey})
 	old := id.Session{Incarnation: inc3, Number: 2}
-	f.ok(inc3, fsm.Attach{Session: old, Identity: mallory, Nick: nickOf("mallory")})
-	golden(t, f.run(0, "key remove mallory "+string(mallory)), 0,
+	f.mustApply(inc3, fsm.Attach{Session: old, Identity: mallory, Nick: testNick("mallory")})
+	expectExactOutput(t, f.run(0, "key remove mallory "+string(mallory)), 0,
 		"SHA256:wKSXdhsX is no longer a key of mallory (SHA256:wKSXdhsX), and cannot log in. 1 session ended.\n", "")
-	golden(t, f.run(0, "key list --json "+string(mallory)), 0,
+	expectExactOutput(t, f.run(0, "key list --json "+string(mallory)), 0,
 		`[{"key":"`+newKey+`","first":false,"added":"2026-01-06T10:52:08Z","used":"2026-01-06T10:52:08Z","sessions":1}]`+"\n", "")
-	golden(t, f.run(0, "key remove mallory "+newKey), 1, "",
+	expectExactOutput(t, f.run(0, "key remove mallory "+newKey), 1, "",
 		"moniker: SHA256:nnnnnnnn is the only key of mallory.\n  Add another one first: moniker admin key add mallory KEY\n")
-	golden(t, f.run(0, "key add --json "+newKey+" "+string(mallory)), 0,
+	expectExactOutput(t, f.run(0, "key add --json "+newKey+" "+string(mallory)), 0,
 		`{"nick":"mallory","identity":"`+string(mallory)+`","key":"`+string(mallory)+`","sessions_ended":0}`+"\n", "")
 }
 
-func TestNameOutOfUseMeansItsLastOwner(t *testing.T) {
-	f := recorded(t)
-	f.ok(inc3, fsm.FreeName{Key: "mallory"})
-	golden(t, f.run(0, "key add mallory "+newKey), 0, "SHA256:nnnnnnnn is a key of mallory (SHA256:wKSXdhsX) now.\n", "")
+func TestKeyAddResolvesUnusedNickToLastOwner(t *testing.T) {
+	f := newAuditedCluster(t)
+	f.mustApply(inc3, fsm.FreeName{Key: "mallory"})
+	expectExactOutput(t, f.run(0, "key add mallory "+newKey), 0, "SHA256:nnnnnnnn is a key of mallory (SHA256:wKSXdhsX) now.\n", "")
 	if who, _ := f.State.Keys().Who(newKey); who != mallory {
 		t.Errorf("the key is %s's", who)
 	}
 }
 
-func TestKeyCommandSaysWhyItRefuses(t *testing.T) {
-	f := recorded(t)
-	f.ok(inc3, fsm.ReserveName{Nick: lease.Nick(nickOf("bob")), Owner: "SHA256:bobbobbobbobbobbobbobbobbobbobbobbobbobbobb"})
-	f.ok(inc3, fsm.Ban{What: ban.Out, Subject: newKey})
+func TestKeyCommandErrorMessages(t *testing.T) {
+	f := newAuditedCluster(t)
+	f.mustApply(inc3, fsm.ReserveName{Nick: lease.Nick(testNick("bob")), Owner: "SHA256:bobbobbobbobbobbobbobbobbobbobbobbobbobbobb"})
+	f.mustApply(inc3, fsm.Ban{What: ban.Out, Subject: newKey})
 	for line, want := range map[string]string{
 		"key add zed " + newKey:                           "no user has the name zed.",
 		"key list zed":                                    "no user has the name zed.",
@@ -66,10 +67,10 @@ func TestKeyCommandSaysWhyItRefuses(t *testing.T) {
 	}
 }
 
-func TestRoomShowsFormerOwnerOfNameWithKey(t *testing.T) {
-	f := recorded(t)
-	f.ok(inc3, fsm.FreeName{Key: "mallory"})
-	f.ok(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 1}, Identity: newKey, Nick: nickOf("mallory")})
+func TestRoomShowDisambiguatesFormerNickOwnerByKey(t *testing.T) {
+	f := newAuditedCluster(t)
+	f.mustApply(inc3, fsm.FreeName{Key: "mallory"})
+	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 1}, Identity: newKey, Nick: testNick("mallory")})
 	if got := f.run(0, "room show #lobby").out; !strings.Contains(got, "mallory (SHA256:wKSXdhsX)") || !strings.Contains(got, "alice, mallory\n") {
 		t.Errorf("%s", got)
 	}

@@ -17,18 +17,19 @@ import (
 )
 
 const (
-	keyForms = "KEY is a fingerprint (SHA256:...), the line of a .pub file, a certificate or a public key that\n" +
+	keyFormatsHelp = "KEY is a fingerprint (SHA256:...), the line of a .pub file, a certificate or a public key that\n" +
 		"PuTTY has saved. It may also be a file, or - for standard input. Over SSH, give a file as < FILE."
-	keyOfPerson = "\n\nA key may also be the line of a .pub file in quotes, a path such as ./FILE, or - for standard input."
+	userKeyHelp = "\n\nA key may also be the line of a .pub file in quotes, a path such as ./FILE, or - for standard input."
 )
 
-// ReadKeys returns the text of a file or a stream, and the keys in it. There is at least one. name
-// is for the errors.
+// ReadKeys reads r and returns its text and the public keys in it. It returns an error if there are no keys. name
+// identifies the input in error messages.
 func ReadKeys(r io.Reader, name string) (string, []pubkey.Key, error) {
 	return readList(r, name, pubkey.Parse)
 }
 
-// ReadFile returns the text of a file or a stream with keys, if it is valid for an operand of this kind.
+// ReadFile reads a key file or a team file from r, depending on kind, and returns its text. It returns an error if
+// the file is invalid.
 func ReadFile(kind Operand, r io.Reader, name string) (text string, err error) {
 	if kind == Team {
 		text, _, err = readList(r, name, team.Parse)
@@ -38,7 +39,8 @@ func ReadFile(kind Operand, r io.Reader, name string) (text string, err error) {
 	return text, err
 }
 
-// readList returns the text of a file or a stream, and the items that parse finds in it. There is at least one.
+// readList reads r and returns its text and the items that parse finds in it. It returns an error if there are no
+// items.
 func readList[T any](r io.Reader, name string, parse func(string) ([]T, error)) (string, []T, error) {
 	text, err := plain.ReadList(r, pubkey.MaxInput)
 	if err != nil {
@@ -51,7 +53,7 @@ func readList[T any](r io.Reader, name string, parse func(string) ([]T, error)) 
 	return text, items, keyError(name, err)
 }
 
-// keyError turns an error of package pubkey into one of wrong usage. name is that of the input, or empty.
+// keyError converts a pubkey.Error into a usage error. name identifies the input in the message and may be empty.
 func keyError(name string, err error) error {
 	var e *pubkey.Error
 	if !errors.As(err, &e) {
@@ -64,20 +66,21 @@ func keyError(name string, err error) error {
 	return &cli.Error{Exit: cli.Usage, What: what + ".", Do: e.Do}
 }
 
-// keys returns the keys of an operand, each once. There is at least one. The node never opens a file.
-func (c *call) keys(cmd *cobra.Command, words []string) (keys []pubkey.Key, err error) {
-	if c.piped(words) {
+// parseKeyOperand returns the distinct keys given as arguments or on standard input. It returns an error if there are
+// no keys. It never opens a file on the node.
+func (c *call) parseKeyOperand(cmd *cobra.Command, words []string) (keys []pubkey.Key, err error) {
+	if c.isStdinOperand(words) {
 		err = c.readInput(cmd, func(r io.Reader) (err error) {
 			_, keys, err = ReadKeys(r, "standard input")
 			return err
 		})
-	} else if err = c.checkTogether(words); err == nil {
-		keys, err = typedKeys(cmd, words)
+	} else if err = c.checkOperandContiguous(words); err == nil {
+		keys, err = parseKeyArgs(cmd, words)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if cmd.Annotations[grants] != "" {
+	if cmd.Annotations[annotationGrantsAccess] != "" {
 		for _, k := range keys {
 			if err := k.Check(); err != nil {
 				return nil, keyError("", err)
@@ -88,16 +91,16 @@ func (c *call) keys(cmd *cobra.Command, words []string) (keys []pubkey.Key, err 
 	seen := map[[2]string]bool{}
 	keys = slices.DeleteFunc(keys, func(k pubkey.Key) bool {
 		both := [2]string{string(k.Print), string(k.Certificate)}
-		again := seen[both]
+		duplicate := seen[both]
 		seen[both] = true
-		return again
+		return duplicate
 	})
-	if c.piped(words) { // the record says which keys they were
+	if c.isStdinOperand(words) { // record the fingerprints in the audit entry
 		prints := make([]string, 0, len(keys))
 		for _, k := range keys {
 			prints = append(prints, string(k.Print))
 		}
-		c.act.input = strings.Join(prints, " ")
+		c.audit.input = strings.Join(prints, " ")
 	}
 	return keys, nil
 }
@@ -108,19 +111,19 @@ func (c *call) warnOfCertificates(keys []pubkey.Key) {
 	}
 }
 
-// typedKeys returns the keys in the arguments of a command.
-func typedKeys(cmd *cobra.Command, words []string) ([]pubkey.Key, error) {
-	kind := Operand(cmd.Annotations[operand])
+// parseKeyArgs returns the keys in the arguments of a command.
+func parseKeyArgs(cmd *cobra.Command, words []string) ([]pubkey.Key, error) {
+	kind := Operand(cmd.Annotations[annotationOperand])
 	keepsComment := cmd.Flags().Lookup("note") != nil && !cmd.Flags().Changed("note")
 	keys, err := pubkey.ParseWords(words)
 	for _, word := range words {
-		path, sure := FileIn(kind, word)
+		path, certain := FileIn(kind, word)
 		switch {
 		case word == "-" && len(keys) > 0 && !strings.Contains(keys[len(keys)-1].Comment, " - "):
 			return nil, cli.UsageErrorf(cmd, "give the keys as arguments or on standard input, and not both.")
-		case sure && !pubkey.Resembles(strings.Join(words, " ")), sure && len(words) > 1 && strings.HasSuffix(path, ".pub"),
-			sure && (pubkey.Resembles(words[0]) || !keepsComment) && inComment(keys, word):
-			return nil, isFile(cmd, path)
+		case certain && !pubkey.Resembles(strings.Join(words, " ")), certain && len(words) > 1 && strings.HasSuffix(path, ".pub"),
+			certain && (pubkey.Resembles(words[0]) || !keepsComment) && isInKeyComment(keys, word):
+			return nil, fileArgumentError(cmd, path)
 		}
 	}
 	switch name, notName := parseNick(strings.Join(words, " ")); {
@@ -129,9 +132,9 @@ func typedKeys(cmd *cobra.Command, words []string) ([]pubkey.Key, error) {
 	case err != nil:
 		return nil, keyError("", err)
 	case len(keys) == 0:
-		return nil, missing(cmd)
+		return nil, missingOperandError(cmd)
 	case !keepsComment && pubkey.Resembles(words[0]):
-		// The command has no use for a comment, so a word after a whole key may be meant as another key.
+		// The command ignores key comments, so a word after a complete key may have been intended as another key.
 		for _, word := range words[1:] {
 			if !pubkey.Resembles(word) {
 				return nil, cli.UsageErrorf(cmd, "unexpected argument: %s.", word)
@@ -141,44 +144,46 @@ func typedKeys(cmd *cobra.Command, words []string) ([]pubkey.Key, error) {
 	return keys, nil
 }
 
-// inComment reports whether a word was read as a part of a key's comment.
-func inComment(keys []pubkey.Key, word string) bool {
+// isInKeyComment reports whether a word was read as a part of a key's comment.
+func isInKeyComment(keys []pubkey.Key, word string) bool {
 	return slices.ContainsFunc(keys, func(k pubkey.Key) bool { return slices.Contains(strings.Fields(k.Comment), word) })
 }
 
-// key is keys for a command that takes one.
-func (c *call) key(cmd *cobra.Command, words []string) (pubkey.Key, error) {
-	keys, err := c.keys(cmd, words)
+// parseSingleKeyOperand returns the key given in the arguments or on standard input. It returns an error unless there
+// is exactly one key.
+func (c *call) parseSingleKeyOperand(cmd *cobra.Command, words []string) (pubkey.Key, error) {
+	keys, err := c.parseKeyOperand(cmd, words)
 	if err != nil {
 		return pubkey.Key{}, err
 	}
-	return onlyKey(cmd, keys)
+	return requireSingleKey(cmd, keys)
 }
 
-// onlyKey returns an error if there are several keys. A key and its certificate are one.
-func onlyKey(cmd *cobra.Command, keys []pubkey.Key) (pubkey.Key, error) {
+// requireSingleKey returns the only key in keys, or an error if there are several. A key and its certificate count as
+// the same key.
+func requireSingleKey(cmd *cobra.Command, keys []pubkey.Key) (pubkey.Key, error) {
 	if slices.ContainsFunc(keys, func(k pubkey.Key) bool { return k.Print != keys[0].Print }) {
 		return pubkey.Key{}, &cli.Error{Exit: cli.Usage, What: fmt.Sprintf("these are %d keys, and %s takes one.", len(keys), cmd.CommandPath()), Do: "Nothing was changed. Run it for each key."}
 	}
 	return keys[0], nil
 }
 
-// personKey returns the key in an argument that names a person. is reports whether it is one, and
-// not a name or a network.
-func (c *call) personKey(cmd *cobra.Command, typed string) (key pubkey.Key, is bool, err error) {
-	if _, file := FileIn(Person, typed); !file && typed != "-" && !pubkey.Resembles(typed) {
+// parseUserKey parses an argument that may identify a user by key. isKey is false if the argument is something else,
+// such as a nickname or a network.
+func (c *call) parseUserKey(cmd *cobra.Command, arg string) (key pubkey.Key, isKey bool, err error) {
+	if _, file := FileIn(Person, arg); !file && arg != "-" && !pubkey.Resembles(arg) {
 		return key, false, nil
 	}
-	if path, file := FileIn(Person, typed); file && len(strings.Fields(cmd.Use)) > 2 { // standard input is for the last argument
+	if path, file := FileIn(Person, arg); file && len(strings.Fields(cmd.Use)) > 2 { // only the last argument can come from standard input
 		return key, true, cli.UsageErrorf(cmd, "%s looks like a file, and only the last argument can be one.", safe.Line(path))
 	}
-	if typed == "-" {
-		key, err = c.key(cmd, []string{typed})
+	if arg == "-" {
+		key, err = c.parseSingleKeyOperand(cmd, []string{arg})
 		return key, true, err
 	}
-	keys, err := typedKeys(cmd, []string{typed})
+	keys, err := parseKeyArgs(cmd, []string{arg})
 	if err == nil {
-		key, err = onlyKey(cmd, keys)
+		key, err = requireSingleKey(cmd, keys)
 	}
 	return key, true, err
 }

@@ -18,108 +18,111 @@ import (
 	"moniker/sshfront/render"
 )
 
-// keyList is the allowlist or the list of operators.
+// keyList abstracts over the allowlist and the operator list, so that both can share the add and remove commands.
 type keyList struct {
-	entry  string // names an entry in an error; with %s
-	limit  setting.Name
-	len    func(*fsm.State) int
-	ofKeys func(*fsm.State) bool // an entry is one key; otherwise it is a user, whom any of their keys names
-	note   func(s *fsm.State, entry id.Identity) (note string, listed bool)
-	add    func(entry id.Identity, note string) fsm.Command
-	remove func(s *fsm.State, entry id.Identity) fsm.Command
+	entryFormat string // describes an entry in error messages; %s is the key
+	limit       setting.Name
+	len         func(*fsm.State) int
+	isPerKey    func(*fsm.State) bool // reports whether entries are single keys rather than users with all their keys
+	note        func(s *fsm.State, entry id.Identity) (note string, listed bool)
+	add         func(entry id.Identity, note string) fsm.Command
+	remove      func(s *fsm.State, entry id.Identity) fsm.Command
 
-	// warnings returns what the changes for the named keys do beyond these keys, or fail to do.
+	// warnings returns warnings about changes that affect keys other than those the operator named, or that do not
+	// have the expected effect.
 	warnings func(s *fsm.State, named map[id.Fingerprint]bool, changes []changeJSON) []string
 }
 
-// entryOf returns the entry that a key has, or would have.
-func (l keyList) entryOf(s *fsm.State, key id.Fingerprint) id.Identity {
-	if l.ofKeys(s) {
+// entryForKey returns the identity under which a key is or would be listed.
+func (l keyList) entryForKey(s *fsm.State, key id.Fingerprint) id.Identity {
+	if l.isPerKey(s) {
 		return key.Own()
 	}
 	who, _ := s.Keys().Who(key)
 	return who
 }
 
-// What a command does with an entry.
+// These are the kinds of change that a command can make to a list entry.
 const (
-	added     = "added"
-	removed   = "removed"
-	changed   = "changed" // its note
-	unchanged = "unchanged"
+	changeAdded   = "added"
+	changeRemoved = "removed"
+	changeUpdated = "changed" // the entry's note was changed
+	changeNone    = "unchanged"
 )
 
 // changeJSON describes the change for one key or entry of a list.
 type changeJSON struct {
 	Change   string         `json:"change"`
 	Key      id.Fingerprint `json:"key"`
-	Identity id.Identity    `json:"identity"` // of the user
-	Nick     text           `json:"nick"`     // the latest name of this identity; null if it never logged in
-	Note     text           `json:"note"`
+	Identity id.Identity    `json:"identity"` // identity of the key's user
+	Nick     nullString     `json:"nick"`     // the user's latest nickname; null if the user never logged in
+	Note     nullString     `json:"note"`
 
 	entry   id.Identity
 	command fsm.Command
-	shared  bool // an earlier key has the same entry, so this one needs no command
+	shared  bool // an earlier change covers the same entry, so this change is not proposed
 }
 
 func (l keyList) newChange(s *fsm.State, change string, key id.Fingerprint, entry id.Identity, note string) changeJSON {
-	ch := changeJSON{Change: change, Key: key, Identity: entry, Note: text(note), entry: entry, command: l.add(entry, note)}
-	if change == removed {
+	ch := changeJSON{Change: change, Key: key, Identity: entry, Note: nullString(note), entry: entry, command: l.add(entry, note)}
+	if change == changeRemoved {
 		ch.command = l.remove(s, entry)
 	}
-	if l.ofKeys(s) {
+	if l.isPerKey(s) {
 		ch.Key = entry.First()
 		ch.Identity, _ = s.Keys().Who(ch.Key)
 	}
 	p, _ := s.People().Get(ch.Identity)
-	ch.Nick = text(p.Nick)
+	ch.Nick = nullString(p.Nick)
 	return ch
 }
 
-// put returns the change by which a key is on the list with a note.
-func (l keyList) put(s *fsm.State, key id.Fingerprint, note string) changeJSON {
-	entry := l.entryOf(s, key)
+// planUpsert returns the change that adds a key to the list or updates its note.
+func (l keyList) planUpsert(s *fsm.State, key id.Fingerprint, note string) changeJSON {
+	entry := l.entryForKey(s, key)
 	switch was, listed := l.note(s, entry); {
 	case !listed:
-		return l.newChange(s, added, key, entry, note)
+		return l.newChange(s, changeAdded, key, entry, note)
 	case was != note:
-		return l.newChange(s, changed, key, entry, note)
+		return l.newChange(s, changeUpdated, key, entry, note)
 	}
-	return l.newChange(s, unchanged, key, entry, note)
+	return l.newChange(s, changeNone, key, entry, note)
 }
 
-// planAdd returns a change for each key, or why one of them cannot be made. The comments are the notes.
+// planAdd returns the changes that add the keys to the list, or an error if any key cannot be added. Each key's
+// comment becomes its note.
 func (l keyList) planAdd(s *fsm.State, keys []pubkey.Key) (changes []changeJSON, err error) {
 	first := map[id.Identity]changeJSON{}
 	for _, k := range keys {
 		key := k.In(s)
 		who, valid := s.Keys().Who(key)
-		if !valid && (who != key.Own() || l.ofKeys(s)) { // a removed first key still names its user
-			return nil, refusal(fsm.Answer{Code: fsm.KeyDenied}, short(key))
+		if !valid && (who != key.Own() || l.isPerKey(s)) { // a user's first key identifies the user even after it is removed
+			return nil, answerToError(fsm.Answer{Code: fsm.KeyDenied}, shortKey(key))
 		}
-		ch, shared := first[l.entryOf(s, key)]
+		ch, shared := first[l.entryForKey(s, key)]
 		if !shared {
-			ch = l.put(s, key, k.Comment)
+			ch = l.planUpsert(s, key, k.Comment)
 			first[ch.entry] = ch
 		}
 		ch.Key, ch.shared = key, shared
 		changes = append(changes, ch)
 	}
-	return changes, l.fits(s, changes)
+	return changes, l.checkLimit(s, changes)
 }
 
-// planRemove returns the changes that take the users of some keys off the list, or an error if one is not on it.
+// planRemove returns the changes that remove the owners of the given keys from the list. It returns an error if any
+// owner is not listed.
 func (l keyList) planRemove(s *fsm.State, keys []pubkey.Key) (changes []changeJSON, err error) {
 	seen := map[id.Identity]bool{}
 	for _, k := range keys {
-		found := slices.Concat(l.removals(s, k.Print), l.removals(s, k.Certificate)) // 0.2.0 listed the fingerprint of a whole certificate
+		found := slices.Concat(l.planUserRemoval(s, k.Print), l.planUserRemoval(s, k.Certificate)) // release 0.2.0 stored the fingerprint of the certificate rather than of its key
 		if len(found) == 0 {
-			return nil, refusal(fsm.Answer{Code: fsm.NotThere}, fmt.Sprintf(l.entry, short(k.Print)))
+			return nil, answerToError(fsm.Answer{Code: fsm.NotThere}, fmt.Sprintf(l.entryFormat, shortKey(k.Print)))
 		}
 		for _, ch := range found {
 			ch.shared = seen[ch.entry]
 			seen[ch.entry] = true
-			if !ch.shared || !l.ofKeys(s) { // each key is shown once
+			if !ch.shared || !l.isPerKey(s) { // each key is shown once
 				changes = append(changes, ch)
 			}
 		}
@@ -127,29 +130,29 @@ func (l keyList) planRemove(s *fsm.State, keys []pubkey.Key) (changes []changeJS
 	return changes, nil
 }
 
-// removals returns a change for each entry of a key's user.
-func (l keyList) removals(s *fsm.State, key id.Fingerprint) (changes []changeJSON) {
+// planUserRemoval returns a removal for each list entry that belongs to the key's user.
+func (l keyList) planUserRemoval(s *fsm.State, key id.Fingerprint) (changes []changeJSON) {
 	who, _ := s.Keys().Who(key)
-	for _, other := range s.Keys().Prints(who) { // in a list of users too, a key may have an entry from before it was added
+	for _, other := range s.Keys().Prints(who) { // even in a per-user list, a key may have its own entry from before it was added to the user
 		if note, listed := l.note(s, other.Own()); listed {
-			changes = append(changes, l.newChange(s, removed, key, other.Own(), note))
+			changes = append(changes, l.newChange(s, changeRemoved, key, other.Own(), note))
 		}
 	}
 	return changes
 }
 
-// fits returns an error if the changes add an entry and leave more than the limit.
-func (l keyList) fits(s *fsm.State, changes []changeJSON) error {
-	more, limit := count(changes, added), s.Settings().Get(l.limit)
-	if n := int64(l.len(s) + more - count(changes, removed)); more > 0 && n > limit {
+// checkLimit returns an error if the changes add an entry and the list would then exceed its size limit.
+func (l keyList) checkLimit(s *fsm.State, changes []changeJSON) error {
+	more, limit := countChanges(changes, changeAdded), s.Settings().Get(l.limit)
+	if n := int64(l.len(s) + more - countChanges(changes, changeRemoved)); more > 0 && n > limit {
 		return cli.Failf("To allow more: moniker admin setting set "+string(l.limit)+" NUMBER",
 			"the list would have %s entries, and the limit is %s.", render.Thousands(n), render.Thousands(limit))
 	}
 	return nil
 }
 
-// count returns how many entries get a kind of change.
-func count(changes []changeJSON, change string) (n int) {
+// countChanges returns the number of entries that have the given kind of change.
+func countChanges(changes []changeJSON, change string) (n int) {
 	for _, ch := range changes {
 		if ch.Change == change && !ch.shared {
 			n++
@@ -158,56 +161,56 @@ func count(changes []changeJSON, change string) (n int) {
 	return n
 }
 
-// addCommand returns the command that adds keys to a list. then is called when they are there.
-func (c *call) addCommand(l keyList, short string, then func()) *cobra.Command {
+// addKeysCommand returns the command that adds keys to a list. The command calls afterAdd on success.
+func (c *call) addKeysCommand(l keyList, short string, afterAdd func()) *cobra.Command {
 	var note string
-	cmd := granting(takes(Keys, cli.Command("add KEY", short, func(cmd *cobra.Command, args []string) error {
-		keys, err := c.keys(cmd, args)
+	cmd := markGrantsAccess(withOperand(Keys, cli.Command("add KEY", short, func(cmd *cobra.Command, args []string) error {
+		keys, err := c.parseKeyOperand(cmd, args)
 		if err != nil {
 			return err
 		}
 		note = plain.SafeLine(note)
 		if len(note) > fsm.MaxNote {
-			return tooLong("the note", fsm.MaxNote)
+			return tooLongError("the note", fsm.MaxNote)
 		}
 		for i, k := range keys {
-			keys[i].Comment = cmp.Or(note, cutTo(k.Comment, fsm.MaxNote))
+			keys[i].Comment = cmp.Or(note, truncateBytes(k.Comment, fsm.MaxNote))
 		}
-		if err := c.changeList(cmd, l, args, keys, l.planAdd); err != nil {
+		if err := c.updateKeyList(cmd, l, args, keys, l.planAdd); err != nil {
 			return err
 		}
-		then()
+		afterAdd()
 		return nil
 	})))
-	cmd.Long = keyForms + severalKeys + "\nIf a key is on the list already, its note is changed. A key that cannot log in is refused, and so\n" +
+	cmd.Long = keyFormatsHelp + multipleKeysHelp + "\nIf a key is on the list already, its note is changed. A key that cannot log in is refused, and so\n" +
 		"is a line with a limit that moniker does not enforce, such as from= or command=."
 	cmd.Flags().StringVar(&note, "note", "", "a note about the key; without it, the comment of the .pub line")
 	cli.AllowEmpty(cmd.Flags(), "note")
 	return cmd
 }
 
-const severalKeys = "\n\nThere may be several keys. Nothing is changed if one of them is refused."
+const multipleKeysHelp = "\n\nThere may be several keys. Nothing is changed if one of them is refused."
 
-// removeCommand returns the command that removes keys from a list.
-func (c *call) removeCommand(l keyList, short string) *cobra.Command {
-	cmd := takes(Keys, cli.Command("remove KEY", short, func(cmd *cobra.Command, args []string) error {
-		keys, err := c.keys(cmd, args)
+// removeKeysCommand returns the command that removes keys from a list.
+func (c *call) removeKeysCommand(l keyList, short string) *cobra.Command {
+	cmd := withOperand(Keys, cli.Command("remove KEY", short, func(cmd *cobra.Command, args []string) error {
+		keys, err := c.parseKeyOperand(cmd, args)
 		if err != nil {
 			return err
 		}
-		return c.changeList(cmd, l, args, keys, l.planRemove)
+		return c.updateKeyList(cmd, l, args, keys, l.planRemove)
 	}))
-	cmd.Long = keyForms + severalKeys
+	cmd.Long = keyFormatsHelp + multipleKeysHelp
 	return cmd
 }
 
-// changeList makes the changes that plan returns, and shows them. One key as an argument is shown only at
-// a terminal, because scripts expect no output then.
-func (c *call) changeList(cmd *cobra.Command, l keyList, args []string, keys []pubkey.Key, plan func(*fsm.State, []pubkey.Key) ([]changeJSON, error)) error {
+// updateKeyList applies and prints the changes that plan returns. If a single key was given as an argument, the
+// change is printed only at a terminal, because scripts expect no output in that case.
+func (c *call) updateKeyList(cmd *cobra.Command, l keyList, args []string, keys []pubkey.Key, plan func(*fsm.State, []pubkey.Key) ([]changeJSON, error)) error {
 	var changes []changeJSON
 	var warnings []string
 	var refused error
-	if err := c.change(cmd.Context(), func(s *fsm.State) {
+	if err := c.beginChange(cmd.Context(), func(s *fsm.State) {
 		changes, refused = plan(s, keys)
 		named := map[id.Fingerprint]bool{}
 		for _, k := range keys {
@@ -218,44 +221,47 @@ func (c *call) changeList(cmd *cobra.Command, l keyList, args []string, keys []p
 		return err
 	}
 	if refused != nil && len(keys) > 1 {
-		return nothingChanged(refused)
+		return withNothingChangedHint(refused)
 	}
 	if refused != nil {
 		return refused
 	}
 	if cmd.Flags().Lookup("note") == nil && len(args) > 1 && len(keys) == 1 && strings.Contains(keys[0].Comment, " ") {
-		fmt.Fprintf(c.Stderr, "The arguments are one key, with the comment: %s\n", cutTo(keys[0].Comment, fsm.MaxNote))
+		fmt.Fprintf(c.Stderr, "The arguments are one key, with the comment: %s\n", truncateBytes(keys[0].Comment, fsm.MaxNote))
 	}
-	made, err := c.apply(cmd.Context(), l, changes)
-	if (len(keys) > 1 || c.piped(args) || c.Width > 0) && len(made) > 0 {
+	made, err := c.applyListChanges(cmd.Context(), l, changes)
+	if (len(keys) > 1 || c.isStdinOperand(args) || c.Width > 0) && len(made) > 0 {
 		err = cmp.Or(err, c.showChanges(made))
 	}
 	if err == nil {
-		c.warn(warnings)
+		c.printWarnings(warnings)
 	}
 	return err
 }
 
-func (c *call) warn(warnings []string) {
+func (c *call) printWarnings(warnings []string) {
 	for _, warning := range warnings {
 		fmt.Fprintln(c.Stderr, warning)
 	}
 }
 
-// apply makes changes, the removals first, and returns those that were made. It stops after a failure.
-func (c *call) apply(ctx context.Context, l keyList, changes []changeJSON) ([]changeJSON, error) {
+// applyListChanges proposes the changes, removals first, and returns the changes that succeeded. It stops after a
+// failure.
+func (c *call) applyListChanges(ctx context.Context, l keyList, changes []changeJSON) ([]changeJSON, error) {
 	ofKinds := func(kinds ...string) []changeJSON {
 		return slices.DeleteFunc(slices.Clone(changes), func(ch changeJSON) bool { return ch.shared || !slices.Contains(kinds, ch.Change) })
 	}
-	propose := func(ch changeJSON) error { return c.propose(ctx, ch.command, fmt.Sprintf(l.entry, short(ch.Key))) }
-	made, err := inBatches(ctx, propose, ofKinds(removed), ofKinds(added, changed))
+	propose := func(ch changeJSON) error {
+		return c.propose(ctx, ch.command, fmt.Sprintf(l.entryFormat, shortKey(ch.Key)))
+	}
+	made, err := proposeInBatches(ctx, propose, ofKinds(changeRemoved), ofKinds(changeAdded, changeUpdated))
 	switch {
 	case err == nil:
 		return changes, nil
 	case len(made) == 0:
 		return nil, err
 	}
-	return made, unfinished(err, "Only the changes that are shown are known to be made. Check the list before you repeat the command.")
+	return made, partialFailureError(err, "Only the changes that are shown are known to be made. Check the list before you repeat the command.")
 }
 
 func (c *call) showChanges(changes []changeJSON) error {

@@ -20,19 +20,19 @@ import (
 	"moniker/fsm/setting"
 )
 
-// testKey is a generated key.
+// testKey is an SSH key pair generated for a test.
 type testKey struct {
-	signer      ssh.Signer
-	line, print string // line ends in the comment
+	signer            ssh.Signer
+	line, fingerprint string // line is the authorized_keys line, including the comment
 }
 
 func generateKey(comment string) testKey {
 	seed := sha256.Sum256([]byte(comment))
 	signer, _ := ssh.NewSignerFromKey(ed25519.NewKeyFromSeed(seed[:]))
-	return testKey{signer, lineOf(signer.PublicKey()) + " " + comment, ssh.FingerprintSHA256(signer.PublicKey())}
+	return testKey{signer, authorizedKeyLine(signer.PublicKey()) + " " + comment, ssh.FingerprintSHA256(signer.PublicKey())}
 }
 
-func lineOf(pub ssh.PublicKey) string {
+func authorizedKeyLine(pub ssh.PublicKey) string {
 	return strings.TrimSpace(string(ssh.MarshalAuthorizedKey(pub)))
 }
 
@@ -42,14 +42,14 @@ func (k testKey) certificate() *ssh.Certificate {
 	return cert
 }
 
-func (f *fake) with(args ...string) result { return f.call(Request{Args: args}) }
+func (f *fakeCluster) runArgs(args ...string) callResult { return f.runRequest(Request{Args: args}) }
 
-// piped runs a command over SSH, as alice.
-func (f *fake) piped(line string, input ...string) result {
-	return f.call(Request{Args: strings.Fields(line), Stdin: strings.NewReader(strings.Join(input, "\n")), Who: alice})
+// runWithStdin runs a command as alice over SSH, with the given lines on standard input.
+func (f *fakeCluster) runWithStdin(line string, input ...string) callResult {
+	return f.runRequest(Request{Args: strings.Fields(line), Stdin: strings.NewReader(strings.Join(input, "\n")), Who: alice})
 }
 
-func (f *fake) allowed() (notes []string) {
+func (f *fakeCluster) allowlistNotes() (notes []string) {
 	for _, a := range f.State.Bans().Allowances() {
 		notes = append(notes, a.Note)
 	}
@@ -57,12 +57,12 @@ func (f *fake) allowed() (notes []string) {
 	return notes
 }
 
-func (f *fake) lastAct() string {
+func (f *fakeCluster) lastAuditedCommand() string {
 	acts := f.State.Acts().Acts()
 	return acts[len(acts)-1].Command
 }
 
-func expect(t *testing.T, got result, exit int, parts ...string) {
+func expectOutputContains(t *testing.T, got callResult, exit int, parts ...string) {
 	t.Helper()
 	if got.exit != exit || slices.ContainsFunc(parts, func(p string) bool { return !strings.Contains(got.out+got.err, p) }) {
 		t.Errorf("got exit %d\n%s--- stderr\n%s\nwant exit %d and %q", got.exit, got.out, got.err, exit, parts)
@@ -71,13 +71,13 @@ func expect(t *testing.T, got result, exit int, parts ...string) {
 
 func TestSeveralKeysAreAllAddedAndRemoved(t *testing.T) {
 	a, b := generateKey("ann"), generateKey("ben")
-	for _, keys := range [][]string{{a.line + "\n" + b.line}, {a.line, b.line}, strings.Fields(a.line + " " + b.line), {a.print, b.print}} {
-		f := recorded(t)
-		expect(t, f.with(append([]string{"operator", "add"}, keys...)...), 0, "added   "+a.print, "added   "+b.print)
+	for _, keys := range [][]string{{a.line + "\n" + b.line}, {a.line, b.line}, strings.Fields(a.line + " " + b.line), {a.fingerprint, b.fingerprint}} {
+		f := newAuditedCluster(t)
+		expectOutputContains(t, f.runArgs(append([]string{"operator", "add"}, keys...)...), 0, "added   "+a.fingerprint, "added   "+b.fingerprint)
 		if n := f.State.Members().OperatorsLen(); n != 3 {
 			t.Errorf("%q: %d operators", keys, n)
 		}
-		expect(t, f.with(append([]string{"operator", "remove"}, keys...)...), 0, "removed  "+a.print, "removed  "+b.print)
+		expectOutputContains(t, f.runArgs(append([]string{"operator", "remove"}, keys...)...), 0, "removed  "+a.fingerprint, "removed  "+b.fingerprint)
 		if n := f.State.Members().OperatorsLen(); n != 1 {
 			t.Errorf("%q: %d operators are left", keys, n)
 		}
@@ -85,250 +85,251 @@ func TestSeveralKeysAreAllAddedAndRemoved(t *testing.T) {
 }
 
 func TestChangeOfOneKeyIsShownAtATerminal(t *testing.T) {
-	f, a := recorded(t), generateKey("ann")
-	expect(t, f.run(80, "operator add "+a.print), 0, "added", a.print)
-	golden(t, f.run(0, "operator remove "+a.print), 0, "", "")
+	f, a := newAuditedCluster(t), generateKey("ann")
+	expectOutputContains(t, f.run(80, "operator add "+a.fingerprint), 0, "added", a.fingerprint)
+	expectExactOutput(t, f.run(0, "operator remove "+a.fingerprint), 0, "", "")
 }
 
-func TestOneRefusedKeyChangesNothing(t *testing.T) {
-	f, a, b, c := recorded(t), generateKey("ann"), generateKey("ben"), generateKey("cat")
-	expect(t, f.piped("operator add", a.line), 0, "added")
-	if got := f.lastAct(); got != "operator add < "+a.print {
+func TestOneInvalidKeyRejectsEntireCommand(t *testing.T) {
+	f, a, b, c := newAuditedCluster(t), generateKey("ann"), generateKey("ben"), generateKey("cat")
+	expectOutputContains(t, f.runWithStdin("operator add", a.line), 0, "added")
+	if got := f.lastAuditedCommand(); got != "operator add < "+a.fingerprint {
 		t.Errorf("the record has %s", got)
 	}
-	expect(t, f.piped("operator add", b.line, `from="192.0.2.1" `+c.line), 2, "(cat) has the option from")
-	expect(t, f.piped("operator add", b.line, c.line[:40]), 2, "standard input: line 2")
-	expect(t, f.with("operator", "add", "1024 "+b.print+" ben (RSA)"), 2, "1024 bits")
-	expect(t, f.with("operator", "remove", a.print, b.print), 1, "there is no operator "+short(b.print), "Nothing was changed.")
+	expectOutputContains(t, f.runWithStdin("operator add", b.line, `from="192.0.2.1" `+c.line), 2, "(cat) has the option from")
+	expectOutputContains(t, f.runWithStdin("operator add", b.line, c.line[:40]), 2, "standard input: line 2")
+	expectOutputContains(t, f.runArgs("operator", "add", "1024 "+b.fingerprint+" ben (RSA)"), 2, "1024 bits")
+	expectOutputContains(t, f.runArgs("operator", "remove", a.fingerprint, b.fingerprint), 1, "there is no operator "+shortKey(b.fingerprint), "Nothing was changed.")
 	for _, second := range []string{"alice", "b.pub", "-", string(alice[:20])} {
-		expect(t, f.with("operator", "remove", a.print, second), 2)
+		expectOutputContains(t, f.runArgs("operator", "remove", a.fingerprint, second), 2)
 	}
-	expect(t, f.with("operator", "remove", a.line, "b.pub"), 2, "b.pub looks like a file")
-	f.ok(inc3, fsm.SetSetting{Name: setting.LimitOperators, Value: 3})
-	expect(t, f.with("operator", "add", b.line, c.line), 1, "would have 4 entries, and the limit is 3")
+	expectOutputContains(t, f.runArgs("operator", "remove", a.line, "b.pub"), 2, "b.pub looks like a file")
+	f.mustApply(inc3, fsm.SetSetting{Name: setting.LimitOperators, Value: 3})
+	expectOutputContains(t, f.runArgs("operator", "add", b.line, c.line), 1, "would have 4 entries, and the limit is 3")
 	if n := f.State.Members().OperatorsLen(); n != 2 {
 		t.Errorf("%d operators", n)
 	}
-	expect(t, f.with("operator", "remove", `from="192.0.2.1" `+a.line), 0) // a limit does not keep a key from losing a right
+	expectOutputContains(t, f.runArgs("operator", "remove", `from="192.0.2.1" `+a.line), 0) // a key option such as from= does not prevent removal
 }
 
-func TestEveryCommandTakesEveryFormOfAKey(t *testing.T) {
+func TestKeyCommandsAcceptEveryKeyFormat(t *testing.T) {
 	k := generateKey("ann")
 	putty := "---- BEGIN SSH2 PUBLIC KEY ----\r\n" + strings.Fields(k.line)[1] + "\r\n---- END SSH2 PUBLIC KEY ----\r\n"
-	for _, form := range []string{k.line, lineOf(k.certificate()), putty, "256 " + k.print + " ann (ED25519)", "-"} {
-		f := recorded(t)
+	for _, form := range []string{k.line, authorizedKeyLine(k.certificate()), putty, "256 " + k.fingerprint + " ann (ED25519)", "-"} {
+		f := newAuditedCluster(t)
 		for _, line := range []string{
 			"allow add", "allow remove", "operator add", "operator remove", "ban add", "ban remove", "mute add", "mute remove", "key add mallory",
 			"key list", "bot add", "bot remove", "message delete", "nick reserve ann", "key remove mallory",
 		} {
 			args := append(strings.Fields(line), form)
-			expect(t, f.call(Request{Args: args, Stdin: strings.NewReader(k.line)}), 0)
+			expectOutputContains(t, f.runRequest(Request{Args: args, Stdin: strings.NewReader(k.line)}), 0)
 			if line == "allow add" {
-				expect(t, f.run(0, "allow list"), 0, k.print)
+				expectOutputContains(t, f.run(0, "allow list"), 0, k.fingerprint)
 			}
 		}
-		if who, admitted := f.State.Keys().Who(id.Fingerprint(k.print)); who != mallory || admitted {
+		if who, admitted := f.State.Keys().Who(id.Fingerprint(k.fingerprint)); who != mallory || admitted {
 			t.Errorf("%s: the key is %s's, admitted: %v", form, who, admitted)
 		}
 	}
 }
 
-func TestCommandForOneKeyRefusesSeveral(t *testing.T) {
-	f, both := recorded(t), generateKey("ann").line+"\n"+generateKey("ben").line
+func TestSingleKeyCommandsRejectMultipleKeys(t *testing.T) {
+	f, both := newAuditedCluster(t), generateKey("ann").line+"\n"+generateKey("ben").line
 	index := f.Index
 	for _, line := range []string{"key add mallory", "key remove mallory", "nick reserve ann", "ban add", "mute add", "bot add", "audit --by"} {
-		expect(t, f.with(append(strings.Fields(line), both)...), 2, "these are 2 keys")
+		expectOutputContains(t, f.runArgs(append(strings.Fields(line), both)...), 2, "these are 2 keys")
 	}
 	if f.Index != index {
 		t.Error("something was proposed")
 	}
 }
 
-func TestEntryOfAWholeCertificateIsRemovedByItsLine(t *testing.T) {
-	f, cert := recorded(t), generateKey("ann").certificate()
-	f.ok(inc3, fsm.AddOperator{Identity: id.Identity(ssh.FingerprintSHA256(cert))})
-	expect(t, f.with("operator", "add", lineOf(cert)), 0, "A certificate counts as the key in it.")
-	expect(t, f.with("operator", "remove", lineOf(cert)), 0)
+func TestRemovingCertificateAlsoRemovesLegacyFingerprintEntry(t *testing.T) {
+	f, cert := newAuditedCluster(t), generateKey("ann").certificate()
+	f.mustApply(inc3, fsm.AddOperator{Identity: id.Identity(ssh.FingerprintSHA256(cert))})
+	expectOutputContains(t, f.runArgs("operator", "add", authorizedKeyLine(cert)), 0, "A certificate counts as the key in it.")
+	expectOutputContains(t, f.runArgs("operator", "remove", authorizedKeyLine(cert)), 0)
 	if n := f.State.Members().OperatorsLen(); n != 1 {
 		t.Errorf("%d operators are left", n)
 	}
 }
 
-func TestNodeOpensNoFile(t *testing.T) {
-	f := recorded(t)
+func TestNodeRejectsFileArguments(t *testing.T) {
+	f := newAuditedCluster(t)
 	for _, line := range []string{"allow add", "allow sync", "key add NAME", "ban add"} {
-		expect(t, f.piped(line+" ./keylist.go"), 2, "moniker admin "+line+" - < ./keylist.go")
+		expectOutputContains(t, f.runWithStdin(line+" ./keylist.go"), 2, "moniker admin "+line+" - < ./keylist.go")
 	}
-	expect(t, f.piped("allow add id_ed25519.pub"), 2, "< id_ed25519.pub")
-	expect(t, f.piped("ban add ann.pub"), 1, "write ./ann.pub")
+	expectOutputContains(t, f.runWithStdin("allow add id_ed25519.pub"), 2, "< id_ed25519.pub")
+	expectOutputContains(t, f.runWithStdin("ban add ann.pub"), 1, "write ./ann.pub")
 }
 
-func TestOnlyAMissingOperandReadsStandardInput(t *testing.T) {
-	f := recorded(t)
-	everyCommand(t, func(words []string) {
+func TestStdinIsNotReadUnlessRequested(t *testing.T) {
+	f := newAuditedCluster(t)
+	forEachCommand(t, func(words []string) {
 		in := strings.NewReader(newKey)
-		f.call(Request{Args: words, Stdin: in})
+		f.runRequest(Request{Args: words, Stdin: in})
 		if read := in.Len() == 0; read != slices.Contains(words, "-") {
 			t.Errorf("%q has read standard input: %v", words, read)
 		}
 	})
-	// The client of 0.2.0 shows no notice while it waits, and a terminal over SSH has no input.
+	// A missing operand must not default to standard input in these two cases. The local client of release 0.2.0
+	// would wait silently, and an SSH call with a terminal has no standard input.
 	for _, r := range []Request{{}, {Who: alice, Width: 80}} {
 		r.Args, r.Stdin = []string{"motd", "set"}, iotest.ErrReader(io.ErrNoProgress)
-		expect(t, recorded(t).call(r), 2, "TEXT is missing.", "motd set - < FILE")
+		expectOutputContains(t, newAuditedCluster(t).runRequest(r), 2, "TEXT is missing.", "motd set - < FILE")
 	}
 }
 
-func TestCommandSaysThatItWaitsForInput(t *testing.T) {
+func TestCommandPrintsNoticeWhileWaitingForStdin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := recorded(t)
+		f := newAuditedCluster(t)
 		in, typed := io.Pipe()
 		time.AfterFunc(time.Minute, func() { typed.Close() })
-		expect(t, f.call(Request{Args: []string{"allow", "add"}, Stdin: in, Who: alice}), 2, awaitsInput, "standard input has no key.")
+		expectOutputContains(t, f.runRequest(Request{Args: []string{"allow", "add"}, Stdin: in, Who: alice}), 2, stdinNotice, "standard input has no key.")
 	})
 }
 
-func TestMotdFromAFileKeepsIndentAndLosesColours(t *testing.T) {
+func TestMotdSetPreservesIndentAndStripsColors(t *testing.T) {
 	const art = "\ufeff\r\n   \x1b[91m/\\\x1b[0m\r\n  /__\\ \r\n\r\n"
-	for _, run := range []func(*fake) result{
-		func(f *fake) result { return f.piped("motd set", art) },
-		func(f *fake) result { return f.piped("motd set -", art) },
-		func(f *fake) result { return f.with("motd", "set", art) },
+	for _, run := range []func(*fakeCluster) callResult{
+		func(f *fakeCluster) callResult { return f.runWithStdin("motd set", art) },
+		func(f *fakeCluster) callResult { return f.runWithStdin("motd set -", art) },
+		func(f *fakeCluster) callResult { return f.runArgs("motd", "set", art) },
 	} {
-		f := recorded(t)
-		golden(t, run(f), 0, "", "")
-		expect(t, f.piped("motd set", "\n"), 2, "standard input has none")
+		f := newAuditedCluster(t)
+		expectExactOutput(t, run(f), 0, "", "")
+		expectOutputContains(t, f.runWithStdin("motd set", "\n"), 2, "standard input has none")
 		if got := f.State.Settings().Motd().Text; got != "   /\\\n  /__\\" {
 			t.Errorf("the message is %q", got)
 		}
 	}
 }
 
-func TestReasonsAndNotesLoseColours(t *testing.T) {
-	f := recorded(t)
-	f.with("allow", "add", newKey, "--note", "\x1b[1mann\x1b[m\r")
-	f.with("mute", "add", "mallory", "--reason", "\x1b[31mspam\x1b[m\n")
-	expect(t, f.run(0, "allow list --json"), 0, `"note":"ann"`)
-	expect(t, f.run(0, "mute list --json"), 0, `"reason":"spam"`)
+func TestColorsAreStrippedFromReasonsAndNotes(t *testing.T) {
+	f := newAuditedCluster(t)
+	f.runArgs("allow", "add", newKey, "--note", "\x1b[1mann\x1b[m\r")
+	f.runArgs("mute", "add", "mallory", "--reason", "\x1b[31mspam\x1b[m\n")
+	expectOutputContains(t, f.run(0, "allow list --json"), 0, `"note":"ann"`)
+	expectOutputContains(t, f.run(0, "mute list --json"), 0, `"reason":"spam"`)
 }
 
-func TestSyncMakesTheListEqualToAFile(t *testing.T) {
-	f, a, b, c, d := recorded(t), generateKey("ann"), generateKey("ben"), generateKey("cat"), generateKey("dan")
-	f.ok(inc3, fsm.SetSetting{Name: setting.Allowlist, Value: 1})
-	f.ok(inc3, fsm.SetSetting{Name: setting.LimitAllowed, Value: 3})
-	f.piped("allow add", a.line, b.line, c.line)
-	file := []string{"# team", a.print, b.line + " b", d.line, d.line}
+func TestAllowSyncMakesAllowlistMatchFile(t *testing.T) {
+	f, a, b, c, d := newAuditedCluster(t), generateKey("ann"), generateKey("ben"), generateKey("cat"), generateKey("dan")
+	f.mustApply(inc3, fsm.SetSetting{Name: setting.Allowlist, Value: 1})
+	f.mustApply(inc3, fsm.SetSetting{Name: setting.LimitAllowed, Value: 3})
+	f.runWithStdin("allow add", a.line, b.line, c.line)
+	file := []string{"# team", a.fingerprint, b.line + " b", d.line, d.line}
 	difference := "" +
 		"CHANGE   KEY                                                 NAME  NOTE\n" +
-		"removed  " + c.print + "  -     cat\n" +
-		"changed  " + b.print + "  -     ben b\n" +
-		"added    " + d.print + "  -     dan\n" +
+		"removed  " + c.fingerprint + "  -     cat\n" +
+		"changed  " + b.fingerprint + "  -     ben b\n" +
+		"added    " + d.fingerprint + "  -     dan\n" +
 		"1 added, 1 removed, 1 changed, 1 unchanged."
 	index := f.Index
-	golden(t, f.piped("allow sync --dry-run", file...), 0, difference+" This was a dry run, so nothing was changed.\n", "")
-	expect(t, f.piped("allow sync --dry-run --json", file...), 0,
-		`{"changes":[{"change":"removed","key":"`+c.print+`","identity":"`+c.print+`","nick":null,"note":"cat"},`, `"unchanged":1,"dry_run":true}`)
-	expect(t, f.piped("allow sync"), 2, "has no key")
-	expect(t, f.piped("allow sync", "# nobody", ""), 2, "has no key")
-	expect(t, f.piped("allow sync", a.line, "<html>"), 2, "line 2")
-	expect(t, f.piped("allow sync", a.line, "\xff"), 1, "cannot read")
-	expect(t, f.piped("allow sync", a.line, "restrict "+b.line), 2, "option restrict")
-	expect(t, f.piped("allow sync", a.line, b.line, c.line, d.line), 1, "the limit is 3")
-	expect(t, f.piped("allow sync "+a.print), 2, "whole list")
+	expectExactOutput(t, f.runWithStdin("allow sync --dry-run", file...), 0, difference+" This was a dry run, so nothing was changed.\n", "")
+	expectOutputContains(t, f.runWithStdin("allow sync --dry-run --json", file...), 0,
+		`{"changes":[{"change":"removed","key":"`+c.fingerprint+`","identity":"`+c.fingerprint+`","nick":null,"note":"cat"},`, `"unchanged":1,"dry_run":true}`)
+	expectOutputContains(t, f.runWithStdin("allow sync"), 2, "has no key")
+	expectOutputContains(t, f.runWithStdin("allow sync", "# nobody", ""), 2, "has no key")
+	expectOutputContains(t, f.runWithStdin("allow sync", a.line, "<html>"), 2, "line 2")
+	expectOutputContains(t, f.runWithStdin("allow sync", a.line, "\xff"), 1, "cannot read")
+	expectOutputContains(t, f.runWithStdin("allow sync", a.line, "restrict "+b.line), 2, "option restrict")
+	expectOutputContains(t, f.runWithStdin("allow sync", a.line, b.line, c.line, d.line), 1, "the limit is 3")
+	expectOutputContains(t, f.runWithStdin("allow sync "+a.fingerprint), 2, "whole list")
 	cut := io.MultiReader(strings.NewReader(a.line+"\n"), iotest.ErrReader(io.ErrClosedPipe))
-	expect(t, f.call(Request{Args: []string{"allow", "sync", "-"}, Stdin: cut}), 1, "cannot read")
+	expectOutputContains(t, f.runRequest(Request{Args: []string{"allow", "sync", "-"}, Stdin: cut}), 1, "cannot read")
 	if f.Index != index {
 		t.Fatal("a dry run or a refused file has changed something")
 	}
 
-	golden(t, f.piped("allow sync", file...), 0, difference+"\n", "")
-	if got := f.allowed(); !slices.Equal(got, []string{"ann", "ben b", "dan"}) {
+	expectExactOutput(t, f.runWithStdin("allow sync", file...), 0, difference+"\n", "")
+	if got := f.allowlistNotes(); !slices.Equal(got, []string{"ann", "ben b", "dan"}) {
 		t.Errorf("the list is %q", got)
 	}
-	if got, want := f.lastAct(), "allow sync < 1 added, 1 removed, 1 changed, 1 unchanged: -"+short(c.print)+" ~"+short(b.print)+" +"+short(d.print); got != want {
+	if got, want := f.lastAuditedCommand(), "allow sync < 1 added, 1 removed, 1 changed, 1 unchanged: -"+shortKey(c.fingerprint)+" ~"+shortKey(b.fingerprint)+" +"+shortKey(d.fingerprint); got != want {
 		t.Errorf("the record has %s", got)
 	}
 	index = f.Index
-	golden(t, f.piped("allow sync --json", file...), 0, `{"changes":[],"unchanged":3,"dry_run":false}`+"\n", "")
+	expectExactOutput(t, f.runWithStdin("allow sync --json", file...), 0, `{"changes":[],"unchanged":3,"dry_run":false}`+"\n", "")
 	if f.Index != index {
 		t.Error("the second run has proposed something")
 	}
 }
 
-func TestSyncCountsAPersonWithSeveralKeysOnceAtLevel3(t *testing.T) {
-	f, phone, laptop := recordedAt(t, 3), generateKey("phone"), generateKey("laptop")
-	f.with("allow", "add", phone.line, string(alice)) // before the key is mallory's
-	f.with("key", "add", "mallory", phone.line)
-	f.with("key", "add", "mallory", laptop.line)
-	expect(t, f.piped("allow sync", phone.line, laptop.line), 0, "1 added",
+func TestAllowSyncCreatesOneEntryPerUserAtLevel3(t *testing.T) {
+	f, phone, laptop := newAuditedClusterAtLevel(t, 3), generateKey("phone"), generateKey("laptop")
+	f.runArgs("allow", "add", phone.line, string(alice)) // list the phone key before it is assigned to mallory
+	f.runArgs("key", "add", "mallory", phone.line)
+	f.runArgs("key", "add", "mallory", laptop.line)
+	expectOutputContains(t, f.runWithStdin("allow sync", phone.line, laptop.line), 0, "1 added",
 		string(mallory)+" is not in the file, but can log in as a key of mallory", "alice (SHA256:JKd708Me) is not in the file, but is an operator")
-	f.with("key", "remove", "mallory", phone.line)
-	expect(t, f.piped("allow sync", phone.line, laptop.line), 0, "0 added, 0 removed", phone.print+" is in the file, but was removed from mallory")
+	f.runArgs("key", "remove", "mallory", phone.line)
+	expectOutputContains(t, f.runWithStdin("allow sync", phone.line, laptop.line), 0, "0 added, 0 removed", phone.fingerprint+" is in the file, but was removed from mallory")
 	if all := f.State.Bans().Allowances(); len(all) != 1 || all[0].Who != mallory {
 		t.Errorf("the list is %+v", all)
 	}
 }
 
-func TestSyncThatFailsMidwayShowsWhatItDid(t *testing.T) {
-	f := recorded(t)
+func TestAllowSyncReportsAppliedChangesAfterPartialFailure(t *testing.T) {
+	f := newAuditedCluster(t)
 	var file []string
 	for i := range 3 * maxInFlight {
 		file = append(file, fmt.Sprintf("SHA256:%043d %s", i, strings.Repeat("long ", 30)))
 	}
 	f.failsFrom = f.Index + 1 + 200
-	got := f.piped("allow sync", file...)
-	expect(t, got, 1, "200 added, 0 removed", "Only the changes that are shown")
-	if strings.Contains(got.err, "Nothing was changed") || len(f.allowed()) != 200 {
-		t.Errorf("%d entries after %s", len(f.allowed()), got.err)
+	got := f.runWithStdin("allow sync", file...)
+	expectOutputContains(t, got, 1, "200 added, 0 removed", "Only the changes that are shown")
+	if strings.Contains(got.err, "Nothing was changed") || len(f.allowlistNotes()) != 200 {
+		t.Errorf("%d entries after %s", len(f.allowlistNotes()), got.err)
 	}
 	f.failsFrom = 0
-	expect(t, f.piped("allow sync", file...), 0, "184 added, 0 removed, 0 changed, 200 unchanged.")
+	expectOutputContains(t, f.runWithStdin("allow sync", file...), 0, "184 added, 0 removed, 0 changed, 200 unchanged.")
 }
 
-func TestNoKeyIsTakenForAComment(t *testing.T) {
-	f, a, b, c := recorded(t), generateKey("ann"), generateKey("ben"), generateKey("cat")
-	f.with("operator", "add", a.line, b.line, c.line)
-	for _, second := range []string{"team.keys", "./keys/ben", "ben", strings.TrimPrefix(b.print, "SHA256:")} {
-		expect(t, f.with("operator", "remove", a.line, second), 2)
+func TestSecondKeyIsNotParsedAsComment(t *testing.T) {
+	f, a, b, c := newAuditedCluster(t), generateKey("ann"), generateKey("ben"), generateKey("cat")
+	f.runArgs("operator", "add", a.line, b.line, c.line)
+	for _, second := range []string{"team.keys", "./keys/ben", "ben", strings.TrimPrefix(b.fingerprint, "SHA256:")} {
+		expectOutputContains(t, f.runArgs("operator", "remove", a.line, second), 2)
 	}
-	expect(t, f.piped("operator remove "+a.line+" team.keys"), 2, "team.keys looks like a file")
-	expect(t, f.piped("operator remove "+a.line+" ben"), 0, "one key, with the comment: ann ben")
-	expect(t, f.with("allow", "add", a.print, "team.keys"), 2, "looks like a file")
-	expect(t, f.with(strings.Fields("allow add "+a.line+" @revoked * "+b.line)...), 2)
-	expect(t, f.with("operator", "remove", "# interns\n# none", b.print, c.line), 0, "removed  "+b.print, "removed  "+c.print)
-	expect(t, f.piped("allow add", a.line+"\r"+b.line+"\r", c.line), 0, "added   "+a.print, "added   "+b.print)
-	expect(t, f.with("allow", "remove", a.line+"\r"+b.line+"\n"), 0, "removed  "+a.print, "removed  "+b.print)
+	expectOutputContains(t, f.runWithStdin("operator remove "+a.line+" team.keys"), 2, "team.keys looks like a file")
+	expectOutputContains(t, f.runWithStdin("operator remove "+a.line+" ben"), 0, "one key, with the comment: ann ben")
+	expectOutputContains(t, f.runArgs("allow", "add", a.fingerprint, "team.keys"), 2, "looks like a file")
+	expectOutputContains(t, f.runArgs(strings.Fields("allow add "+a.line+" @revoked * "+b.line)...), 2)
+	expectOutputContains(t, f.runArgs("operator", "remove", "# interns\n# none", b.fingerprint, c.line), 0, "removed  "+b.fingerprint, "removed  "+c.fingerprint)
+	expectOutputContains(t, f.runWithStdin("allow add", a.line+"\r"+b.line+"\r", c.line), 0, "added   "+a.fingerprint, "added   "+b.fingerprint)
+	expectOutputContains(t, f.runArgs("allow", "remove", a.line+"\r"+b.line+"\n"), 0, "removed  "+a.fingerprint, "removed  "+b.fingerprint)
 }
 
-func TestTextThatHasLostItsQuotesIsRefused(t *testing.T) {
-	f, a := recorded(t), generateKey("ann")
+func TestAmbiguousUnquotedTextIsRejected(t *testing.T) {
+	f, a := newAuditedCluster(t), generateKey("ann")
 	for _, line := range []string{
-		"allow add " + a.print + " --note Carol from HR", "allow add " + a.line + " --note Carol from HR", "allow add --note Carol " + a.print + " HR",
+		"allow add " + a.fingerprint + " --note Carol from HR", "allow add " + a.line + " --note Carol from HR", "allow add --note Carol " + a.fingerprint + " HR",
 		"motd set Scripts can use --json now", "motd set Down until 11:00 -- sorry",
 	} {
-		expect(t, f.piped(line), 2, "unexpected argument")
+		expectOutputContains(t, f.runWithStdin(line), 2, "unexpected argument")
 	}
-	expect(t, f.call(Request{Args: strings.Fields("motd set Rules: be kind"), Line: "admin motd set Rules:\n  be kind", Who: alice}), 2, "motd set - < FILE")
+	expectOutputContains(t, f.runRequest(Request{Args: strings.Fields("motd set Rules: be kind"), Line: "admin motd set Rules:\n  be kind", Who: alice}), 2, "motd set - < FILE")
 	if f.State.Bans().AllowedLen() > 0 || f.State.Settings().Motd().Text != "" {
-		t.Errorf("the list has %q, and the message is %q", f.allowed(), f.State.Settings().Motd().Text)
+		t.Errorf("the list has %q, and the message is %q", f.allowlistNotes(), f.State.Settings().Motd().Text)
 	}
-	expect(t, f.call(Request{Args: strings.Fields("motd set Type /help"), Line: `admin motd set Type "/help"`, Who: alice}), 0, "so TEXT is: Type /help")
-	expect(t, f.call(Request{Args: strings.Fields("motd set Scripts use --json"), Line: "admin motd set Scripts use --json", Who: alice}), 0, "so TEXT is: Scripts use\n")
-	expect(t, f.piped("motd set --- Welcome ---"), 2, "put -- before it")
+	expectOutputContains(t, f.runRequest(Request{Args: strings.Fields("motd set Type /help"), Line: `admin motd set Type "/help"`, Who: alice}), 0, "so TEXT is: Type /help")
+	expectOutputContains(t, f.runRequest(Request{Args: strings.Fields("motd set Scripts use --json"), Line: "admin motd set Scripts use --json", Who: alice}), 0, "so TEXT is: Scripts use\n")
+	expectOutputContains(t, f.runWithStdin("motd set --- Welcome ---"), 2, "put -- before it")
 	for _, line := range []string{"motd set see you -o json", "motd set -- use --json now", "motd set --json set the motd", "allow add " + a.line + " --note Carol"} {
-		expect(t, f.piped(line), 0)
+		expectOutputContains(t, f.runWithStdin(line), 0)
 	}
 }
 
-func TestSyncAdmitsNobodyByARemovedKey(t *testing.T) {
-	f, lost, other := recorded(t), generateKey("lost"), generateKey("other")
-	f.with("key", "add", "mallory", lost.line)
-	f.with("key", "remove", "mallory", lost.line)
-	expect(t, f.piped("allow sync", lost.line, other.line), 0, "1 added", "was removed from mallory")
-	expect(t, f.piped("allow sync", lost.line), 1, "every key of the file was removed")
-	f.with("key", "add", "mallory", generateKey("new").line)
-	expect(t, f.with("key", "remove", "mallory", string(mallory)), 0)
-	expect(t, f.piped("allow sync", string(mallory), other.line), 0, "0 added", "was removed from mallory")
+func TestAllowSyncDoesNotAdmitRemovedKey(t *testing.T) {
+	f, lost, other := newAuditedCluster(t), generateKey("lost"), generateKey("other")
+	f.runArgs("key", "add", "mallory", lost.line)
+	f.runArgs("key", "remove", "mallory", lost.line)
+	expectOutputContains(t, f.runWithStdin("allow sync", lost.line, other.line), 0, "1 added", "was removed from mallory")
+	expectOutputContains(t, f.runWithStdin("allow sync", lost.line), 1, "every key of the file was removed")
+	f.runArgs("key", "add", "mallory", generateKey("new").line)
+	expectOutputContains(t, f.runArgs("key", "remove", "mallory", string(mallory)), 0)
+	expectOutputContains(t, f.runWithStdin("allow sync", string(mallory), other.line), 0, "0 added", "was removed from mallory")
 	if _, listed := f.State.Bans().Allowance(mallory); listed {
 		t.Error("mallory is on the list")
 	}

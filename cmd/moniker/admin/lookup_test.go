@@ -11,8 +11,8 @@ import (
 	"moniker/sshfront/nick"
 )
 
-// realNick returns a name with its skeletons, as the SSH server proposes it.
-func realNick(t *testing.T, s string) lease.Nick {
+// nickWithSkeletons parses a nickname and computes its skeletons, as the SSH server does before it proposes a claim.
+func nickWithSkeletons(t *testing.T, s string) lease.Nick {
 	t.Helper()
 	n, err := nick.Parse(s)
 	if err != nil {
@@ -21,18 +21,18 @@ func realNick(t *testing.T, s string) lease.Nick {
 	return lease.Nick(n)
 }
 
-func TestLookAlikeNameIsNotActedOn(t *testing.T) {
+func TestCommandsDoNotMatchLookalikeNick(t *testing.T) {
 	commands := []string{
 		"ban add NAME", "mute add NAME", "nick show NAME", "nick history NAME",
 		"nick release NAME", "nick rename NAME other", "nick register NAME", "nick unregister NAME",
 	}
-	f := peopled(t)
-	f.again()
+	f := newPopulatedCluster(t)
+	f.restartNode1()
 	at := id.Session{Incarnation: inc2, Number: 0xc1}
-	f.ok(inc2, fsm.Claim{Session: at, Nick: realNick(t, "carol")})
+	f.mustApply(inc2, fsm.Claim{Session: at, Nick: nickWithSkeletons(t, "carol")})
 	before := f.State.Check()
 	for _, line := range commands {
-		golden(t, f.run(80, strings.ReplaceAll(line, "NAME", "caroI")), 1, "",
+		expectExactOutput(t, f.run(80, strings.ReplaceAll(line, "NAME", "caroI")), 1, "",
 			"moniker: no user has the name caroI.\n  carol looks similar, but is another name.\n  To list all names: moniker admin nick list\n")
 	}
 	for _, line := range []string{"ban remove caroI", "mute remove caroI", "session kick caroI"} {
@@ -53,26 +53,27 @@ func TestLookAlikeNameIsNotActedOn(t *testing.T) {
 	}
 }
 
-// carol took her name after the owner of caroI had left.
-func TestBanOfUnusedNameMeansLastOwner(t *testing.T) {
-	f := peopled(t)
-	f.again()
+// The nickname caroI (with a capital I) is released, and another user claims the lookalike carol. Banning caroI must
+// ban its last owner, not the owner of carol.
+func TestBanOfUnusedNickTargetsLastOwner(t *testing.T) {
+	f := newPopulatedCluster(t)
+	f.restartNode1()
 	eve, alices := id.Session{Incarnation: inc3, Number: 1}, id.Session{Incarnation: inc2, Number: 0xc1}
-	f.ok(inc3, fsm.Attach{Session: eve, Identity: carol, Nick: realNick(t, "caroI")})
-	golden(t, f.run(80, "nick release caroI"), 0, "caroI is free. 1 session ended.\n", "")
-	f.ok(inc2, fsm.Claim{Session: alices, Nick: realNick(t, "carol")})
-	golden(t, f.run(80, "ban add caroI"), 0, "caroI (SHA256:cccccccc) is banned.\n", "This is a ban without an end.\n")
-	golden(t, f.run(80, "ban remove caroI"), 0, "caroI is no longer banned.\n", "")
+	f.mustApply(inc3, fsm.Attach{Session: eve, Identity: carol, Nick: nickWithSkeletons(t, "caroI")})
+	expectExactOutput(t, f.run(80, "nick release caroI"), 0, "caroI is free. 1 session ended.\n", "")
+	f.mustApply(inc2, fsm.Claim{Session: alices, Nick: nickWithSkeletons(t, "carol")})
+	expectExactOutput(t, f.run(80, "ban add caroI"), 0, "caroI (SHA256:cccccccc) is banned.\n", "This is a ban without an end.\n")
+	expectExactOutput(t, f.run(80, "ban remove caroI"), 0, "caroI is no longer banned.\n", "")
 }
 
 func TestWatchWarnsAboutLookAlikeName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := peopled(t)
-		f.again()
-		f.ok(inc2, fsm.Claim{Session: id.Session{Incarnation: inc2, Number: 0xc1}, Nick: realNick(t, "carol")})
-		w := f.watch(f.commands(), Request{Width: 80}, "caroI")
-		f.ok(inc2, fsm.Claim{Session: id.Session{Incarnation: inc2, Number: 0xc1}, Nick: realNick(t, "anna")})
+		f := newPopulatedCluster(t)
+		f.restartNode1()
+		f.mustApply(inc2, fsm.Claim{Session: id.Session{Incarnation: inc2, Number: 0xc1}, Nick: nickWithSkeletons(t, "carol")})
+		w := f.startWatch(f.commands(), Request{Width: 80}, "caroI")
+		f.mustApply(inc2, fsm.Claim{Session: id.Session{Incarnation: inc2, Number: 0xc1}, Nick: nickWithSkeletons(t, "anna")})
 		synctest.Wait()
-		golden(t, w.end(), 0, watchHeader, "no user has the name caroI, but carol looks similar\n")
+		expectExactOutput(t, w.stop(), 0, watchHeader, "no user has the name caroI, but carol looks similar\n")
 	})
 }

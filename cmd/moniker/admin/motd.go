@@ -19,55 +19,55 @@ import (
 
 // motdJSON is the message of the day.
 type motdJSON struct {
-	Text   text  `json:"text"` // null: there is none
-	By     text  `json:"by"`   // the operator; null for a local user
-	ByNick text  `json:"by_nick"`
-	Since  stamp `json:"since"`
+	Text   nullString `json:"text"` // null if no message is set
+	By     nullString `json:"by"`   // the operator; null for a local user
+	ByNick nullString `json:"by_nick"`
+	Since  timestamp  `json:"since"`
 }
 
 func (c *call) motdCommand() *cobra.Command {
-	set := takes(Text, cli.Command("set TEXT", "set it; connected users see it at once", func(cmd *cobra.Command, args []string) error {
-		typed := strings.Join(args, " ")
-		if c.piped(args) {
+	set := withOperand(Text, cli.Command("set TEXT", "set it; connected users see it at once", func(cmd *cobra.Command, args []string) error {
+		input := strings.Join(args, " ")
+		if c.isStdinOperand(args) {
 			if err := c.readInput(cmd, func(r io.Reader) (err error) {
-				typed, err = ReadText(r)
+				input, err = ReadText(r)
 				return err
 			}); err != nil {
 				return err
 			}
-			c.act.input = cli.QuoteArg(plain.SafeLine(typed))
+			c.audit.input = cli.QuoteArg(plain.SafeLine(input))
 		} else if len(args) == 0 {
-			return missing(cmd)
+			return missingOperandError(cmd)
 		}
-		if err := c.checkTogether(args); err != nil {
+		if err := c.checkOperandContiguous(args); err != nil {
 			return err
 		}
-		if len(args) > 1 && strings.Count(c.Line, "\n") > strings.Count(typed, "\n") {
-			return &cli.Error{Exit: cli.Usage, What: "TEXT has line ends outside of quotes, which only separate words.", Do: "To keep them: " + withStdin(cmd)}
+		if len(args) > 1 && strings.Count(c.Line, "\n") > strings.Count(input, "\n") {
+			return &cli.Error{Exit: cli.Usage, What: "TEXT has line ends outside of quotes, which only separate words.", Do: "To keep them: " + stdinUsage(cmd)}
 		}
 		switch {
-		case typed == "":
+		case input == "":
 			fmt.Fprintln(c.Stderr, "TEXT is empty, which deletes the message of the day.")
-		case len(args) > 1 && c.Line != "" && !strings.HasSuffix(c.Line, typed):
-			fmt.Fprintf(c.Stderr, "Blanks, quotes and options were read as in a shell, so TEXT is: %s\nTo keep them: %s\n", plain.SafeLine(typed), withStdin(cmd))
+		case len(args) > 1 && c.Line != "" && !strings.HasSuffix(c.Line, input):
+			fmt.Fprintf(c.Stderr, "Blanks, quotes and options were read as in a shell, so TEXT is: %s\nTo keep them: %s\n", plain.SafeLine(input), stdinUsage(cmd))
 		}
-		return c.motdSet(cmd, typed)
+		return c.runMotdSet(cmd, input)
 	}))
 	set.Long = "Set the message of the day. Connected users see it at once. Without TEXT, or with -, it is read\n" +
 		"from standard input: moniker admin motd set < FILE. Indents are kept, and colours are removed."
 	return cli.Group("motd", "the message of the day, shown at login",
 		set,
-		cli.Command("clear", "delete it", func(cmd *cobra.Command, _ []string) error { return c.motdSet(cmd, "") }),
-		queryCommand("show", "show it, who set it and when", c.motdShow))
+		cli.Command("clear", "delete it", func(cmd *cobra.Command, _ []string) error { return c.runMotdSet(cmd, "") }),
+		queryCommand("show", "show it, who set it and when", c.runMotdShow))
 }
 
-func (c *call) motdSet(cmd *cobra.Command, typed string) error {
-	message := trimLines(safe.Text(plain.Text(typed)))
-	if message == "" && typed != "" {
+func (c *call) runMotdSet(cmd *cobra.Command, input string) error {
+	message := trimBlankLines(safe.Text(plain.Text(input)))
+	if message == "" && input != "" {
 		return cli.UsageErrorf(cmd, "TEXT has no visible characters.")
 	}
 	var limit int64
-	if err := c.change(cmd.Context(), func(s *fsm.State) { limit = s.Settings().Get(setting.LimitMotd) }); err != nil {
+	if err := c.beginChange(cmd.Context(), func(s *fsm.State) { limit = s.Settings().Get(setting.LimitMotd) }); err != nil {
 		return err
 	}
 	if n := int64(utf8.RuneCountInString(message)); n > limit {
@@ -76,30 +76,31 @@ func (c *call) motdSet(cmd *cobra.Command, typed string) error {
 	return c.propose(cmd.Context(), fsm.SetMotd{Text: message, By: c.Who}, "message of the day")
 }
 
-// trimLines removes the empty lines around a text, and the blanks at its end. The indent stays.
-func trimLines(text string) string {
+// trimBlankLines removes leading blank lines and trailing whitespace. It preserves the indentation of the first
+// remaining line.
+func trimBlankLines(text string) string {
 	text = strings.TrimRightFunc(text, unicode.IsSpace)
 	indent := len(text) - len(strings.TrimLeftFunc(text, unicode.IsSpace))
 	return text[strings.LastIndexByte(text[:indent], '\n')+1:]
 }
 
-func (c *call) motdShow(cmd *cobra.Command, _ []string) error {
+func (c *call) runMotdShow(cmd *cobra.Command, _ []string) error {
 	var m setting.Motd
-	var now stamp
-	if err := c.read(cmd.Context(), func(s *fsm.State) { m, now = s.Settings().Motd(), stamp(s.Clock()) }); err != nil {
+	var now timestamp
+	if err := c.readState(cmd.Context(), func(s *fsm.State) { m, now = s.Settings().Motd(), timestamp(s.Clock()) }); err != nil {
 		return err
 	}
 	if m.Text == "" {
 		m = setting.Motd{}
 	}
-	j := motdJSON{text(m.Text), text(m.By), text(m.Nick), stamp(m.Wall)}
+	j := motdJSON{nullString(m.Text), nullString(m.By), nullString(m.Nick), timestamp(m.Wall)}
 	var rows []motdJSON
 	if j.Text != "" {
 		rows = append(rows, j)
 	}
 	return showTable(c, j, rows, []column[motdJSON]{
-		{title: "SINCE (UTC)", cell: func(m motdJSON) string { return m.Since.clock(now) }},
-		{title: "BY", cell: func(m motdJSON) string { return by(m.By) }},
+		{title: "SINCE (UTC)", cell: func(m motdJSON) string { return m.Since.format(now) }},
+		{title: "BY", cell: func(m motdJSON) string { return formatActor(m.By) }},
 		{title: "TEXT", cell: func(m motdJSON) string { return strings.ReplaceAll(string(m.Text), "\n", "⏎") }},
 	})
 }

@@ -15,24 +15,24 @@ import (
 	"moniker/sshfront/render"
 )
 
-// network is a network from which users come, and whom a ban of it meets.
-type network struct {
+// networkJSON describes a network that users connect from, and the users that a ban of the network would affect.
+type networkJSON struct {
 	Network string   `json:"network"`
 	Banned  bool     `json:"banned"`
-	Others  []string `json:"others"` // the last names of other users who came from there, operators left out
+	Others  []string `json:"others"` // latest nicknames of the other users who connected from the network, excluding operators
 
-	others []id.Identity // the same users, in any order
+	otherIDs []id.Identity // identities of the users in Others, unordered
 }
 
-// networksOf returns the network that was named, or those from which a person has come last, with the
-// other users there.
-func (c *call) networksOf(of banTarget) (all []network) {
+// targetNetworks returns the networks that a user recently connected from, or the target itself if it is a network.
+// Each result lists the other users of that network.
+func (c *call) targetNetworks(target resolvedTarget) (all []networkJSON) {
 	var subjects []string
-	if of.network() {
-		subjects = []string{of.subject}
+	if target.isNetwork() {
+		subjects = []string{target.subject}
 	} else {
 		c.node.View(func(s *fsm.State) {
-			for _, address := range s.Origins().Of(id.Identity(of.subject)).Addresses() {
+			for _, address := range s.Origins().Of(id.Identity(target.subject)).Addresses() {
 				if p, ok, _ := parseNetwork(address); ok {
 					subjects = append(subjects, p.String())
 				}
@@ -41,17 +41,17 @@ func (c *call) networksOf(of banTarget) (all []network) {
 	}
 	slices.Sort(subjects)
 	for _, subject := range slices.Compact(subjects) {
-		n := network{Network: subject}
-		n.Others, n.others = c.usersFrom(subject, id.Identity(of.subject))
+		n := networkJSON{Network: subject}
+		n.Others, n.otherIDs = c.usersInNetwork(subject, id.Identity(target.subject))
 		c.node.View(func(s *fsm.State) { _, n.Banned = s.Bans().Get(ban.Key{Kind: ban.Out, Subject: subject}) })
 		all = append(all, n)
 	}
 	return all
 }
 
-// usersFrom returns the last names of the users who came from a network, in order, and their
-// identities. It leaves out one of them, and operators, whom no ban meets.
-func (c *call) usersFrom(subject string, but id.Identity) (names []string, who []id.Identity) {
+// usersInNetwork returns the sorted nicknames and the identities of the users who connected from a network. It omits
+// the excluded user. It also omits operators, because bans do not affect them.
+func (c *call) usersInNetwork(subject string, exclude id.Identity) (names []string, who []id.Identity) {
 	names = []string{}
 	p, err := netip.ParsePrefix(subject)
 	if err != nil {
@@ -65,7 +65,7 @@ func (c *call) usersFrom(subject string, but id.Identity) (names []string, who [
 					a, err := netip.ParseAddr(address)
 					return err == nil && p.Contains(a.Unmap().WithZone(""))
 				})
-				if from && !operator && person.Who != but {
+				if from && !operator && person.Who != exclude {
 					known, _ := s.People().Get(person.Who)
 					names, who = append(names, known.Nick), append(who, person.Who)
 				}
@@ -76,18 +76,18 @@ func (c *call) usersFrom(subject string, but id.Identity) (names []string, who [
 	return names, who
 }
 
-// bystanders returns the warning and the question for a ban of networks. The warning is nil if the ban
-// affects only its target, and users who are banned already.
-func (c *call) bystanders(of banTarget, networks []network) (warning *cli.Error, question string) {
+// collateralBanWarning returns the warning and the confirmation question for a network ban that affects other users.
+// The warning is nil if the ban affects only its target and users who are already banned.
+func (c *call) collateralBanWarning(target resolvedTarget, networks []networkJSON) (warning *cli.Error, question string) {
 	var addresses, names []string
 	seen, connected := map[id.Identity]bool{}, 0
 	for _, n := range networks {
 		before := len(names)
-		for _, who := range n.others {
+		for _, who := range n.otherIDs {
 			c.node.View(func(s *fsm.State) {
 				if _, banned := s.Bans().Get(ban.Key{Kind: ban.Out, Subject: string(who)}); !banned && !seen[who] {
 					p, _ := s.People().Get(who)
-					seen[who], names = true, append(names, cmp.Or(p.Nick, short(who)))
+					seen[who], names = true, append(names, cmp.Or(p.Nick, shortKey(who)))
 					connected += min(1, len(s.Lease().Of(who)))
 				}
 			})
@@ -105,7 +105,7 @@ func (c *call) bystanders(of banTarget, networks []network) (warning *cli.Error,
 	are := "is also the address of"
 	users := "other user"
 	question = "Ban the address all the same?"
-	if of.network() {
+	if target.isNetwork() {
 		are = "is the address of"
 		users = "user"
 		question = "Ban it all the same?"
@@ -113,11 +113,11 @@ func (c *call) bystanders(of banTarget, networks []network) (warning *cli.Error,
 		are, question = "are also the addresses of", "Ban the addresses all the same?"
 	}
 	return cli.Failf("Behind a load balancer, see serve --proxy-from.", "%s %s %s (%s connected): %s.",
-		firstOf(addresses), are, render.Plural(len(names), users), render.Thousands(int64(connected)), firstOf(names)), question
+		joinTruncated(addresses), are, render.Plural(len(names), users), render.Thousands(int64(connected)), joinTruncated(names)), question
 }
 
-// firstOf lists the first words of many.
-func firstOf(all []string) string {
+// joinTruncated joins the first eight items with commas and summarizes the rest as "and N more".
+func joinTruncated(all []string) string {
 	const limit = 8
 	listed := strings.Join(all[:min(len(all), limit)], ", ")
 	if more := len(all) - limit; more > 0 {
@@ -126,20 +126,20 @@ func firstOf(all []string) string {
 	return listed
 }
 
-// describe returns lines that say whom a ban of the network affects. made means that it is the ban that
-// was asked for. is stands before "banned".
-func (n network) describe(made bool, is string) string {
+// describeBanImpact returns lines that list the users affected by a ban of the network. isTarget is true if the
+// operator named the network rather than a user. verb is "is", or "would be" in a dry run.
+func (n networkJSON) describeBanImpact(isTarget bool, verb string) string {
 	who := "No other user comes from there."
 	if len(n.Others) > 0 {
-		who = fmt.Sprintf("%s from there: %s.", render.Plural(len(n.Others), "other user"), firstOf(n.Others))
+		who = fmt.Sprintf("%s from there: %s.", render.Plural(len(n.Others), "other user"), joinTruncated(n.Others))
 	}
 	switch {
-	case made && len(n.Others) == 0:
+	case isTarget && len(n.Others) == 0:
 		return ""
-	case made:
+	case isTarget:
 		return strings.Replace(who, "other ", "", 1) + "\n"
 	case n.Banned:
-		return fmt.Sprintf("The address %s %s banned. %s\n", n.Network, is, who)
+		return fmt.Sprintf("The address %s %s banned. %s\n", n.Network, verb, who)
 	}
 	return fmt.Sprintf("The address is %s. %s\n  To ban it, too: moniker admin ban add %s\n", n.Network, who, n.Network)
 }

@@ -20,8 +20,8 @@ import (
 	"moniker/sshfront/record"
 )
 
-// nameJSON is a user name.
-type nameJSON struct {
+// nickJSON describes a nickname, its owner and its sessions.
+type nickJSON struct {
 	Nick       string        `json:"nick"`
 	Owner      id.Identity   `json:"owner"`
 	State      string        `json:"state"`
@@ -29,67 +29,67 @@ type nameJSON struct {
 	Token      string        `json:"token"`
 	Expires    *int64        `json:"expires_in_ms"`
 	Sessions   []sessionItem `json:"sessions"`
-	Team       bool          `json:"team,omitempty"` // the name does not expire
+	Team       bool          `json:"team,omitempty"` // the nickname belongs to the team and does not expire
 }
 
 type sessionItem struct {
-	ID    string `json:"id"`
-	Node  string `json:"node"`
-	Since stamp  `json:"since"`
+	ID    string    `json:"id"`
+	Node  string    `json:"node"`
+	Since timestamp `json:"since"`
 }
 
 func (c *call) nickCommand() *cobra.Command {
 	return cli.Group("nick", "user names and their owners",
-		queryCommand("list", "list all names", c.nickList),
-		queryCommand("show NAME", "show a name", c.nickShow),
-		queryCommand("history NAME", "list the changes of a name's ownership", c.nickHistory),
-		c.releaseCommand(), c.renameCommand(), c.reserveCommand(),
+		queryCommand("list", "list all names", c.runNickList),
+		queryCommand("show NAME", "show a name", c.runNickShow),
+		queryCommand("history NAME", "list the changes of a name's ownership", c.runNickHistory),
+		c.nickReleaseCommand(), c.nickRenameCommand(), c.nickReserveCommand(),
 		cli.Command("register NAME", "keep a name for its owner beyond the grace period", func(cmd *cobra.Command, args []string) error {
-			return c.nickRegister(cmd, args[0], true)
+			return c.setNickRegistered(cmd, args[0], true)
 		}),
-		cli.Command("refuse NAME", "refuse a name, and those that look like it, to everybody", c.nickRefuse),
-		cli.Command("permit NAME", "permit a name again", c.nickPermit),
-		queryCommand("refused", "list the names that are refused", c.nickRefused),
+		cli.Command("refuse NAME", "refuse a name, and those that look like it, to everybody", c.runNickRefuse),
+		cli.Command("permit NAME", "permit a name again", c.runNickPermit),
+		queryCommand("refused", "list the names that are refused", c.runNickRefusedList),
 		cli.Command("unregister NAME", "end a name's registration", func(cmd *cobra.Command, args []string) error {
-			return c.nickRegister(cmd, args[0], false)
+			return c.setNickRegistered(cmd, args[0], false)
 		}))
 }
 
-func (c *call) nickList(cmd *cobra.Command, _ []string) error {
-	names := []nameJSON{}
-	var groups [lease.Groups][]nameJSON // one long list would be copied under the lock when it grows
-	err := c.readGroups(cmd.Context(), func(*fsm.State) {}, func(s *fsm.State, group int) {
+func (c *call) runNickList(cmd *cobra.Command, _ []string) error {
+	names := []nickJSON{}
+	var groups [lease.Groups][]nickJSON // one slice per group, because growing a single long slice would copy it under the lock
+	err := c.readStateInGroups(cmd.Context(), func(*fsm.State) {}, func(s *fsm.State, group int) {
 		for _, n := range s.Lease().NamesIn(group) {
-			groups[group] = append(groups[group], copyName(s, n))
+			groups[group] = append(groups[group], nickToJSON(s, n))
 		}
 	})
 	if err != nil {
 		return err
 	}
 	names = append(names, slices.Concat(groups[:]...)...)
-	slices.SortFunc(names, func(a, b nameJSON) int { return cmp.Compare(a.Nick, b.Nick) })
-	return showList(c, names, []column[nameJSON]{
-		{title: "NAME", cell: func(n nameJSON) string { return n.Nick }},
-		{title: "STATE", cell: func(n nameJSON) string { return n.State }},
-		{title: "TOKEN", right: true, cell: func(n nameJSON) string { return n.Token }},
-		{title: "LEFT", cell: nameJSON.left},
-		{title: "KEY", cell: func(n nameJSON) string { return short(n.Owner) }},
-		{title: "SESSIONS", cell: func(n nameJSON) string { return text(strings.Join(n.nodes(), ", ")).orDash() }},
+	slices.SortFunc(names, func(a, b nickJSON) int { return cmp.Compare(a.Nick, b.Nick) })
+	return showList(c, names, []column[nickJSON]{
+		{title: "NAME", cell: func(n nickJSON) string { return n.Nick }},
+		{title: "STATE", cell: func(n nickJSON) string { return n.State }},
+		{title: "TOKEN", right: true, cell: func(n nickJSON) string { return n.Token }},
+		{title: "LEFT", cell: nickJSON.timeLeft},
+		{title: "KEY", cell: func(n nickJSON) string { return shortKey(n.Owner) }},
+		{title: "SESSIONS", cell: func(n nickJSON) string { return nullString(strings.Join(n.nodes(), ", ")).orDash() }},
 	})
 }
 
-func (n nameJSON) isPermanent() bool { return n.Team && n.State == "reserved" }
+func (n nickJSON) isPermanent() bool { return n.Team && n.State == "reserved" }
 
-// left returns how long the name stays in its state.
-func (n nameJSON) left() string {
+// timeLeft formats the time until the nickname's current state expires.
+func (n nickJSON) timeLeft() string {
 	if n.isPermanent() {
 		return "-"
 	}
-	return left(*n.Expires)
+	return formatTimeLeft(*n.Expires)
 }
 
-// nodes returns the nodes that the name's sessions are on, sorted.
-func (n nameJSON) nodes() []string {
+// nodes returns the sorted names of the nodes that host the nickname's sessions.
+func (n nickJSON) nodes() []string {
 	var on []string
 	for _, s := range n.Sessions {
 		if !slices.Contains(on, s.Node) {
@@ -100,134 +100,134 @@ func (n nameJSON) nodes() []string {
 	return on
 }
 
-func copyName(s *fsm.State, n lease.Status) nameJSON {
-	j := nameJSON{
+func nickToJSON(s *fsm.State, n lease.Status) nickJSON {
+	j := nickJSON{
 		Nick: n.Display, Owner: n.Owner, State: record.StateName(n.State), Registered: n.Registered, Token: n.Token.String(),
 		Expires: new(record.ExpiresInMS(s, n)), Sessions: []sessionItem{}, Team: n.Team,
 	}
 	for _, sid := range n.Live {
 		row, _ := s.Lease().Session(sid)
-		j.Sessions = append(j.Sessions, sessionItem{ID: sessionID(s, sid), Node: nodeName(s, sid.Incarnation), Since: stamp(row.Wall)})
+		j.Sessions = append(j.Sessions, sessionItem{ID: sessionID(s, sid), Node: nodeName(s, sid.Incarnation), Since: timestamp(row.Wall)})
 	}
 	return j
 }
 
-func (c *call) nickShow(cmd *cobra.Command, args []string) error {
+func (c *call) runNickShow(cmd *cobra.Command, args []string) error {
 	name, err := parseNick(args[0])
 	if err != nil {
 		return err
 	}
-	var found foundName
-	var j nameJSON
+	var found nickLookup
+	var j nickJSON
 	var grace id.Duration
-	var now stamp
-	err = c.read(cmd.Context(), func(s *fsm.State) {
-		found = lookUp(s, name)
-		grace, now = s.Settings().Span(setting.LeaseGrace), stamp(s.Clock())
-		j = copyName(s, found.Status)
+	var now timestamp
+	err = c.readState(cmd.Context(), func(s *fsm.State) {
+		found = lookupNick(s, name)
+		grace, now = s.Settings().Span(setting.LeaseGrace), timestamp(s.Clock())
+		j = nickToJSON(s, found.Status)
 	})
 	switch {
 	case err != nil:
 		return err
 	case found.State == lease.Free:
-		return found.notInUse()
+		return found.notInUseError()
 	case c.json:
 		return c.showJSON(j)
 	}
-	io.WriteString(c.Stdout, describeName(j, grace, now))
+	io.WriteString(c.Stdout, describeNick(j, grace, now))
 	return nil
 }
 
-func describeName(n nameJSON, grace id.Duration, now stamp) string {
+func describeNick(n nickJSON, grace id.Duration, now timestamp) string {
 	then := "free"
 	switch {
 	case n.State == "held":
-		then = formatSpan(grace) + " of grace"
+		then = formatDuration(grace) + " of grace"
 	case n.State == "grace" && n.Registered:
 		then = "reserved: it is registered"
 	}
-	future := n.left() + " left, then " + then
+	future := n.timeLeft() + " left, then " + then
 	if n.isPermanent() {
 		future = "a name of the team does not expire"
 	}
-	out := label(n.Nick) + fmt.Sprintf("%s, token %s; %s\n", n.State, n.Token, future)
-	out += label("key") + string(n.Owner) + "\n"
+	out := padLabel(n.Nick) + fmt.Sprintf("%s, token %s; %s\n", n.State, n.Token, future)
+	out += padLabel("key") + string(n.Owner) + "\n"
 	for _, s := range n.Sessions {
-		out += label("session") + fmt.Sprintf("%s on %s since %s UTC\n", s.ID, s.Node, s.Since.clock(now))
+		out += padLabel("session") + fmt.Sprintf("%s on %s since %s UTC\n", s.ID, s.Node, s.Since.format(now))
 	}
 	return out
 }
 
-// nickHistory lists the changes of a name's ownership that the cluster remembers, oldest
-// first. A name that is not in use can have a history.
-func (c *call) nickHistory(cmd *cobra.Command, args []string) error {
+// runNickHistory lists the retained ownership changes of a nickname, oldest first. It also works for a nickname that
+// is not in use.
+func (c *call) runNickHistory(cmd *cobra.Command, args []string) error {
 	name, err := parseNick(args[0])
 	if err != nil {
 		return err
 	}
-	var found foundName
+	var found nickLookup
 	var changes []ownerlog.Entry
-	var now stamp
-	err = c.read(cmd.Context(), func(s *fsm.State) {
-		now, found = stamp(s.Clock()), lookUp(s, name)
+	var now timestamp
+	err = c.readState(cmd.Context(), func(s *fsm.State) {
+		now, found = timestamp(s.Clock()), lookupNick(s, name)
 		changes = slices.Clone(s.OwnerLog().Of(name.Key))
 	})
 	switch {
 	case err != nil:
 		return err
 	case len(changes) == 0 && found.similar != "":
-		return found.notInUse()
+		return found.notInUseError()
 	}
 	events := make([]eventJSON, 0, len(changes))
 	for _, e := range changes {
-		events = append(events, pastEvent(e))
+		events = append(events, ownerLogEntryToJSON(e))
 	}
 	return showList(c, events, []column[eventJSON]{
-		{title: "TIME (UTC)", cell: func(e eventJSON) string { return e.Time.clock(now) }},
+		{title: "TIME (UTC)", cell: func(e eventJSON) string { return e.Time.format(now) }},
 		{title: "EVENT", cell: func(e eventJSON) string { return e.Event }},
 		{title: "TOKEN", right: true, cell: func(e eventJSON) string { return string(e.Token) }},
-		{title: "KEY", cell: func(e eventJSON) string { return short(e.Owner) }},
+		{title: "KEY", cell: func(e eventJSON) string { return shortKey(e.Owner) }},
 		{title: "NODE", cell: func(e eventJSON) string { return e.Node.orDash() }},
 		{title: "WHY", cell: func(e eventJSON) string { return e.Why.orDash() }},
 	})
 }
 
-// pastEvent returns an entry of the ownership log as watch shows it.
-func pastEvent(e ownerlog.Entry) eventJSON {
+// ownerLogEntryToJSON converts an entry of the ownership log to the event format of `watch`.
+func ownerLogEntryToJSON(e ownerlog.Entry) eventJSON {
 	j := eventJSON{
-		Time: stamp(e.Wall), Index: e.ID.Index, Event: watchedAs(e.Kind).name, Nick: text(e.Nick), Token: text(e.Token.String()),
-		Owner: text(e.Identity), Node: text(e.Node), By: text(e.By), Why: text(record.Cause(e.Why)),
+		Time: timestamp(e.Wall), Index: e.ID.Index, Event: lookupEventKind(e.Kind).name, Nick: nullString(e.Nick), Token: nullString(e.Token.String()),
+		Owner: nullString(e.Identity), Node: nullString(e.Node), By: nullString(e.By), Why: nullString(record.Cause(e.Why)),
 	}
 	if e.Session.Number != 0 && e.Node != "" {
-		j.Session = text(e.Node + "-" + e.Session.Short())
+		j.Session = nullString(e.Node + "-" + e.Session.Short())
 	}
 	return j
 }
 
-// foundName is what the state has about a name that an operator typed.
-type foundName struct {
-	typed nick.Name
+// nickLookup is the result of looking up a nickname given by an operator.
+type nickLookup struct {
+	requested nick.Name
 	lease.Status
-	last     id.Identity // the owner, or the last owner if the name is not in use; empty if none is known
-	lastNick string      // the name as that owner wrote it
-	similar  string      // a name in use that looks like typed, if typed itself is not in use
+	lastOwner id.Identity // the current owner, or else the most recent owner; empty if unknown
+	lastNick  string      // the nickname as lastOwner spelled it
+	similar   string      // a lookalike nickname that is in use, if the requested one is not
 }
 
-// lookUp finds a name that an operator typed. Commands never act on a name that only looks
-// like it, because that belongs to another person.
-func lookUp(s *fsm.State, typed nick.Name) foundName {
-	owned, last := chat.Owners(s, lease.Nick(typed))
-	if owned.Key == typed.Key {
-		return foundName{typed: typed, Status: owned, last: owned.Owner, lastNick: owned.Display}
+// lookupNick looks up a nickname given by an operator. A lookalike nickname is reported but never matched, because it
+// belongs to another user.
+func lookupNick(s *fsm.State, requested nick.Name) nickLookup {
+	owned, last := chat.Owners(s, lease.Nick(requested))
+	if owned.Key == requested.Key {
+		return nickLookup{requested: requested, Status: owned, lastOwner: owned.Owner, lastNick: owned.Display}
 	}
-	return foundName{typed: typed, similar: owned.Display, last: last.Identity, lastNick: last.Nick}
+	return nickLookup{requested: requested, similar: owned.Display, lastOwner: last.Identity, lastNick: last.Nick}
 }
 
-// notInUse returns the error of a command about a name that has no owner.
-func (n foundName) notInUse() error {
-	do := listNames
+// notInUseError returns the error for a nickname that has no owner.
+func (n nickLookup) notInUseError() error {
+	hint := nickListHint
 	if n.similar != "" {
-		do = n.similar + chat.Unlike(n.typed.Display, n.similar) + " looks similar, but is another name.\n" + do
+		hint = n.similar + chat.Unlike(n.requested.Display, n.similar) + " looks similar, but is another name.\n" + hint
 	}
-	return cli.Failf(do, "no user has the name %s.", n.typed.Display)
+	return cli.Failf(hint, "no user has the name %s.", n.requested.Display)
 }

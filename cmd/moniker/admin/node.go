@@ -22,21 +22,21 @@ import (
 
 // memberJSON is a node of the cluster.
 type memberJSON struct {
-	Name    string  `json:"name"`
-	ID      id.Node `json:"id"`
-	Role    string  `json:"role"`
-	Version uint64  `json:"version"` // the newest feature level that it knows
-	SSH     text    `json:"ssh"`
-	Peer    string  `json:"peer"`
-	Since   stamp   `json:"since"`
-	Release text    `json:"release"`    // null if it is not known
-	Behind  bool    `json:"holds_back"` // another node knows a newer feature level
+	Name    string     `json:"name"`
+	ID      id.Node    `json:"id"`
+	Role    string     `json:"role"`
+	Version uint64     `json:"version"` // highest feature level that the node supports
+	SSH     nullString `json:"ssh"`
+	Peer    string     `json:"peer"`
+	Since   timestamp  `json:"since"`
+	Release nullString `json:"release"`    // null if it is not known
+	Behind  bool       `json:"holds_back"` // another node supports a higher feature level
 }
 
 func (c *call) nodeCommand() *cobra.Command {
 	var acceptLoss bool
-	remove := c.asking(cli.Command("remove NAME", "remove a node for good", func(cmd *cobra.Command, args []string) error {
-		return c.nodeRemove(cmd.Context(), args[0], acceptLoss)
+	remove := c.withYesFlag(cli.Command("remove NAME", "remove a node for good", func(cmd *cobra.Command, args []string) error {
+		return c.runNodeRemove(cmd.Context(), args[0], acceptLoss)
 	}))
 	remove.Flags().BoolVar(&acceptLoss, "accept-loss", false, "remove it even if it may have messages that no other node has")
 	remove.Long = "Remove a node from the cluster. This cannot be undone, so the command asks at a terminal.\n" +
@@ -48,22 +48,22 @@ func (c *call) nodeCommand() *cobra.Command {
 		"After exit status 4 the node's vote still counts: keep it running, and repeat the command.\n\n" +
 		"To take only its vote, use `node demote`. For maintenance, just stop the node."
 	return cli.Group("node", "the nodes of the cluster",
-		queryCommand("list", "list all nodes", c.nodeList),
-		cli.Command("promote NAME", "make a node a voter", c.nodePromote),
-		cli.Command("demote NAME", "make a node a non-voter", c.nodeDemote),
-		cli.Command("lead NAME", "make a node the leader", c.nodeLead),
+		queryCommand("list", "list all nodes", c.runNodeList),
+		cli.Command("promote NAME", "make a node a voter", c.runNodePromote),
+		cli.Command("demote NAME", "make a node a non-voter", c.runNodeDemote),
+		cli.Command("lead NAME", "make a node the leader", c.runNodeLead),
 		remove)
 }
 
-func (c *call) nodeList(cmd *cobra.Command, _ []string) error {
+func (c *call) runNodeList(cmd *cobra.Command, _ []string) error {
 	nodes := []memberJSON{}
-	err := c.read(cmd.Context(), func(s *fsm.State) {
+	err := c.readState(cmd.Context(), func(s *fsm.State) {
 		for _, m := range s.Members().Members() {
 			if m.Role == member.Removed {
 				continue
 			}
 			nodes = append(nodes, memberJSON{
-				Name: m.Name, ID: m.ID, Role: roleName(m.Role), Version: m.Version, SSH: text(m.SSH), Peer: m.Peer, Since: stamp(m.Wall),
+				Name: m.Name, ID: m.ID, Role: roleName(m.Role), Version: m.Version, SSH: nullString(m.SSH), Peer: m.Peer, Since: timestamp(m.Wall),
 			})
 		}
 	})
@@ -76,7 +76,7 @@ func (c *call) nodeList(cmd *cobra.Command, _ []string) error {
 	for i := range nodes {
 		for _, n := range s.Nodes {
 			if n.ID == nodes[i].ID {
-				nodes[i].Release, nodes[i].Behind = text(n.Release), n.Knows < newest
+				nodes[i].Release, nodes[i].Behind = nullString(n.Release), n.Knows < newest
 			}
 		}
 	}
@@ -89,30 +89,30 @@ func (c *call) nodeList(cmd *cobra.Command, _ []string) error {
 		{title: "SSH", cell: func(n memberJSON) string { return n.SSH.orDash() }},
 		{title: "PEER", cell: func(n memberJSON) string { return n.Peer }},
 		{title: "LEVEL", right: true, cell: func(n memberJSON) string { return strconv.FormatUint(n.Version, 10) }},
-		{title: "KEY", cell: func(n memberJSON) string { return short(n.ID) }},
+		{title: "KEY", cell: func(n memberJSON) string { return shortKey(n.ID) }},
 		{title: "RELEASE", cell: func(n memberJSON) string { return n.Release.orDash() }},
 	})
-	io.WriteString(c.Stdout, t.Text(c.Width, c.Color)+levelLine(s))
+	io.WriteString(c.Stdout, t.Text(c.Width, c.Color)+featureLevelLine(s))
 	return nil
 }
 
-func (c *call) nodePromote(cmd *cobra.Command, args []string) error {
-	node, err := c.findNode(cmd.Context(), args[0])
+func (c *call) runNodePromote(cmd *cobra.Command, args []string) error {
+	node, err := c.beginNodeChange(cmd.Context(), args[0])
 	if err != nil {
 		return err
 	}
 	return c.propose(cmd.Context(), fsm.SetRole{Node: node, Role: member.Voter}, args[0])
 }
 
-// nodeRemove returns when raft does not count the node's vote any more, because the
-// operator may switch the node off then. If the node was removed before and its vote still
-// counts, the command waits again.
-func (c *call) nodeRemove(ctx context.Context, name string, acceptLoss bool) error {
+// runNodeRemove removes a node from the cluster. It waits until Raft no longer counts the node's vote, because the
+// operator may switch the node off as soon as the command returns. If the node is already removed but its vote still
+// counts, the command only waits.
+func (c *call) runNodeRemove(ctx context.Context, name string, acceptLoss bool) error {
 	s := c.cluster.Status(ctx)
-	if err := c.refuseLeader(s, name); err != nil {
+	if err := c.checkNotLeader(s, name); err != nil {
 		return err
 	}
-	node, err := c.findNode(ctx, name)
+	node, err := c.beginNodeChange(ctx, name)
 	if err != nil {
 		for _, n := range s.Nodes {
 			if n.Leaving && (n.Name == name || string(n.ID) == name) {
@@ -121,22 +121,22 @@ func (c *call) nodeRemove(ctx context.Context, name string, acceptLoss bool) err
 		}
 		return err
 	}
-	if err := c.mayRemove(s, node, name, acceptLoss); err != nil {
+	if err := c.checkCanRemoveNode(s, node, name, acceptLoss); err != nil {
 		return err
 	}
-	if c.keepsOnlyArchive(s, node) && !acceptLoss { // damage that it has not noticed would be a loss
+	if c.wouldHoldLastArchive(s, node) && !acceptLoss { // undetected damage in the last archive would lose messages
 		if _, err := c.config.Repairer.Check(ctx); err != nil {
-			return cli.Failf(seeArchives, "%s is not removed, because the archive of %s could not be checked: %s.", name, s.Self, err)
+			return cli.Failf(archiveStatusHint, "%s is not removed, because the archive of %s could not be checked: %s.", name, s.Self, err)
 		}
-		if err := c.mayRemove(c.cluster.Status(ctx), node, name, acceptLoss); err != nil {
+		if err := c.checkCanRemoveNode(c.cluster.Status(ctx), node, name, acceptLoss); err != nil {
 			return err
 		}
 	}
-	err = c.confirm(ctx, removalWarning(s, node, name), "Remove "+name+" for good?", func() error {
-		if now, err := c.findNode(ctx, name); err == nil && now != node {
+	err = c.confirm(ctx, nodeRemovalWarning(s, node, name), "Remove "+name+" for good?", func() error {
+		if now, err := c.beginNodeChange(ctx, name); err == nil && now != node {
 			return cli.Failf("Nothing was changed. To remove the new node, repeat the command.", "%s was replaced in the meantime.", name)
 		}
-		return c.mayRemove(c.cluster.Status(ctx), node, name, acceptLoss)
+		return c.checkCanRemoveNode(c.cluster.Status(ctx), node, name, acceptLoss)
 	})
 	if err != nil {
 		return err
@@ -147,21 +147,22 @@ func (c *call) nodeRemove(ctx context.Context, name string, acceptLoss bool) err
 	if err := c.awaitRemoval(ctx, node, name); err != nil {
 		return err
 	}
-	if only := s.OnlyOn(node); len(only) > 0 { // mayRemove has seen --accept-loss
-		c.acceptLossOf(ctx, only)
+	if only := s.OnlyOn(node); len(only) > 0 { // checkCanRemoveNode allows this only with --accept-loss
+		c.acceptLossAfterRemoval(ctx, only)
 	}
 	return nil
 }
 
-// keepsOnlyArchive reports whether this node has the only archive that answers after the removal of one that still does.
-func (c *call) keepsOnlyArchive(s cluster.Status, removed id.Node) bool {
+// wouldHoldLastArchive reports whether the only reachable archives are on this node and on the node to be removed.
+func (c *call) wouldHoldLastArchive(s cluster.Status, removed id.Node) bool {
 	others := slices.DeleteFunc(slices.Clone(s.Nodes), func(n cluster.NodeStatus) bool { return n.Archive == nil || n.Name == s.Self })
-	return c.config.Repairer != nil && archiveOfSelf(s).Kept && len(others) == 1 && others[0].ID == removed
+	return c.config.Repairer != nil && localArchiveFromStatus(s).Kept && len(others) == 1 && others[0].ID == removed
 }
 
-// mayRemove returns an error if the cluster needs the node.
-func (c *call) mayRemove(s cluster.Status, node id.Node, name string, acceptLoss bool) error {
-	err := cmp.Or(c.refuseLeader(s, string(node)), majorityStays(s, node, "removing "+name), authorityStays(s, node))
+// checkCanRemoveNode returns an error if the node is the leader, is needed for a quorum, or is the only one with the
+// CA key. Unless runArchiveAcceptLoss is set, it also fails if the node may have the only copy of some messages.
+func (c *call) checkCanRemoveNode(s cluster.Status, node id.Node, name string, acceptLoss bool) error {
+	err := cmp.Or(c.checkNotLeader(s, string(node)), checkQuorumRemains(s, node, "removing "+name), checkCAKeyRemains(s, node))
 	if err != nil || acceptLoss || len(s.OnlyOn(node)) == 0 {
 		return err
 	}
@@ -170,8 +171,8 @@ func (c *call) mayRemove(s cluster.Status, node id.Node, name string, acceptLoss
 		"To give the rest up: moniker admin node remove --accept-loss "+name, "%s may have messages that no other running node has.", name)
 }
 
-// removalWarning says what the removal of a node costs.
-func removalWarning(s cluster.Status, node id.Node, name string) *cli.Error {
+// nodeRemovalWarning describes the consequences of removing a node.
+func nodeRemovalWarning(s cluster.Status, node id.Node, name string) *cli.Error {
 	state := name + " is unreachable."
 	for _, n := range s.Nodes {
 		if n.ID == node && n.Reachable {
@@ -179,7 +180,7 @@ func removalWarning(s cluster.Status, node id.Node, name string) *cli.Error {
 		}
 	}
 	if len(s.OnlyOn(node)) > 0 {
-		state += " Messages that only it has are lost, and erased text may return. " + deletesDamagedFiles
+		state += " Messages that only it has are lost, and erased text may return. " + damagedFilesWarning
 	}
 	s.Nodes = slices.DeleteFunc(slices.Clone(s.Nodes), func(n cluster.NodeStatus) bool { return n.ID == node })
 	up, all := s.Voters()
@@ -190,7 +191,8 @@ func removalWarning(s cluster.Status, node id.Node, name string) *cli.Error {
 	return cli.Failf(back, "%s Without it, %d of %d voters are up.", state, up, all)
 }
 
-// awaitRemoval is awaitNoVote for a node that was removed, and reports the result.
+// awaitRemoval waits until Raft no longer counts the vote of a removed node, and then prints that the node can be
+// switched off.
 func (c *call) awaitRemoval(ctx context.Context, node id.Node, name string) error {
 	err := c.awaitNoVote(ctx, node, name)
 	if err == nil {
@@ -199,13 +201,13 @@ func (c *call) awaitRemoval(ctx context.Context, node id.Node, name string) erro
 	return err
 }
 
-func (c *call) nodeDemote(cmd *cobra.Command, args []string) error {
+func (c *call) runNodeDemote(cmd *cobra.Command, args []string) error {
 	ctx, name := cmd.Context(), args[0]
-	node, err := c.findNode(ctx, name)
+	node, err := c.beginNodeChange(ctx, name)
 	if err != nil {
 		return err
 	}
-	if err := majorityStays(c.cluster.Status(ctx), node, "demoting "+name); err != nil {
+	if err := checkQuorumRemains(c.cluster.Status(ctx), node, "demoting "+name); err != nil {
 		return err
 	}
 	if err := c.propose(ctx, fsm.SetRole{Node: node, Role: member.NonVoter}, name); err != nil {
@@ -214,22 +216,22 @@ func (c *call) nodeDemote(cmd *cobra.Command, args []string) error {
 	return c.awaitNoVote(ctx, node, name)
 }
 
-// awaitNoVote waits until raft does not count the node's vote any more.
+// awaitNoVote waits until Raft no longer counts the node's vote.
 func (c *call) awaitNoVote(ctx context.Context, node id.Node, name string) error {
-	within, cancel := context.WithTimeout(ctx, patience)
+	timeoutCtx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	if c.cluster.AwaitNoVote(within, node) == nil {
+	if c.cluster.AwaitNoVote(timeoutCtx, node) == nil {
 		return nil
 	}
 	return &cli.Error{
-		Exit: cli.Unknown, What: fmt.Sprintf("the cluster still counts the vote of %s after %s.", name, render.Ago(patience)),
+		Exit: cli.Unknown, What: fmt.Sprintf("the cluster still counts the vote of %s after %s.", name, render.Ago(callTimeout)),
 		Do: "Keep " + name + " running until its vote does not count any more: moniker admin status",
 	}
 }
 
-// majorityStays returns an error if too few of the other voters are up for a majority
-// without the node. action is the beginning of its text: "removing n3".
-func majorityStays(s cluster.Status, node id.Node, action string) error {
+// checkQuorumRemains returns an error if too few of the other voters are up to form a quorum without the node. The
+// error message begins with action, such as "removing n3".
+func checkQuorumRemains(s cluster.Status, node id.Node, action string) error {
 	var others cluster.Status
 	var dead []string
 	votes := false
@@ -248,16 +250,16 @@ func majorityStays(s cluster.Status, node id.Node, action string) error {
 	if !votes || all == 0 || up >= need {
 		return nil
 	}
-	do := "Remove the dead nodes first: " + strings.Join(dead, ", ")
+	hint := "Remove the dead nodes first: " + strings.Join(dead, ", ")
 	if len(dead) == 0 {
-		do = "Wait until the nodes that are leaving have left: moniker admin status"
+		hint = "Wait until the nodes that are leaving have left: moniker admin status"
 	}
-	return cli.Failf(do, "%s leaves %d of %d voters up, and a majority is %d.", action, up, all, need)
+	return cli.Failf(hint, "%s leaves %d of %d voters up, and a majority is %d.", action, up, all, need)
 }
 
-// authorityStays returns an error if the node is the only one with the key of the CA, without
-// which no node can join. Release 0.1.0 does not say whether a voter has it.
-func authorityStays(s cluster.Status, node id.Node) error {
+// checkCAKeyRemains returns an error if the node is the only one with the CA key, which is needed to admit new nodes.
+// A reachable voter of release 0.1.0 is assumed to have the key, because that release does not report it.
+func checkCAKeyRemains(s cluster.Status, node id.Node) error {
 	only := ""
 	for _, n := range s.Nodes {
 		if n.ID == node && n.Admits {
@@ -273,10 +275,10 @@ func authorityStays(s cluster.Status, node id.Node) error {
 		"%s is the only node that is up and has the key with which new nodes are admitted.", only)
 }
 
-// refuseLeader returns an error if the named node is the leader. The other nodes would
-// reject its connections before it has informed raft of its removal, and of two voters the
-// other one could never commit again. A leader that is demoted hands over first.
-func (c *call) refuseLeader(s cluster.Status, name string) error {
+// checkNotLeader returns an error if the named node is the leader. The leader cannot be removed, because the other
+// nodes would reject its connections before it has changed the Raft configuration. In a cluster of two voters, the
+// remaining voter could then never commit again. Demoting the leader is safe, because it transfers leadership first.
+func (c *call) checkNotLeader(s cluster.Status, name string) error {
 	for _, n := range s.Nodes {
 		if !n.Leader || (n.Name != name && string(n.ID) != name) {
 			continue
@@ -285,7 +287,7 @@ func (c *call) refuseLeader(s cluster.Status, name string) error {
 		case len(s.Nodes) == 1:
 			return cli.Failf("To replace it, add another node first: moniker admin token create", "%s is the only node of the cluster.", n.Name)
 		case all == 1:
-			return lastVoter(n.Name)
+			return lastVoterError(n.Name)
 		default:
 			return cli.Failf("Make another node the leader first: moniker admin node lead NAME", "%s is the leader and cannot be removed.", n.Name)
 		}
@@ -293,14 +295,14 @@ func (c *call) refuseLeader(s cluster.Status, name string) error {
 	return nil
 }
 
-func lastVoter(name string) error {
+func lastVoterError(name string) error {
 	return cli.Failf("Make another node a voter first: moniker admin node promote NAME", "%s is the last voter, and the cluster needs one.", name)
 }
 
-// findNode returns the node with a name or id, from the newest state.
-func (c *call) findNode(ctx context.Context, name string) (id.Node, error) {
+// beginNodeChange calls beginChange and returns the ID of the member with the given name or ID.
+func (c *call) beginNodeChange(ctx context.Context, name string) (id.Node, error) {
 	var found id.Node
-	err := c.change(ctx, func(s *fsm.State) {
+	err := c.beginChange(ctx, func(s *fsm.State) {
 		if m, ok := s.Members().Named(name); ok {
 			found = m.ID
 		} else if m, ok := s.Members().Member(id.Node(name)); ok && m.Role != member.Removed {
@@ -308,20 +310,20 @@ func (c *call) findNode(ctx context.Context, name string) (id.Node, error) {
 		}
 	})
 	if err == nil && found == "" {
-		err = noSuchNode(name)
+		err = noSuchNodeError(name)
 	}
 	return found, err
 }
 
-func (c *call) nodeLead(cmd *cobra.Command, args []string) error {
+func (c *call) runNodeLead(cmd *cobra.Command, args []string) error {
 	ctx, name := cmd.Context(), args[0]
-	node, err := c.findNode(ctx, name)
+	node, err := c.beginNodeChange(ctx, name)
 	if err != nil {
 		return err
 	}
-	within, cancel := context.WithTimeout(ctx, patience)
+	timeoutCtx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	err = c.cluster.Lead(within, node)
+	err = c.cluster.Lead(timeoutCtx, node)
 	switch {
 	case err == nil:
 		return nil
@@ -330,10 +332,10 @@ func (c *call) nodeLead(cmd *cobra.Command, args []string) error {
 	case errors.Is(err, cluster.ErrNotTaken):
 		return cli.Failf("To see the leader: moniker admin status", "%s is down, cannot dial a majority, or did not take over in time.", name)
 	case errors.Is(err, cluster.ErrNoLeader):
-		return c.noLeader(ctx, seeNodes)
+		return c.noLeaderError(ctx, statusHint)
 	}
 	return &cli.Error{
-		Exit: cli.Unknown, What: fmt.Sprintf("no answer within %s: %s may or may not be the leader now.", render.Ago(patience), name),
+		Exit: cli.Unknown, What: fmt.Sprintf("no answer within %s: %s may or may not be the leader now.", render.Ago(callTimeout), name),
 		Do: "To see the leader: moniker admin status",
 	}
 }

@@ -13,26 +13,26 @@ import (
 	"moniker/sshfront/safe"
 )
 
-// Operand is the kind of a command's last argument, if standard input can stand for it.
+// Operand is the kind of a command's last argument, for commands that can read that argument from standard input.
 type Operand string
 
 // The kinds of operands.
 const (
-	Keys   Operand = "keys"   // keys or files of keys; standard input if it is missing
-	Person Operand = "person" // a name, a key, or the path of a file with one key
-	Team   Operand = "team"   // a file of names and keys; standard input if it is missing
-	Text   Operand = "text"   // free text; standard input if it is missing
+	Keys   Operand = "keys"   // keys or key files; defaults to standard input
+	Person Operand = "person" // a nickname, a key, or the path of a file with one key
+	Team   Operand = "team"   // a file of nicknames and keys; defaults to standard input
+	Text   Operand = "text"   // free-form text; defaults to standard input
 )
 
-const operand = "operand" // the annotation of a command with an Operand
+const annotationOperand = "operand" // annotation key whose value is the command's Operand
 
-// takes sets the kind of a command's last argument. That may arrive as several, because a shell or
-// ssh splits a key that is not in quotes.
-func takes(kind Operand, cmd *cobra.Command) *cobra.Command {
+// withOperand declares the kind of a command's last argument. The operand may arrive as several words, because a
+// shell or ssh splits an unquoted key.
+func withOperand(kind Operand, cmd *cobra.Command) *cobra.Command {
 	if cmd.Annotations == nil {
 		cmd.Annotations = map[string]string{}
 	}
-	cmd.Annotations[operand] = string(kind)
+	cmd.Annotations[annotationOperand] = string(kind)
 	exact, before := cmd.Args, len(strings.Fields(cmd.Use))-2
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		switch {
@@ -46,11 +46,11 @@ func takes(kind Operand, cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// checkTogether refuses an operand whose words continue after an option. That option was probably
-// part of a text, or its value has lost its quotes.
-func (c *call) checkTogether(operand []string) error {
-	before := shieldDashes(c.Args)
-	for i := len(operand) - 1; i > 0; i-- { // from the end, because a text may have the command's words
+// checkOperandContiguous returns an error if a flag appears between the words of an operand. Such a flag was probably
+// meant as part of the text, or its value lost its quotes.
+func (c *call) checkOperandContiguous(operand []string) error {
+	before := escapeKeyDashes(c.Args)
+	for i := len(operand) - 1; i > 0; i-- { // search backwards, because the text may repeat the command's own words
 		at := len(before) - 1
 		for at > 0 && strings.TrimSuffix(before[at], "\r") != operand[i] {
 			at--
@@ -66,9 +66,9 @@ func (c *call) checkTogether(operand []string) error {
 	return nil
 }
 
-// shieldDashes keeps the dashes with which PuTTY's and PEM's keys begin from being read as options.
-// It puts a byte-order mark before them, which every reader of text removes.
-func shieldDashes(args []string) []string {
+// escapeKeyDashes prevents the leading dashes of PuTTY and PEM keys from being parsed as flags. It prefixes them with
+// a byte-order mark, which all the text parsers strip.
+func escapeKeyDashes(args []string) []string {
 	args = slices.Clone(args)
 	if slices.ContainsFunc(args, func(a string) bool { return strings.Contains(a, "BEGIN") }) {
 		for i, a := range args {
@@ -80,12 +80,12 @@ func shieldDashes(args []string) []string {
 	return args
 }
 
-// SplitOperand splits a call into the words of its operand and the rest, to which another operand
-// can be appended. kind is empty if the command has no such operand, or if the call is wrong.
+// SplitOperand splits a command line into the words of its operand and the remaining arguments. The caller can append
+// a replacement operand to rest. kind is empty if the command takes no operand or the command line is invalid.
 func SplitOperand(args []string) (kind Operand, rest, words []string) {
-	root, args := (&call{}).tree(), shieldDashes(args)
+	root, args := (&call{}).rootCommand(), escapeKeyDashes(args)
 	cmd, after, err := root.Find(args)
-	if err != nil || cmd.Annotations[operand] == "" || cli.CheckOptions(root, args) != nil {
+	if err != nil || cmd.Annotations[annotationOperand] == "" || cli.CheckOptions(root, args) != nil {
 		return "", nil, nil
 	}
 	for up := cmd; up.HasParent(); up = up.Parent() {
@@ -101,12 +101,12 @@ func SplitOperand(args []string) (kind Operand, rest, words []string) {
 	if err != nil || flags.NArg() < before {
 		return "", nil, nil
 	}
-	return Operand(cmd.Annotations[operand]), slices.Concat(rest, []string{"--"}, flags.Args()[:before]), flags.Args()[before:]
+	return Operand(cmd.Annotations[annotationOperand]), slices.Concat(rest, []string{"--"}, flags.Args()[:before]), flags.Args()[before:]
 }
 
-// FileIn returns the file that a word names as an operand of this kind. sure is false if it may
-// also be something else, such as a name.
-func FileIn(kind Operand, word string) (path string, sure bool) {
+// FileIn returns the file path that word refers to when used as an operand of the given kind. certain is false if
+// word could also be something else, such as a nickname.
+func FileIn(kind Operand, word string) (path string, certain bool) {
 	if kind == Text || word == "" || word == "-" || pubkey.Resembles(word) {
 		return "", false
 	}
@@ -114,56 +114,59 @@ func FileIn(kind Operand, word string) (path string, sure bool) {
 	if kind == Team {
 		return path, true
 	}
-	inFolder, pub := strings.ContainsAny(path, "/"+string(filepath.Separator)), strings.HasSuffix(path, ".pub") && !strings.Contains(path, "@")
+	hasDir, pub := strings.ContainsAny(path, "/"+string(filepath.Separator)), strings.HasSuffix(path, ".pub") && !strings.Contains(path, "@")
 	if kind == Keys {
-		return path, marked || inFolder || pub || strings.HasPrefix(path, "authorized_keys") || strings.HasSuffix(path, ".keys")
+		return path, marked || hasDir || pub || strings.HasPrefix(path, "authorized_keys") || strings.HasSuffix(path, ".keys")
 	}
-	// A name may end in .pub, and a network has a slash.
-	if (pub && (marked || inFolder)) || (inFolder && path[0] == '.') || filepath.IsAbs(path) {
+	// Neither .pub nor a slash alone proves a file, because a nickname may end in .pub and a network contains a
+	// slash.
+	if (pub && (marked || hasDir)) || (hasDir && path[0] == '.') || filepath.IsAbs(path) {
 		return path, true
 	}
 	return "", false
 }
 
-// piped reports whether the words of an operand stand for standard input. Through the socket only
-// "-" does, because the client of 0.2.0 would wait at a terminal without a word. A newer client
-// adds it.
-func (c *call) piped(words []string) bool {
+// isStdinOperand reports whether the operand is to be read from standard input. That is the case for "-", and over
+// SSH also for a missing operand. The local socket requires "-", because the client of release 0.2.0 would otherwise
+// wait silently at a terminal. Newer clients add the "-" themselves.
+func (c *call) isStdinOperand(words []string) bool {
 	return (len(words) == 0 && !c.local) || (len(words) == 1 && words[0] == "-")
 }
 
-// checkWholeList returns an error unless the operand of a command that replaces a whole list is standard input.
-func (c *call) checkWholeList(cmd *cobra.Command, words []string) error {
+// requireStdinOperand returns an error unless the operand comes from standard input. It is used by commands that
+// replace an entire list.
+func (c *call) requireStdinOperand(cmd *cobra.Command, words []string) error {
 	switch {
-	case c.piped(words):
+	case c.isStdinOperand(words):
 		return nil
 	case len(words) == 0:
-		return missing(cmd)
-	case pubkey.Resembles(strings.Join(words, " ")): // a key that was meant to be added would empty the list
+		return missingOperandError(cmd)
+	case pubkey.Resembles(strings.Join(words, " ")): // a key that the operator meant to add would replace the entire list
 		return cli.UsageErrorf(cmd, "this command takes a file with the whole list, and no key.")
 	}
-	return isFile(cmd, words[0])
+	return fileArgumentError(cmd, words[0])
 }
 
-// missing returns the error for an operand that is not there.
-func missing(cmd *cobra.Command) *cli.Error {
+// missingOperandError returns the usage error for a missing operand.
+func missingOperandError(cmd *cobra.Command) *cli.Error {
 	use := strings.Fields(cmd.Use)
 	return &cli.Error{
 		Exit: cli.Usage, What: use[len(use)-1] + " is missing.",
-		Do: "Usage: " + cmd.UseLine() + "\nTo read standard input: " + withStdin(cmd),
+		Do: "Usage: " + cmd.UseLine() + "\nTo read standard input: " + stdinUsage(cmd),
 	}
 }
 
-// withStdin returns the command line by which a command reads a file.
-func withStdin(cmd *cobra.Command) string {
+// stdinUsage returns an example command line that passes a file to cmd on standard input.
+func stdinUsage(cmd *cobra.Command) string {
 	use := strings.Fields(cmd.Use)
 	return strings.Join(slices.Concat([]string{cmd.CommandPath()}, use[1:len(use)-1], []string{"- < FILE"}), " ")
 }
 
-// isFile returns the error for a file among the arguments.
-func isFile(cmd *cobra.Command, path string) error {
+// fileArgumentError returns the usage error for an argument that looks like a file path. Nodes do not open files for
+// callers.
+func fileArgumentError(cmd *cobra.Command, path string) error {
 	return &cli.Error{
 		Exit: cli.Usage, What: safe.Line(path) + " looks like a file, and a node opens no files.",
-		Do: "Give it on standard input: " + strings.TrimSuffix(withStdin(cmd), "FILE") + cli.QuoteArg(safe.Line(path)),
+		Do: "Give it on standard input: " + strings.TrimSuffix(stdinUsage(cmd), "FILE") + cli.QuoteArg(safe.Line(path)),
 	}
 }

@@ -15,18 +15,18 @@ import (
 // operatorJSON is an operator.
 type operatorJSON struct {
 	Identity id.Identity `json:"identity"`
-	Note     text        `json:"note"`
-	By       text        `json:"by"`
-	Since    stamp       `json:"since"`
+	Note     nullString  `json:"note"`
+	By       nullString  `json:"by"`
+	Since    timestamp   `json:"since"`
 
-	keys []keyring.Key // with which the operator logs in; the identity may be a removed one
+	keys []keyring.Key // current login keys; the key that Identity is derived from may have been removed
 }
 
 func (c *call) operatorCommand() *cobra.Command {
 	list := keyList{
-		entry: "operator %s", limit: setting.LimitOperators,
-		len:    func(s *fsm.State) int { return s.Members().OperatorsLen() },
-		ofKeys: func(*fsm.State) bool { return false },
+		entryFormat: "operator %s", limit: setting.LimitOperators,
+		len:      func(s *fsm.State) int { return s.Members().OperatorsLen() },
+		isPerKey: func(*fsm.State) bool { return false },
 		note: func(s *fsm.State, who id.Identity) (string, bool) {
 			o, listed := s.Members().Operator(who)
 			return o.Note, listed
@@ -38,31 +38,32 @@ func (c *call) operatorCommand() *cobra.Command {
 		warnings: operatorWarnings,
 	}
 	return cli.Group("operator", "keys that may use admin over SSH",
-		queryCommand("list", "list the keys of all operators", c.operatorList),
-		c.addCommand(list, "make a key an operator's", func() {}),
-		c.removeCommand(list, "remove an operator, with all their keys"))
+		queryCommand("list", "list the keys of all operators", c.runOperatorList),
+		c.addKeysCommand(list, "make a key an operator's", func() {}),
+		c.removeKeysCommand(list, "remove an operator, with all their keys"))
 }
 
-// operatorWarnings names the other keys of new operators that the allowlist has kept out so far, such as a lost one.
+// operatorWarnings returns a warning for each additional key of a new operator that the allowlist was blocking, such
+// as a lost key. Those keys can log in once their user is an operator.
 func operatorWarnings(s *fsm.State, named map[id.Fingerprint]bool, changes []changeJSON) (warnings []string) {
 	for _, ch := range changes {
 		for _, k := range s.Keys().Of(ch.Identity) {
 			if !ch.shared && !named[k.Print] && s.UnlistedKey(k.Print) {
 				warnings = append(warnings, fmt.Sprintf("%s was kept out by the allowlist, and now logs in as the operator %s. "+
-					"To lock it out: moniker admin key remove NAME KEY", k.Print, nameOf(s, ch.Identity)))
+					"To lock it out: moniker admin key remove NAME KEY", k.Print, userLabel(s, ch.Identity)))
 			}
 		}
 	}
 	return warnings
 }
 
-func (c *call) operatorList(cmd *cobra.Command, _ []string) error {
+func (c *call) runOperatorList(cmd *cobra.Command, _ []string) error {
 	operators := []operatorJSON{}
-	var now stamp
-	err := c.read(cmd.Context(), func(s *fsm.State) {
-		now = stamp(s.Clock())
+	var now timestamp
+	err := c.readState(cmd.Context(), func(s *fsm.State) {
+		now = timestamp(s.Clock())
 		for _, o := range s.Members().Operators() {
-			operators = append(operators, operatorJSON{Identity: o.ID, Note: text(o.Note), By: text(o.By), Since: stamp(o.Wall), keys: s.Keys().Of(o.ID)})
+			operators = append(operators, operatorJSON{Identity: o.ID, Note: nullString(o.Note), By: nullString(o.By), Since: timestamp(o.Wall), keys: s.Keys().Of(o.ID)})
 		}
 	})
 	if err != nil {
@@ -81,7 +82,7 @@ func (c *call) operatorList(cmd *cobra.Command, _ []string) error {
 	return showTable(c, operators, rows, []column[row]{
 		{title: "KEY", cell: func(r row) string { return string(r.key.Print) }},
 		{title: "NOTE", cell: func(r row) string { return r.Note.orDash() }},
-		{title: "SINCE (UTC)", cell: func(r row) string { return r.Since.clock(now) }},
-		{title: "BY", cell: func(r row) string { return by(r.By) }},
+		{title: "SINCE (UTC)", cell: func(r row) string { return r.Since.format(now) }},
+		{title: "BY", cell: func(r row) string { return formatActor(r.By) }},
 	})
 }

@@ -16,19 +16,20 @@ import (
 	"moniker/sshfront/render"
 )
 
-// minRetentionBytes keeps a size whose unit was forgotten from erasing everything.
+// minRetentionBytes is the smallest limit that retention.bytes accepts, so that a size typed without its unit cannot
+// erase all messages.
 const minRetentionBytes = 1_000_000
 
 func (c *call) roomKeepCommand() *cobra.Command {
-	cmd := cli.Command("keep ROOM AGE", "set how long a room keeps its messages", c.roomKeep)
+	cmd := cli.Command("keep ROOM AGE", "set how long a room keeps its messages", c.runRoomKeep)
 	cmd.Long = "Set how long a room keeps its messages, as /keep does. AGE is a span such as 30d, and not longer than\n" +
 		"the setting retention.age. With 'nothing', messages are only delivered to those who are connected.\n" +
 		"With 'default', the room has no age of its own. A room that has one loses all its messages when its\n" +
 		"last member leaves. If the command erases messages at once, it asks first, or needs --yes."
-	return c.asking(cmd)
+	return c.withYesFlag(cmd)
 }
 
-func (c *call) roomKeep(cmd *cobra.Command, args []string) error {
+func (c *call) runRoomKeep(cmd *cobra.Command, args []string) error {
 	name, err := chat.Room(args[0])
 	if err != nil {
 		return cli.Failf("", "%s", err)
@@ -36,86 +37,86 @@ func (c *call) roomKeep(cmd *cobra.Command, args []string) error {
 	var r room.Room
 	var exists bool
 	var cluster fsm.Retention
-	if err := c.change(cmd.Context(), func(s *fsm.State) {
+	if err := c.beginChange(cmd.Context(), func(s *fsm.State) {
 		r, exists = s.Rooms().Room(name)
 		cluster = s.Retention()
 	}); err != nil {
 		return err
 	}
-	keeps, err := chat.Keeps(args[1], cluster)
+	period, err := chat.Keeps(args[1], cluster)
 	switch {
 	case err != nil:
 		return &cli.Error{Exit: cli.Usage, What: err.Error()}
 	case !exists:
-		return noSuchRoom(name)
+		return noSuchRoomError(name)
 	}
 	ctx := cmd.Context()
-	cost := c.costOfAge(ctx, archival.Span{Place: name, After: r.Made}, keeps)
-	if isStricter(int64(keeps), int64(r.Keeps)) {
-		if err := c.confirmCost(ctx, name+" "+describeKeeps(keeps), cost); err != nil {
+	impact := c.ageLimitImpact(ctx, archival.Span{Place: name, After: r.Made}, period)
+	if isStricter(int64(period), int64(r.Keeps)) {
+		if err := c.confirmRetentionChange(ctx, name+" "+describeRoomRetention(period), impact); err != nil {
 			return err
 		}
 	}
-	if err := c.propose(ctx, fsm.Retain{Room: name, Keeps: keeps, By: c.Who}, "room "+name); err != nil {
+	if err := c.propose(ctx, fsm.Retain{Room: name, Keeps: period, By: c.Who}, "room "+name); err != nil {
 		return err
 	}
-	fmt.Fprintf(c.Stderr, "%s %s. That %s.\n", name, describeKeeps(keeps), cost)
-	if keeps > 0 && name != room.Lobby {
+	fmt.Fprintf(c.Stderr, "%s %s. That %s.\n", name, describeRoomRetention(period), impact)
+	if period > 0 && name != room.Lobby {
 		fmt.Fprintln(c.Stderr, "All of them are erased when its last member leaves.")
 	}
 	return nil
 }
 
-// describeKeeps says what room.Room.Keeps means.
-func describeKeeps(keeps id.Duration) string {
-	switch keeps {
+// describeRoomRetention formats a room's retention period as a phrase, such as "keeps no messages".
+func describeRoomRetention(period id.Duration) string {
+	switch period {
 	case 0:
 		return "keeps messages as long as the cluster does"
 	case room.KeepsNothing:
 		return "keeps no messages"
 	}
-	return "keeps messages for " + exactSpan(keeps)
+	return "keeps messages for " + formatExactDuration(period)
 }
 
-// setRetention sets retention.age or retention.bytes, and says what that erases.
+// setRetention sets retention.age or retention.bytes and prints how many messages the new value erases.
 func (c *call) setRetention(ctx context.Context, d setting.Definition, value int64) error {
-	var cost expiry
+	var impact retentionImpact
 	switch {
 	case value <= 0:
 	case d.Name == setting.RetentionAge && id.Duration(value) < fsm.MinKeeps:
 		return &cli.Error{Exit: cli.Usage, What: "retention.age is a minute at least.", Do: "Write a span such as 90d, or 0 for no limit."}
 	case d.Name == setting.RetentionAge:
-		cost = c.costOfAge(ctx, archival.Span{}, id.Duration(value))
+		impact = c.ageLimitImpact(ctx, archival.Span{}, id.Duration(value))
 	case value < minRetentionBytes:
 		return &cli.Error{Exit: cli.Usage, What: fmt.Sprintf("%s would keep next to nothing.", render.Plural(int(value), "byte")), Do: "Write 1MB or more, such as 10GB, or 0 for no limit."}
 	default:
-		cost = c.costOfSize(ctx, value)
+		impact = c.sizeLimitImpact(ctx, value)
 	}
-	was := fsm.QuerySetting(c.node.View, d.Name)
+	previous := fsm.QuerySetting(c.node.View, d.Name)
 	rule := fmt.Sprintf("%s is %s", d.Name, describeSetting(d, value))
-	if isStricter(value, was) {
-		if err := c.confirmCost(ctx, rule, cost); err != nil {
+	if isStricter(value, previous) {
+		if err := c.confirmRetentionChange(ctx, rule, impact); err != nil {
 			return err
 		}
 	}
 	if err := c.propose(ctx, fsm.SetSetting{Name: d.Name, Value: value, By: c.Who}, string(d.Name)); err != nil {
 		return err
 	}
-	fmt.Fprintf(c.Stderr, "%s. That %s.\n", rule, cost)
+	fmt.Fprintf(c.Stderr, "%s. That %s.\n", rule, impact)
 	return nil
 }
 
-// isStricter reports whether a limit keeps less than the one before it. Zero is no limit. Only a stricter limit needs
-// consent, so that a script can repeat one.
-func isStricter(limit, was int64) bool { return limit != 0 && (was == 0 || limit < was) }
+// isStricter reports whether a retention limit retains less than the previous one. Zero means no limit. Only a
+// stricter limit needs confirmation, so that scripts can set the same limit repeatedly.
+func isStricter(limit, previous int64) bool { return limit != 0 && (previous == 0 || limit < previous) }
 
-// confirmCost asks before a rule erases messages, or may do so.
-func (c *call) confirmCost(ctx context.Context, rule string, cost expiry) error {
-	// Without an archive the rule is refused.
+// confirmRetentionChange asks for confirmation if a new retention rule will or might erase messages immediately.
+func (c *call) confirmRetentionChange(ctx context.Context, rule string, impact retentionImpact) error {
+	// Without an archive the state machine rejects the rule, so there is nothing to confirm.
 	archived := fsm.Query(c.node.View, func(s *fsm.State) bool { return s.HasArchive() })
-	if !archived || (cost.messages == 0 && cost.uncounted == nil) {
+	if !archived || (impact.messages == 0 && impact.countErr == nil) {
 		return nil
 	}
-	warning := &cli.Error{What: fmt.Sprintf("if %s, that %s.", rule, cost), Do: "They are erased on every node. Only backups keep them."}
-	return c.insist(ctx, warning, "Erase them? [y/N] ", "y", "yes")
+	warning := &cli.Error{What: fmt.Sprintf("if %s, that %s.", rule, impact), Do: "They are erased on every node. Only backups keep them."}
+	return c.requireConfirmation(ctx, warning, "Erase them? [y/N] ", "y", "yes")
 }

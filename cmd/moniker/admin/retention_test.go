@@ -9,19 +9,20 @@ import (
 	"moniker/fsm"
 )
 
-// aged returns a cluster in which #ops has 1.2 MB of messages that are 10 days old, and #new has none.
-func aged(t *testing.T) *fake {
-	f, u := talking(t, 3)
+// newClusterWithOldMessages returns a cluster in which #ops has 1.2 MB of messages that are 10 days old, and #new has
+// none.
+func newClusterWithOldMessages(t *testing.T) *fakeCluster {
+	f, u := newClusterWithUsers(t, 3)
 	u[0].join("#ops")
 	u[0].join("#new")
 	for range 300 {
-		u[0].say("#ops", strings.Repeat("x", 3904))
+		u[0].post("#ops", strings.Repeat("x", 3904))
 	}
 	f.Start = f.Start.Add(10 * 24 * time.Hour)
 	return f
 }
 
-func TestRetentionAsksOnlyIfItErases(t *testing.T) {
+func TestRetentionChangePromptsOnlyIfItErasesMessages(t *testing.T) {
 	for line, want := range map[string]string{
 		"setting set retention.age 1w":    "if retention.age is 7 d, that erases 300 messages now, those from before 2026-01-09 10:31 UTC.",
 		"setting set retention.bytes 1MB": "if retention.bytes is 1,000,000 bytes, that erases 53 messages now",
@@ -31,21 +32,21 @@ func TestRetentionAsksOnlyIfItErases(t *testing.T) {
 		"setting set retention.age 90d": "", "setting set retention.age 1d --yes": "", "setting set retention.bytes 10GB": "",
 		"setting set retention.bytes 0": "", "room keep ops 1y": "", "room keep new nothing": "",
 	} {
-		f := aged(t)
+		f := newClusterWithOldMessages(t)
 		rules := func() [3]any {
 			ops, _ := f.State.Rooms().Room("#ops")
 			other, _ := f.State.Rooms().Room("#new")
 			return [3]any{f.State.Retention(), ops.Keeps, other.Keeps}
 		}
 		before := rules()
-		r, question := f.asked(line, types("n"))
+		r, question := f.runWithPrompt(line, fixedAnswer("n"))
 		if goes := want == ""; !strings.Contains(question, want) || goes != (question == "") || goes != (r.exit == 0) || goes != (rules() != before) {
 			t.Errorf("%s asked %q and ended with %+v", line, question, r)
 		}
 		if r := f.run(0, line); want != "" && (!strings.Contains(r.err, "add --yes") || r.exit != 1 || rules() != before) {
 			t.Errorf("%s, without a terminal: %+v", line, r)
 		}
-		if r, _ := f.asked(line, types("y")); r.exit != 0 || rules() == before {
+		if r, _ := f.runWithPrompt(line, fixedAnswer("y")); r.exit != 0 || rules() == before {
 			t.Errorf("%s, with yes: %+v", line, r)
 		}
 		if r := f.run(0, line); r.exit != 0 {
@@ -54,9 +55,9 @@ func TestRetentionAsksOnlyIfItErases(t *testing.T) {
 	}
 }
 
-func TestRetentionRefusesWhatIsNotClear(t *testing.T) {
-	f := aged(t)
-	golden(t, f.run(0, "setting set retention.age 30d"), 0, "", "retention.age is 30 d. That erases 0 messages now.\n")
+func TestRetentionRejectsAmbiguousOrOutOfRangeValues(t *testing.T) {
+	f := newClusterWithOldMessages(t)
+	expectExactOutput(t, f.run(0, "setting set retention.age 30d"), 0, "", "retention.age is 30 d. That erases 0 messages now.\n")
 	for _, line := range []string{
 		"setting set retention.age 6m --yes", "setting set retention.age 1y6m", "room keep ops 1w6m", "setting set retention.bytes 4G",
 		"setting set retention.bytes 10", "setting set retention.age 90", "setting set retention.age 5s", "room keep ops 0", "room keep ops 31d", "room keep ops forever",
@@ -65,15 +66,15 @@ func TestRetentionRefusesWhatIsNotClear(t *testing.T) {
 			t.Errorf("%s: %+v", line, r)
 		}
 	}
-	golden(t, f.run(0, "setting set retention.age forever"), 0, "", "retention.age is 0, which is no limit. That erases 0 messages now.\n")
+	expectExactOutput(t, f.run(0, "setting set retention.age forever"), 0, "", "retention.age is 0, which is no limit. That erases 0 messages now.\n")
 	if got := f.State.Retention(); got != (fsm.Retention{Bytes: 4e9}) {
 		t.Errorf("the retention is %+v", got)
 	}
 }
 
-func TestRoomShowHasTheAgeAndTheArchive(t *testing.T) {
-	f := aged(t)
-	golden(t, f.run(0, "room keep ops 30d"), 0, "", "#ops keeps messages for 30 d. That erases 0 messages now.\nAll of them are erased when its last member leaves.\n")
+func TestRoomShowIncludesRetentionPeriodAndArchiveSize(t *testing.T) {
+	f := newClusterWithOldMessages(t)
+	expectExactOutput(t, f.run(0, "room keep ops 30d"), 0, "", "#ops keeps messages for 30 d. That erases 0 messages now.\nAll of them are erased when its last member leaves.\n")
 	if r := f.run(0, "room show ops"); !strings.Contains(r.out, "; keeps messages for 30 d\n") || !strings.Contains(r.out, "300 messages, 1,200,000 bytes\n") {
 		t.Errorf("got %s", r.out)
 	}
@@ -83,40 +84,40 @@ func TestRoomShowHasTheAgeAndTheArchive(t *testing.T) {
 	}
 }
 
-func TestErasureNamesTheRoomsThatLoseAllMessages(t *testing.T) {
-	f := aged(t)
+func TestPersonForgetWarnsOfRoomsThatLoseAllMessages(t *testing.T) {
+	f := newClusterWithOldMessages(t)
 	f.run(0, "room keep ops 1y")
 	if r := f.run(0, "person forget alice"); !strings.HasPrefix(r.err, "alice is the last member of #ops. ") {
 		t.Errorf("got %+v", r)
 	}
 }
 
-func TestRetentionSaysItsCostWithoutAQuestion(t *testing.T) {
+func TestRetentionChangeReportsErasedCountWithoutPrompt(t *testing.T) {
 	for line, want := range map[string]string{
 		"setting set retention.age 6mo":                "retention.age is 180 d. That erases 0 messages now.",
 		"setting set retention.age 6min --yes":         "retention.age is 6 min. That erases 300 messages now",
 		"setting set retention.bytes 1MB --yes --json": "retention.bytes is 1,000,000 bytes. That erases 53 messages now",
 		"room keep ops nothing --yes":                  "#ops keeps no messages. That erases 300 messages now.",
 	} {
-		if r := aged(t).run(0, line); r.exit != 0 || r.out != "" || !strings.HasPrefix(r.err, want) {
+		if r := newClusterWithOldMessages(t).run(0, line); r.exit != 0 || r.out != "" || !strings.HasPrefix(r.err, want) {
 			t.Errorf("%s: %+v", line, r)
 		}
 	}
 }
 
-func TestLimitOfMemorySaysItsCostWithoutAnArchive(t *testing.T) {
+func TestHistoryLimitReportsErasedCountIfNoArchive(t *testing.T) {
 	for level, want := range map[uint64]string{2: "limit.history.messages is 20. The cluster has no archive yet, so that erases about 5 messages.\n", 3: ""} {
-		f, u := talking(t, level)
+		f, u := newClusterWithUsers(t, level)
 		u[0].join("#ops")
 		for range 25 {
-			u[0].say("#ops", "hello")
+			u[0].post("#ops", "hello")
 		}
-		golden(t, f.run(0, "setting set limit.history.messages 20"), 0, "", want)
+		expectExactOutput(t, f.run(0, "setting set limit.history.messages 20"), 0, "", want)
 	}
 }
 
-func TestUpgradeNamesASizeThatNoOperatorHasSet(t *testing.T) {
-	f := aged(t)
+func TestUpgradeWarnsOfInheritedSizeLimit(t *testing.T) {
+	f := newClusterWithOldMessages(t)
 	if r := f.run(0, "upgrade"); !strings.HasPrefix(r.err, "This cluster keeps its limit of 4") {
 		t.Errorf("got %+v", r)
 	}
@@ -126,8 +127,8 @@ func TestUpgradeNamesASizeThatNoOperatorHasSet(t *testing.T) {
 	}
 }
 
-func TestStatusShowsWhatTheSizeHasErased(t *testing.T) {
-	f := upgrading(t, cluster.NodeStatus{})
+func TestStatusCountsMessagesErasedBySizeLimit(t *testing.T) {
+	f := newClusterMidUpgrade(t, cluster.NodeStatus{})
 	f.status.Nodes[0].ErasedBySize.Messages = 7
 	f.status.Nodes[1].ErasedBySize.Messages = 1200
 	for line, want := range map[string]string{"status": "retention.bytes has erased 1,200 messages so far", "status --json": `"erased_by_size":{"messages":1200,`} {
@@ -137,9 +138,9 @@ func TestStatusShowsWhatTheSizeHasErased(t *testing.T) {
 	}
 }
 
-func TestErasureCountsTheMessagesOfOthers(t *testing.T) {
-	f, u := talking(t, 3)
-	u[1].do(fsm.Post{To: "alice", Text: "hello"}.By)
+func TestPersonForgetCountsErasedMessagesOfOtherUsers(t *testing.T) {
+	f, u := newClusterWithUsers(t, 3)
+	u[1].apply(fsm.Post{To: "alice", Text: "hello"}.By)
 	if r := f.run(0, "person forget alice --yes"); !strings.Contains(r.err, "Erasing alice also erases 1 message of other users.") {
 		t.Errorf("got %+v", r)
 	}

@@ -28,34 +28,37 @@ import (
 
 // roomJSON is a room.
 type roomJSON struct {
-	Room     string `json:"room"`
-	Members  int    `json:"members"`
-	Messages int    `json:"messages"`
-	Since    stamp  `json:"since"`
-	Private  bool   `json:"private"`
-	ReadOnly bool   `json:"read_only"` // only its operators write
-	Slow     *int64 `json:"slow_ms"`   // least time between two messages of a user; null: no limit
-	Topic    text   `json:"topic"`
+	Room     string     `json:"room"`
+	Members  int        `json:"members"`
+	Messages int        `json:"messages"`
+	Since    timestamp  `json:"since"`
+	Private  bool       `json:"private"`
+	ReadOnly bool       `json:"read_only"` // only room operators can post
+	Slow     *int64     `json:"slow_ms"`   // minimum interval between a user's messages; null if unlimited
+	Topic    nullString `json:"topic"`
 
-	Keeps  *int64 `json:"keeps_ms"` // the age at which its messages expire; 0: it keeps nothing; null: no age of its own
-	Closed bool   `json:"closed"`   // only the archive has it
-	// What the archive has under its name, with closed rooms. null: there is no archive, or it is incomplete.
+	Keeps  *int64 `json:"keeps_ms"` // retention period; 0 retains nothing, and null uses the cluster's
+	Closed bool   `json:"closed"`   // the room exists only in the archive
+	// Archived is the number of archived messages, including those of closed rooms with the same name. It is null if
+	// the archive is missing or incomplete.
 	Archived      *int64 `json:"archived"`
-	ArchivedBytes *int64 `json:"archived_bytes"` // as retention.bytes counts them
+	ArchivedBytes *int64 `json:"archived_bytes"` // size of the archived messages, as counted for retention.bytes
 }
 
-// keeps returns the room's own age as room.Room has it.
-func (r roomJSON) keeps() id.Duration {
+// retentionPeriod returns the room's retention period in the encoding that room.Room uses.
+func (r roomJSON) retentionPeriod() id.Duration {
 	if r.Keeps == nil {
 		return 0
 	}
 	return cmp.Or(id.Duration(*r.Keeps)*id.Millisecond, room.KeepsNothing)
 }
 
-func (r *roomJSON) count(u archival.Usage) { r.Archived, r.ArchivedBytes = &u.Messages, &u.Bytes }
+func (r *roomJSON) setArchiveUsage(u archival.Usage) {
+	r.Archived, r.ArchivedBytes = &u.Messages, &u.Bytes
+}
 
-// archivedRooms returns what the archive has of the names of rooms.
-func (c *call) archivedRooms(ctx context.Context) (map[string]archival.Usage, error) {
+// archiveUsageByRoom returns the archive's message and byte counts, keyed by room name.
+func (c *call) archiveUsageByRoom(ctx context.Context) (map[string]archival.Usage, error) {
 	places, err := c.config.Archive.Places(ctx)
 	if err != nil && !errors.Is(err, archival.ErrPurging) {
 		return nil, err
@@ -69,45 +72,45 @@ func (c *call) archivedRooms(ctx context.Context) (map[string]archival.Usage, er
 	return rooms, nil
 }
 
-func noSuchRoom(name string) error {
+func noSuchRoomError(name string) error {
 	return cli.Failf("To list all rooms: moniker admin room list", "there is no room %s.", name)
 }
 
 func (c *call) roomCommand() *cobra.Command {
 	closed := false
-	list := queryCommand("list", "list all rooms", func(cmd *cobra.Command, _ []string) error { return c.roomList(cmd, closed) })
+	list := queryCommand("list", "list all rooms", func(cmd *cobra.Command, _ []string) error { return c.runRoomList(cmd, closed) })
 	list.Flags().BoolVar(&closed, "closed", false, "list the closed rooms, whose messages only the archive has")
 	return cli.Group("room", "chat rooms",
-		list, queryCommand("show ROOM", "show a room and its members, but no messages", c.roomShow),
+		list, queryCommand("show ROOM", "show a room and its members, but no messages", c.runRoomShow),
 		c.roomKeepCommand(), c.roomExportCommand(), c.roomDeleteCommand())
 }
 
-func (c *call) roomList(cmd *cobra.Command, closed bool) error {
+func (c *call) runRoomList(cmd *cobra.Command, closed bool) error {
 	rooms := []roomJSON{}
-	err := c.read(cmd.Context(), func(s *fsm.State) {
+	err := c.readState(cmd.Context(), func(s *fsm.State) {
 		for _, r := range s.Rooms().Rooms() {
-			rooms = append(rooms, copyRoom(s, r))
+			rooms = append(rooms, roomToJSON(s, r))
 		}
 	})
 	if err != nil {
 		return err
 	}
-	archived, err := c.archivedRooms(cmd.Context())
+	archived, err := c.archiveUsageByRoom(cmd.Context())
 	switch {
 	case closed && errors.Is(err, archival.ErrNone):
-		return refusal(fsm.Answer{Code: fsm.NeedsLevel, Refusal: &fsm.Refusal{Limit: int64(fsm.KindExpire.Level())}}, "")
+		return answerToError(fsm.Answer{Code: fsm.NeedsLevel, Refusal: &fsm.Refusal{Limit: int64(fsm.KindExpire.Level())}}, "")
 	case closed && err != nil:
-		return cli.Failf(c.otherArchive(cmd.Context()), "%s cannot list closed rooms (%s).", c.config.Self, err)
+		return cli.Failf(c.completeArchiveHint(cmd.Context()), "%s cannot list closed rooms (%s).", c.config.Self, err)
 	}
 	for i := 0; i < len(rooms) && err == nil; i++ {
-		rooms[i].count(archived[rooms[i].Room])
+		rooms[i].setArchiveUsage(archived[rooms[i].Room])
 		delete(archived, rooms[i].Room)
 	}
 	if closed {
 		rooms = rooms[:0]
 		for i, name := range slices.Sorted(maps.Keys(archived)) {
 			rooms = append(rooms, roomJSON{Room: name, Closed: true})
-			rooms[i].count(archived[name])
+			rooms[i].setArchiveUsage(archived[name])
 		}
 	}
 	return showList(c, rooms, roomColumns(closed, err == nil))
@@ -123,7 +126,7 @@ func roomColumns(closed, archived bool) []column[roomJSON] {
 			if r.Slow == nil {
 				return "-"
 			}
-			return left(*r.Slow)
+			return formatTimeLeft(*r.Slow)
 		}},
 		{title: "ARCHIVED", right: true, hidden: !archived, cell: func(r roomJSON) string { return render.Thousands(*r.Archived) }},
 		{title: "BYTES", right: true, hidden: !archived, cell: func(r roomJSON) string { return render.Thousands(*r.ArchivedBytes) }},
@@ -131,11 +134,11 @@ func roomColumns(closed, archived bool) []column[roomJSON] {
 	}
 }
 
-func copyRoom(s *fsm.State, r room.Room) roomJSON {
+func roomToJSON(s *fsm.State, r room.Room) roomJSON {
 	r.Keeps = min(r.Keeps, s.Retention().Longest())
 	j := roomJSON{
 		Room: r.Name, Members: s.Rooms().Size(r.Name), Messages: len(s.History().Last(r.Name, math.MaxInt)),
-		Since: stamp(r.Wall), Private: r.Private, ReadOnly: r.ReadOnly, Topic: text(r.Topic.Text), Keeps: record.KeepsOf(r),
+		Since: timestamp(r.Wall), Private: r.Private, ReadOnly: r.ReadOnly, Topic: nullString(r.Topic.Text), Keeps: record.KeepsOf(r),
 	}
 	if r.Slow > 0 {
 		j.Slow = new(r.Slow.Milliseconds())
@@ -143,55 +146,55 @@ func copyRoom(s *fsm.State, r room.Room) roomJSON {
 	return j
 }
 
-// roomShownJSON is the answer to `room show`. It has no messages.
-type roomShownJSON struct {
+// roomDetailsJSON is the output of `room show`. It does not include messages.
+type roomDetailsJSON struct {
 	roomJSON
-	Connected int          `json:"connected"` // members with an open session
-	Newest    stamp        `json:"newest"`    // time of the newest message; null if there is none
-	People    []personJSON `json:"people"`
-	Bans      []banJSON    `json:"bans"`
-	Mutes     []banJSON    `json:"mutes"`
+	Connected int              `json:"connected"` // members with an open session
+	Newest    timestamp        `json:"newest"`    // time of the newest message; null if there is none
+	People    []roomMemberJSON `json:"people"`
+	Bans      []banJSON        `json:"bans"`
+	Mutes     []banJSON        `json:"mutes"`
 }
 
-// personJSON is a member of a room.
-type personJSON struct {
-	Nick      text        `json:"nick"` // the latest name
-	Identity  id.Identity `json:"identity"`
-	Connected bool        `json:"connected"`
-	Operator  bool        `json:"operator"` // of the room
-	shown     string      // the name, with the key if another person has that name now
+// roomMemberJSON is a member of a room.
+type roomMemberJSON struct {
+	Nick        nullString  `json:"nick"` // the user's latest nickname
+	Identity    id.Identity `json:"identity"`
+	Connected   bool        `json:"connected"`
+	Operator    bool        `json:"operator"` // the member is a room operator
+	displayName string      // the nickname, plus the key if another user currently owns that nickname
 }
 
-// membersPerLock is how many members of a room are copied under one lock of the state.
+// membersPerLock is the number of room members copied each time the state lock is acquired.
 const membersPerLock = 500
 
-func (c *call) roomShow(cmd *cobra.Command, args []string) error {
+func (c *call) runRoomShow(cmd *cobra.Command, args []string) error {
 	name, err := chat.Room(args[0])
 	if err != nil {
 		return cli.Failf("", "%s", err)
 	}
 	var found bool
-	var r roomShownJSON
-	var now stamp
+	var r roomDetailsJSON
+	var now timestamp
 	var members []id.Identity
-	err = c.read(cmd.Context(), func(s *fsm.State) {
-		now, members = stamp(s.Clock()), s.Rooms().Crowd(name)
-		r, found = copyRoomShown(s, name)
+	err = c.readState(cmd.Context(), func(s *fsm.State) {
+		now, members = timestamp(s.Clock()), s.Rooms().Crowd(name)
+		r, found = roomDetails(s, name)
 	})
 	switch {
 	case err != nil:
 		return err
 	case !found:
-		return noSuchRoom(name)
+		return noSuchRoomError(name)
 	}
-	if archived, err := c.archivedRooms(cmd.Context()); err == nil {
-		r.count(archived[name])
+	if archived, err := c.archiveUsageByRoom(cmd.Context()); err == nil {
+		r.setArchiveUsage(archived[name])
 	}
-	r.People = slices.Grow(r.People, len(members)) // so that the list is not copied under the lock
-	for some := range slices.Chunk(members, membersPerLock) {
-		c.node.View(func(s *fsm.State) { r.addMembers(s, some) })
+	r.People = slices.Grow(r.People, len(members)) // preallocate to avoid growing the slice under the lock
+	for batch := range slices.Chunk(members, membersPerLock) {
+		c.node.View(func(s *fsm.State) { r.addMembers(s, batch) })
 	}
-	slices.SortFunc(r.People, func(a, b personJSON) int {
+	slices.SortFunc(r.People, func(a, b roomMemberJSON) int {
 		return cmp.Or(cmp.Compare(a.Nick, b.Nick), cmp.Compare(a.Identity, b.Identity))
 	})
 	if c.json {
@@ -201,37 +204,37 @@ func (c *call) roomShow(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// copyRoomShown returns a room without its members.
-func copyRoomShown(s *fsm.State, name string) (roomShownJSON, bool) {
+// roomDetails returns the details of a room, except for its member list, and reports whether the room exists.
+func roomDetails(s *fsm.State, name string) (roomDetailsJSON, bool) {
 	row, ok := s.Rooms().Room(name)
 	if !ok {
-		return roomShownJSON{}, false
+		return roomDetailsJSON{}, false
 	}
-	r := roomShownJSON{
-		roomJSON: copyRoom(s, row), People: []personJSON{}, Bans: bansOf(s, name, ban.Out), Mutes: bansOf(s, name, ban.Mute),
+	r := roomDetailsJSON{
+		roomJSON: roomToJSON(s, row), People: []roomMemberJSON{}, Bans: bansInPlace(s, name, ban.Out), Mutes: bansInPlace(s, name, ban.Mute),
 	}
 	if messages := s.History().Last(name, 1); len(messages) > 0 {
-		r.Newest = stamp(messages[len(messages)-1].Wall)
+		r.Newest = timestamp(messages[len(messages)-1].Wall)
 	}
 	return r, true
 }
 
-// addMembers adds some members of the room.
-func (r *roomShownJSON) addMembers(s *fsm.State, some []id.Identity) {
+// addMembers appends a batch of members to r.People and updates r.Connected.
+func (r *roomDetailsJSON) addMembers(s *fsm.State, batch []id.Identity) {
 	operators := s.RoomOperators(r.Room)
-	for _, who := range some {
+	for _, who := range batch {
 		p, _ := s.People().Get(who)
 		connected := s.Lease().Present(who)
 		if connected {
 			r.Connected++
 		}
 		operator := slices.Contains(operators, who)
-		r.People = append(r.People, personJSON{Nick: text(p.Nick), Identity: who, Connected: connected, Operator: operator, shown: chat.ToldApart(s, who, p.Nick)})
+		r.People = append(r.People, roomMemberJSON{Nick: nullString(p.Nick), Identity: who, Connected: connected, Operator: operator, displayName: chat.ToldApart(s, who, p.Nick)})
 	}
 }
 
-func describeRoom(r roomShownJSON, now stamp, width int) string {
-	out := label(r.Room) + fmt.Sprintf("%s, %s connected", render.Plural(r.Members, "member"), render.Thousands(int64(r.Connected)))
+func describeRoom(r roomDetailsJSON, now timestamp, width int) string {
+	out := padLabel(r.Room) + fmt.Sprintf("%s, %s connected", render.Plural(r.Members, "member"), render.Thousands(int64(r.Connected)))
 	if r.Private {
 		out += "; private"
 	}
@@ -239,46 +242,46 @@ func describeRoom(r roomShownJSON, now stamp, width int) string {
 		out += "; read-only"
 	}
 	if r.Slow != nil {
-		out += "; slow: " + left(*r.Slow) + " between two messages of a user"
+		out += "; slow: " + formatTimeLeft(*r.Slow) + " between two messages of a user"
 	}
 	if r.Keeps != nil {
-		out += "; " + describeKeeps(r.keeps())
+		out += "; " + describeRoomRetention(r.retentionPeriod())
 	}
 	out += "\n"
 	if r.Topic != "" {
-		out += label("topic") + safe.Line(string(r.Topic)) + "\n"
+		out += padLabel("topic") + safe.Line(string(r.Topic)) + "\n"
 	}
-	out += label("messages") + render.Thousands(int64(r.Messages)) + " stored"
+	out += padLabel("messages") + render.Thousands(int64(r.Messages)) + " stored"
 	if r.Newest != 0 {
-		out += ", newest at " + r.Newest.clock(now) + " UTC"
+		out += ", newest at " + r.Newest.format(now) + " UTC"
 	}
 	out += "\n"
 	if r.Archived != nil {
-		out += label("archive") + render.Plural(int(*r.Archived), "message") + ", " + render.Thousands(*r.ArchivedBytes) + " bytes\n"
+		out += padLabel("archive") + render.Plural(int(*r.Archived), "message") + ", " + render.Thousands(*r.ArchivedBytes) + " bytes\n"
 	}
 	if r.Since != 0 {
-		out += label("since") + r.Since.clock(now) + " UTC\n"
+		out += padLabel("since") + r.Since.format(now) + " UTC\n"
 	}
-	for _, group := range groups(r) {
+	for _, group := range roomNickGroups(r) {
 		if len(group.names) > 0 {
 			cells := width
 			if width > 0 {
-				cells = max(width-displaywidth.String(label(group.title)), 1)
+				cells = max(width-displaywidth.String(padLabel(group.title)), 1)
 			}
-			out += label(group.title) + fitNames(group.names, cells) + "\n"
+			out += padLabel(group.title) + joinNamesToWidth(group.names, cells) + "\n"
 		}
 	}
 	return out
 }
 
-// group is a line of `room show` with names.
-type group struct {
+// nickGroup is a titled list of nicknames, which `room show` prints as one line.
+type nickGroup struct {
 	title string
 	names []string
 }
 
-func groups(r roomShownJSON) []group {
-	people := func(match func(personJSON) bool) (names []string) {
+func roomNickGroups(r roomDetailsJSON) []nickGroup {
+	people := func(match func(roomMemberJSON) bool) (names []string) {
 		for _, p := range r.People {
 			if match(p) {
 				names = append(names, safe.Line(p.name()))
@@ -286,34 +289,34 @@ func groups(r roomShownJSON) []group {
 		}
 		return names
 	}
-	return []group{
-		{"run by", people(func(p personJSON) bool { return p.Operator })},
-		{"here", people(func(p personJSON) bool { return p.Connected })},
-		{"not here", people(func(p personJSON) bool { return !p.Connected })},
-		{"banned", namesWithTime(r.Bans)},
-		{"muted", namesWithTime(r.Mutes)},
+	return []nickGroup{
+		{"run by", people(func(p roomMemberJSON) bool { return p.Operator })},
+		{"here", people(func(p roomMemberJSON) bool { return p.Connected })},
+		{"not here", people(func(p roomMemberJSON) bool { return !p.Connected })},
+		{"banned", formatBans(r.Bans)},
+		{"muted", formatBans(r.Mutes)},
 	}
 }
 
-// namesWithTime returns the name and the remaining time of each ban.
-func namesWithTime(all []banJSON) []string {
+// formatBans formats each ban as its target followed by the remaining time.
+func formatBans(all []banJSON) []string {
 	names := make([]string, 0, len(all))
 	for _, b := range all {
-		names = append(names, safe.Line(b.who())+" ("+b.left()+")")
+		names = append(names, safe.Line(b.targetName())+" ("+b.timeLeft()+")")
 	}
 	return names
 }
 
-func (p personJSON) name() string {
-	if p.Nick == "" {
-		return short(p.Identity)
+func (n roomMemberJSON) name() string {
+	if n.Nick == "" {
+		return shortKey(n.Identity)
 	}
-	return p.shown
+	return n.displayName
 }
 
-// fitNames joins as many names as fit into width cells, but at least one, and says how many
-// are left out. A width of 0 has no limit.
-func fitNames(names []string, width int) string {
+// joinNamesToWidth joins as many names as fit in width terminal cells, but at least one. It summarizes the rest as
+// "and N more". A width of 0 means no limit.
+func joinNamesToWidth(names []string, width int) string {
 	all := strings.Join(names, ", ")
 	if width == 0 || displaywidth.String(all) <= width {
 		return all

@@ -22,23 +22,23 @@ type settingJSON struct {
 	Min     string       `json:"min"`
 	Max     string       `json:"max"`
 	Help    string       `json:"help"`
-	By      text         `json:"set_by"`
-	At      stamp        `json:"set_at"`
+	By      nullString   `json:"set_by"`
+	At      timestamp    `json:"set_at"`
 }
 
 func (c *call) settingCommand() *cobra.Command {
 	return cli.Group("setting", "durations and limits of the cluster",
-		queryCommand("list", "list all settings", c.settingList),
-		queryCommand("get NAME", "print the value of a setting", c.settingGet),
-		c.asking(cli.Command("set NAME VALUE", "change a setting; deadlines that are running stay as they are", c.settingSet)))
+		queryCommand("list", "list all settings", c.runSettingList),
+		queryCommand("get NAME", "print the value of a setting", c.runSettingGet),
+		c.withYesFlag(cli.Command("set NAME VALUE", "change a setting; deadlines that are running stay as they are", c.runSettingSet)))
 }
 
-// settings returns the settings that the cluster's feature level has.
-func (c *call) settings(cmd *cobra.Command) ([]settingJSON, error) {
+// readSettings returns the settings that are available at the cluster's feature level.
+func (c *call) readSettings(cmd *cobra.Command) ([]settingJSON, error) {
 	var level uint64
 	values := map[setting.Name]int64{}
 	rows := map[setting.Name]setting.Row{}
-	err := c.read(cmd.Context(), func(s *fsm.State) {
+	err := c.readState(cmd.Context(), func(s *fsm.State) {
 		level = s.Level()
 		for _, d := range setting.Definitions() {
 			values[d.Name] = s.Settings().Get(d.Name)
@@ -58,14 +58,14 @@ func (c *call) settings(cmd *cobra.Command) ([]settingJSON, error) {
 		in := func(v int64) string { return formatSetting(d, v) }
 		all = append(all, settingJSON{
 			Name: d.Name, Value: in(values[d.Name]), Default: in(d.Default), Min: in(d.Min), Max: in(d.Max),
-			Help: d.Help, By: text(rows[d.Name].By), At: stamp(rows[d.Name].Wall),
+			Help: d.Help, By: nullString(rows[d.Name].By), At: timestamp(rows[d.Name].Wall),
 		})
 	}
 	return all, nil
 }
 
-func (c *call) settingList(cmd *cobra.Command, _ []string) error {
-	all, err := c.settings(cmd)
+func (c *call) runSettingList(cmd *cobra.Command, _ []string) error {
+	all, err := c.readSettings(cmd)
 	if err != nil {
 		return err
 	}
@@ -77,13 +77,13 @@ func (c *call) settingList(cmd *cobra.Command, _ []string) error {
 	})
 }
 
-func (c *call) settingGet(cmd *cobra.Command, args []string) error {
+func (c *call) runSettingGet(cmd *cobra.Command, args []string) error {
 	name := args[0]
 	d, err := findSetting(name)
 	if err != nil {
 		return err
 	}
-	all, err := c.settings(cmd)
+	all, err := c.readSettings(cmd)
 	if err != nil {
 		return err
 	}
@@ -97,33 +97,33 @@ func (c *call) settingGet(cmd *cobra.Command, args []string) error {
 		fmt.Fprintln(c.Stdout, s.Value)
 		return nil
 	}
-	return refusal(fsm.Answer{Code: fsm.NeedsLevel, Refusal: &fsm.Refusal{Limit: int64(d.Level)}}, name)
+	return answerToError(fsm.Answer{Code: fsm.NeedsLevel, Refusal: &fsm.Refusal{Limit: int64(d.Level)}}, name)
 }
 
-func (c *call) settingSet(cmd *cobra.Command, args []string) error {
-	name, typed := args[0], args[1]
+func (c *call) runSettingSet(cmd *cobra.Command, args []string) error {
+	name, arg := args[0], args[1]
 	d, err := findSetting(name)
 	if err != nil {
 		return err
 	}
-	value, err := parseSetting(d, typed)
+	value, err := parseSetting(d, arg)
 	if err != nil {
-		return &cli.Error{Exit: cli.Usage, What: err.Error() + ".", Do: settingRange(d)}
+		return &cli.Error{Exit: cli.Usage, What: err.Error() + ".", Do: describeSettingRange(d)}
 	}
-	if err := c.changeBlind(cmd.Context()); err != nil {
+	if err := c.beginChangeWithoutState(cmd.Context()); err != nil {
 		return err
 	}
-	if isRetention(d) {
+	if isRetentionSetting(d) {
 		return c.setRetention(cmd.Context(), d, value)
 	}
 	beyond, erases := int64(0), false
-	c.node.View(func(s *fsm.State) { beyond, erases = beyondMemoryLimit(s, d.Name, value) })
+	c.node.View(func(s *fsm.State) { beyond, erases = countOverMemoryLimit(s, d.Name, value) })
 	if err := c.propose(cmd.Context(), fsm.SetSetting{Name: d.Name, Value: value, By: c.Who}, name); err != nil {
 		return err
 	}
 	if erases {
 		fmt.Fprintf(c.Stderr, "%s is %s. The cluster has no archive yet, so that erases about %s.\n", name, describeSetting(d, value), render.Plural(int(beyond), "message"))
-	} else if typed != setting.Format(d.Unit, value) && !c.json {
+	} else if arg != setting.Format(d.Unit, value) && !c.json {
 		fmt.Fprintf(c.Stderr, "%s is %s.\n", name, describeSetting(d, value))
 	}
 	if d.Name == setting.Allowlist {
@@ -132,47 +132,47 @@ func (c *call) settingSet(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// settingRange returns a sentence about the values that `setting set` accepts.
-func settingRange(d setting.Definition) string {
-	least, most := setting.Format(d.Unit, d.Min), setting.Format(d.Unit, d.Max)
+// describeSettingRange returns a sentence about the values that `setting set` accepts.
+func describeSettingRange(d setting.Definition) string {
+	lowest, highest := setting.Format(d.Unit, d.Min), setting.Format(d.Unit, d.Max)
 	switch d.Name {
 	case setting.RetentionAge:
-		least = strings.ReplaceAll(exactSpan(fsm.MinKeeps), " ", "")
+		lowest = strings.ReplaceAll(formatExactDuration(fsm.MinKeeps), " ", "")
 	case setting.RetentionBytes:
-		least = setting.Format(d.Unit, minRetentionBytes)
+		lowest = setting.Format(d.Unit, minRetentionBytes)
 	}
-	if isRetention(d) {
-		most += ", or 0 for no limit"
+	if isRetentionSetting(d) {
+		highest += ", or 0 for no limit"
 	}
-	return fmt.Sprintf("%s is between %s and %s.", d.Name, least, most)
+	return fmt.Sprintf("%s is between %s and %s.", d.Name, lowest, highest)
 }
 
-func isRetention(d setting.Definition) bool {
+func isRetentionSetting(d setting.Definition) bool {
 	return d.Name == setting.RetentionAge || d.Name == setting.RetentionBytes
 }
 
-func isSwitch(d setting.Definition) bool { return d.Min == 0 && d.Max == 1 }
+func isBoolSetting(d setting.Definition) bool { return d.Min == 0 && d.Max == 1 }
 
-func isSize(d setting.Definition) bool { return strings.HasSuffix(string(d.Name), ".bytes") }
+func isSizeSetting(d setting.Definition) bool { return strings.HasSuffix(string(d.Name), ".bytes") }
 
-// parseSetting reads a value in the unit of its setting. The state machine checks the range.
-func parseSetting(d setting.Definition, typed string) (int64, error) {
-	switch n, notNumber := amount.Number(typed); {
+// parseSetting parses a value in the unit of its setting. The range check is left to the state machine.
+func parseSetting(d setting.Definition, arg string) (int64, error) {
+	switch n, notNumber := amount.Number(arg); {
 	case d.Name == setting.RetentionAge:
-		age, err := amount.Age(typed)
+		age, err := amount.Age(arg)
 		if age == amount.Forever {
 			return 0, nil
 		}
 		return age.Microseconds(), err
 	case d.Unit == setting.Span:
-		span, err := amount.Span(typed)
+		span, err := amount.Span(arg)
 		return span.Microseconds(), err
-	case isSize(d):
-		return amount.Size(typed)
-	case !isSwitch(d) || notNumber == nil:
+	case isSizeSetting(d):
+		return amount.Size(arg)
+	case !isBoolSetting(d) || notNumber == nil:
 		return n, notNumber
 	}
-	on, err := amount.Switch(typed)
+	on, err := amount.Switch(arg)
 	if on {
 		return 1, nil
 	}
@@ -188,38 +188,38 @@ func formatSetting(d setting.Definition, value int64) string {
 	return formatted
 }
 
-// describeSetting returns a value with its unit, for the answer that repeats it.
+// describeSetting formats a value with its unit, for the message that confirms a change.
 func describeSetting(d setting.Definition, value int64) string {
 	switch {
-	case value == 0 && isRetention(d):
+	case value == 0 && isRetentionSetting(d):
 		return "0, which is no limit"
 	case d.Unit == setting.Span:
-		return exactSpan(id.Duration(value))
-	case isSize(d):
+		return formatExactDuration(id.Duration(value))
+	case isSizeSetting(d):
 		return render.Thousands(value) + " bytes"
-	case isSwitch(d) && value == 1:
+	case isBoolSetting(d) && value == 1:
 		return "on (1)"
-	case isSwitch(d):
+	case isBoolSetting(d):
 		return "off (0)"
 	}
 	return render.Thousands(value)
 }
 
-// findSetting returns the definition of a setting. The error suggests settings whose last
-// part is name.
+// findSetting returns the definition of a setting. If there is no such setting, the error suggests those that end in
+// "." + name.
 func findSetting(name string) (setting.Definition, error) {
 	if d, ok := setting.Define(setting.Name(name)); ok {
 		return d, nil
 	}
-	var near []string
+	var suggestions []string
 	for _, d := range setting.Definitions() {
 		if strings.HasSuffix(string(d.Name), "."+name) {
-			near = append(near, string(d.Name))
+			suggestions = append(suggestions, string(d.Name))
 		}
 	}
-	do := "To list all settings: moniker admin setting list"
-	if len(near) > 0 {
-		do = "Did you mean " + strings.Join(near, ", ") + "?"
+	hint := "To list all settings: moniker admin setting list"
+	if len(suggestions) > 0 {
+		hint = "Did you mean " + strings.Join(suggestions, ", ") + "?"
 	}
-	return setting.Definition{}, cli.Failf(do, "there is no setting %s.", name)
+	return setting.Definition{}, cli.Failf(hint, "there is no setting %s.", name)
 }

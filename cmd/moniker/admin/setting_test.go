@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-func TestSettingsTakeValuesAsPeopleWriteThem(t *testing.T) {
-	f := recorded(t)
+func TestSettingSetAcceptsHumanReadableValues(t *testing.T) {
+	f := newAuditedCluster(t)
 	for _, c := range []struct{ name, typed, said, stored string }{
 		{"guests", "on", "on (1)", "1"},
 		{"guests", "false\r", "off (0)", "0"},
@@ -16,20 +16,20 @@ func TestSettingsTakeValuesAsPeopleWriteThem(t *testing.T) {
 		{"limit.history.bytes", "256KiB", "262,144 bytes", "262144"},
 		{"limit.all.names", "1,000,000", "1,000,000", "1000000"},
 	} {
-		golden(t, f.call(Request{Args: []string{"setting", "set", c.name, c.typed}}), 0, "", c.name+" is "+c.said+".\n")
-		golden(t, f.run(80, "setting get "+c.name), 0, c.stored+"\n", "")
+		expectExactOutput(t, f.runRequest(Request{Args: []string{"setting", "set", c.name, c.typed}}), 0, "", c.name+" is "+c.said+".\n")
+		expectExactOutput(t, f.run(80, "setting get "+c.name), 0, c.stored+"\n", "")
 	}
-	golden(t, f.run(80, "setting set guests yes --json"), 0, "", "")
-	golden(t, f.run(80, "setting set guests maybe"), 2, "", "moniker: \"maybe\" is neither on nor off.\n  guests is between 0 and 1.\n")
-	golden(t, f.run(80, "setting set lease.grace forever"), 1, "", "moniker: lease.grace is between 0s and 7d.\n")
+	expectExactOutput(t, f.run(80, "setting set guests yes --json"), 0, "", "")
+	expectExactOutput(t, f.run(80, "setting set guests maybe"), 2, "", "moniker: \"maybe\" is neither on nor off.\n  guests is between 0 and 1.\n")
+	expectExactOutput(t, f.run(80, "setting set lease.grace forever"), 1, "", "moniker: lease.grace is between 0s and 7d.\n")
 }
 
-func TestSpanFlagsRepeatWhatWasUnderstood(t *testing.T) {
-	f := recorded(t)
-	golden(t, f.run(80, "ban add 192.0.2.0/24 --for 1w1min"), 0, "192.0.2.0/24 is banned for 7 d 1 min.\n", "")
-	golden(t, f.run(80, "ban add 192.0.2.0/24 --for forever"), 0, "192.0.2.0/24 is banned.\n", "This is a ban without an end.\n")
+func TestDurationFlagsEchoParsedValue(t *testing.T) {
+	f := newAuditedCluster(t)
+	expectExactOutput(t, f.run(80, "ban add 192.0.2.0/24 --for 1w1min"), 0, "192.0.2.0/24 is banned for 7 d 1 min.\n", "")
+	expectExactOutput(t, f.run(80, "ban add 192.0.2.0/24 --for forever"), 0, "192.0.2.0/24 is banned.\n", "This is a ban without an end.\n")
 	for _, since := range []string{"1w", "2 hours ago", "2001-01-31", "2001-01-31 08:00", "forever"} {
-		if got := f.call(Request{Args: []string{"audit", "--since", since}}); !strings.Contains(got.out, "ban add") {
+		if got := f.runRequest(Request{Args: []string{"audit", "--since", since}}); !strings.Contains(got.out, "ban add") {
 			t.Errorf("--since %s: %+v", since, got)
 		}
 	}

@@ -20,7 +20,7 @@ import (
 	"moniker/sshfront/safe"
 )
 
-// statusJSON is the answer to `status`.
+// statusJSON is the output of `status`.
 type statusJSON struct {
 	Leader string           `json:"leader"`
 	Term   uint64           `json:"term"`
@@ -28,65 +28,65 @@ type statusJSON struct {
 	Time   int64            `json:"cluster_time_ms"`
 	Nodes  []nodeStatusJSON `json:"nodes"`
 	Level  uint64           `json:"feature_level"`
-	Next   uint64           `json:"possible_feature_level"` // the newest that all nodes know
-	Behind []string         `json:"held_back_by"`           // nodes that do not know the newest level that another one knows
-	Slow   *slowJSON        `json:"slow"`                   // what makes the cluster slow; null if nothing does
+	Next   uint64           `json:"possible_feature_level"` // highest feature level that all nodes support
+	Behind []string         `json:"held_back_by"`           // nodes that support a lower feature level than some other node
+	Slow   *bottleneckJSON  `json:"slow"`                   // the bottleneck if the cluster is slow; otherwise null
 
-	Degraded bool `json:"degraded"` // there is no quorum, or a voter does not serve or is behind, or its archive is incomplete or fails, or its disk is low
+	Degraded bool `json:"degraded"` // quorum is lost, or a voter is not serving, lags, has an incomplete or failing archive, or is low on disk
 
-	Refuses bool `json:"refuses_messages,omitempty"` // the node that was asked does, because of full disks
+	Refuses bool `json:"refuses_messages,omitempty"` // the queried node rejects new messages because disks are full
 
-	Waits   string      `json:"waits_for_leader,omitempty"` // why the node that was asked knows no leader
-	Awaits  string      `json:"admits_no_users,omitempty"`  // why the node that was asked does not
-	Cluster string      `json:"cluster_id,omitempty"`
-	Caller  *callerJSON `json:"other_cluster_calls,omitempty"`     // a node of another cluster has dialled this one lately
-	Taken   []takenJSON `json:"other_cluster_addresses,omitempty"` // members' addresses at which another cluster answers
+	Waits   string               `json:"waits_for_leader,omitempty"` // why the queried node has no leader
+	Awaits  string               `json:"admits_no_users,omitempty"`  // why the queried node does not admit users yet
+	Cluster string               `json:"cluster_id,omitempty"`
+	Caller  *foreignCallerJSON   `json:"other_cluster_calls,omitempty"`     // a node of another cluster that recently dialled this node
+	Taken   []foreignAddressJSON `json:"other_cluster_addresses,omitempty"` // members' addresses at which another cluster answers
 
 	ErasedBySize erasedBySizeJSON `json:"erased_by_size,omitzero"`
 }
 
-type callerJSON struct {
-	From    string `json:"from"`
-	Cluster text   `json:"cluster_id"` // null if it is not known
+type foreignCallerJSON struct {
+	From    string     `json:"from"`
+	Cluster nullString `json:"cluster_id"` // null if it is not known
 }
 
-type takenJSON struct {
+type foreignAddressJSON struct {
 	Node    string `json:"node"`
 	Peer    string `json:"peer"`
 	Cluster string `json:"cluster_id"`
 }
 
-type slowJSON struct {
+type bottleneckJSON struct {
 	Node string `json:"node"`
 	What string `json:"what"` // disk or link
 	Took int64  `json:"ms"`
 }
 
 type nodeStatusJSON struct {
-	Name      string  `json:"name"`
-	ID        id.Node `json:"id"`
-	Leader    bool    `json:"leader"`
-	Voter     bool    `json:"voter"`
-	Leaving   bool    `json:"leaving,omitempty"`
-	Reachable bool    `json:"reachable"`
-	Applied   *uint64 `json:"applied_index"`
-	Sessions  *int    `json:"sessions"`
-	SSH       string  `json:"ssh"`
-	Peer      string  `json:"peer"`
-	Release   text    `json:"release"`             // null if it is not known
-	Knows     uint64  `json:"known_feature_level"` // the newest that it knows; 0 if it has never run
-	Ahead     int64   `json:"clock_ahead_ms"`      // compared with the other nodes; 0 if it is not known
-	Lag       int64   `json:"lag_ms"`              // 0 if it is not known
-	Stale     bool    `json:"stale_configuration,omitempty"`
+	Name      string     `json:"name"`
+	ID        id.Node    `json:"id"`
+	Leader    bool       `json:"leader"`
+	Voter     bool       `json:"voter"`
+	Leaving   bool       `json:"leaving,omitempty"`
+	Reachable bool       `json:"reachable"`
+	Applied   *uint64    `json:"applied_index"`
+	Sessions  *int       `json:"sessions"`
+	SSH       string     `json:"ssh"`
+	Peer      string     `json:"peer"`
+	Release   nullString `json:"release"`             // null if it is not known
+	Knows     uint64     `json:"known_feature_level"` // highest feature level that the node supports; 0 if it has never run
+	Ahead     int64      `json:"clock_ahead_ms"`      // clock offset from the other nodes; 0 if unknown
+	Lag       int64      `json:"lag_ms"`              // 0 if it is not known
+	Stale     bool       `json:"stale_configuration,omitempty"`
 
-	NotServing string `json:"not_serving,omitempty"` // why a node that answers accepts no lines
+	NotServing string `json:"not_serving,omitempty"` // why a reachable node does not accept messages
 
-	Disk *diskJSON `json:"disk,omitempty"` // left out if it is not known
+	Disk *diskJSON `json:"disk,omitempty"` // omitted if unknown
 
-	ErasedSince   stamp `json:"erased_text_since"` // null if its files have no erased text, or it does not answer
-	ErasedOverdue bool  `json:"erased_text_overdue,omitempty"`
+	ErasedSince   timestamp `json:"erased_text_since"` // null if the node is unreachable or has no erased text on disk
+	ErasedOverdue bool      `json:"erased_text_overdue,omitempty"`
 
-	Archive *archiveJSON `json:"archive,omitempty"` // left out if the node does not answer, and below feature level 3
+	Archive *archiveJSON `json:"archive,omitempty"` // omitted if the node is unreachable, and below feature level 3
 }
 
 type archiveJSON struct {
@@ -94,30 +94,30 @@ type archiveJSON struct {
 	Bytes     int64       `json:"file_bytes"`
 	Unindexed int64       `json:"unindexed"`
 	Queued    uint64      `json:"queue_percent"`
-	Complete  bool        `json:"complete"` // it has neither gaps nor holes
-	Gaps      []rangeJSON `json:"gaps"`     // may lack erasures, so they hide older messages
-	Lost      []rangeJSON `json:"lost"`     // their loss was accepted
-	Waits     text        `json:"waits"`    // why the gaps are not filled; null while they are
-	Trouble   text        `json:"trouble"`  // why it cannot be written; null if it can
+	Complete  bool        `json:"complete"` // the archive has neither gaps nor holes
+	Gaps      []rangeJSON `json:"gaps"`     // missing ranges that may contain erasures, so older messages are hidden
+	Lost      []rangeJSON `json:"lost"`     // ranges whose loss an operator accepted
+	Waits     nullString  `json:"waits"`    // why backfilling is blocked; null if it is not
+	Trouble   nullString  `json:"trouble"`  // the error that prevents writing the archive; null if none
 
-	Holes      []rangeJSON `json:"holes"`      // lack damaged messages, and hide nothing
+	Holes      []rangeJSON `json:"holes"`      // ranges with damaged messages; unlike gaps, they do not hide older messages
 	Unfillable []rangeJSON `json:"unfillable"` // the part of the gaps and holes that no member has
 }
 
-func archiveAsJSON(a cluster.ArchiveReport) *archiveJSON {
+func archiveToJSON(a cluster.ArchiveReport) *archiveJSON {
 	return &archiveJSON{
-		Messages: a.Messages, Bytes: a.FileBytes, Unindexed: a.Unindexed, Queued: a.Queued, Complete: a.Complete(), Waits: text(a.Waits), Trouble: text(a.Trouble),
-		Gaps: rangesAsJSON(a.Gaps), Lost: rangesAsJSON(a.Lost), Holes: rangesAsJSON(a.Holes), Unfillable: rangesAsJSON(a.Unfillable),
+		Messages: a.Messages, Bytes: a.FileBytes, Unindexed: a.Unindexed, Queued: a.Queued, Complete: a.Complete(), Waits: nullString(a.Waits), Trouble: nullString(a.Trouble),
+		Gaps: rangesToJSON(a.Gaps), Lost: rangesToJSON(a.Lost), Holes: rangesToJSON(a.Holes), Unfillable: rangesToJSON(a.Unfillable),
 	}
 }
 
-// rangeJSON is entries of the log.
+// rangeJSON is a range of Raft log indexes.
 type rangeJSON struct {
 	After   id.Index `json:"after"`
 	Through id.Index `json:"through"`
 }
 
-func rangesAsJSON(ranges archival.Ranges) []rangeJSON {
+func rangesToJSON(ranges archival.Ranges) []rangeJSON {
 	all := []rangeJSON{}
 	for _, r := range ranges {
 		all = append(all, rangeJSON(r))
@@ -125,26 +125,26 @@ func rangesAsJSON(ranges archival.Ranges) []rangeJSON {
 	return all
 }
 
-// statusCommand works without a majority, because operators need it most then.
+// statusCommand returns the `status` command. It works without a quorum, because that is when operators need it most.
 func (c *call) statusCommand() *cobra.Command {
 	check, strict := false, false
 	cmd := queryCommand("status", "show the leader, the quorum and the state of each node", func(cmd *cobra.Command, _ []string) error {
-		if err := c.permitted(); err != nil {
+		if err := c.authorize(); err != nil {
 			return err
 		}
-		ctx, cancel := context.WithTimeout(cmd.Context(), patience)
+		ctx, cancel := context.WithTimeout(cmd.Context(), callTimeout)
 		defer cancel()
 		s := c.cluster.Status(ctx)
 		if (check || strict) && !s.Quorum {
-			return noMajority(s)
+			return noQuorumError(s)
 		}
 		if c.stale {
-			c.tellAge()
+			c.printStateAge()
 		}
 		if err := c.showStatus(ctx, s); err != nil || !strict {
 			return err
 		}
-		return degraded(s)
+		return degradedError(s)
 	})
 	cmd.Flags().BoolVar(&check, "check", false, "without a majority, say only that and exit with 3; for monitoring")
 	cmd.Flags().BoolVar(&strict, "strict", false, "as --check, and exit with 6 if a voter does not serve or is behind, its archive is incomplete or fails, or its disk is almost full")
@@ -153,59 +153,59 @@ func (c *call) statusCommand() *cobra.Command {
 
 func (c *call) showStatus(ctx context.Context, s cluster.Status) error {
 	if c.json {
-		return c.showJSON(statusAsJSON(s))
+		return c.showJSON(statusToJSON(s))
 	}
-	io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+electionLines(s)+slowLine(s)+clockLines(s)+erasedBySizeLine(s)+diskLines(s)+
-		erasedLines(s)+c.gapLines(ctx, s.Nodes...)+archiveLines(s)+c.lossLine(ctx, archiveOfSelf(s))+clusterLines(s)+levelLine(s))
+	io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+electionLines(s)+bottleneckLine(s)+clockSkewLines(s)+erasedBySizeLine(s)+diskLines(s)+
+		overdueErasureLines(s)+c.gapLines(ctx, s.Nodes...)+archiveLines(s)+c.acceptedLossLine(ctx, localArchiveFromStatus(s))+clusterLines(s)+featureLevelLine(s))
 	if s.Awaits != "" {
 		fmt.Fprintf(c.Stdout, "%s admits no users yet: %s\n", s.Self, s.Awaits)
 	}
-	if gone := majorityGone(s); len(gone) > 0 {
+	if gone := lostVotersBlockingQuorum(s); len(gone) > 0 {
 		fmt.Fprintf(c.Stderr, "Without %s there is no majority. If they are lost for good: moniker recover --help\n", strings.Join(gone, " and "))
 	}
 	return nil
 }
 
-// degraded returns the error of --strict, or nil if all voters are well.
-func degraded(s cluster.Status) error {
-	var troubles []string
+// degradedError returns the error that `status --strict` reports, or nil if all voters are healthy.
+func degradedError(s cluster.Status) error {
+	var problems []string
 	for _, n := range s.Degraded() {
 		switch {
 		case !n.Reachable:
-			troubles = append(troubles, n.Name+" is unreachable")
+			problems = append(problems, n.Name+" is unreachable")
 		case n.IsBehind():
-			troubles = append(troubles, n.Name+" is at least "+render.Ago(n.Lag)+" behind")
+			problems = append(problems, n.Name+" is at least "+render.Ago(n.Lag)+" behind")
 		case !n.Serves():
-			troubles = append(troubles, n.Name+" accepts no lines ("+n.State()+")")
+			problems = append(problems, n.Name+" accepts no lines ("+n.State()+")")
 		case n.Disk.IsLow():
-			troubles = append(troubles, "the disk of "+n.Name+" is "+diskState(n.Disk))
+			problems = append(problems, "the disk of "+n.Name+" is "+describeLowDisk(n.Disk))
 		case n.Archive.Trouble != "":
-			troubles = append(troubles, n.Name+" cannot write its archive")
+			problems = append(problems, n.Name+" cannot write its archive")
 		default:
-			troubles = append(troubles, "the archive of "+n.Name+" "+archivetext.Condition(*n.Archive))
+			problems = append(problems, "the archive of "+n.Name+" "+archivetext.DescribeProblem(*n.Archive))
 		}
 	}
-	if len(troubles) == 0 {
+	if len(problems) == 0 {
 		return nil
 	}
-	return &cli.Error{Exit: cli.Degraded, What: "the cluster is degraded: " + strings.Join(troubles, ", ") + ".", Do: adviceWhileDegraded(s)}
+	return &cli.Error{Exit: cli.Degraded, What: "the cluster is degraded: " + strings.Join(problems, ", ") + ".", Do: degradedHint(s)}
 }
 
-// adviceWhileDegraded returns what --strict tells the operator to do.
-func adviceWhileDegraded(s cluster.Status) string {
+// degradedHint returns the advice that `status --strict` prints for a degraded cluster.
+func degradedHint(s cluster.Status) string {
 	switch voters := s.Degraded(); {
 	case s.RefusesMessages:
 		return "New messages are refused. " + diskAdvice
 	case slices.ContainsFunc(voters, func(n cluster.NodeStatus) bool { return n.Archive != nil && len(n.Archive.Unfillable) > 0 }):
-		return "The chat continues. Keep the earlier backups.\n" + archivetext.WaysOut
+		return "The chat continues. Keep the earlier backups.\n" + archivetext.MissingMessagesHint
 	case slices.ContainsFunc(voters, func(n cluster.NodeStatus) bool { return !n.Serves() || !n.Disk.IsLow() }):
 		return "The chat continues. Bring all voters back before you stop another node."
 	}
 	return diskAdvice
 }
 
-// noMajority returns the error of --check. It names the voters that do not answer.
-func noMajority(s cluster.Status) error {
+// noQuorumError returns the error that `status --check` reports without a quorum. It names the unreachable voters.
+func noQuorumError(s cluster.Status) error {
 	up, all := s.Voters()
 	lacks := "majority"
 	if up > all/2 {
@@ -227,14 +227,14 @@ func noMajority(s cluster.Status) error {
 	return &cli.Error{Exit: cli.NoLeader, What: what + ".", Do: "Users read what is there, and what they type waits. To see more: moniker admin status"}
 }
 
-// goneAfter is how long a majority must be silent before status shows how to continue without it.
-const goneAfter = time.Minute
+// recoveryHintDelay is how long a quorum must be unreachable before `status` suggests disaster recovery.
+const recoveryHintDelay = time.Minute
 
-// majorityGone returns the voters that have not answered for so long that they may be lost, if
-// the others are no majority.
-func majorityGone(s cluster.Status) (gone []string) {
+// lostVotersBlockingQuorum returns the voters that have been unreachable for at least recoveryHintDelay. It returns
+// nil if the remaining voters can form a quorum.
+func lostVotersBlockingQuorum(s cluster.Status) (gone []string) {
 	for _, n := range s.Nodes {
-		if n.Voter && !n.Reachable && n.Unheard >= goneAfter {
+		if n.Voter && !n.Reachable && n.Unheard >= recoveryHintDelay {
 			gone = append(gone, n.Name)
 		}
 	}
@@ -244,7 +244,7 @@ func majorityGone(s cluster.Status) (gone []string) {
 	return gone
 }
 
-func statusAsJSON(s cluster.Status) statusJSON {
+func statusToJSON(s cluster.Status) statusJSON {
 	possible, _, behind := s.Levels()
 	out := statusJSON{
 		Leader: s.Leader, Term: s.Term, Quorum: s.Quorum,
@@ -252,15 +252,15 @@ func statusAsJSON(s cluster.Status) statusJSON {
 		Level: s.Level, Next: possible, Behind: []string{}, Cluster: s.Cluster, Waits: s.Waits, Awaits: s.Awaits,
 		Degraded: !s.Quorum || len(s.Degraded()) > 0, Refuses: s.RefusesMessages,
 	}
-	out.ErasedBySize = erasedBySize(s)
+	out.ErasedBySize = maxErasedBySize(s)
 	if c := s.Others.Caller; c != nil {
-		out.Caller = &callerJSON{c.Host, text(c.Cluster)}
+		out.Caller = &foreignCallerJSON{c.Host, nullString(c.Cluster)}
 	}
 	for _, t := range s.Others.Taken {
-		out.Taken = append(out.Taken, takenJSON{t.Node, t.Addr, t.Cluster})
+		out.Taken = append(out.Taken, foreignAddressJSON{t.Node, t.Addr, t.Cluster})
 	}
 	if s.Slow != nil {
-		out.Slow = &slowJSON{Node: s.Slow.Node, What: "disk", Took: s.Slow.Took.Milliseconds()}
+		out.Slow = &bottleneckJSON{Node: s.Slow.Node, What: "disk", Took: s.Slow.Took.Milliseconds()}
 		if s.Slow.Link {
 			out.Slow.What = "link"
 		}
@@ -271,11 +271,11 @@ func statusAsJSON(s cluster.Status) statusJSON {
 	for _, n := range s.Nodes {
 		j := nodeStatusJSON{
 			Name: n.Name, ID: n.ID, Leader: n.Leader, Voter: n.Voter, Leaving: n.Leaving, Reachable: n.Reachable, SSH: n.SSH, Peer: n.Peer,
-			Release: text(n.Release), Knows: n.Knows, Ahead: n.Ahead.Milliseconds(), Lag: n.Lag.Milliseconds(), Stale: n.Stale, NotServing: n.NotServing,
-			Disk: diskAsJSON(n.Disk),
+			Release: nullString(n.Release), Knows: n.Knows, Ahead: n.Ahead.Milliseconds(), Lag: n.Lag.Milliseconds(), Stale: n.Stale, NotServing: n.NotServing,
+			Disk: diskToJSON(n.Disk),
 		}
 		if !n.ErasedSince.IsZero() {
-			j.ErasedSince, j.ErasedOverdue = stamp(n.ErasedSince.UnixMicro()), n.ErasedOverdue
+			j.ErasedSince, j.ErasedOverdue = timestamp(n.ErasedSince.UnixMicro()), n.ErasedOverdue
 		}
 		if n.Reachable || n.Applied > 0 {
 			j.Applied = new(uint64(n.Applied))
@@ -284,15 +284,15 @@ func statusAsJSON(s cluster.Status) statusJSON {
 			j.Sessions = new(n.Sessions)
 		}
 		if a := n.Archive; a != nil {
-			j.Archive = archiveAsJSON(*a)
+			j.Archive = archiveToJSON(*a)
 		}
 		out.Nodes = append(out.Nodes, j)
 	}
 	return out
 }
 
-// statusLine returns the line above the table. Items that do not fit are left out from the
-// right.
+// statusLine returns the summary line above the node table. It drops the rightmost items if they do not fit the
+// width.
 func statusLine(s cluster.Status, width int, color bool) string {
 	_, all := s.Voters()
 	leader, quorum := s.Leader, "yes"
@@ -309,7 +309,7 @@ func statusLine(s cluster.Status, width int, color bool) string {
 		"leader " + leader,
 		fmt.Sprintf("term %d", s.Term),
 		fmt.Sprintf("quorum %s, %d of %d voters up", quorum, s.VotersServing(), all),
-		"cluster time " + formatSpan(id.Duration(s.Time)),
+		"cluster time " + formatDuration(id.Duration(s.Time)),
 	}
 	const between = "   "
 	for n := len(items); ; n-- {
@@ -338,11 +338,12 @@ func statusTable(s cluster.Status) render.Table {
 			return "-"
 		}},
 		{title: "SSH", cell: func(n cluster.NodeStatus) string { return n.SSH }},
-		{title: "RELEASE", cell: func(n cluster.NodeStatus) string { return text(n.Release).orDash() }},
+		{title: "RELEASE", cell: func(n cluster.NodeStatus) string { return nullString(n.Release).orDash() }},
 	})
 }
 
-// electionLines returns why there is no leader, and which nodes do not stand for election.
+// electionLines returns the status lines that explain why there is no leader and which nodes do not stand for
+// election.
 func electionLines(s cluster.Status) (lines string) {
 	if s.Waits != "" {
 		lines = fmt.Sprintf("%s waits for a leader: %s.\n", s.Self, s.Waits)
@@ -355,30 +356,31 @@ func electionLines(s cluster.Status) (lines string) {
 	return lines
 }
 
-// slowLine returns a line about what makes the cluster slow, if it is.
-func slowLine(s cluster.Status) string {
+// bottleneckLine returns a status line that explains why the cluster is slow, or "" if it is not.
+func bottleneckLine(s cluster.Status) string {
 	if s.Slow == nil {
 		return ""
 	}
 	return fmt.Sprintf("Lines take long to be accepted, because %s.\n", s.Slow)
 }
 
-// clockLines returns a line for each node whose clock is far from the others'.
-func clockLines(s cluster.Status) (lines string) {
+// clockSkewLines returns a line for each node whose clock is far from the others'.
+func clockSkewLines(s cluster.Status) (lines string) {
 	for _, n := range s.Nodes {
 		if n.ClockIsWrong() {
-			way := "ahead of"
+			direction := "ahead of"
 			if n.Ahead < 0 {
-				way = "behind"
+				direction = "behind"
 			}
-			lines += fmt.Sprintf("The clock of %s is %s %s the other nodes' clocks.\n", n.Name, render.Ago(n.Ahead.Abs()), way)
+			lines += fmt.Sprintf("The clock of %s is %s %s the other nodes' clocks.\n", n.Name, render.Ago(n.Ahead.Abs()), direction)
 		}
 	}
 	return lines
 }
 
-// erasedLines returns a line for each node that is late with removing erased text.
-func erasedLines(s cluster.Status) (lines string) {
+// overdueErasureLines returns a line for each node that has missed the deadline for removing erased text from its
+// disk.
+func overdueErasureLines(s cluster.Status) (lines string) {
 	for _, n := range s.Nodes {
 		if n.ErasedOverdue {
 			lines += fmt.Sprintf("%s has had erased text on its disk since %s, which is longer than erase.within.\n", n.Name, n.ErasedSince.UTC().Format("2 Jan 2006 15:04 UTC"))
@@ -387,10 +389,10 @@ func erasedLines(s cluster.Status) (lines string) {
 	return lines
 }
 
-// manyUnindexed is the number of rows outside the index from which on searches are notably slower.
-const manyUnindexed = 100_000
+// unindexedWarningThreshold is the number of unindexed rows at which searches become noticeably slower.
+const unindexedWarningThreshold = 100_000
 
-// archiveLines returns the size of the largest archive, and a line for each one that is not well.
+// archiveLines returns a line for each unhealthy archive, followed by a line with the size of the largest archive.
 func archiveLines(s cluster.Status) (lines string) {
 	nodes := slices.DeleteFunc(slices.Clone(s.Nodes), func(n cluster.NodeStatus) bool { return n.Archive == nil })
 	if len(nodes) == 0 {
@@ -402,17 +404,17 @@ func archiveLines(s cluster.Status) (lines string) {
 		switch a, of := n.Archive, "The archive of "+n.Name; {
 		case a.Trouble != "":
 			lines += fmt.Sprintf("%s cannot be written: %s.\n", of, safe.Line(a.Trouble))
-		case a.Filling(): // gapLines has it
+		case a.Filling(): // reported by gapLines
 		case a.Queued >= 50:
 			lines += fmt.Sprintf("%s does not keep up: its queue is %d%% full.\n", of, a.Queued)
-		case a.Unindexed >= manyUnindexed:
+		case a.Unindexed >= unindexedWarningThreshold:
 			lines += fmt.Sprintf("%s has %s to index, so searches there are slower.\n", of, render.Plural(int(a.Unindexed), "message"))
 		}
 	}
-	return lines + fmt.Sprintf("archive %s, %s\n", render.Plural(int(messages), "message"), archivetext.Size(bytes))
+	return lines + fmt.Sprintf("archive %s, %s\n", render.Plural(int(messages), "message"), archivetext.FormatSize(bytes))
 }
 
-// clusterLines returns the warnings of other clusters, and the id of this one.
+// clusterLines returns warnings about contact with other clusters, followed by this cluster's ID.
 func clusterLines(s cluster.Status) (lines string) {
 	for _, w := range s.Others.Warnings(s.Self) {
 		lines += "Warning: " + w.What + ".\n  " + strings.ReplaceAll(w.Do, "\n", "\n  ") + "\n"
@@ -423,7 +425,7 @@ func clusterLines(s cluster.Status) (lines string) {
 	return lines
 }
 
-// nodeState returns the state of a node, and how long it has lasted if that matters.
+// nodeState formats a node's state. For an unreachable or lagging node, it appends the downtime or the lag.
 func nodeState(n cluster.NodeStatus) string {
 	switch {
 	case !n.Reachable && n.Unheard >= 0:

@@ -12,9 +12,9 @@ import (
 	"moniker/fsm/archival"
 )
 
-// archiving returns a cluster whose three nodes are up and have complete archives.
-func archiving(t *testing.T) *fake {
-	f := empty(t)
+// newClusterWithArchives returns a cluster whose three nodes are up and have complete archives.
+func newClusterWithArchives(t *testing.T) *fakeCluster {
+	f := newEmptyCluster(t)
 	for i := range f.status.Nodes {
 		n := &f.status.Nodes[i]
 		n.Reachable, n.Applied = true, 900
@@ -23,7 +23,7 @@ func archiving(t *testing.T) *fake {
 	return f
 }
 
-func TestStatusNamesOnlyArchivesThatAreNotWell(t *testing.T) {
+func TestStatusReportsOnlyUnhealthyArchives(t *testing.T) {
 	gap := archival.Ranges{{After: 0, Through: 500}}
 	for _, c := range []struct {
 		change     func(*cluster.ArchiveReport)
@@ -38,7 +38,7 @@ func TestStatusNamesOnlyArchivesThatAreNotWell(t *testing.T) {
 		{func(a *cluster.ArchiveReport) { a.Unindexed = 1e6 }, cli.Done, "The archive of n1 has 1,000,000 messages to index", `"unindexed":1000000`},
 		{func(a *cluster.ArchiveReport) { a.Lost = gap }, cli.Done, "Messages of the entries 1 to 500 may be missing", `"lost":[{"after":0,"through":500}]`},
 	} {
-		f := archiving(t)
+		f := newClusterWithArchives(t)
 		c.change(f.status.Nodes[0].Archive)
 		got := f.run(0, "status --strict")
 		if got.exit != c.exit || !strings.Contains(got.out, c.text) || !strings.Contains(got.out, "\narchive 4,312 messages, 2.0 GB\n") || strings.Contains(got.out, "of n2") {
@@ -50,7 +50,7 @@ func TestStatusNamesOnlyArchivesThatAreNotWell(t *testing.T) {
 	}
 }
 
-func TestLastNodeWithSomeMessagesIsRemovedOnlyWithTheOption(t *testing.T) {
+func TestRemovingNodeWithOnlyCopyOfMessagesRequiresAcceptLoss(t *testing.T) {
 	early, late := archival.Ranges{{After: 0, Through: 100}}, archival.Ranges{{After: 100, Through: 200}}
 	for name, c := range map[string]struct {
 		change  func(n1, n2, n3 *cluster.NodeStatus)
@@ -72,7 +72,7 @@ func TestLastNodeWithSomeMessagesIsRemovedOnlyWithTheOption(t *testing.T) {
 			n1.Archive.Trouble, n2.Archive.Through, n3.Archive.Trouble = "full", 900, "full"
 		}, true},
 	} {
-		f := archiving(t)
+		f := newClusterWithArchives(t)
 		c.change(&f.status.Nodes[0], &f.status.Nodes[1], &f.status.Nodes[2])
 		got := f.run(0, "node remove n2")
 		if refused := strings.Contains(got.err, "--accept-loss n2"); refused != c.refused || refused != (got.exit != cli.Done) {
@@ -83,28 +83,28 @@ func TestLastNodeWithSomeMessagesIsRemovedOnlyWithTheOption(t *testing.T) {
 	}
 }
 
-func TestBackupOfAnIncompleteArchiveNamesAnotherNode(t *testing.T) {
-	f := archiving(t)
+func TestBackupOfIncompleteArchiveSuggestsAnotherNode(t *testing.T) {
+	f := newClusterWithArchives(t)
 	f.status.Nodes[1].Archive.Trouble = "full"
 	config := f.config()
-	var why error
-	config.BackupAll = func(context.Context, io.Writer) error { return why }
+	var backupErr error
+	config.BackupAll = func(context.Context, io.Writer) error { return backupErr }
 	var out, errs strings.Builder
 	commands := New(f, f, config)
-	for _, why = range []error{archival.ErrIncomplete, archival.ErrDamaged} {
+	for _, backupErr = range []error{archival.ErrIncomplete, archival.ErrDamaged} {
 		errs.Reset()
-		if exit := run(t.Context(), commands, Request{Args: []string{"backup"}, Stdout: &out, Stderr: &errs}); exit != cli.Failed || !strings.Contains(errs.String(), "Run this on n3,") {
+		if exit := dispatchRequest(t.Context(), commands, Request{Args: []string{"backup"}, Stdout: &out, Stderr: &errs}); exit != cli.Failed || !strings.Contains(errs.String(), "Run this on n3,") {
 			t.Errorf("exit status %d: %s", exit, &errs)
 		}
 	}
-	if exit := run(t.Context(), commands, Request{Args: []string{"backup", "--without-archive"}, Stdout: &out, Stderr: &errs}); exit != cli.Done || out.String() != "a backup" {
+	if exit := dispatchRequest(t.Context(), commands, Request{Args: []string{"backup", "--without-archive"}, Stdout: &out, Stderr: &errs}); exit != cli.Done || out.String() != "a backup" {
 		t.Errorf("exit status %d: %q", exit, &out)
 	}
 }
 
-func TestExportNamesLostMessages(t *testing.T) {
-	f := archiving(t)
-	f.ok(0, fsm.RaiseLevel{Level: fsm.Newest})
+func TestExportWarnsOfLostMessages(t *testing.T) {
+	f := newClusterWithArchives(t)
+	f.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	f.status.Nodes[0].Archive.Lost = archival.Ranges{{Through: 5}}
 	if r := f.run(0, "room export lobby"); r.exit != cli.Done || !strings.Contains(r.err, "may be missing") {
 		t.Errorf("got %+v", r)

@@ -18,27 +18,27 @@ type diskJSON struct {
 	Full    bool  `json:"full"` // only the reserve is left
 }
 
-// diskAsJSON returns nil if nothing is known of the disk.
-func diskAsJSON(s store.Space) *diskJSON {
+// diskToJSON converts disk usage to its JSON form. It returns nil if the usage is unknown.
+func diskToJSON(s store.Space) *diskJSON {
 	if s.Size == 0 {
 		return nil
 	}
 	return &diskJSON{s.Size, s.Free, s.Reserve(), s.IsLow(), s.IsFull()}
 }
 
-// diskState returns the words for a disk that is low.
-func diskState(s store.Space) string {
+// describeLowDisk returns "full" or "almost full" for a disk that is low on space.
+func describeLowDisk(s store.Space) string {
 	if s.IsFull() {
 		return "full"
 	}
 	return "almost full"
 }
 
-// diskLines returns a line for each disk that is low, and what to do.
+// diskLines returns a line for each node that is low on disk space, followed by advice.
 func diskLines(s cluster.Status) (lines string) {
 	for _, n := range s.Nodes {
 		if d := n.Disk; d.IsLow() {
-			lines += fmt.Sprintf("The disk of %s is %s: %s are free, and its reserve is %s.\n", n.Name, diskState(d), archivetext.Size(d.Free), archivetext.Size(d.Reserve()))
+			lines += fmt.Sprintf("The disk of %s is %s: %s are free, and its reserve is %s.\n", n.Name, describeLowDisk(d), archivetext.FormatSize(d.Free), archivetext.FormatSize(d.Reserve()))
 		}
 	}
 	if s.RefusesMessages {

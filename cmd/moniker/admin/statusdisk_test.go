@@ -8,7 +8,7 @@ import (
 	"moniker/cmd/moniker/cli"
 )
 
-func TestStrictStatusFailsLongBeforeADiskIsFull(t *testing.T) {
+func TestStrictStatusFailsOnLowDiskSpace(t *testing.T) {
 	for _, c := range []struct {
 		free       int64
 		refuses    bool
@@ -20,9 +20,9 @@ func TestStrictStatusFailsLongBeforeADiskIsFull(t *testing.T) {
 		{2e8, false, cli.Degraded, "The disk of n1 is full", `"low":true,"full":true`},
 		{2e8, true, cli.Degraded, "New messages are refused", `"refuses_messages":true`},
 	} {
-		f := archiving(t)
+		f := newClusterWithArchives(t)
 		f.status.Nodes[0].Disk = store.Space{Size: 1e12, Free: c.free}
-		f.status.Nodes[0].Archive = nil // as below feature level 3
+		f.status.Nodes[0].Archive = nil // simulate a node below feature level 3
 		f.status.RefusesMessages = c.refuses
 		got := f.run(0, "status --strict")
 		if got.exit != c.exit || !strings.Contains(got.out, c.text) || strings.Contains(got.out, diskAdvice) != (c.text != "") {

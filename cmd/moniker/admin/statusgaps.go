@@ -11,11 +11,12 @@ import (
 	"moniker/sshfront/safe"
 )
 
-const seeArchives = "To see the state of all archives: moniker admin status"
+const archiveStatusHint = "To see the state of all archives: moniker admin status"
 
-// gapLines returns the lines about what the archives of some nodes lack, and the ways out if no member has it.
+// gapLines returns lines that describe the gaps and holes in the given nodes' archives. If no member has the missing
+// messages, it appends the recovery options.
 func (c *call) gapLines(ctx context.Context, nodes ...cluster.NodeStatus) (lines string) {
-	waysOut := ""
+	recoveryOptions := ""
 	for _, n := range nodes {
 		a, of := n.Archive, "The archive of "+n.Name
 		if a == nil || a.Complete() {
@@ -28,16 +29,16 @@ func (c *call) gapLines(ctx context.Context, nodes ...cluster.NodeStatus) (lines
 			lines += of + " has a gap that cannot be filled yet.\n"
 		}
 		if holes := a.Holes.Without(a.Unfillable...); len(holes) > 0 {
-			lines += fmt.Sprintf("%s lacks damaged messages %s, and asks the other nodes for them.\n", of, c.when(ctx, holes))
+			lines += fmt.Sprintf("%s lacks damaged messages %s, and asks the other nodes for them.\n", of, c.describeTimeRanges(ctx, holes))
 		}
 		if a.Waits != "" && a.Seeking() {
 			lines += "  It waits: " + safe.Line(a.Waits) + ".\n"
 		}
 		if gaps := a.Gaps.Within(a.Unfillable); len(gaps) > 0 {
-			lines += fmt.Sprintf("%s has a gap that no member can fill: messages %s.\n", of, c.when(ctx, gaps))
+			lines += fmt.Sprintf("%s has a gap that no member can fill: messages %s.\n", of, c.describeTimeRanges(ctx, gaps))
 		}
 		if holes := a.Holes.Within(a.Unfillable); len(holes) > 0 {
-			lines += fmt.Sprintf("%s lacks damaged messages that no member has, %s.\n", of, c.when(ctx, holes))
+			lines += fmt.Sprintf("%s lacks damaged messages that no member has, %s.\n", of, c.describeTimeRanges(ctx, holes))
 		}
 		if len(a.Gaps) > 0 {
 			lines += "  Users of " + n.Name + " see only the messages after the gap, and the newest of each place.\n"
@@ -45,48 +46,49 @@ func (c *call) gapLines(ctx context.Context, nodes ...cluster.NodeStatus) (lines
 			lines += "  Users of " + n.Name + " see all other messages.\n"
 		}
 		if len(a.Unfillable) > 0 {
-			waysOut = archivetext.WaysOut + "\n"
+			recoveryOptions = archivetext.MissingMessagesHint + "\n"
 		}
 	}
-	return lines + waysOut
+	return lines + recoveryOptions
 }
 
-// lossLine returns a line about the losses that were accepted, if there are any.
-func (c *call) lossLine(ctx context.Context, a cluster.ArchiveReport) string {
+// acceptedLossLine returns a line about the losses that were accepted, if there are any.
+func (c *call) acceptedLossLine(ctx context.Context, a cluster.ArchiveReport) string {
 	if len(a.Lost) == 0 {
 		return ""
 	}
-	return "Messages " + c.when(ctx, a.Lost) + " may be missing, and erased text may be back, because a loss was accepted.\n"
+	return "Messages " + c.describeTimeRanges(ctx, a.Lost) + " may be missing, and erased text may be back, because a loss was accepted.\n"
 }
 
-// missingLines returns the lines about all that this node's archive lacks or has lost.
-func (c *call) missingLines(ctx context.Context, own cluster.ArchiveReport) string {
+// missingMessageLines returns lines that describe the gaps, holes and accepted losses in this node's archive.
+func (c *call) missingMessageLines(ctx context.Context, own cluster.ArchiveReport) string {
 	if !own.Kept {
 		return ""
 	}
-	return c.gapLines(ctx, cluster.NodeStatus{Name: c.config.Self, Archive: &own}) + c.lossLine(ctx, own)
+	return c.gapLines(ctx, cluster.NodeStatus{Name: c.config.Self, Archive: &own}) + c.acceptedLossLine(ctx, own)
 }
 
-// noteMissing warns that an export or a backup lacks what this node's archive lacks. what names it.
-func (c *call) noteMissing(ctx context.Context, what string) {
-	if lines := c.missingLines(ctx, c.ownArchive(ctx)); lines != "" {
-		fmt.Fprintf(c.Stderr, "This %s may lack messages.\n%s", what, lines)
+// warnIfMessagesMissing warns that the output may be incomplete if this node's archive is missing messages.
+// outputKind is "export" or "backup".
+func (c *call) warnIfMessagesMissing(ctx context.Context, outputKind string) {
+	if lines := c.missingMessageLines(ctx, c.localArchiveReport(ctx)); lines != "" {
+		fmt.Fprintf(c.Stderr, "This %s may lack messages.\n%s", outputKind, lines)
 	}
 }
 
-// when returns the times of some entries.
-func (c *call) when(ctx context.Context, entries archival.Ranges) string {
-	ctx, cancel := context.WithTimeout(ctx, statusWithin)
+// describeTimeRanges returns a phrase that describes the time periods covered by the given log ranges.
+func (c *call) describeTimeRanges(ctx context.Context, entries archival.Ranges) string {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	return archivetext.When(ctx, c.config.Stored, entries)
+	return archivetext.FormatPeriods(ctx, c.config.Stored, entries)
 }
 
-// ownArchive returns the report of this node's archive, which is zero if it has none.
-func (c *call) ownArchive(ctx context.Context) cluster.ArchiveReport {
-	return archiveOfSelf(c.briefStatus(ctx))
+// localArchiveReport returns the report on this node's archive, or the zero value if the node has no archive.
+func (c *call) localArchiveReport(ctx context.Context) cluster.ArchiveReport {
+	return localArchiveFromStatus(c.statusWithTimeout(ctx))
 }
 
-func archiveOfSelf(s cluster.Status) cluster.ArchiveReport {
+func localArchiveFromStatus(s cluster.Status) cluster.ArchiveReport {
 	for _, n := range s.Nodes {
 		if n.Name == s.Self && n.Archive != nil {
 			return *n.Archive

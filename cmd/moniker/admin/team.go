@@ -20,29 +20,29 @@ import (
 	"moniker/sshfront/render"
 )
 
-// teamSyncedJSON is the answer to `team sync`.
-type teamSyncedJSON struct {
+// teamSyncJSON is the output of `team sync`.
+type teamSyncJSON struct {
 	Changes []teamChangeJSON `json:"changes"`
-	Users   int              `json:"users"` // in the file
+	Users   int              `json:"users"` // number of users in the team file
 	Keys    int              `json:"keys"`
 	DryRun  bool             `json:"dry_run"`
 }
 
 type teamChangeJSON struct {
-	Change team.Kind `json:"change"`
-	Nick   text      `json:"nick"`
-	Key    text      `json:"key"`
-	Note   text      `json:"note"`
+	Change team.Kind  `json:"change"`
+	Nick   nullString `json:"nick"`
+	Key    nullString `json:"key"`
+	Note   nullString `json:"note"`
 }
 
 func (c *call) teamCommand() *cobra.Command {
 	var dry bool
-	sync := takes(Team, cli.Command("sync FILE", "let in exactly the names and keys of a file", func(cmd *cobra.Command, args []string) error {
-		users, err := c.readTeam(cmd, args)
+	sync := withOperand(Team, cli.Command("sync FILE", "let in exactly the names and keys of a file", func(cmd *cobra.Command, args []string) error {
+		users, err := c.readTeamFile(cmd, args)
 		if err != nil {
 			return err
 		}
-		return c.teamSync(cmd.Context(), users, dry)
+		return c.runTeamSync(cmd.Context(), users, dry)
 	}))
 	sync.Long = `Let in exactly the users of a file, with its keys and under its names:
 
@@ -62,8 +62,8 @@ or locks you out. Over SSH, give the file as < FILE.`
 	return cli.Group("team", "a closed team, kept in one file", sync)
 }
 
-func (c *call) readTeam(cmd *cobra.Command, args []string) (users []*team.User, err error) {
-	if err := c.checkWholeList(cmd, args); err != nil {
+func (c *call) readTeamFile(cmd *cobra.Command, args []string) (users []*team.User, err error) {
+	if err := c.requireStdinOperand(cmd, args); err != nil {
 		return nil, err
 	}
 	err = c.readInput(cmd, func(r io.Reader) (err error) {
@@ -73,7 +73,7 @@ func (c *call) readTeam(cmd *cobra.Command, args []string) (users []*team.User, 
 	var keys []pubkey.Key
 	for _, user := range users {
 		for i, k := range user.Keys {
-			user.Keys[i].Comment = cutTo(k.Comment, fsm.MaxNote)
+			user.Keys[i].Comment = truncateBytes(k.Comment, fsm.MaxNote)
 			keys = append(keys, k.Key)
 		}
 	}
@@ -81,76 +81,77 @@ func (c *call) readTeam(cmd *cobra.Command, args []string) (users []*team.User, 
 	return users, err
 }
 
-func (c *call) teamSync(ctx context.Context, users []*team.User, dry bool) error {
+func (c *call) runTeamSync(ctx context.Context, users []*team.User, dry bool) error {
 	if c.stale && !dry {
-		return c.mayChange(ctx) // it refuses --stale
+		return c.checkCanChange(ctx) // returns the error that rejects --stale
 	}
-	plan, err := c.planTeam(ctx, users)
+	plan, err := c.planTeamSync(ctx, users)
 	if err != nil {
 		return err
 	}
-	c.warn(plan.Warnings)
+	c.printWarnings(plan.Warnings)
 	if dry {
-		if len(plan.Questions) > 0 {
-			fmt.Fprintln(c.Stderr, "This file needs your consent:\n"+strings.Join(plan.Questions, "\n"))
+		if len(plan.Confirmations) > 0 {
+			fmt.Fprintln(c.Stderr, "This file needs your consent:\n"+strings.Join(plan.Confirmations, "\n"))
 		}
-		return c.showTeam(users, plan.Changes(), true)
+		return c.showTeamSyncResult(users, plan.Changes(), true)
 	}
 	if len(plan.Changes()) == 0 && len(c.unlistedSessions()) == 0 {
-		return c.showTeam(users, nil, false)
+		return c.showTeamSyncResult(users, nil, false)
 	}
-	c.act.input = describeChanges(plan.Changes())
-	if err := c.confirmTeam(ctx, users, plan); err != nil {
+	c.audit.input = summarizeTeamChanges(plan.Changes())
+	if err := c.confirmTeamPlan(ctx, users, plan); err != nil {
 		return err
 	}
-	if err := c.changeBlind(ctx); err != nil {
+	if err := c.beginChangeWithoutState(ctx); err != nil {
 		return err
 	}
-	made, err := c.applyTeam(context.WithoutCancel(ctx), plan) // the caller's own connection may end on the way
+	made, err := c.applyTeamPlan(context.WithoutCancel(ctx), plan) // the sync may disconnect the caller midway
 	if err == nil {
-		return c.showTeam(users, made, false)
+		return c.showTeamSyncResult(users, made, false)
 	}
 	if len(made) > 0 {
-		_ = c.showTeamChanges(newTeamSynced(users, made, false)) // err matters more
+		_ = c.showTeamChanges(newTeamSyncJSON(users, made, false)) // err takes precedence over an output error
 	}
-	return unfinished(err, "Only the changes that are shown are known to be made. Repeat the command to make the rest.")
+	return partialFailureError(err, "Only the changes that are shown are known to be made. Repeat the command to make the rest.")
 }
 
-func (c *call) planTeam(ctx context.Context, users []*team.User) (plan team.Plan, err error) {
+func (c *call) planTeamSync(ctx context.Context, users []*team.User) (plan team.Plan, err error) {
 	var refused error
-	err = c.read(ctx, func(s *fsm.State) {
+	err = c.readState(ctx, func(s *fsm.State) {
 		if answer, newer := fsm.RefuseNewer(fsm.JoinTeam{}, s.Level()); newer {
-			refused = refusal(answer, "")
+			refused = answerToError(answer, "")
 			return
 		}
 		plan, refused = team.NewPlan(s, users, team.Caller{Who: c.Who, Key: c.Key, Yes: c.yes})
 	})
-	return plan, cmp.Or(err, nothingChanged(refused))
+	return plan, cmp.Or(err, withNothingChangedHint(refused))
 }
 
-// confirmTeam asks the questions of a plan. It returns an error if the plan no longer holds after the answer.
-func (c *call) confirmTeam(ctx context.Context, users []*team.User, plan team.Plan) error {
-	if len(plan.Questions) == 0 || c.yes {
-		c.warn(plan.Questions)
+// confirmTeamPlan asks the operator to confirm the parts of a plan that need consent. It returns an error if the
+// operator declines, or if the plan became outdated during the prompt.
+func (c *call) confirmTeamPlan(ctx context.Context, users []*team.User, plan team.Plan) error {
+	if len(plan.Confirmations) == 0 || c.yes {
+		c.printWarnings(plan.Confirmations)
 		return nil
 	}
-	warning := &cli.Error{Exit: cli.Failed, What: "this file needs your consent.", Do: strings.Join(plan.Questions, "\n")}
-	if err := c.insist(ctx, warning, "Go on? [y/N] ", "y", "yes"); err != nil {
+	warning := &cli.Error{Exit: cli.Failed, What: "this file needs your consent.", Do: strings.Join(plan.Confirmations, "\n")}
+	if err := c.requireConfirmation(ctx, warning, "Go on? [y/N] ", "y", "yes"); err != nil {
 		return err
 	}
-	now, err := c.planTeam(ctx, users)
+	now, err := c.planTeamSync(ctx, users)
 	if err == nil && !reflect.DeepEqual(now, plan) {
 		return cli.Failf("Nothing was changed. Repeat the command.", "users or keys have changed while the question was open.")
 	}
 	return err
 }
 
-// applyTeam makes the changes of a plan, and returns those that were made. It then ends the sessions that began
-// before the allowlist was on.
-func (c *call) applyTeam(ctx context.Context, plan team.Plan) ([]team.Change, error) {
-	made, err := inBatches(ctx, func(change team.Change) error {
+// applyTeamPlan applies a plan and returns the changes that succeeded. It also ends the sessions of unlisted keys
+// that logged in before the allowlist was enabled.
+func (c *call) applyTeamPlan(ctx context.Context, plan team.Plan) ([]team.Change, error) {
+	made, err := proposeInBatches(ctx, func(change team.Change) error {
 		for _, command := range change.Commands {
-			if err := c.propose(ctx, command, cmp.Or(short(change.Key), change.Nick)); err != nil {
+			if err := c.propose(ctx, command, cmp.Or(shortKey(change.Key), change.Nick)); err != nil {
 				return err
 			}
 		}
@@ -159,14 +160,14 @@ func (c *call) applyTeam(ctx context.Context, plan team.Plan) ([]team.Change, er
 	if err != nil {
 		return made, err
 	}
-	_, err = inBatches(ctx, func(session id.Session) error {
-		_, err := c.submit(ctx, fsm.Kick{Session: session, By: c.Who}) // a refusal means that it has ended
+	_, err = proposeInBatches(ctx, func(session id.Session) error {
+		_, err := c.submit(ctx, fsm.Kick{Session: session, By: c.Who}) // a rejection means that the session has already ended
 		return err
 	}, c.unlistedSessions())
 	return made, err
 }
 
-// unlistedSessions returns the open sessions of the keys that the allowlist keeps out.
+// unlistedSessions returns the open sessions whose keys the allowlist does not admit.
 func (c *call) unlistedSessions() (all []id.Session) {
 	for group := range lease.Groups {
 		c.node.View(func(s *fsm.State) {
@@ -180,30 +181,30 @@ func (c *call) unlistedSessions() (all []id.Session) {
 	return all
 }
 
-// describeChanges returns changes as the audit records them.
-func describeChanges(changes []team.Change) string {
+// summarizeTeamChanges formats changes as one line for the audit log.
+func summarizeTeamChanges(changes []team.Change) string {
 	var each []string
 	for _, change := range changes {
-		words := []string{change.Nick, string(change.Kind), short(change.Key)}
+		words := []string{change.Nick, string(change.Kind), shortKey(change.Key)}
 		each = append(each, strings.TrimSpace(strings.Join(words, " ")))
 	}
 	return render.Plural(len(changes), "change") + ": " + strings.Join(each, ", ")
 }
 
-func newTeamSynced(users []*team.User, changes []team.Change, dry bool) teamSyncedJSON {
-	j := teamSyncedJSON{Changes: []teamChangeJSON{}, Users: len(users), DryRun: dry}
+func newTeamSyncJSON(users []*team.User, changes []team.Change, dry bool) teamSyncJSON {
+	j := teamSyncJSON{Changes: []teamChangeJSON{}, Users: len(users), DryRun: dry}
 	for _, user := range users {
 		j.Keys += len(user.Keys)
 	}
 	for _, change := range changes {
-		j.Changes = append(j.Changes, teamChangeJSON{change.Kind, text(change.Nick), text(change.Key), text(change.Note)})
+		j.Changes = append(j.Changes, teamChangeJSON{change.Kind, nullString(change.Nick), nullString(change.Key), nullString(change.Note)})
 	}
 	return j
 }
 
-// showTeam shows the answer to a run that has not failed.
-func (c *call) showTeam(users []*team.User, changes []team.Change, dry bool) error {
-	j := newTeamSynced(users, changes, dry)
+// showTeamSyncResult prints the changes and the summary of a successful sync or dry run.
+func (c *call) showTeamSyncResult(users []*team.User, changes []team.Change, dry bool) error {
+	j := newTeamSyncJSON(users, changes, dry)
 	if err := c.showTeamChanges(j); err != nil || c.json {
 		return err
 	}
@@ -221,19 +222,20 @@ func (c *call) showTeam(users []*team.User, changes []team.Change, dry bool) err
 	return nil
 }
 
-func (c *call) showTeamChanges(j teamSyncedJSON) error {
+func (c *call) showTeamChanges(j teamSyncJSON) error {
 	if len(j.Changes) == 0 && !c.json {
 		return nil
 	}
 	return showTable(c, j, j.Changes, []column[teamChangeJSON]{
 		{title: "CHANGE", cell: func(ch teamChangeJSON) string { return string(ch.Change) }},
 		{title: "NAME", cell: func(ch teamChangeJSON) string { return ch.Nick.orDash() }},
-		{title: "KEY", cell: func(ch teamChangeJSON) string { return text(short(ch.Key)).orDash() }},
+		{title: "KEY", cell: func(ch teamChangeJSON) string { return nullString(shortKey(ch.Key)).orDash() }},
 		{title: "NOTE", cut: true, cell: func(ch teamChangeJSON) string { return ch.Note.orDash() }},
 	})
 }
 
-// teamWarning returns a warning if a user, whose keys another command changes, is in the team.
+// teamWarning returns a reminder to update the team file if the user is a team member. It is for commands other than
+// `team sync` that change a user's keys.
 func teamWarning(s *fsm.State, who id.Identity) []string {
 	name, ofTeam := s.TeamName(who)
 	if !ofTeam {
@@ -242,7 +244,7 @@ func teamWarning(s *fsm.State, who id.Identity) []string {
 	return []string{name.Display + " is in the team. Change its file too, because the next `team sync` follows the file."}
 }
 
-// errOfTeam returns the error for a command that would take a name of the team from its owner.
-func errOfTeam(name string) error {
+// teamNickError returns the error for a command that would release or reassign a nickname that the team file manages.
+func teamNickError(name string) error {
 	return cli.Failf("Change the team's file, and run: moniker admin team sync FILE", "%s is a name of the team.", name)
 }

@@ -13,7 +13,8 @@ import (
 	"moniker/fsm/setting"
 )
 
-// teamFile returns the lines for pairs such as "ann laptop", whose second word names a generated key.
+// teamFile builds a team file from pairs such as "ann laptop". The first word of a pair is the nickname, and the
+// second is passed to generateKey.
 func teamFile(pairs ...string) string {
 	var file strings.Builder
 	for _, pair := range pairs {
@@ -23,69 +24,69 @@ func teamFile(pairs ...string) string {
 	return file.String()
 }
 
-func printOf(key string) id.Fingerprint { return id.Fingerprint(generateKey(key).print) }
+func keyFingerprint(key string) id.Fingerprint { return id.Fingerprint(generateKey(key).fingerprint) }
 
 func teamRequest(options, file string) Request {
 	return Request{Args: strings.Fields("team sync - " + options), Stdin: strings.NewReader(file)}
 }
 
-func (f *fake) syncTeam(options string, pairs ...string) result {
-	return f.call(teamRequest(options, teamFile(pairs...)))
+func (f *fakeCluster) syncTeam(options string, pairs ...string) callResult {
+	return f.runRequest(teamRequest(options, teamFile(pairs...)))
 }
 
-// loginOf returns the user as whom a generated key logs in, or "" if it is kept out.
-func (f *fake) loginOf(key string) id.Identity {
-	who, valid := f.State.Keys().Who(printOf(key))
-	if !valid || f.State.UnlistedKey(printOf(key)) {
+// loginIdentity returns the identity that a generated key logs in as, or "" if the key cannot log in.
+func (f *fakeCluster) loginIdentity(key string) id.Identity {
+	who, valid := f.State.Keys().Who(keyFingerprint(key))
+	if !valid || f.State.UnlistedKey(keyFingerprint(key)) {
 		return ""
 	}
 	return who
 }
 
-// expectNoChange runs a call that must not propose anything.
-func (f *fake) expectNoChange(r Request, exit int, parts ...string) {
+// expectNoChange runs r, checks its exit status and output, and fails the test if it proposed anything.
+func (f *fakeCluster) expectNoChange(r Request, exit int, parts ...string) {
 	f.t.Helper()
 	index := f.Index
-	expect(f.t, f.call(r), exit, parts...)
+	expectOutputContains(f.t, f.runRequest(r), exit, parts...)
 	if f.Index != index {
 		f.t.Errorf("the call with %q has proposed something", parts)
 	}
 }
 
 func TestTeamSyncShowsItsChanges(t *testing.T) {
-	f := recorded(t)
+	f := newAuditedCluster(t)
 	file := teamFile("ann laptop", "ann phone")
 	table := "" +
 		"CHANGE        NAME  KEY              NOTE\n" +
 		"joined        ann   -                -\n" +
-		"key added     ann   " + short(printOf("laptop")) + "  laptop\n" +
-		"key added     ann   " + short(printOf("phone")) + "  phone\n" +
+		"key added     ann   " + shortKey(keyFingerprint("laptop")) + "  laptop\n" +
+		"key added     ann   " + shortKey(keyFingerprint("phone")) + "  phone\n" +
 		"allowlist on  -     -                other sessions end\n"
 	f.expectNoChange(teamRequest("--dry-run", file), 0, table, "dry run")
-	golden(t, f.call(teamRequest("", file)), 0,
+	expectExactOutput(t, f.runRequest(teamRequest("", file)), 0,
 		table+"The team has 1 user with 2 keys.\nThe allowlist is on now, so only these keys and operators can log in.\n",
 		"alice is not in the file, but is an operator and can log in. --yes removes this operator.\n")
-	if got := f.lastAct(); !strings.HasPrefix(got, "team sync - < 4 changes: ann joined, ann key added SHA256:") {
+	if got := f.lastAuditedCommand(); !strings.HasPrefix(got, "team sync - < 4 changes: ann joined, ann key added SHA256:") {
 		t.Errorf("the audit has %s", got)
 	}
 	f.expectNoChange(teamRequest("--json", file), 0, `{"changes":[],"users":1,"keys":2,"dry_run":false}`)
-	expect(t, f.run(0, "nick show ann"), 0, "does not expire")
-	f.pass(time.Second)
-	f.ok(0, fsm.Tick{})
-	expect(t, f.run(0, "nick show ann --json"), 0, `"expires_in_ms":7776000000,`, `"team":true`)
+	expectOutputContains(t, f.run(0, "nick show ann"), 0, "does not expire")
+	f.advanceTime(time.Second)
+	f.mustApply(0, fsm.Tick{})
+	expectOutputContains(t, f.run(0, "nick show ann --json"), 0, `"expires_in_ms":7776000000,`, `"team":true`)
 	for _, line := range []string{"nick release ann", "nick unregister ann", "nick rename ann anna", "nick reserve ann " + newKey} {
-		expect(t, f.run(0, line), 1, "ann is a name of the team", "team sync")
+		expectOutputContains(t, f.run(0, line), 1, "ann is a name of the team", "team sync")
 	}
-	expect(t, f.run(0, "key add ann "+newKey), 0, "Change its file too")
+	expectOutputContains(t, f.run(0, "key add ann "+newKey), 0, "Change its file too")
 }
 
-func TestTeamFileIsReadHoweverItWasSaved(t *testing.T) {
+func TestTeamSyncToleratesFileEncodingAndFormatting(t *testing.T) {
 	file := teamFile("zoë laptop", "zoë phone", "张伟 desk")
 	wide := []byte{0xff, 0xfe}
 	for _, unit := range utf16.Encode([]rune(file)) {
 		wide = append(wide, byte(unit), byte(unit>>8))
 	}
-	want := recorded(t).call(teamRequest("", file))
+	want := newAuditedCluster(t).runRequest(teamRequest("", file))
 	for name, saved := range map[string]string{
 		"UTF-16":         string(wide),
 		"Windows":        "\ufeff" + strings.ReplaceAll(file, "\n", "\r\n"),
@@ -99,40 +100,42 @@ func TestTeamFileIsReadHoweverItWasSaved(t *testing.T) {
 		"decomposed":     strings.Replace(file, "ë", "e\u0308", 1),
 		"twice":          file + strings.ReplaceAll(file, "zoë", "Zoë"),
 	} {
-		t.Run(name, func(t *testing.T) { golden(t, recorded(t).call(teamRequest("", saved)), 0, want.out, want.err) })
+		t.Run(name, func(t *testing.T) {
+			expectExactOutput(t, newAuditedCluster(t).runRequest(teamRequest("", saved)), 0, want.out, want.err)
+		})
 	}
 }
 
-func TestBadLineOfATeamFileChangesNothing(t *testing.T) {
-	f, key := recorded(t), generateKey("desk")
-	for line, why := range map[string]string{
-		key.line:                            "does not begin with a name",
-		key.print:                           "does not begin with a name",
-		"256 " + key.print + " x (ED25519)": "does not begin with a name",
-		"no-pty " + key.line:                "does not begin with a name",
-		"ben":                               "has no key",
-		"ben # soon":                        "has no key",
-		"Ben Smith " + key.line:             "a name of one word",
-		"ben " + key.line[:40]:              "damaged",
-		"ben! " + key.line:                  "not a valid name",
-		"bi1l " + key.line:                  "looks like bill",
-		`ben from="192.0.2.1" ` + key.line:  "option from",
-		"ben " + key.line + " " + newKey:    "has another key",
-		teamFile("ben laptop"):              "a key that bill has too",
+func TestTeamSyncRejectsFileWithInvalidLine(t *testing.T) {
+	f, key := newAuditedCluster(t), generateKey("desk")
+	for line, wantMessage := range map[string]string{
+		key.line:        "does not begin with a name",
+		key.fingerprint: "does not begin with a name",
+		"256 " + key.fingerprint + " x (ED25519)": "does not begin with a name",
+		"no-pty " + key.line:                      "does not begin with a name",
+		"ben":                                     "has no key",
+		"ben # soon":                              "has no key",
+		"Ben Smith " + key.line:                   "a name of one word",
+		"ben " + key.line[:40]:                    "damaged",
+		"ben! " + key.line:                        "not a valid name",
+		"bi1l " + key.line:                        "looks like bill",
+		`ben from="192.0.2.1" ` + key.line:        "option from",
+		"ben " + key.line + " " + newKey:          "has another key",
+		teamFile("ben laptop"):                    "a key that bill has too",
 	} {
-		f.expectNoChange(teamRequest("--yes", teamFile("bill laptop")+line), 2, "line 2: ", why)
+		f.expectNoChange(teamRequest("--yes", teamFile("bill laptop")+line), 2, "line 2: ", wantMessage)
 	}
 	f.expectNoChange(teamRequest("--yes", "# nobody\n"), 2, "has no key")
 }
 
-func TestTeamSyncChecksEverythingFirst(t *testing.T) {
-	f := recorded(t)
+func TestTeamSyncValidatesEntireFileBeforeApplying(t *testing.T) {
+	f := newAuditedCluster(t)
 	f.syncTeam("", "ann laptop", "ben desk")
-	f.ok(inc3, fsm.Ban{What: ban.Out, Subject: string(printOf("banned"))})
-	f.ok(inc3, fsm.AddOperator{Identity: printOf("root").Own()})
-	f.ok(inc3, fsm.SetSetting{Name: setting.LimitKeys, Value: 2})
-	f.ok(inc3, fsm.SetSetting{Name: setting.LimitAllowed, Value: 5})
-	for why, pairs := range map[string][]string{
+	f.mustApply(inc3, fsm.Ban{What: ban.Out, Subject: string(keyFingerprint("banned"))})
+	f.mustApply(inc3, fsm.AddOperator{Identity: keyFingerprint("root").Own()})
+	f.mustApply(inc3, fsm.SetSetting{Name: setting.LimitKeys, Value: 2})
+	f.mustApply(inc3, fsm.SetSetting{Name: setting.LimitAllowed, Value: 5})
+	for wantMessage, pairs := range map[string][]string{
 		"belongs to ben, and ann is another account": {"ann desk"},
 		"would be one account":                       {"ann phone", "anna laptop"},
 		"this key is banned":                         {"ann banned"},
@@ -140,31 +143,31 @@ func TestTeamSyncChecksEverythingFirst(t *testing.T) {
 		"limit.keys 3":                               {"ann one", "ann two"},
 		"limit.allowed 6":                            {"cat one", "dan two", "eve three"},
 	} {
-		f.expectNoChange(teamRequest("--yes", teamFile("new first")+teamFile(pairs...)), 1, why, "Nothing was changed.")
+		f.expectNoChange(teamRequest("--yes", teamFile("new first")+teamFile(pairs...)), 1, wantMessage, "Nothing was changed.")
 	}
-	recordedAt(t, 3).expectNoChange(teamRequest("", teamFile("ann laptop")), 1, "needs feature level 4")
+	newAuditedClusterAtLevel(t, 3).expectNoChange(teamRequest("", teamFile("ann laptop")), 1, "needs feature level 4")
 }
 
-func TestTeamSyncAsksBeforeAnAccountChangesHands(t *testing.T) {
-	for why, c := range map[string]struct {
+func TestTeamSyncPromptsBeforeReassigningAccount(t *testing.T) {
+	for wantMessage, c := range map[string]struct {
 		pair    string
 		account id.Identity
 	}{
 		"existing account of mallory": {"mallory new", mallory},
-		"existing account of ben":     {"ben new", printOf("desk").Own()},
-		"of ben gets the name cat":    {"cat desk", printOf("desk").Own()},
-		"of ann gets the name anna":   {"anna phone", printOf("lost").Own()},
-		"on line 1 is locked out":     {"ann lost", printOf("lost").Own()},
+		"existing account of ben":     {"ben new", keyFingerprint("desk").Own()},
+		"of ben gets the name cat":    {"cat desk", keyFingerprint("desk").Own()},
+		"of ann gets the name anna":   {"anna phone", keyFingerprint("lost").Own()},
+		"on line 1 is locked out":     {"ann lost", keyFingerprint("lost").Own()},
 	} {
-		f := recorded(t)
+		f := newAuditedCluster(t)
 		f.syncTeam("", "ann lost", "ben desk")
-		expect(t, f.syncTeam("", "ann phone"), 0, "left")
-		f.expectNoChange(teamRequest("", teamFile(c.pair)), 1, why, "add --yes")
-		f.expectNoChange(teamRequest("--dry-run", teamFile(c.pair)), 0, why)
+		expectOutputContains(t, f.syncTeam("", "ann phone"), 0, "left")
+		f.expectNoChange(teamRequest("", teamFile(c.pair)), 1, wantMessage, "add --yes")
+		f.expectNoChange(teamRequest("--dry-run", teamFile(c.pair)), 0, wantMessage)
 		r := teamRequest("", teamFile(c.pair))
 		r.Ask = func(context.Context, string) (string, error) { return "y", nil }
-		expect(t, f.call(r), 0)
-		if got := f.loginOf(strings.Fields(c.pair)[1]); got != c.account {
+		expectOutputContains(t, f.runRequest(r), 0)
+		if got := f.loginIdentity(strings.Fields(c.pair)[1]); got != c.account {
 			t.Errorf("%s: the key logs in as %q", c.pair, got)
 		}
 		if !f.State.IsOperator(alice) {
@@ -173,85 +176,85 @@ func TestTeamSyncAsksBeforeAnAccountChangesHands(t *testing.T) {
 	}
 }
 
-func TestOldCopyOfTheFileDoesNotLetALostOnlyKeyIn(t *testing.T) {
-	f, old := recorded(t), "mallory "+string(mallory)
-	expect(t, f.call(teamRequest("", old)), 0)
-	expect(t, f.syncTeam("", "ann laptop"), 0, "left")
+func TestOutdatedTeamFileDoesNotReadmitLockedOutKey(t *testing.T) {
+	f, old := newAuditedCluster(t), "mallory "+string(mallory)
+	expectOutputContains(t, f.runRequest(teamRequest("", old)), 0)
+	expectOutputContains(t, f.syncTeam("", "ann laptop"), 0, "left")
 	f.expectNoChange(teamRequest("", old), 1, "The key of mallory on line 1 is locked out")
 	f.expectNoChange(teamRequest("", teamFile("mallory new")), 1, "is another person: moniker admin nick release mallory")
 }
 
-func TestLostKeyOfAUserWithoutRoomsNeedsConsentToo(t *testing.T) {
-	f := recorded(t)
+func TestReadmittingKeyNeedsConfirmationEvenIfUserHasNoRooms(t *testing.T) {
+	f := newAuditedCluster(t)
 	f.syncTeam("", "ann laptop", "ben lost")
 	f.syncTeam("", "ann laptop")
 	f.expectNoChange(teamRequest("", teamFile("ann laptop", "ben lost")), 1, "The key of ben on line 2 is locked out")
 }
 
-func TestAdviceAfterAMistypedNameLeadsBackToTheAccount(t *testing.T) {
-	f := recorded(t)
+func TestTeamSyncHintRecoversAccountAfterNickTypo(t *testing.T) {
+	f := newAuditedCluster(t)
 	f.syncTeam("", "carol lost")
 	f.syncTeam("", "carlo new")
 	got := f.syncTeam("", "carol new")
-	expect(t, got, 1, "person forget "+string(printOf("new")), "never logged in")
-	f.with("person", "forget", "--yes", string(printOf("new")))
+	expectOutputContains(t, got, 1, "person forget "+string(keyFingerprint("new")), "never logged in")
+	f.runArgs("person", "forget", "--yes", string(keyFingerprint("new")))
 	f.syncTeam("--yes", "carol new")
-	if strings.Contains(got.err, "nick release") || f.loginOf("new") != printOf("lost").Own() {
-		t.Errorf("the key logs in as %s after the advice: %s", f.loginOf("new"), got.err)
+	if strings.Contains(got.err, "nick release") || f.loginIdentity("new") != keyFingerprint("lost").Own() {
+		t.Errorf("the key logs in as %s after the advice: %s", f.loginIdentity("new"), got.err)
 	}
 }
 
-func TestYesSaysWhatItAgreesTo(t *testing.T) {
-	expect(t, recorded(t).syncTeam("--yes", "mallory new"), 0, "gets the existing account of mallory")
+func TestTeamSyncWithYesFlagPrintsSkippedQuestions(t *testing.T) {
+	expectOutputContains(t, newAuditedCluster(t).syncTeam("--yes", "mallory new"), 0, "gets the existing account of mallory")
 }
 
-func TestFurtherNameDoesNotGiveAColleaguesAccountAway(t *testing.T) {
-	f := recorded(t)
+func TestTeamSyncDoesNotReassignAccountBySecondaryNick(t *testing.T) {
+	f := newAuditedCluster(t)
 	f.syncTeam("", "ben desk")
-	expect(t, f.with("nick", "reserve", "cat", generateKey("desk").print), 0)
+	expectOutputContains(t, f.runArgs("nick", "reserve", "cat", generateKey("desk").fingerprint), 0)
 	f.expectNoChange(teamRequest("--yes", teamFile("cat new")), 1, "cat is a further name of ben", "nick release cat")
-	expect(t, f.syncTeam("--yes", "cat new", "cat desk"), 0, "was ben")
+	expectOutputContains(t, f.syncTeam("--yes", "cat new", "cat desk"), 0, "was ben")
 }
 
-func TestRemovedKeyInTheFileHoldsNothingUp(t *testing.T) {
-	f := recorded(t)
+func TestRemovedKeyInFileDoesNotBlockTeamSync(t *testing.T) {
+	f := newAuditedCluster(t)
 	f.syncTeam("", "ann laptop", "ann lost", "ben desk")
-	expect(t, f.with("key", "remove", "ann", generateKey("lost").print), 0)
-	expect(t, f.syncTeam("", "ann laptop", "ann lost"), 0, "line 2 was removed from ann, and stays out")
-	if f.loginOf("lost") != "" || f.loginOf("desk") != "" {
+	expectOutputContains(t, f.runArgs("key", "remove", "ann", generateKey("lost").fingerprint), 0)
+	expectOutputContains(t, f.syncTeam("", "ann laptop", "ann lost"), 0, "line 2 was removed from ann, and stays out")
+	if f.loginIdentity("lost") != "" || f.loginIdentity("desk") != "" {
 		t.Errorf("the list is %v", f.State.ListedKeys())
 	}
-	expect(t, f.syncTeam("--yes", "ann laptop", "ann lost"), 0, "key added", "can log in again")
+	expectOutputContains(t, f.syncTeam("--yes", "ann laptop", "ann lost"), 0, "key added", "can log in again")
 }
 
-func TestConsentHoldsOnlyForThePlanThatWasShown(t *testing.T) {
-	f := recorded(t)
+func TestTeamSyncFailsIfPlanChangesDuringPrompt(t *testing.T) {
+	f := newAuditedCluster(t)
 	r := teamRequest("", teamFile("mallory one", "ann two"))
 	r.Ask = func(context.Context, string) (string, error) {
 		f.run(0, "nick reserve ann "+newKey)
 		return "y", nil
 	}
-	expect(t, f.call(r), 1, "have changed while the question was open")
+	expectOutputContains(t, f.runRequest(r), 1, "have changed while the question was open")
 }
 
-func TestTeamSyncAndOperators(t *testing.T) {
-	f := recorded(t)
-	f.with("operator", "add", generateKey("phone").line, generateKey("desk").line)
-	expect(t, f.syncTeam("", "ann laptop", "ann phone", "ben desk"), 0, "ann is an operator, so the key on line 1 gets these rights")
-	ann := f.loginOf("laptop")
+func TestTeamSyncUpdatesOperatorKeysAndRights(t *testing.T) {
+	f := newAuditedCluster(t)
+	f.runArgs("operator", "add", generateKey("phone").line, generateKey("desk").line)
+	expectOutputContains(t, f.syncTeam("", "ann laptop", "ann phone", "ben desk"), 0, "ann is an operator, so the key on line 1 gets these rights")
+	ann := f.loginIdentity("laptop")
 	for _, pair := range []string{"ann phone", "ben desk"} {
 		r := teamRequest("", teamFile(pair))
-		r.Who, r.Key = ann, printOf("laptop")
+		r.Who, r.Key = ann, keyFingerprint("laptop")
 		f.expectNoChange(r, 1, "Your own", "--yes")
 	}
-	expect(t, f.syncTeam("", "ann laptop"), 0, "was an operator")
-	if f.loginOf("phone") != "" || f.loginOf("desk") != "" || !f.State.IsOperator(ann) || !f.State.IsOperator(alice) {
+	expectOutputContains(t, f.syncTeam("", "ann laptop"), 0, "was an operator")
+	if f.loginIdentity("phone") != "" || f.loginIdentity("desk") != "" || !f.State.IsOperator(ann) || !f.State.IsOperator(alice) {
 		t.Errorf("the operators are %v", f.State.Members().Operators())
 	}
-	if list := f.run(0, "operator list").out; !strings.Contains(list, string(printOf("laptop"))) || strings.Contains(list, string(printOf("phone"))) {
+	if list := f.run(0, "operator list").out; !strings.Contains(list, string(keyFingerprint("laptop"))) || strings.Contains(list, string(keyFingerprint("phone"))) {
 		t.Errorf("the list of operators does not have the keys that log in:\n%s", list)
 	}
-	expect(t, f.syncTeam("--yes", "ann laptop"), 0, "operator removed  alice")
+	expectOutputContains(t, f.syncTeam("--yes", "ann laptop"), 0, "operator removed  alice")
 	if f.State.IsOperator(alice) || len(f.State.Lease().Of(alice)) > 0 {
 		t.Error("alice is still an operator, or still connected")
 	}
@@ -260,30 +263,31 @@ func TestTeamSyncAndOperators(t *testing.T) {
 func TestTeamSyncCanBeRepeatedAfterAFailureAtAnyStep(t *testing.T) {
 	after := []string{"ann phone", "cat one", "cat two"}
 	for steps := id.Index(1); ; steps++ {
-		f := recorded(t)
+		f := newAuditedCluster(t)
 		f.syncTeam("", "ann lost", "ben desk")
 		f.failsFrom = f.Index + steps
 		got := f.syncTeam("", after...)
 		if got.exit == 0 {
 			return
 		}
-		expect(t, got, 1, "Repeat the command")
-		if f.loginOf("lost") == "" && f.loginOf("phone") == "" {
+		expectOutputContains(t, got, 1, "Repeat the command")
+		if f.loginIdentity("lost") == "" && f.loginIdentity("phone") == "" {
 			t.Errorf("after %d steps ann has no key", steps)
 		}
 		f.failsFrom = 0
-		expect(t, f.syncTeam("", after...), 0)
-		if f.loginOf("phone") != printOf("lost").Own() || f.loginOf("two") != printOf("one").Own() || len(f.State.ListedKeys()) != 3 {
+		expectOutputContains(t, f.syncTeam("", after...), 0)
+		if f.loginIdentity("phone") != keyFingerprint("lost").Own() || f.loginIdentity("two") != keyFingerprint("one").Own() || len(f.State.ListedKeys()) != 3 {
 			t.Fatalf("after %d steps and a repeat the list is %v", steps, f.State.ListedKeys())
 		}
 	}
 }
 
-// A watch also ends without an error when its operator is locked out, and that must not count as success.
-func TestOnlyAFinishedChangeIsReportedAsChanged(t *testing.T) {
+// Request.Changed is called only after a mutating command succeeds. A nil error alone does not prove success, because
+// a watch also returns nil when its operator is locked out.
+func TestChangedCallbackRunsOnlyAfterSuccessfulMutation(t *testing.T) {
 	for line, want := range map[string]bool{"team sync -": true, "nick release nobody": false, "allow list": false} {
 		got := false
-		recorded(t).call(Request{Args: strings.Fields(line), Who: alice, Changed: func() { got = true }})
+		newAuditedCluster(t).runRequest(Request{Args: strings.Fields(line), Who: alice, Changed: func() { got = true }})
 		if got != want {
 			t.Errorf("%s: changed is %v", line, got)
 		}

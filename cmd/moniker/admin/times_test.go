@@ -9,20 +9,20 @@ import (
 	"moniker/fsm/id"
 )
 
-func TestTimesOfTablesAreReadBack(t *testing.T) {
+func TestPrintedTimesRoundTripThroughTimeFlags(t *testing.T) {
 	for i := range 300 {
-		at := stamp(1.7e9+rand.Int64N(1e8)) * 1e6
-		now := at + stamp(rand.N([]id.Duration{id.Hour, 9 * id.Day, 900 * id.Day}[i%3]))
+		at := timestamp(1.7e9+rand.Int64N(1e8)) * 1e6
+		now := at + timestamp(rand.N([]id.Duration{id.Hour, 9 * id.Day, 900 * id.Day}[i%3]))
 		json, _ := at.MarshalJSON()
-		from, to, err := timeFlags(at.clock(now), strings.Trim(string(json), `"`), now)
-		if err != nil || stamp(from) != at || stamp(to) != at {
-			t.Fatalf("%s and %s at %v: %d, %d, %v", at.clock(now), json, now.time(), from, to, err)
+		from, to, err := parseTimeFlags(at.format(now), strings.Trim(string(json), `"`), now)
+		if err != nil || timestamp(from) != at || timestamp(to) != at {
+			t.Fatalf("%s and %s at %v: %d, %d, %v", at.format(now), json, now.time(), from, to, err)
 		}
 	}
 }
 
-func TestMIsTakenForMinutesWithANote(t *testing.T) {
-	f, _ := talking(t, 3)
+func TestSinceFlagTreatsMSuffixAsMinutesAndWarns(t *testing.T) {
+	f, _ := newClusterWithUsers(t, 3)
 	if r := f.run(0, "room export lobby --since 6m"); r.exit != 0 || !strings.Contains(r.err, "6 min ago") {
 		t.Errorf("export: %+v", r)
 	}
@@ -37,7 +37,7 @@ func TestMIsTakenForMinutesWithANote(t *testing.T) {
 }
 
 func TestHintsForRetentionSuggestValidValues(t *testing.T) {
-	f, u := talking(t, 3)
+	f, u := newClusterWithUsers(t, 3)
 	u[0].join("#ops")
 	for _, command := range []string{"setting set retention.age ", "room keep ops "} {
 		for _, wrong := range []string{"30", "long"} {

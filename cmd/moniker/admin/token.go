@@ -19,16 +19,16 @@ import (
 
 // tokenJSON is a join token without its secret.
 type tokenJSON struct {
-	ID      string `json:"id"`
-	Role    string `json:"role"`
-	Expires int64  `json:"expires_in_ms"`
-	By      text   `json:"by"`
-	Since   stamp  `json:"since"`
-	Used    text   `json:"used_by"`
+	ID      string     `json:"id"`
+	Role    string     `json:"role"`
+	Expires int64      `json:"expires_in_ms"`
+	By      nullString `json:"by"`
+	Since   timestamp  `json:"since"`
+	Used    nullString `json:"used_by"`
 }
 
-// madeTokenJSON is the answer to `token create`. Only this answer has the secret.
-type madeTokenJSON struct {
+// tokenCreateJSON is the output of `token create`. It is the only output that includes the token's secret.
+type tokenCreateJSON struct {
 	Token   string `json:"token"`
 	ID      string `json:"id"`
 	Role    string `json:"role"`
@@ -37,24 +37,24 @@ type madeTokenJSON struct {
 
 func (c *call) tokenCommand() *cobra.Command {
 	return cli.Group("token", "tokens with which new nodes join, each once, and the secret of --peers",
-		c.tokenCreate(), c.secretCommand(),
-		queryCommand("list", "list all tokens that have not expired", c.tokenList),
+		c.tokenCreateCommand(), c.secretCommand(),
+		queryCommand("list", "list all tokens that have not expired", c.runTokenList),
 		cli.Command("revoke ID", "revoke a token; a node that has used it stays", func(cmd *cobra.Command, args []string) error {
-			if recorded := transport.HideSecrets(args[0]); cli.Redact(recorded) != recorded { // the audit would keep it
+			if recorded := transport.HideSecrets(args[0]); cli.Redact(recorded) != recorded { // the argument looks like a secret, which must stay out of the audit log
 				return cli.Failf("To revoke the secret of --peers: moniker admin token secret revoke", "this is not the ID of a token.")
 			}
-			if err := c.changeBlind(cmd.Context()); err != nil {
+			if err := c.beginChangeWithoutState(cmd.Context()); err != nil {
 				return err
 			}
 			return c.propose(cmd.Context(), fsm.RevokeToken{ID: args[0]}, "token "+args[0])
 		}))
 }
 
-func (c *call) tokenCreate() *cobra.Command {
+func (c *call) tokenCreateCommand() *cobra.Command {
 	var ttl string
 	var nonVoter bool
 	cmd := cli.Command("create", "print a new token; it is not shown again", func(cmd *cobra.Command, _ []string) error {
-		span, err := spanFlag(cmd, "--ttl", ttl, 30*id.Day)
+		span, err := parseDurationFlag(cmd, "--ttl", ttl, 30*id.Day)
 		if err != nil {
 			return err
 		}
@@ -62,16 +62,16 @@ func (c *call) tokenCreate() *cobra.Command {
 		if nonVoter {
 			role = member.NonVoter
 		}
-		return c.makeToken(cmd.Context(), role, span)
+		return c.runTokenCreate(cmd.Context(), role, span)
 	})
 	cmd.Flags().StringVar(&ttl, "ttl", "1h", "how long it is valid")
 	cmd.Flags().BoolVar(&nonVoter, "non-voter", false, "let the node join as a non-voter")
 	return cmd
 }
 
-func (c *call) makeToken(ctx context.Context, role member.Role, ttl id.Duration) error {
+func (c *call) runTokenCreate(ctx context.Context, role member.Role, ttl id.Duration) error {
 	var self member.Member
-	if err := c.change(ctx, func(s *fsm.State) { self, _ = s.Members().Named(c.config.Self) }); err != nil {
+	if err := c.beginChange(ctx, func(s *fsm.State) { self, _ = s.Members().Named(c.config.Self) }); err != nil {
 		return err
 	}
 	token, err := transport.NewJoinToken(rand.Reader)
@@ -83,29 +83,29 @@ func (c *call) makeToken(ctx context.Context, role member.Role, ttl id.Duration)
 		return err
 	}
 	if c.json {
-		return c.showJSON(madeTokenJSON{Token: token.Text(), ID: token.ID, Role: roleName(role), Expires: ttl.Milliseconds()})
+		return c.showJSON(tokenCreateJSON{Token: token.Text(), ID: token.ID, Role: roleName(role), Expires: ttl.Milliseconds()})
 	}
 	fmt.Fprintln(c.Stdout, token.Text())
-	fmt.Fprintf(c.Stderr, "One node can join with this token within %s: moniker serve ... --join ADDR --token @FILE\n", exactSpan(ttl))
+	fmt.Fprintf(c.Stderr, "One node can join with this token within %s: moniker serve ... --join ADDR --token @FILE\n", formatExactDuration(ttl))
 	if host, port, _ := net.SplitHostPort(self.Peer); host == "localhost" || net.ParseIP(host).IsLoopback() {
 		fmt.Fprintf(c.Stderr, "Other machines cannot reach %s at %s. For a node there, first restart %[1]s with: --peer :%[3]s --advertise-peer HOST:%[3]s\n", self.Name, self.Peer, port)
 	}
 	return nil
 }
 
-func (c *call) tokenList(cmd *cobra.Command, _ []string) error {
+func (c *call) runTokenList(cmd *cobra.Command, _ []string) error {
 	tokens := []tokenJSON{}
-	err := c.read(cmd.Context(), func(s *fsm.State) {
+	err := c.readState(cmd.Context(), func(s *fsm.State) {
 		for _, k := range s.Members().Tokens() {
 			if k.Expires <= s.Time() {
 				continue
 			}
-			used := text(k.Used)
+			used := nullString(k.Used)
 			if m, ok := s.Members().Member(k.Used); ok {
-				used = text(m.Name)
+				used = nullString(m.Name)
 			}
 			tokens = append(tokens, tokenJSON{
-				ID: k.ID, Role: roleName(k.Role), Expires: until(k.Expires, s.Time()), By: text(k.By), Since: stamp(k.Wall), Used: used,
+				ID: k.ID, Role: roleName(k.Role), Expires: millisUntil(k.Expires, s.Time()), By: nullString(k.By), Since: timestamp(k.Wall), Used: used,
 			})
 		}
 	})
@@ -115,47 +115,47 @@ func (c *call) tokenList(cmd *cobra.Command, _ []string) error {
 	return showList(c, tokens, []column[tokenJSON]{
 		{title: "TOKEN", cell: func(k tokenJSON) string { return k.ID }},
 		{title: "ROLE", cell: func(k tokenJSON) string { return k.Role }},
-		{title: "LEFT", cell: func(k tokenJSON) string { return left(k.Expires) }},
+		{title: "LEFT", cell: func(k tokenJSON) string { return formatTimeLeft(k.Expires) }},
 		{title: "USED BY", cell: func(k tokenJSON) string { return k.Used.orDash() }},
-		{title: "BY", cell: func(k tokenJSON) string { return by(k.By) }},
+		{title: "BY", cell: func(k tokenJSON) string { return formatActor(k.By) }},
 	})
 }
 
 // secretJSON describes the secret that the nodes share.
 type secretJSON struct {
-	State       string   `json:"state"`            // registered, revoked or none
-	Fingerprint text     `json:"fingerprint"`      // null unless it is registered
-	Since       *stamp   `json:"since"`            // null if there is none
-	OfNode      text     `json:"node_fingerprint"` // of the secret of the node that answers; null if it has none
-	Barred      []string `json:"barred_nodes"`
+	State       string     `json:"state"`            // registered, revoked or none
+	Fingerprint nullString `json:"fingerprint"`      // null unless State is registered
+	Since       *timestamp `json:"since"`            // null if State is none
+	OfNode      nullString `json:"node_fingerprint"` // fingerprint of the queried node's own secret; null if it has none
+	Barred      []string   `json:"barred_nodes"`
 }
 
 func (c *call) secretCommand() *cobra.Command {
 	set := cli.Command("set", "let nodes join by the --secret of this node, and by no other", func(cmd *cobra.Command, _ []string) error {
-		if err := c.changeBlind(cmd.Context()); err != nil {
+		if err := c.beginChangeWithoutState(cmd.Context()); err != nil {
 			return err
 		}
 		if c.config.Secret == "" {
 			return cli.Failf("Start it with --secret @FILE first.", "%s has no secret.", c.config.Self)
 		}
-		return c.changeSecret(cmd, fsm.SetSecret{Fingerprint: c.config.Secret, By: c.Who}, "the secret",
+		return c.changeJoinSecret(cmd, fsm.SetSecret{Fingerprint: c.config.Secret, By: c.Who}, "the secret",
 			"Nodes can join by the secret of "+c.config.Self+" now.")
 	})
 	set.Long = "Register the secret with which this node was started. To replace a secret, give all nodes the\n" +
 		"new one, restart them one after the other, and run this. Members stay members in any case."
 	return cli.Group("secret", "the secret by which nodes with --peers join",
-		queryCommand("show", "show whether nodes can join by the secret", c.secretShow),
+		queryCommand("show", "show whether nodes can join by the secret", c.runSecretShow),
 		set,
 		cli.Command("revoke", "let no node join by a secret; members stay", func(cmd *cobra.Command, _ []string) error {
-			return c.changeSecret(cmd, fsm.SetSecret{By: c.Who}, "the secret", "No node can join by a secret now, also not one that has lost its disk.")
+			return c.changeJoinSecret(cmd, fsm.SetSecret{By: c.Who}, "the secret", "No node can join by a secret now, also not one that has lost its disk.")
 		}),
 		cli.Command("permit NAME", "let a node that was removed return by the secret", func(cmd *cobra.Command, args []string) error {
-			return c.changeSecret(cmd, fsm.PermitNode{Name: args[0]}, "removed node "+args[0], args[0]+" can join by the secret now, with an empty folder.")
+			return c.changeJoinSecret(cmd, fsm.PermitNode{Name: args[0]}, "removed node "+args[0], args[0]+" can join by the secret now, with an empty folder.")
 		}))
 }
 
-func (c *call) changeSecret(cmd *cobra.Command, change fsm.Command, subject, done string) error {
-	if err := c.changeBlind(cmd.Context()); err != nil {
+func (c *call) changeJoinSecret(cmd *cobra.Command, change fsm.Command, subject, done string) error {
+	if err := c.beginChangeWithoutState(cmd.Context()); err != nil {
 		return err
 	}
 	if err := c.propose(cmd.Context(), change, subject); err != nil {
@@ -165,13 +165,13 @@ func (c *call) changeSecret(cmd *cobra.Command, change fsm.Command, subject, don
 	return nil
 }
 
-func (c *call) secretShow(cmd *cobra.Command, _ []string) error {
-	j := secretJSON{State: "none", OfNode: text(c.config.Secret), Barred: []string{}}
-	err := c.read(cmd.Context(), func(s *fsm.State) {
+func (c *call) runSecretShow(cmd *cobra.Command, _ []string) error {
+	j := secretJSON{State: "none", OfNode: nullString(c.config.Secret), Barred: []string{}}
+	err := c.readState(cmd.Context(), func(s *fsm.State) {
 		if secret, had := s.Members().Secret(); had {
 			j.State = "registered"
-			j.Fingerprint = text(secret.Fingerprint)
-			j.Since = new(stamp(secret.Wall))
+			j.Fingerprint = nullString(secret.Fingerprint)
+			j.Since = new(timestamp(secret.Wall))
 			j.Barred = append(j.Barred, secret.Barred...)
 			if secret.Fingerprint == "" {
 				j.State = "revoked"

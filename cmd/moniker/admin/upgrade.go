@@ -18,37 +18,37 @@ import (
 	"moniker/sshfront/render"
 )
 
-// upgradeJSON is the answer to `upgrade`. Both levels are the same if there was nothing to do.
+// upgradeJSON is the output of `upgrade`. The two levels are equal if there was nothing to do.
 type upgradeJSON struct {
 	Was uint64 `json:"was_feature_level"`
 	Is  uint64 `json:"feature_level"`
 }
 
-// upgradeCommand returns the command that makes an upgrade final: after it, older releases
-// cannot read the data of the cluster.
+// upgradeCommand returns the command that finalizes an upgrade by raising the feature level. Older releases cannot
+// read the cluster's data afterwards.
 func (c *call) upgradeCommand() *cobra.Command {
 	return cli.Command("upgrade", "use what is new in a release, once all nodes run it; older releases cannot come back", func(cmd *cobra.Command, _ []string) error {
 		ctx := cmd.Context()
-		if err := c.changeBlind(ctx); err != nil {
+		if err := c.beginChangeWithoutState(ctx); err != nil {
 			return err
 		}
 		s := c.cluster.Status(ctx)
 		possible, newest, behind := s.Levels()
 		if possible == s.Level && newest > s.Level {
-			return heldBack(s, newest, behind)
+			return upgradeBlockedError(s, newest, behind)
 		}
 		if possible > s.Level {
 			if err := c.raiseLevel(ctx, possible); err != nil {
 				return err
 			}
-			defer c.warnOfKeyList(s.Level)
+			defer c.warnIfAllowlistMigrated(s.Level)
 		}
-		defer c.warnOfInheritedSize()
+		defer c.warnIfSizeLimitInherited()
 		switch {
 		case c.json:
 			return c.showJSON(upgradeJSON{Was: s.Level, Is: possible})
 		case possible > s.Level:
-			fmt.Fprintf(c.Stdout, "The cluster is at feature level %d now. It was at level %d.\n%s", possible, s.Level, c.retentionLines(s.Level))
+			fmt.Fprintf(c.Stdout, "The cluster is at feature level %d now. It was at level %d.\n%s", possible, s.Level, c.archiveEnabledNotice(s.Level))
 		default:
 			fmt.Fprintf(c.Stdout, "There is nothing to do: the cluster is at feature level %d, the newest that its nodes know.\n", s.Level)
 		}
@@ -56,13 +56,14 @@ func (c *call) upgradeCommand() *cobra.Command {
 	})
 }
 
-// retentionLines says how long messages are kept, if the archive has begun after the feature level was.
-func (c *call) retentionLines(was uint64) string {
+// archiveEnabledNotice returns a notice about message retention if the upgrade from oldLevel enabled the archive.
+// Otherwise it returns "".
+func (c *call) archiveEnabledNotice(oldLevel uint64) string {
 	const archiveLevel = 3
 	var age, bytes int64
 	begun := false
 	c.node.View(func(s *fsm.State) {
-		begun = was < archiveLevel && s.HasArchive()
+		begun = oldLevel < archiveLevel && s.HasArchive()
 		age = s.Settings().Get(setting.RetentionAge)
 		bytes = s.Settings().Get(setting.RetentionBytes)
 	})
@@ -71,20 +72,21 @@ func (c *call) retentionLines(was uint64) string {
 	}
 	kept := "without a time limit"
 	if age > 0 {
-		kept = "for " + formatSpan(id.Duration(age))
+		kept = "for " + formatDuration(id.Duration(age))
 	}
 	if bytes > 0 {
-		kept += ", up to " + archivetext.Size(bytes) + " in all"
+		kept += ", up to " + archivetext.FormatSize(bytes) + " in all"
 	}
 	return "From now on every node archives all messages, private ones too. They are kept\n" + kept + ", so the nodes' folders and the backups grow.\n" +
 		"To change that: moniker admin setting set retention.age 90d, or retention.bytes 1GB\n"
 }
 
-// warnOfKeyList says so if the allowlist had users at the feature level was, and has keys now.
-func (c *call) warnOfKeyList(was uint64) {
+// warnIfAllowlistMigrated prints a warning if the upgrade from oldLevel converted the allowlist from per-user entries
+// to per-key entries.
+func (c *call) warnIfAllowlistMigrated(oldLevel uint64) {
 	keys := 0
 	c.node.View(func(s *fsm.State) {
-		if was < fsm.KeyListLevel && listsKeys(s) {
+		if oldLevel < fsm.KeyListLevel && isAllowlistPerKey(s) {
 			keys = s.Bans().AllowedLen()
 		}
 	})
@@ -94,8 +96,9 @@ func (c *call) warnOfKeyList(was uint64) {
 	}
 }
 
-// warnOfInheritedSize says so if the cluster erases by a size that no operator has set.
-func (c *call) warnOfInheritedSize() {
+// warnIfSizeLimitInherited prints a warning if the cluster has a retention.bytes limit that it inherited from an
+// older default, rather than one set by an operator.
+func (c *call) warnIfSizeLimitInherited() {
 	var limit int64
 	isSet := false
 	c.node.View(func(s *fsm.State) {
@@ -104,55 +107,55 @@ func (c *call) warnOfInheritedSize() {
 	})
 	if limit > 0 && !isSet {
 		fmt.Fprintf(c.Stderr, "This cluster keeps its limit of %s of messages, and erases old ones beyond that, so a flood\n"+
-			"can push history out. A new cluster has no limit. To lift it: moniker admin setting set retention.bytes 0\n", archivetext.Size(limit))
+			"can push history out. A new cluster has no limit. To lift it: moniker admin setting set retention.bytes 0\n", archivetext.FormatSize(limit))
 	}
 }
 
 func (c *call) raiseLevel(ctx context.Context, level uint64) error {
-	within, cancel := context.WithTimeout(ctx, patience)
+	timeoutCtx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	err := c.cluster.RaiseLevel(within, level, c.Who)
+	err := c.cluster.RaiseLevel(timeoutCtx, level, c.Who)
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, cluster.ErrHeldBack):
 		return cli.Failf("To see which node: moniker admin status", "a node does not know feature level %d, and nothing was changed.", level)
 	case errors.Is(err, cluster.ErrNoLeader) && !errors.Is(err, cluster.ErrUnknown):
-		return c.noLeader(ctx, seeNodes)
+		return c.noLeaderError(ctx, statusHint)
 	}
 	return &cli.Error{
-		Exit: cli.Unknown, What: fmt.Sprintf("no answer within %s: the cluster may or may not be at feature level %d now.", render.Ago(patience), level),
+		Exit: cli.Unknown, What: fmt.Sprintf("no answer within %s: the cluster may or may not be at feature level %d now.", render.Ago(callTimeout), level),
 		Do: "To see the level: moniker admin status. You can repeat the command.",
 	}
 }
 
-// heldBack returns the error that names each node that does not know a feature level, and
-// what to do about it.
-func heldBack(s cluster.Status, newest uint64, behind []cluster.NodeStatus) error {
+// upgradeBlockedError returns an error that lists the nodes that do not support the newest feature level, with advice
+// for each.
+func upgradeBlockedError(s cluster.Status, newest uint64, behind []cluster.NodeStatus) error {
 	release := newestRelease(s, newest)
-	var do []string
+	var hints []string
 	for _, n := range behind {
 		install := "install " + release + " there and start it"
 		remove := ", or remove it: moniker admin node remove " + n.Name
 		switch {
 		case n.Leaving:
-			do = append(do, n.Name+" is leaving: wait until it has left.")
+			hints = append(hints, n.Name+" is leaving: wait until it has left.")
 		case n.Knows == 0 && !n.Reachable:
-			do = append(do, n.Name+" has never run: start it"+remove)
+			hints = append(hints, n.Name+" has never run: start it"+remove)
 		case !n.Reachable:
-			do = append(do, n.Name+" is unreachable and ran an older release: "+install+remove)
+			hints = append(hints, n.Name+" is unreachable and ran an older release: "+install+remove)
 		case n.Release == "":
-			do = append(do, n.Name+" runs an older release: "+install+".")
+			hints = append(hints, n.Name+" runs an older release: "+install+".")
 		case n.Release == release:
-			do = append(do, n.Name+" is still starting: try again in a moment.")
+			hints = append(hints, n.Name+" is still starting: try again in a moment.")
 		default:
-			do = append(do, n.Name+" runs "+n.Release+": "+install+".")
+			hints = append(hints, n.Name+" runs "+n.Release+": "+install+".")
 		}
 	}
-	return cli.Failf(strings.Join(do, "\n"), "not all nodes know feature level %d, and nothing was changed.", newest)
+	return cli.Failf(strings.Join(hints, "\n"), "not all nodes know feature level %d, and nothing was changed.", newest)
 }
 
-// newestRelease returns the release of a node that knows the newest feature level.
+// newestRelease returns the release version of a node that supports the newest feature level.
 func newestRelease(s cluster.Status, newest uint64) string {
 	for _, n := range s.Nodes {
 		if n.Knows == newest && n.Release != "" {
@@ -162,9 +165,9 @@ func newestRelease(s cluster.Status, newest uint64) string {
 	return "the newest release"
 }
 
-// levelLine returns the line below tables of nodes: the feature level, and whether it can be
-// raised or what holds it back.
-func levelLine(s cluster.Status) string {
+// featureLevelLine returns the line printed below node tables. It shows the feature level, and whether the level can
+// be raised or which nodes prevent that.
+func featureLevelLine(s cluster.Status) string {
 	possible, newest, behind := s.Levels()
 	line := fmt.Sprintf("feature level %d", s.Level)
 	switch {

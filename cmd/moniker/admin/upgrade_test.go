@@ -7,9 +7,10 @@ import (
 	"moniker/cluster"
 )
 
-// upgrading returns a cluster at feature level 1, of which n1 and n2 know level 2.
-func upgrading(t *testing.T, third cluster.NodeStatus) *fake {
-	f := empty(t)
+// newClusterMidUpgrade returns a fake cluster at feature level 1 in which n1 and n2 support level 2. The caller
+// supplies the status of n3.
+func newClusterMidUpgrade(t *testing.T, third cluster.NodeStatus) *fakeCluster {
+	f := newEmptyCluster(t)
 	third.Name, third.ID = "n3", node3
 	f.status = cluster.Status{Level: 1, Nodes: []cluster.NodeStatus{
 		{Name: "n1", ID: node1, Voter: true, Reachable: true, Knows: 2, Release: "v1.4.0"},
@@ -18,22 +19,22 @@ func upgrading(t *testing.T, third cluster.NodeStatus) *fake {
 	return f
 }
 
-func TestUpgradeRaisesTheLevelThatAllNodesKnow(t *testing.T) {
-	f := upgrading(t, cluster.NodeStatus{Reachable: true, Knows: 2, Release: "v1.5.0"})
-	golden(t, f.run(80, "upgrade"), 0, "The cluster is at feature level 2 now. It was at level 1.\n", "")
-	golden(t, f.run(80, "upgrade --json"), 0, `{"was_feature_level":1,"feature_level":2}`+"\n", "")
-	if len(f.raised) != 2 || f.raised[0] != 2 {
-		t.Errorf("it was raised to %v", f.raised)
+func TestUpgradeRaisesToLevelSupportedByAllNodes(t *testing.T) {
+	f := newClusterMidUpgrade(t, cluster.NodeStatus{Reachable: true, Knows: 2, Release: "v1.5.0"})
+	expectExactOutput(t, f.run(80, "upgrade"), 0, "The cluster is at feature level 2 now. It was at level 1.\n", "")
+	expectExactOutput(t, f.run(80, "upgrade --json"), 0, `{"was_feature_level":1,"feature_level":2}`+"\n", "")
+	if len(f.raiseLevelCalls) != 2 || f.raiseLevelCalls[0] != 2 {
+		t.Errorf("it was raised to %v", f.raiseLevelCalls)
 	}
-	f.status.Level, f.raised = 2, nil
-	golden(t, f.run(80, "upgrade"), 0, "There is nothing to do: the cluster is at feature level 2, the newest that its nodes know.\n", "")
-	golden(t, f.run(80, "upgrade -o json"), 0, `{"was_feature_level":2,"feature_level":2}`+"\n", "")
-	if len(f.raised) > 0 {
-		t.Errorf("it was raised to %v", f.raised)
+	f.status.Level, f.raiseLevelCalls = 2, nil
+	expectExactOutput(t, f.run(80, "upgrade"), 0, "There is nothing to do: the cluster is at feature level 2, the newest that its nodes know.\n", "")
+	expectExactOutput(t, f.run(80, "upgrade -o json"), 0, `{"was_feature_level":2,"feature_level":2}`+"\n", "")
+	if len(f.raiseLevelCalls) > 0 {
+		t.Errorf("it was raised to %v", f.raiseLevelCalls)
 	}
 }
 
-func TestUpgradeNamesTheNodesThatHoldItBack(t *testing.T) {
+func TestUpgradeErrorListsBlockingNodes(t *testing.T) {
 	const refused = "moniker: not all nodes know feature level 2, and nothing was changed.\n  "
 	for _, c := range []struct {
 		node cluster.NodeStatus
@@ -46,18 +47,18 @@ func TestUpgradeNamesTheNodesThatHoldItBack(t *testing.T) {
 		{cluster.NodeStatus{}, "n3 has never run: start it, or remove it: moniker admin node remove n3"},
 		{cluster.NodeStatus{Reachable: true, Leaving: true, Knows: 1}, "n3 is leaving: wait until it has left."},
 	} {
-		f := upgrading(t, c.node)
-		golden(t, f.run(80, "upgrade"), 1, "", refused+c.do+"\n")
-		if len(f.raised) > 0 {
-			t.Errorf("it was raised to %v", f.raised)
+		f := newClusterMidUpgrade(t, c.node)
+		expectExactOutput(t, f.run(80, "upgrade"), 1, "", refused+c.do+"\n")
+		if len(f.raiseLevelCalls) > 0 {
+			t.Errorf("it was raised to %v", f.raiseLevelCalls)
 		}
 	}
 }
 
-func TestUpgradeSaysWhatIsNotKnown(t *testing.T) {
-	f := upgrading(t, cluster.NodeStatus{Reachable: true, Knows: 2})
+func TestUpgradeErrorsMapToExitStatuses(t *testing.T) {
+	f := newClusterMidUpgrade(t, cluster.NodeStatus{Reachable: true, Knows: 2})
 	f.raiseErr = errors.Join(cluster.ErrUnknown, cluster.ErrNoLeader)
-	golden(t, f.run(80, "upgrade"), 4, "",
+	expectExactOutput(t, f.run(80, "upgrade"), 4, "",
 		"moniker: no answer within 5 s: the cluster may or may not be at feature level 2 now.\n  To see the level: moniker admin status. You can repeat the command.\n")
 	f.raiseErr = cluster.ErrNoLeader
 	if got := f.run(80, "upgrade"); got.exit != 3 {
@@ -69,18 +70,18 @@ func TestUpgradeSaysWhatIsNotKnown(t *testing.T) {
 	}
 }
 
-func TestStatusSaysWhatHoldsTheLevelBack(t *testing.T) {
-	f := upgrading(t, cluster.NodeStatus{Reachable: true, Knows: 1})
+func TestStatusReportsNodesBlockingUpgrade(t *testing.T) {
+	f := newClusterMidUpgrade(t, cluster.NodeStatus{Reachable: true, Knows: 1})
 	for want, s := range map[string]cluster.Status{
 		"feature level 1; level 2 needs a newer release on n3\n":           f.status,
 		"feature level 1; all nodes know level 2: moniker admin upgrade\n": {Level: 1, Nodes: f.status.Nodes[:2]},
 		"feature level 2\n": {Level: 2, Nodes: f.status.Nodes[:2]},
 	} {
-		if got := levelLine(s); got != want {
+		if got := featureLevelLine(s); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
-	if j := statusAsJSON(f.status); j.Level != 1 || j.Next != 1 || len(j.Behind) != 1 || j.Behind[0] != "n3" {
+	if j := statusToJSON(f.status); j.Level != 1 || j.Next != 1 || len(j.Behind) != 1 || j.Behind[0] != "n3" {
 		t.Errorf("as JSON it is %+v", j)
 	}
 }

@@ -17,15 +17,15 @@ import (
 )
 
 const (
-	maxWatches    = 16              // on one node at a time, so that slots remain for other calls
-	watchBatch    = 256             // events taken at a time
-	checkEvery    = time.Second     // whether the node reaches a majority
-	isolatedAfter = 2 * time.Second // without a majority; an election takes less
+	maxWatches          = 16              // concurrent watches per node, limited to leave slots for other calls
+	watchBatch          = 256             // events read from the feed at a time
+	quorumCheckInterval = time.Second     // how often a watch checks that the node can reach a quorum
+	isolationThreshold  = 2 * time.Second // time without a quorum before a watch warns; longer than an election
 )
 
 func (c *call) watchCommand() *cobra.Command {
 	cmd := queryCommand("watch", "show changes of ownership as they happen, until Ctrl-C", func(cmd *cobra.Command, args []string) error {
-		return c.watch(cmd.Context(), args)
+		return c.runWatch(cmd.Context(), args)
 	})
 	cmd.Use = "watch [NAME...]"
 	cmd.Long = "Show events as this node applies them, one line each, until Ctrl-C or the end of the\n" +
@@ -38,13 +38,13 @@ func (c *call) watchCommand() *cobra.Command {
 		"index, event, nick, old, token, owner, node, session, setting, value, by, why, room,\n" +
 		"network, for_ms and reason. Fields that an event does not have are null."
 	cmd.Args = cobra.ArbitraryArgs
-	cmd.Annotations[endless] = "yes"
+	cmd.Annotations[annotationStreaming] = "yes"
 	return cmd
 }
 
-// watch writes events until ctx ends. It holds no lock while it writes. A client that reads
-// too slowly loses events and gets their number.
-func (c *call) watch(ctx context.Context, typed []string) error {
+// runWatch prints events until ctx ends. It holds no lock while it writes. A client that reads too slowly misses
+// events and is shown how many it missed.
+func (c *call) runWatch(ctx context.Context, nicks []string) error {
 	if c.stale {
 		return &cli.Error{Exit: cli.Usage, What: "watch has no option --stale: it always shows what this node sees.", Do: "Leave --stale out."}
 	}
@@ -55,7 +55,7 @@ func (c *call) watch(ctx context.Context, typed []string) error {
 		return cli.Failf("End one of them, or watch through another node.", "%s has %d running watches, and that is the limit.", c.config.Self, maxWatches)
 	}
 	w := &watcher{call: c, names: map[id.Node]string{}, nodes: map[id.Incarnation]id.Node{}}
-	if err := w.start(typed); err != nil {
+	if err := w.start(nicks); err != nil {
 		return err
 	}
 	wake := make(chan struct{}, 1)
@@ -65,7 +65,7 @@ func (c *call) watch(ctx context.Context, typed []string) error {
 		default:
 		}
 	})()
-	check := time.NewTicker(checkEvery)
+	check := time.NewTicker(quorumCheckInterval)
 	defer check.Stop()
 	if !w.json {
 		w.write(w.layout.header())
@@ -74,13 +74,13 @@ func (c *call) watch(ctx context.Context, typed []string) error {
 		if err := w.drain(ctx); err != nil {
 			return err
 		}
-		if w.broken {
+		if w.writeFailed {
 			return cli.Failf("", "the output cannot be written.")
 		}
 		select {
 		case <-wake:
 		case <-check.C:
-			w.checkMajority()
+			w.reportQuorumChange()
 		case <-c.config.Stopping:
 			if c.stopping != nil {
 				c.stopping(c.config.Self)
@@ -95,35 +95,35 @@ func (c *call) watch(ctx context.Context, typed []string) error {
 // watcher is one running watch.
 type watcher struct {
 	*call
-	at       uint64          // cursor in the feed
-	keys     map[string]bool // of the names to show; nil: all
-	names    map[id.Node]string
-	nodes    map[id.Incarnation]id.Node
-	layout   layout
-	isolated bool // the watch has reported that this node reaches no majority
-	broken   bool // the output cannot be written
+	cursor      uint64          // position in the feed
+	nickKeys    map[string]bool // canonical forms of the nicknames to show; nil shows all events
+	names       map[id.Node]string
+	nodes       map[id.Incarnation]id.Node
+	layout      watchLayout
+	isolated    bool // the watch has reported that this node cannot reach a quorum
+	writeFailed bool // the output cannot be written
 }
 
-// start parses the names and sets the cursor after the newest event.
-func (w *watcher) start(typed []string) error {
+// start parses the nickname filter, positions the cursor after the newest event and authorizes the caller.
+func (w *watcher) start(nicks []string) error {
 	var wanted []nick.Name
-	for _, t := range typed {
+	for _, t := range nicks {
 		n, err := parseNick(t)
 		if err != nil {
 			return err
 		}
 		wanted = append(wanted, n)
 	}
-	var missing []foundName
+	var missing []nickLookup
 	longest := 0
 	w.node.View(func(s *fsm.State) {
-		w.at = w.config.Feed.Head()
+		w.cursor = w.config.Feed.Head()
 		for _, n := range wanted {
-			if w.keys == nil {
-				w.keys = map[string]bool{}
+			if w.nickKeys == nil {
+				w.nickKeys = map[string]bool{}
 			}
-			w.keys[n.Key] = true
-			if found := lookUp(s, n); found.similar != "" {
+			w.nickKeys[n.Key] = true
+			if found := lookupNick(s, n); found.similar != "" {
 				missing = append(missing, found)
 			}
 		}
@@ -134,42 +134,42 @@ func (w *watcher) start(typed []string) error {
 			w.names[m.ID] = m.Name
 			longest = max(longest, len(m.Name))
 		}
-		w.layout = newLayout(w.Width, len(s.Lease().Last().String()), longest)
+		w.layout = newWatchLayout(w.Width, len(s.Lease().Last().String()), longest)
 	})
-	if err := w.permitted(); err != nil { // after the cursor is set, because later removals of an operator are events
+	if err := w.authorize(); err != nil { // authorize after setting the cursor, so that any later revocation arrives as an event
 		return err
 	}
 	for _, n := range missing {
-		fmt.Fprintf(w.Stderr, "no user has the name %s, but %s looks similar\n", n.typed.Display, n.similar)
+		fmt.Fprintf(w.Stderr, "no user has the name %s, but %s looks similar\n", n.requested.Display, n.similar)
 	}
 	return nil
 }
 
 // drain shows all new events, with one write for each batch.
 func (w *watcher) drain(ctx context.Context) error {
-	for ctx.Err() == nil && !w.broken {
-		events, next, skipped := w.config.Feed.Next(w.at, watchBatch)
-		w.at = next
+	for ctx.Err() == nil && !w.writeFailed {
+		events, next, skipped := w.config.Feed.Next(w.cursor, watchBatch)
+		w.cursor = next
 		if skipped > 0 {
-			w.skipped(skipped, len(events) == 0)
+			w.reportSkipped(skipped, len(events) == 0)
 		}
 		var out []byte
-		check := skipped > 0 // the caller may have been removed as an operator by an event that was lost
+		check := skipped > 0 // a missed event may have revoked the caller's operator rights
 		for i := range events {
-			if e := &events[i]; w.wants(e) {
+			if e := &events[i]; w.shouldShow(e) {
 				w.node.View(func(s *fsm.State) { e = s.Redact(e) })
 				if e != nil {
 					out = w.appendEvent(out, e)
 				}
 			}
-			w.followNodes(&events[i])
+			w.trackIncarnations(&events[i])
 			check = check || (events[i].Kind == turn.OperatorRemoved && events[i].Identity == w.Who)
 		}
 		if len(out) > 0 {
 			w.write(string(out))
 		}
 		if check {
-			if err := w.permitted(); err != nil {
+			if err := w.authorize(); err != nil {
 				return err
 			}
 		}
@@ -180,33 +180,33 @@ func (w *watcher) drain(ctx context.Context) error {
 	return nil
 }
 
-// wants reports whether to show an event.
-func (w *watcher) wants(e *turn.Event) bool {
-	switch subjectOf(e) {
-	case ofName:
-		return w.keys == nil || w.keys[e.Key] || (e.Kind == turn.Renamed && w.wantsName(e.Old))
-	case ofUser, ofModeration:
-		return w.keys == nil || w.wantsName(w.nickOf(e))
-	case ofCluster:
-		return w.keys == nil
+// shouldShow reports whether to show an event.
+func (w *watcher) shouldShow(e *turn.Event) bool {
+	switch classifyEvent(e) {
+	case categoryNick:
+		return w.nickKeys == nil || w.nickKeys[e.Key] || (e.Kind == turn.Renamed && w.isWatchingNick(e.Old))
+	case categoryUserKey, categoryModeration:
+		return w.nickKeys == nil || w.isWatchingNick(w.eventNick(e))
+	case categoryCluster:
+		return w.nickKeys == nil
 	}
 	return false
 }
 
-func (w *watcher) wantsName(display string) bool {
+func (w *watcher) isWatchingNick(display string) bool {
 	n, err := nick.Parse(display)
-	return err == nil && w.keys[n.Key]
+	return err == nil && w.nickKeys[n.Key]
 }
 
 func (w *watcher) write(text string) {
 	if _, err := io.WriteString(w.Stdout, text); err != nil {
-		w.broken = true
+		w.writeFailed = true
 	}
 }
 
-// skipped reports that events were lost. In JSON an object takes their place. After a snapshot
-// from the leader their number is not known.
-func (w *watcher) skipped(n int, snapshot bool) {
+// reportSkipped warns that the watch missed n events. In JSON mode it also prints a placeholder object. The number is
+// unknown if the events were missed because the node installed a snapshot.
+func (w *watcher) reportSkipped(n int, snapshot bool) {
 	lost := skippedJSON{Event: "skipped"}
 	if snapshot {
 		fmt.Fprintf(w.Stderr, "%s received a snapshot: earlier events are missing here\n", w.config.Self)
@@ -215,14 +215,14 @@ func (w *watcher) skipped(n int, snapshot bool) {
 		lost.Events = &n
 	}
 	if w.json && w.showJSON(lost) != nil {
-		w.broken = true
+		w.writeFailed = true
 	}
 }
 
-// checkMajority reports when this node loses the majority, and when it is back.
-func (w *watcher) checkMajority() {
+// reportQuorumChange prints a notice when this node loses or regains contact with a quorum.
+func (w *watcher) reportQuorumChange() {
 	switch age := w.config.Age(); {
-	case age >= isolatedAfter && !w.isolated:
+	case age >= isolationThreshold && !w.isolated:
 		w.isolated = true
 		fmt.Fprintf(w.Stderr, "%s reaches no majority: events of other nodes are shown later\n", w.config.Self)
 	case age == 0 && w.isolated:

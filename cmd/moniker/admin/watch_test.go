@@ -16,17 +16,17 @@ import (
 	"moniker/fsm/turn"
 )
 
-// ring is a feed that can lose events.
-type ring struct {
-	mu     sync.Mutex
-	events []turn.Event
-	lost   int
-	wakes  map[int]func()
-	ever   int
-	before func() // called before Head returns
+// fakeFeed is a Feed from which tests can drop events.
+type fakeFeed struct {
+	mu          sync.Mutex
+	events      []turn.Event
+	lost        int
+	wakes       map[int]func()
+	lastWatchID int
+	onHead      func() // called before Head returns
 }
 
-func (r *ring) publish(events []turn.Event) {
+func (r *fakeFeed) publish(events []turn.Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.events = append(r.events, events...)
@@ -35,15 +35,15 @@ func (r *ring) publish(events []turn.Event) {
 	}
 }
 
-// lose drops the oldest events until keep remain.
-func (r *ring) lose(keep int) {
+// dropOldest drops the oldest events until the given number remain.
+func (r *fakeFeed) dropOldest(remaining int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.lost = len(r.events) - keep
+	r.lost = len(r.events) - remaining
 }
 
-// hold delays the wake calls for events that f publishes until f returns.
-func (r *ring) hold(f func()) {
+// withWakeupsDeferred runs f, and does not wake any watcher until f returns.
+func (r *fakeFeed) withWakeupsDeferred(f func()) {
 	r.mu.Lock()
 	wakes := r.wakes
 	r.wakes = nil
@@ -55,16 +55,16 @@ func (r *ring) hold(f func()) {
 	r.publish(nil)
 }
 
-func (r *ring) Head() uint64 {
-	if r.before != nil {
-		r.before()
+func (r *fakeFeed) Head() uint64 {
+	if r.onHead != nil {
+		r.onHead()
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return uint64(len(r.events))
 }
 
-func (r *ring) Next(after uint64, limit int) ([]turn.Event, uint64, int) {
+func (r *fakeFeed) Next(after uint64, limit int) ([]turn.Event, uint64, int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	skipped := max(r.lost-int(after), 0)
@@ -76,14 +76,14 @@ func (r *ring) Next(after uint64, limit int) ([]turn.Event, uint64, int) {
 	return r.events[from:to], uint64(to), skipped
 }
 
-func (r *ring) Watch(wake func()) func() {
+func (r *fakeFeed) Watch(wake func()) func() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.wakes == nil {
 		r.wakes = map[int]func(){}
 	}
-	r.ever++
-	n := r.ever
+	r.lastWatchID++
+	n := r.lastWatchID
 	r.wakes[n] = wake
 	return func() {
 		r.mu.Lock()
@@ -92,16 +92,16 @@ func (r *ring) Watch(wake func()) func() {
 	}
 }
 
-// watching is a running watch.
-type watching struct {
+// runningWatch is a `watch` command that runs in the background.
+type runningWatch struct {
 	out, errs bytes.Buffer
 	hangUp    context.CancelFunc
 	exit      chan int
 }
 
-func (f *fake) watch(c *Commands, r Request, line string) *watching {
+func (f *fakeCluster) startWatch(c *Commands, r Request, line string) *runningWatch {
 	f.t.Helper()
-	w := &watching{exit: make(chan int, 1)}
+	w := &runningWatch{exit: make(chan int, 1)}
 	ctx, cancel := context.WithCancel(f.t.Context())
 	w.hangUp = cancel
 	r.Args = strings.Fields("watch " + line)
@@ -109,45 +109,45 @@ func (f *fake) watch(c *Commands, r Request, line string) *watching {
 		r.Stdout = &w.out
 	}
 	r.Stderr = &w.errs
-	go func() { w.exit <- run(ctx, c, r) }()
+	go func() { w.exit <- dispatchRequest(ctx, c, r) }()
 	synctest.Wait()
 	return w
 }
 
-// end closes the connection and returns the result.
-func (w *watching) end() result {
+// stop simulates a client disconnect and returns the result of the watch.
+func (w *runningWatch) stop() callResult {
 	w.hangUp()
-	return result{<-w.exit, w.out.String(), w.errs.String()}
+	return callResult{<-w.exit, w.out.String(), w.errs.String()}
 }
 
 const watchHeader = "TIME (UTC)  EVENT     NAME      TOKEN  KEY              NODE  WHY\n"
 
-// story publishes the events that the screens below show.
-func story(f *fake) {
-	f.pass(40 * time.Second)
-	f.ok(0, fsm.Renew{Incarnation: inc2, Counter: 9})
-	f.ok(inc1, fsm.Attach{Session: id.Session{Incarnation: inc1, Number: 1}, Identity: alice, Nick: nickOf("alice")})
-	f.pass(time.Second)
-	f.ok(inc2, fsm.Attach{Session: id.Session{Incarnation: inc2, Number: 0xc1}, Identity: alice, Nick: nickOf("alice")})
-	f.ok(inc1, fsm.Detach{Session: id.Session{Incarnation: inc1, Number: 1}})
-	f.ok(inc2, fsm.Claim{Session: id.Session{Incarnation: inc2, Number: 0xc1}, Nick: nickOf("anna")})
-	f.ok(inc2, fsm.Detach{Session: id.Session{Incarnation: inc2, Number: 0xc1}})
-	f.ok(0, fsm.LeaderStart{Node: node2})
-	f.ok(inc1, fsm.SetSetting{Name: setting.LeaseGrace, Value: int64(id.Minute), By: mallory})
-	f.ok(inc2, fsm.Exit{Incarnation: inc2})
+// publishSampleEvents applies a fixed sequence of logins, a rename, logouts and cluster changes for the watch tests.
+func publishSampleEvents(f *fakeCluster) {
+	f.advanceTime(40 * time.Second)
+	f.mustApply(0, fsm.Renew{Incarnation: inc2, Counter: 9})
+	f.mustApply(inc1, fsm.Attach{Session: id.Session{Incarnation: inc1, Number: 1}, Identity: alice, Nick: testNick("alice")})
+	f.advanceTime(time.Second)
+	f.mustApply(inc2, fsm.Attach{Session: id.Session{Incarnation: inc2, Number: 0xc1}, Identity: alice, Nick: testNick("alice")})
+	f.mustApply(inc1, fsm.Detach{Session: id.Session{Incarnation: inc1, Number: 1}})
+	f.mustApply(inc2, fsm.Claim{Session: id.Session{Incarnation: inc2, Number: 0xc1}, Nick: testNick("anna")})
+	f.mustApply(inc2, fsm.Detach{Session: id.Session{Incarnation: inc2, Number: 0xc1}})
+	f.mustApply(0, fsm.LeaderStart{Node: node2})
+	f.mustApply(inc1, fsm.SetSetting{Name: setting.LeaseGrace, Value: int64(id.Minute), By: mallory})
+	f.mustApply(inc2, fsm.Exit{Incarnation: inc2})
 	synctest.Wait()
 }
 
 func TestWatchShowsOwnership(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := empty(t)
+		f := newEmptyCluster(t)
 		f.age.Store(0)
-		w := f.watch(f.commands(), Request{Width: 80}, "")
+		w := f.startWatch(f.commands(), Request{Width: 80}, "")
 		if got := w.out.String(); got != watchHeader {
 			t.Errorf("before anything happens there is %q", got)
 		}
-		story(f)
-		golden(t, w.end(), 0, watchHeader+
+		publishSampleEvents(f)
+		expectExactOutput(t, w.stop(), 0, watchHeader+
 			"10:31:40    claimed   alice         1  SHA256:JKd708Me  n1    was free\n"+
 			"10:31:41    attached  alice         1  SHA256:JKd708Me  n2    its owner\n"+
 			"10:31:41    detached  alice         1  SHA256:JKd708Me  n1    connection ended\n"+
@@ -165,21 +165,21 @@ func TestWatchShowsOwnership(t *testing.T) {
 
 func TestWatchShowsRegistration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := empty(t)
+		f := newEmptyCluster(t)
 		f.age.Store(0)
-		all := f.watch(f.commands(), Request{Width: 80}, "")
-		one := f.watch(f.commands(), Request{Width: 80}, "carol")
+		all := f.startWatch(f.commands(), Request{Width: 80}, "")
+		one := f.startWatch(f.commands(), Request{Width: 80}, "carol")
 		session := id.Session{Incarnation: inc1, Number: 1}
-		f.ok(inc1, fsm.Attach{Session: session, Identity: alice, Nick: nickOf("alice")})
+		f.mustApply(inc1, fsm.Attach{Session: session, Identity: alice, Nick: testNick("alice")})
 		f.run(80, "nick register alice")
 		f.run(80, "nick reserve carol SHA256:"+strings.Repeat("c", 42)+"A")
-		f.ok(inc1, fsm.Release{Session: session})
+		f.mustApply(inc1, fsm.Release{Session: session})
 		f.run(80, "nick unregister alice")
-		f.ok(inc1, fsm.Attach{Session: id.Session{Incarnation: inc1, Number: 2}, Identity: alice, Nick: nickOf("alice")})
+		f.mustApply(inc1, fsm.Attach{Session: id.Session{Incarnation: inc1, Number: 2}, Identity: alice, Nick: testNick("alice")})
 		f.run(80, "nick register alice")
 		f.run(80, "nick unregister alice")
 		synctest.Wait()
-		golden(t, all.end(), 0, watchHeader+
+		expectExactOutput(t, all.stop(), 0, watchHeader+
 			"10:31:00    claimed   alice         1  SHA256:JKd708Me  n1    was free\n"+
 			"10:31:00    registered  alice       1  SHA256:JKd708Me  -     -\n"+
 			"10:31:00    reserved  carol         2  SHA256:cccccccc  -     an operator\n"+
@@ -189,32 +189,32 @@ func TestWatchShowsRegistration(t *testing.T) {
 			"10:31:00    claimed   alice         3  SHA256:JKd708Me  n1    was free\n"+
 			"10:31:00    registered  alice       3  SHA256:JKd708Me  -     -\n"+
 			"10:31:00    unregistered  alice     3  SHA256:JKd708Me  -     -\n", "")
-		golden(t, one.end(), 0, watchHeader+
+		expectExactOutput(t, one.stop(), 0, watchHeader+
 			"10:31:00    reserved  carol         2  SHA256:cccccccc  -     an operator\n", "")
 	})
 }
 
 func TestWatchShowsBans(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := peopled(t)
+		f := newPopulatedCluster(t)
 		f.age.Store(0)
-		all := f.watch(f.commands(), Request{Width: 100}, "")
-		one := f.watch(f.commands(), Request{Width: 100}, "mallory")
-		objects := f.watch(f.commands(), Request{}, "mallory --json")
-		ruledRoom(f)
-		f.pass(2 * time.Second)
-		f.ok(0, fsm.Renew{Incarnation: inc3, Counter: 9})
+		all := f.startWatch(f.commands(), Request{Width: 100}, "")
+		one := f.startWatch(f.commands(), Request{Width: 100}, "mallory")
+		objects := f.startWatch(f.commands(), Request{}, "mallory --json")
+		createModeratedRoom(f)
+		f.advanceTime(2 * time.Second)
+		f.mustApply(0, fsm.Renew{Incarnation: inc3, Counter: 9})
 		f.run(80, "ban add 192.0.2.0/24 --for 1h --reason spam")
 		f.run(80, "ban add mallory --for 1s")
 		f.run(80, "mute add bob")
 		f.run(80, "mute remove bob")
 		f.run(80, "allow add "+string(alice)+" --note phone")
 		f.run(80, "allow remove "+string(alice))
-		f.pass(time.Second)
-		f.ok(0, fsm.Tick{})
+		f.advanceTime(time.Second)
+		f.mustApply(0, fsm.Tick{})
 		synctest.Wait()
 		rulings := ""
-		for line := range strings.Lines(all.end().out) {
+		for line := range strings.Lines(all.stop().out) {
 			if !strings.Contains(line, "claimed") && !strings.Contains(line, " up ") {
 				rulings += line
 			}
@@ -241,8 +241,8 @@ func TestWatchShowsBans(t *testing.T) {
 		if rulings != want {
 			t.Errorf("got\n%s\nwant\n%s", rulings, want)
 		}
-		golden(t, one.end(), 0, watchHeader+mallorys+banned+unbanned, "")
-		first, _, _ := strings.Cut(objects.end().out, "\n")
+		expectExactOutput(t, one.stop(), 0, watchHeader+mallorys+banned+unbanned, "")
+		first, _, _ := strings.Cut(objects.stop().out, "\n")
 		if want := `{"time":"2026-01-06T10:52:08Z","index":21,"event":"muted","nick":"mallory","old":null,"token":null,"owner":"` + string(mallory) +
 			`","node":null,"session":null,"setting":null,"value":null,"by":"` + string(alice) + `","why":null,` +
 			`"room":"#ops","network":null,"for_ms":3600000,"reason":null}`; first != want {
@@ -255,29 +255,29 @@ func TestWatchShowsBans(t *testing.T) {
 // edits by the author, or reactions.
 func TestWatchShowsMessagesDeletedByOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := peopled(t)
+		f := newPopulatedCluster(t)
 		f.age.Store(0)
-		f.again()
-		all := f.watch(f.commands(), Request{Width: 100}, "")
-		one := f.watch(f.commands(), Request{Width: 100}, "bob")
-		objects := f.watch(f.commands(), Request{}, "bob --json")
-		f.ok(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 1}, Identity: carol, Nick: nickOf("bob")})
+		f.restartNode1()
+		all := f.startWatch(f.commands(), Request{Width: 100}, "")
+		one := f.startWatch(f.commands(), Request{Width: 100}, "bob")
+		objects := f.startWatch(f.commands(), Request{}, "bob --json")
+		f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 1}, Identity: carol, Nick: testNick("bob")})
 		alices, bobs := id.Session{Incarnation: inc2, Number: 0xc1}, id.Session{Incarnation: inc3, Number: 1}
-		f.ok(inc2, fsm.Join{Session: alices, Token: 2, Room: "#ops", Skeletons: [2]string{"ops", "ops"}}) // alice is its operator
-		f.ok(inc3, fsm.Join{Session: bobs, Token: 3, Room: "#ops", Skeletons: [2]string{"ops", "ops"}})
-		f.ok(inc3, fsm.Post{Session: bobs, Token: 3, Room: "#ops", Text: "one"})
-		f.ok(inc3, fsm.Post{Session: bobs, Token: 3, Room: "#ops", Text: "two"})
+		f.mustApply(inc2, fsm.Join{Session: alices, Token: 2, Room: "#ops", Skeletons: [2]string{"ops", "ops"}}) // alice is its operator
+		f.mustApply(inc3, fsm.Join{Session: bobs, Token: 3, Room: "#ops", Skeletons: [2]string{"ops", "ops"}})
+		f.mustApply(inc3, fsm.Post{Session: bobs, Token: 3, Room: "#ops", Text: "one"})
+		f.mustApply(inc3, fsm.Post{Session: bobs, Token: 3, Room: "#ops", Text: "two"})
 		said := f.State.History().Last("#ops", 2)
-		f.ok(inc2, fsm.React{Session: alices, Token: 2, Place: "#ops", Of: said[0].ID, Text: "+1", On: true})
-		f.ok(inc3, fsm.Amend{Session: bobs, Token: 3, Place: "#ops", Of: said[0].ID, Text: "uno"})
-		f.ok(inc3, fsm.Amend{Session: bobs, Token: 3, Place: "#ops", Of: said[0].ID})
-		f.ok(inc2, fsm.Amend{Session: alices, Token: 2, Place: "#ops", Of: said[1].ID})
+		f.mustApply(inc2, fsm.React{Session: alices, Token: 2, Place: "#ops", Of: said[0].ID, Text: "+1", On: true})
+		f.mustApply(inc3, fsm.Amend{Session: bobs, Token: 3, Place: "#ops", Of: said[0].ID, Text: "uno"})
+		f.mustApply(inc3, fsm.Amend{Session: bobs, Token: 3, Place: "#ops", Of: said[0].ID})
+		f.mustApply(inc2, fsm.Amend{Session: alices, Token: 2, Place: "#ops", Of: said[1].ID})
 		synctest.Wait()
 		const claimed = "10:52:08    claimed   bob           3  SHA256:cccccccc  n1    was free\n"
 		const deleted = "10:52:08    deleted   bob           -  SHA256:cccccccc  -     in #ops by alice\n"
-		golden(t, all.end(), 0, watchHeader+claimed+deleted, "")
-		golden(t, one.end(), 0, watchHeader+claimed+deleted, "")
-		lines := strings.Split(objects.end().out, "\n")
+		expectExactOutput(t, all.stop(), 0, watchHeader+claimed+deleted, "")
+		expectExactOutput(t, one.stop(), 0, watchHeader+claimed+deleted, "")
+		lines := strings.Split(objects.stop().out, "\n")
 		if len(lines) != 3 || !strings.Contains(lines[1], `"event":"deleted","nick":"bob","old":null,"token":null,"owner":"`+string(carol)+`"`) ||
 			!strings.Contains(lines[1], `"by":"`+string(alice)+`","why":null,"room":"#ops"`) {
 			t.Errorf("%q", lines)
@@ -285,87 +285,87 @@ func TestWatchShowsMessagesDeletedByOthers(t *testing.T) {
 	})
 }
 
-func TestWatchOfOneName(t *testing.T) {
+func TestWatchFiltersByNick(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := empty(t)
-		w := f.watch(f.commands(), Request{Width: 40}, "ANNA bob")
-		narrow := f.watch(f.commands(), Request{Width: 12}, "bob")
-		story(f)
-		golden(t, w.end(), 0, ""+
+		f := newEmptyCluster(t)
+		w := f.startWatch(f.commands(), Request{Width: 40}, "ANNA bob")
+		narrow := f.startWatch(f.commands(), Request{Width: 12}, "bob")
+		publishSampleEvents(f)
+		expectExactOutput(t, w.stop(), 0, ""+
 			"TIME (UTC)  EVENT     NAME      TOKEN\n"+
 			"10:31:41    claimed   anna          2\n"+
 			"10:31:41    renamed   anna          2\n"+
 			"10:31:41    detached  anna          2\n"+
 			"10:31:41    grace     anna          2\n", "")
-		golden(t, narrow.end(), 0, "TIME (UTC)\n", "")
+		expectExactOutput(t, narrow.stop(), 0, "TIME (UTC)\n", "")
 	})
 }
 
 func TestWatchAsJSON(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := empty(t)
+		f := newEmptyCluster(t)
 		f.age.Store(0)
-		w := f.watch(f.commands(), Request{Width: 40}, "-o json")
-		f.ok(inc1, fsm.Attach{Session: id.Session{Incarnation: inc1, Number: 1}, Identity: alice, Nick: nickOf("alice")})
-		f.ok(inc1, fsm.Claim{Session: id.Session{Incarnation: inc1, Number: 1}, Nick: lookOf("Alice", "alice")})
-		f.ok(inc1, fsm.SetSetting{Name: setting.LeaseGrace, Value: int64(id.Minute), By: mallory})
+		w := f.startWatch(f.commands(), Request{Width: 40}, "-o json")
+		f.mustApply(inc1, fsm.Attach{Session: id.Session{Incarnation: inc1, Number: 1}, Identity: alice, Nick: testNick("alice")})
+		f.mustApply(inc1, fsm.Claim{Session: id.Session{Incarnation: inc1, Number: 1}, Nick: nickWithKey("Alice", "alice")})
+		f.mustApply(inc1, fsm.SetSetting{Name: setting.LeaseGrace, Value: int64(id.Minute), By: mallory})
 		synctest.Wait()
-		golden(t, w.end(), 0, ""+
+		expectExactOutput(t, w.stop(), 0, ""+
 			`{"time":"2026-01-06T10:31:00Z","index":6,"event":"claimed","nick":"alice","old":null,"token":"1","owner":"`+string(alice)+`","node":"n1","session":"n1-1f1","setting":null,"value":null,"by":null,"why":"was free","room":null,"network":null,"for_ms":null,"reason":null}`+"\n"+
 			`{"time":"2026-01-06T10:31:00Z","index":7,"event":"renamed","nick":"Alice","old":"alice","token":"1","owner":"`+string(alice)+`","node":"n1","session":"n1-1f1","setting":null,"value":null,"by":null,"why":"/nick","room":null,"network":null,"for_ms":null,"reason":null}`+"\n"+
 			`{"time":"2026-01-06T10:31:00Z","index":8,"event":"set","nick":null,"old":null,"token":null,"owner":null,"node":null,"session":null,"setting":"lease.grace","value":"1m","by":"`+string(mallory)+`","why":null,"room":null,"network":null,"for_ms":null,"reason":null}`+"\n", "")
 	})
 }
 
-// stuck is an output that blocks until it is released.
-type stuck struct {
-	took bytes.Buffer
-	let  chan struct{}
+// blockingWriter is a writer that blocks until its release channel is closed.
+type blockingWriter struct {
+	written bytes.Buffer
+	release chan struct{}
 }
 
-func (s *stuck) Write(p []byte) (int, error) {
-	<-s.let
-	return s.took.Write(p)
+func (w *blockingWriter) Write(p []byte) (int, error) {
+	<-w.release
+	return w.written.Write(p)
 }
 
-func TestSlowWatchLosesEventsAndIsTold(t *testing.T) {
+func TestSlowWatchReportsSkippedEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := empty(t)
+		f := newEmptyCluster(t)
 		f.age.Store(0)
-		slow := &stuck{let: make(chan struct{})}
-		w := f.watch(f.commands(), Request{Stdout: slow}, "-o json")
+		slow := &blockingWriter{release: make(chan struct{})}
+		w := f.startWatch(f.commands(), Request{Stdout: slow}, "-o json")
 		set := func(n int64) {
-			f.ok(inc1, fsm.SetSetting{Name: setting.LimitNames, Value: n})
+			f.mustApply(inc1, fsm.SetSetting{Name: setting.LimitNames, Value: n})
 			synctest.Wait()
 		}
-		set(1) // its write blocks
+		set(1) // the watch blocks while writing this event
 		for n := range int64(20) {
-			set(n + 2) // publishing does not wait
+			set(n + 2) // publishing does not wait for the blocked watch
 		}
-		f.events.lose(2)
-		close(slow.let)
+		f.events.dropOldest(2)
+		close(slow.release)
 		synctest.Wait()
-		got := w.end()
+		got := w.stop()
 		if want := "18 events skipped\n"; got.exit != 0 || got.err != want {
 			t.Errorf("exit %d, stderr %q, want %q", got.exit, got.err, want)
 		}
-		lines := strings.Split(slow.took.String(), "\n")
+		lines := strings.Split(slow.written.String(), "\n")
 		if len(lines) != 5 || lines[1] != `{"event":"skipped","events":18}` || !strings.Contains(lines[2], `"value":"20"`) {
 			t.Errorf("it got %q", lines)
 		}
 
-		again := f.watch(f.commands(), Request{Width: 80}, "")
-		f.events.lose(-5) // as after a snapshot: the ring is empty, and its head has moved
+		again := f.startWatch(f.commands(), Request{Width: 80}, "")
+		f.events.dropOldest(-5) // simulate a snapshot, which empties the feed and advances its head
 		f.events.publish(nil)
 		synctest.Wait()
-		golden(t, again.end(), 0, watchHeader, "n1 received a snapshot: earlier events are missing here\n")
+		expectExactOutput(t, again.stop(), 0, watchHeader, "n1 received a snapshot: earlier events are missing here\n")
 	})
 }
 
 func TestWatchEndsWhenOutputBreaks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := empty(t)
-		w := f.watch(f.commands(), Request{Stdout: broken{}}, "")
+		f := newEmptyCluster(t)
+		w := f.startWatch(f.commands(), Request{Stdout: failingWriter{}}, "")
 		if exit := <-w.exit; exit != 1 {
 			t.Errorf("exit %d", exit)
 		}
@@ -375,21 +375,21 @@ func TestWatchEndsWhenOutputBreaks(t *testing.T) {
 	})
 }
 
-type broken struct{}
+type failingWriter struct{}
 
-func (broken) Write([]byte) (int, error) { return 0, errors.New("nobody reads this") }
+func (failingWriter) Write([]byte) (int, error) { return 0, errors.New("nobody reads this") }
 
-func TestWatchTellsWhenNodeLosesMajority(t *testing.T) {
+func TestWatchReportsQuorumLossAndRecovery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := empty(t)
+		f := newEmptyCluster(t)
 		f.age.Store(0)
-		w := f.watch(f.commands(), Request{Width: 80}, "")
+		w := f.startWatch(f.commands(), Request{Width: 80}, "")
 		for _, age := range []time.Duration{time.Second, 0, 4 * time.Second, 5 * time.Second, time.Millisecond, 0, 0} {
 			f.age.Store(int64(age))
-			<-time.After(checkEvery)
+			<-time.After(quorumCheckInterval)
 			synctest.Wait()
 		}
-		golden(t, w.end(), 0, watchHeader, ""+
+		expectExactOutput(t, w.stop(), 0, watchHeader, ""+
 			"n1 reaches no majority: events of other nodes are shown later\n"+
 			"n1 reaches a majority again\n")
 	})
@@ -397,36 +397,36 @@ func TestWatchTellsWhenNodeLosesMajority(t *testing.T) {
 
 func TestWatchEndsWhenNodeStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := empty(t)
+		f := newEmptyCluster(t)
 		f.age.Store(0)
 		f.stopping = make(chan struct{})
-		w := f.watch(f.commands(), Request{Width: 80}, "")
+		w := f.startWatch(f.commands(), Request{Width: 80}, "")
 		close(f.stopping)
 		exit := <-w.exit
-		golden(t, result{exit, w.out.String(), w.errs.String()}, 1, watchHeader, "moniker: n1 is stopping.\n  Watch through another node.\n")
+		expectExactOutput(t, callResult{exit, w.out.String(), w.errs.String()}, 1, watchHeader, "moniker: n1 is stopping.\n  Watch through another node.\n")
 	})
 }
 
 func TestWatchEndsWhenOperatorIsRemoved(t *testing.T) {
-	remove := func(f *fake) { f.ok(inc1, fsm.RemoveOperator{Identity: alice}) }
-	for name, when := range map[string]func(f *fake, watch func()){
-		"while it watches": func(f *fake, watch func()) { watch(); remove(f) },
-		"just before it": func(f *fake, watch func()) {
-			f.events.before = func() { f.events.before = nil; remove(f) }
+	remove := func(f *fakeCluster) { f.mustApply(inc1, fsm.RemoveOperator{Identity: alice}) }
+	for name, when := range map[string]func(f *fakeCluster, watch func()){
+		"while it watches": func(f *fakeCluster, watch func()) { watch(); remove(f) },
+		"just before it": func(f *fakeCluster, watch func()) {
+			f.events.onHead = func() { f.events.onHead = nil; remove(f) }
 			watch()
 		},
-		"among what it missed": func(f *fake, watch func()) {
+		"among what it missed": func(f *fakeCluster, watch func()) {
 			watch()
-			f.events.hold(func() { remove(f); f.events.lose(0) })
+			f.events.withWakeupsDeferred(func() { remove(f); f.events.dropOldest(0) })
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := empty(t)
+				f := newEmptyCluster(t)
 				f.age.Store(0)
-				f.ok(inc1, fsm.AddOperator{Identity: alice})
-				var w *watching
-				when(f, func() { w = f.watch(f.commands(), Request{Width: 80, Who: alice}, "") })
+				f.mustApply(inc1, fsm.AddOperator{Identity: alice})
+				var w *runningWatch
+				when(f, func() { w = f.startWatch(f.commands(), Request{Width: 80, Who: alice}, "") })
 				synctest.Wait()
 				select {
 				case exit := <-w.exit:
@@ -435,7 +435,7 @@ func TestWatchEndsWhenOperatorIsRemoved(t *testing.T) {
 					}
 				default:
 					t.Error("it goes on")
-					w.end()
+					w.stop()
 				}
 			})
 		})
@@ -444,23 +444,23 @@ func TestWatchEndsWhenOperatorIsRemoved(t *testing.T) {
 
 func TestNumberOfWatchesIsLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := empty(t)
+		f := newEmptyCluster(t)
 		f.age.Store(0)
 		commands := f.commands()
-		var all []*watching
+		var all []*runningWatch
 		for range maxWatches {
-			all = append(all, f.watch(commands, Request{}, ""))
+			all = append(all, f.startWatch(commands, Request{}, ""))
 		}
-		w := f.watch(commands, Request{}, "")
-		golden(t, w.end(), 1, "", "moniker: n1 has 16 running watches, and that is the limit.\n  End one of them, or watch through another node.\n")
-		golden(t, all[0].end(), 0, watchHeader, "")
-		w = f.watch(commands, Request{}, "--stale")
-		golden(t, w.end(), 2, "", "moniker: watch has no option --stale: it always shows what this node sees.\n  Leave --stale out.\n")
-		w = f.watch(commands, Request{}, "a:b")
-		golden(t, w.end(), 1, "", "moniker: \":\" cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.\n")
-		all[0] = f.watch(commands, Request{}, "alice")
+		w := f.startWatch(commands, Request{}, "")
+		expectExactOutput(t, w.stop(), 1, "", "moniker: n1 has 16 running watches, and that is the limit.\n  End one of them, or watch through another node.\n")
+		expectExactOutput(t, all[0].stop(), 0, watchHeader, "")
+		w = f.startWatch(commands, Request{}, "--stale")
+		expectExactOutput(t, w.stop(), 2, "", "moniker: watch has no option --stale: it always shows what this node sees.\n  Leave --stale out.\n")
+		w = f.startWatch(commands, Request{}, "a:b")
+		expectExactOutput(t, w.stop(), 1, "", "moniker: \":\" cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.\n")
+		all[0] = f.startWatch(commands, Request{}, "alice")
 		for _, w := range all {
-			if got := w.end(); got.exit != 0 {
+			if got := w.stop(); got.exit != 0 {
 				t.Errorf("%+v", got)
 			}
 		}

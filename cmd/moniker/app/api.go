@@ -10,9 +10,9 @@ import (
 // Streams are the standard streams of the process: In, Out and Err.
 type Streams = stdio.Streams
 
-// PaceCollector sets the pace of the garbage collector by the memory in use, now and after each
-// collection. It does nothing if the operator has set GOGC. A process calls it once.
-func PaceCollector() { memlimit.PaceCollector() }
+// PaceCollector tunes the garbage collector's target percentage to the memory in use, immediately and after each
+// collection. It does nothing if GOGC is set. Call it once per process.
+func PaceCollector() { memlimit.TuneGC() }
 
 // Config configures a node. [config.Config] documents its fields. It is not an alias, so that the
 // methods of that type stay out of the public API.
@@ -21,8 +21,9 @@ type Config config.Config
 // Validate returns an error if an option is invalid. It has no side effects.
 func (c Config) Validate() error { return config.Config(c).Validate() }
 
-// Token returns a function that reads the join token. value is that of --token: @FILE, or - for
-// standard input. Without it, environment has the token or @FILE. Token returns nil if there is neither.
+// Token returns a function that reads the join token. The value argument comes from --token and is @FILE, or - for
+// standard input. If it is empty, Token uses the environment argument, which is the token itself or @FILE. Token
+// returns nil if both are empty.
 func Token(value, environment string, read func(path string) ([]byte, error)) (func() (transport.JoinToken, error), error) {
-	return config.Token(value, environment, read)
+	return config.NewTokenLoader(value, environment, read)
 }

@@ -17,18 +17,18 @@ import (
 // backupMetrics returns the time of the last backup and the number of failures.
 func backupMetrics(t *testing.T, c Config) (last, failures string) {
 	t.Helper()
-	m := regexp.MustCompile(`(?ms)^moniker_backup_failures_total (\S+)$.*^moniker_last_backup_timestamp_seconds (\S+)$`).FindStringSubmatch(fetch(t, "http://"+c.Metrics+"/metrics"))
+	m := regexp.MustCompile(`(?ms)^moniker_backup_failures_total (\S+)$.*^moniker_last_backup_timestamp_seconds (\S+)$`).FindStringSubmatch(httpGet(t, "http://"+c.Metrics+"/metrics"))
 	if m == nil {
 		t.Fatal("the metrics of backups are missing")
 	}
 	return m[2], m[1]
 }
 
-func TestScheduledBackupsBeginWhenTheirFolderAppears(t *testing.T) {
+func TestScheduledBackupsStartOnceBackupDirExists(t *testing.T) {
 	t.Parallel()
-	c := founder(t, "n1")
+	c := newBootstrapConfig(t, "n1")
 	c.Metrics, c.BackupDir, c.BackupEvery, c.BackupKeep = ports.FreeAddr(t), filepath.Join(t.TempDir(), "backups"), "1s", "1"
-	log, stop := ready(t, c)
+	log, stop := startAndWait(t, c)
 	log.Await(t, "the backup failed: create or mount the folder of --backup-dir")
 	if last, failures := backupMetrics(t, c); last != "0" || failures == "0" {
 		t.Errorf("without a folder: last backup %s, %s failures", last, failures)
@@ -45,55 +45,55 @@ func TestScheduledBackupsBeginWhenTheirFolderAppears(t *testing.T) {
 	if len(files) != 1 {
 		t.Fatalf("the folder has %q", files)
 	}
-	_, out, errs := command(t, "restore", "--check", files[0])
-	wantIn(t, out+errs, "The backup is whole", clusterID(t, c))
+	_, out, errs := runMoniker(t, "restore", "--check", files[0])
+	wantContains(t, out+errs, "The backup is whole", clusterID(t, c))
 }
 
-func TestAuditAndMetricsKnowWhetherABackupWasSaved(t *testing.T) {
+func TestAuditLogAndMetricsRecordBackupResult(t *testing.T) {
 	t.Parallel()
-	c := founder(t, "n1")
+	c := newBootstrapConfig(t, "n1")
 	c.Metrics = ports.FreeAddr(t)
-	_, stop := ready(t, c)
-	if exit := Main(t.Context(), []string{"admin", "--dir", c.Dir, "backup"}, Streams{Out: full{}, Err: io.Discard}); exit != cli.Failed {
+	_, stop := startAndWait(t, c)
+	if exit := Main(t.Context(), []string{"admin", "--dir", c.Dir, "backup"}, Streams{Out: diskFullWriter{}, Err: io.Discard}); exit != cli.Failed {
 		t.Errorf("exit status %d on a full disk", exit)
 	}
 	rig.Eventually(t, time.Minute, "the audit has the failure", func() bool {
-		return regexp.MustCompile(`failed +backup  `).MatchString(adminOf(t, c, "audit"))
+		return regexp.MustCompile(`failed +backup  `).MatchString(mustRunAdmin(t, c, "audit"))
 	})
 	if last, failures := backupMetrics(t, c); last != "0" || failures != "1" {
 		t.Errorf("after a failure: last backup %s, %s failures", last, failures)
 	}
-	adminOf(t, c, "backup", "--to", filepath.Join(t.TempDir(), "backup"))
-	wantIn(t, adminOf(t, c, "audit", "--last", "1"), " done ")
+	mustRunAdmin(t, c, "backup", "--to", filepath.Join(t.TempDir(), "backup"))
+	wantContains(t, mustRunAdmin(t, c, "audit", "--last", "1"), " done ")
 	before, _ := backupMetrics(t, c)
 	stop()
-	ready(t, c)
+	startAndWait(t, c)
 	if after, _ := backupMetrics(t, c); before == "0" || after != before {
 		t.Errorf("the last backup is %s before a restart, and %s after it", before, after)
 	}
 }
 
-func TestScheduleThatWouldKeepOrMakeNothingIsRefused(t *testing.T) {
+func TestInvalidBackupScheduleIsRejected(t *testing.T) {
 	for _, option := range []string{"--backup-keep=0", "--backup-keep=all", "--backup-every=0", "--backup-every=off", "--backup-every=forever", "--backup-every=24"} {
-		wantUsage(t, "invalid value for --backup-", "serve", "--dir", t.TempDir(), option)
+		wantUsageError(t, "invalid value for --backup-", "serve", "--dir", t.TempDir(), option)
 	}
 }
 
-func TestNodeThatStartsWithoutAMajorityMakesNoStaleBackup(t *testing.T) {
+func TestStaleBackupFailsAfterRestartWithoutQuorum(t *testing.T) {
 	t.Parallel()
-	n1, _, stop := pair(t)
-	adminOf(t, n1, "backup", "--stale")
+	n1, _, stop := startTwoNodeCluster(t)
+	mustRunAdmin(t, n1, "backup", "--stale")
 	stop()
-	start(t, n1)
+	startNode(t, n1)
 	var errs string
 	rig.Eventually(t, time.Minute, "n1 answers", func() bool {
 		var exit int
-		exit, _, errs = command(t, "admin", "--dir", n1.Dir, "nick", "list", "--stale")
+		exit, _, errs = runMoniker(t, "admin", "--dir", n1.Dir, "nick", "list", "--stale")
 		return exit == cli.Done
 	})
-	wantIn(t, errs, "n1's own copy, of unknown age")
-	exit, out, errs := command(t, "admin", "--dir", n1.Dir, "backup", "--stale")
-	wantIn(t, errs, "n1 has not caught up since its start", "moniker recover")
+	wantContains(t, errs, "n1's own copy, of unknown age")
+	exit, out, errs := runMoniker(t, "admin", "--dir", n1.Dir, "backup", "--stale")
+	wantContains(t, errs, "n1 has not caught up since its start", "moniker recover")
 	if exit != cli.Failed || out != "" {
 		t.Errorf("exit status %d and %d bytes", exit, len(out))
 	}

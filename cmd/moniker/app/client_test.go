@@ -13,25 +13,25 @@ import (
 	"moniker/cmd/moniker/internal/cmdtest"
 )
 
-// full is an output on a full disk.
-type full struct{}
+// diskFullWriter fails every write with ENOSPC.
+type diskFullWriter struct{}
 
-func (full) Write([]byte) (int, error) { return 0, syscall.ENOSPC }
+func (diskFullWriter) Write([]byte) (int, error) { return 0, syscall.ENOSPC }
 
-func TestLostAnswerHasNoUsageStatus(t *testing.T) {
+func TestExitStatusWhenStdoutWriteFails(t *testing.T) {
 	dir := t.TempDir()
-	cmdtest.FakeNode(t, dir, "n1", func(_ context.Context, r admin.Request, _ func(string)) int {
+	cmdtest.StartFakeNode(t, dir, "n1", func(_ context.Context, r admin.Request, _ func(string)) int {
 		io.WriteString(r.Stdout, "the answer\n")
 		return cli.Done
 	})
 	const lost = "moniker: cannot write to standard output: no space left on device.\n"
-	const look = lost + "  If the command changes something, check the current state before you repeat it.\n"
+	const lostWithHint = lost + "  If the command changes something, check the current state before you repeat it.\n"
 	for line, want := range map[string]struct {
 		exit int
 		err  string
 	}{
-		"admin --dir DIR token create":       {cli.Unknown, look},
-		"admin --dir DIR/n1 ban add mallory": {cli.Unknown, look},
+		"admin --dir DIR token create":       {cli.Unknown, lostWithHint},
+		"admin --dir DIR/n1 ban add mallory": {cli.Unknown, lostWithHint},
 		"admin --dir DIR --json nick list":   {cli.Failed, lost},
 		"admin --dir DIR/n1 status":          {cli.Failed, lost},
 		"admin --dir DIR watch":              {cli.Failed, lost},
@@ -45,7 +45,7 @@ func TestLostAnswerHasNoUsageStatus(t *testing.T) {
 		for word := range strings.FieldsSeq(line) {
 			args = append(args, strings.ReplaceAll(word, "DIR", dir))
 		}
-		exit := Main(t.Context(), args, Streams{Out: full{}, Err: &errs})
+		exit := Main(t.Context(), args, Streams{Out: diskFullWriter{}, Err: &errs})
 		if exit != want.exit || errs.String() != want.err {
 			t.Errorf("%s: exit status %d\n%s", line, exit, errs.String())
 		}

@@ -6,8 +6,8 @@ import (
 	"moniker/cmd/moniker/cli"
 )
 
-// demoCommand returns a command that says where a demo can run. A demo stops and continues its
-// nodes by signals, and passes pipes on to them, which Windows cannot do.
+// demoCommand returns a stub command that fails and lists the supported platforms. The demo suspends and resumes its
+// nodes with signals and passes pipes to them, which Windows does not support.
 func demoCommand(Streams) *cobra.Command {
 	return cli.Command("demo", "run a cluster to try moniker, on Linux and macOS", func(*cobra.Command, []string) error {
 		return cli.Failf("Run it on Linux or macOS, or in WSL.", "A demo cannot run on Windows.")

@@ -1,3 +1,3 @@
-// Package app parses the command line and connects the parts of a node. It is the only package that knows
-// all of them. It also bootstraps or joins a cluster at the first start.
+// Package app parses the command line and wires together the components of a node. It is the only package that knows
+// all of the components. It also bootstraps or joins a cluster on a node's first start.
 package app

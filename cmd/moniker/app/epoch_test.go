@@ -22,19 +22,19 @@ import (
 	"moniker/transport"
 )
 
-// pair starts a cluster of two voters and returns their configurations.
-func pair(t *testing.T) (n1, n2 Config, stop func()) {
+// startTwoNodeCluster starts a cluster of two voters and returns their configurations.
+func startTwoNodeCluster(t *testing.T) (n1, n2 Config, stop func()) {
 	t.Helper()
 	dir := t.TempDir()
 	n1 = Config{Dir: filepath.Join(dir, "n1"), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
-	first, stopFirst := start(t, n1)
+	first, stopFirst := startNode(t, n1)
 	first.Await(t, "n1 is ready: ssh -p ")
-	n2 = joiner(t, n1, "n2")
-	second, stopSecond := start(t, n2)
+	n2 = newJoinConfig(t, n1, "n2")
+	second, stopSecond := startNode(t, n2)
 	second.Await(t, "n2 is ready: ssh -p ")
-	adminOf(t, n1, "motd", "set", "before", "the", "loss")
+	mustRunAdmin(t, n1, "motd", "set", "before", "the", "loss")
 	rig.Eventually(t, time.Minute, "n2 votes", func() bool {
-		return strings.Contains(adminOf(t, n1, "status"), "2 of 2 voters up")
+		return strings.Contains(mustRunAdmin(t, n1, "status"), "2 of 2 voters up")
 	})
 	return n1, n2, func() {
 		if err := errors.Join(stopSecond(), stopFirst()); err != nil {
@@ -43,10 +43,11 @@ func pair(t *testing.T) (n1, n2 Config, stop func()) {
 	}
 }
 
-// joiner returns the configuration of a new node with a token of an existing one.
-func joiner(t *testing.T, member Config, name string, options ...string) Config {
+// newJoinConfig creates a join token on the given member, and returns the configuration of a new node that joins with
+// this token.
+func newJoinConfig(t *testing.T, member Config, name string, options ...string) Config {
 	t.Helper()
-	token := adminOf(t, member, append([]string{"token", "create"}, options...)...)
+	token := mustRunAdmin(t, member, append([]string{"token", "create"}, options...)...)
 	read, err := Token("", token, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -56,13 +57,14 @@ func joiner(t *testing.T, member Config, name string, options ...string) Config 
 	}
 }
 
-// adminOf returns the answer to a command that must succeed.
-func adminOf(t *testing.T, c Config, args ...string) string {
+// mustRunAdmin runs an admin command on a node and returns its standard output. It retries while there is no leader,
+// and fails the test on any other error.
+func mustRunAdmin(t *testing.T, c Config, args ...string) string {
 	t.Helper()
 	var exit int
 	var out, errs string
-	rig.Holds(time.Minute, func() bool { // a busy machine can stall for longer than the command waits for a leader
-		exit, out, errs = command(t, append([]string{"admin", "--dir", c.Dir}, args...)...)
+	rig.WaitUntil(time.Minute, func() bool { // a busy machine can stall for longer than the command waits for a leader
+		exit, out, errs = runMoniker(t, append([]string{"admin", "--dir", c.Dir}, args...)...)
 		return exit != cli.NoLeader || !strings.Contains(errs, "Nothing was changed")
 	})
 	if exit != 0 {
@@ -71,10 +73,10 @@ func adminOf(t *testing.T, c Config, args ...string) string {
 	return out
 }
 
-func TestRestoreRefusesWhatItCannotUse(t *testing.T) {
+func TestRestoreRejectsInvalidBackupOrDataDir(t *testing.T) {
 	t.Parallel()
-	n1, _, stop := pair(t)
-	whole := adminOf(t, n1, "backup")
+	n1, _, stop := startTwoNodeCluster(t)
+	valid := mustRunAdmin(t, n1, "backup")
 	stop()
 	dir := t.TempDir()
 	write := func(name, data string) string {
@@ -84,24 +86,24 @@ func TestRestoreRefusesWhatItCannotUse(t *testing.T) {
 		}
 		return path
 	}
-	damaged := []byte(whole)
+	damaged := []byte(valid)
 	damaged[len(damaged)-1] ^= 1
-	good, fresh := write("good", whole), filepath.Join(dir, "fresh")
+	good, fresh := write("good", valid), filepath.Join(dir, "fresh")
 	for _, c := range []struct {
 		name, dir, from string
 		exit            int
 		says            string
 	}{
 		{"no file", fresh, filepath.Join(dir, "none"), 1, "none: no such file or directory.\n"},
-		{"half a file", fresh, write("half", whole[:len(whole)/2]), 1, "it ends in the middle"},
+		{"half a file", fresh, write("half", valid[:len(valid)/2]), 1, "it ends in the middle"},
 		{"a damaged file", fresh, write("bad", string(damaged)), 1, "it is damaged"},
 		{"another file", fresh, write("text", "hello\n"), 1, "it is not a backup of moniker.\n  Nothing was changed.\n"},
-		{"a newer file", fresh, write("new", strings.Replace(whole, "\n\x02", "\n\x03", 1)), 1, "it was made by a newer release"},
+		{"a newer file", fresh, write("new", strings.Replace(valid, "\n\x02", "\n\x03", 1)), 1, "it was made by a newer release"},
 		{"a folder with a node", n1.Dir, good, 1, "n1 is not empty.\n"},
 		{"no --from", fresh, "", 2, "the value of --from is empty.\n"},
 		{"no folder", "", good, 2, "the value of --dir is empty.\n"},
 	} {
-		exit, out, errs := command(t, "restore", "--dir", c.dir, "--from", c.from, "--name", "n1", "--ssh", "127.0.0.1:1", "--peer", "127.0.0.1:2")
+		exit, out, errs := runMoniker(t, "restore", "--dir", c.dir, "--from", c.from, "--name", "n1", "--ssh", "127.0.0.1:1", "--peer", "127.0.0.1:2")
 		if exit != c.exit || !strings.Contains(errs, c.says) || out != "" {
 			t.Errorf("%s: exit status %d, %s%s", c.name, exit, out, errs)
 		}
@@ -109,15 +111,15 @@ func TestRestoreRefusesWhatItCannotUse(t *testing.T) {
 			t.Fatalf("%s: it left a folder", c.name)
 		}
 	}
-	wantUsage(t, "--from is missing.\n", "restore", "--dir", fresh)
-	wantUsage(t, "--dir is missing.\n", "restore", "--from", good)
+	wantUsageError(t, "--from is missing.\n", "restore", "--dir", fresh)
+	wantUsageError(t, "--dir is missing.\n", "restore", "--from", good)
 }
 
-func TestBackupGoesThroughPipes(t *testing.T) {
+func TestBackupToStdoutRestoresFromStdin(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	n1 := Config{Dir: filepath.Join(dir, "n1"), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
-	first, _ := start(t, n1)
+	first, _ := startNode(t, n1)
 	first.Await(t, "n1 is ready")
 	file, err := os.Create(filepath.Join(dir, "backup"))
 	if err != nil {
@@ -137,7 +139,7 @@ func TestBackupGoesThroughPipes(t *testing.T) {
 	}
 }
 
-// A node that joined and stopped before it got the state has nothing to go on with.
+// A node that joined a cluster but stopped before it received any state has nothing to recover.
 func TestNodeWithoutDataIsNotRecovered(t *testing.T) {
 	f, err := folder.Open(filepath.Join(t.TempDir(), "n3"), folder.Node)
 	if err != nil {
@@ -147,7 +149,7 @@ func TestNodeWithoutDataIsNotRecovered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, keys, err := nodekeys.NewCluster(folder.Record{Name: "n3", SSH: "127.0.0.1:1", Peer: "127.0.0.1:2", Node: key.ID(), Initialised: true}, folder.Keys{Node: key})
+	r, keys, err := nodekeys.GenerateClusterKeys(folder.Record{Name: "n3", SSH: "127.0.0.1:1", Peer: "127.0.0.1:2", Node: key.ID(), Initialised: true}, folder.Keys{Node: key})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -155,80 +157,81 @@ func TestNodeWithoutDataIsNotRecovered(t *testing.T) {
 	if err = errors.Join(err, disk.Close(), f.SetKeys(keys), f.SetRecord(r), f.Close()); err != nil {
 		t.Fatal(err)
 	}
-	exit, out, errs := command(t, "recover", "--dir", f.Dir(), "--yes")
+	exit, out, errs := runMoniker(t, "recover", "--dir", f.Dir(), "--yes")
 	if exit != cli.Failed || out != "" || !strings.HasPrefix(errs, "moniker: n3 has no data of the cluster yet.\n") {
 		t.Errorf("exit status %d, %s%s", exit, out, errs)
 	}
 }
 
-func TestRecoverHelpSaysWhichNodeToChoose(t *testing.T) {
-	_, help, _ := command(t, "recover", "--help")
-	wantIn(t, strings.ReplaceAll(help, "\n", " "), "the highest term, and of those the one with the highest entry")
+func TestRecoverHelpExplainsWhichNodeToChoose(t *testing.T) {
+	_, help, _ := runMoniker(t, "recover", "--help")
+	wantContains(t, strings.ReplaceAll(help, "\n", " "), "the highest term, and of those the one with the highest entry")
 }
 
-// restored returns a new node with a backup, and what restore has printed.
-func restored(t *testing.T, data string) (Config, string) {
+// restoreBackup restores a backup into a new data directory. It returns the new node's configuration and the output
+// of `moniker restore`.
+func restoreBackup(t *testing.T, data string) (Config, string) {
 	t.Helper()
-	c, file := founder(t, "n5"), filepath.Join(t.TempDir(), "backup")
+	c, file := newBootstrapConfig(t, "n5"), filepath.Join(t.TempDir(), "backup")
 	if err := os.WriteFile(file, []byte(data), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	exit, out, errs := command(t, "restore", "--dir", c.Dir, "--from", file, "--name", c.Name, "--ssh", c.SSH, "--peer", c.Peer)
+	exit, out, errs := runMoniker(t, "restore", "--dir", c.Dir, "--from", file, "--name", c.Name, "--ssh", c.SSH, "--peer", c.Peer)
 	if exit != cli.Done {
 		t.Fatalf("exit status %d: %s", exit, errs)
 	}
 	return c, out
 }
 
-func TestBackupHasTheHostKeysOfItsMoment(t *testing.T) {
+func TestBackupPreservesHostKeysAtEachRotationStep(t *testing.T) {
 	t.Parallel()
-	n1 := founder(t, "n1")
-	ready(t, n1)
+	n1 := newBootstrapConfig(t, "n1")
+	startAndWait(t, n1)
 	keysOf := func(c Config) string {
-		table, _, _ := strings.Cut(adminOf(t, c, "hostkey", "show"), "\n\n")
+		table, _, _ := strings.Cut(mustRunAdmin(t, c, "hostkey", "show"), "\n\n")
 		return table
 	}
 	for _, step := range [][]string{{"hostkey", "rotate"}, {"hostkey", "rotate", "--finish"}} {
-		adminOf(t, n1, step...)
+		mustRunAdmin(t, n1, step...)
 		want := keysOf(n1)
-		c, said := restored(t, adminOf(t, n1, "backup"))
-		wantIn(t, said, append(regexp.MustCompile(`SHA256:\S+`).FindAllString(want, -1), "A rotation that the backup does not have is lost.")...)
-		ready(t, c)
+		c, output := restoreBackup(t, mustRunAdmin(t, n1, "backup"))
+		wantContains(t, output, append(regexp.MustCompile(`SHA256:\S+`).FindAllString(want, -1), "A rotation that the backup does not have is lost.")...)
+		startAndWait(t, c)
 		if got := keysOf(c); got != want {
 			t.Fatalf("after %v the restored cluster has\n%swant\n%s", step, got, want)
 		}
-		more := joiner(t, c, "n6", "--non-voter")
-		ready(t, more)
+		more := newJoinConfig(t, c, "n6", "--non-voter")
+		startAndWait(t, more)
 		rig.Eventually(t, time.Minute, "a node that joins has the keys", func() bool { return keysOf(more) == want })
 	}
 }
 
-func TestCopyOfTheOnlyVoterBeginsAnEpochWithItsHostKeys(t *testing.T) {
+func TestRecoverFromCopyChangesClusterIDAndKeepsHostKeys(t *testing.T) {
 	t.Parallel()
-	c := founder(t, "n1")
-	_, stop := ready(t, c)
-	adminOf(t, c, "hostkey", "rotate")
-	keys, was := adminOf(t, c, "hostkey", "show"), clusterID(t, c)
+	c := newBootstrapConfig(t, "n1")
+	_, stop := startAndWait(t, c)
+	mustRunAdmin(t, c, "hostkey", "rotate")
+	keys, oldID := mustRunAdmin(t, c, "hostkey", "show"), clusterID(t, c)
 	if err := stop(); err != nil {
 		t.Fatal(err)
 	}
-	exit, out, errs := command(t, "recover", "--dir", c.Dir, "--from-copy", "--yes")
-	if exit != cli.Done || clusterID(t, c) == was {
+	exit, out, errs := runMoniker(t, "recover", "--dir", c.Dir, "--from-copy", "--yes")
+	if exit != cli.Done || clusterID(t, c) == oldID {
 		t.Fatalf("exit status %d: %s%s", exit, out, errs)
 	}
-	wantIn(t, out, regexp.MustCompile(`SHA256:\S+`).FindAllString(keys, -1)...)
-	ready(t, c)
-	if adminOf(t, c, "hostkey", "show") != keys {
+	wantContains(t, out, regexp.MustCompile(`SHA256:\S+`).FindAllString(keys, -1)...)
+	startAndWait(t, c)
+	if mustRunAdmin(t, c, "hostkey", "show") != keys {
 		t.Error("the host keys have changed")
 	}
 }
 
-func TestDamagedFileOfANodeWithPeersGetsTheAdviceToEmptyTheFolder(t *testing.T) {
+func TestCorruptNodeRecordErrorSuggestsRejoiningWithPeers(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, folder.RecordFile), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	var said strings.Builder
-	cli.Print(&said, failedStart(t, Config{Dir: dir, Peers: "127.0.0.1:1", SecretText: rand.Text() + rand.Text()}))
-	wantIn(t, said.String(), "node.json is damaged", "With --peers it then replaces itself.")
+	var output strings.Builder
+	cli.Print(&output, serveUntilError(t, Config{Dir: dir, Peers: "127.0.0.1:1", SecretText: rand.Text() + rand.Text()}))
+	wantContains(t, output.String(), "node.json is damaged", "With --peers it then replaces itself.")
 }

@@ -24,31 +24,31 @@ import (
 	"moniker/sshfront/session"
 )
 
-// newFront returns the SSH server of a node.
-func newFront(p parts, n *cluster.Node, commands *admin.Commands) (*sshfront.Server, error) {
-	balancers, err := config.ParseBalancers(p.record.ProxyFrom)
+// newSSHServer returns the SSH server of a node.
+func newSSHServer(p nodeDeps, n *cluster.Node, commands *admin.Commands) (*sshfront.Server, error) {
+	balancers, err := config.ParseProxyFrom(p.record.ProxyFrom)
 	if err != nil {
 		return nil, err
 	}
 	server, err := sshfront.New(sshfront.Config{
-		HostKeys: p.hostKeys.Get, Admin: commands.Run, ClientMemory: memlimit.ClientMemory(), OpenFiles: memlimit.OpenFiles(os.DirFS("/")), ProxyFrom: balancers,
+		HostKeys: p.hostKeys.Get, Admin: commands.Run, ClientMemory: memlimit.ClientMemoryBudget(), OpenFiles: memlimit.MaxOpenFiles(os.DirFS("/")), ProxyFrom: balancers,
 		HostKeysChanged: p.hostKeys.Changes(),
 		Config: session.Config{
-			NodeName: p.record.Name, Cluster: frontCluster{n}, Archive: n.Archive(), Logger: p.log.Named("ssh"), Now: p.clock.Now,
-			Health: func() session.Health { return frontHealth(n.Health()) },
-			Others: func(name, user string) []string { return otherNodes(n, p.record, name, user) },
+			NodeName: p.record.Name, Cluster: clusterAdapter{n}, Archive: n.Archive(), Logger: p.log.Named("ssh"), Now: p.clock.Now,
+			Health: func() session.Health { return toSessionHealth(n.Health()) },
+			Others: func(name, user string) []string { return sshCommandsForOtherNodes(n, p.record, name, user) },
 		},
 	})
 	if err == nil {
-		p.metrics.Add(func() []metrics.Metric { return monitor.FrontMetrics(server.Counts()) })
+		p.metrics.Add(func() []metrics.Metric { return monitor.SSHMetrics(server.Counts()) })
 	}
 	return server, err
 }
 
-// otherNodes returns the ssh commands that reach the other nodes. A demo's ssh_config finds
-// the key by the user name of the login, which may differ from the current name. Nodes behind one
-// load balancer have the same address, which is listed once.
-func otherNodes(n admin.Node, self folder.Record, name, user string) []string {
+// sshCommandsForOtherNodes returns the ssh commands with which a user can connect to the other nodes. In a demo, the
+// commands use the SSH login name instead of the current nickname, because the demo's ssh_config selects the key by
+// login name. An address that several nodes share behind a load balancer is listed once.
+func sshCommandsForOtherNodes(n admin.Node, self folder.Record, name, user string) []string {
 	var commands []string
 	n.View(func(s *fsm.State) {
 		for _, m := range s.Members().Members() {
@@ -70,7 +70,7 @@ func otherNodes(n admin.Node, self folder.Record, name, user string) []string {
 // The types below adapt a cluster.Node to the interfaces of sshfront, which must not import
 // cluster.
 
-func frontHealth(h cluster.Health) session.Health {
+func toSessionHealth(h cluster.Health) session.Health {
 	standings := [...]session.Standing{
 		cluster.Starting: session.Starting, cluster.Serving: session.Serving, cluster.Waiting: session.Waiting,
 		cluster.ReadOnly: session.ReadOnly, cluster.Lost: session.Lost,
@@ -78,39 +78,39 @@ func frontHealth(h cluster.Health) session.Health {
 	return session.Health{Standing: standings[h.Standing], For: h.For, Away: h.Away, Removed: h.Removed, Leader: h.Leader}
 }
 
-type frontCluster struct{ *cluster.Node }
+type clusterAdapter struct{ *cluster.Node }
 
-func (c frontCluster) Open(who id.Identity, key id.Fingerprint, wake func()) session.Seat {
-	return frontSeat{c.Node.Open(who, key, wake)}
+func (c clusterAdapter) Open(identity id.Identity, key id.Fingerprint, wake func()) session.Seat {
+	return seatAdapter{c.Node.Open(identity, key, wake)}
 }
 
-func (c frontCluster) Propose(ctx context.Context, command fsm.Command) (fsm.Answer, error) {
+func (c clusterAdapter) Propose(ctx context.Context, command fsm.Command) (fsm.Answer, error) {
 	a, err := c.Node.Propose(ctx, command)
-	return a, frontError(err)
+	return a, toSessionError(err)
 }
 
-func (c frontCluster) Feed() session.Feed { return c.Node.Feed() }
+func (c clusterAdapter) Feed() session.Feed { return c.Node.Feed() }
 
-type frontSeat struct{ *cluster.Seat }
+type seatAdapter struct{ *cluster.Seat }
 
-func (s frontSeat) Take(ctx context.Context, n lease.Nick) (fsm.Answer, error) {
+func (s seatAdapter) Take(ctx context.Context, n lease.Nick) (fsm.Answer, error) {
 	a, err := s.Seat.Take(ctx, n)
-	return a, frontError(err)
+	return a, toSessionError(err)
 }
 
-func (s frontSeat) Do(build func(id.Session, id.Token) fsm.Command, done func(fsm.Answer, error)) {
-	s.Seat.Do(build, func(a fsm.Answer, err error) { done(a, frontError(err)) })
+func (s seatAdapter) Do(build func(id.Session, id.Token) fsm.Command, done func(fsm.Answer, error)) {
+	s.Seat.Do(build, func(a fsm.Answer, err error) { done(a, toSessionError(err)) })
 }
 
-func (s frontSeat) Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error) {
+func (s seatAdapter) Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error) {
 	a, err := s.Seat.Leave(ctx, how)
-	return a, frontError(err)
+	return a, toSessionError(err)
 }
 
-func (s frontSeat) Holds() session.Holding { return session.Holding(s.Seat.Holds()) }
+func (s seatAdapter) Holds() session.Holding { return session.Holding(s.Seat.Holds()) }
 
-// frontError turns an error of cluster into one that sshfront distinguishes.
-func frontError(err error) error {
+// toSessionError translates an error from package cluster into one of the errors that package session defines.
+func toSessionError(err error) error {
 	switch {
 	case err == nil:
 		return nil

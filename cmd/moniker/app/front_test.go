@@ -16,17 +16,16 @@ import (
 	"moniker/test/memlog"
 )
 
-// known is a node that only has a state.
-type known struct {
+// stateOnlyNode is a fake admin.Node that implements only View.
+type stateOnlyNode struct {
 	admin.Node
 	s *fsm.State
 }
 
-func (k known) View(f func(*fsm.State)) { f(k.s) }
+func (n stateOnlyNode) View(f func(*fsm.State)) { f(n.s) }
 
-// A demo's ssh_config has keys by the user name of the login, which may differ from the
-// current name.
-func TestCommandForAnotherNodeWorks(t *testing.T) {
+// A demo's ssh_config selects keys by SSH login name, which may differ from the user's current nickname.
+func TestSSHCommandsForOtherNodes(t *testing.T) {
 	log := memlog.New(time.UnixMicro(0))
 	apply := func(from id.Incarnation, c fsm.Command) {
 		t.Helper()
@@ -42,7 +41,7 @@ func TestCommandForAnotherNodeWorks(t *testing.T) {
 		"":             "ssh -p 2202 robert@127.0.0.1",
 		"d/ssh_config": "ssh -F d/ssh_config bob@n2",
 	} {
-		if got := otherNodes(known{s: log.State}, folder.Record{Node: "SHA256:a", SSHConfig: config}, "robert", "bob"); !slices.Equal(got, []string{want}) {
+		if got := sshCommandsForOtherNodes(stateOnlyNode{s: log.State}, folder.Record{Node: "SHA256:a", SSHConfig: config}, "robert", "bob"); !slices.Equal(got, []string{want}) {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
@@ -50,14 +49,14 @@ func TestCommandForAnotherNodeWorks(t *testing.T) {
 	// Behind a load balancer, nodes have the same address.
 	apply(1, fsm.MakeToken{ID: "u", Role: member.Voter, TTL: id.Minute})
 	apply(1, fsm.AddMember{Token: "u", Node: "SHA256:c", Name: "n3", Peer: "127.0.0.1:7203", SSH: "127.0.0.1:2202"})
-	if got := otherNodes(known{s: log.State}, folder.Record{Node: "SHA256:a"}, "bob", "bob"); len(got) != 1 {
+	if got := sshCommandsForOtherNodes(stateOnlyNode{s: log.State}, folder.Record{Node: "SHA256:a"}, "bob", "bob"); len(got) != 1 {
 		t.Errorf("%q, want the address once", got)
 	}
 }
 
-func TestFrontLearnsWhyACommandWasDeclined(t *testing.T) {
+func TestSessionErrorPreservesRejectionReason(t *testing.T) {
 	for from, want := range map[error]error{cluster.ErrBusy: session.ErrBusy, cluster.ErrDiskFull: session.ErrDiskFull} {
-		if got := frontError(from); !errors.Is(got, want) || !errors.Is(got, session.ErrUnsent) {
+		if got := toSessionError(from); !errors.Is(got, want) || !errors.Is(got, session.ErrUnsent) {
 			t.Errorf("%v becomes %v", from, got)
 		}
 	}

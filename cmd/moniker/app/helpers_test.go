@@ -13,8 +13,8 @@ import (
 	"moniker/test/rig"
 )
 
-// start runs a node until stop is called. stop returns the node's error.
-func start(t *testing.T, c Config) (out *rig.Output, stop func() error) {
+// startNode runs a node until stop is called. stop returns the node's error.
+func startNode(t *testing.T, c Config) (out *rig.Output, stop func() error) {
 	t.Helper()
 	long.SkipIfShort(t, "it waits for a real node")
 	ctx, cancel := context.WithCancel(t.Context())
@@ -35,16 +35,16 @@ func start(t *testing.T, c Config) (out *rig.Output, stop func() error) {
 	return out, stop
 }
 
-// command runs a command line as main does.
-func command(t *testing.T, args ...string) (exit int, out, errs string) {
+// runMoniker runs a command line as main does.
+func runMoniker(t *testing.T, args ...string) (exit int, out, errs string) {
 	t.Helper()
 	var o, e bytes.Buffer
 	exit = Main(t.Context(), args, Streams{In: strings.NewReader(""), Out: &o, Err: &e})
-	return exit, o.String(), testSwitchWarning.ReplaceAllString(e.String(), "")
+	return exit, o.String(), testEnvWarning.ReplaceAllString(e.String(), "")
 }
 
-// testSwitchWarning matches what serve says of the variables that choose the tests.
-var testSwitchWarning = regexp.MustCompile(`.*MONIKER_(CI|LONG) is no option.*\n`)
+// testEnvWarning matches the warning that serve prints about MONIKER_CI and MONIKER_LONG, which only select tests.
+var testEnvWarning = regexp.MustCompile(`.*MONIKER_(CI|LONG) is no option.*\n`)
 
 func must(t *testing.T, err error) {
 	t.Helper()

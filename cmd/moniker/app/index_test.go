@@ -17,8 +17,8 @@ import (
 	"moniker/sshfront/render"
 )
 
-// mixedText returns runs of letters and marks of many scripts.
-func mixedText(random *rand.Rand) (text string) {
+// randomMultilingualText returns random sequences of letters and combining marks from many writing systems.
+func randomMultilingualText(random *rand.Rand) (text string) {
 	alphabets := []string{
 		"aeszEéßŁıİﬁ\u0301’'–-3", "σςΣοόΗή", "еёЁийт", "اأحمدةى\u064e\u0640", "שלוםמ\u05b8", "會会議议靑青𠮷，Ａ3",
 		"かがカｶﾞー\u3099", "회의가ㅋ\u1100\u1161\u11a8", "นขาำ\u0e49\u0e38", "कलज\u093c\u0941\u094d\u200d", "  \n\u00a0🎉\ufe0f",
@@ -32,9 +32,9 @@ func mixedText(random *rand.Rand) (text string) {
 	return text
 }
 
-func TestIndexAndScanAgreeInManyScripts(t *testing.T) {
+func TestIndexedSearchMatchesFullScanForMultilingualText(t *testing.T) {
 	t.Parallel()
-	const messages, searches = 1_100, 200 // an archive indexes its newest messages from 1,025 on
+	const messages, searches = 1_100, 200 // the archive starts indexing once it has 1,025 unindexed messages
 	seed := rand.Uint64()
 	random := rand.New(rand.NewPCG(seed, 0))
 	searchable := render.NewSearchable()
@@ -46,7 +46,7 @@ func TestIndexAndScanAgreeInManyScripts(t *testing.T) {
 	var rows []archival.Row
 	folded := map[id.Event]string{}
 	for i := range id.Index(messages) {
-		m := history.Message{ID: id.Event{Index: i + 1}, From: "ann", Nick: "ann", Text: mixedText(random), Emote: i%5 == 0}
+		m := history.Message{ID: id.Event{Index: i + 1}, From: "ann", Nick: "ann", Text: randomMultilingualText(random), Emote: i%5 == 0}
 		rows = append(rows, archival.Row{Place: "#lobby", Version: m.ID, Message: m})
 		folded[m.ID] = searchable(m.Sentence())
 	}
@@ -79,8 +79,9 @@ func TestIndexAndScanAgreeInManyScripts(t *testing.T) {
 	}
 }
 
-// The fingerprint of an index has only a sample of the emoji codes.
-func TestNewEmojiCodesNeedANewIndex(t *testing.T) {
+// The search index's fingerprint covers only a sample of the emoji codes, so the sample must be updated by hand when
+// the codes change.
+func TestAddingEmojiCodesRequiresNewIndexFingerprint(t *testing.T) {
 	t.Parallel()
 	const known = 4413
 	if n := len(markup.Codes(":", math.MaxInt)); n != known {

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// inherited returns the pipe that the parent process passed on as a file descriptor.
-func inherited(fd int, name string) *os.File {
+// openInheritedPipe returns the pipe that the parent process passed on as a file descriptor.
+func openInheritedPipe(fd int, name string) *os.File {
 	unix.CloseOnExec(fd)
 	unix.SetNonblock(fd, true) // so that Close interrupts Read
 	return os.NewFile(uintptr(fd), name)

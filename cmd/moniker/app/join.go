@@ -18,23 +18,23 @@ import (
 	"moniker/transport"
 )
 
-// enrolment makes a node a member of a cluster.
-type enrolment struct {
-	config  config.Config
-	folder  *folder.Folder
-	was     folder.Record // of the last start
-	network *boundNetwork
-	secret  config.SharedSecret
-	standby *standby
+// enroller makes a node a member of a cluster, by bootstrapping or joining one.
+type enroller struct {
+	config     config.Config
+	dir        *folder.Folder
+	prevRecord folder.Record // the record from the previous start
+	network    *boundNetwork
+	secret     config.SharedSecret
+	standby    *standbyNode
 }
 
-// enrol gives a new node its key and makes it a member of a new or an existing cluster. For
-// a node that is a member already it only stores the record. If enrol is interrupted, the
-// same command line continues, because the node's certificate is written last.
-func (e enrolment) enrol(ctx context.Context, r folder.Record) (folder.Record, folder.Keys, error) {
-	f := e.folder
-	if e.config.Init && !e.config.HasPeers() && config.IsNew(r) { // with --peers, seek listens
-		if err := checkNoClusterCalls(ctx, e.config, f, r, e.network, e.standby.out); err != nil {
+// enroll generates a key for a new node and makes the node a member of a new or existing cluster. For a node that is
+// already a member, it only stores the record. An interrupted enrollment can be resumed with the same command line,
+// because the node's certificate is written last.
+func (e enroller) enroll(ctx context.Context, r folder.Record) (folder.Record, folder.Keys, error) {
+	f := e.dir
+	if e.config.Init && !e.config.HasPeers() && config.IsNewNode(r) { // with --peers, discoverCluster performs this check
+		if err := checkNoExistingCluster(ctx, e.config, f, r, e.network, e.standby.out); err != nil {
 			return r, folder.Keys{}, err
 		}
 	}
@@ -42,7 +42,7 @@ func (e enrolment) enrol(ctx context.Context, r folder.Record) (folder.Record, f
 	if err != nil {
 		return r, keys, err
 	}
-	if keys.Node.IsZero() || (e.config.HasPeers() && r.Node == "" && config.IsNew(r) && keys.Cert == nil) { // machines may be clones of one that has waited
+	if keys.Node.IsZero() || (e.config.HasPeers() && r.Node == "" && config.IsNewNode(r) && keys.Cert == nil) { // regenerate an unused key, because the disk may be a clone of a node that was waiting for peers
 		if r.Initialised {
 			return r, keys, folder.Damaged(f.Path("node.key"), "it is missing, and the cluster identifies "+r.Name+" by it")
 		}
@@ -61,7 +61,7 @@ func (e enrolment) enrol(ctx context.Context, r folder.Record) (folder.Record, f
 		if r.Initialised {
 			return r, keys, folder.Damaged(f.Path("node.crt"), "it is missing, or "+folder.RecordFile+" has no cluster id")
 		}
-		if r, keys, err = e.admit(ctx, r, keys); err != nil {
+		if r, keys, err = e.bootstrapOrJoin(ctx, r, keys); err != nil {
 			return r, keys, err
 		}
 		// The record is written first, because a certificate means that everything else exists.
@@ -69,7 +69,7 @@ func (e enrolment) enrol(ctx context.Context, r folder.Record) (folder.Record, f
 			return r, keys, err
 		}
 	} else {
-		r = e.locate(ctx, r, keys.Node)
+		r = e.resolveOwnAddress(ctx, r, keys.Node)
 	}
 	if err := keys.Credentials(r.Cluster).Validate(); err != nil {
 		return r, keys, folder.Damaged(f.Dir(), err.Error())
@@ -80,30 +80,30 @@ func (e enrolment) enrol(ctx context.Context, r folder.Record) (folder.Record, f
 	return r, keys, f.SetRecord(r)
 }
 
-func (e enrolment) admit(ctx context.Context, r folder.Record, keys folder.Keys) (folder.Record, folder.Keys, error) {
+func (e enroller) bootstrapOrJoin(ctx context.Context, r folder.Record, keys folder.Keys) (folder.Record, folder.Keys, error) {
 	switch c := e.config; {
 	case c.HasPeers():
-		return e.seek(ctx, r, keys)
+		return e.discoverCluster(ctx, r, keys)
 	case c.Init:
-		return e.found(r, keys)
+		return e.bootstrapCluster(r, keys)
 	case c.Join != "":
-		return join(ctx, c, r, keys, e.network)
+		return joinCluster(ctx, c, r, keys, e.network)
 	}
-	return r, keys, e.config.NotInCluster(r)
+	return r, keys, e.config.NotInClusterError(r)
 }
 
-// found makes a new cluster, unless its secret may be guessed.
-func (e enrolment) found(r folder.Record, keys folder.Keys) (folder.Record, folder.Keys, error) {
-	if e.secret.Flaw != nil {
-		return r, keys, e.secret.Flaw
+// bootstrapCluster creates the ID and keys of a new cluster. It fails if the shared secret may be guessable.
+func (e enroller) bootstrapCluster(r folder.Record, keys folder.Keys) (folder.Record, folder.Keys, error) {
+	if e.secret.BootstrapErr != nil {
+		return r, keys, e.secret.BootstrapErr
 	}
-	return nodekeys.NewCluster(r, keys)
+	return nodekeys.GenerateClusterKeys(r, keys)
 }
 
-// join asks the nodes at c.Join, one after the other, to add this node to their cluster.
-func join(ctx context.Context, c config.Config, r folder.Record, keys folder.Keys, network *boundNetwork) (folder.Record, folder.Keys, error) {
+// joinCluster asks the nodes at c.Join, one after the other, to add this node to their cluster.
+func joinCluster(ctx context.Context, c config.Config, r folder.Record, keys folder.Keys, network *boundNetwork) (folder.Record, folder.Keys, error) {
 	if c.Token == nil {
-		return r, keys, config.NoToken()
+		return r, keys, config.MissingTokenError()
 	}
 	token, err := c.Token()
 	if err != nil {
@@ -112,25 +112,26 @@ func join(ctx context.Context, c config.Config, r folder.Record, keys folder.Key
 	stop, answers := transport.AnswerReaches(network.listener(), keys.Node)
 	defer stop()
 	var failures []*cli.Error
-	for _, addr := range c.OthersToJoin(r) {
-		j, err := cluster.Join(ctx, network, addr, token, keys.Node, applicant(r, answers))
+	for _, addr := range c.JoinTargets(r) {
+		j, err := cluster.Join(ctx, network, addr, token, keys.Node, newApplicant(r, answers))
 		switch {
 		case err == nil:
-			return joined(addr, j, r, keys)
+			return applyJoinResponse(addr, j, r, keys)
 		case ctx.Err() != nil:
-			return r, keys, joinError(addr, err)
+			return r, keys, explainJoinError(addr, err)
 		}
-		failures = append(failures, joinError(addr, err))
+		failures = append(failures, explainJoinError(addr, err))
 	}
-	return r, keys, allFailed(failures)
+	return r, keys, combineJoinErrors(failures)
 }
 
-func applicant(r folder.Record, answers bool) cluster.Applicant {
+func newApplicant(r folder.Record, answers bool) cluster.Applicant {
 	return cluster.Applicant{Name: r.Name, Peer: config.PeerAddress(r), SSH: config.SSHAddress(r), Release: buildVersion(), Level: fsm.Newest, Answers: answers}
 }
 
-// joined adds what the node at addr has answered to the record and the keys.
-func joined(addr string, j cluster.Joined, r folder.Record, keys folder.Keys) (_ folder.Record, _ folder.Keys, err error) {
+// applyJoinResponse copies the cluster ID, credentials and members that the node at addr sent into the record and
+// keys.
+func applyJoinResponse(addr string, j cluster.Joined, r folder.Record, keys folder.Keys) (_ folder.Record, _ folder.Keys, err error) {
 	keys.CA = j.CA
 	keys.Cert = j.Cert
 	keys.HostPEM = j.Secrets
@@ -147,8 +148,8 @@ func joined(addr string, j cluster.Joined, r folder.Record, keys folder.Keys) (_
 	return r, keys, nil
 }
 
-// allFailed returns one error for the failures at all addresses of --join.
-func allFailed(failures []*cli.Error) error {
+// combineJoinErrors merges the errors from all --join addresses into one error.
+func combineJoinErrors(failures []*cli.Error) error {
 	if len(failures) == 1 {
 		return failures[0]
 	}
@@ -162,7 +163,7 @@ func allFailed(failures []*cli.Error) error {
 	return cli.Failf(strings.Join(append(lines, hints...), "\n"), "the join failed at each address of --join.")
 }
 
-func joinError(addr string, err error) *cli.Error {
+func explainJoinError(addr string, err error) *cli.Error {
 	var refused *transport.RefusedError
 	switch {
 	case errors.Is(err, transport.ErrTokenRefused), errors.Is(err, transport.ErrServerUnproven):

@@ -18,14 +18,14 @@ import (
 	"moniker/transport"
 )
 
-// listen listens on addr, which is the value of flag.
+// listen opens a listener on addr. Its errors suggest changing the given command-line flag.
 func listen(network transport.Network, addr, flag string) (net.Listener, error) {
 	l, err := network.Listen(addr)
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return nil, cli.Failf("To use another address: "+flag+" HOST:PORT", "%s is in use by another program.", addr)
 	}
 	if errors.Is(err, syscall.EACCES) {
-		return nil, cli.Failf(privileged(flag), "cannot listen on %s: %s.", addr, cli.Reason(err))
+		return nil, cli.Failf(privilegedPortHint(flag), "cannot listen on %s: %s.", addr, cli.Reason(err))
 	}
 	if err != nil {
 		return nil, cli.Failf("To use another address: "+flag+" HOST:PORT", "cannot listen on %s: %s.", addr, cli.Reason(err))
@@ -33,9 +33,9 @@ func listen(network transport.Network, addr, flag string) (net.Listener, error) 
 	return l, nil
 }
 
-// warnOfLoopback warns if l listens on loopback although addr, the value of flag, does not say so. Debian's
-// /etc/hosts gives the host's name such an address. l may be nil.
-func warnOfLoopback(log hclog.Logger, l net.Listener, addr, flag string) {
+// warnIfResolvedToLoopback logs a warning if addr contains a hostname other than localhost, but l is bound to a
+// loopback address. This is common on Debian, whose /etc/hosts maps the hostname to loopback. l may be nil.
+func warnIfResolvedToLoopback(log hclog.Logger, l net.Listener, addr, flag string) {
 	host, port, _ := net.SplitHostPort(addr)
 	if l == nil || net.ParseIP(host) != nil || strings.Contains(strings.ToLower(host), "localhost") {
 		return
@@ -49,7 +49,7 @@ func warnOfLoopback(log hclog.Logger, l net.Listener, addr, flag string) {
 	}
 }
 
-// listenForMetrics returns nil if the node has no --metrics.
+// listenForMetrics opens the listener for --metrics. It returns nil if the option is not set.
 func listenForMetrics(r folder.Record) (net.Listener, error) {
 	if r.Metrics == "" {
 		return nil, nil
@@ -63,9 +63,8 @@ func closeIfOpen(l net.Listener) {
 	}
 }
 
-// privileged returns the hint for a port, such as 22, that the system keeps for programs with a
-// capability.
-func privileged(flag string) string {
+// privilegedPortHint returns advice for a failure to bind a privileged port, such as 22.
+func privilegedPortHint(flag string) string {
 	const other = "Or use a port from 1024 on: "
 	program, err := os.Executable()
 	if runtime.GOOS != "linux" || err != nil {
@@ -83,14 +82,14 @@ type boundNetwork struct {
 	l  net.Listener
 }
 
-// listener returns the listener, which stays open. Call it before Listen.
+// listener returns the open listener without transferring ownership. It must be called before Listen.
 func (b *boundNetwork) listener() net.Listener {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.l
 }
 
-// Listen returns the listener, once.
+// Listen hands the open listener over to the caller. Later calls return net.ErrClosed.
 func (b *boundNetwork) Listen(string) (net.Listener, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

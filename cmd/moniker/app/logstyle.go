@@ -11,17 +11,18 @@ import (
 	"moniker/cmd/moniker/internal/nodelog"
 )
 
-// styleOfConfig returns the style that c and its folder ask for, also if c is not valid.
-func styleOfConfig(c config.Config) nodelog.Style {
-	var was folder.Record
+// logStyleFromConfig returns the log style selected by c and by the options saved in its data directory. It works
+// even if c is invalid.
+func logStyleFromConfig(c config.Config) nodelog.Style {
+	var prev folder.Record
 	if c.Dir != "" {
-		was, _, _ = folder.ReadRecord(c.Dir) // serve reports the error
+		prev, _, _ = folder.ReadRecord(c.Dir) // serve reports the error
 	}
-	return nodelog.StyleOf(c.Record(was))
+	return nodelog.StyleFromRecord(c.EffectiveRecord(prev))
 }
 
-// styleOfArgs returns the style for a command line of serve that could not be parsed.
-func styleOfArgs(args []string) nodelog.Style {
+// logStyleFromArgs extracts the log style from the arguments of `moniker serve`, ignoring parse errors.
+func logStyleFromArgs(args []string) nodelog.Style {
 	var c config.Config
 	flags := pflag.NewFlagSet("serve", pflag.ContinueOnError)
 	flags.ParseErrorsAllowlist.UnknownFlags = true
@@ -30,6 +31,6 @@ func styleOfArgs(args []string) nodelog.Style {
 	c.DefineOptions(flags)
 	flags.Parse(args)
 	config.ReadEnvironment(flags)
-	c.Dir = c.DirToServe()
-	return styleOfConfig(c)
+	c.Dir = c.ResolveDataDir()
+	return logStyleFromConfig(c)
 }

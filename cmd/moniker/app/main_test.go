@@ -10,6 +10,6 @@ import (
 func TestMain(m *testing.M) {
 	long.Parallel(16) // the tests mostly wait for elections and timeouts of real nodes
 
-	os.Setenv("XDG_DATA_HOME", os.DevNull) // so that no test starts or asks the developer's own server
+	os.Setenv("XDG_DATA_HOME", os.DevNull) // prevents tests from starting or contacting the developer's own server
 	os.Exit(m.Run())
 }

@@ -13,17 +13,18 @@ import (
 	"moniker/test/rig"
 )
 
-// scrapeOfNewNode returns the metrics of a running node, because several parts register them.
-func scrapeOfNewNode(t *testing.T) string {
+// scrapeNewNode starts a node and returns its /metrics page. A real node is needed because several components
+// register metrics.
+func scrapeNewNode(t *testing.T) string {
 	t.Helper()
 	c := Config{Dir: t.TempDir(), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Metrics: ports.FreeAddr(t), Init: true}
-	out, _ := start(t, c)
+	out, _ := startNode(t, c)
 	out.Await(t, "n1 is ready")
-	return fetch(t, "http://"+c.Metrics+"/metrics")
+	return httpGet(t, "http://"+c.Metrics+"/metrics")
 }
 
-// shipped returns a file of the package.
-func shipped(t *testing.T, name string) string {
+// readPackagingFile returns the contents of a file whose path is relative to cmd/moniker/package.
+func readPackagingFile(t *testing.T, name string) string {
 	t.Helper()
 	text, err := os.ReadFile("../package/" + name)
 	if err != nil {
@@ -32,7 +33,7 @@ func shipped(t *testing.T, name string) string {
 	return string(text)
 }
 
-func promtool(t *testing.T, stdin string, args ...string) rig.Result {
+func runPromtool(t *testing.T, stdin string, args ...string) rig.Result {
 	t.Helper()
 	rig.RequireTools(t, "promtool")
 	cmd := exec.Command("promtool", args...)
@@ -42,9 +43,9 @@ func promtool(t *testing.T, stdin string, args ...string) rig.Result {
 
 func TestRulesAndDashboardUseOnlyMetricsThatExist(t *testing.T) {
 	t.Parallel()
-	scrape := scrapeOfNewNode(t)
+	scrape := scrapeNewNode(t)
 	for _, file := range []string{"alerts.yml", "grafana.json"} {
-		names := regexp.MustCompile(`\b(?:moniker|process|go)_\w+`).FindAllString(shipped(t, file), -1)
+		names := regexp.MustCompile(`\b(?:moniker|process|go)_\w+`).FindAllString(readPackagingFile(t, file), -1)
 		slices.Sort(names)
 		names = slices.Compact(names)
 		if len(names) < 10 {
@@ -58,36 +59,36 @@ func TestRulesAndDashboardUseOnlyMetricsThatExist(t *testing.T) {
 	}
 }
 
-func TestMetricsFollowTheConventionsOfPrometheus(t *testing.T) {
+func TestMetricsFollowPrometheusConventions(t *testing.T) {
 	t.Parallel()
 	const exception = "moniker_clock_ahead_milliseconds"
-	r := promtool(t, scrapeOfNewNode(t), "check", "metrics")
-	if said := r.Out + r.Err; !strings.HasPrefix(said, exception+" ") || strings.Count(said, "\n") != 1 {
+	r := runPromtool(t, scrapeNewNode(t), "check", "metrics")
+	if output := r.Out + r.Err; !strings.HasPrefix(output, exception+" ") || strings.Count(output, "\n") != 1 {
 		t.Errorf("want only a complaint about %s: %s", exception, r)
 	}
 }
 
 func TestAlertRulesPassTheirTests(t *testing.T) {
 	t.Parallel()
-	rules, tests := shipped(t, "alerts.yml"), shipped(t, "alerts_test.yml")
+	rules, tests := readPackagingFile(t, "alerts.yml"), readPackagingFile(t, "alerts_test.yml")
 	for _, rule := range strings.Split(rules, "- alert: ")[1:] {
 		name, _, _ := strings.Cut(rule, "\n")
 		if !strings.Contains(tests, `alertname="`+name+`"`) {
 			t.Errorf("%s fires in no test", name)
 		}
 	}
-	promtool(t, "", "test", "rules", "../package/alerts_test.yml").Want(t, 0)
+	runPromtool(t, "", "test", "rules", "../package/alerts_test.yml").Want(t, 0)
 }
 
-func TestEveryAlertHasASummaryAndASectionOfTheManual(t *testing.T) {
+func TestEveryAlertHasSummaryAndRunbookSection(t *testing.T) {
 	annotations := regexp.MustCompile(`summary: .+\n +description: .+\n +runbook: (\w+\.md)#(.+)\n`)
-	for _, rule := range strings.Split(shipped(t, "alerts.yml"), "- alert: ")[1:] {
+	for _, rule := range strings.Split(readPackagingFile(t, "alerts.yml"), "- alert: ")[1:] {
 		m := annotations.FindStringSubmatch(rule)
 		if m == nil {
 			t.Errorf("annotations are missing in %s", rule)
 			continue
 		}
-		if heading := "# " + strings.ReplaceAll(m[2], "-", " ") + "\n"; !strings.Contains(strings.ToLower(shipped(t, "../../../docs/"+m[1])), heading) {
+		if heading := "# " + strings.ReplaceAll(m[2], "-", " ") + "\n"; !strings.Contains(strings.ToLower(readPackagingFile(t, "../../../docs/"+m[1])), heading) {
 			t.Errorf("%s has no section %s", m[1], m[2])
 		}
 	}

@@ -24,15 +24,15 @@ import (
 	"moniker/transport"
 )
 
-// newNode opens the store and creates the node. It records in the folder and in p that the
-// store exists, so that a later start fails if the store is gone.
-func newNode(p *parts) (*cluster.Node, error) {
+// newNode opens the store and creates the node. It records in the data directory and in p that the store exists, so
+// that a later start fails if the store is missing.
+func newNode(p *nodeDeps) (*cluster.Node, error) {
 	disk, err := store.Open(p.folder.Dir(), p.record.Cluster+"/"+p.record.Node, !p.record.Initialised, p.log.Named("snapshots"))
 	if err != nil {
 		return nil, err
 	}
 	disk.Appended = p.metrics.Durations("moniker_fsync_seconds", "how long it took to write entries to the log, with fsync")
-	host := nodekeys.HostKeysOf(p.keys)
+	host := nodekeys.ExtractHostKeys(p.keys)
 	if err := p.hostKeys.Set(host); err != nil {
 		return nil, errors.Join(err, disk.Close())
 	}
@@ -45,16 +45,16 @@ func newNode(p *parts) (*cluster.Node, error) {
 	n, err := cluster.New(cluster.Config{
 		Name: p.record.Name, Cluster: p.record.Cluster, Self: id.Node(p.record.Node),
 		Peer: config.PeerAddress(p.record), SSH: config.SSHAddress(p.record), Found: p.record.Founder, Hints: p.hints,
-		Shared: cluster.Shared{Peers: config.PeersOf(p.record), Secret: p.secret},
-		Port: func(removed, stranger func(string) bool) (*transport.Port, error) {
+		Shared: cluster.Shared{Peers: config.PeerList(p.record), Secret: p.secret},
+		Port: func(removed, unknownPeer func(string) bool) (*transport.Port, error) {
 			return transport.NewPort(transport.Config{
 				Network: p.network, Addr: p.record.Peer, Credentials: p.keys.Credentials(p.record.Cluster),
-				Denied: removed, Stranger: stranger,
+				Denied: removed, Stranger: unknownPeer,
 			})
 		},
-		Authority: p.keys.Authority, HostKeys: host, Members: p.keys.Members, KeepHostKeys: p.keepHostKeys, KeepCA: p.folder.SetCA,
-		Store: disk, Archive: messages, Release: buildVersion(), Clock: p.clock, Random: random, Logger: p.log,
-		Space:     func() store.Space { return diskspace.OfNode(dir, diskspace.Measure) },
+		Authority: p.keys.Authority, HostKeys: host, Members: p.keys.Members, KeepHostKeys: p.installHostKeys, KeepCA: p.folder.SetCA,
+		Store: disk, Archive: messages, Release: buildVersion(), Clock: p.clock, Random: randomUint64, Logger: p.log,
+		Space:     func() store.Space { return diskspace.MeasureNode(dir, diskspace.Measure) },
 		Committed: p.metrics.Durations("moniker_commit_seconds", "how long it took until a command of this node was committed and applied here"),
 	})
 	if err != nil {
@@ -66,24 +66,24 @@ func newNode(p *parts) (*cluster.Node, error) {
 	if !p.record.Initialised {
 		p.record.Initialised = true
 		if err := p.folder.SetRecord(p.record); err != nil {
-			return nil, closeNode(n, err)
+			return nil, closeUnstartedNode(n, err)
 		}
 	}
 	return n, nil
 }
 
-const levelEvery = time.Second
+const levelPollInterval = time.Second
 
-// recordLevel writes the cluster's feature level into the record of the folder when it has
-// changed, until ctx ends. A release that does not know the level then refuses the folder.
-func recordLevel(ctx context.Context, node admin.Node, p parts) {
-	look := time.NewTicker(levelEvery)
-	defer look.Stop()
+// persistFeatureLevel polls the cluster's feature level until ctx is done, and saves each increase in the data
+// directory's record. A release that does not support the saved level refuses to open the directory.
+func persistFeatureLevel(ctx context.Context, node admin.Node, p nodeDeps) {
+	ticker := time.NewTicker(levelPollInterval)
+	defer ticker.Stop()
 	for ended := false; !ended; {
 		select {
-		case <-look.C:
+		case <-ticker.C:
 		case <-ctx.Done():
-			ended = true // after a last look
+			ended = true // check the level once more before returning
 		}
 		level := fsm.QueryLevel(node.View)
 		if level <= max(1, p.record.Level) {
@@ -96,34 +96,35 @@ func recordLevel(ctx context.Context, node admin.Node, p parts) {
 	}
 }
 
-func random() uint64 {
+func randomUint64() uint64 {
 	var b [8]byte
 	rand.Read(b[:])
 	return binary.BigEndian.Uint64(b[:])
 }
 
-// rememberAncestors records whose backups can fill the archive, once the node has the cluster's state.
-func rememberAncestors(ctx context.Context, node *cluster.Node, p parts) {
-	if !await(ctx, node.Ready()) {
+// saveAncestorClusters waits until the node is ready, and then records the clusters from which this cluster was
+// restored. Their backups can be used to backfill the archive.
+func saveAncestorClusters(ctx context.Context, node *cluster.Node, p nodeDeps) {
+	if !waitForClose(ctx, node.Ready()) {
 		return
 	}
-	if err := lineage.Remember(p.folder, node.View); err != nil {
+	if err := lineage.Persist(p.folder, node.View); err != nil {
 		p.log.Warn("cannot record from which clusters this one was restored", "error", err)
 	}
 }
 
-// keepHostKeys stores new host keys, uses them and logs that.
-func (p parts) keepHostKeys(host cluster.HostKeys) error {
-	if err := p.folder.SetKeys(folder.Keys{HostPEM: host.Now, NextPEM: host.Next, Version: host.Version}); err != nil {
+// installHostKeys persists new SSH host keys, starts serving them and logs the change.
+func (d nodeDeps) installHostKeys(host cluster.HostKeys) error {
+	if err := d.folder.SetKeys(folder.Keys{HostPEM: host.Now, NextPEM: host.Next, Version: host.Version}); err != nil {
 		return err
 	}
-	if err := p.hostKeys.Set(host); err != nil {
+	if err := d.hostKeys.Set(host); err != nil {
 		return err
 	}
-	var prints []any
-	for i, key := range p.hostKeys.Get() {
-		prints = append(prints, [...]string{"shown", "next"}[i], ssh.FingerprintSHA256(key.PublicKey()))
+	var fingerprints []any
+	for i, key := range d.hostKeys.Get() {
+		fingerprints = append(fingerprints, [...]string{"shown", "next"}[i], ssh.FingerprintSHA256(key.PublicKey()))
 	}
-	p.log.Info("the SSH host keys have changed", prints...)
+	d.log.Info("the SSH host keys have changed", fingerprints...)
 	return nil
 }

@@ -19,11 +19,12 @@ import (
 	"moniker/test/ports"
 )
 
-// eachOption calls visit for each option of each command, those of admin too. line names the command.
-func eachOption(visit func(line []string, f *pflag.Flag)) {
+// forEachOption calls visit for each option of each command, including the admin subcommands. The line argument is
+// the path of the command.
+func forEachOption(visit func(line []string, f *pflag.Flag)) {
 	var walk func(cmd *cobra.Command)
 	walk = func(cmd *cobra.Command) {
-		cmd.InheritedFlags() // adds them to Flags
+		cmd.InheritedFlags() // merges the inherited flags into cmd.Flags as a side effect
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { visit(strings.Fields(cmd.CommandPath())[1:], f) })
 		for _, child := range cmd.Commands() {
 			walk(child)
@@ -35,18 +36,18 @@ func eachOption(visit func(line []string, f *pflag.Flag)) {
 	walk(admin.Tree())
 }
 
-// wantUsage runs a command line that must be refused as wrong usage, with a message that has says.
-func wantUsage(t *testing.T, says string, line ...string) {
+// wantUsageError runs a command line and checks that it fails with a usage error that contains wantText.
+func wantUsageError(t *testing.T, wantText string, line ...string) {
 	t.Helper()
-	if exit, out, errs := command(t, line...); exit != cli.Usage || out != "" || !strings.Contains(errs, says) {
-		t.Errorf("%q: exit status %d, want 2 and %q\n%s%s", line, exit, says, out, errs)
+	if exit, out, errs := runMoniker(t, line...); exit != cli.Usage || out != "" || !strings.Contains(errs, wantText) {
+		t.Errorf("%q: exit status %d, want 2 and %q\n%s%s", line, exit, wantText, out, errs)
 	}
 }
 
-// --help ends each line, so that no command runs.
+// The test appends --help to each command line, so that the options are parsed but no command runs.
 func TestEveryOptionMayBeRepeated(t *testing.T) {
 	tried := 0
-	eachOption(func(line []string, f *pflag.Flag) {
+	forEachOption(func(line []string, f *pflag.Flag) {
 		if _, list := f.Value.(pflag.SliceValue); list {
 			return
 		}
@@ -54,7 +55,7 @@ func TestEveryOptionMayBeRepeated(t *testing.T) {
 		if f.Name == "init-wait" {
 			last = "=1s"
 		}
-		exit, _, errs := command(t, append(line, "--"+f.Name+"=0", "--"+f.Name+last, "--help")...)
+		exit, _, errs := runMoniker(t, append(line, "--"+f.Name+"=0", "--"+f.Name+last, "--help")...)
 		if exit != cli.Done || errs != "moniker: --"+f.Name+" is given more than once, so its last value counts.\n" {
 			t.Errorf("%s --%s: exit status %d: %s", line, f.Name, exit, errs)
 		}
@@ -65,40 +66,40 @@ func TestEveryOptionMayBeRepeated(t *testing.T) {
 	}
 }
 
-func TestLastValueOfAnOptionCounts(t *testing.T) {
-	wantUsage(t, "invalid address for --ssh: last.", "serve", "--dir=", "--dir=none", "--ssh=first", "--ssh=last")
-	wantUsage(t, `"@message":"--ssh is given more than once`, "serve", "--dir=none", "--ssh=first", "--ssh=last", "--log-format=json")
-	wantUsage(t, "the value of --dir is empty.", "admin", "--dir=a", "--dir=", "status")
-	_, _, errs := command(t, "admin", "--dir=", "status", "--dir", "other")
-	wantIn(t, errs, "./other")
-	wantIn(t, errs, "--dir is given more than once")
+func TestRepeatedOptionUsesLastValue(t *testing.T) {
+	wantUsageError(t, "invalid address for --ssh: last.", "serve", "--dir=", "--dir=none", "--ssh=first", "--ssh=last")
+	wantUsageError(t, `"@message":"--ssh is given more than once`, "serve", "--dir=none", "--ssh=first", "--ssh=last", "--log-format=json")
+	wantUsageError(t, "the value of --dir is empty.", "admin", "--dir=a", "--dir=", "status")
+	_, _, errs := runMoniker(t, "admin", "--dir=", "status", "--dir", "other")
+	wantContains(t, errs, "./other")
+	wantContains(t, errs, "--dir is given more than once")
 	if warnings := cli.Overridden(Tree(), strings.Fields("serve --dir a --dir=a --init --init=true --join a --join b")); warnings != nil {
 		t.Errorf("nothing is overridden: %q", warnings)
 	}
 }
 
-func TestEmptyValueIsRefusedUnlessItIsHarmless(t *testing.T) {
+func TestEmptyOptionValueIsRejectedUnlessAllowed(t *testing.T) {
 	harmless := map[string][]string{
 		"serve":   {"name", "ssh", "peer", "advertise-peer", "advertise-ssh", "metrics", "join", "token", "log-format", "ssh-config"},
 		"chat":    {"identity", "config"},
 		"restore": {"advertise-peer", "advertise-ssh"},
 		"admin":   {"reason", "note"},
 	}
-	eachOption(func(line []string, f *pflag.Flag) {
+	forEachOption(func(line []string, f *pflag.Flag) {
 		filter := slices.Contains(line, "audit") && (f.Name == "by" || f.Name == "since")
 		if filter || slices.Contains(harmless[line[0]], f.Name) {
-			if exit, _, errs := command(t, append(line, "--"+f.Name+"=", "--help")...); exit != cli.Done {
+			if exit, _, errs := runMoniker(t, append(line, "--"+f.Name+"=", "--help")...); exit != cli.Done {
 				t.Errorf("%s: %s", line, errs)
 			}
 		} else {
-			wantUsage(t, "the value of --"+f.Name+" is empty.", append(line, "--"+f.Name+"=", "--help")...)
+			wantUsageError(t, "the value of --"+f.Name+" is empty.", append(line, "--"+f.Name+"=", "--help")...)
 		}
 	})
-	wantUsage(t, "--join is empty, so it counts as not given.\n", "serve", "--dir", "none", "--join", "")
+	wantUsageError(t, "--join is empty, so it counts as not given.\n", "serve", "--dir", "none", "--join", "")
 }
 
-func TestOptionsThatWouldBeMisreadAreNamed(t *testing.T) {
-	for line, says := range map[string]string{
+func TestMalformedOptionsGetSpecificErrors(t *testing.T) {
+	for line, wantText := range map[string]string{
 		"serve|--dir|--init":                          "--dir requires a value, and --init is another option.",
 		"admin|ban|add|mal|--reason|--address":        "--reason requires a value, and --address is another option.",
 		"admin|ban|add|mal|--reason|--dir=n1":         "--reason requires a value, and --dir is another option.",
@@ -123,11 +124,11 @@ func TestOptionsThatWouldBeMisreadAreNamed(t *testing.T) {
 		"serve|--dir|none|--advertise-peer| a:1":      `--advertise-peer: " a:1".`,
 		"serve|--dir|none|--advertise-peer|$IP:1":     "invalid address for --advertise-peer",
 	} {
-		wantUsage(t, says, strings.Split(line, "|")...)
+		wantUsageError(t, wantText, strings.Split(line, "|")...)
 	}
 }
 
-func TestTextThatOnlyResemblesAnOptionIsTaken(t *testing.T) {
+func TestArgumentResemblingOptionIsAccepted(t *testing.T) {
 	for _, line := range []string{
 		"ban|add|mal|--reason=--address", "ban|add|mal|--reason|--address was not enough", "ban|add|mal|--reason|–for",
 		"ban|add|mal|--reason|", "nick|show|--json|true", "motd|set|--|--json|true|–dir", "motd|set|a|–|b|–|ö",
@@ -138,20 +139,20 @@ func TestTextThatOnlyResemblesAnOptionIsTaken(t *testing.T) {
 	}
 }
 
-func TestScriptWithWindowsLineEndsRuns(t *testing.T) {
-	if exit, out, errs := command(t, "version\r"); exit != cli.Done || out == "" {
+func TestCommandLineToleratesWindowsLineEnding(t *testing.T) {
+	if exit, out, errs := runMoniker(t, "version\r"); exit != cli.Done || out == "" {
 		t.Errorf("exit status %d: %s", exit, errs)
 	}
 	dir := filepath.Join(t.TempDir(), "n1")
 	if err := os.Mkdir(dir+"\r", 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, errs := command(t, "recover", "--dir", dir+"\r"); !strings.Contains(errs, dir+"\r is not") {
+	if _, _, errs := runMoniker(t, "recover", "--dir", dir+"\r"); !strings.Contains(errs, dir+"\r is not") {
 		t.Errorf("the folder that the script has made is not used: %q", errs)
 	}
 }
 
-func TestTildeIsTheHomeFolder(t *testing.T) {
+func TestTildeExpandsToHomeDir(t *testing.T) {
 	home := t.TempDir()
 	t.Setenv("HOME", home)
 	t.Chdir(t.TempDir())
@@ -160,14 +161,14 @@ func TestTildeIsTheHomeFolder(t *testing.T) {
 		{"recover", "--dir=~/x"}, {"admin", "--dir=~/x", "status"},
 		append([]string{"restore", "--dir", "n1", "--from=~/x"}, node...),
 	} {
-		if _, _, errs := command(t, line...); !strings.Contains(errs, home+"/x") {
+		if _, _, errs := runMoniker(t, line...); !strings.Contains(errs, home+"/x") {
 			t.Errorf("%q: %s", line, errs)
 		}
 	}
 	if err := os.WriteFile(home+"/token", nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	_, _, errs := command(t, append([]string{"serve", "--dir=~/n1", "--join", ports.FreeAddr(t), "--token", "@~/token"}, node...)...)
+	_, _, errs := runMoniker(t, append([]string{"serve", "--dir=~/n1", "--join", ports.FreeAddr(t), "--token", "@~/token"}, node...)...)
 	if _, err := os.Stat(filepath.Join(home, "n1", folder.LogFile)); err != nil || !strings.Contains(errs, "token is empty") {
 		t.Errorf("%v: %s", err, errs)
 	}
@@ -179,20 +180,20 @@ func TestTildeIsTheHomeFolder(t *testing.T) {
 	}
 }
 
-func TestEnvironmentAsFilesLeaveIt(t *testing.T) {
+func TestEnvVarsTolerateQuotesAndTrailingWhitespace(t *testing.T) {
 	t.Setenv("MONIKER_METRICS", "\"127.0.0.1:7202\" \r")
 	t.Setenv("MONIKER_INIT_WAIT", "0\r")
 	t.Setenv("MONIKER_DIR", "none")
-	wantUsage(t, "moniker: the node of ./none is not in a cluster yet.\n", "serve")
+	wantUsageError(t, "moniker: the node of ./none is not in a cluster yet.\n", "serve")
 	t.Setenv("MONIKER_JOIN", "'n1:7201'")
 	t.Setenv("MONIKER_INIT", "Yes")
-	wantUsage(t, "--init and --join exclude each other.", "serve")
-	wantUsage(t, "--join requires a token.", "serve", "--init=false")
+	wantUsageError(t, "--init and --join exclude each other.", "serve")
+	wantUsageError(t, "--join requires a token.", "serve", "--init=false")
 	t.Setenv("MONIKER_INIT", "perhaps")
-	wantUsage(t, "invalid MONIKER_INIT: perhaps.", "serve")
+	wantUsageError(t, "invalid MONIKER_INIT: perhaps.", "serve")
 }
 
-func TestEveryOptionOfServeHasAVariable(t *testing.T) {
+func TestEveryServeOptionHasEnvVar(t *testing.T) {
 	serve, _, _ := Tree().Find([]string{"serve"})
 	want := map[string]string{}
 	serve.Flags().VisitAll(func(f *pflag.Flag) {
@@ -216,20 +217,20 @@ func TestEveryOptionOfServeHasAVariable(t *testing.T) {
 	}
 }
 
-func TestServiceNamesTheFileOfItsOptions(t *testing.T) {
+func TestUsageErrorUnderSystemdMentionsEnvFile(t *testing.T) {
 	const hint = "the variables in /etc/default/moniker"
 	t.Setenv("NOTIFY_SOCKET", filepath.Join(t.TempDir(), "notify"))
-	wantUsage(t, hint, "serve", "--dir", "none")
-	wantUsage(t, hint, "serve", "--dir", "none", "--init", "#", "first")
+	wantUsageError(t, hint, "serve", "--dir", "none")
+	wantUsageError(t, hint, "serve", "--dir", "none", "--init", "#", "first")
 	t.Setenv("NOTIFY_SOCKET", "")
-	if _, _, errs := command(t, "serve", "--dir", "none"); strings.Contains(errs, hint) {
+	if _, _, errs := runMoniker(t, "serve", "--dir", "none"); strings.Contains(errs, hint) {
 		t.Errorf("without systemd: %s", errs)
 	}
 }
 
-func TestUnknownVariableGetsAWarning(t *testing.T) {
+func TestUnknownEnvVarCausesWarning(t *testing.T) {
 	serve, _, _ := Tree().Find([]string{"serve"})
-	for entry, says := range map[string]string{
+	for entry, wantText := range map[string]string{
 		"MONIKER_BACKUP_KEPP=hush": "MONIKER_BACKUP_KEEP?", "MONIKER_BACKUPDIR=hush": "MONIKER_BACKUP_DIR?", "MONIKER_METRIC=": "MONIKER_METRICS?",
 		"moniker_secret=hush": "MONIKER_SECRET?", "MONIKER_SECRET: hush=": "MONIKER_SECRET has no =",
 		"MONIKER_SECRET_FILE=hush": "MONIKER_SECRET=@FILE", "MONIKER_TOKEN_PATH=hush": "MONIKER_TOKEN=@FILE",
@@ -237,25 +238,25 @@ func TestUnknownVariableGetsAWarning(t *testing.T) {
 		"MONIKER_PEER=a:1": "", "MONIKER_SECRET=hush": "", "MONIKER_OPTIONS=": "", "HOME=/": "",
 		"MONIKER_PORT=tcp://10.0.0.1:22": "", "MONIKER_NODES_SERVICE_PORT_SSH=22": "", "MONIKER_PORT_22_TCP_ADDR=10.0.0.1": "",
 	} {
-		got := strings.Join(config.UnknownVariables(serve.Flags(), []string{entry}), "")
-		if (got == "") != (says == "") || !strings.Contains(got, says) || strings.Contains(got, "hush") {
-			t.Errorf("%s: got %q, want %q", entry, got, says)
+		got := strings.Join(config.UnknownEnvWarnings(serve.Flags(), []string{entry}), "")
+		if (got == "") != (wantText == "") || !strings.Contains(got, wantText) || strings.Contains(got, "hush") {
+			t.Errorf("%s: got %q, want %q", entry, got, wantText)
 		}
 	}
 	t.Setenv("MONIKER_ALLOWLIST", "1")
-	wantUsage(t, "MONIKER_ALLOWLIST is no option", "serve", "--dir", "none")
+	wantUsageError(t, "MONIKER_ALLOWLIST is no option", "serve", "--dir", "none")
 }
 
-func TestPlaceholderIsRefusedBeforeAnythingIsCreated(t *testing.T) {
+func TestUnexpandedPlaceholderIsRejectedBeforeCreatingFiles(t *testing.T) {
 	t.Chdir(t.TempDir())
 	node := []string{"serve", "--dir=n1", "--name=n1", "--ssh", ports.FreeAddr(t), "--peer", ports.FreeAddr(t), "--join", ports.FreeAddr(t), "--token=@none"}
 	for _, option := range []string{
 		"--dir=$STATE_DIRECTORY", "--dir=data/${NAME}/node", "--dir=data-$(POD)", "--dir={{ dir }}", "--dir=%APPDATA%", "--dir=%S/moniker", "--dir=`pwd`",
 		"--backup-dir=$BACKUPS", "--advertise-ssh=%H:2222", "--advertise-peer={{host}}:7201", "--advertise-ssh=<host>:22",
 	} {
-		wantUsage(t, "has a placeholder that no tool has replaced", append(node, option)...)
+		wantUsageError(t, "has a placeholder that no tool has replaced", append(node, option)...)
 	}
-	wantUsage(t, "has a placeholder", "restore", "--dir=n1", "--from=none", "--advertise-ssh=%H:22")
+	wantUsageError(t, "has a placeholder", "restore", "--dir=n1", "--from=none", "--advertise-ssh=%H:22")
 	if left, _ := os.ReadDir("."); len(left) > 0 {
 		t.Errorf("it has created %v", left)
 	}
@@ -265,34 +266,34 @@ func TestPlaceholderIsRefusedBeforeAnythingIsCreated(t *testing.T) {
 }
 
 func TestInvalidProxyFromIsRefused(t *testing.T) {
-	for typed, says := range map[string]string{
+	for typed, wantText := range map[string]string{
 		"lb.example.org": "without names and ports", "10.0.0.9:2222": "without names and ports", "10.0.0.0/33": "invalid address",
 		"fe80::1%eth0": "invalid address", "10.0.0.9,off": "invalid address", ",": "has no address", "10.0.0.9/24": "Write 10.0.0.9 or 10.0.0.0/24.",
 	} {
-		wantUsage(t, says, "serve", "--dir", t.TempDir(), "--proxy-from", typed)
+		wantUsageError(t, wantText, "serve", "--dir", t.TempDir(), "--proxy-from", typed)
 	}
 }
 
-func TestEmptyDirDoesNotMeanTheUserDir(t *testing.T) {
+func TestEmptyDirOptionDoesNotFallBackToDefaultDir(t *testing.T) {
 	data := t.TempDir()
 	t.Setenv("XDG_DATA_HOME", data)
 	dir := filepath.Join(data, "moniker", "node")
 	must(t, os.Mkdir(filepath.Dir(dir), 0o700))
-	cmdtest.FakeNode(t, filepath.Dir(dir), "node", nil)
+	cmdtest.StartFakeNode(t, filepath.Dir(dir), "node", nil)
 	const wrong = "--ssh=?" // so that no node starts if the test fails
-	wantUsage(t, "--dir is empty", "serve", "--init", "--dir", "", wrong)
+	wantUsageError(t, "--dir is empty", "serve", "--init", "--dir", "", wrong)
 	for _, empty := range []string{"", `""`, "\r"} {
 		t.Setenv("MONIKER_DIR", empty)
-		wantUsage(t, "MONIKER_DIR is empty", "serve", "--init", wrong)
-		wantUsage(t, "--name is missing", "serve", "--dir", filepath.Join(data, "other"), "--join", "127.0.0.1:1")
+		wantUsageError(t, "MONIKER_DIR is empty", "serve", "--init", wrong)
+		wantUsageError(t, "--name is missing", "serve", "--dir", filepath.Join(data, "other"), "--join", "127.0.0.1:1")
 	}
 }
 
-func TestRefusalNamesAllThatIsMissing(t *testing.T) {
+func TestUsageErrorListsAllMissingOptions(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv("HOME", "")
 	t.Setenv("XDG_DATA_HOME", "")
-	for line, says := range map[string]string{
+	for line, wantText := range map[string]string{
 		"serve --init":                       "--dir is missing.\n",
 		"serve --init --advertise-peer a:1":  "--dir is missing; --peer is missing.\n",
 		"serve --join a:1":                   "--dir is missing; --name is missing; --ssh is missing; --peer is missing; --join requires a token.\n",
@@ -300,6 +301,6 @@ func TestRefusalNamesAllThatIsMissing(t *testing.T) {
 		"serve --name a --peers a:1,b:2":     "--dir is missing; --peer is missing; --peers requires a secret",
 		"restore":                            "--dir is missing; --from is missing.\n",
 	} {
-		wantUsage(t, "moniker: "+says, strings.Fields(line)...)
+		wantUsageError(t, "moniker: "+wantText, strings.Fields(line)...)
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"moniker/transport"
 )
 
-// at returns the record of a node that other nodes reach at addr.
-func at(r folder.Record, addr string) folder.Record {
+// withPeerAddress returns a copy of r that advertises addr to other nodes.
+func withPeerAddress(r folder.Record, addr string) folder.Record {
 	r.Advertise = addr
 	if addr == r.Peer {
 		r.Advertise = ""
@@ -22,48 +22,51 @@ func at(r folder.Record, addr string) folder.Record {
 	return r
 }
 
-func (e enrolment) seeker(r folder.Record, key transport.NodeKey) peers.Seeker {
-	return peers.Seeker{
-		Network: e.network, Listener: e.network.listener(), Key: key, Secret: e.secret.Token, Name: r.Name, Peers: config.PeersOf(r), Peer: config.OwnEntry(r),
-		Resolver: net.DefaultResolver, Confirmed: e.config.Init, Quiet: e.config.InitWait, Waits: e.standby.waits, Reason: cli.Reason,
-		Applicant: func(peer string) cluster.Applicant { return applicant(at(r, peer), true) },
+func (e enroller) newDiscoverer(r folder.Record, key transport.NodeKey) peers.Discoverer {
+	return peers.Discoverer{
+		Network: e.network, Listener: e.network.listener(), Key: key, Secret: e.secret.Token, Name: r.Name, Peers: config.PeerList(r), Peer: config.OwnPeerEntry(r),
+		Resolver: net.DefaultResolver, Confirmed: e.config.Init, QuietPeriod: e.config.InitWait, OnWait: e.standby.setWaitReason, FormatError: cli.Reason,
+		Applicant: func(peer string) cluster.Applicant { return newApplicant(withPeerAddress(r, peer), true) },
 	}
 }
 
-// seek makes a new node a member of the cluster of its peers, or its founder.
-func (e enrolment) seek(ctx context.Context, r folder.Record, keys folder.Keys) (folder.Record, folder.Keys, error) {
+// discoverCluster contacts the nodes in --peers on behalf of a new node, and either joins their cluster or bootstraps
+// one.
+func (e enroller) discoverCluster(ctx context.Context, r folder.Record, keys folder.Keys) (folder.Record, folder.Keys, error) {
 	e.standby.out.Announce("%s is starting. Its folder is empty.", r.Name)
-	found, err := e.seeker(r, keys.Node).Seek(ctx)
+	found, err := e.newDiscoverer(r, keys.Node).Discover(ctx)
 	switch {
 	case err != nil:
 		return r, keys, err
 	case found.Joined == nil:
-		return e.found(at(r, found.Peer), keys)
+		return e.bootstrapCluster(withPeerAddress(r, found.Peer), keys)
 	}
-	return joined(found.Via, *found.Joined, at(r, found.Peer), keys)
+	return applyJoinResponse(found.Via, *found.Joined, withPeerAddress(r, found.Peer), keys)
 }
 
-// locate returns the record of a member with its entry in --peers as its address. If it has none, or its name
-// does not resolve yet, it stays where it was, because a member must start in any case.
-func (e enrolment) locate(ctx context.Context, r folder.Record, key transport.NodeKey) folder.Record {
-	if named := r.Advertise == "" || e.config.AdvertisePeer != ""; named && config.OwnEntry(r) != "" {
-		return at(r, config.OwnEntry(r))
+// resolveOwnAddress finds an existing member's own entry in --peers, and returns r with that entry as its peer
+// address. If there is no such entry, or its hostname does not resolve yet, the node keeps its address, because a
+// member must always be able to start.
+func (e enroller) resolveOwnAddress(ctx context.Context, r folder.Record, key transport.NodeKey) folder.Record {
+	if named := r.Advertise == "" || e.config.AdvertisePeer != ""; named && config.OwnPeerEntry(r) != "" {
+		return withPeerAddress(r, config.OwnPeerEntry(r))
 	}
 	if r.Peers == "" || e.config.AdvertisePeer != "" {
 		return r
 	}
-	if addr := e.seeker(r, key).Locate(ctx, config.PeerAddress(e.was)); addr != "" {
-		return at(r, addr)
+	if addr := e.newDiscoverer(r, key).FindMemberAddr(ctx, config.PeerAddress(e.prevRecord)); addr != "" {
+		return withPeerAddress(r, addr)
 	}
 	if host, _, _ := net.SplitHostPort(config.PeerAddress(r)); config.IsWildcard(host) {
-		e.standby.out.Log.Warn("this node does not reach itself at an entry of --peers, so its address stays " + config.PeerAddress(e.was) + ". To name its entry: --advertise-peer HOST:PORT")
-		return at(r, config.PeerAddress(e.was))
+		e.standby.out.Log.Warn("this node does not reach itself at an entry of --peers, so its address stays " + config.PeerAddress(e.prevRecord) + ". To name its entry: --advertise-peer HOST:PORT")
+		return withPeerAddress(r, config.PeerAddress(e.prevRecord))
 	}
 	return r
 }
 
-// withPeersAdvice replaces the advice for a removed node if it has --peers, and so needs no token.
-func withPeersAdvice(err error, r folder.Record) error {
+// withRejoinHint adds instructions for rejoining without a token if err is cluster.ErrRemoved and the node uses
+// --peers. Otherwise it returns err unchanged.
+func withRejoinHint(err error, r folder.Record) error {
 	if r.Peers == "" || !errors.Is(err, cluster.ErrRemoved) {
 		return err
 	}

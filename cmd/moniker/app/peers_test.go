@@ -21,14 +21,14 @@ import (
 	"moniker/test/rig"
 )
 
-// equals returns the configurations of nodes with the same --peers, in the order of that list.
-func equals(t *testing.T, n int) []Config {
+// newPeerConfigs returns the configurations of nodes with the same --peers, in the order of that list.
+func newPeerConfigs(t *testing.T, n int) []Config {
 	t.Helper()
 	var list []string
 	for range n {
 		list = append(list, ports.FreeAddr(t))
 	}
-	list = config.PeersOf(folder.Record{Further: folder.Further{Peers: strings.Join(list, ",")}})
+	list = config.PeerList(folder.Record{Further: folder.Further{Peers: strings.Join(list, ",")}})
 	all := make([]Config, n)
 	for i := range all {
 		name := fmt.Sprint("n", i+1)
@@ -39,12 +39,12 @@ func equals(t *testing.T, n int) []Config {
 	return all
 }
 
-// together starts nodes at the same time, and waits until all serve.
-func together(t *testing.T, all ...Config) (stops []func() error) {
+// startAllAndWait starts the nodes concurrently and waits until all of them are ready.
+func startAllAndWait(t *testing.T, all ...Config) (stops []func() error) {
 	t.Helper()
 	var outs []*rig.Output
 	for _, c := range all {
-		out, stop := start(t, c)
+		out, stop := startNode(t, c)
 		outs, stops = append(outs, out), append(stops, stop)
 	}
 	for _, out := range outs {
@@ -53,128 +53,128 @@ func together(t *testing.T, all ...Config) (stops []func() error) {
 	return stops
 }
 
-// awaitReason waits until admin reports that a node is in no cluster, and why.
-func awaitReason(t *testing.T, c Config, why string) {
+// awaitStandbyReason waits until `admin status` reports that the node is not in a cluster yet for the given reason.
+func awaitStandbyReason(t *testing.T, c Config, reason string) {
 	t.Helper()
 	var errs string
-	if !rig.Holds(time.Minute, func() bool {
+	if !rig.WaitUntil(time.Minute, func() bool {
 		var exit int
-		exit, _, errs = command(t, "admin", "--dir", c.Dir, "status")
-		return exit == cli.NoLeader && strings.Contains(errs, c.Name+" is in no cluster yet.") && strings.Contains(errs, why)
+		exit, _, errs = runMoniker(t, "admin", "--dir", c.Dir, "status")
+		return exit == cli.NoLeader && strings.Contains(errs, c.Name+" is in no cluster yet.") && strings.Contains(errs, reason)
 	}) {
-		t.Fatalf("no %q in %q", why, errs)
+		t.Fatalf("no %q in %q", reason, errs)
 	}
 }
 
-func wipe(t *testing.T, c Config, stop func() error) {
+func stopAndWipeNode(t *testing.T, c Config, stop func() error) {
 	t.Helper()
 	if err := errors.Join(stop(), os.RemoveAll(c.Dir)); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func TestWaitingNodeAnswersProbesAndNoUsers(t *testing.T) {
+func TestNodeWaitingForPeersServesProbesButNotSSH(t *testing.T) {
 	t.Parallel()
-	all := equals(t, 2)
+	all := newPeerConfigs(t, 2)
 	c := all[0]
 	c.Metrics = ports.FreeAddr(t)
-	out, stop := start(t, c)
-	why := "waiting for " + all[1].Peer + " (connection refused): a new cluster needs all 2 peers"
-	awaitReason(t, c, why)
-	out.Await(t, "n1 is starting. Its folder is empty.\n"+why+"\n")
-	wantIn(t, fetch(t, "http://"+c.Metrics+"/healthz"), "ok")
+	out, stop := startNode(t, c)
+	reason := "waiting for " + all[1].Peer + " (connection refused): a new cluster needs all 2 peers"
+	awaitStandbyReason(t, c, reason)
+	out.Await(t, "n1 is starting. Its folder is empty.\n"+reason+"\n")
+	wantContains(t, httpGet(t, "http://"+c.Metrics+"/healthz"), "ok")
 	if conn, err := net.Dial("tcp", c.SSH); err == nil {
 		conn.Close()
 		t.Error("the port for users is open")
 	}
 
 	all[1].SecretText = cmdtest.Secret + "x"
-	_, stopOther := start(t, all[1])
-	awaitReason(t, c, "(it has another --secret, or none)")
+	_, stopOther := startNode(t, all[1])
+	awaitStandbyReason(t, c, "(it has another --secret, or none)")
 	if err := errors.Join(stop(), stopOther(), folder.CheckEmpty(c.Dir)); err != nil {
 		t.Errorf("a node that is stopped while it waits: %v", err)
 	}
 }
 
-func TestFounderAdmitsNoUsersBeforeAllPeersVote(t *testing.T) {
+func TestBootstrapNodeAdmitsNoUsersUntilAllPeersAreVoters(t *testing.T) {
 	long.Only(t, "it waits for real time-outs")
 	t.Parallel()
-	all := equals(t, 2)
-	first := all[0] // as if it had founded the cluster, and its peer had died then
+	all := newPeerConfigs(t, 2)
+	first := all[0] // simulates a node whose peer died right after the bootstrap
 	first.Peers, first.SecretText, first.Init = "", "", true
-	_, stop := ready(t, first)
+	_, stop := startAndWait(t, first)
 	if err := stop(); err != nil {
 		t.Fatal(err)
 	}
 	log := new(rig.Output)
 	all[0].Stderr = log
-	out, _ := start(t, all[0])
+	out, _ := startNode(t, all[0])
 	log.Await(t, "admits no users yet: a new cluster needs all 2 peers as voters, and has 1")
-	wantIn(t, adminOf(t, first, "status"), "\nn1 admits no users yet: a new cluster needs")
+	wantContains(t, mustRunAdmin(t, first, "status"), "\nn1 admits no users yet: a new cluster needs")
 	if conn, err := net.Dial("tcp", first.SSH); err == nil {
 		conn.Close()
 		t.Error("the port for users is open")
 	} else if strings.Contains(out.String(), "is ready") {
 		t.Errorf("it admits users:\n%s", out)
 	}
-	together(t, all[1])
+	startAllAndWait(t, all[1])
 	out.Await(t, "n1 is ready")
 }
 
-func TestUnusedClusterAwaitsNoPeerThatWasDemoted(t *testing.T) {
+func TestFreshClusterDoesNotWaitForDemotedPeer(t *testing.T) {
 	t.Parallel()
-	all := equals(t, 2)
-	stops := together(t, all...)
-	adminOf(t, all[0], "node", "demote", "n2")
+	all := newPeerConfigs(t, 2)
+	stops := startAllAndWait(t, all...)
+	mustRunAdmin(t, all[0], "node", "demote", "n2")
 	if err := stops[0](); err != nil {
 		t.Fatal(err)
 	}
-	together(t, all[0])
+	startAllAndWait(t, all[0])
 }
 
-func TestOperatorDecidesWhoReturnsByTheSecret(t *testing.T) {
+func TestRemovedNodeNeedsOperatorPermissionToRejoinWithSecret(t *testing.T) {
 	t.Parallel()
-	all := equals(t, 3)
-	stops := together(t, all...)
+	all := newPeerConfigs(t, 3)
+	stops := startAllAndWait(t, all...)
 	rig.Eventually(t, time.Minute, "n3 is removed", func() bool {
-		command(t, "admin", "--dir", all[0].Dir, "node", "lead", "n1")
-		exit, _, _ := command(t, "admin", "--dir", all[0].Dir, "node", "remove", "n3")
+		runMoniker(t, "admin", "--dir", all[0].Dir, "node", "lead", "n1")
+		exit, _, _ := runMoniker(t, "admin", "--dir", all[0].Dir, "node", "remove", "n3")
 		return exit == cli.Done
 	})
 	stops[2]()
-	cmdtest.WantError(t, clierror.WithExitStatus(failedStart(t, all[2])), cli.Removed, cluster.ErrRemoved.Error()+".")
-	wipe(t, all[2], func() error { return nil })
+	cmdtest.WantError(t, clierror.WithExitStatus(serveUntilError(t, all[2])), cli.Removed, cluster.ErrRemoved.Error()+".")
+	stopAndWipeNode(t, all[2], func() error { return nil })
 
-	out, _ := start(t, all[2])
-	awaitReason(t, all[2], "an operator has removed n3. To let it return, on a member: moniker admin token secret permit n3")
-	wantIn(t, adminOf(t, all[0], "token", "secret", "show", "--json"), `"barred_nodes":["n3"]`)
-	adminOf(t, all[0], "token", "secret", "revoke")
-	adminOf(t, all[0], "token", "secret", "permit", "n3")
-	awaitReason(t, all[2], "an operator has revoked the cluster's secret")
-	adminOf(t, all[1], "token", "secret", "set")
+	out, _ := startNode(t, all[2])
+	awaitStandbyReason(t, all[2], "an operator has removed n3. To let it return, on a member: moniker admin token secret permit n3")
+	wantContains(t, mustRunAdmin(t, all[0], "token", "secret", "show", "--json"), `"barred_nodes":["n3"]`)
+	mustRunAdmin(t, all[0], "token", "secret", "revoke")
+	mustRunAdmin(t, all[0], "token", "secret", "permit", "n3")
+	awaitStandbyReason(t, all[2], "an operator has revoked the cluster's secret")
+	mustRunAdmin(t, all[1], "token", "secret", "set")
 	out.Await(t, "n3 is ready")
-	wantIn(t, adminOf(t, all[2], "status"), "3 of 3 voters up")
+	wantContains(t, mustRunAdmin(t, all[2], "status"), "3 of 3 voters up")
 }
 
-func TestSecretIsReplaced(t *testing.T) {
+func TestSharedSecretCanBeRotatedAndIsNeverStored(t *testing.T) {
 	long.Only(t, "it waits for real time-outs")
 	t.Parallel()
-	all := equals(t, 2)
+	all := newPeerConfigs(t, 2)
 	alone := all[0]
 	alone.Peers = alone.Peer
-	_, stop := ready(t, alone)
+	_, stop := startAndWait(t, alone)
 	rig.Eventually(t, time.Minute, "the secret is registered", func() bool {
-		return strings.Contains(adminOf(t, alone, "token", "secret", "show"), "registered  this secret")
+		return strings.Contains(mustRunAdmin(t, alone, "token", "secret", "show"), "registered  this secret")
 	})
 	if err := stop(); err != nil {
 		t.Fatal(err)
 	}
 	alone.SecretText, all[1].SecretText = cmdtest.Secret+"2", cmdtest.Secret+"2"
-	log, _ := ready(t, alone)
+	log, _ := startAndWait(t, alone)
 	log.Await(t, "no node can join by this node's secret")
-	out, _ := start(t, all[1])
-	awaitReason(t, all[1], "the cluster has registered another secret")
-	adminOf(t, alone, "token", "secret", "set")
+	out, _ := startNode(t, all[1])
+	awaitStandbyReason(t, all[1], "the cluster has registered another secret")
+	mustRunAdmin(t, alone, "token", "secret", "set")
 	out.Await(t, "n2 is ready")
 	log.Await(t, "--peers must name all voters, so that lost disks cannot cause a second cluster. It lacks n2 at "+all[1].Peer)
 
@@ -186,102 +186,103 @@ func TestSecretIsReplaced(t *testing.T) {
 	}
 }
 
-func TestNoClusterIsFoundedWhileMembersCall(t *testing.T) {
+func TestNoBootstrapWhileExistingClusterDialsNode(t *testing.T) {
 	t.Parallel()
-	lost, n2, _, _ := lostFolder(t)
+	lost, n2, _, _ := startClusterWithWipedMember(t)
 	lost.Init, lost.Peers, lost.SecretText, lost.InitWait = false, lost.Peer, cmdtest.Secret, time.Minute
-	start(t, lost)
-	awaitReason(t, lost, `no cluster is founded while "cluster `+clusterID(t, n2))
+	startNode(t, lost)
+	awaitStandbyReason(t, lost, `no cluster is founded while "cluster `+clusterID(t, n2))
 }
 
-// Nothing listens at the node's entry, as behind NAT.
-func TestInitConfirmsAListOfOne(t *testing.T) {
+// The node cannot reach itself at the only address in --peers, as happens behind NAT. It bootstraps only after --init
+// is added.
+func TestInitForcesBootstrapWithSingleEntryPeerList(t *testing.T) {
 	t.Parallel()
-	c := equals(t, 1)[0]
+	c := newPeerConfigs(t, 1)[0]
 	c.AdvertisePeer = ports.FreeAddr(t)
 	c.Peers, c.InitWait = c.AdvertisePeer, time.Minute
-	_, stop := start(t, c)
-	awaitReason(t, c, "does not lead to this node")
+	_, stop := startNode(t, c)
+	awaitStandbyReason(t, c, "does not lead to this node")
 	if err := stop(); err != nil {
 		t.Fatal(err)
 	}
 	c.Init, c.InitWait = true, time.Second
-	out, _ := ready(t, c)
+	out, _ := startAndWait(t, c)
 	if strings.Contains(out.String(), "does not lead to this node") {
 		t.Errorf("it has waited:\n%s", out)
 	}
 }
 
-func TestNodeFindsItsOwnEntry(t *testing.T) {
+func TestNodeFindsOwnAddressInPeerList(t *testing.T) {
 	long.Only(t, "it waits for real time-outs")
 	t.Parallel()
-	all := equals(t, 2)
+	all := newPeerConfigs(t, 2)
 	byName := strings.ReplaceAll(all[0].Peers, "127.0.0.1", "LocalHost")
 	all[0].Peers, all[1].Peers = byName, byName
 	all[1].AdvertisePeer = strings.ReplaceAll(all[1].Peer, "127.0.0.1", "LocalHost")
-	for _, stop := range together(t, all...) {
+	for _, stop := range startAllAndWait(t, all...) {
 		stop()
 	}
-	together(t, all...)
-	if list := adminOf(t, all[0], "node", "list", "--json"); strings.Count(list, `"peer":"localhost:`) != 2 {
+	startAllAndWait(t, all...)
+	if list := mustRunAdmin(t, all[0], "node", "list", "--json"); strings.Count(list, `"peer":"localhost:`) != 2 {
 		t.Errorf("the nodes are %s", list)
 	}
 }
 
-func TestClonesOfAWaitingNodeFoundACluster(t *testing.T) {
+func TestNodesClonedBeforeBootstrapFormCluster(t *testing.T) {
 	t.Parallel()
-	all := equals(t, 2)
-	_, stop := start(t, all[0])
-	awaitReason(t, all[0], "waiting for ")
+	all := newPeerConfigs(t, 2)
+	_, stop := startNode(t, all[0])
+	awaitStandbyReason(t, all[0], "waiting for ")
 	if err := errors.Join(stop(), os.CopyFS(all[1].Dir, os.DirFS(all[0].Dir))); err != nil {
 		t.Fatal(err)
 	}
-	together(t, all...)
+	startAllAndWait(t, all...)
 }
 
-func TestAllNodesMoveWithANewList(t *testing.T) {
+func TestAllNodesCanChangeAddressWithNewPeerList(t *testing.T) {
 	long.Only(t, "it waits for real time-outs")
 	t.Parallel()
-	all, moved := equals(t, 2), equals(t, 2)
-	for i, stop := range together(t, all...) {
+	all, moved := newPeerConfigs(t, 2), newPeerConfigs(t, 2)
+	for i, stop := range startAllAndWait(t, all...) {
 		stop()
 		moved[i].Dir = all[i].Dir
 	}
-	together(t, moved...)
-	wantIn(t, adminOf(t, moved[0], "node", "list"), moved[1].Peer)
+	startAllAndWait(t, moved...)
+	wantContains(t, mustRunAdmin(t, moved[0], "node", "list"), moved[1].Peer)
 }
 
-func TestOthersJoinARecoveredNodeByTheSecret(t *testing.T) {
+func TestPeerJoinsRecoveredNodeWithSharedSecret(t *testing.T) {
 	long.Only(t, "it waits for real time-outs")
 	t.Parallel()
-	all := equals(t, 2)
-	stops := together(t, all...)
-	was := clusterID(t, all[0])
-	wipe(t, all[0], stops[0])
-	_, stop := start(t, all[0])
-	awaitReason(t, all[0], "n2 knows no leader")
+	all := newPeerConfigs(t, 2)
+	stops := startAllAndWait(t, all...)
+	oldID := clusterID(t, all[0])
+	stopAndWipeNode(t, all[0], stops[0])
+	_, stop := startNode(t, all[0])
+	awaitStandbyReason(t, all[0], "n2 knows no leader")
 	stop()
-	all[0].SecretText, all[1].SecretText = cmdtest.Secret+"2", cmdtest.Secret+"2" // the first start registers it
-	out, _ := start(t, all[0])
+	all[0].SecretText, all[1].SecretText = cmdtest.Secret+"2", cmdtest.Secret+"2" // the first start after the recovery registers the new secret
+	out, _ := startNode(t, all[0])
 	stops[1]()
-	if exit, _, errs := command(t, "recover", "--dir", all[1].Dir, "--yes"); exit != cli.Done {
+	if exit, _, errs := runMoniker(t, "recover", "--dir", all[1].Dir, "--yes"); exit != cli.Done {
 		t.Fatal(errs)
 	}
-	together(t, all[1])
+	startAllAndWait(t, all[1])
 	out.Await(t, "n1 is ready")
-	if now := clusterID(t, all[0]); now == was || now != clusterID(t, all[1]) {
+	if now := clusterID(t, all[0]); now == oldID || now != clusterID(t, all[1]) {
 		t.Errorf("n1 is in cluster %s", now)
 	}
 }
 
-func TestWrongSharedOptionsAreNamed(t *testing.T) {
+func TestInvalidPeersAndSecretOptionsGetSpecificErrors(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for name, text := range map[string]string{"good": cmdtest.Secret, "short": "hunter2\n", "raw": "\xc3(\xa0\xa1" + cmdtest.Secret, "command": "$(head -c 32 /dev/urandom | base64 -w 0 -)"} {
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for line, says := range map[string]string{
+	for line, wantText := range map[string]string{
 		"--peers a:1,b:1": "--peers requires a secret",
 		"--peers a:1,b:1 --secret " + cmdtest.Secret:          "--secret requires a file: --secret @FILE.\n",
 		"--peers a:1,b:1 --secret @short":                     "too short: it needs 32 characters.\n  To make one, once for all nodes: head -c 32 /dev/urandom | base64\n",
@@ -295,10 +296,10 @@ func TestWrongSharedOptionsAreNamed(t *testing.T) {
 		"--peers a:1,b:2 --secret @good":                      "--peer is missing.",
 		"--peers a:1,b:1 --secret @good --advertise-peer c:1": "--peers does not have c:1",
 	} {
-		wantUsage(t, says, append([]string{"serve", "--dir", "n1"}, strings.Fields(line)...)...)
+		wantUsageError(t, wantText, append([]string{"serve", "--dir", "n1"}, strings.Fields(line)...)...)
 	}
 	for _, path := range []string{"good", "/home/Admin/moniker/the-cluster-secret", "/run/secrets/moniker/cluster/secret"} {
 		t.Setenv("MONIKER_SECRET", path)
-		wantUsage(t, "MONIKER_SECRET=@FILE", "serve", "--dir", "n1", "--peers", "a:1")
+		wantUsageError(t, "MONIKER_SECRET=@FILE", "serve", "--dir", "n1", "--peers", "a:1")
 	}
 }

@@ -80,14 +80,14 @@ func TestReferenceListsEverySetting(t *testing.T) {
 }
 
 func TestReferenceListsEveryMetric(t *testing.T) {
-	scrape := scrapeOfNewNode(t)
+	scrape := scrapeNewNode(t)
 	var rows, names []string
 	for _, m := range regexp.MustCompile(`(?m)^# HELP (moniker_\w+) (.*)\n# TYPE \w+ (\w+)$`).FindAllStringSubmatch(scrape, -1) {
 		rows, names = append(rows, fmt.Sprintf("`%s` | %s | %s", m[1], m[3], m[2])), append(names, m[1])
 	}
 	wantTable(t, "metrics", "metric | type | what it is", rows)
 
-	volumes := []string{"moniker_n2", "moniker_tokens"} // of Docker Compose
+	volumes := []string{"moniker_n2", "moniker_tokens"} // Docker Compose volume names that look like metrics
 	pages, _ := filepath.Glob("../../../docs/*.md")
 	for _, page := range pages {
 		text, err := os.ReadFile(page)
@@ -102,8 +102,8 @@ func TestReferenceListsEveryMetric(t *testing.T) {
 	}
 }
 
-// wantTable checks that the generated table of a name in the reference has exactly these rows. With
-// -update it writes them.
+// wantTable checks that the named table in docs/reference.md has exactly the given rows. With -update, it rewrites
+// the table instead.
 func wantTable(t *testing.T, name, header string, rows []string) {
 	t.Helper()
 	page, err := os.ReadFile(referencePage)
@@ -130,7 +130,7 @@ func wantTable(t *testing.T, name, header string, rows []string) {
 	}
 }
 
-// linesMissingFrom returns the lines of other that text does not have.
+// linesMissingFrom returns the lines that occur in its second argument but not in its first.
 func linesMissingFrom(text, other string) string {
 	have := slices.Collect(strings.Lines(text))
 	return strings.Join(slices.DeleteFunc(slices.Collect(strings.Lines(other)), func(l string) bool { return slices.Contains(have, l) }), "")

@@ -26,18 +26,18 @@ import (
 func Main(ctx context.Context, args []string, s Streams) int {
 	exit := cli.Done
 	out := &stdio.CheckedWriter{Writer: s.Out}
-	root := tree(s, out, &exit)
-	serves := len(args) > 0 && args[0] == "serve"
+	root := newRootCommand(s, out, &exit)
+	isServe := len(args) > 0 && args[0] == "serve"
 	for _, warning := range cli.Overridden(root, args) {
-		if serves {
-			s.Err.Write(styleOfArgs(args[1:]).Warning(warning))
+		if isServe {
+			s.Err.Write(logStyleFromArgs(args[1:]).FormatWarning(warning))
 		} else {
 			cli.Warn(s.Err, warning)
 		}
 	}
 	if err := cli.Execute(ctx, root, args); err != nil {
-		if serves {
-			return styleOfArgs(args[1:]).PrintError(s.Err, config.WithServiceHint(err))
+		if isServe {
+			return logStyleFromArgs(args[1:]).PrintError(s.Err, config.WithSystemdHint(err))
 		}
 		return cli.Print(s.Err, err)
 	}
@@ -47,12 +47,13 @@ func Main(ctx context.Context, args []string, s Streams) int {
 	return exit
 }
 
-// Tree returns the commands of the program, for its manual pages. Those of admin are
-// admin.Tree.
-func Tree() *cobra.Command { return tree(Streams{}, io.Discard, new(int)) }
+// Tree returns the program's command tree, from which the manual pages are generated. See admin.Tree for the admin
+// subcommands.
+func Tree() *cobra.Command { return newRootCommand(Streams{}, io.Discard, new(int)) }
 
-// tree returns the root command. What the commands print goes to out, and admin and serve set exit.
-func tree(s Streams, out io.Writer, exit *int) *cobra.Command {
+// newRootCommand returns the root command, which prints to out. The admin, chat and serve subcommands store their
+// exit status in *exit.
+func newRootCommand(s Streams, out io.Writer, exit *int) *cobra.Command {
 	root := cli.Group("moniker", "a chat server over SSH in which every name has exactly one owner",
 		chat.Command(s.In, s.Out, exit), bridge.IRC(s.In, s.Out, s.Err), bridge.Webhook(s.In, s.Out, s.Err),
 		demoCommand(s), serveCommand(s, exit), adminclient.Command(s, exit), recovery.RestoreCommand(s), recovery.RecoverCommand(s), versionCommand(out))
@@ -70,32 +71,32 @@ func tree(s Streams, out io.Writer, exit *int) *cobra.Command {
 func serveCommand(s Streams, exit *int) *cobra.Command {
 	var c config.Config
 	var token string
-	var fd, switches int
+	var fd, switchFD int
 	cmd := cli.Command("serve", "run a node", func(cmd *cobra.Command, _ []string) error {
-		var wrong error
+		var err error
 		var unknown []string
-		if fd == 0 { // all nodes of a demo inherit its environment, and only one could use a port
-			wrong = config.ReadEnvironment(cmd.Flags())
-			unknown = config.UnknownVariables(cmd.Flags(), os.Environ())
+		if fd == 0 { // a demo's nodes ignore the environment, because all would inherit the same ports
+			err = config.ReadEnvironment(cmd.Flags())
+			unknown = config.UnknownEnvWarnings(cmd.Flags(), os.Environ())
 		}
-		signal.Ignore(syscall.SIGPIPE) // the node keeps running when the reader of its output ends
+		signal.Ignore(syscall.SIGPIPE) // keep running if the process that reads the output exits
 		hangup := make(chan os.Signal, 1)
 		signal.Notify(hangup, syscall.SIGHUP)
 		defer signal.Stop(hangup)
-		c.Dir = c.DirToServe()
-		style := styleOfConfig(c)
-		out, errs := nodelog.NewOutput(s.Out, style), nodelog.NewOutput(s.Err, style)
+		c.Dir = c.ResolveDataDir()
+		style := logStyleFromConfig(c)
+		out, errs := nodelog.NewAsyncWriter(s.Out, style), nodelog.NewAsyncWriter(s.Err, style)
 		c.Hangup = hangup
 		c.Stdout = out
 		c.Stderr = errs
-		for _, warning := range append(config.EmptyOptions(cmd.Flags()), unknown...) {
-			errs.Write(style.Warning(warning))
+		for _, warning := range append(config.EmptyOptionWarnings(cmd.Flags()), unknown...) {
+			errs.Write(style.FormatWarning(warning))
 		}
 		var last bytes.Buffer
-		if wrong == nil {
-			wrong = serveFlags(cmd.Context(), c, s, token, fd, switches)
+		if err == nil {
+			err = serveWithFlags(cmd.Context(), c, s, token, fd, switchFD)
 		}
-		*exit = style.PrintError(&last, config.WithServiceHint(wrong))
+		*exit = style.PrintError(&last, config.WithSystemdHint(err))
 		out.Close(nil)
 		errs.Close(last.Bytes())
 		return nil
@@ -124,41 +125,41 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 	flags.StringVar(&token, "token", "", "@FILE with the join token; MONIKER_TOKEN may have the token itself")
 	flags.IntVar(&fd, "until-eof-of-fd", 0, "stop when this file descriptor reaches its end")
 	flags.MarkHidden("until-eof-of-fd")
-	flags.IntVar(&switches, "switch-fd", 0, "read commands that cut and heal links to other nodes from this file descriptor")
+	flags.IntVar(&switchFD, "switch-fd", 0, "read commands that cut and heal links to other nodes from this file descriptor")
 	flags.MarkHidden("switch-fd")
 	cli.AllowEmpty(flags, "name", "ssh", "peer", "advertise-peer", "advertise-ssh", "metrics", "join", "token", "log-format", "ssh-config")
 	return cmd
 }
 
-// serveFlags runs a node with c and the other flags and the environment.
-func serveFlags(ctx context.Context, c config.Config, s Streams, token string, fd, switches int) (err error) {
-	if c.Dir == "" && config.HasDirVariable() {
+// serveWithFlags completes c from the remaining flags and the environment, and then runs the node.
+func serveWithFlags(ctx context.Context, c config.Config, s Streams, token string, fd, switchFD int) (err error) {
+	if c.Dir == "" && config.IsDirEnvSet() {
 		return clierror.Usage("MONIKER_DIR is empty.", "Set it to the node's folder, or add --dir DIR.")
 	}
-	if c.Token, err = config.Token(token, config.Getenv("MONIKER_TOKEN"), func(path string) ([]byte, error) { return config.ReadTokenFile(ctx, s, path) }); err != nil {
+	if c.Token, err = config.NewTokenLoader(token, config.Getenv("MONIKER_TOKEN"), func(path string) ([]byte, error) { return config.ReadTokenFile(ctx, s, path) }); err != nil {
 		return err
 	}
 	if fd == 0 {
-		c.ReadSecretVariable()
+		c.ReadSecretFromEnv()
 	} else {
-		c.Stderr = nil // a demo started this node, and reads the log in the folder
+		c.Stderr = nil // the demo that started this node reads the log file instead
 		var stop func()
-		ctx, stop = untilEOF(ctx, fd)
+		ctx, stop = cancelOnPipeEOF(ctx, fd)
 		defer stop()
 	}
-	if switches > 0 {
+	if switchFD > 0 {
 		var stop func()
-		c.Network, stop = cuttableNetwork(switches)
+		c.Network, stop = newPartitionableNetwork(switchFD)
 		defer stop()
 	}
 	return Serve(ctx, Config(c))
 }
 
-// untilEOF returns a context that also ends when the process at the other end of a pipe
-// ends, for whatever reason.
-func untilEOF(ctx context.Context, fd int) (context.Context, func()) {
+// cancelOnPipeEOF returns a child context that is canceled when the pipe fd reaches EOF. This happens when the
+// process at the other end exits for any reason.
+func cancelOnPipeEOF(ctx context.Context, fd int) (context.Context, func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	pipe := inherited(fd, "until-eof-of-fd")
+	pipe := openInheritedPipe(fd, "until-eof-of-fd")
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func TestContextEndsWithPipe(t *testing.T) {
+func TestContextIsCanceledOnPipeEOF(t *testing.T) {
 	read, write, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -18,7 +18,7 @@ func TestContextEndsWithPipe(t *testing.T) {
 		t.Fatal(err)
 	}
 	read.Close()
-	ctx, stop := untilEOF(context.Background(), fd)
+	ctx, stop := cancelOnPipeEOF(context.Background(), fd)
 	if ctx.Err() != nil {
 		t.Error("it ended before its pipe")
 	}
@@ -35,6 +35,6 @@ func TestContextEndsWithPipe(t *testing.T) {
 		t.Fatal(err)
 	}
 	read.Close()
-	_, stop = untilEOF(context.Background(), fd)
-	stop() // returns though the pipe stays open
+	_, stop = cancelOnPipeEOF(context.Background(), fd)
+	stop() // must return even though the write end is still open
 }

@@ -16,11 +16,11 @@ import (
 	"moniker/transport"
 )
 
-func TestOddSecretFoundsNoCluster(t *testing.T) {
+func TestPlaceholderSecretPreventsBootstrap(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	listed := equals(t, 1)[0]
+	listed := newPeerConfigs(t, 1)[0]
 	listed.SecretText = cmdtest.PlaceholderSecret
 	alone := listed
 	alone.Peers, alone.Init = "", true
@@ -30,34 +30,34 @@ func TestOddSecretFoundsNoCluster(t *testing.T) {
 	}
 }
 
-func TestMemberAndJoinerStartWithAnOddSecret(t *testing.T) {
+func TestPlaceholderSecretAllowsRestartAndJoin(t *testing.T) {
 	t.Parallel()
-	all := equals(t, 2)
+	all := newPeerConfigs(t, 2)
 	first := all[0]
 	first.Peers, first.Init = "", true
 	log := new(rig.Output)
 	first.Stderr = log
 	for _, first.SecretText = range []string{"", "${MONIKER_SECRET_OF_THE_WHOLE_CLUSTER}"} {
-		stop := together(t, first)[0]
-		wantIn(t, adminOf(t, first, "token", "secret", "show"), "no secret")
+		stop := startAllAndWait(t, first)[0]
+		wantContains(t, mustRunAdmin(t, first, "token", "secret", "show"), "no secret")
 		must(t, stop())
 	}
-	wantIn(t, log.String(), "no node can join by the secret here")
+	wantContains(t, log.String(), "no node can join by the secret here")
 	logs := []*rig.Output{new(rig.Output), new(rig.Output)}
 	for i := range all {
 		all[i].SecretText, all[i].Stderr = cmdtest.PlaceholderSecret, logs[i]
 	}
-	together(t, all...)
+	startAllAndWait(t, all...)
 	for _, log := range logs {
-		wantIn(t, log.String(), "may be a placeholder")
+		wantContains(t, log.String(), "may be a placeholder")
 	}
-	_, _, errs := command(t, "admin", "--dir", first.Dir, "token", "revoke", cmdtest.Secret)
-	if said := errs + adminOf(t, first, "audit") + logs[0].String(); strings.Contains(said, cmdtest.Secret) || strings.Contains(said, cmdtest.PlaceholderSecret) {
-		t.Errorf("a secret is shown:\n%s", said)
+	_, _, errs := runMoniker(t, "admin", "--dir", first.Dir, "token", "revoke", cmdtest.Secret)
+	if output := errs + mustRunAdmin(t, first, "audit") + logs[0].String(); strings.Contains(output, cmdtest.Secret) || strings.Contains(output, cmdtest.PlaceholderSecret) {
+		t.Errorf("a secret is shown:\n%s", output)
 	}
 }
 
-func TestNoErrorShowsASecret(t *testing.T) {
+func TestErrorsNeverRevealSecrets(t *testing.T) {
 	t.Chdir(t.TempDir())
 	token, err := transport.NewJoinToken(rand.Reader)
 	must(t, err)
@@ -70,7 +70,7 @@ func TestNoErrorShowsASecret(t *testing.T) {
 		} {
 			for _, format := range []string{"text", "json"} {
 				line := node + strings.ReplaceAll(words, "VALUE", secret) + " --log-format " + format
-				exit, out, errs := command(t, strings.Fields(line)...)
+				exit, out, errs := runMoniker(t, strings.Fields(line)...)
 				log, _ := os.ReadFile("n1/" + folder.LogFile)
 				if exit == cli.Done || strings.Contains(out+errs+string(log), secret[len(secret)-28:][:12]) {
 					t.Fatalf("%s: exit status %d\n%s%s%s", line, exit, out, errs, log)

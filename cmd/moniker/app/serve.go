@@ -31,27 +31,27 @@ import (
 	"moniker/transport"
 )
 
-// parts is what a node needs. Serve has it complete before it creates the node.
-type parts struct {
-	folder  *folder.Folder
-	record  folder.Record
-	keys    folder.Keys
-	network transport.Network // its Listen returns the listener for --peer
-	clock   cluster.Clock
-	ssh     net.Listener        // nil: it is opened when the node admits users
-	secret  transport.JoinToken // that the nodes share; may be zero
-	metrics *metrics.Exporter
-	scrape  net.Listener // for --metrics; nil: there is none
-	out     *nodelog.Reporter
-	log     hclog.Logger // out.log
-	hints   []string     // addresses at which other members may be
+// nodeDeps holds the dependencies of a node. Serve sets up all of them before it creates the node.
+type nodeDeps struct {
+	folder          *folder.Folder
+	record          folder.Record
+	keys            folder.Keys
+	network         transport.Network // its Listen returns the listener for --peer
+	clock           cluster.Clock
+	ssh             net.Listener        // if nil, the listener is opened once the node admits users
+	secret          transport.JoinToken // the cluster's shared secret; may be zero
+	metrics         *metrics.Exporter
+	metricsListener net.Listener // nil unless --metrics is set
+	out             *nodelog.Reporter
+	log             hclog.Logger // same as out.Log
+	hints           []string     // addresses at which to look for other members
 
 	hostKeys *nodekeys.HostKeys
 }
 
-// Serve runs a node until ctx ends or the node must stop. It locks the folder and opens
-// every port first, so that conflicts are reported at once. All goroutines have ended when
-// it returns, unless one of them hangs: see awaitEnd.
+// Serve runs a node until ctx is done or the node must stop. It locks the data directory and opens every port first,
+// so that conflicts are reported immediately. Before returning, it waits up to five seconds after the node has
+// stopped for all other goroutines to exit.
 func Serve(ctx context.Context, c Config) error {
 	return clierror.WithExitStatus(serve(ctx, config.Config(c)))
 }
@@ -60,21 +60,21 @@ func serve(ctx context.Context, c config.Config) (err error) {
 	if err := c.Validate(); err != nil {
 		return err
 	}
-	if err := folder.CheckUser(c.Dir, c.AsCommand(), ""); err != nil {
+	if err := folder.CheckUser(c.Dir, c.RedactedArgs(), ""); err != nil {
 		return err
 	}
 	if err := folder.FinishReplacing(c.Dir); err != nil {
 		return err
 	}
-	was, known, err := folder.ReadRecord(c.Dir)
+	prev, known, err := folder.ReadRecord(c.Dir)
 	if err != nil {
 		return err
 	}
-	r, err := c.Merge(was, known)
+	r, err := c.Merge(prev, known)
 	if err != nil {
 		return err
 	}
-	warnings, err := config.CheckPlaceholders(was, r)
+	warnings, err := config.CheckPlaceholders(prev, r)
 	if err != nil {
 		return err
 	}
@@ -91,15 +91,16 @@ func serve(ctx context.Context, c config.Config) (err error) {
 	for _, warning := range warnings {
 		out.Log.Warn(warning)
 	}
-	if lacks := c.DroppedOptions(was, r); len(lacks) > 0 {
-		out.Log.Warn("options of the last start do not count, because a command line with --peers is complete: " + strings.Join(lacks, " "))
+	if dropped := c.DroppedOptions(prev, r); len(dropped) > 0 {
+		out.Log.Warn("options of the last start do not count, because a command line with --peers is complete: " + strings.Join(dropped, " "))
 	}
-	return withPeersAdvice(serveFolder(ctx, c, f, was, r, out), r)
+	return withRejoinHint(serveDataDir(ctx, c, f, prev, r, out), r)
 }
 
-// serveFolder runs the node of an open folder. was is the record of its last start, and r that of this one.
-func serveFolder(ctx context.Context, c config.Config, f *folder.Folder, was, r folder.Record, out *nodelog.Reporter) error {
-	secret, err := c.SecretForStart(r, out.Log)
+// serveDataDir runs the node in the open data directory f. prev is the record from the previous start, and r is the
+// record for this start.
+func serveDataDir(ctx context.Context, c config.Config, f *folder.Folder, prev, r folder.Record, out *nodelog.Reporter) error {
+	secret, err := c.LoadSecret(r, out.Log)
 	if err != nil {
 		return err
 	}
@@ -108,8 +109,8 @@ func serveFolder(ctx context.Context, c config.Config, f *folder.Folder, was, r 
 		return err
 	}
 	defer ssh.Close()
-	warnOfLoopback(out.Log, ssh, r.SSH, "--ssh")
-	if r.Peers != "" { // the node may wait for long, and clients and load balancers should pass it over
+	warnIfResolvedToLoopback(out.Log, ssh, r.SSH, "--ssh")
+	if r.Peers != "" { // keep the port closed while waiting for peers, so that clients and load balancers skip this node
 		ssh.Close()
 		ssh = nil
 	}
@@ -118,54 +119,54 @@ func serveFolder(ctx context.Context, c config.Config, f *folder.Folder, was, r 
 	if err != nil {
 		return err
 	}
-	warnOfLoopback(out.Log, peer, r.Peer, "--peer")
+	warnIfResolvedToLoopback(out.Log, peer, r.Peer, "--peer")
 	network := &boundNetwork{Network: peerNetwork, l: peer}
 	defer network.Close()
-	p := parts{
+	p := nodeDeps{
 		folder: f, network: network, clock: clock, ssh: ssh, secret: secret.Token, metrics: metrics.New(), hostKeys: nodekeys.NewHostKeys(),
 		out: out, log: out.Log,
 	}
-	scrape, err := listenForMetrics(r)
+	metricsListener, err := listenForMetrics(r)
 	if err != nil {
 		return err
 	}
-	defer closeIfOpen(scrape)
-	warnOfLoopback(out.Log, scrape, r.Metrics, "--metrics")
-	waiting := &standby{name: r.Name, out: out}
-	enrol := func() (err error) {
-		p.record, p.keys, err = enrolment{config: c, folder: f, was: was, network: network, secret: secret, standby: waiting}.enrol(ctx, r)
+	defer closeIfOpen(metricsListener)
+	warnIfResolvedToLoopback(out.Log, metricsListener, r.Metrics, "--metrics")
+	waiting := &standbyNode{name: r.Name, out: out}
+	enroll := func() (err error) {
+		p.record, p.keys, err = enroller{config: c, dir: f, prevRecord: prev, network: network, secret: secret, standby: waiting}.enroll(ctx, r)
 		return err
 	}
-	if config.IsNew(r) && (c.HasPeers() || (c.Init && c.InitWait > 0)) {
-		if err = waiting.during(ctx, f, scrape, enrol); err == nil {
-			scrape, err = listenForMetrics(r)
-			defer closeIfOpen(scrape)
+	if config.IsNewNode(r) && (c.HasPeers() || (c.Init && c.InitWait > 0)) {
+		if err = waiting.serveWhileEnrolling(ctx, f, metricsListener, enroll); err == nil {
+			metricsListener, err = listenForMetrics(r)
+			defer closeIfOpen(metricsListener)
 		}
 	} else {
-		err = enrol()
+		err = enroll()
 	}
-	if errors.Is(err, context.Canceled) { // it was stopped while it waited for its peers
+	if errors.Is(err, context.Canceled) { // the node was stopped while waiting for its peers
 		return nil
 	} else if err != nil {
 		return err
 	}
-	p.scrape = scrape
+	p.metricsListener = metricsListener
 	f.Remove(folder.InitRefusedFile)
 	if p.record.Founder && r.Cluster != p.record.Cluster {
 		p.log.Info("made a new cluster", "cluster", p.record.Cluster)
 	}
-	p.hints = c.OthersToJoin(p.record)
-	join, err := checkJoin(ctx, p.hints, p)
+	p.hints = c.JoinTargets(p.record)
+	join, err := startJoinTargetCheck(ctx, p.hints, p)
 	if err != nil {
 		return err
 	}
 	out.Announce("%s is starting: %s", p.record.Name, config.CommandLine(c.Dir, p.record))
-	return markRemoved(f, run(ctx, p, join))
+	return markDirIfRemoved(f, run(ctx, p, join))
 }
 
-// markRemoved creates a file in the folder if err says that the node was removed from its
-// cluster. A demo looks for the file.
-func markRemoved(f *folder.Folder, err error) error {
+// markDirIfRemoved creates a marker file in the data directory if err reports that the node was removed from its
+// cluster. The demo checks for this file. The returned error includes err.
+func markDirIfRemoved(f *folder.Folder, err error) error {
 	if errors.Is(err, cluster.ErrRemoved) {
 		return errors.Join(err, f.Write(folder.RemovedFile, nil))
 	}
@@ -183,10 +184,10 @@ func networkAndClock(c config.Config) (transport.Network, cluster.Clock) {
 	return network, clock
 }
 
-// run runs the node and its servers. The SSH server stops first, while the node can still
-// report to the cluster that its users left. The node stops next. The local socket and the
-// metrics stop last, so that operators can follow the end.
-func run(ctx context.Context, p parts, join *joinCheck) error {
+// run runs the node and its servers. The SSH server stops first, while the node can still report to the cluster that
+// its users left. The node stops next. The admin socket and the metrics server stop last, so that operators can
+// observe the shutdown.
+func run(ctx context.Context, p nodeDeps, join *joinTargetCheck) error {
 	node, err := newNode(&p)
 	if err != nil {
 		return err
@@ -201,78 +202,78 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 		Age:    func() time.Duration { return node.Health().Away },
 		Backup: backups.WriteState, BackupAll: backups.WriteAll, BackupEnded: backups.RecordResult,
 		Logger: p.log.Named("admin"), FetchHostKeys: node.FetchHostKeys, Secret: p.secret.Fingerprint(),
-		Repairer: node.Archive(), Spool: backups.Spool,
+		Repairer: node.Archive(), Spool: backups.CreateSpool,
 		Ancestors: func() []string { return lineage.Load(p.folder) },
 	})
-	front, err := newFront(p, node, commands)
+	front, err := newSSHServer(p, node, commands)
 	if err != nil {
-		return closeNode(node, err)
+		return closeUnstartedNode(node, err)
 	}
 	p.metrics.Handle("/", page.Handler(monitor.StatusPage(node, p.clock.Boot)))
-	p.metrics.Handle("/healthz", monitor.Liveness(node))
-	p.metrics.Handle("/readyz", monitor.Readiness(node, sshCtx.Done()))
+	p.metrics.Handle("/healthz", monitor.LivenessHandler(node))
+	p.metrics.Handle("/readyz", monitor.ReadinessHandler(node, sshCtx.Done()))
 	local, err := socket.Listen(p.folder)
 	if err != nil {
-		return closeNode(node, err)
+		return closeUnstartedNode(node, err)
 	}
 	nodeCtx, stopNode := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopNode()
 	operatorCtx, stopOperators := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopOperators()
 
-	var all sync.WaitGroup
+	var wg sync.WaitGroup
 	var frontErr, nodeErr, joinErr error
 	nodeEnded, listening := make(chan struct{}), make(chan struct{})
-	all.Go(func() {
+	wg.Go(func() {
 		defer stopNode()
 		frontErr = serveUsers(sshCtx, p, node, front, listening)
 	})
-	all.Go(func() {
+	wg.Go(func() {
 		defer stopOperators()
-		defer stopSSH() // the node may end by itself
+		defer stopSSH() // the node may stop on its own
 		defer close(nodeEnded)
 		nodeErr = node.Run(nodeCtx)
 	})
-	all.Go(func() {
+	wg.Go(func() {
 		if err := (socket.Server{Run: commands.RunLocal, Ready: node.Ready()}).Serve(operatorCtx, local); err != nil {
 			p.log.Error("the local socket failed: admin commands work only over SSH", "error", err)
 		}
 	})
-	all.Go(func() {
+	wg.Go(func() {
 		joinErr = join.run(sshCtx, node.IsOnlyMember)
 		if joinErr != nil {
 			stopSSH()
 		}
 	})
-	all.Go(func() { backups.RunSchedule(sshCtx) })
-	all.Go(func() { memlimit.TrimWhenIdle(sshCtx, func() int64 { return node.Counts().Messages }) })
-	all.Go(func() { rememberAncestors(sshCtx, node, p) })
-	all.Go(func() { recordLevel(operatorCtx, node, p) })
-	all.Go(func() { monitor.NotifySystemd(node, sshCtx.Done(), operatorCtx.Done()) })
-	if p.scrape != nil {
-		all.Go(func() {
-			if err := p.metrics.Serve(operatorCtx, p.scrape); err != nil {
+	wg.Go(func() { backups.RunSchedule(sshCtx) })
+	wg.Go(func() { memlimit.TrimWhenIdle(sshCtx, func() int64 { return node.Counts().Messages }) })
+	wg.Go(func() { saveAncestorClusters(sshCtx, node, p) })
+	wg.Go(func() { persistFeatureLevel(operatorCtx, node, p) })
+	wg.Go(func() { monitor.NotifySystemd(node, sshCtx.Done(), operatorCtx.Done()) })
+	if p.metricsListener != nil {
+		wg.Go(func() {
+			if err := p.metrics.Serve(operatorCtx, p.metricsListener); err != nil {
 				p.log.Error("the metrics port failed", "error", err)
 			}
 		})
 	}
-	all.Go(func() {
-		if await(sshCtx, listening) && await(sshCtx, node.Ready()) {
-			sayReady(p, node)
+	wg.Go(func() {
+		if waitForClose(sshCtx, listening) && waitForClose(sshCtx, node.Ready()) {
+			announceReady(p, node)
 		}
 	})
 	<-nodeEnded
-	if err := awaitEnd(&all); err != nil { // frontErr and joinErr may still be written
+	if err := waitForShutdown(&wg); err != nil { // do not read frontErr and joinErr, because their goroutines may still be running
 		return errors.Join(nodeErr, err)
 	}
 	return errors.Join(nodeErr, frontErr, joinErr)
 }
 
-// serveUsers runs the SSH server from when the node admits users until ctx ends. It closes listening when
-// the port is open.
-func serveUsers(ctx context.Context, p parts, node *cluster.Node, front *sshfront.Server, listening chan<- struct{}) (err error) {
+// serveUsers runs the SSH server until ctx is done. If the port is not open yet, it first waits until the node admits
+// users. It closes the listening channel once the port is open.
+func serveUsers(ctx context.Context, p nodeDeps, node *cluster.Node, front *sshfront.Server, listening chan<- struct{}) (err error) {
 	if p.ssh == nil {
-		if !await(ctx, node.Admits()) {
+		if !waitForClose(ctx, node.Admits()) {
 			return nil
 		}
 		if p.ssh, err = listen(transport.TCP{}, p.record.SSH, "--ssh"); err != nil {
@@ -283,8 +284,8 @@ func serveUsers(ctx context.Context, p parts, node *cluster.Node, front *sshfron
 	return front.Serve(ctx, p.ssh)
 }
 
-// await reports whether done is closed before ctx ends.
-func await(ctx context.Context, done <-chan struct{}) bool {
+// waitForClose blocks until the channel is closed or ctx is canceled. It reports whether the channel was closed.
+func waitForClose(ctx context.Context, done <-chan struct{}) bool {
 	select {
 	case <-done:
 		return true
@@ -293,44 +294,45 @@ func await(ctx context.Context, done <-chan struct{}) bool {
 	}
 }
 
-// endWithin is the time that everything else has to end after the node has ended.
-const endWithin = 5 * time.Second
+// shutdownTimeout is how long the remaining goroutines may take to exit after the node has stopped.
+const shutdownTimeout = 5 * time.Second
 
-var errHangs = errors.New("parts of the node are still running, probably because the disk hangs")
+var errShutdownTimeout = errors.New("parts of the node are still running, probably because the disk hangs")
 
-// awaitEnd waits for all, and returns errHangs if that takes longer than endWithin. The
-// process ends then, and the goroutines with it.
-func awaitEnd(all *sync.WaitGroup) error {
+// waitForShutdown waits for wg, and returns errShutdownTimeout if that takes longer than shutdownTimeout. Stuck
+// goroutines are abandoned, because the process is about to exit.
+func waitForShutdown(wg *sync.WaitGroup) error {
 	ended := make(chan struct{})
 	go func() {
-		all.Wait()
+		wg.Wait()
 		close(ended)
 	}()
-	late := time.NewTimer(endWithin)
-	defer late.Stop()
+	timeout := time.NewTimer(shutdownTimeout)
+	defer timeout.Stop()
 	select {
 	case <-ended:
 		return nil
-	case <-late.C:
-		return errHangs
+	case <-timeout.C:
+		return errShutdownTimeout
 	}
 }
 
-// closeNode closes the ports and stores of a node that never ran, and returns why.
-func closeNode(node *cluster.Node, why error) error {
+// closeUnstartedNode closes the ports and stores of a node that never ran. It returns cause joined with any error
+// from closing.
+func closeUnstartedNode(node *cluster.Node, cause error) error {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
-	return errors.Join(why, node.Run(ended))
+	return errors.Join(cause, node.Run(ended))
 }
 
-// sayReady reports how to log in. A single server adds the first steps for its owner.
-func sayReady(p parts, node *cluster.Node) {
+// announceReady prints how to log in. On a standalone server, it also prints the first setup steps for the owner.
+func announceReady(p nodeDeps, node *cluster.Node) {
 	host, port, _ := net.SplitHostPort(config.SSHAddress(p.record))
 	p.out.Announce("%s is ready: ssh -p %s %s", p.record.Name, port, host)
 	if !node.IsOnlyMember() || p.record.Peers != "" {
 		return
 	}
-	if login := config.RemoteLogin(p.record, config.HostName()); login != "" {
+	if login := config.RemoteLoginCommand(p.record, config.HostName()); login != "" {
 		p.out.Announce("From other machines: %s", login)
 	}
 	operators := fsm.Query(node.View, func(s *fsm.State) int { return s.Members().OperatorsLen() })

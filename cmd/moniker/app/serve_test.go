@@ -25,10 +25,10 @@ func TestServeInitJoinAndRestart(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	n1 := Config{Dir: filepath.Join(dir, "n1"), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
-	first, stopFirst := start(t, n1)
+	first, stopFirst := startNode(t, n1)
 	first.Await(t, "n1 is ready: ssh -p ")
 
-	exit, token, errs := command(t, "admin", "--dir", n1.Dir, "token", "create")
+	exit, token, errs := runMoniker(t, "admin", "--dir", n1.Dir, "token", "create")
 	if exit != 0 || !strings.Contains(errs, "One node can join with this token within 1 h") {
 		t.Fatalf("exit %d, %s", exit, errs)
 	}
@@ -40,34 +40,34 @@ func TestServeInitJoinAndRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	n2 := Config{Dir: filepath.Join(dir, "n2"), Name: "n2", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Join: n1.Peer, Token: named}
-	second, stopSecond := start(t, n2)
+	second, stopSecond := startNode(t, n2)
 	second.Await(t, "n2 is ready: ssh -p ")
-	if exit, out, errs := command(t, "admin", "--dir="+dir, "node", "list", "--json"); exit != 0 || strings.Count(out, `"name":"n`) != 2 {
+	if exit, out, errs := runMoniker(t, "admin", "--dir="+dir, "node", "list", "--json"); exit != 0 || strings.Count(out, `"name":"n`) != 2 {
 		t.Errorf("exit %d, %s%s", exit, out, errs)
 	}
-	sameKey(t, n1.Dir, n2.Dir)
+	wantSameHostKey(t, n1.Dir, n2.Dir)
 
 	if err := stopSecond(); err != nil {
 		t.Errorf("n2: %v", err)
 	}
 	scrape := ports.FreeAddr(t)
-	again, stopAgain := start(t, Config{Dir: n2.Dir, Metrics: scrape, AdvertiseSSH: "chat.example:2222"})
+	again, stopAgain := startNode(t, Config{Dir: n2.Dir, Metrics: scrape, AdvertiseSSH: "chat.example:2222"})
 	again.Await(t, fmt.Sprintf("n2 is starting: moniker serve --dir %s --name n2 --ssh %s --peer %s --advertise-ssh chat.example:2222 --metrics %s\n", cli.QuoteArg(n2.Dir), n2.SSH, n2.Peer, scrape))
 	again.Await(t, "n2 is ready: ssh -p 2222 chat.example\n")
-	if exit, out, errs := command(t, "admin", "--dir="+n1.Dir, "status", "--json"); exit != 0 || !strings.Contains(out, `"chat.example:2222"`) {
+	if exit, out, errs := runMoniker(t, "admin", "--dir="+n1.Dir, "status", "--json"); exit != 0 || !strings.Contains(out, `"chat.example:2222"`) {
 		t.Errorf("exit %d, %s%s", exit, out, errs)
 	}
-	if exit, _, errs := command(t, "admin", "--dir", n2.Dir, "motd", "set", "hello"); exit != 0 {
+	if exit, _, errs := runMoniker(t, "admin", "--dir", n2.Dir, "motd", "set", "hello"); exit != 0 {
 		t.Errorf("exit %d, %s", exit, errs)
 	}
-	counted(t, "http://"+scrape+"/metrics")
-	if page := fetch(t, "http://"+scrape+"/"); !strings.Contains(page, "as n2 sees it") || !strings.Contains(page, "<td>n1</td>") {
+	checkStartupMetrics(t, "http://"+scrape+"/metrics")
+	if page := httpGet(t, "http://"+scrape+"/"); !strings.Contains(page, "as n2 sees it") || !strings.Contains(page, "<td>n1</td>") {
 		t.Errorf("the status page is\n%s", page)
 	}
-	if text := fetch(t, "http://"+scrape+"/healthz"); text != "ok\n" {
+	if text := httpGet(t, "http://"+scrape+"/healthz"); text != "ok\n" {
 		t.Errorf("/healthz is %q", text)
 	}
-	if _, out, _ := command(t, "__complete", "admin", "--dir", n1.Dir, "node", "remove", "n"); !strings.HasPrefix(out, "n1\nn2\n:") {
+	if _, out, _ := runMoniker(t, "__complete", "admin", "--dir", n1.Dir, "node", "remove", "n"); !strings.HasPrefix(out, "n1\nn2\n:") {
 		t.Errorf("Tab completes nodes to %q", out)
 	}
 	if err := stopAgain(); err != nil {
@@ -81,15 +81,15 @@ func TestServeInitJoinAndRestart(t *testing.T) {
 			t.Errorf("the record in %s is %+v, %v", dir, r, err)
 		}
 	}
-	if exit, _, errs := command(t, "admin", "--dir", dir, "status"); exit != 3 || !strings.HasPrefix(errs, "moniker: none of the 2 nodes in ") {
+	if exit, _, errs := runMoniker(t, "admin", "--dir", dir, "status"); exit != 3 || !strings.HasPrefix(errs, "moniker: none of the 2 nodes in ") {
 		t.Errorf("exit %d, %s", exit, errs)
 	}
 }
 
-// counted checks the metrics of a node that has just started.
-func counted(t *testing.T, url string) {
+// checkStartupMetrics checks the metrics of a node that has just started.
+func checkStartupMetrics(t *testing.T, url string) {
 	t.Helper()
-	text := fetch(t, url)
+	text := httpGet(t, url)
 	for line, want := range map[string]bool{
 		"moniker_sessions 0\n": true, "moniker_applied_entries_total 0\n": false, "moniker_voters 0\n": false,
 		"moniker_fsync_seconds_count 0\n": false, "moniker_commit_seconds_count 0\n": false, "moniker_disk_free_bytes -1\n": false,
@@ -101,7 +101,7 @@ func counted(t *testing.T, url string) {
 	}
 }
 
-func fetch(t *testing.T, url string) string {
+func httpGet(t *testing.T, url string) string {
 	t.Helper()
 	answer, err := http.Get(url)
 	if err != nil {
@@ -115,7 +115,7 @@ func fetch(t *testing.T, url string) string {
 	return string(text)
 }
 
-func sameKey(t *testing.T, dirs ...string) {
+func wantSameHostKey(t *testing.T, dirs ...string) {
 	t.Helper()
 	var keys []string
 	for _, d := range dirs {
@@ -130,7 +130,7 @@ func sameKey(t *testing.T, dirs ...string) {
 	}
 }
 
-func TestBusyAddressOrFolderIsReported(t *testing.T) {
+func TestAddressOrDataDirInUseIsReported(t *testing.T) {
 	dir := t.TempDir()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -157,7 +157,7 @@ func TestBusyAddressOrFolderIsReported(t *testing.T) {
 	cmdtest.WantError(t, serve(t.Context(), config.Config(c)), 1, fmt.Sprintf("%s is in use by a running node (pid %d).", dir, os.Getpid()))
 }
 
-func TestInterruptedEnrolmentContinues(t *testing.T) {
+func TestInterruptedEnrollmentResumes(t *testing.T) {
 	f, err := folder.Open(t.TempDir(), folder.Node)
 	if err != nil {
 		t.Fatal(err)
@@ -165,25 +165,25 @@ func TestInterruptedEnrolmentContinues(t *testing.T) {
 	defer f.Close()
 	c := config.Config{Dir: f.Dir(), Init: true}
 	r := folder.Record{Name: "n1", SSH: "a:1", Peer: "a:2"}
-	one, keys, err := enrolling(c, f).enrol(t.Context(), r)
+	one, keys, err := newTestEnroller(c, f).enroll(t.Context(), r)
 	if err != nil || !one.Founder || one.Cluster == "" {
 		t.Fatalf("%+v, %v", one, err)
 	}
 	f.Remove("node.crt") // as if the process had died before the last write
-	two, again, err := enrolling(c, f).enrol(t.Context(), one)
+	two, again, err := newTestEnroller(c, f).enroll(t.Context(), one)
 	if err != nil || again.Node.ID() != keys.Node.ID() {
 		t.Fatalf("%+v, %v", two, err)
 	}
 	two.Initialised = true
-	if _, _, err := enrolling(config.Config{Dir: f.Dir()}, f).enrol(t.Context(), two); err != nil {
+	if _, _, err := newTestEnroller(config.Config{Dir: f.Dir()}, f).enroll(t.Context(), two); err != nil {
 		t.Error(err)
 	}
 	f.Remove("node.key")
-	_, _, err = enrolling(c, f).enrol(t.Context(), two)
+	_, _, err = newTestEnroller(c, f).enroll(t.Context(), two)
 	cmdtest.WantError(t, err, 1, f.Path("node.key")+" is damaged: it is missing, and the cluster identifies n1 by it.")
 }
 
-func TestJoinWithoutAnswer(t *testing.T) {
+func TestJoinFailsWhenTargetIsUnreachable(t *testing.T) {
 	addr := ports.FreeAddr(t)
 	token, _ := transport.NewJoinToken(strings.NewReader(strings.Repeat("x", 40)))
 	c := Config{
@@ -193,15 +193,15 @@ func TestJoinWithoutAnswer(t *testing.T) {
 	cmdtest.WantError(t, serve(t.Context(), config.Config(c)), cli.Failed, "no answer from "+addr+": connection refused.")
 }
 
-func TestOnlyANodeThatWasAskedRefusesAToken(t *testing.T) {
+func TestJoinErrorDistinguishesRejectedFromMistypedToken(t *testing.T) {
 	const addr = "10.0.0.1:7201"
 	const want = addr + " does not accept this token."
 	for _, err := range []error{
 		transport.ErrTokenRefused, transport.ErrServerUnproven,
 	} {
-		cmdtest.WantError(t, joinError(addr, err), cli.Failed, want)
+		cmdtest.WantError(t, explainJoinError(addr, err), cli.Failed, want)
 	}
-	cmdtest.WantError(t, joinError(addr, &transport.RefusedError{Text: "there is an n2"}), cli.Failed, addr+" refused the join: there is an n2.")
+	cmdtest.WantError(t, explainJoinError(addr, &transport.RefusedError{Text: "there is an n2"}), cli.Failed, addr+" refused the join: there is an n2.")
 	token, _ := transport.NewJoinToken(strings.NewReader(strings.Repeat("x", 40)))
 	swapped := strings.Replace(token.Text(), "eHh4", "eHhX", 1)
 	mistyped, err := Token("", swapped, os.ReadFile)
@@ -212,24 +212,24 @@ func TestOnlyANodeThatWasAskedRefusesAToken(t *testing.T) {
 	cmdtest.WantError(t, serve(t.Context(), config.Config(c)), cli.Failed, "the join token in MONIKER_TOKEN is mistyped or incomplete.")
 }
 
-func enrolling(c config.Config, f *folder.Folder) enrolment {
-	return enrolment{config: c, folder: f, network: &boundNetwork{Network: transport.TCP{}}, standby: new(standby)}
+func newTestEnroller(c config.Config, f *folder.Folder) enroller {
+	return enroller{config: c, dir: f, network: &boundNetwork{Network: transport.TCP{}}, standby: new(standbyNode)}
 }
 
 func TestJoinTriesEachAddress(t *testing.T) {
 	dir := t.TempDir()
 	n1 := Config{Dir: filepath.Join(dir, "n1"), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
-	first, _ := start(t, n1)
+	first, _ := startNode(t, n1)
 	first.Await(t, "n1 is ready")
 	file := filepath.Join(dir, "token")
-	token := adminOf(t, n1, "token", "create", "--non-voter", "-o", "json")
+	token := mustRunAdmin(t, n1, "token", "create", "--non-voter", "-o", "json")
 	if err := os.WriteFile(file, []byte(token), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	own, dead, gone := ports.FreeAddr(t), ports.FreeAddr(t), ports.FreeAddr(t)
 	line := []string{"serve", "--dir", filepath.Join(dir, "n2"), "--name", "n2", "--ssh", ports.FreeAddr(t), "--peer", own, "--join", own + ",\n" + dead}
 
-	exit, _, errs := command(t, append(line, "--join", gone, "--token", "@"+file)...)
+	exit, _, errs := runMoniker(t, append(line, "--join", gone, "--token", "@"+file)...)
 	if want := "moniker: the join failed at each address of --join.\n  no answer from " + dead + ": connection refused.\n  no answer from " + gone +
 		": connection refused.\n  Is it the --peer address of a running node?\n"; exit != cli.Failed || errs != want {
 		t.Errorf("exit status %d: %s", exit, errs)

@@ -19,24 +19,24 @@ import (
 	"moniker/test/rig"
 )
 
-// founder returns the configuration of a node that makes a cluster.
-func founder(t *testing.T, name string) Config {
+// newBootstrapConfig returns the configuration of a node that bootstraps a new cluster.
+func newBootstrapConfig(t *testing.T, name string) Config {
 	t.Helper()
 	return Config{Dir: filepath.Join(t.TempDir(), name), Name: name, SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
 }
 
-// ready starts a node, waits until it serves, and returns its log.
-func ready(t *testing.T, c Config) (log *rig.Output, stop func() error) {
+// startAndWait starts a node, waits until it is ready, and returns its log.
+func startAndWait(t *testing.T, c Config) (log *rig.Output, stop func() error) {
 	t.Helper()
 	log = new(rig.Output)
 	c.Stderr = log
-	out, stop := start(t, c)
+	out, stop := startNode(t, c)
 	out.Await(t, " is ready: ")
 	return log, stop
 }
 
-// failedStart returns the error of a node that should end by itself.
-func failedStart(t *testing.T, c Config) error {
+// serveUntilError runs a node that is expected to fail, and returns its error. It stops the node after a minute.
+func serveUntilError(t *testing.T, c Config) error {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	return serve(ctx, config.Config(c))
@@ -51,15 +51,15 @@ func clusterID(t *testing.T, c Config) string {
 	return r.Cluster
 }
 
-// lostFolder starts a cluster of one voter, n2, and returns it with a member whose folder is gone. That
-// one is stopped and has --init.
-func lostFolder(t *testing.T) (lost, n2 Config, log *rig.Output, stop func() error) {
+// startClusterWithWipedMember starts a cluster with the voter n2 and a non-voter. It then stops the non-voter and
+// deletes its data directory. The first result is the non-voter's configuration, changed to use --init.
+func startClusterWithWipedMember(t *testing.T) (lost, n2 Config, log *rig.Output, stop func() error) {
 	t.Helper()
-	n2 = founder(t, "n2")
+	n2 = newBootstrapConfig(t, "n2")
 	n2.Metrics = ports.FreeAddr(t)
-	log, stop = ready(t, n2)
-	lost = joiner(t, n2, "n1", "--non-voter")
-	_, stopLost := ready(t, lost)
+	log, stop = startAndWait(t, n2)
+	lost = newJoinConfig(t, n2, "n1", "--non-voter")
+	_, stopLost := startAndWait(t, lost)
 	if err := errors.Join(stopLost(), os.RemoveAll(lost.Dir)); err != nil {
 		t.Fatal(err)
 	}
@@ -67,12 +67,12 @@ func lostFolder(t *testing.T) (lost, n2 Config, log *rig.Output, stop func() err
 	return lost, n2, log, stop
 }
 
-func TestInitMakesNoSecondCluster(t *testing.T) {
+func TestInitOnWipedMemberRefusesToCreateSecondCluster(t *testing.T) {
 	t.Parallel()
-	lost, n2, _, stop := lostFolder(t)
+	lost, n2, _, stop := startClusterWithWipedMember(t)
 	lost.InitWait = time.Minute
 	call := "a node of cluster " + clusterID(t, n2) + " dialled " + lost.Peer + " from 127.0.0.1."
-	cmdtest.WantError(t, failedStart(t, lost), cli.Usage, "--init makes no second cluster: "+call)
+	cmdtest.WantError(t, serveUntilError(t, lost), cli.Usage, "--init makes no second cluster: "+call)
 	if err := folder.CheckEmpty(lost.Dir); err != nil {
 		t.Errorf("restore cannot use the folder: %v", err)
 	}
@@ -80,42 +80,42 @@ func TestInitMakesNoSecondCluster(t *testing.T) {
 	if err := stop(); err != nil {
 		t.Fatal(err)
 	}
-	cmdtest.WantError(t, failedStart(t, lost), cli.Usage, "--init makes no second cluster: at an earlier start, "+call)
+	cmdtest.WantError(t, serveUntilError(t, lost), cli.Usage, "--init makes no second cluster: at an earlier start, "+call)
 
-	ready(t, n2)
-	adminOf(t, n2, "node", "remove", "n1")
-	again := joiner(t, n2, "n1")
+	startAndWait(t, n2)
+	mustRunAdmin(t, n2, "node", "remove", "n1")
+	again := newJoinConfig(t, n2, "n1")
 	again.Dir, again.Peer = lost.Dir, lost.Peer
-	ready(t, again)
+	startAndWait(t, again)
 	if clusterID(t, again) != clusterID(t, n2) {
 		t.Error("the node has not joined")
 	}
 }
 
-func TestInitListensByDefaultAndThenMakesTheCluster(t *testing.T) {
+func TestInitListensForExistingClusterBeforeBootstrap(t *testing.T) {
 	t.Parallel()
-	if _, help, _ := command(t, "serve", "--help"); !regexp.MustCompile(`--init-wait .*\(default 2s\)`).MatchString(help) {
+	if _, help, _ := runMoniker(t, "serve", "--help"); !regexp.MustCompile(`--init-wait .*\(default 2s\)`).MatchString(help) {
 		t.Errorf("the help is\n%s", help)
 	}
-	c := founder(t, "n1")
+	c := newBootstrapConfig(t, "n1")
 	c.InitWait, c.Metrics = 50*time.Millisecond, ports.FreeAddr(t)
-	log, stop := ready(t, c)
+	log, stop := startAndWait(t, c)
 	id := clusterID(t, c)
 	log.Await(t, "made a new cluster: cluster="+id)
-	wantIn(t, adminOf(t, c, "status"), "\ncluster id "+id+"\n")
-	wantIn(t, adminOf(t, c, "status", "--json"), `"cluster_id":"`+id+`"`)
-	wantIn(t, fetch(t, "http://"+c.Metrics+"/metrics"), "\nmoniker_cluster_info{cluster_id=\""+id+"\"} 1\n")
+	wantContains(t, mustRunAdmin(t, c, "status"), "\ncluster id "+id+"\n")
+	wantContains(t, mustRunAdmin(t, c, "status", "--json"), `"cluster_id":"`+id+`"`)
+	wantContains(t, httpGet(t, "http://"+c.Metrics+"/metrics"), "\nmoniker_cluster_info{cluster_id=\""+id+"\"} 1\n")
 	if err := stop(); err != nil {
 		t.Fatal(err)
 	}
-	c.InitWait = time.Hour // only for an empty folder
-	log, _ = ready(t, c)
+	c.InitWait = time.Hour // has no effect, because the data directory is not empty
+	log, _ = startAndWait(t, c)
 	if strings.Contains(log.String(), "made a new cluster") {
 		t.Errorf("the second start logs\n%s", log)
 	}
 }
 
-func wantIn(t *testing.T, text string, parts ...string) {
+func wantContains(t *testing.T, text string, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
 		if !strings.Contains(text, part) {
@@ -124,29 +124,29 @@ func wantIn(t *testing.T, text string, parts ...string) {
 	}
 }
 
-func TestBothClustersWarnOfASplit(t *testing.T) {
+func TestBothClustersWarnOfSplitBrain(t *testing.T) {
 	t.Parallel()
-	lost, n2, first, _ := lostFolder(t)
+	lost, n2, first, _ := startClusterWithWipedMember(t)
 	lost.Metrics = ports.FreeAddr(t)
-	second, stop := ready(t, lost) // without listening, as if n2 had been down
+	second, stop := startAndWait(t, lost) // InitWait is zero, so the node bootstraps as if n2 were down
 
 	called := "nodes of another cluster (" + clusterID(t, n2) + ") dial n1 from 127.0.0.1"
 	second.Await(t, called)
-	wantIn(t, adminOf(t, lost, "status"), "Warning: "+called, "moniker admin node remove n1")
-	wantIn(t, adminOf(t, lost, "status", "--json"), `"other_cluster_calls":{"from":"127.0.0.1","cluster_id":"`+clusterID(t, n2))
-	if !regexp.MustCompile(`\nmoniker_other_cluster_calls_total [1-9]`).MatchString(fetch(t, "http://"+lost.Metrics+"/metrics")) {
+	wantContains(t, mustRunAdmin(t, lost, "status"), "Warning: "+called, "moniker admin node remove n1")
+	wantContains(t, mustRunAdmin(t, lost, "status", "--json"), `"other_cluster_calls":{"from":"127.0.0.1","cluster_id":"`+clusterID(t, n2))
+	if !regexp.MustCompile(`\nmoniker_other_cluster_calls_total [1-9]`).MatchString(httpGet(t, "http://"+lost.Metrics+"/metrics")) {
 		t.Error("the calls are not counted")
 	}
 
 	taken := "another cluster (" + clusterID(t, lost) + ") answers at " + lost.Peer + ", the address of n1"
 	first.Await(t, taken)
 	for _, shows := range []func() bool{
-		func() bool { return strings.Contains(adminOf(t, n2, "status"), "Warning: "+taken) },
+		func() bool { return strings.Contains(mustRunAdmin(t, n2, "status"), "Warning: "+taken) },
 		func() bool {
-			return strings.Contains(adminOf(t, n2, "status", "--json"), `"other_cluster_addresses":[{"node":"n1"`)
+			return strings.Contains(mustRunAdmin(t, n2, "status", "--json"), `"other_cluster_addresses":[{"node":"n1"`)
 		},
 		func() bool {
-			return strings.Contains(fetch(t, "http://"+n2.Metrics+"/metrics"), "\nmoniker_other_cluster_addresses 1\n")
+			return strings.Contains(httpGet(t, "http://"+n2.Metrics+"/metrics"), "\nmoniker_other_cluster_addresses 1\n")
 		},
 	} {
 		rig.Eventually(t, time.Minute, "n2 shows the other cluster", shows)
@@ -154,53 +154,53 @@ func TestBothClustersWarnOfASplit(t *testing.T) {
 	if err := stop(); err != nil {
 		t.Errorf("the calls have stopped n1: %v", err)
 	}
-	rig.Eventually(t, time.Minute, "the warning ends", func() bool { return !strings.Contains(adminOf(t, n2, "status"), "Warning") })
+	rig.Eventually(t, time.Minute, "the warning ends", func() bool { return !strings.Contains(mustRunAdmin(t, n2, "status"), "Warning") })
 }
 
-func TestJoinOfAnotherClusterEndsANodeThatWasAlwaysAlone(t *testing.T) {
+func TestStandaloneNodeExitsWhenJoinTargetsAnotherCluster(t *testing.T) {
 	t.Parallel()
-	lone, other := founder(t, "n1"), founder(t, "n2")
-	_, stop := ready(t, lone)
+	lone, other := newBootstrapConfig(t, "n1"), newBootstrapConfig(t, "n2")
+	_, stop := startAndWait(t, lone)
 	if err := stop(); err != nil {
 		t.Fatal(err)
 	}
 	lone.Init, lone.Join = false, other.Peer
 
-	log, stop := ready(t, lone) // the other cluster is down
+	log, stop := startAndWait(t, lone) // the other cluster is down
 	log.Await(t, "--join has no effect so far")
-	ready(t, other)
+	startAndWait(t, other)
 	log.Await(t, "n1: stopped")
 	want := "n1 cannot join cluster " + clusterID(t, other) + " at " + other.Peer + ", because --init made " + lone.Dir + " a cluster of its own, " + clusterID(t, lone) + "."
 	cmdtest.WantError(t, stop(), cli.Usage, want)
 
 	out := new(rig.Output)
 	lone.Stdout = out
-	cmdtest.WantError(t, failedStart(t, lone), cli.Usage, want)
+	cmdtest.WantError(t, serveUntilError(t, lone), cli.Usage, want)
 	if out.String() != "" {
 		t.Errorf("it has started first: %s", out)
 	}
 }
 
-func TestJoinOfAnotherClusterIsAWarningForOtherNodes(t *testing.T) {
+func TestClusterMemberOnlyWarnsWhenJoinTargetsAnotherCluster(t *testing.T) {
 	long.Only(t, "it waits for real time-outs")
 	t.Parallel()
-	other := founder(t, "x")
-	ready(t, other)
-	n1, n2, stop := pair(t)
+	other := newBootstrapConfig(t, "x")
+	startAndWait(t, other)
+	n1, n2, stop := startTwoNodeCluster(t)
 	stop()
-	goOn := func(nodes ...Config) {
+	wantWarnAndServe := func(nodes ...Config) {
 		t.Helper()
 		var logs []*rig.Output
 		var stops []func() error
 		for _, c := range nodes {
 			log := new(rig.Output)
-			_, stop := start(t, Config{Dir: c.Dir, Join: other.Peer, Stderr: log})
+			_, stop := startNode(t, Config{Dir: c.Dir, Join: other.Peer, Stderr: log})
 			logs, stops = append(logs, log), append(stops, stop)
 		}
 		for i, c := range nodes {
 			logs[i].Await(t, "--join is ignored, because it names a node of another cluster")
 			rig.Eventually(t, time.Minute, c.Name+" serves", func() bool {
-				exit, _, _ := command(t, "admin", "--dir", c.Dir, "status", "--check")
+				exit, _, _ := runMoniker(t, "admin", "--dir", c.Dir, "status", "--check")
 				return exit == cli.Done
 			})
 		}
@@ -210,9 +210,9 @@ func TestJoinOfAnotherClusterIsAWarningForOtherNodes(t *testing.T) {
 			}
 		}
 	}
-	goOn(n1, n2)
-	if exit, _, errs := command(t, "recover", "--dir", n2.Dir, "--yes"); exit != cli.Done {
+	wantWarnAndServe(n1, n2)
+	if exit, _, errs := runMoniker(t, "recover", "--dir", n2.Dir, "--yes"); exit != cli.Done {
 		t.Fatal(errs)
 	}
-	goOn(n2)
+	wantWarnAndServe(n2)
 }

@@ -20,80 +20,82 @@ import (
 )
 
 const (
-	sayAfter  = time.Second // so that a node says nothing of the steps of an ordinary start
-	warnEvery = time.Minute
+	announceDelay = time.Second // suppresses messages about the brief waits of a normal start
+	warnInterval  = time.Minute
 )
 
-// standby stands for a node that is in no cluster yet. It answers admin, the probes and systemd, so that a
-// node that waits is not taken for one that hangs.
-type standby struct {
-	name string
-	out  *nodelog.Reporter
-	why  atomic.Value // a string
+// standbyNode is a placeholder for a node that is not in a cluster yet. It responds to admin commands, health probes
+// and systemd, so that a waiting node is not mistaken for a hung one.
+type standbyNode struct {
+	name       string
+	out        *nodelog.Reporter
+	waitReason atomic.Value // holds a string
 
-	// These belong to the caller of waits.
-	sayAt time.Time
-	said  bool
+	// These fields are accessed only by the goroutine that calls setWaitReason.
+	nextReport time.Time
+	announced  bool
 }
 
-// waits records what the node waits for. It says that if it lasts, and then warns of it now and then.
-func (s *standby) waits(why string) {
+// setWaitReason records what the node is waiting for. If repeated calls give the same reason for announceDelay, it
+// announces the reason, and afterwards logs it periodically as a warning.
+func (s *standbyNode) setWaitReason(reason string) {
 	switch now := time.Now(); {
-	case s.why.Swap(why) != why:
-		s.sayAt, s.said = now.Add(sayAfter), false
-	case now.Before(s.sayAt):
-	case s.said:
-		s.sayAt = now.Add(warnEvery)
-		s.out.Log.Warn(why)
+	case s.waitReason.Swap(reason) != reason:
+		s.nextReport, s.announced = now.Add(announceDelay), false
+	case now.Before(s.nextReport):
+	case s.announced:
+		s.nextReport = now.Add(warnInterval)
+		s.out.Log.Warn(reason)
 	default:
-		s.sayAt, s.said = now.Add(warnEvery/2), true
-		s.out.Announce("%s", why)
+		s.nextReport, s.announced = now.Add(warnInterval/2), true
+		s.out.Announce("%s", reason)
 	}
 }
 
-// View implements monitor.Node. There is no state.
-func (*standby) View(func(*fsm.State)) {}
+// View implements monitor.Node. It does nothing, because the node has no state yet.
+func (*standbyNode) View(func(*fsm.State)) {}
 
 // Ready implements monitor.Node. The channel is never ready.
-func (*standby) Ready() <-chan struct{} { return nil }
+func (*standbyNode) Ready() <-chan struct{} { return nil }
 
 // Health implements monitor.Node.
-func (*standby) Health() cluster.Health { return cluster.Health{Standing: cluster.Starting} }
+func (*standbyNode) Health() cluster.Health { return cluster.Health{Standing: cluster.Starting} }
 
 // Copies implements monitor.Node.
-func (*standby) Copies() bool { return false }
+func (*standbyNode) Copies() bool { return false }
 
 // Awaits implements monitor.Node.
-func (s *standby) Awaits() string {
-	if why, ok := s.why.Load().(string); ok {
-		return why
+func (s *standbyNode) Awaits() string {
+	if reason, ok := s.waitReason.Load().(string); ok {
+		return reason
 	}
 	return "it is looking for a cluster that knows its address"
 }
 
-// during answers while enrol runs, and returns the error of that. It closes scrape, which may be nil.
-func (s *standby) during(ctx context.Context, f *folder.Folder, scrape net.Listener, enrol func() error) error {
+// serveWhileEnrolling calls enroll and returns its error. Meanwhile it serves the admin socket and health probes, and
+// notifies systemd. It closes metricsListener, which may be nil.
+func (s *standbyNode) serveWhileEnrolling(ctx context.Context, f *folder.Folder, metricsListener net.Listener, enroll func() error) error {
 	local, err := socket.Listen(f)
 	if err != nil {
 		return err
 	}
 	serving, stop := context.WithCancel(context.WithoutCancel(ctx))
-	var all sync.WaitGroup
-	all.Go(func() { socket.Server{Run: s.refuse}.Serve(serving, local) }) // the node opens its ports anew, and reports failures then
-	all.Go(func() { monitor.NotifySystemd(s, ctx.Done(), serving.Done()) })
-	if scrape != nil {
-		pages := metrics.New() // without those of a node, so that the alerts count it as down
-		pages.Handle("/", monitor.Readiness(s, ctx.Done()))
-		pages.Handle("/healthz", monitor.Liveness(s))
-		pages.Handle("/readyz", monitor.Readiness(s, ctx.Done()))
-		all.Go(func() { pages.Serve(serving, scrape) })
+	var wg sync.WaitGroup
+	wg.Go(func() { socket.Server{Run: s.rejectAdminCommand}.Serve(serving, local) }) // errors are ignored, because the real node reopens its ports and reports any failure
+	wg.Go(func() { monitor.NotifySystemd(s, ctx.Done(), serving.Done()) })
+	if metricsListener != nil {
+		pages := metrics.New() // no node metrics are registered, so that alerts count the node as down
+		pages.Handle("/", monitor.ReadinessHandler(s, ctx.Done()))
+		pages.Handle("/healthz", monitor.LivenessHandler(s))
+		pages.Handle("/readyz", monitor.ReadinessHandler(s, ctx.Done()))
+		wg.Go(func() { pages.Serve(serving, metricsListener) })
 	}
-	err = enrol()
+	err = enroll()
 	stop()
-	return cmp.Or(err, awaitEnd(&all))
+	return cmp.Or(err, waitForShutdown(&wg))
 }
 
-// refuse answers each command of admin.
-func (s *standby) refuse(_ context.Context, r admin.Request, _ func(string)) (exit int) {
+// rejectAdminCommand answers any admin command with an error that explains what the node is waiting for.
+func (s *standbyNode) rejectAdminCommand(_ context.Context, r admin.Request, _ func(string)) (exit int) {
 	return cli.Print(r.Stderr, &cli.Error{Exit: cli.NoLeader, What: s.name + " is in no cluster yet.", Do: s.Awaits()})
 }

@@ -12,8 +12,7 @@ import (
 	"moniker/cmd/moniker/cli"
 )
 
-// comingRelease is the release that this source will become. It has the first section of
-// CHANGELOG.md.
+// comingRelease is the version of the next release. It must match the first section of CHANGELOG.md.
 const comingRelease = "0.4.0"
 
 // buildVersion returns the version of this build.
@@ -22,14 +21,14 @@ func buildVersion() string {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		stamped = info.Main.Version
 	}
-	return versionOf(stamped)
+	return versionFromBuildStamp(stamped)
 }
 
-// versionOf returns the version of a build that the go command has stamped so. A tag stands for
-// itself. Any other build is named after the coming release, with the time and the hash of its
-// commit if they are known, so that package managers sort it after older builds and before that
+// versionFromBuildStamp converts the module version that the go command stamped into the binary to the version that
+// moniker reports. A release tag is returned unchanged. Any other build becomes a prerelease of comingRelease, with
+// the commit time and hash if they are known. Package managers therefore sort it after older builds and before the
 // release.
-func versionOf(stamped string) string {
+func versionFromBuildStamp(stamped string) string {
 	dev := "v" + comingRelease + "-dev"
 	commit := regexp.MustCompile(`[-.](\d{14})-([0-9a-f]{7})[0-9a-f]{5}(\+dirty)?$`).FindStringSubmatch(stamped)
 	switch {

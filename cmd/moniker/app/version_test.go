@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestBuildFromSourceNamesTheComingRelease(t *testing.T) {
+func TestUntaggedBuildReportsDevVersionOfNextRelease(t *testing.T) {
 	dev := "v" + comingRelease + "-dev"
 	for stamped, want := range map[string]string{
 		"":                                   dev,
@@ -17,16 +17,16 @@ func TestBuildFromSourceNamesTheComingRelease(t *testing.T) {
 		"v0.3.0":      "v0.3.0",
 		"v0.3.0-rc.1": "v0.3.0-rc.1",
 	} {
-		if got := versionOf(stamped); got != want {
+		if got := versionFromBuildStamp(stamped); got != want {
 			t.Errorf("a build that is stamped %q is %s, want %s", stamped, got, want)
 		}
 	}
-	if line := versionLine(); !strings.HasPrefix(line, "moniker "+dev) { // tests are not stamped
+	if line := versionLine(); !strings.HasPrefix(line, "moniker "+dev) { // test binaries have no version stamp
 		t.Errorf("--version prints %s", line)
 	}
 }
 
-func TestChangelogBeginsWithTheComingRelease(t *testing.T) {
+func TestChangelogBeginsWithNextRelease(t *testing.T) {
 	text, err := os.ReadFile("../../../docs/CHANGELOG.md")
 	if err != nil {
 		t.Fatal(err)

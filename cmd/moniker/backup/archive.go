@@ -13,24 +13,25 @@ import (
 	"moniker/fsm/wire"
 )
 
-// The archive in a backup is one stream of zstd, with this content:
+// The archive section of a backup is a single zstd stream with this content:
 //
-//	archive = { item } 0 coverage [ holes ]           release 0.3.0 skips the holes, and takes them as lost
+//	archive = { item } 0 coverage [ holes ]           release 0.3.0 ignores the holes item and treats holes as lost
 //	item    = length batch                            a batch with one row or erasure
 //
-// A row that was changed during the backup may be there twice. The coverage comes last, because only the end
-// of the copy decides which entry the backup is of.
+// A row that changed during the backup may appear twice. The coverage comes last, because the log index of the backup
+// is only known once the copy has finished.
 
 const (
-	archiveWindow = 4 << 20 // in bytes
-	maxItem       = 1 << 20 // bytes; far more than the largest row
-	batchBytes    = 4 << 20 // of the batches that a reader gets
+	archiveWindow = 4 << 20 // zstd window size, in bytes
+	maxItem       = 1 << 20 // max item size in bytes, far more than the largest row
+	batchBytes    = 4 << 20 // target size of the batches that readArchive passes to its callback
 )
 
-// Source passes a whole archive to put. It returns an image of the state and the coverage as of the same entry.
+// Source passes the entire archive to put, batch by batch. It returns an image of the state and the archive's
+// coverage, both as of the same log entry.
 type Source func(put func(archival.Batch) error) (*fsm.Image, archival.Coverage, error)
 
-func writeArchive(w io.Writer, from Source) (*fsm.Image, error) {
+func writeArchive(w io.Writer, source Source) (*fsm.Image, error) {
 	z, err := zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(archiveWindow))
 	if err != nil {
 		return nil, err
@@ -46,7 +47,7 @@ func writeArchive(w io.Writer, from Source) (*fsm.Image, error) {
 		_, err := z.Write(items.Bytes())
 		return err
 	}
-	image, coverage, err := from(func(b archival.Batch) error {
+	image, coverage, err := source(func(b archival.Batch) error {
 		for i := range b.Erasures {
 			add(&archival.Batch{Erasures: b.Erasures[i : i+1]})
 		}
@@ -61,7 +62,7 @@ func writeArchive(w io.Writer, from Source) (*fsm.Image, error) {
 	items.Blob(nil)
 	add(&coverage)
 	if len(coverage.Holes) > 0 {
-		add(holes{&coverage})
+		add(holesItem{&coverage})
 	}
 	if err := flush(); err != nil {
 		return nil, err
@@ -69,10 +70,11 @@ func writeArchive(w io.Writer, from Source) (*fsm.Image, error) {
 	return image, z.Close()
 }
 
-// putError is an error of the function that gets the batches.
+// putError wraps an error from the put callback, to distinguish it from errors in reading the file.
 type putError struct{ error }
 
-// readArchive sets the coverage and the number of messages. put may be nil.
+// readArchive decodes the archive section from r and passes its batches to put, which may be nil. It sets c.Coverage
+// and c.Messages.
 func (c *Contents) readArchive(r io.Reader, put func(archival.Batch) error) error {
 	z, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(archiveWindow))
 	if err != nil {
@@ -104,24 +106,25 @@ func (c *Contents) readArchive(r io.Reader, put func(archival.Batch) error) erro
 	if found, err := in.next(&c.Coverage); err != nil || !found {
 		return errors.Join(errors.New("its archive has no coverage"), err)
 	}
-	if _, err := in.next(holes{&c.Coverage}); err != io.EOF {
+	if _, err := in.next(holesItem{&c.Coverage}); err != io.EOF {
 		return err
 	}
 	return nil
 }
 
-// holes is the item that tells the holes of a coverage from its lost ranges.
-type holes struct{ of *archival.Coverage }
+// holesItem encodes and decodes the optional last item of the archive section, which records which of the coverage's
+// missing ranges are holes rather than lost.
+type holesItem struct{ coverage *archival.Coverage }
 
 // Code implements wire.Coded.
-func (h holes) Code(x *wire.Coder) { h.of.CodeHoles(x) }
+func (h holesItem) Code(x *wire.Coder) { h.coverage.CodeHoles(x) }
 
 type itemReader struct {
 	in   *bufio.Reader
 	data []byte
 }
 
-// next reads an item, and reports false for an empty one.
+// next decodes the next item. It returns false for the empty item that terminates the list.
 func (r *itemReader) next(item wire.Coded) (bool, error) {
 	n, err := binary.ReadUvarint(r.in)
 	if err != nil || n == 0 {

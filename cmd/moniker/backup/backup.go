@@ -1,14 +1,14 @@
-// Package backup writes and reads the file of a backup. The file has the state of a cluster
-// and its SSH host key, so it must be kept secret.
+// Package backup writes and reads backup files. A backup contains a cluster's state and its SSH host key, so it must
+// be kept secret.
 //
 //	file    = "moniker backup\n" version piece [ section ] section checksum
 //	section = { piece } 0
 //	piece   = length bytes                            length: uvarint, from 1 to 65,536
 //
-// The first piece is the header, as JSON. The last section is a snapshot of the state. Version 2
-// has the archive before it, and version 1 has none. The memory for a file does not grow with its archive.
-// The checksum is the SHA-256 of everything before it. A reader knows a file that was cut
-// short, because it has no end, and checks all of it before it trusts any.
+// The first piece is the header, as JSON. The last section is a snapshot of the state. In version 2, an archive
+// section precedes the snapshot. Version 1 has no archive. The archive is streamed, so memory use does not grow with
+// its size. The checksum is the SHA-256 of everything before it. A reader detects a truncated file by its missing
+// end, and verifies the entire file before trusting any of it.
 package backup
 
 import (
@@ -30,25 +30,26 @@ import (
 )
 
 const (
-	magic    = "moniker backup\n"
-	version  = 1 // without an archive
-	archived = 2 // the version with one
-	maxPiece = 64 << 10
+	magic                 = "moniker backup\n"
+	versionWithoutArchive = 1
+	versionWithArchive    = 2
+	maxPiece              = 64 << 10
 )
 
-// Errors of Read. Their texts are the end of a sentence for the user.
+// Errors returned by Read. Each text is worded to complete a sentence that is shown to the user.
 var (
 	ErrNoBackup = errors.New("it is not a backup of moniker")
 	ErrCutShort = errors.New("it ends in the middle: the backup was interrupted, or a copy of the file was")
 	ErrDamaged  = errors.New("it is damaged: its checksum does not fit")
 )
 
-// ErrUnreadable marks the error of Write for a backup that could not be restored.
+// ErrUnreadable is wrapped in the error that Write returns if the backup fails read-back verification, which means
+// that it could not be restored.
 var ErrUnreadable = errors.New("it failed the check of reading it back")
 
-// NewerError is the error for a backup of a newer release.
+// NewerError means that the backup was written by a newer release, in a format that this release cannot read.
 type NewerError struct {
-	Release string // empty if it is not known
+	Release string // release that wrote the backup; empty if unknown
 }
 
 func (e NewerError) Error() string {
@@ -58,57 +59,62 @@ func (e NewerError) Error() string {
 	return "it was made by a newer release, " + e.Release
 }
 
-// Header is what a backup has beside the state. Later releases may add fields.
+// Header holds a backup's metadata and SSH host keys. Later releases may add fields.
 type Header struct {
-	Release string    `json:"release"`  // that wrote it
-	Made    time.Time `json:"made"`     // by the clock of the node
-	Node    string    `json:"node"`     // that wrote it
+	Release string    `json:"release"`  // release that wrote the backup
+	Made    time.Time `json:"made"`     // creation time, by the writing node's clock
+	Node    string    `json:"node"`     // node that wrote the backup
 	HostKey []byte    `json:"host_key"` // the cluster's SSH host key, as PEM
 
-	// NextHostKey is the key that clients learn during a rotation. Release 0.2.0 neither writes nor reads it.
+	// NextHostKey is the upcoming host key that is announced to clients during a rotation. Release 0.2.0 neither
+	// writes nor reads it.
 	NextHostKey []byte `json:"next_host_key,omitempty"`
 }
 
-// Contents holds a backup without the rows of its archive.
+// Contents holds everything in a backup except the archive rows.
 type Contents struct {
 	Header
 	State    *fsm.State
-	Coverage archival.Coverage // zero if it has no archive
-	Messages int64             // in its archive; one that was changed during the backup may count twice
+	Coverage archival.Coverage // zero if the backup has no archive
+	Messages int64             // number of archived messages; a message that changed during the backup may count twice
 }
 
-// Write writes a backup without an archive, and reads the same bytes back as Read does. That takes the memory of a
-// second state. Only if Write returns nil is the backup whole, because w gets the checksum last.
+// Write writes a backup without an archive, and verifies it by passing the same bytes to Read. Verification needs
+// memory for a second copy of the state. The checksum is written last, so the backup is complete only if Write
+// returns nil.
 func Write(w io.Writer, h Header, image *fsm.Image) error {
-	return writeChecked(w, func(w io.Writer) error {
+	return writeVerified(w, func(w io.Writer) error {
 		return write(w, h, func(w io.Writer) error { return cluster.WriteSnapshot(w, image) })
 	})
 }
 
-// WriteAll is Write with an archive. w gets nothing if from fails before its first batch.
-func WriteAll(w io.Writer, h Header, from Source) error {
+// WriteAll writes and verifies a backup that includes the archive. Nothing is written to w if source fails before its
+// first batch.
+func WriteAll(w io.Writer, h Header, source Source) error {
 	var image *fsm.Image
-	return writeChecked(w, func(w io.Writer) error {
+	return writeVerified(w, func(w io.Writer) error {
 		return write(w, h, func(w io.Writer) (err error) {
-			image, err = writeArchive(w, from)
+			image, err = writeArchive(w, source)
 			return err
 		}, func(w io.Writer) error { return cluster.WriteSnapshot(w, image) })
 	})
 }
 
-func writeChecked(w io.Writer, write func(io.Writer) error) error {
+// writeVerified sends the output of write both to w and to Read. It writes the final checksum to w only if Read
+// accepts the backup.
+func writeVerified(w io.Writer, write func(io.Writer) error) error {
 	back, copied := io.Pipe()
 	unreadable := make(chan error, 1)
 	go func() {
 		_, _, err := Read(back)
-		io.Copy(io.Discard, back) // the writer must not wait
+		io.Copy(io.Discard, back) // drain the pipe so that the writer does not block
 		unreadable <- err
 	}()
-	out := &heldBack{to: w}
+	out := &checksumWithholder{to: w}
 	err := write(io.MultiWriter(out, copied))
 	copied.Close()
-	if why := <-unreadable; err == nil && why != nil {
-		err = fmt.Errorf("%w: %w", ErrUnreadable, why)
+	if readErr := <-unreadable; err == nil && readErr != nil {
+		err = fmt.Errorf("%w: %w", ErrUnreadable, readErr)
 	}
 	if err == nil {
 		_, err = w.Write(out.last)
@@ -116,36 +122,37 @@ func writeChecked(w io.Writer, write func(io.Writer) error) error {
 	return err
 }
 
-// heldBack passes on all bytes but the checksum at the end.
-type heldBack struct {
+// checksumWithholder is a writer that forwards everything except the last sha256.Size bytes, which are the backup's
+// checksum.
+type checksumWithholder struct {
 	to   io.Writer
 	last []byte
 }
 
 // Write implements io.Writer.
-func (h *heldBack) Write(p []byte) (int, error) {
-	h.last = append(h.last, p...)
-	n := max(0, len(h.last)-sha256.Size)
-	_, err := h.to.Write(h.last[:n])
-	h.last = slices.Delete(h.last, 0, n)
+func (w *checksumWithholder) Write(p []byte) (int, error) {
+	w.last = append(w.last, p...)
+	n := max(0, len(w.last)-sha256.Size)
+	_, err := w.to.Write(w.last[:n])
+	w.last = slices.Delete(w.last, 0, n)
 	return len(p), err
 }
 
-// write writes a file. Its version is the number of its sections.
+// write writes a backup file with the given sections. The format version equals the number of sections.
 func write(w io.Writer, h Header, sections ...func(io.Writer) error) error {
 	sum := sha256.New()
 	out := bufio.NewWriterSize(io.MultiWriter(w, sum), 32<<10)
-	out.WriteString(magic) // an error stays until Flush
+	out.WriteString(magic) // write errors are sticky, and Flush returns them
 	out.WriteByte(byte(len(sections)))
 	header, err := json.Marshal(h)
 	if err != nil {
 		return err
 	}
-	if _, err := (pieces{out}).Write(header); err != nil {
+	if _, err := (pieceWriter{out}).Write(header); err != nil {
 		return err
 	}
 	for _, section := range sections {
-		if err := section(pieces{out}); err != nil {
+		if err := section(pieceWriter{out}); err != nil {
 			return err
 		}
 		out.WriteByte(0)
@@ -157,11 +164,11 @@ func write(w io.Writer, h Header, sections ...func(io.Writer) error) error {
 	return err
 }
 
-// pieces writes pieces to a file.
-type pieces struct{ to *bufio.Writer }
+// pieceWriter splits its input into length-prefixed pieces of at most maxPiece bytes.
+type pieceWriter struct{ to *bufio.Writer }
 
 // Write implements io.Writer.
-func (p pieces) Write(b []byte) (n int, err error) {
+func (p pieceWriter) Write(b []byte) (n int, err error) {
 	for n < len(b) && err == nil {
 		piece := b[n:min(len(b), n+maxPiece)]
 		p.to.Write(binary.AppendUvarint(nil, uint64(len(piece))))
@@ -171,15 +178,15 @@ func (p pieces) Write(b []byte) (n int, err error) {
 	return n, err
 }
 
-// Read reads a backup to its end. It may be compressed with gzip or zstd. Read returns an error that
-// says what is wrong if the file is not whole, or what it is if it is something else.
+// Read reads and verifies an entire backup, which may be compressed with gzip or zstd. If the file is truncated or
+// damaged, the error describes the problem. If the file is not a backup, the error names its format where possible.
 func Read(r io.Reader) (Header, *fsm.State, error) {
 	c, err := ReadAll(r, nil)
 	return c.Header, c.State, err
 }
 
-// ReadAll is Read, and passes the archive to put, which may be nil. What put has got can be trusted only
-// if ReadAll returns nil. An error of put is returned as it is.
+// ReadAll reads and verifies an entire backup and passes its archive in batches to put, which may be nil. The batches
+// can be trusted only if ReadAll returns nil. An error from put is returned unchanged.
 func ReadAll(r io.Reader, put func(archival.Batch) error) (c Contents, err error) {
 	file, done, err := decompress(r)
 	if err != nil {
@@ -187,23 +194,23 @@ func ReadAll(r io.Reader, put func(archival.Batch) error) (c Contents, err error
 	}
 	defer done()
 	var notice noticeFinder
-	in := &reader{in: bufio.NewReaderSize(io.TeeReader(file, &notice), maxPiece), sum: sha256.New()}
-	begin, err := in.in.Peek(len(magic) + 1)
-	switch n := len(begin); {
-	case notEOF(err) != nil:
+	in := &sectionReader{in: bufio.NewReaderSize(io.TeeReader(file, &notice), maxPiece), sum: sha256.New()}
+	prefix, err := in.in.Peek(len(magic) + 1)
+	switch n := len(prefix); {
+	case ignoreEOF(err) != nil:
 		return Contents{}, err
-	case n == 0 || !bytes.HasPrefix(begin, []byte(magic[:min(n, len(magic))])):
-		begin, _ = in.in.Peek(maxPiece)
-		return Contents{}, identify(begin)
+	case n == 0 || !bytes.HasPrefix(prefix, []byte(magic[:min(n, len(magic))])):
+		prefix, _ = in.in.Peek(maxPiece)
+		return Contents{}, notBackupError(prefix)
 	case err != nil:
-		return Contents{}, cutShort(err)
-	case begin[len(magic)] > archived:
+		return Contents{}, eofAsTruncation(err)
+	case prefix[len(magic)] > versionWithArchive:
 		return Contents{}, NewerError{}
 	}
-	hasArchive := begin[len(magic)] == archived
-	in.sum.Write(begin)
-	in.in.Discard(len(begin))
-	c.Header, err = in.header()
+	hasArchive := prefix[len(magic)] == versionWithArchive
+	in.sum.Write(prefix)
+	in.in.Discard(len(prefix))
+	c.Header, err = in.readHeader()
 	if hasArchive {
 		if err == nil {
 			err = c.readArchive(in, put)
@@ -216,9 +223,9 @@ func ReadAll(r io.Reader, put func(archival.Batch) error) (c Contents, err error
 	if err == nil {
 		c.State, err = cluster.ReadSnapshot(in)
 	}
-	// What is wrong with the file explains every other error, so it is checked first.
-	if damage := in.end(); damage != nil {
-		return Contents{}, notice.explain(damage)
+	// Check for file damage first, because it would be the cause of any other error.
+	if damage := in.verifyEnd(); damage != nil {
+		return Contents{}, notice.refineError(damage)
 	}
 	if errors.As(err, new(fsm.TooNew)) {
 		return Contents{}, NewerError{c.Release}
@@ -229,27 +236,27 @@ func ReadAll(r io.Reader, put func(archival.Batch) error) (c Contents, err error
 	return c, nil
 }
 
-// reader reads the pieces of a section as one stream.
-type reader struct {
+// sectionReader reads the pieces of a section as one stream.
+type sectionReader struct {
 	in   *bufio.Reader
 	sum  hash.Hash
-	left uint64 // of the current piece
-	err  error  // the first one; io.EOF after the last piece of a section
+	left uint64 // unread bytes in the current piece
+	err  error  // first error; io.EOF after the last piece of a section
 }
 
-// ReadByte implements io.ByteReader for the lengths of pieces.
-func (r *reader) ReadByte() (byte, error) {
+// ReadByte implements io.ByteReader. It is only used to read the length prefix of a piece.
+func (r *sectionReader) ReadByte() (byte, error) {
 	b, err := r.in.ReadByte()
 	if err != nil {
-		r.err = cutShort(err)
+		r.err = eofAsTruncation(err)
 		return 0, err
 	}
 	r.sum.Write([]byte{b})
 	return b, nil
 }
 
-// next begins the next piece if the current one is read.
-func (r *reader) next() error {
+// ensurePiece advances to the next piece if the current piece has been fully read.
+func (r *sectionReader) ensurePiece() error {
 	if r.left > 0 || r.err != nil {
 		return r.err
 	}
@@ -266,32 +273,32 @@ func (r *reader) next() error {
 }
 
 // Read implements io.Reader.
-func (r *reader) Read(p []byte) (int, error) {
+func (r *sectionReader) Read(p []byte) (int, error) {
 	if len(p) == 0 {
 		return 0, nil
 	}
-	if err := r.next(); err != nil {
+	if err := r.ensurePiece(); err != nil {
 		return 0, err
 	}
 	n, err := r.in.Read(p[:min(uint64(len(p)), r.left)])
 	r.sum.Write(p[:n])
 	r.left -= uint64(n)
 	if err != nil {
-		r.err = cutShort(err)
+		r.err = eofAsTruncation(err)
 	}
 	return n, r.err
 }
 
 // nextSection skips the rest of a section.
-func (r *reader) nextSection() {
+func (r *sectionReader) nextSection() {
 	if _, err := io.Copy(io.Discard, r); err == nil {
 		r.err = nil
 	}
 }
 
-// header reads the first piece.
-func (r *reader) header() (h Header, err error) {
-	if err := r.next(); err != nil {
+// readHeader decodes the header from the first piece.
+func (r *sectionReader) readHeader() (h Header, err error) {
+	if err := r.ensurePiece(); err != nil {
 		return h, err
 	}
 	data := make([]byte, r.left)
@@ -301,35 +308,36 @@ func (r *reader) header() (h Header, err error) {
 	return h, json.Unmarshal(data, &h)
 }
 
-// end reads the rest and returns an error unless the file is whole.
-func (r *reader) end() error {
+// verifyEnd reads the rest of the file. It returns an error if the file is truncated, has a wrong checksum or has
+// trailing data.
+func (r *sectionReader) verifyEnd() error {
 	if _, err := io.Copy(io.Discard, r); err != nil {
 		return err
 	}
 	var sum [sha256.Size]byte
 	if _, err := io.ReadFull(r.in, sum[:]); err != nil {
-		return cutShort(err)
+		return eofAsTruncation(err)
 	}
 	if string(sum[:]) != string(r.sum.Sum(nil)) {
 		return ErrDamaged
 	}
 	more, err := io.ReadAll(io.LimitReader(r.in, maxPiece))
 	if len(more) > 0 {
-		return trailing(more)
+		return trailingDataError(more)
 	}
 	return err
 }
 
-// cutShort returns ErrCutShort for the end of the file, and err otherwise.
-func cutShort(err error) error {
-	if notEOF(err) == nil {
+// eofAsTruncation maps io.EOF and io.ErrUnexpectedEOF to ErrCutShort. It returns other errors unchanged.
+func eofAsTruncation(err error) error {
+	if ignoreEOF(err) == nil {
 		return ErrCutShort
 	}
 	return err
 }
 
-// notEOF returns nil for the end of the file, and err otherwise.
-func notEOF(err error) error {
+// ignoreEOF maps io.EOF and io.ErrUnexpectedEOF to nil. It returns other errors unchanged.
+func ignoreEOF(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return nil
 	}

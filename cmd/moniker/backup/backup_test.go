@@ -21,12 +21,12 @@ import (
 	"moniker/fsm/turn"
 )
 
-func header() Header {
+func sampleHeader() Header {
 	return Header{Release: "v1", Made: time.Date(2026, 1, 6, 3, 0, 0, 0, time.UTC), Node: "n1", HostKey: []byte("key")}
 }
 
-// example returns a backup and the state in it.
-func example(t testing.TB) ([]byte, *fsm.State) {
+// sampleBackup returns a backup and the state in it.
+func sampleBackup(t testing.TB) ([]byte, *fsm.State) {
 	t.Helper()
 	s := fsm.New()
 	for i, c := range []fsm.Command{
@@ -38,19 +38,19 @@ func example(t testing.TB) ([]byte, *fsm.State) {
 		}
 	}
 	var file bytes.Buffer
-	if err := Write(&file, header(), s.Image()); err != nil {
+	if err := Write(&file, sampleHeader(), s.Image()); err != nil {
 		t.Fatal(err)
 	}
 	return file.Bytes(), s
 }
 
-func TestBackupIsReadAsItWasWritten(t *testing.T) {
-	file, s := example(t)
+func TestBackupRoundTrip(t *testing.T) {
+	file, s := sampleBackup(t)
 	h, back, err := Read(bytes.NewReader(file))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := header(); h.Release != want.Release || !h.Made.Equal(want.Made) || h.Node != want.Node || !bytes.Equal(h.HostKey, want.HostKey) {
+	if want := sampleHeader(); h.Release != want.Release || !h.Made.Equal(want.Made) || h.Node != want.Node || !bytes.Equal(h.HostKey, want.HostKey) {
 		t.Errorf("the header is %+v", h)
 	}
 	if back.Digest() != s.Digest() {
@@ -58,8 +58,8 @@ func TestBackupIsReadAsItWasWritten(t *testing.T) {
 	}
 }
 
-func TestBackupThatIsNotWholeIsRefused(t *testing.T) {
-	file, _ := example(t)
+func TestTruncatedOrCorruptBackupIsRejected(t *testing.T) {
+	file, _ := sampleBackup(t)
 	for n := 1; n < len(file); n++ {
 		if _, _, err := Read(bytes.NewReader(file[:n])); !errors.Is(err, ErrCutShort) {
 			t.Fatalf("the first %d of %d bytes: %v", n, len(file), err)
@@ -80,7 +80,7 @@ func TestBackupThatIsNotWholeIsRefused(t *testing.T) {
 		"another file":       {[]byte("SQLite format 3\x00"), ErrNoBackup},
 		"more after its end": {append(bytes.Clone(file), '\n'), ErrDamaged},
 		"a wrong byte":       {append(append(bytes.Clone(file[:len(file)/2]), file[len(file)/2]+1), file[len(file)/2+1:]...), ErrDamaged},
-		"a newer version":    {append(append([]byte(magic), archived+1), file[len(magic)+1:]...), NewerError{}},
+		"a newer version":    {append(append([]byte(magic), versionWithArchive+1), file[len(magic)+1:]...), NewerError{}},
 	} {
 		if _, _, err := Read(bytes.NewReader(c.file)); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", name, err, c.want)
@@ -88,9 +88,9 @@ func TestBackupThatIsNotWholeIsRefused(t *testing.T) {
 	}
 }
 
-// A newer release may have written a state that this one does not know.
-func TestBackupOfANewerLevelNamesItsRelease(t *testing.T) {
-	state := []byte("moniker snapshot\x02\x63") // of version 2 and feature level 99
+// The backup contains a state at a feature level that this release does not support.
+func TestErrorForNewerFeatureLevelIncludesRelease(t *testing.T) {
+	state := []byte("moniker snapshot\x02\x63") // snapshot version 2, feature level 99
 	sum := sha256.Sum256(state)
 	state = append(state, sum[:]...)
 	z, err := zstd.NewWriter(nil)
@@ -98,8 +98,8 @@ func TestBackupOfANewerLevelNamesItsRelease(t *testing.T) {
 		t.Fatal(err)
 	}
 	var file bytes.Buffer
-	err = write(&file, header(), func(w io.Writer) error {
-		_, err := w.Write(z.EncodeAll(slices.Concat([]byte{byte(len(state))}, state, []byte{0}), nil)) // one part, and no repeat after it
+	err = write(&file, sampleHeader(), func(w io.Writer) error {
+		_, err := w.Write(z.EncodeAll(slices.Concat([]byte{byte(len(state))}, state, []byte{0}), nil)) // a snapshot with a single part and no back-reference
 		return err
 	})
 	if err != nil {
@@ -110,10 +110,10 @@ func TestBackupOfANewerLevelNamesItsRelease(t *testing.T) {
 	}
 }
 
-// full accepts some bytes and no more, as a full disk does.
-type full struct{ left int }
+// fullDiskWriter accepts a limited number of bytes and then fails, like a full disk.
+type fullDiskWriter struct{ left int }
 
-func (f *full) Write(p []byte) (int, error) {
+func (f *fullDiskWriter) Write(p []byte) (int, error) {
 	n := min(len(p), f.left)
 	f.left -= n
 	if n < len(p) {
@@ -122,21 +122,21 @@ func (f *full) Write(p []byte) (int, error) {
 	return n, nil
 }
 
-func TestWriteReportsEveryLostByte(t *testing.T) {
-	file, s := example(t)
+func TestWriteFailsWhenDiskFillsAtAnyOffset(t *testing.T) {
+	file, s := sampleBackup(t)
 	for left := range len(file) {
-		if Write(&full{left}, header(), s.Image()) == nil {
+		if Write(&fullDiskWriter{left}, sampleHeader(), s.Image()) == nil {
 			t.Fatalf("only %d of %d bytes were written, and there is no error", left, len(file))
 		}
 	}
-	if err := Write(&full{len(file)}, header(), s.Image()); err != nil {
+	if err := Write(&fullDiskWriter{len(file)}, sampleHeader(), s.Image()); err != nil {
 		t.Error(err)
 	}
 }
 
-// Whatever the file is, Read returns, and accepts only what Write writes.
+// FuzzRead checks that Read returns for any input, and that Write can write back every backup that Read accepts.
 func FuzzRead(f *testing.F) {
-	file, _ := example(f)
+	file, _ := sampleBackup(f)
 	f.Add(file)
 	f.Add(file[:len(file)/2])
 	f.Fuzz(func(t *testing.T, data []byte) {
@@ -151,11 +151,11 @@ func FuzzRead(f *testing.F) {
 	})
 }
 
-func TestBackupOfABrokenStateFailsAndIsNotWhole(t *testing.T) {
-	_, s := example(t)
-	s.Members().PutMember(new(turn.Turn), member.Member{ID: "SHA256:n2", Name: "n1", Role: member.Voter}, turn.MemberAdded) // the name is taken
+func TestBackupOfInvalidStateFailsAndLeavesTruncatedFile(t *testing.T) {
+	_, s := sampleBackup(t)
+	s.Members().PutMember(new(turn.Turn), member.Member{ID: "SHA256:n2", Name: "n1", Role: member.Voter}, turn.MemberAdded) // a duplicate node name makes the state invalid
 	var file bytes.Buffer
-	if err := Write(&file, header(), s.Image()); !errors.Is(err, ErrUnreadable) {
+	if err := Write(&file, sampleHeader(), s.Image()); !errors.Is(err, ErrUnreadable) {
 		t.Errorf("the error is %v", err)
 	}
 	if _, _, err := Read(&file); !errors.Is(err, ErrCutShort) {
@@ -163,15 +163,16 @@ func TestBackupOfABrokenStateFailsAndIsNotWhole(t *testing.T) {
 	}
 }
 
-// archiveOf returns a source with the state of example, and what it passes on.
-func archiveOf(t *testing.T, rows int, text string) (Source, archival.Batch, archival.Coverage) {
-	_, s := example(t)
+// newArchiveSource returns a Source with the state of sampleBackup and the given number of rows. It also returns the
+// batch and the coverage that the Source produces.
+func newArchiveSource(t *testing.T, rows int, text string) (Source, archival.Batch, archival.Coverage) {
+	_, s := sampleBackup(t)
 	all := archival.Batch{Erasures: []archival.Erasure{{Version: id.Event{Index: 2}, Place: "#old", Through: id.Event{Index: 1}}}}
 	for i := range rows {
 		at := id.Event{Index: 2, Sub: uint32(i)}
 		all.Rows = append(all.Rows, archival.Row{Place: "#lobby", Version: at, Message: history.Message{ID: at, From: "SHA256:a", Text: text}})
 	}
-	all.Rows[0].Text = "" // deleted
+	all.Rows[0].Text = "" // empty text marks a deleted message
 	coverage := archival.Coverage{Through: 2, Lost: archival.Ranges{{After: 0, Through: 1}}, Holes: archival.Ranges{{After: 1, Through: 2}}}
 	return func(put func(archival.Batch) error) (*fsm.Image, archival.Coverage, error) {
 		return s.Image(), coverage, put(all)
@@ -179,9 +180,9 @@ func archiveOf(t *testing.T, rows int, text string) (Source, archival.Batch, arc
 }
 
 func TestArchiveIsReadInBoundedBatches(t *testing.T) {
-	from, want, coverage := archiveOf(t, 600, strings.Repeat("x", history.MaxText))
+	from, want, coverage := newArchiveSource(t, 600, strings.Repeat("x", history.MaxText))
 	var file bytes.Buffer
-	if err := WriteAll(&file, header(), from); err != nil || file.Len() > want.Cost()/10 {
+	if err := WriteAll(&file, sampleHeader(), from); err != nil || file.Len() > want.Cost()/10 {
 		t.Fatalf("%d bytes: %v", file.Len(), err)
 	}
 	var got archival.Batch
@@ -197,10 +198,10 @@ func TestArchiveIsReadInBoundedBatches(t *testing.T) {
 	}
 }
 
-func TestBackupWithAnArchiveThatIsNotWholeIsRefused(t *testing.T) {
-	from, _, _ := archiveOf(t, 3, "hello")
+func TestTruncatedOrCorruptBackupWithArchiveIsRejected(t *testing.T) {
+	from, _, _ := newArchiveSource(t, 3, "hello")
 	var out bytes.Buffer
-	if err := WriteAll(&out, header(), from); err != nil {
+	if err := WriteAll(&out, sampleHeader(), from); err != nil {
 		t.Fatal(err)
 	}
 	file := out.Bytes()
@@ -219,9 +220,9 @@ func TestBackupWithAnArchiveThatIsNotWholeIsRefused(t *testing.T) {
 	}
 }
 
-func TestArchiveThatRefusesLeavesNoByte(t *testing.T) {
+func TestWriteAllWritesNothingIfSourceFailsImmediately(t *testing.T) {
 	var file bytes.Buffer
-	err := WriteAll(&file, header(), func(func(archival.Batch) error) (*fsm.Image, archival.Coverage, error) {
+	err := WriteAll(&file, sampleHeader(), func(func(archival.Batch) error) (*fsm.Image, archival.Coverage, error) {
 		return nil, archival.Coverage{}, archival.ErrIncomplete
 	})
 	if !errors.Is(err, archival.ErrIncomplete) || file.Len() > 0 {

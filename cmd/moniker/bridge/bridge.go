@@ -1,6 +1,7 @@
-// Package bridge has the commands that translate another protocol to moniker-json: `moniker irc` and `moniker
-// webhook`. They run on the user's machine under the user's key, and every rule stays in the cluster. This package
-// has their command lines and what they share. Packages internal/irc and internal/webhook have the protocols.
+// Package bridge implements the commands that translate another protocol to moniker-json: `moniker irc` and `moniker
+// webhook`. They run on the user's machine with the user's key, and the cluster enforces all rules. This package
+// contains their command-line handling and shared helpers. Packages internal/irc and internal/webhook implement the
+// protocols.
 package bridge
 
 import (
@@ -15,8 +16,8 @@ import (
 	"moniker/sshfront/bot/client"
 )
 
-// connect logs in once, so that the user is asked what there is to ask, and returns how clients reach the nodes.
-// The caller calls wait when all its clients have stopped.
+// connect logs in once, so that any host key or passphrase prompts appear at startup. It returns the client
+// configuration for dialing the nodes. The caller must call wait after all its clients have stopped.
 func connect(ctx context.Context, nodes *sshclient.Nodes, in io.Reader, errs io.Writer) (_ client.Config, wait func(), _ error) {
 	d, err := chat.FirstLogin(ctx, nodes, in, errs)
 	if err != nil {
@@ -34,8 +35,8 @@ func connect(ctx context.Context, nodes *sshclient.Nodes, in io.Reader, errs io.
 	}, d.Wait, nil
 }
 
-// explain returns an error of client.Client.Run for the user.
-func explain(err error) error {
+// toCLIError converts an error from client.Client.Run to a user-facing error.
+func toCLIError(err error) error {
 	var bye *client.Error
 	switch {
 	case err == nil:

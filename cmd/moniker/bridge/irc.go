@@ -29,10 +29,10 @@ type ircOptions struct {
 func IRC(in io.Reader, out, errs io.Writer) *cobra.Command {
 	var o ircOptions
 	cmd := cli.Command("irc USER@HOST,HOST,...", "chat with an IRC client, under your SSH key", func(cmd *cobra.Command, args []string) error {
-		if err := o.check(cmd); err != nil {
+		if err := o.validate(cmd); err != nil {
 			return err
 		}
-		nodes, err := sshclient.Find(args[0], o.ssh)
+		nodes, err := sshclient.Resolve(args[0], o.ssh)
 		if err != nil {
 			return err
 		}
@@ -58,13 +58,13 @@ func IRC(in io.Reader, out, errs io.Writer) *cobra.Command {
 	return cmd
 }
 
-// check refuses options that exclude each other, and an address that other machines can reach.
-func (o *ircOptions) check(cmd *cobra.Command) error {
+// validate rejects mutually exclusive options and a listen address that is not a loopback address.
+func (o *ircOptions) validate(cmd *cobra.Command) error {
 	tcp := cmd.Flags().Changed("listen") || o.passwordFile != ""
 	if (o.stdio && o.socket != "") || (tcp && (o.stdio || o.socket != "")) {
 		return cli.UsageErrorf(cmd, "--stdio, --socket, and --listen with --password-file exclude each other.")
 	}
-	if _, err := net.LookupPort("tcp", o.listen); err == nil { // a port alone
+	if _, err := net.LookupPort("tcp", o.listen); err == nil { // only a port was given
 		o.listen = "127.0.0.1:" + o.listen
 	}
 	if a, err := net.ResolveTCPAddr("tcp", o.listen); err != nil || !a.IP.IsLoopback() {
@@ -81,7 +81,7 @@ func (o *ircOptions) serve(ctx context.Context, srv *irc.Server, nodes *sshclien
 	where := cli.Path(o.socket)
 	if o.socket != "" {
 		l, err = listenOnSocket(o.socket)
-	} else if srv.Password, o.passwordFile, err = secretIn(o.passwordFile, "irc-password"); err == nil {
+	} else if srv.Password, o.passwordFile, err = loadOrCreateSecret(o.passwordFile, "irc-password"); err == nil {
 		if l, err = net.Listen("tcp", o.listen); err != nil {
 			return cli.Failf("--listen names another port.", "cannot listen on %s: %v.", o.listen, cli.Reason(err))
 		}
@@ -102,7 +102,8 @@ func (o *ircOptions) serve(ctx context.Context, srv *irc.Server, nodes *sshclien
 	return nil
 }
 
-// listenOnSocket replaces a socket that a killed process has left, and no other file.
+// listenOnSocket listens on a private Unix socket at path. It replaces a stale socket left by a killed process, but
+// never any other file.
 func listenOnSocket(path string) (net.Listener, error) {
 	if info, err := os.Lstat(path); err == nil && info.Mode().Type() == fs.ModeSocket {
 		if conn, err := net.Dial("unix", path); err == nil {
@@ -122,17 +123,17 @@ func listenOnSocket(path string) (net.Listener, error) {
 
 func serveStdio(ctx context.Context, srv *irc.Server, nodes *sshclient.Nodes, in io.Reader, out, errs io.Writer) (err error) {
 	var wait func()
-	if srv.Cluster, wait, err = connect(ctx, nodes, nil, errs); err != nil { // the input is the client's
+	if srv.Cluster, wait, err = connect(ctx, nodes, nil, errs); err != nil { // no prompts, because standard input carries the IRC connection
 		return err
 	}
 	defer wait()
 	srv.Cluster.Nick = nodes.User()
 	r, w := io.Pipe()
-	go func() { // it may end only with the process, because nothing interrupts Read on standard input
+	go func() { // may run until the process exits, because a Read on standard input cannot be interrupted
 		_, err := io.Copy(w, in)
 		w.CloseWithError(err)
 	}()
-	return explain(srv.ServeConn(ctx, struct {
+	return toCLIError(srv.ServeConn(ctx, struct {
 		io.ReadCloser
 		io.Writer
 	}{r, out}))

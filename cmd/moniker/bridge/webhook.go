@@ -21,18 +21,18 @@ import (
 	"moniker/sshfront/chat"
 )
 
-// hook is a run of `moniker webhook`.
-type hook struct {
+// webhookCommand holds the options and I/O streams of one run of `moniker webhook`.
+type webhookCommand struct {
 	rooms                      []string
 	listen, secret, secretFile string
 	in                         io.Reader
 	out, errs                  io.Writer
 }
 
-// Webhook returns the command.
+// Webhook returns the command moniker webhook.
 func Webhook(in io.Reader, out, errs io.Writer) *cobra.Command {
 	var o sshclient.Options
-	h := hook{in: in, out: out, errs: errs}
+	h := webhookCommand{in: in, out: out, errs: errs}
 	cmd := cli.Command("webhook USER@HOST,HOST,...", "say in a room what programs post to a Slack webhook", func(cmd *cobra.Command, args []string) (err error) {
 		if len(h.rooms) == 0 {
 			return cli.UsageErrorf(cmd, "--room is missing.")
@@ -51,7 +51,7 @@ func Webhook(in io.Reader, out, errs io.Writer) *cobra.Command {
 		if _, _, err := net.SplitHostPort(h.listen); err != nil {
 			return cli.UsageErrorf(cmd, "--listen must be HOST:PORT, such as 127.0.0.1:8065.")
 		}
-		nodes, err := sshclient.Find(args[0], o)
+		nodes, err := sshclient.Resolve(args[0], o)
 		if err != nil {
 			return err
 		}
@@ -71,25 +71,25 @@ func Webhook(in io.Reader, out, errs io.Writer) *cobra.Command {
 	return cmd
 }
 
-// run serves until ctx ends or the bot may not stay.
-func (h *hook) run(ctx context.Context, nodes *sshclient.Nodes) (err error) {
-	if h.secret, h.secretFile, err = secretIn(h.secretFile, "webhook-secret"); err != nil {
+// run serves the webhook until ctx is done or the cluster ends the bot's session.
+func (w *webhookCommand) run(ctx context.Context, nodes *sshclient.Nodes) (err error) {
+	if w.secret, w.secretFile, err = loadOrCreateSecret(w.secretFile, "webhook-secret"); err != nil {
 		return err
 	}
-	l, err := net.Listen("tcp", h.listen)
+	l, err := net.Listen("tcp", w.listen)
 	if err != nil {
-		return cli.Failf("Name another address with --listen.", "cannot listen on %s: %v.", h.listen, cli.Reason(err))
+		return cli.Failf("Name another address with --listen.", "cannot listen on %s: %v.", w.listen, cli.Reason(err))
 	}
 	defer l.Close()
-	config, wait, err := connect(ctx, nodes, h.in, h.errs)
+	config, wait, err := connect(ctx, nodes, w.in, w.errs)
 	if err != nil {
 		return err
 	}
 	defer wait()
-	config.Trouble = client.LogTo(h.errs)
+	config.Trouble = client.LogTo(w.errs)
 	c := client.New(config)
 
-	// The client outlives ctx, so that the posts in flight get their answers.
+	// The client outlives ctx, so that HTTP requests in flight still get their responses.
 	session, endSession := context.WithCancel(context.WithoutCancel(ctx))
 	defer endSession()
 	ctx, stop := context.WithCancel(ctx)
@@ -98,54 +98,55 @@ func (h *hook) run(ctx context.Context, nodes *sshclient.Nodes) (err error) {
 		ended <- c.Run(session)
 		stop()
 	}()
-	err = h.serve(ctx, c, l)
+	err = w.serve(ctx, c, l)
 	defer time.AfterFunc(time.Second, endSession).Stop()
 	c.Send(client.Request{Do: "quit"}, nil)
-	return cmp.Or(explain(<-ended), err)
+	return cmp.Or(toCLIError(<-ended), err)
 }
 
-// serve registers the name and joins the rooms, and then answers posts until ctx ends.
-func (h *hook) serve(ctx context.Context, c *client.Client, l net.Listener) error {
+// serve registers the bot's nickname, joins the rooms, and then handles HTTP requests until ctx is done.
+func (w *webhookCommand) serve(ctx context.Context, c *client.Client, l net.Listener) error {
 	offer := client.Request{Do: "offer"}
 	var hello client.Event
 	for hello = range c.Events(ctx) {
 		break
 	}
 	if hello.Event == "" {
-		return nil // the client has stopped, and Run says why
+		return nil // the client has stopped, and its Run method returns the reason
 	}
 	c.Send(offer, nil)
-	// The name comes first, because an invitation needs it, and so does a room for registered users.
+	// Register the nickname before joining, because invitations and registered-only rooms both require a registered
+	// nickname.
 	if err := registerName(ctx, c, hello); isRefusal(err) {
-		fmt.Fprintf(h.errs, "The name %s may pass to another user while the webhook is stopped, because the webhook cannot register it. %v\n", hello.Nick, err)
+		fmt.Fprintf(w.errs, "The name %s may pass to another user while the webhook is stopped, because the webhook cannot register it. %v\n", hello.Nick, err)
 	}
-	for _, room := range h.rooms {
+	for _, room := range w.rooms {
 		if _, err := c.Do(ctx, client.Request{Do: "join", Room: room}); err != nil {
 			return joinError(hello.Nick, room, err)
 		}
 	}
-	handler := webhook.New(c, hello, h.secret, h.rooms, h.errs)
+	handler := webhook.New(c, hello, w.secret, w.rooms, w.errs)
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	sharer := newRoomSharer(c, h.rooms, h.errs)
-	sharer.observe(hello)
-	running.Go(func() { sharer.run(ctx) })
+	promoter := newOperatorPromoter(c, w.rooms, w.errs)
+	promoter.observe(hello)
+	running.Go(func() { promoter.run(ctx) })
 	running.Go(func() {
 		for e := range c.Events(ctx) {
-			sharer.observe(e)
+			promoter.observe(e)
 			if e.Event == "hello" {
 				handler.SetLimits(e)
 				c.Send(offer, nil)
 			}
 		}
 	})
-	path := "<the secret in " + cli.Path(h.secretFile) + ">"
-	if f, is := h.out.(*os.File); is && term.IsTerminal(int(f.Fd())) {
-		path = h.secret
+	path := "<the secret in " + cli.Path(w.secretFile) + ">"
+	if f, is := w.out.(*os.File); is && term.IsTerminal(int(f.Fd())) {
+		path = w.secret
 	}
-	fmt.Fprintf(h.out, "%s posts in %s. Listening on http://%s/%s\n", hello.Nick, strings.Join(h.rooms, ", "), l.Addr(), path)
+	fmt.Fprintf(w.out, "%s posts in %s. Listening on http://%s/%s\n", hello.Nick, strings.Join(w.rooms, ", "), l.Addr(), path)
 	if err := handler.Serve(ctx, l); err != nil {
 		return cli.Failf("", "cannot accept connections on %s: %v.", l.Addr(), err)
 	}

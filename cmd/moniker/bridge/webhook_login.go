@@ -10,14 +10,14 @@ import (
 	"moniker/sshfront/bot/client"
 )
 
-// requester makes the requests of the webhook's bot.
+// requester sends the webhook bot's requests to the cluster.
 type requester interface {
 	Do(context.Context, client.Request) (client.Event, error)
 	All(context.Context, client.Request) (client.Event, error)
 }
 
-// registerName registers the bot's name. It refuses unless the key is known to have room for another name, because the
-// webhook could otherwise not start under a new one.
+// registerName registers the bot's nickname. It returns an error instead unless the key is known to be below its
+// nickname limit, because the webhook could otherwise not be restarted under a new nickname.
 func registerName(ctx context.Context, c requester, hello client.Event) error {
 	tooOld := &client.Error{Text: "The node runs release 0.3.0 or older. Restart the webhook after the upgrade."}
 	if !slices.Contains(hello.Requests, "whois") {
@@ -37,7 +37,7 @@ func registerName(ctx context.Context, c requester, hello client.Event) error {
 			return &client.Error{Text: "Its key has reached limit.names. Raise that setting, or log in with the key and /release an old name."}
 		}
 		_, err = c.Do(ctx, client.Request{Do: "command", Text: "/register"})
-		if !hasCode(err, "unknown") { // the client does not repeat a command after a failover
+		if !hasErrorCode(err, "unknown") { // an unknown outcome is retried here, because the client does not retry commands after a failover
 			return err
 		}
 	}
@@ -45,17 +45,18 @@ func registerName(ctx context.Context, c requester, hello client.Event) error {
 
 // joinError returns the error for a room that the bot cannot join.
 func joinError(nick, room string, err error) error {
-	if hasCode(err, "private room") {
+	if hasErrorCode(err, "private room") {
 		do := fmt.Sprintf("Ask an operator of %s to type /invite %s there. Then start the webhook again.", room, nick)
 		return cli.Failf(do, "%s cannot join %s: the room is private.", nick, room)
 	}
 	return cli.Failf("", "%s cannot join %s: %v", nick, room, err)
 }
 
-// isRefusal reports whether a request was refused. Its other errors mean that the webhook is stopping.
+// isRefusal reports whether err means that a request was refused. Any other request error means that the webhook is
+// shutting down.
 func isRefusal(err error) bool { return errors.As(err, new(*client.Error)) }
 
-func hasCode(err error, code string) bool {
+func hasErrorCode(err error, code string) bool {
 	var refusal *client.Error
 	return errors.As(err, &refusal) && refusal.Code == code
 }

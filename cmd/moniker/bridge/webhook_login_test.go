@@ -19,7 +19,7 @@ func TestRegisterName(t *testing.T) {
 	spare := client.User{SpareNames: new(1)}
 	for name, c := range map[string]struct {
 		bot     client.User
-		answers []error // to each /register
+		answers []error // the result of each successive /register
 		want    string
 	}{
 		"new":          {spare, []error{nil}, "<nil>"},

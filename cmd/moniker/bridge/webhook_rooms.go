@@ -16,77 +16,79 @@ import (
 )
 
 const (
-	checkBurst       = 5           // checks without a pause, so that the first person runs a room at once
-	minCheckInterval = time.Second // so that users who come and go do not use up the bot's rate limit
-	maxCheckInterval = time.Minute // a bot gets no event when a mute or the allowlist changes
+	checkBurst       = 5           // checks allowed without delay, so that the first user to join becomes a room operator immediately
+	minCheckInterval = time.Second // prevents frequent joins and leaves from exhausting the bot's rate limit
+	maxCheckInterval = time.Minute // polling is needed because a bot gets no event when a mute or the allowlist changes
 )
 
-// roomSharer lets people run the bot's rooms. When the bot is the only operator of a room, it adds the heir that the
-// node names. The bot stays an operator, because its posts may need that.
-type roomSharer struct {
-	cluster requester
-	rooms   []string
-	log     io.Writer
-	changed chan struct{}
-	canList atomic.Bool       // the node knows the request rooms
-	logged  map[string]string // the last problem of each room
+// operatorPromoter gives each of the bot's rooms a human operator. When the bot is a room's only operator, it
+// promotes the heir, which is the longest-standing human member as reported by the node. The bot stays an operator,
+// because it may need that role to post.
+type operatorPromoter struct {
+	cluster      requester
+	rooms        []string
+	log          io.Writer
+	changed      chan struct{}
+	canListRooms atomic.Bool       // whether the node supports the "rooms" request
+	logged       map[string]string // the last problem logged for each room
 }
 
-func newRoomSharer(c requester, rooms []string, log io.Writer) *roomSharer {
-	return &roomSharer{cluster: c, rooms: rooms, log: log, changed: make(chan struct{}, 1), logged: map[string]string{}}
+func newOperatorPromoter(c requester, rooms []string, log io.Writer) *operatorPromoter {
+	return &operatorPromoter{cluster: c, rooms: rooms, log: log, changed: make(chan struct{}, 1), logged: map[string]string{}}
 }
 
-// observe schedules a check if an event may have changed an heir. It does not block.
-func (s *roomSharer) observe(e client.Event) {
+// observe schedules a check of the rooms if e may have changed which member should be promoted. It does not block.
+func (o *operatorPromoter) observe(e client.Event) {
 	switch e.Event {
 	case "hello":
-		s.canList.Store(slices.Contains(e.Requests, "rooms"))
+		o.canListRooms.Store(slices.Contains(e.Requests, "rooms"))
 	case record.Joined, record.Left, record.RoomTaken:
-		if !slices.Contains(s.rooms, e.Room) {
+		if !slices.Contains(o.rooms, e.Room) {
 			return
 		}
 	default:
 		return
 	}
 	select {
-	case s.changed <- struct{}{}:
+	case o.changed <- struct{}{}:
 	default:
 	}
 }
 
 // run checks the rooms until ctx ends.
-func (s *roomSharer) run(ctx context.Context) {
-	pace := rate.NewLimiter(rate.Every(minCheckInterval), checkBurst)
-	for pace.Wait(ctx) == nil {
+func (o *operatorPromoter) run(ctx context.Context) {
+	limiter := rate.NewLimiter(rate.Every(minCheckInterval), checkBurst)
+	for limiter.Wait(ctx) == nil {
 		select {
 		case <-ctx.Done():
 			return
-		case <-s.changed:
+		case <-o.changed:
 		case <-time.After(maxCheckInterval):
 		}
-		if s.canList.Load() {
-			s.check(ctx)
+		if o.canListRooms.Load() {
+			o.checkRooms(ctx)
 		}
 	}
 }
 
-// check shares each room, and logs a problem once while it lasts.
-func (s *roomSharer) check(ctx context.Context) {
-	joined, _ := s.cluster.All(ctx, client.Request{Do: "rooms", Joined: true}) // the next check asks again
+// checkRooms promotes an operator in each room that needs one. A persistent problem is logged only once.
+func (o *operatorPromoter) checkRooms(ctx context.Context) {
+	joined, _ := o.cluster.All(ctx, client.Request{Do: "rooms", Joined: true}) // on error, the next check retries
 	for _, p := range joined.Places {
-		if !slices.Contains(s.rooms, p.Room) {
+		if !slices.Contains(o.rooms, p.Room) {
 			continue
 		}
-		problem := s.share(ctx, p)
-		if problem != "" && problem != s.logged[p.Room] {
-			fmt.Fprintln(s.log, problem)
+		problem := o.promoteHeir(ctx, p)
+		if problem != "" && problem != o.logged[p.Room] {
+			fmt.Fprintln(o.log, problem)
 		}
-		s.logged[p.Room] = problem
+		o.logged[p.Room] = problem
 	}
 }
 
-// share makes the heir of a room an operator. It returns why no person runs the room, or "".
-func (s *roomSharer) share(ctx context.Context, p client.Place) (problem string) {
+// promoteHeir makes the room's longest-standing human member (p.Heir) an operator. It returns the reason why the room
+// has no human operator, or "".
+func (o *operatorPromoter) promoteHeir(ctx context.Context, p client.Place) (problem string) {
 	if p.Private && p.Members == 1 {
 		return fmt.Sprintf("%s is private, and the bot is its only member. To add a reader, log in with the bot's key, /join %[1]s and /invite NAME.", p.Room)
 	}
@@ -96,7 +98,7 @@ func (s *roomSharer) share(ctx context.Context, p client.Place) (problem string)
 	if p.Heir == "" {
 		return ""
 	}
-	if _, err := s.cluster.Do(ctx, client.Request{Do: "op", Room: p.Room, Owner: p.Heir}); isRefusal(err) {
+	if _, err := o.cluster.Do(ctx, client.Request{Do: "op", Room: p.Room, Owner: p.Heir}); isRefusal(err) {
 		return fmt.Sprintf("The bot is the only operator of %s, and cannot add another. %v", p.Room, err)
 	}
 	return ""

@@ -10,9 +10,9 @@ import (
 	"moniker/sshfront/bot/client"
 )
 
-func TestRoomSharerRetriesAtABoundedRateAndLogsOnce(t *testing.T) {
+func TestOperatorPromoterRetriesAtBoundedRateAndLogsOnce(t *testing.T) {
 	for name, c := range map[string]struct {
-		during client.Event // comes during each check
+		during client.Event // the event that arrives during each check
 		want   int
 	}{
 		"messages":        {client.Event{Event: "message", Room: "#ops"}, 2},
@@ -22,10 +22,10 @@ func TestRoomSharerRetriesAtABoundedRateAndLogsOnce(t *testing.T) {
 		"older node":      {client.Event{Event: "hello"}, 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			var s *roomSharer
+			var s *operatorPromoter
 			var log strings.Builder
 			tries := 0
-			s = newRoomSharer(requesterFunc(func(r client.Request) (client.Event, error) {
+			s = newOperatorPromoter(requesterFunc(func(r client.Request) (client.Event, error) {
 				if r.Do == "rooms" {
 					return client.Event{Places: []client.Place{{Room: "#ops", Heir: "alice"}, {Room: "#other", Heir: "bob"}}}, nil
 				}
@@ -44,13 +44,13 @@ func TestRoomSharerRetriesAtABoundedRateAndLogsOnce(t *testing.T) {
 	}
 }
 
-func TestRoomWithoutAReaderIsReported(t *testing.T) {
+func TestRoomWithBotAsOnlyMemberIsReported(t *testing.T) {
 	for want, p := range map[string]client.Place{
 		"#ops is open to every user": {Room: "#ops", Members: 1},
 		"#ops is private":            {Room: "#ops", Members: 1, Private: true},
 		"":                           {Room: "#lobby", Members: 1},
 	} {
-		if got, _, _ := strings.Cut(new(roomSharer).share(t.Context(), p), ","); got != want {
+		if got, _, _ := strings.Cut(new(operatorPromoter).promoteHeir(t.Context(), p), ","); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

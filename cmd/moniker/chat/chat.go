@@ -15,12 +15,12 @@ import (
 	"moniker/sshfront/resume"
 )
 
-// Command returns the command. It sets exit.
+// Command returns the command moniker chat. Running the command stores the session's exit status in *exit.
 func Command(in io.Reader, out io.Writer, exit *int) *cobra.Command {
 	var o sshclient.Options
 	var printConfig bool
 	cmd := cli.Command("chat USER@HOST,HOST,...", "chat in this terminal, through any node that is up", func(cmd *cobra.Command, args []string) error {
-		nodes, err := sshclient.Find(args[0], o)
+		nodes, err := sshclient.Resolve(args[0], o)
 		if err != nil {
 			return err
 		}
@@ -28,7 +28,7 @@ func Command(in io.Reader, out io.Writer, exit *int) *cobra.Command {
 			_, err = io.WriteString(out, nodes.SSHConfig())
 			return err
 		}
-		*exit, err = talk(cmd.Context(), nodes, in, out)
+		*exit, err = runChat(cmd.Context(), nodes, in, out)
 		return err
 	})
 	cmd.Long = "Chat in this terminal. When a node dies, the terminal continues at another one, with what you have\n" +
@@ -42,9 +42,9 @@ func Command(in io.Reader, out io.Writer, exit *int) *cobra.Command {
 	return cmd
 }
 
-// talk carries the terminal until the user leaves.
-func talk(ctx context.Context, nodes *sshclient.Nodes, in io.Reader, out io.Writer) (int, error) {
-	l := language()
+// runChat connects the terminal to the cluster until the user quits, and returns the exit status.
+func runChat(ctx context.Context, nodes *sshclient.Nodes, in io.Reader, out io.Writer) (int, error) {
+	l := localeLanguage()
 	t, ok := openTerminal(ctx, in, out)
 	if !ok {
 		return 0, &cli.Error{
@@ -58,10 +58,10 @@ func talk(ctx context.Context, nodes *sshclient.Nodes, in io.Reader, out io.Writ
 		return 0, err
 	}
 	defer d.Wait()
-	defer t.giveBack()
+	defer t.restoreMode()
 	status, err := resume.Run(ctx, resume.Config{Nodes: nodes.Names(), Learned: d.Learned, Dial: d.Dial, Open: func() (resume.Terminal, error) {
 		d.Settle()
-		return t.take()
+		return t.enterRawMode()
 	}})
 	if err == nil {
 		return status, nil
@@ -69,14 +69,14 @@ func talk(ctx context.Context, nodes *sshclient.Nodes, in io.Reader, out io.Writ
 	if ctx.Err() != nil {
 		return status, cli.Failf("", "%s", l.Text("interrupted."))
 	}
-	return status, explain(l, err, d.Banner())
+	return status, toCLIError(l, err, d.Banner())
 }
 
-// language returns that of the client's locale.
-func language() lang.Lang { return lang.Choose("", environment(os.Environ())) }
+// localeLanguage returns the language of the client's locale.
+func localeLanguage() lang.Lang { return lang.Choose("", displayEnv(os.Environ())) }
 
-// explain returns an error of resume.Run for the user.
-func explain(l lang.Lang, err error, banner string) error {
+// toCLIError converts an error from resume.Run to a user-facing error.
+func toCLIError(l lang.Lang, err error, banner string) error {
 	var refused *resume.RefusedError
 	switch {
 	case errors.As(err, &refused):

@@ -9,8 +9,8 @@ import (
 	"moniker/sshfront/resume"
 )
 
-func TestFullNodeIsNotCalledSilent(t *testing.T) {
-	err := explain(lang.English, &resume.NodeError{Node: "n1", Err: resume.DisconnectError("full")}, "")
+func TestFullNodeIsNotReportedAsUnreachable(t *testing.T) {
+	err := toCLIError(lang.English, &resume.NodeError{Node: "n1", Err: resume.DisconnectError("full")}, "")
 	var e *cli.Error
 	if !errors.As(err, &e) || e.Exit != cli.NoLeader || e.What != "No node lets you in." || e.Do != "n1: full" {
 		t.Errorf("%#v", err)

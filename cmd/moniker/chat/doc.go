@@ -1,5 +1,4 @@
-// Package chat is the command `moniker chat`: an SSH client that continues at another node when its
-// own one dies. Package sshclient connects to the nodes, and package resume, in sshfront, carries the
-// terminal from one to the next. This package has the command and the terminal itself, and the first login
-// of the commands of package bridge.
+// Package chat implements `moniker chat`, an SSH client that fails over to another node when its current node dies.
+// Package sshclient connects to the nodes, and package resume in sshfront resumes the terminal session on the next
+// node. This package contains the command, the local terminal handling, and the initial login used by package bridge.
 package chat

@@ -12,17 +12,17 @@ import (
 	"moniker/sshfront/resume"
 )
 
-// FirstLogin is for commands that connect again and again, and can ask the user only at their start. It logs in
-// once, at the first node that allows it, and returns a Dialer that is settled. Questions need a terminal as in
-// and out. Errors are for the user.
+// FirstLogin logs in once, at the first node that accepts the login, and returns a Dialer that no longer prompts. It
+// is intended for commands that reconnect repeatedly but can prompt the user only at startup. Prompts require both in
+// and out to be a terminal. The returned errors are user-facing.
 func FirstLogin(ctx context.Context, nodes *sshclient.Nodes, in io.Reader, out io.Writer) (*sshclient.Dialer, error) {
-	var user sshclient.Prompter = noTerminal{out}
+	var prompter sshclient.Prompter = nonInteractivePrompter{out}
 	if t, is := openTerminal(ctx, in, out); is {
-		user = t
+		prompter = t
 	}
-	l := language()
+	l := localeLanguage()
 	nodes.Lang = l
-	d, err := nodes.Dialer(user)
+	d, err := nodes.Dialer(prompter)
 	if err != nil {
 		return nil, err
 	}
@@ -38,21 +38,23 @@ func FirstLogin(ctx context.Context, nodes *sshclient.Nodes, in io.Reader, out i
 		}
 		failed = append(failed, &resume.NodeError{Node: name, Err: err})
 		if errors.Is(err, resume.ErrKey) {
-			break // the next node would ask for the same passphrase
+			break // dialing the next node would prompt for the same passphrase
 		}
 	}
-	return nil, explain(l, errors.Join(failed...), d.Banner())
+	return nil, toCLIError(l, errors.Join(failed...), d.Banner())
 }
 
-// noTerminal is a Prompter that can only warn.
-type noTerminal struct{ out io.Writer }
+// nonInteractivePrompter is a Prompter that prints warnings and fails every prompt.
+type nonInteractivePrompter struct{ out io.Writer }
 
-func (noTerminal) Ask(string) (string, error) {
+func (nonInteractivePrompter) Ask(string) (string, error) {
 	return "", lang.New("its host key is not known, and there is no terminal to ask at. Log in once with ssh")
 }
 
-func (noTerminal) AskSecret(string) (string, error) {
+func (nonInteractivePrompter) AskSecret(string) (string, error) {
 	return "", lang.New("it has a passphrase, and there is no terminal to ask at. Add it to the agent")
 }
 
-func (n noTerminal) Warn(text string) { fmt.Fprintln(n.out, language().Text("Warning: %s", text)) }
+func (n nonInteractivePrompter) Warn(text string) {
+	fmt.Fprintln(n.out, localeLanguage().Text("Warning: %s", text))
+}

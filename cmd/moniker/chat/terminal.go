@@ -15,13 +15,13 @@ import (
 
 // terminal is the user's terminal.
 type terminal struct {
-	ctx     context.Context // ends a question
-	in, out *os.File
-	was     *term.State // before raw mode
-	end     []func()
+	ctx        context.Context // cancels a pending prompt
+	in, out    *os.File
+	savedState *term.State // the terminal state before raw mode was set
+	cleanups   []func()
 }
 
-// openTerminal returns the terminal that both in and out are.
+// openTerminal returns a terminal that uses in and out. It reports false unless both are terminal devices.
 func openTerminal(ctx context.Context, in, out any) (*terminal, bool) {
 	keys, ok := in.(*os.File)
 	screen, also := out.(*os.File)
@@ -31,16 +31,17 @@ func openTerminal(ctx context.Context, in, out any) (*terminal, bool) {
 	return &terminal{ctx: ctx, in: keys, out: screen}, true
 }
 
-// ask shows a question and returns what read does. If ctx ends before, it restores the terminal's mode.
-func (t *terminal) ask(question string, read func() (string, error)) (string, error) {
-	was, err := term.GetState(int(t.in.Fd()))
+// prompt prints the question and returns the result of calling read. If ctx is done first, it restores the terminal's
+// mode and returns the context's error.
+func (t *terminal) prompt(question string, read func() (string, error)) (string, error) {
+	saved, err := term.GetState(int(t.in.Fd()))
 	if err != nil {
 		return "", err
 	}
 	fmt.Fprint(t.out, question)
 	var answer string
 	done := make(chan struct{})
-	go func() { // it may end only with the process, because nothing interrupts Read on a terminal
+	go func() { // may run until the process exits, because a Read on a terminal cannot be interrupted
 		defer close(done)
 		answer, err = read()
 	}()
@@ -48,18 +49,18 @@ func (t *terminal) ask(question string, read func() (string, error)) (string, er
 	case <-done:
 		return answer, err
 	case <-t.ctx.Done():
-		_ = term.Restore(int(t.in.Fd()), was)
+		_ = term.Restore(int(t.in.Fd()), saved)
 		return "", t.ctx.Err()
 	}
 }
 
-// Ask asks the user for a word. It is called before take.
-func (t *terminal) Ask(question string) (string, error) { return t.ask(question, t.readLine) }
+// Ask prompts the user for one line of input. It must be called before enterRawMode.
+func (t *terminal) Ask(question string) (string, error) { return t.prompt(question, t.readLine) }
 
 func (t *terminal) readLine() (string, error) {
 	var answer []byte
 	b := make([]byte, 1)
-	for { // no more than the line is read, because the rest is for the chat
+	for { // read byte by byte, because any input after the line belongs to the chat
 		n, err := t.in.Read(b)
 		if n == 0 || err != nil {
 			return "", fmt.Errorf("no answer: %w", err)
@@ -71,47 +72,47 @@ func (t *terminal) readLine() (string, error) {
 	}
 }
 
-// AskSecret is Ask for a passphrase, which is not shown.
+// AskSecret prompts the user for a passphrase without echoing it.
 func (t *terminal) AskSecret(question string) (string, error) {
 	defer fmt.Fprintln(t.out)
-	return t.ask(question, func() (string, error) {
+	return t.prompt(question, func() (string, error) {
 		secret, err := term.ReadPassword(int(t.in.Fd()))
 		return string(secret), err
 	})
 }
 
-// Warn shows a warning. It is called before take.
-func (t *terminal) Warn(text string) { fmt.Fprintln(t.out, language().Text("Warning: %s", text)) }
+// Warn prints a warning. It must be called before enterRawMode.
+func (t *terminal) Warn(text string) { fmt.Fprintln(t.out, localeLanguage().Text("Warning: %s", text)) }
 
-// Lend implements sshclient.Terminal. It is called before take.
-func (t *terminal) Lend() (screen io.Writer, restore func() (changed bool)) {
-	was, err := term.GetState(int(t.in.Fd()))
+// ShareWithProxy implements sshclient.Terminal. It must be called before enterRawMode.
+func (t *terminal) ShareWithProxy() (screen io.Writer, restore func() (changed bool)) {
+	saved, err := term.GetState(int(t.in.Fd()))
 	return t.out, func() bool {
 		now, _ := term.GetState(int(t.in.Fd()))
-		changed := err == nil && now != nil && *now != *was
-		if changed { // a job in the background would be stopped if it set the mode
-			_ = term.Restore(int(t.in.Fd()), was)
+		changed := err == nil && now != nil && *now != *saved
+		if changed { // restore only if needed, because setting the mode would stop a background job
+			_ = term.Restore(int(t.in.Fd()), saved)
 		}
 		return changed
 	}
 }
 
-// take sets raw mode, and begins to read what is typed.
-func (t *terminal) take() (resume.Terminal, error) {
+// enterRawMode puts the terminal in raw mode and starts reading keyboard input.
+func (t *terminal) enterRawMode() (resume.Terminal, error) {
 	var err error
-	if t.was, err = term.MakeRaw(int(t.in.Fd())); err != nil {
+	if t.savedState, err = term.MakeRaw(int(t.in.Fd())); err != nil {
 		return resume.Terminal{}, err
 	}
 	resized, stop := t.watchSize()
-	t.end = append(t.end, stop, t.takeColours())
+	t.cleanups = append(t.cleanups, stop, t.enableEscapeSequences())
 	keys := make(chan []byte)
-	go t.read(keys) // it ends with the process, because nothing interrupts Read on a terminal
+	go t.readKeys(keys) // runs until the process exits, because a Read on a terminal cannot be interrupted
 	return resume.Terminal{
-		Keys: keys, Resized: resized, Size: t.size, Screen: t.out, Term: termName(os.Getenv("TERM")), Env: environment(os.Environ()),
+		Keys: keys, Resized: resized, Size: t.size, Screen: t.out, Term: termName(os.Getenv("TERM")), Env: displayEnv(os.Environ()),
 	}, nil
 }
 
-func (t *terminal) read(keys chan<- []byte) {
+func (t *terminal) readKeys(keys chan<- []byte) {
 	defer close(keys)
 	buf := make([]byte, 4096)
 	for {
@@ -131,18 +132,18 @@ func (t *terminal) size() (width, height int) {
 	return width, height
 }
 
-// giveBack ends raw mode.
-func (t *terminal) giveBack() {
-	for _, f := range t.end {
+// restoreMode leaves raw mode and stops watching the window size.
+func (t *terminal) restoreMode() {
+	for _, f := range t.cleanups {
 		f()
 	}
-	if t.was != nil {
-		_ = term.Restore(int(t.in.Fd()), t.was)
+	if t.savedState != nil {
+		_ = term.Restore(int(t.in.Fd()), t.savedState)
 	}
 }
 
-// environment returns the variables that change what a user sees.
-func environment(all []string) map[string]string {
+// displayEnv returns the environment variables that affect the display: locale, time zone and colour settings.
+func displayEnv(all []string) map[string]string {
 	env := map[string]string{}
 	for _, v := range all {
 		name, value, _ := strings.Cut(v, "=")

@@ -14,13 +14,13 @@ import (
 	"moniker/test/rig"
 )
 
-func TestInterruptEndsAQuestionAndRestoresTheEcho(t *testing.T) {
+func TestInterruptCancelsPromptAndRestoresEcho(t *testing.T) {
 	keys, tty, err := pty.Open()
 	if err != nil {
 		t.Fatal(err)
 	}
 	read := make(chan struct{})
-	defer func() { keys.Close(); <-read; tty.Close() }() // the read outlives the question
+	defer func() { keys.Close(); <-read; tty.Close() }() // the read is still blocked after the prompt is cancelled
 	mode := func() term.State {
 		state, err := term.GetState(int(tty.Fd()))
 		if err != nil {
@@ -33,7 +33,7 @@ func TestInterruptEndsAQuestionAndRestoresTheEcho(t *testing.T) {
 	user, _ := openTerminal(ctx, tty, tty)
 	ended := make(chan error, 1)
 	go func() {
-		_, err := user.ask("Passphrase: ", func() (string, error) {
+		_, err := user.prompt("Passphrase: ", func() (string, error) {
 			defer close(read)
 			secret, err := term.ReadPassword(int(tty.Fd()))
 			return string(secret), err

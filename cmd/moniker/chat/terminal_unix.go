@@ -12,12 +12,12 @@ import (
 
 func termName(name string) string { return name }
 
-// watchSize returns a channel that has a value when the window's size may have changed. A program
-// that was stopped and continues sets raw mode again.
+// watchSize returns a channel that receives a value when the window size may have changed. It also sets raw mode
+// again when the process resumes after being stopped.
 func (t *terminal) watchSize() (resized <-chan struct{}, stop func()) {
 	signals := make(chan os.Signal, 4)
 	out := make(chan struct{}, 1)
-	over := make(chan struct{})
+	done := make(chan struct{})
 	signal.Notify(signals, syscall.SIGWINCH, syscall.SIGCONT)
 	go func() {
 		for {
@@ -30,16 +30,16 @@ func (t *terminal) watchSize() (resized <-chan struct{}, stop func()) {
 				case out <- struct{}{}:
 				default:
 				}
-			case <-over:
+			case <-done:
 				return
 			}
 		}
 	}()
 	return out, func() {
 		signal.Stop(signals)
-		over <- struct{}{}
+		done <- struct{}{}
 	}
 }
 
-// takeColours does nothing, because terminals understand control sequences here.
-func (t *terminal) takeColours() (giveBack func()) { return func() {} }
+// enableEscapeSequences does nothing, because Unix terminals always interpret escape sequences.
+func (t *terminal) enableEscapeSequences() (restore func()) { return func() {} }

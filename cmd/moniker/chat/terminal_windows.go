@@ -7,12 +7,13 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-const sizePause = 500 * time.Millisecond // Windows does not signal a new size
+const sizePause = 500 * time.Millisecond // Windows has no signal for a window resize
 
-// termName returns the type of the terminal. Consoles do not set TERM, and are like xterm.
+// termName returns the terminal type. It defaults to xterm-256color, because Windows consoles behave like xterm but
+// do not set TERM.
 func termName(name string) string { return cmp.Or(name, "xterm-256color") }
 
-// watchSize returns a channel that has a value from time to time, so that the size is looked at.
+// watchSize returns a channel that receives a value periodically, so that the caller polls the window size.
 func (t *terminal) watchSize() (resized <-chan struct{}, stop func()) {
 	out, over := make(chan struct{}, 1), make(chan struct{})
 	go func() {
@@ -33,13 +34,13 @@ func (t *terminal) watchSize() (resized <-chan struct{}, stop func()) {
 	return out, func() { over <- struct{}{} }
 }
 
-// takeColours has the console understand control sequences.
-func (t *terminal) takeColours() (giveBack func()) {
+// enableEscapeSequences makes the console interpret escape sequences.
+func (t *terminal) enableEscapeSequences() (restoreMode func()) {
 	console := windows.Handle(t.out.Fd())
-	var was uint32
-	if windows.GetConsoleMode(console, &was) != nil {
+	var savedState uint32
+	if windows.GetConsoleMode(console, &savedState) != nil {
 		return func() {}
 	}
-	_ = windows.SetConsoleMode(console, was|windows.ENABLE_VIRTUAL_TERMINAL_PROCESSING|windows.DISABLE_NEWLINE_AUTO_RETURN)
-	return func() { _ = windows.SetConsoleMode(console, was) }
+	_ = windows.SetConsoleMode(console, savedState|windows.ENABLE_VIRTUAL_TERMINAL_PROCESSING|windows.DISABLE_NEWLINE_AUTO_RETURN)
+	return func() { _ = windows.SetConsoleMode(console, savedState) }
 }

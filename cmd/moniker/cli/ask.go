@@ -7,15 +7,15 @@ import (
 	"strings"
 )
 
-const maxAnswer = 4 << 10 // bytes
+const maxAnswerBytes = 4 << 10
 
-// Ask writes a question to out, and returns the next line of in without the blanks around it. The
-// answer is empty if ctx ends first.
+// Ask writes a question to out and returns the line that the user enters, with surrounding whitespace trimmed. It
+// returns "" if ctx ends first.
 func Ask(ctx context.Context, in io.Reader, out io.Writer, question string) string {
 	io.WriteString(out, question)
 	answer := make(chan string, 1)
-	go func() { // it may wait for a key until the process ends
-		line, _ := bufio.NewReader(io.LimitReader(in, maxAnswer)).ReadString('\n')
+	go func() { // this goroutine may stay blocked on input until the process exits
+		line, _ := bufio.NewReader(io.LimitReader(in, maxAnswerBytes)).ReadString('\n')
 		answer <- line
 	}()
 	line := ""

@@ -16,24 +16,24 @@ func Group(name, short string, children ...*cobra.Command) *cobra.Command {
 		if len(args) == 0 {
 			return nil
 		}
-		do := subcommands(cmd)
+		hint := subcommandsHint(cmd)
 		if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
-			do = "Did you mean " + cmd.CommandPath() + " " + near[0] + "?\n" + do
+			hint = "Did you mean " + cmd.CommandPath() + " " + near[0] + "?\n" + hint
 		}
-		return &Error{Exit: Usage, What: fmt.Sprintf("unknown command: %s %s.", cmd.CommandPath(), Redact(args[0])), Do: do}
+		return &Error{Exit: Usage, What: fmt.Sprintf("unknown command: %s %s.", cmd.CommandPath(), Redact(args[0])), Do: hint}
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if !cmd.HasParent() {
 			return cmd.Help()
 		}
-		return &Error{Exit: Usage, What: fmt.Sprintf("%s requires a subcommand.", cmd.CommandPath()), Do: subcommands(cmd)}
+		return &Error{Exit: Usage, What: fmt.Sprintf("%s requires a subcommand.", cmd.CommandPath()), Do: subcommandsHint(cmd)}
 	}
 	cmd.SuggestionsMinimumDistance = 2
 	cmd.AddCommand(children...)
 	return cmd
 }
 
-func subcommands(cmd *cobra.Command) string {
+func subcommandsHint(cmd *cobra.Command) string {
 	var names []string
 	for _, child := range cmd.Commands() {
 		if child.IsAvailableCommand() {
@@ -43,8 +43,8 @@ func subcommands(cmd *cobra.Command) string {
 	return "Commands: " + strings.Join(names, ", ")
 }
 
-// Command returns a command that calls run. use is its name and its arguments, which are
-// all required: "reserve NAME KEY".
+// Command returns a command that calls run. The use string gives the command's name and arguments, such as "reserve
+// NAME KEY". All arguments are required.
 func Command(use, short string, run func(cmd *cobra.Command, args []string) error) *cobra.Command {
 	want := len(strings.Fields(use)) - 1
 	return &cobra.Command{
@@ -61,19 +61,19 @@ func Command(use, short string, run func(cmd *cobra.Command, args []string) erro
 	}
 }
 
-// HelpCommand returns the help command. It replaces cobra's, which may call os.Exit and so
-// end a node that runs a command for a client.
+// HelpCommand returns a replacement for cobra's help command. Cobra's version may call os.Exit, which would terminate
+// a node that runs the command for a client.
 func HelpCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "help [COMMAND]", Short: "explain a command", DisableFlagsInUseLine: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			found, rest, err := cmd.Root().Find(args)
-			if err == nil && len(rest) > 0 && found.DisableFlagParsing { // it parses its subcommands itself
+			if err == nil && len(rest) > 0 && found.DisableFlagParsing { // the command parses its own subcommands
 				found.SetContext(cmd.Context())
 				return found.RunE(found, append(rest, "--help"))
 			}
 			if err != nil || len(rest) > 0 {
-				return &Error{Exit: Usage, What: "unknown command: " + Redact(strings.Join(args, " ")) + ".", Do: subcommands(cmd.Root())}
+				return &Error{Exit: Usage, What: "unknown command: " + Redact(strings.Join(args, " ")) + ".", Do: subcommandsHint(cmd.Root())}
 			}
 			return found.Help()
 		},
@@ -85,7 +85,7 @@ func UsageErrorf(cmd *cobra.Command, format string, args ...any) error {
 	return &Error{Exit: Usage, What: fmt.Sprintf(format, args...), Do: "Usage: " + cmd.UseLine()}
 }
 
-// FlagError translates pflag's errors. It is for cobra's SetFlagErrorFunc.
+// FlagError converts a pflag error into a usage error. Pass it to cobra's SetFlagErrorFunc.
 func FlagError(cmd *cobra.Command, err error) error {
 	var unknown *pflag.NotExistError
 	var bare *pflag.ValueRequiredError
@@ -105,8 +105,8 @@ func FlagError(cmd *cobra.Command, err error) error {
 	return UsageErrorf(cmd, "the options cannot be read. If a text begins with dashes, put -- before it.")
 }
 
-// WrapUsageError returns an Error as it is. Every other error that root returns is cobra's
-// and about wrong usage, so it becomes an Error with exit status Usage.
+// WrapUsageError converts an error from executing root into an Error. It returns nil and Errors unchanged. Any other
+// error is assumed to be a usage error from cobra and gets exit status Usage.
 func WrapUsageError(root *cobra.Command, err error) error {
 	var e *Error
 	if err == nil || errors.As(err, &e) {

@@ -5,9 +5,9 @@ import (
 	"io"
 )
 
-// Progress writes to w how far something is, if it takes longer than a second. It writes less
-// and less often, so that a long one does not fill a log. far returns the text and is called
-// by another goroutine. That has ended when stop returns.
+// Progress writes progress lines to w if an operation takes longer than a second. The interval doubles each time, so
+// that a long operation does not flood a log. The callback supplies each line and runs in a separate goroutine, which
+// has exited when stop returns.
 //
 // Deprecated: Use ProgressContext.
 func Progress(w io.Writer, far func() string) (stop func()) {

@@ -1,6 +1,5 @@
-// Package cli has what all commands of the program share: errors with a hint and an
-// exit status, and constructors for cobra commands that report wrong usage with such
-// errors.
+// Package cli provides the helpers shared by all moniker commands. It defines errors that carry a hint and an exit
+// status, and constructors for cobra commands that report usage mistakes with those errors.
 package cli
 
 import (
@@ -18,31 +17,31 @@ import (
 // Exit statuses. Scripts rely on them.
 const (
 	Done     = 0
-	Failed   = 1 // refused or failed
-	Usage    = 2 // wrong usage
+	Failed   = 1 // the command was rejected or failed
+	Usage    = 2 // the command line is invalid
 	NoLeader = 3 // no leader or no running node; nothing was changed
 	Unknown  = 4 // the command may or may not have been applied
-	Removed  = 5 // the node was removed from its cluster, so starting it again is of no use
-	Degraded = 6 // the cluster has a majority, but a voter is down or behind
+	Removed  = 5 // the node was removed from its cluster and should not be restarted
+	Degraded = 6 // the cluster has a quorum, but a voter is down, lagging or otherwise unhealthy
 )
 
-// Error is an error as the user reads it.
+// Error is a user-facing error with an exit status and an optional hint.
 type Error struct {
 	Exit int
 	What string // what happened, with its closing punctuation
-	Do   string // what the user can do about it; may have several lines, or be empty
+	Do   string // hint on what the user can do; may be empty or have several lines
 }
 
 func (e *Error) Error() string { return e.What }
 
-// Failf returns an Error with exit status Failed. do is its hint, which may be empty.
-func Failf(do, format string, args ...any) *Error {
-	return &Error{Exit: Failed, What: fmt.Sprintf(format, args...), Do: do}
+// Failf returns an Error with exit status Failed and the given hint, which may be empty.
+func Failf(hint, format string, args ...any) *Error {
+	return &Error{Exit: Failed, What: fmt.Sprintf(format, args...), Do: hint}
 }
 
-// Print writes err to w as "moniker: " and what happened, then the hint, indented. It
-// returns the exit status: Done for nil, Failed for an error that is not an Error. It hides the
-// secrets of join tokens, wherever the user has put them.
+// Print writes err to w with the prefix "moniker: ", followed by the indented hint. It redacts join token secrets
+// anywhere in the text. It returns the error's exit status, which is Done for nil and Failed for an error that is not
+// an Error.
 func Print(w io.Writer, err error) int {
 	if err == nil {
 		return Done
@@ -66,7 +65,7 @@ func Warn(w io.Writer, warnings ...string) {
 	}
 }
 
-// Path returns p for display. A relative path begins with "./".
+// Path formats p for display. It prefixes a path inside the working directory with "./".
 func Path(p string) string {
 	p = filepath.Clean(p)
 	if filepath.IsAbs(p) || p == "." || strings.HasPrefix(p, "..") {
@@ -86,7 +85,7 @@ func QuoteArg(p string) string {
 	return "'" + strings.ReplaceAll(p, "'", `'\''`) + "'"
 }
 
-// Reason returns the system's error without the operation and the address.
+// Reason returns the underlying cause of a system or DNS error, without the operation and address that wrap it.
 func Reason(err error) string {
 	var errno syscall.Errno
 	var dns *net.DNSError

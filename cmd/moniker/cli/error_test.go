@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestPrintWritesWhatHappenedThenTheHint(t *testing.T) {
+func TestPrintWritesMessageThenHint(t *testing.T) {
 	for _, c := range []struct {
 		err  error
 		exit int

@@ -12,12 +12,12 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Execute runs a command line. It removes the carriage returns that a script with Windows line ends
-// leaves, and checks the options with CheckOptions.
+// Execute runs a command line. It first strips the carriage returns left by scripts with Windows line endings, and
+// validates the flags with CheckOptions.
 func Execute(ctx context.Context, root *cobra.Command, args []string) error {
 	clean := make([]string, len(args)) // never nil, because cobra would use the arguments of the process
 	for i, arg := range args {
-		if arg == "\r" { // after a backslash, the shell has run only the first line of the command
+		if arg == "\r" { // a backslash before CRLF does not continue the line, so the command is truncated
 			return &Error{Exit: Usage, What: "the command line has a carriage return.", Do: "Save the script with LF as its line end, not CRLF."}
 		}
 		clean[i] = strings.TrimSuffix(arg, "\r")
@@ -29,37 +29,38 @@ func Execute(ctx context.Context, root *cobra.Command, args []string) error {
 	return WrapUsageError(root, root.ExecuteContext(ctx))
 }
 
-// CheckOptions refuses a command line whose options would be misread. It sets no option, and leaves
-// unknown ones to cobra. These rules hold for all commands:
+// CheckOptions returns an error if the flags in a command line would be misinterpreted. It does not set any flag, and
+// leaves unknown flags for cobra to report. The following rules apply to all commands:
 //
-//   - Only the last value of an option counts, unless it is a list. See Overridden.
-//   - A value is not empty, as an unset shell variable leaves it, unless AllowEmpty says so.
-//   - An option is not taken for the value of the one before it.
-//   - An option with wrong dashes, and the word after a switch, are not taken for arguments.
+//   - If a flag is repeated, only its last value is used, unless the flag takes a list. See Overridden.
+//   - An empty value is rejected unless AllowEmpty permits it, because it usually comes from an unset shell variable.
+//   - A flag is rejected where the preceding flag expects its value.
+//   - A flag with the wrong dashes, or "true" or "false" after a boolean flag, is rejected rather than treated as an
+//     argument.
 func CheckOptions(root *cobra.Command, args []string) error {
-	cmd, args, given := parse(root, args)
+	cmd, args, given := scanCommandLine(root, args)
 	if cmd == nil {
 		return nil
 	}
-	if err := checkWords(cmd, args); err != nil {
+	if err := checkFlagSyntax(cmd, args); err != nil {
 		return err
 	}
 	for _, o := range given {
 		switch {
 		case o.overridden:
-		case o.value == "" && o.flag.Annotations[mayBeEmpty] == nil:
+		case o.value == "" && o.flag.Annotations[annotationAllowEmpty] == nil:
 			return &Error{Exit: Usage, What: "the value of --" + o.flag.Name + " is empty.", Do: "If it comes from a variable, that is not set."}
-		case o.flag.Value.Type() == "int" && octal.MatchString(o.value):
+		case o.flag.Value.Type() == "int" && octalPattern.MatchString(o.value):
 			return UsageErrorf(cmd, "--%s takes a number without zeros before it, not %s.", o.flag.Name, Redact(o.value))
 		}
 	}
 	return nil
 }
 
-// Overridden returns a warning for each option that a command line repeats with another value. With names,
-// it looks only at these options. A warning has no value, because that may be a secret.
+// Overridden returns a warning for each flag that a command line repeats with a different value. If names are given,
+// it checks only those flags. The warnings omit the values, which may be secrets.
 func Overridden(root *cobra.Command, args []string, names ...string) (warnings []string) {
-	_, _, given := parse(root, args)
+	_, _, given := scanCommandLine(root, args)
 	for _, o := range given {
 		if o.overridden && (len(names) == 0 || slices.Contains(names, o.flag.Name)) {
 			warnings = append(warnings, "--"+o.flag.Name+" is given more than once, so its last value counts.")
@@ -69,25 +70,25 @@ func Overridden(root *cobra.Command, args []string, names ...string) (warnings [
 	return slices.Compact(warnings)
 }
 
-// givenOption is an option at one place of a command line.
-type givenOption struct {
+// flagOccurrence is one occurrence of a flag in a command line.
+type flagOccurrence struct {
 	flag       *pflag.Flag
 	value      string
-	overridden bool // another value follows, and replaces this one
+	overridden bool // a later occurrence sets a different value
 }
 
-// parse returns the command of a line, its words, and the options before the first wrong one. It sets no
-// option. cmd is nil if the command is unknown or parses its options itself.
-func parse(root *cobra.Command, args []string) (cmd *cobra.Command, words []string, given []givenOption) {
+// scanCommandLine returns the command that args select, the remaining words, and the flags up to the first invalid
+// one. It does not set any flag. cmd is nil if the command is unknown or parses its own flags.
+func scanCommandLine(root *cobra.Command, args []string) (cmd *cobra.Command, words []string, given []flagOccurrence) {
 	root.InitDefaultCompletionCmd(args...)
 	cmd, words, err := root.Find(args)
 	if err != nil || cmd.DisableFlagParsing {
 		return nil, nil, nil
 	}
-	cmd.InitDefaultHelpFlag() // it also adds the inherited options
+	cmd.InitDefaultHelpFlag() // this also merges in the inherited flags
 	last := map[*pflag.Flag]string{}
 	cmd.Flags().ParseAll(words, func(f *pflag.Flag, value string) error {
-		given = append(given, givenOption{flag: f, value: value})
+		given = append(given, flagOccurrence{flag: f, value: value})
 		last[f] = value
 		return nil
 	})
@@ -98,27 +99,27 @@ func parse(root *cobra.Command, args []string) (cmd *cobra.Command, words []stri
 	return cmd, words, given
 }
 
-// octal matches the numbers that pflag would read as another one.
-var octal = regexp.MustCompile(`^0+[1-9][0-9]`)
+// octalPattern matches numbers with leading zeros that pflag would misread as octal.
+var octalPattern = regexp.MustCompile(`^0+[1-9][0-9]`)
 
-// checkWords looks for words that pflag would take for something other than what they look like.
-// cmd and args are results of parse.
-func checkWords(cmd *cobra.Command, args []string) error {
+// checkFlagSyntax returns an error for mistakes that pflag would misinterpret, such as wrong dashes or a flag in
+// place of a value. cmd and args must come from scanCommandLine.
+func checkFlagSyntax(cmd *cobra.Command, args []string) error {
 	for i := 0; i < len(args) && args[i] != "--"; i++ {
-		f, typed, right := optionIn(cmd, args[i])
+		f, typed, canonical := lookupFlag(cmd, args[i])
 		switch {
 		case f == nil:
-		case typed != right:
-			return UsageErrorf(cmd, "%s has the wrong dashes. Type %s, with the minus key.", typed, right)
+		case typed != canonical:
+			return UsageErrorf(cmd, "%s has the wrong dashes. Type %s, with the minus key.", typed, canonical)
 		case strings.HasPrefix(args[i], typed+" ") && typed[1] == '-':
 			return UsageErrorf(cmd, "%s and what follows it are one argument. Leave out the quotes around them.", typed)
 		case typed != args[i] || i+1 == len(args):
 		case f.NoOptDefVal == "":
 			i++
-			if next, typed, right := optionIn(cmd, args[i]); next != nil && typed == right && !strings.Contains(args[i], " ") {
-				return UsageErrorf(cmd, "--%s requires a value, and %s is another option.", f.Name, right)
+			if next, typed, canonical := lookupFlag(cmd, args[i]); next != nil && typed == canonical && !strings.Contains(args[i], " ") {
+				return UsageErrorf(cmd, "--%s requires a value, and %s is another option.", f.Name, canonical)
 			}
-		case needsEachArgument(cmd): // a user may be called true
+		case hasExactlyRequiredArgs(cmd): // a required argument may be the nickname "true"
 		case strings.EqualFold(args[i+1], "true") || strings.EqualFold(args[i+1], "false"):
 			return UsageErrorf(cmd, "--%s is a switch. Give it alone, leave it out, or write --%[1]s=%s.", f.Name, strings.ToLower(args[i+1]))
 		}
@@ -126,18 +127,18 @@ func checkWords(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// needsEachArgument reports whether a parsed command has just the arguments that it requires.
-func needsEachArgument(cmd *cobra.Command) bool {
+// hasExactlyRequiredArgs reports whether a parsed command received exactly as many arguments as it requires.
+func hasExactlyRequiredArgs(cmd *cobra.Command) bool {
 	required, _, _ := strings.Cut(cmd.Use, "[")
 	return cmd.Flags().NArg() == len(strings.Fields(required))-1
 }
 
-// dashes has the minus key's character, and those that word processors and input methods put in its place.
+// dashes contains the ASCII hyphen and the Unicode dashes that word processors and input methods substitute for it.
 const dashes = "-\u2010\u2011\u2012\u2013\u2014\u2015\u2212\uff0d"
 
-// optionIn returns the option that a word begins with, or nil. typed is its name with the dashes that
-// the word has, and right is the name with those that it needs.
-func optionIn(cmd *cobra.Command, word string) (f *pflag.Flag, typed, right string) {
+// lookupFlag returns the flag that word begins with, or nil. It also returns the flag's name twice, first with the
+// dashes as typed and then with the correct dashes.
+func lookupFlag(cmd *cobra.Command, word string) (f *pflag.Flag, typed, canonical string) {
 	typed, _, _ = strings.Cut(word, "=")
 	if strings.HasPrefix(typed, "--") {
 		typed, _, _ = strings.Cut(typed, " ")
@@ -152,16 +153,17 @@ func optionIn(cmd *cobra.Command, word string) (f *pflag.Flag, typed, right stri
 	}
 }
 
-const mayBeEmpty = "may be empty" // an annotation of options
+const annotationAllowEmpty = "may be empty" // flag annotation set by AllowEmpty
 
-// AllowEmpty lets options have an empty value.
+// AllowEmpty makes CheckOptions accept an empty value for the named flags.
 func AllowEmpty(flags *pflag.FlagSet, names ...string) {
 	for _, name := range names {
-		flags.Lookup(name).Annotations = map[string][]string{mayBeEmpty: {"yes"}}
+		flags.Lookup(name).Annotations = map[string][]string{annotationAllowEmpty: {"yes"}}
 	}
 }
 
-// PathVar defines an option whose value is a file or a folder, as ExpandPath returns it. *path is its default.
+// PathVar defines a flag whose value is a file or directory path, expanded with ExpandPath. The current value of
+// *path is the default.
 func PathVar(flags *pflag.FlagSet, path *string, name, usage string) {
 	flags.Var((*pathValue)(path), name, usage)
 }
@@ -176,9 +178,9 @@ func (p *pathValue) Set(typed string) error {
 	return nil
 }
 
-// ExpandPath returns the path that the user means. It expands ~, which a shell leaves in quotes and after
-// = or @. A file that has exactly the typed name comes first, and so does one that a script with Windows
-// line ends has made, because a node must find its data again.
+// ExpandPath expands a leading ~, which shells do not expand inside quotes or after = or @. An existing file takes
+// precedence if its name is the literal path, or the path plus a carriage return from a script with Windows line
+// endings. This ensures that a node still finds data that it stored under such a name.
 func ExpandPath(typed string) string {
 	for _, path := range []string{typed, typed + "\r"} {
 		if _, err := os.Lstat(path); err == nil {

@@ -15,10 +15,10 @@ func WithProgressDelay(ctx context.Context, delay time.Duration) context.Context
 	return context.WithValue(ctx, progressDelayKey{}, delay)
 }
 
-// ProgressContext writes the result of far to w at doubling intervals until stop is called, even if ctx
-// is canceled. The first interval is one second, unless WithProgressDelay has set another.
-// far runs in a separate goroutine, and stop waits for that goroutine to exit.
-func ProgressContext(ctx context.Context, w io.Writer, far func() string) (stop func()) {
+// ProgressContext writes the result of status to w at doubling intervals until stop is called, even if ctx is
+// canceled. The first interval is one second, unless WithProgressDelay has set another. status runs in a separate
+// goroutine, and stop waits for that goroutine to exit.
+func ProgressContext(ctx context.Context, w io.Writer, status func() string) (stop func()) {
 	delay, ok := ctx.Value(progressDelayKey{}).(time.Duration)
 	if !ok {
 		delay = time.Second
@@ -30,7 +30,7 @@ func ProgressContext(ctx context.Context, w io.Writer, far func() string) (stop 
 			next := time.NewTimer(wait)
 			select {
 			case <-next.C:
-				fmt.Fprintln(w, far())
+				fmt.Fprintln(w, status())
 			case <-over:
 				next.Stop()
 				return

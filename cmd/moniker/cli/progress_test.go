@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestProgressIsWrittenForWhatTakesLong(t *testing.T) {
+func TestProgressIsWrittenOnlyForSlowOperations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, c := range []struct {
 			takes time.Duration

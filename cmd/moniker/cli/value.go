@@ -10,25 +10,26 @@ import (
 )
 
 var (
-	// placeholder matches what shells, templates, Windows, manuals and systemd put in the place of a value:
-	// $NAME, ${NAME}, $(command), `command`, {{ name }}, %NAME%, <name> and %S.
+	// placeholder matches the unexpanded placeholders of shells, templates, Windows, manuals and systemd: $NAME,
+	// ${NAME}, $(command), `command`, {{ name }}, %NAME%, <name> and %S.
 	placeholder = regexp.MustCompile(`\$[A-Za-z_{(]|\x60|\{\{|%[A-Za-z_]\w{2,}%|<[\w -]+>|%[A-Za-z]([/:.-]|$)`)
 
 	assignedSecret = regexp.MustCompile(`(?is)(secret=)[^@].*`)
 	longWord       = regexp.MustCompile(`(SHA256:)?[\w+/=-]{32,}`)
 )
 
-// CheckPlaceholder returns an error if a value has a placeholder that no tool has replaced. what names the
-// value in the error. The part of a path that exists may have any name, because a node must find its data again.
-func CheckPlaceholder(what, value string) error {
-	names := strings.Split(filepath.ToSlash(value), "/") // not cleaned, because that drops $DIR from $DIR/../data
+// CheckPlaceholder returns an error if value contains an unexpanded placeholder such as $NAME. label identifies the
+// value in the error. Path components that already exist are accepted, so that a node still finds data that it stored
+// under such a name.
+func CheckPlaceholder(label, value string) error {
+	names := strings.Split(filepath.ToSlash(value), "/") // filepath.Clean would drop $DIR from $DIR/../data
 	for i, name := range names {
 		if !placeholder.MatchString(name) {
 			continue
 		}
 		if _, err := os.Lstat(strings.Join(names[:i+1], "/")); errors.Is(err, fs.ErrNotExist) {
 			return &Error{
-				Exit: Usage, What: what + " has a placeholder that no tool has replaced: " + Redact(value) + ".",
+				Exit: Usage, What: label + " has a placeholder that no tool has replaced: " + Redact(value) + ".",
 				Do: "Write the value itself. If a file or a folder shall have this very name, create it first.",
 			}
 		}
@@ -36,7 +37,7 @@ func CheckPlaceholder(what, value string) error {
 	return nil
 }
 
-// Redact returns a refused value for an error, without the parts that may be a secret in the wrong place.
+// Redact hides the parts of value that look like secrets, so that a rejected value can be quoted in an error message.
 func Redact(value string) string {
 	const hidden = "(hidden, because it may be a secret)"
 	value = assignedSecret.ReplaceAllString(value, "${1}"+hidden)
@@ -48,7 +49,8 @@ func Redact(value string) string {
 	})
 }
 
-// LooksLikePath reports whether a text is a path and no random base64, which may have slashes too.
+// LooksLikePath reports whether text looks like a file path rather than random base64, which can also contain
+// slashes.
 func LooksLikePath(text string) bool {
 	return strings.Contains(text, "/") && !strings.HasSuffix(text, "=") && (strings.ContainsAny(text, "-_.~") || text == strings.ToLower(text))
 }

@@ -11,47 +11,47 @@ import (
 )
 
 const (
-	minChaosPause = time.Second // between two faults
-	chaosSpan     = 2 * time.Second
-	probeEvery    = 50 * time.Millisecond
-	probeLimit    = 1500 * time.Millisecond
+	minChaosPause    = time.Second // minimum pause between two chaos steps
+	chaosPauseJitter = 2 * time.Second
+	probeInterval    = 50 * time.Millisecond
+	probeTimeout     = 1500 * time.Millisecond
 )
 
-// step injects a fault into a node or repairs one.
-type step struct {
+// chaosStep injects a fault into a node or undoes a fault.
+type chaosStep struct {
 	node int
-	what fault
+	kind fault
 	undo bool
 }
 
-// fault is a way to break a node.
+// fault is a kind of failure that the chaos command injects into a node.
 type fault byte
 
 const (
-	killing fault = iota
-	pausing
-	cutting
-	faultKinds
+	faultKill fault = iota
+	faultPause
+	faultPartition
+	numFaultKinds
 )
 
-func (s step) String() string {
-	texts := [faultKinds][2]string{{"killed", "started again"}, {"paused", "continued"}, {"cut off", "reconnected"}}
+func (s chaosStep) String() string {
+	texts := [numFaultKinds][2]string{{"killed", "started again"}, {"paused", "continued"}, {"cut off", "reconnected"}}
 	i := 0
 	if s.undo {
 		i = 1
 	}
-	return fmt.Sprintf("n%d %s", s.node+1, texts[s.what][i])
+	return fmt.Sprintf("n%d %s", s.node+1, texts[s.kind][i])
 }
 
-// nextStep returns the next step for a cluster of n nodes, of which some are faulty. It returns a
-// repair if one more fault would break the majority.
-func nextStep(r *rand.Rand, n int, faulty map[int]fault) step {
+// nextChaosStep selects a random step for a cluster of n nodes, given the nodes that are already faulty. It always
+// undoes a fault if one more fault would break the quorum.
+func nextChaosStep(r *rand.Rand, n int, faulty map[int]fault) chaosStep {
 	if len(faulty) > 0 && (len(faulty) == (n-1)/2 || r.IntN(3) == 0) {
 		pick := r.IntN(len(faulty))
 		for i := range n {
 			if h, is := faulty[i]; is {
 				if pick == 0 {
-					return step{i, h, true}
+					return chaosStep{i, h, true}
 				}
 				pick--
 			}
@@ -61,7 +61,7 @@ func nextStep(r *rand.Rand, n int, faulty map[int]fault) step {
 	for i := range n {
 		if _, is := faulty[i]; !is {
 			if pick == 0 {
-				return step{i, fault(r.IntN(int(faultKinds))), false}
+				return chaosStep{i, fault(r.IntN(int(numFaultKinds))), false}
 			}
 			pick--
 		}
@@ -69,16 +69,16 @@ func nextStep(r *rand.Rand, n int, faulty map[int]fault) step {
 	panic(fmt.Sprintf("demo: %d of %d nodes are harmed", len(faulty), n))
 }
 
-// chaos breaks a minority of the nodes at random, then undoes every fault and prints the
-// longest time without an answer from a majority. Seed 0 means a random seed.
-func (c *control) chaos(ctx context.Context, lasts time.Duration, seed uint32) {
-	for _, n := range c.now().nodes {
-		if n.out {
-			c.printf("chaos requires all nodes of the demo, but %s\n", removedText(n.name))
+// runChaos injects random faults into a minority of the nodes for the given duration. It then undoes every fault and
+// prints the longest time without a successful quorum read. Seed 0 selects a random seed.
+func (c *controller) runChaos(ctx context.Context, duration time.Duration, seed uint32) {
+	for _, n := range c.currentView().nodes {
+		if n.removed {
+			c.printf("chaos requires all nodes of the demo, but %s\n", removedMessage(n.name))
 			return
 		}
 	}
-	if p := c.now(); !whole(p) || p.leads() < 0 {
+	if p := c.currentView(); !isFaultFree(p) || p.leaderIndex() < 0 {
 		c.printf("chaos requires that all nodes are up and connected and one of them leads.\n")
 		return
 	}
@@ -86,29 +86,29 @@ func (c *control) chaos(ctx context.Context, lasts time.Duration, seed uint32) {
 		seed = rand.Uint32()
 	}
 	r := rand.New(rand.NewPCG(uint64(seed), 0))
-	running, cancel := context.WithTimeout(ctx, lasts)
+	running, cancel := context.WithTimeout(ctx, duration)
 	defer cancel()
 	c.setCancelChaos(cancel)
-	c.printf("chaos for %s with seed %d. To end it: Ctrl-C\n", render.Ago(lasts), seed)
+	c.printf("chaos for %s with seed %d. To end it: Ctrl-C\n", render.Ago(duration), seed)
 	var watching sync.WaitGroup
 	probing, stop := context.WithCancel(ctx)
 	defer watching.Wait()
 	defer stop()
 	var worst time.Duration
-	watching.Go(func() { worst = c.longestGap(probing) })
+	watching.Go(func() { worst = c.measureLongestOutage(probing) })
 
 	began, faulty := time.Now(), map[int]fault{}
-	apply := func(s step) {
+	apply := func(s chaosStep) {
 		c.printf("%6.1f s  %s\n", time.Since(began).Seconds(), s)
-		c.apply(ctx, s)
+		c.applyChaosStep(ctx, s)
 		delete(faulty, s.node)
 		if !s.undo {
-			faulty[s.node] = s.what
+			faulty[s.node] = s.kind
 		}
 	}
 	for more := true; more; {
-		apply(nextStep(r, len(c.plan.Nodes), faulty))
-		pause := time.NewTimer(minChaosPause + time.Duration(r.Int64N(int64(chaosSpan))))
+		apply(nextChaosStep(r, len(c.plan.Nodes), faulty))
+		pause := time.NewTimer(minChaosPause + time.Duration(r.Int64N(int64(chaosPauseJitter))))
 		select {
 		case <-pause.C:
 		case <-running.Done():
@@ -118,61 +118,61 @@ func (c *control) chaos(ctx context.Context, lasts time.Duration, seed uint32) {
 	}
 	for i := range c.plan.Nodes {
 		if h, is := faulty[i]; is && ctx.Err() == nil {
-			apply(step{i, h, true})
+			apply(chaosStep{i, h, true})
 		}
 	}
-	healed := c.until(ctx, leadWithin, connected)
+	healed := c.waitForView(ctx, leaderTimeout, isConnected)
 	stop()
 	watching.Wait()
 	c.setCancelChaos(nil)
 	switch {
 	case ctx.Err() != nil:
 	case !healed:
-		c.printf("chaos is over. %s\n", notConnected(c.now()))
+		c.printf("chaos is over. %s\n", notConnectedMessage(c.currentView()))
 	default:
 		c.printf("chaos is over, and all nodes are connected. The longest time without a majority was\n%.1f s, measured by a read every %d ms.\n",
-			worst.Seconds(), probeEvery.Milliseconds())
+			worst.Seconds(), probeInterval.Milliseconds())
 	}
 }
 
-// whole reports whether all nodes are up and no link is cut.
-func whole(p picture) bool {
+// isFaultFree reports whether all nodes are up and no link is cut.
+func isFaultFree(p clusterView) bool {
 	for _, n := range p.nodes {
-		if n.condition != up {
+		if n.state != up {
 			return false
 		}
 	}
 	return len(p.cuts) == 0
 }
 
-// apply carries out a step. It prints an error if a node does not start again.
-func (c *control) apply(ctx context.Context, s step) {
+// applyChaosStep injects or undoes a fault. It prints an error if a node fails to restart.
+func (c *controller) applyChaosStep(ctx context.Context, s chaosStep) {
 	switch {
-	case s.what == cutting && s.undo:
-		c.setCut(linksOf(s.node, c.others(s.node)), false)
-	case s.what == cutting:
-		c.cutNow(s.node, c.others(s.node))
-	case s.what == pausing:
+	case s.kind == faultPartition && s.undo:
+		c.setLinksCut(linksBetween(s.node, c.otherNodes(s.node)), false)
+	case s.kind == faultPartition:
+		c.cutLinks(s.node, c.otherNodes(s.node))
+	case s.kind == faultPause:
 		c.setPaused(s.node, !s.undo)
 	case s.undo:
-		if err := c.startNow(ctx, s.node); err != nil && ctx.Err() == nil {
+		if err := c.restartProcess(ctx, s.node); err != nil && ctx.Err() == nil {
 			c.printError(err)
 		}
 	default:
-		c.killNow(s.node)
+		c.killProcess(s.node)
 	}
 }
 
-// setCancelChaos sets the function that ends the running chaos; nil: there is none.
-func (c *control) setCancelChaos(cancel context.CancelFunc) {
+// setCancelChaos stores the function that cancels the current chaos run, or nil if no run is active.
+func (c *controller) setCancelChaos(cancel context.CancelFunc) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.cancelChaos = cancel
 }
 
-// endChaos ends the running chaos and reports whether there is one, also while it undoes its
-// faults.
-func (c *control) endChaos() bool {
+// stopChaos cancels the current chaos run and reports whether a run was active. A run that is still undoing its
+// faults counts as active.
+func (c *controller) stopChaos() bool {
 	c.mu.Lock()
 	cancel := c.cancelChaos
 	c.mu.Unlock()
@@ -183,45 +183,46 @@ func (c *control) endChaos() bool {
 	return true
 }
 
-// longestGap returns, when ctx ends, the longest time between two answers of a majority.
-func (c *control) longestGap(ctx context.Context) (worst time.Duration) {
+// measureLongestOutage probes the cluster until ctx is done, and returns the longest interval between two successful
+// quorum reads.
+func (c *controller) measureLongestOutage(ctx context.Context) (worst time.Duration) {
 	last := time.Now()
 	record := func() { worst, last = max(worst, time.Since(last)), time.Now() }
-	c.probe(ctx, record)
-	record() // the time since the last answer counts
+	c.probeQuorum(ctx, record)
+	record() // include the time since the last successful read
 	return worst
 }
 
-// probe reads from a majority through different nodes until ctx ends. It calls answered for each
-// answer, one call at a time. Reads do not wait for each other.
-func (c *control) probe(ctx context.Context, answered func()) {
-	again := time.NewTicker(probeEvery)
-	defer again.Stop()
+// probeQuorum sends quorum reads to the nodes round-robin until ctx is done. The reads run concurrently. It calls
+// onSuccess for each successful read, one call at a time.
+func (c *controller) probeQuorum(ctx context.Context, onSuccess func()) {
+	ticker := time.NewTicker(probeInterval)
+	defer ticker.Stop()
 	var mu sync.Mutex
 	var asking sync.WaitGroup
 	for at := 0; ctx.Err() == nil; at++ {
-		p := c.now()
-		if i := at % len(p.nodes); p.fit(i) {
+		p := c.currentView()
+		if i := at % len(p.nodes); p.canLead(i) {
 			asking.Go(func() {
-				if c.answers(ctx, i) {
+				if c.canReadFromQuorum(ctx, i) {
 					mu.Lock()
 					defer mu.Unlock()
-					answered()
+					onSuccess()
 				}
 			})
 		}
 		select {
-		case <-again.C:
+		case <-ticker.C:
 		case <-ctx.Done():
 		}
 	}
 	asking.Wait()
 }
 
-// answers reports whether node i can read from a majority.
-func (c *control) answers(ctx context.Context, i int) bool {
-	ctx, cancel := context.WithTimeout(ctx, probeLimit)
+// canReadFromQuorum reports whether a quorum read through node i succeeds within probeTimeout.
+func (c *controller) canReadFromQuorum(ctx context.Context, i int) bool {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	_, err := c.call(ctx, i, "setting", "list")
+	_, err := c.runAdmin(ctx, i, "setting", "list")
 	return err == nil
 }

@@ -8,37 +8,37 @@ import (
 	"time"
 )
 
-// idleControl controls nodes that have no process.
-func idleControl(nodes int) *control {
-	d := &demo{plan: planOf(nodes, 1000, 6000)}
+// newStubController returns a controller whose nodes have no real processes.
+func newStubController(nodes int) *controller {
+	d := &demo{plan: newTestPlan(nodes, 1000, 6000)}
 	for _, n := range d.plan.Nodes {
 		p := removedProcess(n.Name)
-		p.flags = flags{}
+		p.nodeFlags = nodeFlags{}
 		d.nodes = append(d.nodes, p)
 	}
-	return newControl(d, nil, false)
+	return newController(d, nil, false)
 }
 
-// planOf is a plan of nodes whose ports follow each other.
-func planOf(nodes, ssh, peer int) plan {
+// newTestPlan returns a plan whose nodes have consecutive ports.
+func newTestPlan(nodes, ssh, peer int) plan {
 	var p plan
 	for i := range nodes {
-		p.Nodes = append(p.Nodes, place{Name: "n" + string(rune('1'+i)), SSH: ssh + i, Peer: peer + i})
+		p.Nodes = append(p.Nodes, nodeSpec{Name: "n" + string(rune('1'+i)), SSH: ssh + i, Peer: peer + i})
 	}
 	return p
 }
 
-func TestChaosUndoesACut(t *testing.T) {
-	c := idleControl(3)
+func TestChaosStepCutsAndHealsLinks(t *testing.T) {
+	c := newStubController(3)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		c.apply(t.Context(), step{node: 1, what: cutting})
-		if p := c.now(); !p.isolated(1) {
+		c.applyChaosStep(t.Context(), chaosStep{node: 1, kind: faultPartition})
+		if p := c.currentView(); !p.isIsolated(1) {
 			t.Errorf("n2 is not cut off: %v", p.cuts)
 		}
-		c.apply(t.Context(), step{node: 1, what: cutting, undo: true})
-		if p := c.now(); len(p.cuts) > 0 {
+		c.applyChaosStep(t.Context(), chaosStep{node: 1, kind: faultPartition, undo: true})
+		if p := c.currentView(); len(p.cuts) > 0 {
 			t.Errorf("these links are still cut: %v", p.cuts)
 		}
 	}()
@@ -49,30 +49,30 @@ func TestChaosUndoesACut(t *testing.T) {
 	}
 }
 
-// The test presses Ctrl-C at every output of chaos, also while the last fault is undone.
-func TestCtrlCEndsOnlyChaos(t *testing.T) {
+// The test simulates Ctrl-C whenever the chaos command prints something, including while it undoes the last fault.
+func TestCtrlCStopsChaosButNotDemo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := idleControl(3)
+		c := newStubController(3)
 		for _, p := range c.nodes {
-			p.done = make(chan struct{}) // running
+			p.done = make(chan struct{}) // make the process appear to be running
 		}
 		c.Dir = t.TempDir()
-		c.seen.status = status{Leader: "n1", Quorum: true}
+		c.lastPoll.status = clusterStatus{Leader: "n1", Quorum: true}
 		for _, n := range c.plan.Nodes {
-			c.seen.status.Nodes = append(c.seen.status.Nodes, nodeStatus{Name: n.Name, Voter: true, Reachable: true})
+			c.lastPoll.status.Nodes = append(c.lastPoll.status.Nodes, nodeStatus{Name: n.Name, Voter: true, Reachable: true})
 		}
-		const cutsFirst = 2 // a seed
-		var said strings.Builder
+		const cutsFirst = 2 // a seed whose first fault is a partition
+		var output strings.Builder
 		c.Stdout = writerFunc(func(p []byte) (int, error) {
 			during := !strings.HasPrefix(string(p), "chaos is over")
-			if ended := c.endChaos(); ended != during {
+			if ended := c.stopChaos(); ended != during {
 				t.Errorf("at %q, Ctrl-C ends chaos: %t", p, ended)
 			}
-			return said.Write(p)
+			return output.Write(p)
 		})
-		c.chaos(t.Context(), time.Hour, cutsFirst)
-		if !regexp.MustCompile(`n3 cut off\n.* n3 reconnected\nchaos is over\.`).MatchString(said.String()) {
-			t.Errorf("chaos said\n%s", said.String())
+		c.runChaos(t.Context(), time.Hour, cutsFirst)
+		if !regexp.MustCompile(`n3 cut off\n.* n3 reconnected\nchaos is over\.`).MatchString(output.String()) {
+			t.Errorf("chaos said\n%s", output.String())
 		}
 	})
 }

@@ -13,51 +13,50 @@ import (
 	"moniker/sshfront/amount"
 )
 
-// order is a parsed command line.
-type order struct {
+// invocation is a parsed command line.
+type invocation struct {
 	command
-	nodes []int // indexes of the nodes
-	lasts time.Duration
-	seed  uint32
+	nodes    []int // indexes of the nodes given as arguments
+	duration time.Duration
+	seed     uint32
 }
 
-// command is a command of the prompt.
+// command describes a command that the user can type at the demo prompt.
 type command struct {
-	name    string
-	example string
-	does    string
-	read    func(o *order, args []string, nodes int) string // parses args; returns what is wrong, or ""
-	run     func(c *control, ctx context.Context, o order)
+	name      string
+	example   string
+	summary   string
+	parseArgs func(o *invocation, args []string, nodes int) string // returns an error message, or "" if args are valid
+	run       func(c *controller, ctx context.Context, o invocation)
 }
 
-// commands returns all commands in the order of help. The console itself handles those that
-// leave.
+// commands returns all commands in the order that help lists them. The console handles quit and exit itself.
 func commands() []command {
 	return []command{
-		{"kill", "kill 1", "kill n1 at once, like kill -9", readNode, func(c *control, ctx context.Context, o order) { c.kill(ctx, o.nodes[0]) }},
-		{"start", "start 1", "start n1 again, or continue it after pause", readNode, func(c *control, ctx context.Context, o order) { c.start(ctx, o.nodes[0]) }},
-		{"pause", "pause 1", "suspend the process of n1", readNode, func(c *control, ctx context.Context, o order) { c.pause(ctx, o.nodes[0]) }},
-		{"go", "go 1", "continue n1; the same as start 1", readNode, func(c *control, ctx context.Context, o order) { c.start(ctx, o.nodes[0]) }},
-		{"cut", "cut 2", "cut n2 off from all others; cut 1 2: only these two", readNodes, func(c *control, ctx context.Context, o order) { c.cut(ctx, o.nodes) }},
-		{"heal", "heal", "reconnect everything; delayed data arrives", readNothing, func(c *control, ctx context.Context, _ order) { c.heal(ctx) }},
-		{"status", "status", "the same as moniker admin status", readNothing, func(c *control, ctx context.Context, _ order) { c.status(ctx) }},
-		{"chaos", "chaos 30s", "kill, pause and cut nodes at random, then undo it", readChaos, func(c *control, ctx context.Context, o order) { c.chaos(ctx, o.lasts, o.seed) }},
-		{"help", "help", "show this list", readNothing, func(c *control, _ context.Context, _ order) { c.printf("%s", help()) }},
+		{"kill", "kill 1", "kill n1 at once, like kill -9", parseNodeArg, func(c *controller, ctx context.Context, o invocation) { c.kill(ctx, o.nodes[0]) }},
+		{"start", "start 1", "start n1 again, or continue it after pause", parseNodeArg, func(c *controller, ctx context.Context, o invocation) { c.start(ctx, o.nodes[0]) }},
+		{"pause", "pause 1", "suspend the process of n1", parseNodeArg, func(c *controller, ctx context.Context, o invocation) { c.pause(ctx, o.nodes[0]) }},
+		{"go", "go 1", "continue n1; the same as start 1", parseNodeArg, func(c *controller, ctx context.Context, o invocation) { c.start(ctx, o.nodes[0]) }},
+		{"cut", "cut 2", "cut n2 off from all others; cut 1 2: only these two", parseNodeArgs, func(c *controller, ctx context.Context, o invocation) { c.cut(ctx, o.nodes) }},
+		{"heal", "heal", "reconnect everything; delayed data arrives", parseNoArgs, func(c *controller, ctx context.Context, _ invocation) { c.heal(ctx) }},
+		{"status", "status", "the same as moniker admin status", parseNoArgs, func(c *controller, ctx context.Context, _ invocation) { c.printStatus(ctx) }},
+		{"chaos", "chaos 30s", "kill, pause and cut nodes at random, then undo it", parseChaosArgs, func(c *controller, ctx context.Context, o invocation) { c.runChaos(ctx, o.duration, o.seed) }},
+		{"help", "help", "show this list", parseNoArgs, func(c *controller, _ context.Context, _ invocation) { c.printf("%s", helpText()) }},
 	}
 }
 
-func help() string {
+func helpText() string {
 	var out strings.Builder
 	for _, c := range commands() {
-		fmt.Fprintf(&out, "%-11s %s\n", c.example, c.does)
+		fmt.Fprintf(&out, "%-11s %s\n", c.example, c.summary)
 	}
 	out.WriteString("Ctrl-C stops the demo. Tab completes. For long tests: go run ./test/chaos\n")
 	return out.String()
 }
 
-// parse parses a line that is not blank, for a demo with this number of nodes. wrong is the
-// message for the user, or "" if the line is correct.
-func parse(line string, nodes int) (o order, wrong string) {
+// parse parses a non-blank command line for a demo with the given number of nodes. errMsg is the error message for
+// the user, or "" if the line is valid.
+func parse(line string, nodes int) (o invocation, errMsg string) {
 	words := strings.Fields(strings.ToLower(line))
 	if words[0] == "?" {
 		words[0] = "help"
@@ -65,19 +64,19 @@ func parse(line string, nodes int) (o order, wrong string) {
 	for _, c := range commands() {
 		if c.name == words[0] {
 			o.command = c
-			return o, c.read(&o, words[1:], nodes)
+			return o, c.parseArgs(&o, words[1:], nodes)
 		}
 	}
-	if near := nearest(words[0]); near != "" {
+	if near := suggestCommand(words[0]); near != "" {
 		return o, fmt.Sprintf("unknown command: %s. Did you mean %s?", words[0], near)
 	}
 	return o, fmt.Sprintf("unknown command: %s. To list all commands: help", words[0])
 }
 
-// nearest returns the command that the user probably meant, or "". A command that begins
-// with typed comes first, then one that cobra suggests.
-func nearest(typed string) string {
-	if begins := complete("", typed, 0); len(begins) > 0 {
+// suggestCommand returns the command that the user probably intended, or "". It prefers a prefix match and falls back
+// to cobra's suggestions.
+func suggestCommand(typed string) string {
+	if begins := completions("", typed, 0); len(begins) > 0 {
 		return begins[0]
 	}
 	all := &cobra.Command{SuggestionsMinimumDistance: 2}
@@ -91,25 +90,25 @@ func nearest(typed string) string {
 	return near[0]
 }
 
-func unexpected(o *order, arg string) string {
+func unexpectedArgMessage(o *invocation, arg string) string {
 	return fmt.Sprintf("unexpected argument: %s. Example: %s", arg, o.example)
 }
 
-func readNothing(o *order, args []string, _ int) string {
+func parseNoArgs(o *invocation, args []string, _ int) string {
 	if len(args) > 0 {
-		return unexpected(o, args[0])
+		return unexpectedArgMessage(o, args[0])
 	}
 	return ""
 }
 
-func readNode(o *order, args []string, nodes int) string {
+func parseNodeArg(o *invocation, args []string, nodes int) string {
 	if len(args) > 1 {
-		return unexpected(o, args[1])
+		return unexpectedArgMessage(o, args[1])
 	}
-	return readNodes(o, args, nodes)
+	return parseNodeArgs(o, args, nodes)
 }
 
-func readNodes(o *order, args []string, nodes int) string {
+func parseNodeArgs(o *invocation, args []string, nodes int) string {
 	if len(args) == 0 {
 		return fmt.Sprintf("%s requires a node. Example: %s", o.name, o.example)
 	}
@@ -132,19 +131,19 @@ func readNodes(o *order, args []string, nodes int) string {
 }
 
 const (
-	chaosDefault = 30 * time.Second
-	chaosMax     = time.Hour
+	defaultChaosDuration = 30 * time.Second
+	maxChaosDuration     = time.Hour
 )
 
-func readChaos(o *order, args []string, nodes int) string {
-	o.lasts = chaosDefault
+func parseChaosArgs(o *invocation, args []string, nodes int) string {
+	o.duration = defaultChaosDuration
 	if nodes < 3 {
 		return "chaos requires three nodes or more, so that a majority stays up."
 	}
 	if len(args) == 0 {
 		return ""
 	}
-	n := len(args) // words of the duration, which is the longest beginning that is one
+	n := len(args) // the duration is args[:n], the longest prefix of args that parses
 	d, err := amount.Span(strings.Join(args, " "))
 	for ; err != nil && n > 1; n-- {
 		d, err = amount.Span(strings.Join(args[:n-1], " "))
@@ -152,12 +151,12 @@ func readChaos(o *order, args []string, nodes int) string {
 	switch {
 	case err != nil:
 		return fmt.Sprintf("%v. It is between 1s and 1h.", err)
-	case d < time.Second || d > chaosMax:
+	case d < time.Second || d > maxChaosDuration:
 		return fmt.Sprintf("invalid duration: %s. It is between 1s and 1h. Example: %s", strings.Join(args[:n], " "), o.example)
 	case len(args) > n+1:
-		return unexpected(o, args[n+1])
+		return unexpectedArgMessage(o, args[n+1])
 	}
-	o.lasts = d
+	o.duration = d
 	if len(args) > n {
 		seed, err := amount.Number(args[n])
 		if err != nil || seed < 1 || seed > math.MaxUint32 {
@@ -168,14 +167,14 @@ func readChaos(o *order, args []string, nodes int) string {
 	return ""
 }
 
-// complete returns the words that begin with prefix and can follow before.
-func complete(before, prefix string, nodes int) []string {
+// completions returns the tab completions for a word that starts with prefix, given the preceding text on the line.
+func completions(preceding, prefix string, nodes int) []string {
 	var all []string
-	if strings.TrimSpace(before) == "" {
+	if strings.TrimSpace(preceding) == "" {
 		for _, c := range commands() {
 			all = append(all, c.name)
 		}
-	} else if o, _ := parse(before, nodes); strings.Contains(o.example, " ") && o.name != "chaos" {
+	} else if o, _ := parse(preceding, nodes); strings.Contains(o.example, " ") && o.name != "chaos" {
 		for i := range nodes {
 			all = append(all, strconv.Itoa(i+1))
 		}

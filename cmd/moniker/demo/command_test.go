@@ -26,13 +26,13 @@ func TestParseCommands(t *testing.T) {
 		{"chaos １min 30s 4711", 3, "chaos [] 1m30s 4711"},
 		{"chaos 5s 4711", 3, "chaos [] 5s 4711"},
 	} {
-		o, wrong := parse(c.line, c.nodes)
+		o, errMsg := parse(c.line, c.nodes)
 		got := fmt.Sprint(o.name, " ", o.nodes)
-		if o.lasts > 0 {
-			got += fmt.Sprint(" ", o.lasts.Round(time.Second), " ", o.seed)
+		if o.duration > 0 {
+			got += fmt.Sprint(" ", o.duration.Round(time.Second), " ", o.seed)
 		}
-		if wrong != "" || got != c.want || o.run == nil {
-			t.Errorf("%q: %s, %q, want %s", c.line, got, wrong, c.want)
+		if errMsg != "" || got != c.want || o.run == nil {
+			t.Errorf("%q: %s, %q, want %s", c.line, got, errMsg, c.want)
 		}
 	}
 }
@@ -67,15 +67,15 @@ func TestParseErrors(t *testing.T) {
 	}
 }
 
-func TestHelpFitsTheScreen(t *testing.T) {
-	for l := range strings.Lines(help()) {
+func TestHelpFits80ColumnsAndExamplesParse(t *testing.T) {
+	for l := range strings.Lines(helpText()) {
 		if len(l) > 80 {
 			t.Errorf("%d cells: %s", len(l)-1, l)
 		}
 	}
 	for _, c := range commands() {
-		if o, wrong := parse(c.example, 3); wrong != "" || o.name != c.name {
-			t.Errorf("the example %q: %s", c.example, wrong)
+		if o, errMsg := parse(c.example, 3); errMsg != "" || o.name != c.name {
+			t.Errorf("the example %q: %s", c.example, errMsg)
 		}
 	}
 }
@@ -94,7 +94,7 @@ func TestCompletion(t *testing.T) {
 		{"chaos ", "", nil},
 		{"bark ", "", nil},
 	} {
-		if got := complete(c.before, c.begun, 3); !slices.Equal(got, c.want) {
+		if got := completions(c.before, c.begun, 3); !slices.Equal(got, c.want) {
 			t.Errorf("%q %q: %q, want %q", c.before, c.begun, got, c.want)
 		}
 	}

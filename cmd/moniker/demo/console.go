@@ -13,36 +13,36 @@ import (
 )
 
 const (
-	maxCommand = 200 // bytes
-	maxWaiting = 32  // commands that wait while one is running
-	escAfter   = 50 * time.Millisecond
-	dieWithin  = time.Second
-	leave      = "^D"
-	stopped    = "stopped. To continue, run the same command again.\n"
+	maxCommandBytes   = 200
+	maxQueuedCommands = 32 // commands are queued while another command is running
+	escTimeout        = 50 * time.Millisecond
+	fatalSignalWait   = time.Second
+	ctrlDLabel        = "^D"
+	stoppedMessage    = "stopped. To continue, run the same command again.\n"
 )
 
-// console is the prompt. One goroutine owns the editor and the screen, one runs the
-// commands, one reads the keys and one watches the cluster.
+// console is the demo's interactive prompt. It uses four goroutines: one owns the line editor and the screen, one
+// runs commands, one reads key presses and one monitors the cluster.
 type console struct {
-	*control
-	tty   *terminal
-	ed    *line.Editor
-	dumb  bool
-	keys  chan []byte
-	said  chan string // finished lines of output
-	todo  chan string
-	done  chan struct{} // closed when output is not shown any more
-	above []byte        // finished lines that are not shown yet
-	over  string        // the key or word that ended the demo
+	*controller
+	tty           *terminal
+	ed            *line.Editor
+	dumb          bool
+	keys          chan []byte
+	output        chan string // complete lines of output
+	queue         chan string
+	done          chan struct{} // closed when the console stops showing output
+	pendingOutput []byte        // complete lines that the next redraw prints above the prompt
+	quitInput     string        // the key or command with which the user quit; empty until then
 }
 
 func newConsole(d *demo) *console {
 	t, term := d.tty, os.Getenv("TERM")
 	c := &console{
 		tty: t, dumb: term == "" || term == "dumb",
-		keys: make(chan []byte), said: make(chan string), todo: make(chan string, maxWaiting), done: make(chan struct{}),
+		keys: make(chan []byte), output: make(chan string), queue: make(chan string, maxQueuedCommands), done: make(chan struct{}),
 	}
-	c.control = newControl(d, func() int {
+	c.controller = newController(d, func() int {
 		w, _ := t.size()
 		return w
 	}, os.Getenv("NO_COLOR") == "" && !c.dumb)
@@ -51,25 +51,25 @@ func newConsole(d *demo) *console {
 		c.ed = line.NewDumb()
 		c.ed.Resize(t.size())
 	}
-	c.ed.SetLimit(maxCommand)
+	c.ed.SetLimit(maxCommandBytes)
 	return c
 }
 
-// Write shows finished lines above the prompt.
+// Write shows p, which must consist of complete lines, above the prompt.
 func (c *console) Write(p []byte) (int, error) {
 	select {
-	case c.said <- string(p):
+	case c.output <- string(p):
 	case <-c.done:
 	}
 	return len(p), nil
 }
 
-// runPrompt runs the prompt until ctx ends or the user leaves. The terminal is restored and
-// all nodes have ended when it returns.
+// runPrompt runs the prompt until ctx is done or the user quits. When it returns, the terminal is restored and all
+// nodes have exited.
 func (d *demo) runPrompt(ctx context.Context) error {
-	if err := d.tty.take(); err != nil {
+	if err := d.tty.makeRaw(); err != nil {
 		d.tty = nil // run without a prompt
-		return d.watch(ctx)
+		return d.reportExits(ctx)
 	}
 	c := newConsole(d)
 	screen := d.Stdout
@@ -77,11 +77,11 @@ func (d *demo) runPrompt(ctx context.Context) error {
 	c.run(ctx)
 	d.Stdout = screen
 	d.stopAll()
-	d.printf(stopped)
+	d.printf(stoppedMessage)
 	return nil
 }
 
-// run returns when the terminal has been given back and all goroutines have ended.
+// run runs the console. It returns after the terminal is restored and all of the console's goroutines have exited.
 func (c *console) run(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	var all sync.WaitGroup
@@ -101,30 +101,30 @@ func (c *console) run(ctx context.Context) {
 			f()
 		})
 	}
-	start(func() { c.tty.read(ctx, c.keys) })
+	start(func() { c.tty.readKeys(ctx, c.keys) })
 	start(func() { c.monitor(ctx) })
-	start(func() { c.work(ctx) })
+	start(func() { c.runQueuedCommands(ctx) })
 	if !c.dumb {
 		c.print([]byte(line.Begin))
 	}
 	c.loop(ctx, signals)
-	if len(c.above) > 0 {
+	if len(c.pendingOutput) > 0 {
 		c.redraw()
 	}
 	end := append(c.ed.AppendClear(nil), last...)
-	if c.over != "" && (!c.dumb || c.over == leave) { // otherwise a dumb terminal shows it already
-		end = append(end, c.now().prompt()+c.over+"  "...)
+	if c.quitInput != "" && (!c.dumb || c.quitInput == ctrlDLabel) { // a dumb terminal has already echoed any input other than Ctrl-D
+		end = append(end, c.currentView().prompt()+c.quitInput+"  "...)
 	}
-	c.tty.giveBack(end)
+	c.tty.restore(end)
 }
 
-// loop handles input, output and changes of the cluster until the user leaves.
+// loop handles input, output and cluster changes until the user quits.
 func (c *console) loop(ctx context.Context, signals <-chan os.Signal) {
-	var lone <-chan time.Time // fires when no key followed Esc
-	for c.over == "" {
+	var escTimer <-chan time.Time // fires when no key followed Esc
+	for c.quitInput == "" {
 		c.redraw()
-		if lone == nil && c.ed.PendingEsc() {
-			lone = time.After(escAfter)
+		if escTimer == nil && c.ed.PendingEsc() {
+			escTimer = time.After(escTimeout)
 		}
 		select {
 		case <-ctx.Done():
@@ -133,13 +133,13 @@ func (c *console) loop(ctx context.Context, signals <-chan os.Signal) {
 			if !ok {
 				return // the terminal was closed
 			}
-			lone = nil
-			c.ed.Feed(typed, c.act)
-		case <-lone:
-			lone = nil
+			escTimer = nil
+			c.ed.Feed(typed, c.handleAction)
+		case <-escTimer:
+			escTimer = nil
 			c.ed.FlushEsc()
-		case text := <-c.said:
-			c.above = append(c.above, strings.ReplaceAll(text, "\n", "\r\n")...)
+		case text := <-c.output:
+			c.pendingOutput = append(c.pendingOutput, strings.ReplaceAll(text, "\n", "\r\n")...)
 		case <-c.changed:
 		case s := <-signals:
 			c.handleSignal(s)
@@ -149,9 +149,9 @@ func (c *console) loop(ctx context.Context, signals <-chan os.Signal) {
 
 // redraw brings the screen up to date.
 func (c *console) redraw() {
-	c.ed.SetPrompt(c.now().prompt())
-	out := c.ed.AppendRedraw(nil, c.above)
-	c.above = c.above[:0]
+	c.ed.SetPrompt(c.currentView().prompt())
+	out := c.ed.AppendRedraw(nil, c.pendingOutput)
+	c.pendingOutput = c.pendingOutput[:0]
 	if len(out) > 0 {
 		c.print(out)
 	}
@@ -159,71 +159,71 @@ func (c *console) redraw() {
 
 func (c *console) print(b []byte) { c.tty.out.Write(b) }
 
-// act handles an action of the editor.
-func (c *console) act(a line.Action) {
+// handleAction handles an action from the line editor, such as Enter or Ctrl-C.
+func (c *console) handleAction(a line.Action) {
 	switch a.Kind {
 	case line.Enter:
-		c.enter(a.Text)
+		c.submitLines(a.Text)
 	case line.Interrupt:
 		switch {
-		case c.endChaos() || a.Text != "":
+		case c.stopChaos() || a.Text != "":
 			c.echo(a.Text + "^C")
 		default:
-			c.over = "^C"
+			c.quitInput = "^C"
 		}
 	case line.EOF:
-		c.over = leave
+		c.quitInput = ctrlDLabel
 	case line.Clear:
 		c.print(c.ed.AppendClearScreen(nil))
 	case line.Complete:
-		c.ed.SetCompletions(complete(a.Before, a.Text, len(c.plan.Nodes)), " ")
+		c.ed.SetCompletions(completions(a.Before, a.Text, len(c.plan.Nodes)), " ")
 	}
 }
 
-// enter queues the lines that were typed.
-func (c *console) enter(text string) {
+// submitLines queues each line of text as a command. It handles blank lines, quit and exit itself.
+func (c *console) submitLines(text string) {
 	for typed := range strings.SplitSeq(text, "\n") {
 		typed = strings.TrimSpace(typed)
 		switch strings.ToLower(typed) {
 		case "":
-			c.refresh()
+			c.requestPoll()
 			c.print(c.ed.AppendClear(nil)) // loop draws the prompt again
 			continue
 		case "quit", "exit":
-			c.over = typed
+			c.quitInput = typed
 			return
 		}
 		c.echo(typed)
 		select {
-		case c.todo <- typed:
+		case c.queue <- typed:
 		default:
-			c.above = append(c.above, "too many commands are waiting, so this one was dropped.\r\n"...)
+			c.pendingOutput = append(c.pendingOutput, "too many commands are waiting, so this one was dropped.\r\n"...)
 		}
 	}
 }
 
-// echo keeps the prompt and the typed line on the screen. A dumb terminal does that by
-// itself.
+// echo prints the prompt and the typed line so that they remain in the scrollback. It does nothing on a dumb
+// terminal, where the line remains visible anyway.
 func (c *console) echo(typed string) {
 	if !c.dumb {
-		c.above = append(c.above, c.now().prompt()+typed+"\r\n"...)
+		c.pendingOutput = append(c.pendingOutput, c.currentView().prompt()+typed+"\r\n"...)
 	}
 }
 
-// work runs the queued commands one after the other.
-func (c *console) work(ctx context.Context) {
+// runQueuedCommands runs the queued commands one after the other.
+func (c *console) runQueuedCommands(ctx context.Context) {
 	for {
 		select {
-		case typed := <-c.todo:
-			c.do(ctx, typed)
+		case typed := <-c.queue:
+			c.execute(ctx, typed)
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// notifySignals returns the signals that change the terminal, and those that end the
-// process, before which the terminal must be restored.
+// notifySignals subscribes to the signals that require a redraw, and to the fatal signals that require restoring the
+// terminal first. The returned function unsubscribes.
 func notifySignals() (<-chan os.Signal, func()) {
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGWINCH, syscall.SIGCONT)
@@ -235,14 +235,14 @@ func notifySignals() (<-chan os.Signal, func()) {
 	return signals, func() { signal.Stop(signals) }
 }
 
-// handleSignal handles a signal. It restores the terminal and lets the signal end the
-// process if that is what it does by default.
+// handleSignal updates the terminal after SIGWINCH or SIGCONT. For a fatal signal, it restores the terminal and
+// raises the signal again to terminate the process.
 func (c *console) handleSignal(s os.Signal) {
 	switch s {
 	case syscall.SIGWINCH:
 		c.ed.Resize(c.tty.size())
 	case syscall.SIGCONT:
-		c.tty.take()
+		c.tty.makeRaw()
 		c.print(c.ed.AppendClear(nil))
 		if !c.dumb {
 			c.print([]byte(line.Begin))
@@ -252,9 +252,9 @@ func (c *console) handleSignal(s os.Signal) {
 		if !c.dumb {
 			end = append(end, line.End...)
 		}
-		c.tty.giveBack(end)
+		c.tty.restore(end)
 		signal.Reset(s)
 		syscall.Kill(os.Getpid(), s.(syscall.Signal))
-		<-time.After(dieWithin) // nothing must be drawn until the signal arrives
+		<-time.After(fatalSignalWait) // block so that nothing is drawn before the signal terminates the process
 	}
 }

@@ -25,21 +25,21 @@ import (
 	"moniker/test/rig"
 )
 
-const soon = 60 * time.Second
+const waitTimeout = 60 * time.Second
 
-// seat is a terminal with a program in it.
-type seat struct {
-	t    *testing.T
-	cmd  *exec.Cmd
-	keys *os.File
-	came chan []byte // closed with the terminal's end
-	text []byte      // not matched yet
+// ptyProcess is a program that runs in a pseudo-terminal.
+type ptyProcess struct {
+	t      *testing.T
+	cmd    *exec.Cmd
+	keys   *os.File
+	output chan []byte // closed when the terminal is closed
+	text   []byte      // output that expect has not consumed yet
 }
 
-// sit starts a command in a new terminal.
-func sit(t *testing.T, role, term string, command ...string) *seat {
+// startInPTY starts a command in a new terminal.
+func startInPTY(t *testing.T, role, term string, command ...string) *ptyProcess {
 	t.Helper()
-	s := &seat{t: t, cmd: exec.Command(command[0], command[1:]...), came: make(chan []byte, 1<<12)}
+	s := &ptyProcess{t: t, cmd: exec.Command(command[0], command[1:]...), output: make(chan []byte, 1<<12)}
 	s.cmd.Env = append(os.Environ(), demo.RoleVariable+"="+role, "TERM="+term, "NO_COLOR=1", "HOME="+t.TempDir(), "SSH_AUTH_SOCK=")
 	tty, err := pty.StartWithSize(s.cmd, &pty.Winsize{Cols: 100, Rows: 40})
 	if err != nil {
@@ -47,11 +47,11 @@ func sit(t *testing.T, role, term string, command ...string) *seat {
 	}
 	s.keys = tty
 	go func() {
-		defer close(s.came)
+		defer close(s.output)
 		buf := make([]byte, 4096)
 		for {
 			n, err := tty.Read(buf)
-			s.came <- bytes.Clone(buf[:n])
+			s.output <- bytes.Clone(buf[:n])
 			if err != nil {
 				return // all processes have closed the terminal
 			}
@@ -59,7 +59,7 @@ func sit(t *testing.T, role, term string, command ...string) *seat {
 	}()
 	t.Cleanup(func() {
 		s.cmd.Process.Kill()
-		for range s.came {
+		for range s.output {
 		}
 		s.cmd.Wait()
 		tty.Close()
@@ -67,61 +67,61 @@ func sit(t *testing.T, role, term string, command ...string) *seat {
 	return s
 }
 
-// sees waits for a pattern after the previous match, and returns the match.
-func (s *seat) sees(what string) string {
-	s.t.Helper()
-	re, late := regexp.MustCompile(what), time.After(soon)
+// expect waits until the output after the previous match matches pattern, and returns the matched text.
+func (p *ptyProcess) expect(pattern string) string {
+	p.t.Helper()
+	re, late := regexp.MustCompile(pattern), time.After(waitTimeout)
 	for {
-		if at := re.FindIndex(s.text); at != nil {
-			found := string(s.text[at[0]:at[1]])
-			s.text = s.text[at[1]:]
+		if at := re.FindIndex(p.text); at != nil {
+			found := string(p.text[at[0]:at[1]])
+			p.text = p.text[at[1]:]
 			return found
 		}
 		select {
-		case b, ok := <-s.came:
-			s.text = append(s.text, b...)
+		case b, ok := <-p.output:
+			p.text = append(p.text, b...)
 			if !ok {
-				s.t.Fatalf("it ended without %q: %q", what, s.text)
+				p.t.Fatalf("it ended without %q: %q", pattern, p.text)
 			}
 		case <-late:
-			s.t.Fatalf("no %q in %q", what, s.text)
+			p.t.Fatalf("no %q in %q", pattern, p.text)
 		}
 	}
 }
 
-func (s *seat) types(keys string) {
-	s.t.Helper()
-	if _, err := s.keys.WriteString(keys); err != nil {
-		s.t.Fatal(err)
+func (p *ptyProcess) sendKeys(keys string) {
+	p.t.Helper()
+	if _, err := p.keys.WriteString(keys); err != nil {
+		p.t.Fatal(err)
 	}
 }
 
-// ends waits for the program's end and returns its exit status.
-func (s *seat) ends() int {
-	s.t.Helper()
-	late := time.After(soon)
+// waitExit waits for the program to exit and returns its exit status.
+func (p *ptyProcess) waitExit() int {
+	p.t.Helper()
+	late := time.After(waitTimeout)
 	for {
 		select {
-		case _, ok := <-s.came:
+		case _, ok := <-p.output:
 			if !ok {
-				s.cmd.Wait()
-				return s.cmd.ProcessState.ExitCode()
+				p.cmd.Wait()
+				return p.cmd.ProcessState.ExitCode()
 			}
 		case <-late:
-			s.t.Fatal("it does not end")
+			p.t.Fatal("it does not end")
 		}
 	}
 }
 
-// quorum asks a node whether it reaches a majority.
-func quorum(t *testing.T, dir string) bool {
+// hasQuorum asks a node whether it reaches a majority.
+func hasQuorum(t *testing.T, dir string) bool {
 	t.Helper()
 	conn, ok := socket.Dial(dir)
 	if !ok {
 		t.Fatalf("%s does not answer", dir)
 	}
 	var out bytes.Buffer
-	ctx, cancel := context.WithTimeout(t.Context(), soon)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	if _, err := socket.Do(ctx, conn, socket.Call{Args: []string{"status", "--json"}}, socket.Streams{Out: &out, Err: &out}); err != nil {
 		t.Fatal(err)
@@ -129,68 +129,68 @@ func quorum(t *testing.T, dir string) bool {
 	return strings.Contains(out.String(), `"quorum":true`)
 }
 
-// TestPromptCommands uses the prompt of a demo with real nodes.
+// TestPromptCommands runs the prompt's commands against a demo with real nodes.
 func TestPromptCommands(t *testing.T) {
 	long.Only(t, "it waits for node processes to restart and elect leaders")
 	t.Parallel()
 	dir := t.TempDir()
 	port := ports.Free(t)
-	s := sit(t, "moniker", "xterm", os.Args[0], "demo", "--dir", dir, "--ssh-port", strconv.Itoa(port))
+	s := startInPTY(t, "moniker", "xterm", os.Args[0], "demo", "--dir", dir, "--ssh-port", strconv.Itoa(port))
 	const all, leads = `n1( leader)?, n2( leader)?, n3( leader)?> `, ` n\d is (still the leader|the new leader after \d+\.\d\d s)\.`
-	s.sees(`Break  kill -9 \d+ +or here: kill \d, start \d, pause \d, cut \d, heal\r`)
-	s.sees(`Check  SHA256:`)
-	s.sees(all)
+	s.expect(`Break  kill -9 \d+ +or here: kill \d, start \d, pause \d, cut \d, heal\r`)
+	s.expect(`Check  SHA256:`)
+	s.expect(all)
 
-	s.types("kill 1\r")
-	s.sees(`> kill 1\r`)
-	s.sees(`n1 killed\.` + leads)
-	s.sees(`n1 down, n2( leader)?, n3( leader)?> `)
+	s.sendKeys("kill 1\r")
+	s.expect(`> kill 1\r`)
+	s.expect(`n1 killed\.` + leads)
+	s.expect(`n1 down, n2( leader)?, n3( leader)?> `)
 	if _, ok := socket.Dial(filepath.Join(dir, "n1")); ok {
 		t.Error("n1 is still there")
 	}
 
-	s.types("start 1\r")
-	s.sees(`n1 is back after \d+\.\d s\.`)
-	s.sees(all)
+	s.sendKeys("start 1\r")
+	s.expect(`n1 is back after \d+\.\d s\.`)
+	s.expect(all)
 
-	s.types("cut 1\r")
-	s.sees(`n1 cut off from all others\.` + leads)
-	s.sees(`n1 cut, n2( leader)?, n3( leader)?> `)
-	rig.Eventually(t, soon, "n1 notices", func() bool { return !quorum(t, filepath.Join(dir, "n1")) })
-	rig.Eventually(t, soon, "those that are together have a majority", func() bool {
-		return quorum(t, filepath.Join(dir, "n2")) || quorum(t, filepath.Join(dir, "n3"))
+	s.sendKeys("cut 1\r")
+	s.expect(`n1 cut off from all others\.` + leads)
+	s.expect(`n1 cut, n2( leader)?, n3( leader)?> `)
+	rig.Eventually(t, waitTimeout, "n1 notices", func() bool { return !hasQuorum(t, filepath.Join(dir, "n1")) })
+	rig.Eventually(t, waitTimeout, "those that are together have a majority", func() bool {
+		return hasQuorum(t, filepath.Join(dir, "n2")) || hasQuorum(t, filepath.Join(dir, "n3"))
 	})
-	// n1 would be asked first, and has no leader.
+	// The admin command must skip n1, which comes first but is cut off from the leader.
 	var out, errs bytes.Buffer
 	change := []string{"admin", "--dir", dir, "setting", "set", "lease.grace", "9m"}
 	if exit := app.Main(t.Context(), change, app.Streams{Out: &out, Err: &errs}); exit != 0 || errs.Len() > 0 {
 		t.Errorf("exit %d, %s%s", exit, out.String(), errs.String())
 	}
 
-	s.types("kil 2\r")
-	s.sees(`unknown command: kil\. Did you mean kill\?`)
-	s.types("heal\r")
-	s.sees(`healed\. All running nodes are connected after \d+\.\d s, and n\d is the leader\.`)
-	rig.Eventually(t, soon, "n1 is back", func() bool { return quorum(t, filepath.Join(dir, "n1")) })
-	s.sees(all)
+	s.sendKeys("kil 2\r")
+	s.expect(`unknown command: kil\. Did you mean kill\?`)
+	s.sendKeys("heal\r")
+	s.expect(`healed\. All running nodes are connected after \d+\.\d s, and n\d is the leader\.`)
+	rig.Eventually(t, waitTimeout, "n1 is back", func() bool { return hasQuorum(t, filepath.Join(dir, "n1")) })
+	s.expect(all)
 
-	// Chaos needs a leader, and there may be none for a moment.
-	rig.Eventually(t, soon, "chaos begins", func() bool {
-		s.types("chaos 1h 2\r") // a seed that begins with a cut
-		return !strings.HasPrefix(s.sees(`chaos requires |0\.0 s  n3 cut off`), "chaos requires ")
+	// Retry, because the chaos command requires a leader and the cluster may briefly have none.
+	rig.Eventually(t, waitTimeout, "chaos begins", func() bool {
+		s.sendKeys("chaos 1h 2\r") // with seed 2, the first fault is a partition
+		return !strings.HasPrefix(s.expect(`chaos requires |0\.0 s  n3 cut off`), "chaos requires ")
 	})
-	s.types("\x03")
-	s.sees(`n3 reconnected\r`)
-	s.sees(`chaos is over, and all nodes are connected\. The longest time without a majority was\s+\d+\.\d s,`)
-	s.sees(all)
+	s.sendKeys("\x03")
+	s.expect(`n3 reconnected\r`)
+	s.expect(`chaos is over, and all nodes are connected\. The longest time without a majority was\s+\d+\.\d s,`)
+	s.expect(all)
 
-	s.types("pause 3\r")
-	s.sees(`n3 paused\.` + leads)
-	s.types("half\x03")
-	s.sees(`> half\^C\r`)
-	s.types("\x03")
-	s.sees(`n1( leader)?, n2( leader)?, n3 paused> \^C  stopped\. To continue, run the same command again\.\r\n`)
-	if exit := s.ends(); exit != 0 {
+	s.sendKeys("pause 3\r")
+	s.expect(`n3 paused\.` + leads)
+	s.sendKeys("half\x03")
+	s.expect(`> half\^C\r`)
+	s.sendKeys("\x03")
+	s.expect(`n1( leader)?, n2( leader)?, n3 paused> \^C  stopped\. To continue, run the same command again\.\r\n`)
+	if exit := s.waitExit(); exit != 0 {
 		t.Errorf("exit %d", exit)
 	}
 	for _, n := range []string{"n1", "n2", "n3"} {
@@ -200,40 +200,40 @@ func TestPromptCommands(t *testing.T) {
 	}
 }
 
-// TestRemovedNodeStaysOut removes a node that is down. The node learns of it from the others
-// when it is started again.
-func TestRemovedNodeStaysOut(t *testing.T) {
+// TestRemovedNodeIsNotRestarted removes a node while it is down. The node learns of its removal from its peers at its
+// next start, and the demo never starts it again.
+func TestRemovedNodeIsNotRestarted(t *testing.T) {
 	long.Only(t, "it waits for node processes to restart and elect leaders")
 	t.Parallel()
 	dir := t.TempDir()
 	command := []string{os.Args[0], "demo", "--dir", dir, "--ssh-port", strconv.Itoa(ports.Free(t))}
-	s := sit(t, "moniker", "xterm", command...)
-	s.sees(`n1( leader)?, n2( leader)?, n3( leader)?> `)
-	s.types("kill 1\r")
-	s.sees(`n1 killed\. n\d is (still the leader|the new leader after \d+\.\d\d s)\.`)
-	ask(t, filepath.Join(dir, "n2"), "node", "remove", "n1")
-	s.types("start 1\r")
-	s.sees(`n1 was removed from the cluster and is not started again\.\r`)
-	s.sees(`\nn2( leader)?, n3( leader)?> `)
-	s.types("start 1\r")
-	s.sees(`> start 1\r`)
-	s.sees(`n1 was removed from the cluster and is not started again\.\r`)
-	s.types("\x04")
-	s.sees(`stopped\. To continue, run the same command again\.\r\n`)
-	s.ends()
+	s := startInPTY(t, "moniker", "xterm", command...)
+	s.expect(`n1( leader)?, n2( leader)?, n3( leader)?> `)
+	s.sendKeys("kill 1\r")
+	s.expect(`n1 killed\. n\d is (still the leader|the new leader after \d+\.\d\d s)\.`)
+	mustRunAdmin(t, filepath.Join(dir, "n2"), "node", "remove", "n1")
+	s.sendKeys("start 1\r")
+	s.expect(`n1 was removed from the cluster and is not started again\.\r`)
+	s.expect(`\nn2( leader)?, n3( leader)?> `)
+	s.sendKeys("start 1\r")
+	s.expect(`> start 1\r`)
+	s.expect(`n1 was removed from the cluster and is not started again\.\r`)
+	s.sendKeys("\x04")
+	s.expect(`stopped\. To continue, run the same command again\.\r\n`)
+	s.waitExit()
 
-	s = sit(t, "moniker", "xterm", command...)
-	s.sees(`n1 was removed from the cluster and is not started again\.\r\nTwo nodes on this machine`)
-	s.sees(`or here: kill (2, start 2, pause 2, cut 3|3, start 3, pause 3, cut 2), heal\r`)
-	s.sees(`n2( leader)?, n3( leader)?> `)
-	s.types("kill 1\r")
-	s.sees(`n1 was removed from the cluster and is not started again\.\r`)
-	s.types("\x04")
-	s.ends()
+	s = startInPTY(t, "moniker", "xterm", command...)
+	s.expect(`n1 was removed from the cluster and is not started again\.\r\nTwo nodes on this machine`)
+	s.expect(`or here: kill (2, start 2, pause 2, cut 3|3, start 3, pause 3, cut 2), heal\r`)
+	s.expect(`n2( leader)?, n3( leader)?> `)
+	s.sendKeys("kill 1\r")
+	s.expect(`n1 was removed from the cluster and is not started again\.\r`)
+	s.sendKeys("\x04")
+	s.waitExit()
 }
 
-// ask runs an admin command on a node.
-func ask(t *testing.T, dir string, words ...string) {
+// mustRunAdmin runs an admin command on a node.
+func mustRunAdmin(t *testing.T, dir string, words ...string) {
 	t.Helper()
 	conn, ok := socket.Dial(dir)
 	if !ok {
@@ -245,44 +245,44 @@ func ask(t *testing.T, dir string, words ...string) {
 	}
 }
 
-// TestTerminalIsRestored lets a shell print the terminal's settings before and after.
+// TestTerminalIsRestored compares the output of stty before and after the demo, for each way of quitting.
 func TestTerminalIsRestored(t *testing.T) {
 	rig.RequireTools(t, "sh", "stty")
-	ends := map[string]func(*seat, int){
-		"Ctrl-C":        func(s *seat, _ int) { s.types("\x03") },
-		"Ctrl-D":        func(s *seat, _ int) { s.types("\x04") },
-		"the word quit": func(s *seat, _ int) { s.types("Quit\r") },
+	ends := map[string]func(*ptyProcess, int){
+		"Ctrl-C":        func(s *ptyProcess, _ int) { s.sendKeys("\x03") },
+		"Ctrl-D":        func(s *ptyProcess, _ int) { s.sendKeys("\x04") },
+		"the word quit": func(s *ptyProcess, _ int) { s.sendKeys("Quit\r") },
 	}
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT} {
 		if signal.Ignored(sig) {
 			t.Logf("not tried: who started this test had %s ignored, and so the demo has too", sig)
 			continue
 		}
-		ends[sig.String()] = func(_ *seat, pid int) { syscall.Kill(pid, sig) }
+		ends[sig.String()] = func(_ *ptyProcess, pid int) { syscall.Kill(pid, sig) }
 	}
 	for how, end := range ends {
 		for _, term := range []string{"xterm", "dumb"} {
 			if term == "dumb" && how != "Ctrl-C" {
 				continue
 			}
-			t.Run(how+" "+term, func(t *testing.T) { givesBack(t, term, end) })
+			t.Run(how+" "+term, func(t *testing.T) { checkTerminalRestored(t, term, end) })
 		}
 	}
 }
 
-func givesBack(t *testing.T, term string, end func(*seat, int)) {
+func checkTerminalRestored(t *testing.T, term string, end func(*ptyProcess, int)) {
 	dir := t.TempDir()
 	const script = `echo was $(stty -g); "$@" 2>/dev/null; echo is $(stty -g)`
-	s := sit(t, "demo", term, "sh", "-c", script, "sh", os.Args[0], dir, strconv.Itoa(ports.Free(t)))
-	was := strings.TrimSpace(strings.TrimPrefix(s.sees(`was \S+\s`), "was "))
-	s.sees(`n1 leader, n2> `)
+	s := startInPTY(t, "demo", term, "sh", "-c", script, "sh", os.Args[0], dir, strconv.Itoa(ports.Free(t)))
+	was := strings.TrimSpace(strings.TrimPrefix(s.expect(`was \S+\s`), "was "))
+	s.expect(`n1 leader, n2> `)
 	pid, ok := folder.PID(dir)
 	if !ok {
 		t.Fatal("the demo has no pid")
 	}
 	end(s, pid)
-	if is := strings.TrimSpace(strings.TrimPrefix(s.sees(`is \S+:\S+\s`), "is ")); is != was {
+	if is := strings.TrimSpace(strings.TrimPrefix(s.expect(`is \S+:\S+\s`), "is ")); is != was {
 		t.Errorf("the terminal was %s, and is %s", was, is)
 	}
-	s.ends()
+	s.waitExit()
 }

@@ -16,134 +16,135 @@ import (
 )
 
 const (
-	leadWithin   = 10 * time.Second // for an election
-	backWithin   = 20 * time.Second
-	statusWithin = 8 * time.Second
-	countWithin  = time.Second
+	leaderTimeout     = 10 * time.Second // how long a command waits for a leader to be elected
+	restartTimeout    = 20 * time.Second
+	statusTimeout     = 8 * time.Second
+	countUsersTimeout = time.Second
 )
 
-// control runs the commands of the prompt. Only one goroutine changes the cluster, one
-// command after the other. Others may read its state.
-type control struct {
+// controller executes the commands typed at the prompt. A single goroutine modifies the cluster, one command at a
+// time. Other goroutines may read the controller's state.
+type controller struct {
 	*demo
-	changed chan struct{} // the picture may have changed
-	look    chan struct{} // asks monitor for a new picture at once
-	width   func() int    // of the terminal
+	changed chan struct{} // signaled when the cluster view may have changed
+	pollNow chan struct{} // makes the monitor poll the nodes immediately
+	width   func() int    // returns the terminal width
 	color   bool
 
-	mu     sync.Mutex // also guards the demo's nodes and their flags
-	cuts   cuts
-	asked  uint64 // number of views that were started
-	seen   view
-	voters map[string]bool // by the last answer of a majority; nil: all nodes
+	mu       sync.Mutex // also guards the demo's nodes and their flags
+	cuts     cutSet
+	pollSeq  uint64 // number of status polls started
+	lastPoll pollResult
+	voters   map[string]bool // voters in the last status from a node with quorum; nil means all nodes
 
-	cancelChaos context.CancelFunc // ends the running chaos; nil: there is none
+	cancelChaos context.CancelFunc // cancels the current chaos run; nil if no run is active
 }
 
-func newControl(d *demo, width func() int, color bool) *control {
-	return &control{
-		demo: d, changed: make(chan struct{}, 1), look: make(chan struct{}, 1), width: width, color: color, cuts: cuts{},
+func newController(d *demo, width func() int, color bool) *controller {
+	return &controller{
+		demo: d, changed: make(chan struct{}, 1), pollNow: make(chan struct{}, 1), width: width, color: color, cuts: cutSet{},
 	}
 }
 
-// notify signals to the console that the picture may have changed.
-func (c *control) notify() { signalTo(c.changed) }
+// notifyChanged signals to the console that the cluster view may have changed.
+func (c *controller) notifyChanged() { trySignal(c.changed) }
 
-// refresh lets monitor ask the nodes now.
-func (c *control) refresh() { signalTo(c.look) }
+// requestPoll makes the monitor poll the nodes immediately.
+func (c *controller) requestPoll() { trySignal(c.pollNow) }
 
-func signalTo(to chan struct{}) {
+func trySignal(to chan struct{}) {
 	select {
 	case to <- struct{}{}:
 	default:
 	}
 }
 
-// do runs a command line that is not blank.
-func (c *control) do(ctx context.Context, line string) {
-	o, wrong := parse(line, len(c.plan.Nodes))
-	if wrong != "" {
-		c.printf("%s\n", wrong)
+// execute parses and runs a non-blank command line.
+func (c *controller) execute(ctx context.Context, line string) {
+	o, errMsg := parse(line, len(c.plan.Nodes))
+	if errMsg != "" {
+		c.printf("%s\n", errMsg)
 		return
 	}
 	for _, i := range o.nodes {
-		if p, s, _ := c.process(i); s.out {
-			c.printf("%s\n", removedText(p.name))
+		if p, s, _ := c.process(i); s.removed {
+			c.printf("%s\n", removedMessage(p.name))
 			return
 		}
 	}
 	o.run(c, ctx, o)
-	c.notify()
-	c.refresh()
+	c.notifyChanged()
+	c.requestPoll()
 }
 
-func (c *control) name(i int) string { return c.plan.Nodes[i].Name }
+func (c *controller) nodeName(i int) string { return c.plan.Nodes[i].Name }
 
 // process returns the process of node i, its flags, and whether it is running.
-func (c *control) process(i int) (*process, flags, bool) {
+func (c *controller) process(i int) (*process, nodeFlags, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p := c.nodes[i]
-	return p, p.flags, !p.ended()
+	return p, p.nodeFlags, !p.hasExited()
 }
 
-// runs reports whether this demo runs node i. If not, it prints why.
-func (c *control) runs(i int) bool {
+// checkRunning reports whether node i is running as a child of this demo. If it is not, checkRunning prints the
+// reason.
+func (c *controller) checkRunning(i int) bool {
 	_, s, running := c.process(i)
 	switch {
 	case running:
 		return true
-	case s.outside:
-		if pid, ok := folder.PID(c.path(c.name(i))); ok {
-			c.printf("another process started %s. To kill it: kill -9 %d\n", c.name(i), pid)
+	case s.startedExternally:
+		if pid, ok := folder.PID(c.path(c.nodeName(i))); ok {
+			c.printf("another process started %s. To kill it: kill -9 %d\n", c.nodeName(i), pid)
 		} else {
-			c.printf("another process started %s, and only that can stop it.\n", c.name(i))
+			c.printf("another process started %s, and only that can stop it.\n", c.nodeName(i))
 		}
 	default:
-		c.printf("%s is down.\n", c.name(i))
+		c.printf("%s is down.\n", c.nodeName(i))
 	}
 	return false
 }
 
-// kill ends node i like a crash.
-func (c *control) kill(ctx context.Context, i int) {
-	if !c.runs(i) {
+// kill kills node i with SIGKILL to simulate a crash, and prints the effect on the cluster.
+func (c *controller) kill(ctx context.Context, i int) {
+	if !c.checkRunning(i) {
 		return
 	}
-	users := c.countUsers(ctx, i)
-	before, began := c.now(), time.Now()
-	c.killNow(i)
-	c.report(ctx, c.name(i)+" killed.", before, began, users)
+	users := c.userCountText(ctx, i)
+	before, began := c.currentView(), time.Now()
+	c.killProcess(i)
+	c.reportFault(ctx, c.nodeName(i)+" killed.", before, began, users)
 }
 
-func (c *control) killNow(i int) {
+func (c *controller) killProcess(i int) {
 	c.mu.Lock()
 	p := c.nodes[i]
-	p.reported = true
+	p.exitReported = true
 	c.mu.Unlock()
 	p.cmd.Process.Kill()
 	<-p.done
-	p.hangUp()
-	c.notify()
+	p.closePipes()
+	c.notifyChanged()
 }
 
 // pause suspends the process of node i.
-func (c *control) pause(ctx context.Context, i int) {
-	if !c.runs(i) {
+func (c *controller) pause(ctx context.Context, i int) {
+	if !c.checkRunning(i) {
 		return
 	}
 	if _, s, _ := c.process(i); s.paused {
-		c.printf("%s is paused already.\n", c.name(i))
+		c.printf("%s is paused already.\n", c.nodeName(i))
 		return
 	}
-	users := c.countUsers(ctx, i)
-	before, began := c.now(), time.Now()
+	users := c.userCountText(ctx, i)
+	before, began := c.currentView(), time.Now()
 	c.setPaused(i, true)
-	c.report(ctx, c.name(i)+" paused.", before, began, users)
+	c.reportFault(ctx, c.nodeName(i)+" paused.", before, began, users)
 }
 
-// setPaused suspends or continues the process of node i.
-func (c *control) setPaused(i int, paused bool) {
+// setPaused suspends or resumes the process of node i.
+func (c *controller) setPaused(i int, paused bool) {
 	c.mu.Lock()
 	p := c.nodes[i]
 	p.paused = paused
@@ -153,27 +154,27 @@ func (c *control) setPaused(i int, paused bool) {
 		sig = syscall.SIGSTOP
 	}
 	p.cmd.Process.Signal(sig)
-	c.notify()
+	c.notifyChanged()
 }
 
-// start continues node i if it is paused, or starts it again.
-func (c *control) start(ctx context.Context, i int) {
+// start resumes node i if it is paused, or restarts it if it is down.
+func (c *controller) start(ctx context.Context, i int) {
 	_, s, running := c.process(i)
 	switch {
 	case running && s.paused:
 		c.setPaused(i, false)
-		c.printf("%s continues.\n", c.name(i))
+		c.printf("%s continues.\n", c.nodeName(i))
 	case running:
-		c.printf("%s is up.\n", c.name(i))
-	case s.outside:
-		c.printf("%s is up. Another process started it.\n", c.name(i))
+		c.printf("%s is up.\n", c.nodeName(i))
+	case s.startedExternally:
+		c.printf("%s is up. Another process started it.\n", c.nodeName(i))
 	default:
 		began := time.Now()
-		err := c.startNow(ctx, i)
+		err := c.restartProcess(ctx, i)
 		if ctx.Err() != nil {
 			return
 		}
-		if p, _, _ := c.process(i); err != nil && c.leaveOutRemoved(i, p) {
+		if p, _, _ := c.process(i); err != nil && c.markIfRemoved(i, p) {
 			return
 		}
 		if err != nil {
@@ -184,23 +185,23 @@ func (c *control) start(ctx context.Context, i int) {
 	}
 }
 
-func (c *control) reportStart(i int, took time.Duration) {
-	back := fmt.Sprintf("%s is back after %.1f s", c.name(i), took.Seconds())
-	switch p := c.now(); {
+func (c *controller) reportStart(i int, took time.Duration) {
+	back := fmt.Sprintf("%s is back after %.1f s", c.nodeName(i), took.Seconds())
+	switch p := c.currentView(); {
 	case !p.hasMajority():
-		c.printf("%s. There is %s.\n", back, p.noMajority())
-	case p.isolated(i):
+		c.printf("%s. There is %s.\n", back, p.noMajorityReason())
+	case p.isIsolated(i):
 		c.printf("%s and still cut off. To reconnect it: heal\n", back)
 	default:
 		c.printf("%s.\n", back)
 	}
 }
 
-// startNow starts node i, whose links stay cut. It returns when the node serves users, or
-// answers if it reaches no majority.
-func (c *control) startNow(ctx context.Context, i int) error {
+// restartProcess restarts node i and leaves its cut links cut. It waits until the node serves users. If the node
+// cannot reach a quorum, it only waits until the admin socket accepts connections.
+func (c *controller) restartProcess(ctx context.Context, i int) error {
 	c.mu.Lock()
-	command := c.cuts.command(c.plan, i)
+	command := c.cuts.linkCommand(c.plan, i)
 	c.mu.Unlock()
 	p, err := c.launch(i, nil, command)
 	if err != nil {
@@ -210,24 +211,24 @@ func (c *control) startNow(ctx context.Context, i int) error {
 	c.mu.Lock()
 	c.nodes[i] = p
 	c.mu.Unlock()
-	c.notify()
+	c.notifyChanged()
 	defer func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		p.starting, p.reported = false, p.ended()
+		p.starting, p.exitReported = false, p.hasExited()
 	}()
-	then := c.now()
-	then.nodes[i].condition = up
-	within, cancel := context.WithTimeout(ctx, backWithin)
+	expected := c.currentView()
+	expected.nodes[i].state = up
+	timeoutCtx, cancel := context.WithTimeout(ctx, restartTimeout)
 	defer cancel()
-	if then.fit(i) {
-		return c.await(within, []*process{p}, p)
+	if expected.canLead(i) {
+		return c.awaitReady(timeoutCtx, []*process{p}, p)
 	}
-	return c.poll(within, []*process{p}, p.name+" does not answer", func(context.Context) bool { return c.alive(i) })
+	return c.poll(timeoutCtx, []*process{p}, p.name+" does not answer", func(context.Context) bool { return c.isAlive(i) })
 }
 
-// printError prints an error and, below it, what to do.
-func (c *control) printError(err error) {
+// printError prints an error, followed by its hint if it has one.
+func (c *controller) printError(err error) {
 	var e *cli.Error
 	if !errors.As(err, &e) {
 		c.printf("%s.\n", err)
@@ -239,20 +240,21 @@ func (c *control) printError(err error) {
 	}
 }
 
-// status prints the answer of a running node. It asks those first that reach most others.
-func (c *control) status(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, statusWithin)
+// printStatus prints the output of `admin status` from a running node. It tries the nodes that reach the most voters
+// first.
+func (c *controller) printStatus(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	p := c.now()
+	p := c.currentView()
 	var asked []int
 	for i, n := range p.nodes {
-		if n.able() {
+		if n.isRunning() {
 			asked = append(asked, i)
 		}
 	}
-	slices.SortStableFunc(asked, func(a, b int) int { return p.heard(b) - p.heard(a) })
+	slices.SortStableFunc(asked, func(a, b int) int { return p.reachableVoters(b) - p.reachableVoters(a) })
 	for _, i := range asked {
-		conn, ok := socket.Dial(c.path(c.name(i)))
+		conn, ok := socket.Dial(c.path(c.nodeName(i)))
 		if !ok {
 			continue
 		}
@@ -268,8 +270,8 @@ func (c *control) status(ctx context.Context) {
 	}
 }
 
-// now returns the current picture.
-func (c *control) now() picture {
-	p, _ := c.picture()
+// currentView returns the demo's current view of the cluster.
+func (c *controller) currentView() clusterView {
+	p, _ := c.viewAndSeq()
 	return p
 }

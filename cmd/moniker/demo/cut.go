@@ -9,87 +9,88 @@ import (
 	"time"
 )
 
-// command returns the command for node i that cuts these links and heals all others.
-func (c cuts) command(p plan, i int) string {
-	which := c.of(i, len(p.Nodes))
-	if len(which) == 0 {
+// linkCommand returns the command that makes node i cut its links that are in c and heal all its other links.
+func (c cutSet) linkCommand(p plan, i int) string {
+	nodes := c.cutPeers(i, len(p.Nodes))
+	if len(nodes) == 0 {
 		return "heal"
 	}
 	words := []string{"cut"}
-	for _, j := range which {
+	for _, j := range nodes {
 		words = append(words, p.Nodes[j].peerAddr())
 	}
 	return strings.Join(words, " ")
 }
 
-// cut cuts the first node off from the other ones in which, or from all nodes if there are
-// no other ones.
-func (c *control) cut(ctx context.Context, which []int) {
-	first, from := which[0], which[1:]
+// cut partitions nodes[0] from nodes[1:]. If only one node is given, cut partitions it from all other nodes.
+func (c *controller) cut(ctx context.Context, nodes []int) {
+	first, from := nodes[0], nodes[1:]
 	if len(from) == 0 {
-		from = c.others(first)
+		from = c.otherNodes(first)
 	}
 	if len(from) == 0 {
-		c.printf("there is no other node to cut %s off from.\n", c.name(first))
+		c.printf("there is no other node to cut %s off from.\n", c.nodeName(first))
 		return
 	}
-	if c.areCut(first, from) {
+	if c.areLinksCut(first, from) {
 		c.printf("this link is cut already.\n")
 		return
 	}
-	before, began := c.now(), time.Now()
+	before, began := c.currentView(), time.Now()
 	users := ""
-	if len(from) == len(c.others(first)) {
-		users = c.countUsers(ctx, first)
+	if len(from) == len(c.otherNodes(first)) {
+		users = c.userCountText(ctx, first)
 		began = time.Now()
 	}
-	c.cutNow(first, from)
-	done := c.name(first) + " cut off from " + before.names(from) + "."
-	if c.now().isolated(first) && len(from) > 1 {
-		done = c.name(first) + " cut off from all others."
+	c.cutLinks(first, from)
+	done := c.nodeName(first) + " cut off from " + before.joinNames(from) + "."
+	if c.currentView().isIsolated(first) && len(from) > 1 {
+		done = c.nodeName(first) + " cut off from all others."
 	}
-	c.report(ctx, done, before, began, users)
+	c.reportFault(ctx, done, before, began, users)
 }
 
-// others returns all nodes except i and those that were removed.
-func (c *control) others(i int) []int {
+// otherNodes returns all nodes except i and those that were removed.
+func (c *controller) otherNodes(i int) []int {
 	var all []int
-	for j, n := range c.now().nodes {
-		if j != i && !n.out {
+	for j, n := range c.currentView().nodes {
+		if j != i && !n.removed {
 			all = append(all, j)
 		}
 	}
 	return all
 }
 
-func (c *control) areCut(i int, from []int) bool {
+func (c *controller) areLinksCut(i int, from []int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, j := range from {
-		if !c.cuts[between(i, j)] {
+		if !c.cuts[newLink(i, j)] {
 			return false
 		}
 	}
 	return true
 }
 
-// cutNow cuts a node off from others. Other links stay as they are.
-func (c *control) cutNow(i int, from []int) { c.setCut(linksOf(i, from), true) }
+// cutLinks cuts the links between node i and the given nodes. Other links are unchanged.
+func (c *controller) cutLinks(i int, from []int) { c.setLinksCut(linksBetween(i, from), true) }
 
-// healNow ends all cuts.
-func (c *control) healNow() { c.setCut(slices.Collect(maps.Keys(c.now().cuts)), false) }
+// healAllLinks restores every link that is cut.
+func (c *controller) healAllLinks() {
+	c.setLinksCut(slices.Collect(maps.Keys(c.currentView().cuts)), false)
+}
 
-// linksOf returns the links between node i and others.
-func linksOf(i int, others []int) []pair {
-	var links []pair
+// linksBetween returns the links between node i and others.
+func linksBetween(i int, others []int) []link {
+	var links []link
 	for _, j := range others {
-		links = append(links, between(i, j))
+		links = append(links, newLink(i, j))
 	}
 	return links
 }
 
-// setCut cuts or heals links and informs every running node.
-func (c *control) setCut(links []pair, cut bool) {
+// setLinksCut cuts or heals links and informs every running node.
+func (c *controller) setLinksCut(links []link, cut bool) {
 	c.mu.Lock()
 	for _, l := range links {
 		if cut {
@@ -100,19 +101,19 @@ func (c *control) setCut(links []pair, cut bool) {
 	}
 	send := map[*process]string{}
 	for i, p := range c.nodes {
-		if !p.ended() {
-			send[p] = c.cuts.command(c.plan, i)
+		if !p.hasExited() {
+			send[p] = c.cuts.linkCommand(c.plan, i)
 		}
 	}
 	c.mu.Unlock()
 	for p, command := range send {
 		p.sendLinkCommand(command)
 	}
-	c.notify()
+	c.notifyChanged()
 }
 
-// heal ends all cuts and prints how long the nodes took to reconnect.
-func (c *control) heal(ctx context.Context) {
+// heal restores all cut links and prints how long the nodes took to reconnect.
+func (c *controller) heal(ctx context.Context) {
 	c.mu.Lock()
 	none := len(c.cuts) == 0
 	c.mu.Unlock()
@@ -121,41 +122,42 @@ func (c *control) heal(ctx context.Context) {
 		return
 	}
 	began := time.Now()
-	c.healNow()
-	if p := c.now(); !p.hasMajority() {
-		c.printf("healed. There is %s.\n", p.noMajority())
+	c.healAllLinks()
+	if p := c.currentView(); !p.hasMajority() {
+		c.printf("healed. There is %s.\n", p.noMajorityReason())
 		return
 	}
-	if c.until(ctx, leadWithin, connected) {
-		leader, _ := c.now().leading()
+	if c.waitForView(ctx, leaderTimeout, isConnected) {
+		leader, _ := c.currentView().leaderName()
 		c.printf("healed. All running nodes are connected after %.1f s, and %s is the leader.\n", time.Since(began).Seconds(), leader)
 		return
 	}
 	if ctx.Err() == nil {
-		c.printf("healed. %s\n", notConnected(c.now()))
+		c.printf("healed. %s\n", notConnectedMessage(c.currentView()))
 	}
 }
 
-// connected reports whether the cluster reaches all running nodes and has a leader.
-func connected(p picture) bool {
+// isConnected reports whether the cluster reaches all running nodes and has a leader.
+func isConnected(p clusterView) bool {
 	for _, n := range p.nodes {
-		if n.condition == silent {
+		if n.state == unreachable {
 			return false
 		}
 	}
-	return p.leads() >= 0
+	return p.leaderIndex() >= 0
 }
 
-// notConnected returns a sentence about what is missing after leadWithin.
-func notConnected(p picture) string {
+// notConnectedMessage returns the message for a cluster that has not recovered within leaderTimeout. It lists the
+// unreachable nodes or says that there is no leader.
+func notConnectedMessage(p clusterView) string {
 	var missing []int
 	for i, n := range p.nodes {
-		if n.condition == silent {
+		if n.state == unreachable {
 			missing = append(missing, i)
 		}
 	}
 	if len(missing) == 0 {
-		return noLeaderYet()
+		return noLeaderMessage()
 	}
-	return fmt.Sprintf("Not connected after %d s: %s.", int(leadWithin.Seconds()), p.names(missing))
+	return fmt.Sprintf("Not connected after %d s: %s.", int(leaderTimeout.Seconds()), p.joinNames(missing))
 }

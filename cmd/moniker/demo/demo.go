@@ -1,15 +1,15 @@
 // Package demo runs a cluster on this machine. It starts, joins and restarts node processes
 // on loopback with the commands that a user would type.
 //
-// Each node is a process in its own process group. Each node reads from a pipe that the demo
-// never writes to, so the nodes end when the demo ends for any reason. The demo restarts no
-// node by itself. It chooses the ports once and records them in its folder.
+// Each node is a process in its own process group. Each node reads from a pipe that the demo never writes to and
+// exits on EOF, so the nodes exit when the demo exits for any reason. The demo never restarts a node automatically.
+// It chooses the ports once and records them in its data directory.
 //
-// In a terminal there is a prompt whose commands kill, pause and start nodes, and cut the
-// links between them through another pipe.
+// When run in a terminal, the demo shows a prompt with commands to kill, pause and start nodes and to cut the links
+// between them. Link commands reach each node through a second pipe.
 //
-// The demo uses only the processes, folders and local sockets of the nodes. It knows neither
-// raft nor the state machine.
+// The demo uses only the nodes' processes, data directories and local sockets. It does not access Raft or the state
+// machine directly.
 package demo
 
 import (
@@ -27,26 +27,26 @@ import (
 )
 
 const (
-	startWithin = 30 * time.Second
-	tellAfter   = time.Second
+	startTimeout  = 30 * time.Second
+	progressDelay = time.Second
 )
 
 // Config configures Run.
 type Config struct {
 	Dir     string
-	Nodes   int       // 0: as last time, or 3
-	SSHPort int       // of n1; 0: as last time, or 2201
-	Program string    // the file of this program, to start the nodes
-	Home    string    // the user's home folder, to find their public keys
+	Nodes   int       // number of nodes; 0 means the previous run's value, or 3 for a new demo
+	SSHPort int       // SSH port of n1; 0 means the previous run's value, or 2201 for a new demo
+	Program string    // path of the executable that runs the nodes
+	Home    string    // the user's home directory, which is searched for public keys
 	Agent   string    // socket of the user's SSH agent; may be empty
-	Stdin   io.Reader // if this and Stdout are a terminal, there is a prompt; may be nil
+	Stdin   io.Reader // may be nil; the demo shows a prompt if Stdin and Stdout are a terminal
 	Stdout  io.Writer
 	env     []string // additional environment of the nodes; for tests
 }
 
 const maxNodes = 9
 
-// Validate reports values that are not possible.
+// Validate returns an error if a field is missing or out of range.
 func (c Config) Validate() error {
 	switch {
 	case c.Dir == "":
@@ -61,13 +61,13 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// Run runs the demo until ctx ends or the user leaves the prompt. Without a prompt it also
-// returns when all nodes have ended. When it returns, no node is running.
+// Run runs the demo until ctx is done or the user quits the prompt. Without a prompt, it also returns when all nodes
+// have exited. No node is running when it returns.
 func Run(ctx context.Context, c Config) error {
 	if err := c.Validate(); err != nil {
 		return err
 	}
-	ctx, stop := withParent(ctx)
+	ctx, stop := cancelOnGoRunExit(ctx)
 	defer stop()
 	f, err := folder.Open(c.Dir, folder.Demo)
 	if err != nil {
@@ -78,12 +78,12 @@ func Run(ctx context.Context, c Config) error {
 	if err != nil {
 		return err
 	}
-	d := &demo{Config: c, folder: f, plan: p, began: time.Now(), tty: openTerminal(c.Stdin, c.Stdout)}
+	d := &demo{Config: c, dataDir: f, plan: p, startedAt: time.Now(), tty: openTerminal(c.Stdin, c.Stdout)}
 	defer d.stopAll()
-	if err := d.startWithMessage(ctx); err != nil {
+	if err := d.startWithProgress(ctx); err != nil {
 		if ctx.Err() != nil {
 			d.stopAll()
-			d.printf(stopped)
+			d.printf(stoppedMessage)
 			return nil
 		}
 		return err
@@ -91,17 +91,17 @@ func Run(ctx context.Context, c Config) error {
 	if d.tty != nil {
 		return d.runPrompt(ctx)
 	}
-	return d.watch(ctx)
+	return d.reportExits(ctx)
 }
 
 // demo is a running demo.
 type demo struct {
 	Config
-	folder *folder.Folder
-	plan   plan
-	nodes  []*process // in the order of the names; nil: not started yet
-	began  time.Time
-	tty    *terminal // nil: there is no prompt
+	dataDir   *folder.Folder
+	plan      plan
+	nodes     []*process // indexed like plan.Nodes; an element is nil until its node is started
+	startedAt time.Time
+	tty       *terminal // nil if the demo runs without a prompt
 }
 
 func (d *demo) path(parts ...string) string {
@@ -110,10 +110,10 @@ func (d *demo) path(parts ...string) string {
 
 func (d *demo) printf(format string, args ...any) { fmt.Fprintf(d.Stdout, format, args...) }
 
-// startWithMessage starts all nodes and prints the first screen. If that takes longer than
-// tellAfter, it prints a message first.
-func (d *demo) startWithMessage(ctx context.Context) error {
-	within, cancel := context.WithTimeout(ctx, startWithin)
+// startWithProgress starts all nodes and prints the welcome screen. If startup takes longer than progressDelay, it
+// prints a progress message first.
+func (d *demo) startWithProgress(ctx context.Context) error {
+	timeoutCtx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	type outcome struct {
 		screen string
@@ -121,16 +121,16 @@ func (d *demo) startWithMessage(ctx context.Context) error {
 	}
 	done, names := make(chan outcome, 1), d.planWithoutRemoved().names()
 	go func() {
-		screen, err := d.start(within)
+		screen, err := d.start(timeoutCtx)
 		done <- outcome{screen, err}
 	}()
-	late := time.NewTimer(tellAfter)
+	late := time.NewTimer(progressDelay)
 	defer late.Stop()
 	for {
 		select {
 		case <-late.C:
 			d.printf("starting %s\n", strings.Join(names, ", "))
-		case o := <-done: // always arrives, because start returns when its context ends
+		case o := <-done: // the result always arrives, because start returns when its context is done
 			if o.err == nil {
 				d.printf("%s", o.screen)
 			}
@@ -139,17 +139,17 @@ func (d *demo) startWithMessage(ctx context.Context) error {
 	}
 }
 
-// watch prints which node ends, until ctx ends or all nodes have ended.
-func (d *demo) watch(ctx context.Context) error {
+// reportExits prints a message for each node that exits, until ctx is done or all nodes have exited.
+func (d *demo) reportExits(ctx context.Context) error {
 	ended := make(chan *process, len(d.nodes))
 	running := 0
 	for _, p := range d.nodes {
-		if p.out {
+		if p.removed {
 			continue
 		}
 		running++
 		go func() {
-			<-p.done // stopAll closes it at the latest
+			<-p.done // cannot block forever, because stopAll terminates the process
 			ended <- p
 		}()
 	}
@@ -157,33 +157,33 @@ func (d *demo) watch(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			d.stopAll()
-			d.printf(stopped)
+			d.printf(stoppedMessage)
 			return nil
 		case p := <-ended:
-			d.printf("%s\n", p.endText())
+			d.printf("%s\n", p.exitMessage())
 		}
 	}
 	return cli.Failf("The same command starts them again.", "all nodes have ended.")
 }
 
-// withParent returns a context that also ends when `go run` ends, because a killed `go run`
-// leaves its program running.
-func withParent(ctx context.Context) (context.Context, func()) {
+// cancelOnGoRunExit returns a context that is canceled when the parent `go run` process exits. This is needed because
+// killing `go run` leaves its child running.
+func cancelOnGoRunExit(ctx context.Context) (context.Context, func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	parent := os.Getppid()
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if !underGoRun(parent) {
+		if !isUnderGoRun(parent) {
 			return
 		}
-		look := time.NewTicker(tellAfter / 4)
-		defer look.Stop()
+		ticker := time.NewTicker(progressDelay / 4)
+		defer ticker.Stop()
 		for {
 			select {
 			case <-ctx.Done():
 				return
-			case <-look.C:
+			case <-ticker.C:
 				if os.Getppid() != parent {
 					cancel()
 				}
@@ -196,8 +196,8 @@ func withParent(ctx context.Context) (context.Context, func()) {
 	}
 }
 
-// underGoRun reports whether the parent process is the go command.
-func underGoRun(parent int) bool {
+// isUnderGoRun reports whether the parent process is the go command.
+func isUnderGoRun(parent int) bool {
 	if name, err := os.ReadFile(fmt.Sprintf("/proc/%d/comm", parent)); err == nil {
 		return strings.TrimSpace(string(name)) == "go"
 	}

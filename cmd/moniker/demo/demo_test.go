@@ -22,8 +22,8 @@ import (
 	"moniker/test/rig"
 )
 
-// spawn starts a demo as a process of its own.
-func spawn(t *testing.T, dir string, port int) (*exec.Cmd, *rig.Output) {
+// startDemoProcess starts a demo in a child process.
+func startDemoProcess(t *testing.T, dir string, port int) (*exec.Cmd, *rig.Output) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0], dir, strconv.Itoa(port))
 	cmd.Env = append(os.Environ(), roleVariable+"=demo")
@@ -39,7 +39,7 @@ func spawn(t *testing.T, dir string, port int) (*exec.Cmd, *rig.Output) {
 	return cmd, out
 }
 
-func TestNodesEndWhenDemoIsKilled(t *testing.T) {
+func TestNodesExitWhenDemoIsKilled(t *testing.T) {
 	long.SkipIfShort(t, "it starts processes")
 	for _, sig := range []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM, syscall.SIGHUP} {
 		t.Run(sig.String(), func(t *testing.T) {
@@ -48,7 +48,7 @@ func TestNodesEndWhenDemoIsKilled(t *testing.T) {
 				return
 			}
 			dir := t.TempDir()
-			cmd, out := spawn(t, dir, ports.Free(t))
+			cmd, out := startDemoProcess(t, dir, ports.Free(t))
 			out.Await(t, "Check  SHA256:")
 			pid, ok := folder.PID(filepath.Join(dir, "n2"))
 			if group, err := syscall.Getpgid(pid); !ok || err != nil || group != pid {
@@ -56,19 +56,19 @@ func TestNodesEndWhenDemoIsKilled(t *testing.T) {
 			}
 			cmd.Process.Signal(sig)
 			for _, n := range []string{"n1", "n2"} {
-				rig.Eventually(t, time.Minute, n+" ends", func() bool { return released(filepath.Join(dir, n)) })
+				rig.Eventually(t, time.Minute, n+" ends", func() bool { return isDirUnlocked(filepath.Join(dir, n)) })
 			}
 			cmd.Wait()
-			if said := strings.Contains(out.String(), "stopped. To continue, run the same command again.\n"); said != (sig == syscall.SIGTERM) {
+			if printed := strings.Contains(out.String(), "stopped. To continue, run the same command again.\n"); printed != (sig == syscall.SIGTERM) {
 				t.Errorf("it said %q", out.String())
 			}
 		})
 	}
 }
 
-func TestNodesAreNotRestarted(t *testing.T) {
+func TestKilledNodesAreNotRestarted(t *testing.T) {
 	dir := t.TempDir()
-	cmd, out := spawn(t, dir, ports.Free(t))
+	cmd, out := startDemoProcess(t, dir, ports.Free(t))
 	out.Await(t, "Check  SHA256:")
 	if strings.Contains(out.String(), "join-token") || exists(filepath.Join(dir, "n2", tokenFile)) {
 		t.Error("the join token is left behind")
@@ -92,8 +92,8 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// run runs a demo of fake nodes here until ctx ends.
-func run(ctx context.Context, c Config) (string, error) {
+// runWithFakeNodes runs a demo with fake nodes in the test process until ctx is done, and returns its output.
+func runWithFakeNodes(ctx context.Context, c Config) (string, error) {
 	out := new(rig.Output)
 	c.Program, c.Stdout, c.env = os.Args[0], out, []string{roleVariable + "=node"}
 	err := Run(ctx, c)
@@ -128,22 +128,22 @@ func TestNextStartUsesSamePorts(t *testing.T) {
 	}
 }
 
-func TestBusyPortsAndFoldersAreReported(t *testing.T) {
+func TestStartupFailuresAreReported(t *testing.T) {
 	dir, port := t.TempDir(), ports.Free(t)
 	l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = run(t.Context(), Config{Dir: dir, Nodes: 2, SSHPort: port})
-	wantTrouble(t, err, fmt.Sprintf("127.0.0.1:%d is in use by another program.", port), "")
+	_, err = runWithFakeNodes(t.Context(), Config{Dir: dir, Nodes: 2, SSHPort: port})
+	checkCLIError(t, err, fmt.Sprintf("127.0.0.1:%d is in use by another program.", port), "")
 	l.Close()
 
 	busy, err := folder.Open(dir, folder.Demo)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = run(t.Context(), Config{Dir: dir, Nodes: 2, SSHPort: port})
-	wantTrouble(t, err, fmt.Sprintf("%s is in use by a running demo (pid %d).", dir, os.Getpid()), "Stop it with Ctrl-C there, or use another folder: --dir OTHER")
+	_, err = runWithFakeNodes(t.Context(), Config{Dir: dir, Nodes: 2, SSHPort: port})
+	checkCLIError(t, err, fmt.Sprintf("%s is in use by a running demo (pid %d).", dir, os.Getpid()), "Stop it with Ctrl-C there, or use another folder: --dir OTHER")
 	busy.Close()
 
 	if err := os.MkdirAll(filepath.Join(dir, "n2"), 0o700); err != nil {
@@ -152,9 +152,9 @@ func TestBusyPortsAndFoldersAreReported(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "n2", "die"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	_, err = run(t.Context(), Config{Dir: dir, Nodes: 2, SSHPort: port})
-	wantTrouble(t, err, "n2 ended while it was starting: the store is gone.", "Look there.")
-	if !released(filepath.Join(dir, "n1")) {
+	_, err = runWithFakeNodes(t.Context(), Config{Dir: dir, Nodes: 2, SSHPort: port})
+	checkCLIError(t, err, "n2 ended while it was starting: the store is gone.", "Look there.")
+	if !isDirUnlocked(filepath.Join(dir, "n1")) {
 		t.Error("n1 goes on without a demo")
 	}
 
@@ -162,41 +162,41 @@ func TestBusyPortsAndFoldersAreReported(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, planFile), []byte(damaged), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	_, err = run(t.Context(), Config{Dir: dir})
-	wantTrouble(t, err, filepath.Join(dir, planFile)+` is damaged: it has a node "n7" at ports 1 and 2.`, "")
+	_, err = runWithFakeNodes(t.Context(), Config{Dir: dir})
+	checkCLIError(t, err, filepath.Join(dir, planFile)+` is damaged: it has a node "n7" at ports 1 and 2.`, "")
 	if data, _ := os.ReadFile(filepath.Join(dir, planFile)); string(data) != damaged {
 		t.Errorf("the damaged file is %s now", data)
 	}
 }
 
-func TestForeignFolderIsRefused(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // a demo that starts does not end
+func TestDirWithConflictingFilesIsRejected(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // a demo that wrongly starts would otherwise run forever
 	defer cancel()
 	for _, name := range []string{"known_hosts", "ssh_config", "node.json"} {
 		path := filepath.Join(t.TempDir(), name)
 		if err := os.WriteFile(path, []byte("precious"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		_, err := run(ctx, Config{Dir: filepath.Dir(path), Nodes: 1, SSHPort: ports.Free(t)})
-		wantTrouble(t, err, path+" exists and was not made by a demo.", "Nothing was changed. Use another folder: --dir OTHER")
+		_, err := runWithFakeNodes(ctx, Config{Dir: filepath.Dir(path), Nodes: 1, SSHPort: ports.Free(t)})
+		checkCLIError(t, err, path+" exists and was not made by a demo.", "Nothing was changed. Use another folder: --dir OTHER")
 		if data, _ := os.ReadFile(path); string(data) != "precious" {
 			t.Errorf("%s is %q now", path, data)
 		}
 	}
 }
 
-func wantTrouble(t *testing.T, err error, what, do string) {
+func checkCLIError(t *testing.T, err error, what, hint string) {
 	t.Helper()
 	var e *cli.Error
-	if !errors.As(err, &e) || e.What != what || do != "" && e.Do != do || e.Exit != cli.Failed {
-		t.Errorf("got %+v\nwant %s / %s", err, what, do)
+	if !errors.As(err, &e) || e.What != what || hint != "" && e.Do != hint || e.Exit != cli.Failed {
+		t.Errorf("got %+v\nwant %s / %s", err, what, hint)
 	}
 }
 
-func TestLastErrorOfNodeIsFound(t *testing.T) {
+func TestLastErrorIsReadFromStderrOrLog(t *testing.T) {
 	dir := t.TempDir()
 	errs, log := filepath.Join(dir, "stderr"), filepath.Join(dir, "log")
-	p := &process{logs: []string{errs, log}, skip: 4}
+	p := &process{logs: []string{errs, log}, logOffset: 4}
 	write := func(path, text string) {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -212,7 +212,7 @@ func TestLastErrorOfNodeIsFound(t *testing.T) {
 	} {
 		write(errs, c.errs)
 		write(log, c.log)
-		if got := p.last(); got != c.want {
+		if got := p.lastError(); got != c.want {
 			t.Errorf("%+v: %q", c, got)
 		}
 	}

@@ -4,6 +4,6 @@ package demo
 const RoleVariable = roleVariable
 
 var (
-	PlayNode = playNode
-	PlayDemo = playDemo
+	RunFakeNode  = runFakeNode
+	RunChildDemo = runChildDemo
 )

@@ -21,11 +21,13 @@ import (
 	"moniker/cmd/moniker/socket"
 )
 
-// Tests start this program again as a child process. This variable selects its role.
+// roleVariable is the environment variable that selects what the test binary runs when a test starts it as a child
+// process.
 const roleVariable = "MONIKER_DEMO_TEST_ROLE"
 
-// playNode is a fake node. It locks its folder, answers on its socket and ends with its pipe.
-func playNode(args []string) error {
+// runFakeNode runs a fake node, which locks its data directory, serves its admin socket and exits when the demo
+// closes its pipe.
+func runFakeNode(args []string) error {
 	flags := map[string]string{}
 	for i, a := range args {
 		if strings.HasPrefix(a, "--") && i+1 < len(args) {
@@ -73,11 +75,11 @@ func playNode(args []string) error {
 	}()
 	ready := make(chan struct{})
 	close(ready)
-	return socket.Server{Run: playAdmin, Ready: ready}.Serve(ctx, l)
+	return socket.Server{Run: fakeAdminHandler, Ready: ready}.Serve(ctx, l)
 }
 
-// playAdmin answers the admin commands of a demo.
-func playAdmin(_ context.Context, r admin.Request, _ func(string)) int {
+// fakeAdminHandler writes canned responses to the admin commands that the demo sends.
+func fakeAdminHandler(_ context.Context, r admin.Request, _ func(string)) int {
 	switch line := strings.Join(r.Args, " "); line {
 	case "status --json":
 		io.WriteString(r.Stdout, `{"leader":"n1","quorum":true,"nodes":[{"name":"n1","voter":true,"reachable":true},{"name":"n2","voter":true,"reachable":true},{"name":"n3","voter":true,"reachable":true}]}`)
@@ -96,7 +98,7 @@ func playAdmin(_ context.Context, r admin.Request, _ func(string)) int {
 	return 0
 }
 
-func playDemo(dir, port string) error {
+func runChildDemo(dir, port string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	var n int
@@ -106,8 +108,8 @@ func playDemo(dir, port string) error {
 	})
 }
 
-// released reports whether no process has the folder open.
-func released(dir string) bool {
+// isDirUnlocked reports whether no process holds the lock on the data directory.
+func isDirUnlocked(dir string) bool {
 	f, err := folder.Open(dir, folder.Node)
 	if err != nil {
 		return false

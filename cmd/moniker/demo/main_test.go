@@ -17,9 +17,9 @@ import (
 func TestMain(m *testing.M) {
 	switch os.Getenv(demo.RoleVariable) {
 	case "node":
-		os.Exit(cli.Print(os.Stderr, demo.PlayNode(os.Args[1:])))
+		os.Exit(cli.Print(os.Stderr, demo.RunFakeNode(os.Args[1:])))
 	case "demo":
-		os.Exit(cli.Print(os.Stderr, demo.PlayDemo(os.Args[1], os.Args[2])))
+		os.Exit(cli.Print(os.Stderr, demo.RunChildDemo(os.Args[1], os.Args[2])))
 	case "moniker":
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 		context.AfterFunc(ctx, stop)

@@ -9,44 +9,44 @@ import (
 )
 
 const (
-	lookWithin = 1500 * time.Millisecond // a node needs up to 0.8 s to ask the others
-	lookPause  = 250 * time.Millisecond
-	lookAhead  = 100 * time.Millisecond // while a command waits for a change
+	pollTimeout      = 1500 * time.Millisecond // a node needs up to 0.8 s to query its peers
+	pollInterval     = 250 * time.Millisecond
+	fastPollInterval = 100 * time.Millisecond // used while a command waits for the cluster to change
 )
 
-// view is the best answer of the nodes to `admin status`.
-type view struct {
-	ticket uint64 // a newer view has a higher one
-	status status
+// pollResult is the result of polling all nodes with `admin status`.
+type pollResult struct {
+	seq    uint64 // sequence number; a poll that started later has a higher number
+	status clusterStatus
 }
 
-// update asks every node that may answer, and stores the best answer: the first one from a
-// node that reaches a majority.
-func (c *control) update(ctx context.Context) {
+// pollStatus queries every node that is neither paused nor removed, and stores the first status that shows a quorum
+// and a leader.
+func (c *controller) pollStatus(ctx context.Context) {
 	c.mu.Lock()
-	c.asked++
-	v := view{ticket: c.asked}
-	var which []int
+	c.pollSeq++
+	v := pollResult{seq: c.pollSeq}
+	var targets []int
 	for i, n := range c.nodes {
-		if !n.paused && !n.out {
-			which = append(which, i)
+		if !n.paused && !n.removed {
+			targets = append(targets, i)
 		}
 	}
 	c.mu.Unlock()
-	wanted := ctx
-	ctx, cancel := context.WithTimeout(ctx, lookWithin)
-	answers := make(chan status, len(which))
+	parentCtx := ctx
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+	answers := make(chan clusterStatus, len(targets))
 	var asking sync.WaitGroup
-	for _, i := range which {
+	for _, i := range targets {
 		asking.Go(func() {
-			var s status
-			if c.callJSON(ctx, i, &s, "status") != nil {
-				s = status{}
+			var s clusterStatus
+			if c.runAdminJSON(ctx, i, &s, "status") != nil {
+				s = clusterStatus{}
 			}
 			answers <- s
 		})
 	}
-	for range which {
+	for range targets {
 		if s := <-answers; s.Quorum && s.Leader != "" {
 			v.status = s
 			break
@@ -55,9 +55,9 @@ func (c *control) update(ctx context.Context) {
 	cancel()
 	defer asking.Wait()
 	c.mu.Lock()
-	// A view that was cancelled without a majority has no information.
-	if v.ticket > c.seen.ticket && (v.status.Quorum || wanted.Err() == nil) {
-		c.seen = v
+	// Discard a poll that was canceled before any node reported a quorum, because it carries no information.
+	if v.seq > c.lastPoll.seq && (v.status.Quorum || parentCtx.Err() == nil) {
+		c.lastPoll = v
 		if v.status.Quorum {
 			c.voters = map[string]bool{}
 			for _, n := range v.status.Nodes {
@@ -66,80 +66,79 @@ func (c *control) update(ctx context.Context) {
 		}
 	}
 	c.mu.Unlock()
-	c.notify()
+	c.notifyChanged()
 }
 
-// monitor keeps the picture up to date and prints which node ended, until ctx ends.
-func (c *control) monitor(ctx context.Context) {
-	pause := time.NewTicker(lookPause)
+// monitor polls the cluster and reports node exits until ctx is done.
+func (c *controller) monitor(ctx context.Context) {
+	pause := time.NewTicker(pollInterval)
 	defer pause.Stop()
 	for {
-		c.update(ctx)
-		c.checkEnded()
+		c.pollStatus(ctx)
+		c.checkExitedNodes()
 		select {
 		case <-pause.C:
-		case <-c.look:
+		case <-c.pollNow:
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// checkEnded prints once for each node that it ended by itself, and finds out whether another
-// process has started it again.
-func (c *control) checkEnded() {
+// checkExitedNodes reports each unexpected node exit once. It also detects exited nodes that were restarted outside
+// the demo.
+func (c *controller) checkExitedNodes() {
 	c.mu.Lock()
 	ended, fresh := map[int]*process{}, map[int]*process{}
 	for i, p := range c.nodes {
-		if !p.ended() || p.out || p.starting { // the command that starts a node reports its end
+		if !p.hasExited() || p.removed || p.starting { // an exit during startup is reported by the start command
 			continue
 		}
 		ended[i] = p
-		if !p.reported {
-			p.reported = true
+		if !p.exitReported {
+			p.exitReported = true
 			fresh[i] = p
 		}
 	}
 	c.mu.Unlock()
 	for i := range c.plan.Nodes {
-		if p := fresh[i]; p != nil && !c.leaveOutRemoved(i, p) {
-			c.printf("%s\n", p.endText())
+		if p := fresh[i]; p != nil && !c.markIfRemoved(i, p) {
+			c.printf("%s\n", p.exitMessage())
 		}
 	}
 	for i, p := range ended {
-		alive := c.alive(i)
+		alive := c.isAlive(i)
 		c.mu.Lock()
-		p.outside = alive
+		p.startedExternally = alive
 		c.mu.Unlock()
 	}
 }
 
-// until updates the picture until fine accepts it. It returns false if that takes longer than
-// within. An answer is slow while a node cannot be reached, so updates do not wait for each
-// other.
-func (c *control) until(ctx context.Context, within time.Duration, fine func(picture) bool) bool {
-	ctx, cancel := context.WithTimeout(ctx, within)
+// waitForView polls the nodes until the cluster view satisfies cond. It returns false on timeout. Polls may overlap,
+// because a status request is slow while a node is unreachable.
+func (c *controller) waitForView(ctx context.Context, timeout time.Duration, cond func(clusterView) bool) bool {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	c.mu.Lock()
-	old := c.asked
+	old := c.pollSeq
 	c.mu.Unlock()
-	var looking sync.WaitGroup
-	defer looking.Wait()
+	var polls sync.WaitGroup
+	defer polls.Wait()
 	defer cancel()
-	again := time.NewTicker(lookAhead)
-	defer again.Stop()
+	ticker := time.NewTicker(fastPollInterval)
+	defer ticker.Stop()
 	answered := make(chan struct{}, 1)
 	for {
-		looking.Go(func() {
-			c.update(ctx)
-			signalTo(answered)
+		polls.Go(func() {
+			c.pollStatus(ctx)
+			trySignal(answered)
 		})
 		for waiting := true; waiting; {
 			select {
 			case <-answered:
-				if p, ticket := c.picture(); ticket > old && ctx.Err() == nil && fine(p) {
+				if p, seq := c.viewAndSeq(); seq > old && ctx.Err() == nil && cond(p) {
 					return true
 				}
-			case <-again.C:
+			case <-ticker.C:
 				waiting = false
 			case <-ctx.Done():
 				return false
@@ -148,41 +147,42 @@ func (c *control) until(ctx context.Context, within time.Duration, fine func(pic
 	}
 }
 
-// picture returns what is known now, and the ticket of the view in it.
-func (c *control) picture() (picture, uint64) {
+// viewAndSeq returns the current cluster view and the sequence number of the poll that it is based on.
+func (c *controller) viewAndSeq() (clusterView, uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p := picture{leader: -1, cuts: cuts{}}
+	p := clusterView{leader: -1, cuts: cutSet{}}
 	for k := range c.cuts {
 		p.cuts[k] = true
 	}
 	reachable := map[string]bool{}
-	for _, n := range c.seen.status.Nodes {
+	for _, n := range c.lastPoll.status.Nodes {
 		reachable[n.Name] = n.Reachable
 	}
 	for i, n := range c.plan.Nodes {
-		own := c.nodes[i]
-		at := nodePicture{name: n.Name, voter: !own.out && (c.voters == nil || c.voters[n.Name]), out: own.out}
+		proc := c.nodes[i]
+		at := nodeView{name: n.Name, voter: !proc.removed && (c.voters == nil || c.voters[n.Name]), removed: proc.removed}
 		switch {
-		case own.ended() && !own.outside:
-			at.condition = down
-		case own.paused:
-			at.condition = paused
-		case own.starting:
-			at.condition = starting
-		case c.seen.status.Quorum && !reachable[n.Name]:
-			at.condition = silent
+		case proc.hasExited() && !proc.startedExternally:
+			at.state = down
+		case proc.paused:
+			at.state = paused
+		case proc.starting:
+			at.state = starting
+		case c.lastPoll.status.Quorum && !reachable[n.Name]:
+			at.state = unreachable
 		}
-		if n.Name == c.seen.status.Leader {
+		if n.Name == c.lastPoll.status.Leader {
 			p.leader = i
 		}
 		p.nodes = append(p.nodes, at)
 	}
-	return p, c.seen.ticket
+	return p, c.lastPoll.seq
 }
 
-// alive reports whether node i answers, whichever process started it.
-func (c *control) alive(i int) bool {
+// isAlive reports whether the admin socket of node i accepts connections, even if the node was started outside the
+// demo.
+func (c *controller) isAlive(i int) bool {
 	conn, ok := socket.Dial(c.path(c.plan.Nodes[i].Name))
 	if ok {
 		conn.Close()

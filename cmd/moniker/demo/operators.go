@@ -14,22 +14,22 @@ import (
 )
 
 const (
-	maxPub      = 64 << 10 // of a .pub file
-	maxKeys     = 32
-	agentWithin = time.Second
+	maxKeyFileBytes = 64 << 10
+	maxKeys         = 32
+	agentTimeout    = time.Second
 )
 
-// ownKey is a public key of the user.
-type ownKey struct{ print, note string }
+// userKey identifies a public key of the user who runs the demo.
+type userKey struct{ fingerprint, note string }
 
-// addOperators makes all keys of the user operators. It reports whether the user has a key.
-func (d *demo) addOperators(ctx context.Context, through int) (bool, error) {
-	keys := ownKeys(d.Home, d.Agent)
+// addOperators registers each of the user's public keys as an operator. It reports whether the user has any key.
+func (d *demo) addOperators(ctx context.Context, viaNode int) (bool, error) {
+	keys := findUserKeys(d.Home, d.Agent)
 	if len(keys) == 0 {
 		return false, nil
 	}
 	var have []struct{ Identity string }
-	if err := d.askJSON(ctx, through, &have, "operator", "list"); err != nil {
+	if err := d.runStartupAdminJSON(ctx, viaNode, &have, "operator", "list"); err != nil {
 		return false, err
 	}
 	known := map[string]bool{}
@@ -37,27 +37,27 @@ func (d *demo) addOperators(ctx context.Context, through int) (bool, error) {
 		known[o.Identity] = true
 	}
 	for _, k := range keys {
-		if known[k.print] {
+		if known[k.fingerprint] {
 			continue
 		}
-		if _, err := d.ask(ctx, through, "operator", "add", "--note="+k.note, k.print); err != nil {
+		if _, err := d.runStartupAdmin(ctx, viaNode, "operator", "add", "--note="+k.note, k.fingerprint); err != nil {
 			return false, err
 		}
 	}
 	return true, nil
 }
 
-// ownKeys returns the user's public keys from ~/.ssh/*.pub and from the agent.
-func ownKeys(home, agentSocket string) []ownKey {
-	var keys []ownKey
+// findUserKeys returns the user's public keys from ~/.ssh/*.pub and from the agent.
+func findUserKeys(home, agentSocket string) []userKey {
+	var keys []userKey
 	seen := map[string]bool{}
 	add := func(pub ssh.PublicKey, note string) {
-		print := ssh.FingerprintSHA256(pub)
-		if seen[print] || len(keys) == maxKeys {
+		fingerprint := ssh.FingerprintSHA256(pub)
+		if seen[fingerprint] || len(keys) == maxKeys {
 			return
 		}
-		seen[print] = true
-		keys = append(keys, ownKey{print, shorten(note)})
+		seen[fingerprint] = true
+		keys = append(keys, userKey{fingerprint, truncateNote(note)})
 	}
 	if home != "" {
 		files, _ := os.ReadDir(filepath.Join(home, ".ssh"))
@@ -65,25 +65,26 @@ func ownKeys(home, agentSocket string) []ownKey {
 			if filepath.Ext(f.Name()) != ".pub" {
 				continue
 			}
-			data, err := readSmall(filepath.Join(home, ".ssh", f.Name()))
+			data, err := readKeyFile(filepath.Join(home, ".ssh", f.Name()))
 			if err != nil {
 				continue
 			}
-			if pub, note, _, _, err := ssh.ParseAuthorizedKey(data); err == nil && !certificate(pub) {
+			if pub, note, _, _, err := ssh.ParseAuthorizedKey(data); err == nil && !isCertificate(pub) {
 				add(pub, note)
 			}
 		}
 	}
 	for _, k := range agentKeys(agentSocket) {
-		if pub, err := ssh.ParsePublicKey(k.Blob); err == nil && !certificate(pub) {
+		if pub, err := ssh.ParsePublicKey(k.Blob); err == nil && !isCertificate(pub) {
 			add(pub, k.Comment)
 		}
 	}
 	return keys
 }
 
-// certificate reports whether pub is a certificate, whose fingerprint is not that of its key.
-func certificate(pub ssh.PublicKey) bool {
+// isCertificate reports whether pub is an SSH certificate. A certificate's fingerprint differs from the fingerprint
+// of its key.
+func isCertificate(pub ssh.PublicKey) bool {
 	_, is := pub.(*ssh.Certificate)
 	return is
 }
@@ -92,12 +93,12 @@ func agentKeys(socket string) []*agent.Key {
 	if socket == "" {
 		return nil
 	}
-	conn, err := net.DialTimeout("unix", socket, agentWithin)
+	conn, err := net.DialTimeout("unix", socket, agentTimeout)
 	if err != nil {
 		return nil
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(agentWithin))
+	conn.SetDeadline(time.Now().Add(agentTimeout))
 	keys, err := agent.NewClient(conn).List()
 	if err != nil {
 		return nil
@@ -105,8 +106,8 @@ func agentKeys(socket string) []*agent.Key {
 	return keys
 }
 
-// shorten cuts a comment to the length of a note.
-func shorten(note string) string {
+// truncateNote truncates a key comment so that it fits in the note of an operator.
+func truncateNote(note string) string {
 	const limit = 100
 	if len(note) > limit {
 		note = note[:limit]
@@ -114,11 +115,11 @@ func shorten(note string) string {
 	return string(bytes.ToValidUTF8([]byte(note), nil))
 }
 
-func readSmall(path string) ([]byte, error) {
+func readKeyFile(path string) ([]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
-	return io.ReadAll(io.LimitReader(file, maxPub))
+	return io.ReadAll(io.LimitReader(file, maxKeyFileBytes))
 }

@@ -18,29 +18,29 @@ const (
 	planFile     = folder.DemoFile
 	defaultNodes = 3
 	defaultPort  = 2201
-	peerOffset   = 5000 // so that peer ports are near 7201, below those that the system assigns
+	peerOffset   = 5000 // puts the default peer ports near 7201, below the ephemeral port range
 	peerTries    = 200
-	portStep     = 1000 // from a busy port to the next one that is proposed
+	portStep     = 1000 // distance between a busy port and the next port to suggest
 	maxPort      = 65535
 	host         = "127.0.0.1"
 )
 
-// plan is the content of demo.json.
+// plan lists the demo's nodes and their ports. It is stored in demo.json.
 type plan struct {
-	Made  time.Time `json:"made"`
-	Nodes []place   `json:"nodes"`
+	Made  time.Time  `json:"made"`
+	Nodes []nodeSpec `json:"nodes"`
 	isNew bool
 }
 
-// place has the name and the ports of a node.
-type place struct {
+// nodeSpec holds a node's name and ports.
+type nodeSpec struct {
 	Name string `json:"name"`
 	SSH  int    `json:"ssh_port"`
 	Peer int    `json:"peer_port"`
 }
 
-func (p place) sshAddr() string  { return net.JoinHostPort(host, strconv.Itoa(p.SSH)) }
-func (p place) peerAddr() string { return net.JoinHostPort(host, strconv.Itoa(p.Peer)) }
+func (s nodeSpec) sshAddr() string  { return net.JoinHostPort(host, strconv.Itoa(s.SSH)) }
+func (s nodeSpec) peerAddr() string { return net.JoinHostPort(host, strconv.Itoa(s.Peer)) }
 
 func (p plan) names() []string {
 	var names []string
@@ -50,8 +50,8 @@ func (p plan) names() []string {
 	return names
 }
 
-// makePlan reads the folder's plan, changes it as c demands, checks that every port is free
-// and writes the plan.
+// makePlan loads or creates the plan in the data directory, applies c to it, checks that every port is free and saves
+// the plan.
 func makePlan(c Config, f *folder.Folder) (plan, error) {
 	var p plan
 	data, ok, err := f.Read(planFile)
@@ -62,11 +62,11 @@ func makePlan(c Config, f *folder.Folder) (plan, error) {
 		if err := folder.Strict(data, &p); err != nil {
 			return p, folder.DamagedDemo(f.Path(planFile), err.Error())
 		}
-		if err := p.check(); err != nil {
+		if err := p.validate(); err != nil {
 			return p, folder.DamagedDemo(f.Path(planFile), err.Error())
 		}
 	} else {
-		if err := refuseForeign(f); err != nil {
+		if err := checkNoConflictingFiles(f); err != nil {
 			return p, err
 		}
 		p = plan{Made: time.Now().UTC().Truncate(time.Second), isNew: true}
@@ -75,30 +75,30 @@ func makePlan(c Config, f *folder.Folder) (plan, error) {
 		return p, cli.Failf("Start without --nodes, or use another folder: --dir OTHER",
 			"%s has %d nodes, and --nodes cannot reduce that to %d.", cli.Path(c.Dir), len(p.Nodes), c.Nodes)
 	}
-	if err := p.grow(c, f); err != nil {
+	if err := p.assignNodesAndPorts(c, f); err != nil {
 		return p, err
 	}
-	others := fmt.Sprintf("To use other ports: --ssh-port %d", p.otherPort())
+	others := fmt.Sprintf("To use other ports: --ssh-port %d", p.suggestSSHPort())
 	for _, n := range p.members(f) {
-		if err := free(n.SSH); err != nil {
-			return p, taken(n.sshAddr(), err, others)
+		if err := checkPortFree(n.SSH); err != nil {
+			return p, listenError(n.sshAddr(), err, others)
 		}
 	}
 	return p, f.WriteJSON(planFile, p)
 }
 
 // members returns the nodes that were not removed. Removed nodes need no ports.
-func (p plan) members(f *folder.Folder) []place {
-	return slices.DeleteFunc(slices.Clone(p.Nodes), func(n place) bool { return isOut(f.Path(n.Name)) })
+func (p plan) members(f *folder.Folder) []nodeSpec {
+	return slices.DeleteFunc(slices.Clone(p.Nodes), func(n nodeSpec) bool { return hasRemovedMarker(f.Path(n.Name)) })
 }
 
-// otherPort returns a value for --ssh-port with which all ports are free, or the default if
-// none is found.
-func (p plan) otherPort() int {
+// suggestSSHPort returns a value for --ssh-port that gives every node a free port. It returns the default port if it
+// finds no such value.
+func (p plan) suggestSSHPort() int {
 	const low, high = 1024, maxPort - maxNodes
 	fits := func(first int) bool {
 		for i := range p.Nodes {
-			if free(first+i) != nil {
+			if checkPortFree(first+i) != nil {
 				return false
 			}
 		}
@@ -117,9 +117,9 @@ func (p plan) otherPort() int {
 	return defaultPort
 }
 
-// refuseForeign returns an error if a folder without a plan has files that a demo would
-// overwrite. A demo writes its plan first.
-func refuseForeign(f *folder.Folder) error {
+// checkNoConflictingFiles returns an error if a directory without a plan contains files that a demo would overwrite.
+// Such files cannot belong to a demo, because a demo writes its plan first.
+func checkNoConflictingFiles(f *folder.Folder) error {
 	for _, name := range []string{configFile, hostsFile, keysDir, folder.RecordFile} {
 		if _, err := os.Lstat(f.Path(name)); err == nil {
 			return cli.Failf("Nothing was changed. Use another folder: --dir OTHER",
@@ -129,8 +129,8 @@ func refuseForeign(f *folder.Folder) error {
 	return nil
 }
 
-// check validates a plan that was read.
-func (p plan) check() error {
+// validate checks the node names and ports of a plan that was read from disk.
+func (p plan) validate() error {
 	if len(p.Nodes) == 0 || len(p.Nodes) > maxNodes {
 		return fmt.Errorf("it has %d nodes", len(p.Nodes))
 	}
@@ -142,10 +142,10 @@ func (p plan) check() error {
 	return nil
 }
 
-// grow adds nodes and ports until the plan has as many nodes as c demands. A node gets
-// another peer port if its port is not free any more. Nodes that know each other by their old
-// ports find each other by --join, see demo.launch.
-func (p *plan) grow(c Config, f *folder.Folder) error {
+// assignNodesAndPorts extends the plan to the number of nodes that c requests and assigns their ports. A node whose
+// peer port is no longer free gets a new one. Nodes that only know each other's old ports reconnect through --join
+// (see demo.launch).
+func (p *plan) assignNodesAndPorts(c Config, f *folder.Folder) error {
 	want := c.Nodes
 	if want == 0 {
 		want = max(len(p.Nodes), defaultNodes)
@@ -162,17 +162,17 @@ func (p *plan) grow(c Config, f *folder.Folder) error {
 	}
 	for i := range want {
 		if i == len(p.Nodes) {
-			p.Nodes = append(p.Nodes, place{Name: "n" + strconv.Itoa(i+1), SSH: first + i})
+			p.Nodes = append(p.Nodes, nodeSpec{Name: "n" + strconv.Itoa(i+1), SSH: first + i})
 		} else if c.SSHPort > 0 {
 			p.Nodes[i].SSH = first + i
 		}
 	}
 	for i := range p.Nodes {
 		n := &p.Nodes[i]
-		if isOut(f.Path(n.Name)) || (n.Peer != 0 && !p.used(i, n.Peer) && free(n.Peer) == nil) {
+		if hasRemovedMarker(f.Path(n.Name)) || (n.Peer != 0 && !p.isPortAssigned(i, n.Peer) && checkPortFree(n.Peer) == nil) {
 			continue
 		}
-		port, err := p.peerPort(i, first+peerOffset+i)
+		port, err := p.findPeerPort(i, first+peerOffset+i)
 		if err != nil {
 			return err
 		}
@@ -181,8 +181,8 @@ func (p *plan) grow(c Config, f *folder.Folder) error {
 	return nil
 }
 
-// used reports whether the plan has a port for anything but the peer port of node i.
-func (p plan) used(i, port int) bool {
+// isPortAssigned reports whether the plan uses port for anything other than the peer port of node i.
+func (p plan) isPortAssigned(i, port int) bool {
 	for j, n := range p.Nodes {
 		if n.SSH == port || (n.Peer == port && j != i) {
 			return true
@@ -191,22 +191,22 @@ func (p plan) used(i, port int) bool {
 	return false
 }
 
-// peerPort returns a free port that is not in the plan.
-func (p plan) peerPort(i, from int) (int, error) {
+// findPeerPort returns a free port that is not in the plan.
+func (p plan) findPeerPort(i, from int) (int, error) {
 	for n := range peerTries {
 		port := from + n
 		if port > maxPort {
 			port -= maxPort - 1024
 		}
-		if !p.used(i, port) && free(port) == nil {
+		if !p.isPortAssigned(i, port) && checkPortFree(port) == nil {
 			return port, nil
 		}
 	}
 	return 0, cli.Failf("", "none of the ports %d to %d is free for connections between nodes.", from, from+peerTries-1)
 }
 
-// free returns an error if the port cannot be opened.
-func free(port int) error {
+// checkPortFree returns an error if the port cannot be opened.
+func checkPortFree(port int) error {
 	l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
 	if err != nil {
 		return err
@@ -214,13 +214,13 @@ func free(port int) error {
 	return l.Close()
 }
 
-func taken(addr string, err error, do string) error {
+func listenError(addr string, err error, hint string) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return cli.Failf(do, "%s is in use by another program.", addr)
+		return cli.Failf(hint, "%s is in use by another program.", addr)
 	}
 	var errno syscall.Errno
 	if errors.As(err, &errno) {
-		return cli.Failf(do, "cannot listen on %s: %s.", addr, errno.Error())
+		return cli.Failf(hint, "cannot listen on %s: %s.", addr, errno.Error())
 	}
-	return cli.Failf(do, "cannot listen on %s.", addr)
+	return cli.Failf(hint, "cannot listen on %s.", addr)
 }

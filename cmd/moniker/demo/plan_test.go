@@ -13,8 +13,8 @@ import (
 	"moniker/test/rig"
 )
 
-// planned makes the plan of a demo as Run does.
-func planned(t *testing.T, dir string, c Config) (plan, error) {
+// makePlanInDir opens dir as a demo's data directory and calls makePlan on it.
+func makePlanInDir(t *testing.T, dir string, c Config) (plan, error) {
 	t.Helper()
 	f, err := folder.Open(dir, folder.Demo)
 	if err != nil {
@@ -25,28 +25,29 @@ func planned(t *testing.T, dir string, c Config) (plan, error) {
 	return makePlan(c, f)
 }
 
-// TestSSHPortsDifferFromPeerPorts asks for an SSH port that a node has used for the others.
+// TestSSHPortsDifferFromPeerPorts requests an SSH port that was a node's peer port in the previous run. The node must
+// get a new peer port.
 func TestSSHPortsDifferFromPeerPorts(t *testing.T) {
 	dir := t.TempDir()
-	was, err := planned(t, dir, Config{SSHPort: ports.Free(t)})
+	was, err := makePlanInDir(t, dir, Config{SSHPort: ports.Free(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	peer := was.Nodes[0].Peer
-	is, err := planned(t, dir, Config{SSHPort: peer})
+	is, err := makePlanInDir(t, dir, Config{SSHPort: peer})
 	if err != nil || is.Nodes[0].SSH != peer || is.Nodes[0].Peer == peer {
 		t.Errorf("%v, %v", is.Nodes, err)
 	}
-	if again, err := planned(t, dir, Config{}); err != nil || !slices.Equal(again.Nodes, is.Nodes) {
+	if again, err := makePlanInDir(t, dir, Config{}); err != nil || !slices.Equal(again.Nodes, is.Nodes) {
 		t.Errorf("the next start has %v, %v; want %v", again.Nodes, err, is.Nodes)
 	}
 }
 
-// Both plans have the same ports, because all ports were free when they were made. The demo
-// that fails can start with --ssh-port.
-func TestTwoDemosStartTogether(t *testing.T) {
+// Two demos that start at the same time plan the same ports, because all ports are still free. The demo that loses
+// the race must be able to start with --ssh-port.
+func TestSSHPortFlagResolvesPortConflictBetweenDemos(t *testing.T) {
 	dir, port := t.TempDir(), ports.Free(t)
-	was, err := planned(t, dir, Config{SSHPort: port})
+	was, err := makePlanInDir(t, dir, Config{SSHPort: port})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,14 +58,14 @@ func TestTwoDemosStartTogether(t *testing.T) {
 		}
 		defer l.Close()
 	}
-	_, err = planned(t, dir, Config{})
-	wantTrouble(t, err, was.Nodes[0].sshAddr()+" is in use by another program.", "")
-	is, err := planned(t, dir, Config{SSHPort: ports.Free(t)})
+	_, err = makePlanInDir(t, dir, Config{})
+	checkCLIError(t, err, was.Nodes[0].sshAddr()+" is in use by another program.", "")
+	is, err := makePlanInDir(t, dir, Config{SSHPort: ports.Free(t)})
 	if err != nil || is.Nodes[1].Peer == was.Nodes[1].Peer {
 		t.Errorf("with other ports for people: %v, %v", is.Nodes, err)
 	}
 	for i, n := range is.Nodes {
-		if free(n.SSH) != nil || free(n.Peer) != nil {
+		if checkPortFree(n.SSH) != nil || checkPortFree(n.Peer) != nil {
 			t.Errorf("node %d has a port that is in use: %+v", i, n)
 		}
 	}
@@ -74,12 +75,12 @@ func TestPlanPortsAreValidAndDifferent(t *testing.T) {
 	for _, c := range []Config{
 		{SSHPort: maxPort - maxNodes, Nodes: maxNodes},
 		{SSHPort: maxPort - maxNodes - peerOffset, Nodes: maxNodes},
-		{SSHPort: ports.Free(t), Nodes: ports.Row},
+		{SSHPort: ports.Free(t), Nodes: ports.BlockSize},
 	} {
-		p, err := planned(t, t.TempDir(), c)
-		var told *cli.Error
-		if errors.As(err, &told) && strings.Contains(told.What, "in use by another program") {
-			continue // of another process
+		p, err := makePlanInDir(t, t.TempDir(), c)
+		var cliErr *cli.Error
+		if errors.As(err, &cliErr) && strings.Contains(cliErr.What, "in use by another program") {
+			continue // an unrelated process is using the port
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -13,57 +13,57 @@ import (
 )
 
 const (
-	stopWithin  = 10 * time.Second
-	tellWithin  = time.Second
-	stderrFile  = "stderr" // file in a node's folder with its standard error
-	maxLastTail = 64 << 10
+	stopTimeout        = 10 * time.Second
+	linkCommandTimeout = time.Second
+	stderrFile         = "stderr" // file in a node's data directory that receives its standard error
+	maxLogTailBytes    = 64 << 10
 )
 
 // process is the process of a node that this demo started.
 type process struct {
-	name string
-	dir  string // the node's folder
-	cmd  *exec.Cmd
-	hold *os.File      // the node ends when this is closed
-	done chan struct{} // closed when the process has ended
-	logs []string      // files that may have its last error: standard error, then its log
-	skip int64         // size of the log before this start
+	name          string
+	dir           string // the node's data directory
+	cmd           *exec.Cmd
+	keepalivePipe *os.File      // the node exits when this pipe is closed
+	done          chan struct{} // closed when the process has exited
+	logs          []string      // files to search for the node's last error: standard error, then the log
+	logOffset     int64         // size of the log before this start
 
-	links *os.File // takes commands that cut and heal its links; nil: they cannot be cut
-	flags          // guarded by control.mu
+	linkPipe  *os.File // carries commands that cut and heal links; nil if links cannot be cut
+	nodeFlags          // guarded by controller.mu
 }
 
-// flags is what the prompt knows about a node.
-type flags struct {
-	starting bool
-	paused   bool
-	reported bool // its end was reported
-	outside  bool // it ended, and another process started it again
-	out      bool // it was removed from the cluster and has no process
+// nodeFlags holds the state that the controller tracks for a node's process.
+type nodeFlags struct {
+	starting          bool
+	paused            bool
+	exitReported      bool // the user was notified that the process exited
+	startedExternally bool // the process exited, and the node was restarted outside the demo
+	removed           bool // the node was removed from the cluster and has no process
 }
 
-// launch starts program in its own process group, so that Ctrl-C reaches only the demo, which
-// then stops all nodes. errPath is the file for its standard error. linkCommand is the first
-// command for its links, or "" if they cannot be cut.
-func launch(name, program string, args, env []string, errPath, logPath, linkCommand string) (*process, error) {
+// startProcess starts program in its own process group, so that Ctrl-C reaches only the demo, which then stops all
+// nodes. Standard error goes to errPath. linkCommand is the initial cut or heal command, or "" to disable link
+// control.
+func startProcess(name, program string, args, env []string, errPath, logPath, linkCommand string) (*process, error) {
 	errs, err := os.OpenFile(errPath, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return nil, err
 	}
 	defer errs.Close()
-	read, write, err := os.Pipe() // both are close-on-exec, so no other node inherits them
+	read, write, err := os.Pipe() // both ends are close-on-exec, so no other node inherits them
 	if err != nil {
 		return nil, err
 	}
 	defer read.Close()
-	p := &process{name: name, dir: filepath.Dir(logPath), hold: write, done: make(chan struct{}), logs: []string{errPath, logPath}}
+	p := &process{name: name, dir: filepath.Dir(logPath), keepalivePipe: write, done: make(chan struct{}), logs: []string{errPath, logPath}}
 	if info, err := os.Stat(logPath); err == nil {
-		p.skip = info.Size()
+		p.logOffset = info.Size()
 	}
 	p.cmd = exec.Command(program, args...)
 	p.cmd.Env = append(os.Environ(), env...)
 	p.cmd.Stderr = errs
-	p.cmd.ExtraFiles = []*os.File{read} // 3
+	p.cmd.ExtraFiles = []*os.File{read} // file descriptor 3 in the child
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if linkCommand != "" {
 		commands, err := p.addLinkPipe(linkCommand)
@@ -74,7 +74,7 @@ func launch(name, program string, args, env []string, errPath, logPath, linkComm
 		defer commands.Close()
 	}
 	if err := p.cmd.Start(); err != nil {
-		p.hangUp()
+		p.closePipes()
 		return nil, err
 	}
 	go func() {
@@ -84,38 +84,38 @@ func launch(name, program string, args, env []string, errPath, logPath, linkComm
 	return p, nil
 }
 
-// addLinkPipe adds a pipe for link commands with the first command in it, and returns the end
-// that the node inherits.
+// addLinkPipe creates the pipe for link commands, writes the first command to it, and returns the read end for the
+// node to inherit.
 func (p *process) addLinkPipe(first string) (*os.File, error) {
 	read, write, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
-	p.links = write
-	p.cmd.ExtraFiles = append(p.cmd.ExtraFiles, read) // 4
+	p.linkPipe = write
+	p.cmd.ExtraFiles = append(p.cmd.ExtraFiles, read) // file descriptor 4 in the child
 	p.sendLinkCommand(first)
 	return read, nil
 }
 
 // sendLinkCommand sends a command that cuts or heals links. A paused node reads it later.
 func (p *process) sendLinkCommand(command string) {
-	if p.links != nil {
-		p.links.SetWriteDeadline(time.Now().Add(tellWithin)) // in case the pipe is full
-		p.links.WriteString(command + "\n")
+	if p.linkPipe != nil {
+		p.linkPipe.SetWriteDeadline(time.Now().Add(linkCommandTimeout)) // in case the pipe is full
+		p.linkPipe.WriteString(command + "\n")
 	}
 }
 
-// hangUp closes the pipes, which ends the node.
-func (p *process) hangUp() {
-	p.hold.Close()
-	if p.links != nil {
-		p.links.Close()
+// closePipes closes the pipes to the node, which makes the node exit.
+func (p *process) closePipes() {
+	p.keepalivePipe.Close()
+	if p.linkPipe != nil {
+		p.linkPipe.Close()
 	}
 }
 
 func (p *process) pid() int { return p.cmd.Process.Pid }
 
-func (p *process) ended() bool {
+func (p *process) hasExited() bool {
 	select {
 	case <-p.done:
 		return true
@@ -124,8 +124,9 @@ func (p *process) ended() bool {
 	}
 }
 
-// how returns how the process ended: "killed", or "ended" and its last error.
-func (p *process) how() string {
+// exitDescription returns "killed" if the process died from SIGKILL. Otherwise it returns "ended", followed by the
+// last error if the process failed.
+func (p *process) exitDescription() string {
 	status, ok := p.cmd.ProcessState.Sys().(syscall.WaitStatus)
 	switch {
 	case ok && status.Signaled() && status.Signal() == syscall.SIGKILL:
@@ -133,27 +134,28 @@ func (p *process) how() string {
 	case p.cmd.ProcessState.Success():
 		return "ended"
 	}
-	if last := p.last(); last != "" {
+	if last := p.lastError(); last != "" {
 		return "ended: " + strings.TrimRight(last, ".\n")
 	}
 	return "ended"
 }
 
-// last returns the last error that the node printed, with its hint, or else the last line.
-func (p *process) last() string {
+// lastError returns the last error that the node printed, including its hint. It falls back to the last line of
+// output.
+func (p *process) lastError() string {
 	for i, path := range p.logs {
 		skip := int64(0)
 		if i > 0 {
-			skip = p.skip
+			skip = p.logOffset
 		}
-		if text := tail(path, skip); text != "" {
+		if text := lastErrorInFile(path, skip); text != "" {
 			return text
 		}
 	}
 	return ""
 }
 
-func tail(path string, skip int64) string {
+func lastErrorInFile(path string, skip int64) string {
 	file, err := os.Open(path)
 	if err != nil {
 		return ""
@@ -163,9 +165,9 @@ func tail(path string, skip int64) string {
 		if skip > info.Size() {
 			skip = 0 // the log was rotated
 		}
-		skip = max(skip, info.Size()-maxLastTail)
+		skip = max(skip, info.Size()-maxLogTailBytes)
 	}
-	data, err := io.ReadAll(io.NewSectionReader(file, skip, maxLastTail))
+	data, err := io.ReadAll(io.NewSectionReader(file, skip, maxLogTailBytes))
 	if err != nil {
 		return ""
 	}
@@ -176,24 +178,24 @@ func tail(path string, skip int64) string {
 	return string(data[bytes.LastIndexByte(data, '\n')+1:])
 }
 
-// stopAll ends all nodes and waits for them. It continues paused nodes first, and kills nodes
-// that do not end in time.
+// stopAll stops all nodes and waits for them to exit. It resumes paused nodes first, and kills nodes that do not exit
+// within stopTimeout.
 func (d *demo) stopAll() {
 	var running []*process
 	for _, p := range d.nodes {
-		if p != nil && !p.out {
-			p.hangUp()
+		if p != nil && !p.removed {
+			p.closePipes()
 			p.cmd.Process.Signal(syscall.SIGCONT)
 			running = append(running, p)
 		}
 	}
-	patience := time.NewTimer(stopWithin)
-	defer patience.Stop()
+	timeout := time.NewTimer(stopTimeout)
+	defer timeout.Stop()
 	for _, p := range running {
 		select {
 		case <-p.done:
 			continue
-		case <-patience.C:
+		case <-timeout.C:
 			for _, late := range running {
 				if err := late.cmd.Process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
 					d.printf("cannot stop %s (pid %d).\n", late.name, late.pid())

@@ -10,84 +10,84 @@ import (
 	"moniker/cmd/moniker/folder"
 )
 
-func removedText(name string) string {
+func removedMessage(name string) string {
 	return name + " was removed from the cluster and is not started again."
 }
 
-// removedProcess returns an ended process for a node that was removed.
+// removedProcess returns a placeholder process, marked as exited, for a node that was removed from the cluster.
 func removedProcess(name string) *process {
-	p := &process{name: name, done: make(chan struct{}), flags: flags{reported: true, out: true}}
+	p := &process{name: name, done: make(chan struct{}), nodeFlags: nodeFlags{exitReported: true, removed: true}}
 	close(p.done)
 	return p
 }
 
-// isOut reports whether the node of a folder has ended because it was removed from the
-// cluster. That is final. A new node with an empty folder may have its name.
-func isOut(dir string) bool {
+// hasRemovedMarker reports whether the node with data directory dir exited because it was removed from the cluster.
+// Removal is permanent, but a new node with an empty data directory may reuse the name.
+func hasRemovedMarker(dir string) bool {
 	_, err := os.Lstat(filepath.Join(dir, folder.RemovedFile))
 	return err == nil
 }
 
-// removed reports whether the node has ended because it was removed from the cluster.
-func (p *process) removed() bool {
-	return p.out || (p.ended() && isOut(p.dir))
+// wasRemoved reports whether the node exited because it was removed from the cluster.
+func (p *process) wasRemoved() bool {
+	return p.removed || (p.hasExited() && hasRemovedMarker(p.dir))
 }
 
-// endText returns the message about a node that ended by itself.
-func (p *process) endText() string {
-	if p.removed() {
-		return removedText(p.name)
+// exitMessage returns the message for a node that exited without being stopped by the demo.
+func (p *process) exitMessage() string {
+	if p.wasRemoved() {
+		return removedMessage(p.name)
 	}
-	return p.name + " " + p.how() + "."
+	return p.name + " " + p.exitDescription() + "."
 }
 
-// takeOut replaces the process of every removed node by a removedProcess, and reports whether
-// there was one.
-func (d *demo) takeOut() (some bool) {
+// markRemovedNodes replaces the process of every newly removed node with a placeholder, and reports whether it found
+// any.
+func (d *demo) markRemovedNodes() (found bool) {
 	for i, p := range d.nodes {
-		if p == nil || p.out || !p.removed() {
+		if p == nil || p.removed || !p.wasRemoved() {
 			continue
 		}
-		p.hangUp()
+		p.closePipes()
 		d.nodes[i] = removedProcess(p.name)
-		some = true
+		found = true
 	}
-	return some
+	return found
 }
 
 func (d *demo) planWithoutRemoved() plan {
 	p := d.plan
-	p.Nodes = slices.DeleteFunc(slices.Clone(p.Nodes), func(n place) bool { return isOut(d.path(n.Name)) })
+	p.Nodes = slices.DeleteFunc(slices.Clone(p.Nodes), func(n nodeSpec) bool { return hasRemovedMarker(d.path(n.Name)) })
 	return p
 }
 
-// notices returns a line for every removed node.
-func (d *demo) notices() string {
+// removalNotices returns a line for every removed node.
+func (d *demo) removalNotices() string {
 	var out strings.Builder
 	for _, p := range d.nodes {
-		if p != nil && p.out {
-			fmt.Fprintln(&out, removedText(p.name))
+		if p != nil && p.removed {
+			fmt.Fprintln(&out, removedMessage(p.name))
 		}
 	}
 	return out.String()
 }
 
-// leaveOutRemoved reports whether p, the process of node i, ended because the node was
-// removed. The first call for a node prints that.
-func (c *control) leaveOutRemoved(i int, p *process) bool {
-	if !p.removed() {
+// markIfRemoved reports whether p, the process of node i, exited because the node was removed from the cluster. If
+// so, the first call marks the node as removed and prints a notice.
+func (c *controller) markIfRemoved(i int, p *process) bool {
+	if !p.wasRemoved() {
 		return false
 	}
-	p.hangUp()
+	p.closePipes()
 	c.mu.Lock()
-	before := c.nodes[i].out
+	before := c.nodes[i].removed
 	if !before {
 		c.nodes[i] = removedProcess(p.name)
 	}
 	c.mu.Unlock()
 	if !before {
-		c.printf("%s\n", removedText(p.name))
+		c.printf("%s\n", removedMessage(p.name))
 	}
-	c.notify()
+	c.notifyChanged()
 	return true
 }

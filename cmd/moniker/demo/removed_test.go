@@ -11,7 +11,7 @@ import (
 	"moniker/test/rig"
 )
 
-func TestPlanLeavesOutRemovedNode(t *testing.T) {
+func TestStartupSkipsRemovedNodes(t *testing.T) {
 	dir, port := t.TempDir(), ports.Free(t)
 	start := func() string {
 		t.Helper()
@@ -34,13 +34,13 @@ func TestPlanLeavesOutRemovedNode(t *testing.T) {
 	if got := start(); !strings.Contains(got, "Three nodes on this machine") || strings.Contains(got, "removed") {
 		t.Fatalf("at first\n%s", got)
 	}
-	tell := func(n string) {
+	simulateRemoval := func(n string) {
 		t.Helper()
 		if err := os.WriteFile(filepath.Join(dir, n, "leave"), nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	tell("n1")
+	simulateRemoval("n1")
 	for _, when := range []string{"when it says so", "and ever after"} {
 		got := start()
 		if !strings.Contains(got, "n1 was removed from the cluster and is not started again.\nTwo nodes on this machine") ||
@@ -52,11 +52,11 @@ func TestPlanLeavesOutRemovedNode(t *testing.T) {
 			t.Errorf("%s, ssh_config is\n%s", when, config)
 		}
 	}
-	tell("n2")
-	tell("n3")
-	_, err := run(t.Context(), Config{Dir: dir})
-	wantTrouble(t, err, "all nodes of "+dir+" were removed from their cluster.", "To make a new cluster, use another folder: --dir OTHER")
-	if _, err := run(t.Context(), Config{Dir: dir}); err == nil {
+	simulateRemoval("n2")
+	simulateRemoval("n3")
+	_, err := runWithFakeNodes(t.Context(), Config{Dir: dir})
+	checkCLIError(t, err, "all nodes of "+dir+" were removed from their cluster.", "To make a new cluster, use another folder: --dir OTHER")
+	if _, err := runWithFakeNodes(t.Context(), Config{Dir: dir}); err == nil {
 		t.Error("a cluster was made anew in a folder that had one")
 	}
 }

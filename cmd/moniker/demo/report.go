@@ -7,38 +7,39 @@ import (
 	"time"
 )
 
-// report prints what a command did and who leads after it. before is the cluster before the
-// command, and users the text of countUsers.
-func (c *control) report(ctx context.Context, done string, before picture, began time.Time, users string) {
-	if text := c.newLeader(ctx, before, began); text != "" { // empty: the demo is stopping
-		c.printf("%s %s%s\n", done, text, users)
+// reportFault prints the action that a command took and which node is the leader afterwards. The before argument is
+// the cluster view from before the command, and usersText is the result of userCountText.
+func (c *controller) reportFault(ctx context.Context, action string, before clusterView, began time.Time, usersText string) {
+	if text := c.awaitLeaderMessage(ctx, before, began); text != "" { // text is empty if the demo is stopping
+		c.printf("%s %s%s\n", action, text, usersText)
 	}
 }
 
-// newLeader waits until there is a leader again and returns a sentence about it, or "" if
-// ctx ended.
-func (c *control) newLeader(ctx context.Context, before picture, began time.Time) string {
-	now := c.now()
+// awaitLeaderMessage waits for an election if one is needed, and returns a sentence that names the leader or says
+// that there is none. It returns "" if ctx is done.
+func (c *controller) awaitLeaderMessage(ctx context.Context, before clusterView, began time.Time) string {
+	now := c.currentView()
 	if !now.hasMajority() {
-		return "There is " + now.noMajority() + "."
+		return "There is " + now.noMajorityReason() + "."
 	}
-	if i := before.leads(); now.fit(i) {
-		return c.name(i) + " is still the leader."
+	if i := before.leaderIndex(); now.canLead(i) {
+		return c.nodeName(i) + " is still the leader."
 	}
-	// A status waits for a silent node, and would add that wait to the time. A read does not.
+	// Time the failover with reads. A status request waits for unreachable nodes, which would inflate the
+	// measurement.
 	probing, stop := context.WithCancel(ctx)
 	read := make(chan time.Duration, 1)
 	go func() {
 		var first time.Duration
-		c.probe(probing, func() {
+		c.probeQuorum(probing, func() {
 			first = cmp.Or(first, time.Since(began))
 			stop()
 		})
 		read <- cmp.Or(first, time.Since(began))
 	}()
 	var leader string
-	found := c.until(ctx, leadWithin, func(p picture) bool {
-		name, ok := p.leading()
+	found := c.waitForView(ctx, leaderTimeout, func(p clusterView) bool {
+		name, ok := p.leaderName()
 		leader = name
 		return ok
 	})
@@ -49,17 +50,17 @@ func (c *control) newLeader(ctx context.Context, before picture, began time.Time
 	case ctx.Err() != nil:
 		return ""
 	}
-	return noLeaderYet()
+	return noLeaderMessage()
 }
 
-func noLeaderYet() string {
-	return fmt.Sprintf("There is no leader after %d s.", int(leadWithin.Seconds()))
+func noLeaderMessage() string {
+	return fmt.Sprintf("There is no leader after %d s.", int(leaderTimeout.Seconds()))
 }
 
-// countUsers returns " Users on n1: 2.", from node i or else from another one. It returns ""
-// if no node knows.
-func (c *control) countUsers(ctx context.Context, i int) string {
-	ctx, cancel := context.WithTimeout(ctx, countWithin)
+// userCountText returns a sentence with the number of users on node i, such as " Users on n1: 2.". It queries node i
+// first and then the other nodes, and returns "" if none responds.
+func (c *controller) userCountText(ctx context.Context, i int) string {
+	ctx, cancel := context.WithTimeout(ctx, countUsersTimeout)
 	defer cancel()
 	ask := []int{i}
 	for j := range c.plan.Nodes {
@@ -67,22 +68,22 @@ func (c *control) countUsers(ctx context.Context, i int) string {
 			ask = append(ask, j)
 		}
 	}
-	p := c.now()
+	p := c.currentView()
 	for _, j := range ask {
-		if !p.nodes[j].able() {
+		if !p.nodes[j].isRunning() {
 			continue
 		}
 		var sessions []struct{ Nick, Node string }
-		if c.callJSON(ctx, j, &sessions, "session", "list", "--stale") != nil {
+		if c.runAdminJSON(ctx, j, &sessions, "session", "list", "--stale") != nil {
 			continue
 		}
 		users := map[string]bool{}
 		for _, s := range sessions {
-			if s.Node == c.name(i) {
+			if s.Node == c.nodeName(i) {
 				users[s.Nick] = true
 			}
 		}
-		return fmt.Sprintf(" Users on %s: %d.", c.name(i), len(users))
+		return fmt.Sprintf(" Users on %s: %d.", c.nodeName(i), len(users))
 	}
 	return ""
 }

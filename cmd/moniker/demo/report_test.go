@@ -14,9 +14,9 @@ import (
 	"moniker/cmd/moniker/socket"
 )
 
-// The node answers reads at once, and a status only after a read.
-func TestFailoverIsTimedByAReadAndNotByTheStatus(t *testing.T) {
-	d := &demo{Config: Config{Dir: t.TempDir()}, plan: plan{Nodes: []place{{Name: "n1"}}}, nodes: []*process{{}}}
+// The fake node answers reads immediately, but fails status requests until it has served a read.
+func TestFailoverTimeIsMeasuredWithReads(t *testing.T) {
+	d := &demo{Config: Config{Dir: t.TempDir()}, plan: plan{Nodes: []nodeSpec{{Name: "n1"}}}, nodes: []*process{{}}}
 	f, err := folder.Open(filepath.Join(d.Dir, "n1"), folder.Node)
 	if err != nil {
 		t.Fatal(err)
@@ -35,7 +35,7 @@ func TestFailoverIsTimedByAReadAndNotByTheStatus(t *testing.T) {
 		if reads.Load() == 0 {
 			return 1
 		}
-		return playAdmin(ctx, r, nil)
+		return fakeAdminHandler(ctx, r, nil)
 	}
 	ready := make(chan struct{})
 	close(ready)
@@ -43,7 +43,7 @@ func TestFailoverIsTimedByAReadAndNotByTheStatus(t *testing.T) {
 	t.Cleanup(serving.Wait)
 	serving.Go(func() { _ = socket.Server{Run: run, Ready: ready}.Serve(t.Context(), l) })
 
-	text := newControl(d, nil, false).newLeader(t.Context(), picture{leader: -1}, time.Now())
+	text := newController(d, nil, false).awaitLeaderMessage(t.Context(), clusterView{leader: -1}, time.Now())
 	var seconds float64
 	if _, err := fmt.Sscanf(text, "n1 is the new leader after %f s.", &seconds); err != nil {
 		t.Errorf("%q after %d reads", text, reads.Load())

@@ -22,18 +22,18 @@ const (
 	hostAlias  = "moniker-demo"
 )
 
-// demoUsers returns the users for whom the demo makes keys.
+// demoUsers returns the sample users for whom the demo generates keys.
 func demoUsers() []string { return []string{"alice", "bob", "mallory"} }
 
-// makeKeys makes the missing keys of the demo's users.
-func (d *demo) makeKeys() error {
+// ensureDemoKeys generates an SSH key for each sample user that does not have one yet.
+func (d *demo) ensureDemoKeys() error {
 	dir := d.path(keysDir)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return cli.Failf("", "cannot create %s.", cli.Path(dir))
 	}
-	for _, who := range demoUsers() {
-		private, public := filepath.Join(keysDir, who), filepath.Join(keysDir, who+".pub")
-		data, ok, err := d.folder.Read(private)
+	for _, user := range demoUsers() {
+		private, public := filepath.Join(keysDir, user), filepath.Join(keysDir, user+".pub")
+		data, ok, err := d.dataDir.Read(private)
 		if err != nil {
 			return err
 		}
@@ -43,26 +43,26 @@ func (d *demo) makeKeys() error {
 			}
 			continue
 		}
-		secret, pub, err := newKey(who)
+		secret, pub, err := newKey(user)
 		if err != nil {
 			return err
 		}
-		if err := d.folder.Write(public, pub); err != nil {
+		if err := d.dataDir.Write(public, pub); err != nil {
 			return err
 		}
-		if err := d.folder.Write(private, secret); err != nil {
+		if err := d.dataDir.Write(private, secret); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func newKey(who string) (private, public []byte, err error) {
+func newKey(user string) (private, public []byte, err error) {
 	_, secret, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
 		return nil, nil, err
 	}
-	block, err := ssh.MarshalPrivateKey(secret, who)
+	block, err := ssh.MarshalPrivateKey(secret, user)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -70,26 +70,26 @@ func newKey(who string) (private, public []byte, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	line := strings.TrimSpace(string(ssh.MarshalAuthorizedKey(pub))) + " " + who + "\n"
+	line := strings.TrimSpace(string(ssh.MarshalAuthorizedKey(pub))) + " " + user + "\n"
 	return pem.EncodeToMemory(block), []byte(line), nil
 }
 
-// writeSSHConfig writes the files with which `ssh -F DIR/ssh_config alice@n1` works without
-// questions.
+// writeSSHConfig writes ssh_config and known_hosts, so that `ssh -F DIR/ssh_config alice@n1` connects without
+// prompting.
 func (d *demo) writeSSHConfig(host ssh.PublicKey) error {
 	dir, err := filepath.Abs(d.Dir)
 	if err != nil {
 		return err
 	}
 	known := hostAlias + " " + string(ssh.MarshalAuthorizedKey(host))
-	if err := d.folder.Write(hostsFile, []byte(known)); err != nil {
+	if err := d.dataDir.Write(hostsFile, []byte(known)); err != nil {
 		return err
 	}
-	return d.folder.Write(configFile, []byte(sshConfig(dir, d.planWithoutRemoved())))
+	return d.dataDir.Write(configFile, []byte(sshConfig(dir, d.planWithoutRemoved())))
 }
 
-// sshConfig returns the ssh_config. OpenSSH uses the first value that it finds for an option,
-// so the demo's users have their own keys and all others use the keys of the caller.
+// sshConfig returns the content of ssh_config. OpenSSH uses the first value that it finds for an option, so the
+// sample users log in with their generated keys, and any other nickname uses the local user's own keys.
 func sshConfig(dir string, p plan) string {
 	var out strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&out, format+"\n", args...) }
@@ -99,21 +99,22 @@ func sshConfig(dir string, p plan) string {
 		line("  HostName 127.0.0.1")
 		line("  Port %d", n.SSH)
 	}
-	for _, who := range demoUsers() {
-		line("Match user %s", who)
-		line("  IdentityFile %s", configPath(filepath.Join(dir, keysDir, who)))
+	for _, user := range demoUsers() {
+		line("Match user %s", user)
+		line("  IdentityFile %s", quoteConfigPath(filepath.Join(dir, keysDir, user)))
 		line("  IdentitiesOnly yes")
 		line("  IdentityAgent none")
 	}
 	line("Match all")
 	for _, option := range []string{
 		"HostKeyAlias " + hostAlias,
-		"UserKnownHostsFile " + configPath(filepath.Join(dir, hostsFile)),
+		"UserKnownHostsFile " + quoteConfigPath(filepath.Join(dir, hostsFile)),
 		"GlobalKnownHostsFile /dev/null",
 		"StrictHostKeyChecking yes",
 		"CheckHostIP no",
 		"UpdateHostKeys yes",
-		// Keyboard-interactive asks nothing. It shows a user without a key how to make one.
+		// The server never prompts in keyboard-interactive. It only uses the method to show a user without a key how
+		// to create one.
 		"PreferredAuthentications publickey,keyboard-interactive",
 		"PasswordAuthentication no",
 		"ForwardAgent no",
@@ -124,7 +125,7 @@ func sshConfig(dir string, p plan) string {
 	return out.String()
 }
 
-// configPath quotes a path for ssh_config, in which % begins a token.
-func configPath(path string) string {
+// quoteConfigPath quotes a path for ssh_config, in which % begins a token.
+func quoteConfigPath(path string) string {
 	return `"` + strings.NewReplacer("%", "%%", `\`, `\\`, `"`, `\"`).Replace(path) + `"`
 }

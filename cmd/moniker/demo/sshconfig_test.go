@@ -14,7 +14,7 @@ import (
 	"moniker/test/rig"
 )
 
-// The test lets OpenSSH parse the file.
+// The test has OpenSSH parse the generated ssh_config and checks the resulting options.
 func TestSSHAcceptsConfig(t *testing.T) {
 	rig.RequireTools(t, "ssh", "ssh-keygen")
 	dir := filepath.Join(t.TempDir(), "my 100% demo")
@@ -23,8 +23,8 @@ func TestSSHAcceptsConfig(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	d := &demo{Config: Config{Dir: dir}, folder: f, plan: plan{Nodes: []place{{"n1", 2201, 7201}, {"n2", 2202, 7202}}}}
-	if err := d.makeKeys(); err != nil {
+	d := &demo{Config: Config{Dir: dir}, dataDir: f, plan: plan{Nodes: []nodeSpec{{"n1", 2201, 7201}, {"n2", 2202, 7202}}}}
+	if err := d.ensureDemoKeys(); err != nil {
 		t.Fatal(err)
 	}
 	_, public, err := newKey("host")
@@ -58,7 +58,7 @@ func TestSSHAcceptsConfig(t *testing.T) {
 		"dave@n2":    {"hostname": "127.0.0.1", "port": "2202", "user": "dave", "identitiesonly": "no"},
 	} {
 		got := ask(target)
-		want["hostkeyalias"], want["stricthostkeychecking"], want["loglevel"] = hostAlias, "true", "INFO" // below it, ssh hides what a server says to those without a key
+		want["hostkeyalias"], want["stricthostkeychecking"], want["loglevel"] = hostAlias, "true", "INFO" // at a quieter log level, ssh hides the server's instructions for users without a key
 		want["passwordauthentication"], want["preferredauthentications"] = "no", "publickey,keyboard-interactive"
 		for key, value := range want {
 			if len(got[key]) != 1 || strings.ReplaceAll(got[key][0], "%%", "%") != value {
@@ -78,14 +78,14 @@ func TestSSHAcceptsConfig(t *testing.T) {
 	}
 }
 
-func TestDemoKeysAreMadeOnce(t *testing.T) {
+func TestDemoKeysAreGeneratedOnce(t *testing.T) {
 	f, err := folder.Open(t.TempDir(), folder.Demo)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	d := &demo{Config: Config{Dir: f.Dir()}, folder: f}
-	if err := d.makeKeys(); err != nil {
+	d := &demo{Config: Config{Dir: f.Dir()}, dataDir: f}
+	if err := d.ensureDemoKeys(); err != nil {
 		t.Fatal(err)
 	}
 	first, err := os.ReadFile(f.Path("keys/alice"))
@@ -95,7 +95,7 @@ func TestDemoKeysAreMadeOnce(t *testing.T) {
 	if info, _ := os.Stat(f.Path("keys/alice")); info.Mode().Perm() != 0o600 {
 		t.Errorf("mode is %v", info.Mode())
 	}
-	if err := d.makeKeys(); err != nil {
+	if err := d.ensureDemoKeys(); err != nil {
 		t.Fatal(err)
 	}
 	if again, _ := os.ReadFile(f.Path("keys/alice")); !bytes.Equal(again, first) {
@@ -104,5 +104,5 @@ func TestDemoKeysAreMadeOnce(t *testing.T) {
 	if err := os.WriteFile(f.Path("keys/bob"), []byte("nonsense"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	wantTrouble(t, d.makeKeys(), f.Path("keys/bob")+" is damaged: it is not an SSH key.", "")
+	checkCLIError(t, d.ensureDemoKeys(), f.Path("keys/bob")+" is damaged: it is not an SSH key.", "")
 }

@@ -16,20 +16,20 @@ import (
 )
 
 const (
-	lookEvery = 20 * time.Millisecond
-	tokenFile = "join-token"
+	startupPollInterval = 20 * time.Millisecond
+	tokenFile           = "join-token"
 )
 
-// start starts all nodes and returns the first screen. Nodes that are members already start
-// first. New nodes join through one of them.
+// start starts all nodes and returns the text of the welcome screen. Existing members start first. New nodes then
+// join through one of them.
 func (d *demo) start(ctx context.Context) (string, error) {
-	if err := d.makeKeys(); err != nil {
+	if err := d.ensureDemoKeys(); err != nil {
 		return "", err
 	}
 	d.nodes = make([]*process, len(d.plan.Nodes))
 	var old, fresh []int
 	for i, n := range d.plan.Nodes {
-		if isOut(d.path(n.Name)) {
+		if hasRemovedMarker(d.path(n.Name)) {
 			d.nodes[i] = removedProcess(n.Name)
 			continue
 		}
@@ -44,11 +44,11 @@ func (d *demo) start(ctx context.Context) (string, error) {
 		}
 	}
 	options := func(int) ([]string, error) { return nil, nil }
-	if len(old) == 0 && d.notices() == "" {
+	if len(old) == 0 && d.removalNotices() == "" {
 		old, fresh = fresh[:1], fresh[1:]
 		options = func(int) ([]string, error) { return []string{"--init", "--init-wait=0"}, nil }
 	}
-	if err := d.startEach(ctx, old, options); err != nil {
+	if err := d.startNodes(ctx, old, options); err != nil {
 		return "", err
 	}
 	defer func() {
@@ -56,71 +56,70 @@ func (d *demo) start(ctx context.Context) (string, error) {
 			os.Remove(d.path(d.plan.Nodes[i].Name, tokenFile))
 		}
 	}()
-	old = slices.DeleteFunc(old, func(i int) bool { return d.nodes[i].out })
+	old = slices.DeleteFunc(old, func(i int) bool { return d.nodes[i].removed })
 	if len(old) == 0 {
 		return "", cli.Failf("To make a new cluster, use another folder: --dir OTHER", "all nodes of %s were removed from their cluster.", cli.Path(d.Dir))
 	}
-	through := old[0]
-	err := d.startEach(ctx, fresh, func(i int) ([]string, error) { return d.invite(ctx, through, i) })
+	viaNode := old[0]
+	err := d.startNodes(ctx, fresh, func(i int) ([]string, error) { return d.prepareJoin(ctx, viaNode, i) })
 	if err != nil {
 		return "", err
 	}
-	s, err := d.awaitCluster(ctx, through, fresh)
+	s, err := d.awaitStableCluster(ctx, viaNode, fresh)
 	if err != nil {
 		return "", err
 	}
-	screen, err := d.prepareUser(ctx, through, s)
-	return d.notices() + screen, err
+	screen, err := d.setUpUserAccess(ctx, viaNode, s)
+	return d.removalNotices() + screen, err
 }
 
-// startEach starts nodes and waits until all of them serve users. options returns additional
-// options for a node.
-func (d *demo) startEach(ctx context.Context, which []int, options func(i int) ([]string, error)) error {
-	for _, i := range which {
+// startNodes starts the given nodes and waits until all of them serve users. The options callback returns additional
+// command-line arguments for a node.
+func (d *demo) startNodes(ctx context.Context, indexes []int, options func(i int) ([]string, error)) error {
+	for _, i := range indexes {
 		n := d.plan.Nodes[i]
 		if err := os.MkdirAll(d.path(n.Name), 0o700); err != nil {
 			return cli.Failf("", "cannot create %s.", cli.Path(d.path(n.Name)))
 		}
-		more, err := options(i)
+		extraArgs, err := options(i)
 		if err != nil {
 			return err
 		}
 		linkCommand := ""
 		if d.tty != nil {
-			linkCommand = cuts{}.command(d.plan, i)
+			linkCommand = cutSet{}.linkCommand(d.plan, i)
 		}
-		if d.nodes[i], err = d.launch(i, more, linkCommand); err != nil {
+		if d.nodes[i], err = d.launch(i, extraArgs, linkCommand); err != nil {
 			return err
 		}
 	}
-	for _, i := range which {
-		if err := d.awaitOrLeaveOut(ctx, i); err != nil {
+	for _, i := range indexes {
+		if err := d.awaitReadyOrRemoved(ctx, i); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// awaitOrLeaveOut returns when node i serves users, or has ended because it was removed from
-// the cluster.
-func (d *demo) awaitOrLeaveOut(ctx context.Context, i int) error {
-	for !d.nodes[i].out {
-		err := d.await(ctx, d.nodes, d.nodes[i])
+// awaitReadyOrRemoved waits until node i serves users or has exited because it was removed from the cluster.
+func (d *demo) awaitReadyOrRemoved(ctx context.Context, i int) error {
+	for !d.nodes[i].removed {
+		err := d.awaitReady(ctx, d.nodes, d.nodes[i])
 		if err == nil {
 			return nil
 		}
-		if !d.takeOut() {
+		if !d.markRemovedNodes() {
 			return err
 		}
 	}
 	return nil
 }
 
-// launch starts node i with additional options. linkCommand is the first command for its
-// links, or "" if they cannot be cut.
-func (d *demo) launch(i int, more []string, linkCommand string) (*process, error) {
+// launch starts node i with additional command-line arguments. linkCommand is the initial cut or heal command, or ""
+// to disable link control.
+func (d *demo) launch(i int, extraArgs []string, linkCommand string) (*process, error) {
 	n, config := d.plan.Nodes[i], "off" // users with a key of their own need no ssh_config
-	if len(ownKeys(d.Home, d.Agent)) == 0 {
+	if len(findUserKeys(d.Home, d.Agent)) == 0 {
 		config = d.path(configFile)
 	}
 	args := []string{
@@ -130,35 +129,35 @@ func (d *demo) launch(i int, more []string, linkCommand string) (*process, error
 	if linkCommand != "" {
 		args = append(args, "--switch-fd", "4")
 	}
-	if others := d.planWithoutRemoved().Nodes; len(more) == 0 && len(others) > 1 {
+	if others := d.planWithoutRemoved().Nodes; len(extraArgs) == 0 && len(others) > 1 {
 		other := others[0]
 		if other.Name == n.Name {
 			other = others[1]
 		}
-		more = []string{"--join", other.peerAddr()} // its port may have changed since this node last ran
+		extraArgs = []string{"--join", other.peerAddr()} // the peer's port may have changed since this node last ran
 	}
-	p, err := launch(n.Name, d.Program, append(args, more...), d.env, d.path(n.Name, stderrFile), d.path(n.Name, folder.LogFile), linkCommand)
+	p, err := startProcess(n.Name, d.Program, append(args, extraArgs...), d.env, d.path(n.Name, stderrFile), d.path(n.Name, folder.LogFile), linkCommand)
 	if err != nil {
 		return nil, cli.Failf("", "cannot start %s.", n.Name)
 	}
 	return p, nil
 }
 
-// await returns when p serves users, or when one of the processes in among has ended.
-func (d *demo) await(ctx context.Context, among []*process, p *process) error {
-	return d.poll(ctx, among, p.name+" is not ready", func(ctx context.Context) bool {
+// awaitReady waits until p serves users. It fails if any of the watched processes exits first.
+func (d *demo) awaitReady(ctx context.Context, watched []*process, p *process) error {
+	return d.poll(ctx, watched, p.name+" is not ready", func(ctx context.Context) bool {
 		conn, ok := socket.Dial(d.path(p.name))
 		return ok && socket.AwaitReady(ctx, conn) == nil
 	})
 }
 
-// poll calls try until it returns true, ctx ends, or one of the processes in among has ended.
-// what is the beginning of the error for a timeout.
-func (d *demo) poll(ctx context.Context, among []*process, what string, try func(context.Context) bool) error {
+// poll calls try until it returns true, ctx is done, or any of the watched processes exits. On timeout, the error
+// begins with timeoutMsg.
+func (d *demo) poll(ctx context.Context, watched []*process, timeoutMsg string, try func(context.Context) bool) error {
 	trying, cancel := context.WithCancel(ctx)
 	defer cancel()
-	for _, p := range among {
-		if p == nil || p.out {
+	for _, p := range watched {
+		if p == nil || p.removed {
 			continue
 		}
 		go func() {
@@ -169,27 +168,28 @@ func (d *demo) poll(ctx context.Context, among []*process, what string, try func
 			}
 		}()
 	}
-	look := time.NewTicker(lookEvery)
-	defer look.Stop()
+	ticker := time.NewTicker(startupPollInterval)
+	defer ticker.Stop()
 	for {
 		if try(trying) {
 			return nil
 		}
 		select {
-		case <-look.C:
+		case <-ticker.C:
 		case <-trying.Done():
-			return d.startError(ctx, among, what)
+			return d.startError(ctx, watched, timeoutMsg)
 		}
 	}
 }
 
-// startError returns why a node did not start: its last error if one has ended.
-func (d *demo) startError(ctx context.Context, among []*process, what string) error {
-	for _, p := range among {
-		if p == nil || p.out || !p.ended() {
+// startError returns the reason for a failed startup. If a watched process has exited, the reason is the last error
+// of that process.
+func (d *demo) startError(ctx context.Context, watched []*process, timeoutMsg string) error {
+	for _, p := range watched {
+		if p == nil || p.removed || !p.hasExited() {
 			continue
 		}
-		last := p.last()
+		last := p.lastError()
 		if last == "" {
 			last = "it printed no error."
 		}
@@ -200,36 +200,37 @@ func (d *demo) startError(ctx context.Context, among []*process, what string) er
 		return cli.Failf(strings.TrimSpace(hint), "%s ended while it was starting: %s", p.name, head)
 	}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return cli.Failf("Each node has a log, such as "+cli.Path(d.path("n1", folder.LogFile)), "timed out: %s.", what)
+		return cli.Failf("Each node has a log, such as "+cli.Path(d.path("n1", folder.LogFile)), "timed out: %s.", timeoutMsg)
 	}
 	return ctx.Err()
 }
 
-// invite makes a join token for node i and returns the options that use it.
-func (d *demo) invite(ctx context.Context, through, i int) ([]string, error) {
-	token, err := d.ask(ctx, through, "token", "create", "--ttl", "10m")
+// prepareJoin creates a join token for node i and returns the command-line arguments that make the node join with it.
+func (d *demo) prepareJoin(ctx context.Context, viaNode, i int) ([]string, error) {
+	token, err := d.runStartupAdmin(ctx, viaNode, "token", "create", "--ttl", "10m")
 	if err != nil {
 		return nil, err
 	}
 	path := d.path(d.plan.Nodes[i].Name, tokenFile)
-	os.Remove(path) // so that the file is made with the right mode
+	os.Remove(path) // WriteFile only sets the mode of a new file
 	if err := os.WriteFile(path, token, 0o600); err != nil {
 		return nil, cli.Failf("", "cannot write %s.", cli.Path(path))
 	}
-	return []string{"--join", d.plan.Nodes[through].peerAddr(), "--token", "@" + path}, nil
+	return []string{"--join", d.plan.Nodes[viaNode].peerAddr(), "--token", "@" + path}, nil
 }
 
-// ask runs an admin command on a node while the demo is starting.
-func (d *demo) ask(ctx context.Context, node int, words ...string) ([]byte, error) {
-	out, err := d.call(ctx, node, words...)
+// runStartupAdmin runs an admin command on a node while the demo is starting. If the node is not running, it returns
+// the result of startError.
+func (d *demo) runStartupAdmin(ctx context.Context, node int, args ...string) ([]byte, error) {
+	out, err := d.runAdmin(ctx, node, args...)
 	if errors.Is(err, errNoAnswer) {
 		return nil, d.startError(ctx, d.nodes, d.plan.Nodes[node].Name+" does not answer")
 	}
 	return out, err
 }
 
-func (d *demo) askJSON(ctx context.Context, node int, into any, words ...string) error {
-	data, err := d.ask(ctx, node, append(words, "--json")...)
+func (d *demo) runStartupAdminJSON(ctx context.Context, node int, into any, args ...string) error {
+	data, err := d.runStartupAdmin(ctx, node, append(args, "--json")...)
 	if err != nil {
 		return err
 	}
@@ -239,14 +240,15 @@ func (d *demo) askJSON(ctx context.Context, node int, into any, words ...string)
 // errNoAnswer means that a node is not running.
 var errNoAnswer = errors.New("the node does not answer")
 
-// call runs an admin command on a node, whichever process started the node.
-func (d *demo) call(ctx context.Context, node int, words ...string) ([]byte, error) {
+// runAdmin runs an admin command over a node's local socket and returns the output. It also works for a node that was
+// started outside the demo.
+func (d *demo) runAdmin(ctx context.Context, node int, args ...string) ([]byte, error) {
 	conn, ok := socket.Dial(d.path(d.plan.Nodes[node].Name))
 	if !ok {
 		return nil, errNoAnswer
 	}
 	var out, errs bytes.Buffer
-	exit, err := socket.Do(ctx, conn, socket.Call{Args: words}, socket.Streams{Out: &out, Err: &errs})
+	exit, err := socket.Do(ctx, conn, socket.Call{Args: args}, socket.Streams{Out: &out, Err: &errs})
 	if err != nil {
 		return nil, err
 	}
@@ -257,16 +259,16 @@ func (d *demo) call(ctx context.Context, node int, words ...string) ([]byte, err
 	return out.Bytes(), nil
 }
 
-func (d *demo) callJSON(ctx context.Context, node int, into any, words ...string) error {
-	data, err := d.call(ctx, node, append(words, "--json")...)
+func (d *demo) runAdminJSON(ctx context.Context, node int, into any, args ...string) error {
+	data, err := d.runAdmin(ctx, node, append(args, "--json")...)
 	if err != nil {
 		return err
 	}
 	return json.Unmarshal(data, into)
 }
 
-// status has the fields of `admin status -o json` that the demo needs.
-type status struct {
+// clusterStatus has the fields of `admin status -o json` that the demo needs.
+type clusterStatus struct {
 	Leader string
 	Quorum bool
 	Nodes  []nodeStatus
@@ -278,13 +280,13 @@ type nodeStatus struct {
 	Reachable bool
 }
 
-// awaitCluster returns when there is a leader and a majority, and every new node is a voter.
-// Before that, the loss of one node could be the loss of the majority.
-func (d *demo) awaitCluster(ctx context.Context, through int, fresh []int) (status, error) {
-	var s status
+// awaitStableCluster waits until the cluster has a leader and a quorum, and every new node is a voter. Until then,
+// losing a single node could break the quorum.
+func (d *demo) awaitStableCluster(ctx context.Context, viaNode int, fresh []int) (clusterStatus, error) {
+	var s clusterStatus
 	err := d.poll(ctx, d.nodes, "there is no leader", func(ctx context.Context) bool {
-		s = status{}
-		if d.askJSON(ctx, through, &s, "status") != nil || s.Leader == "" || !s.Quorum {
+		s = clusterStatus{}
+		if d.runStartupAdminJSON(ctx, viaNode, &s, "status") != nil || s.Leader == "" || !s.Quorum {
 			return false
 		}
 		counts := map[string]bool{}

@@ -10,19 +10,19 @@ import (
 	"golang.org/x/term"
 )
 
-// terminal is the user's terminal. Between take and giveBack it is in raw mode.
+// terminal is the user's terminal. It is in raw mode between makeRaw and restore.
 type terminal struct {
-	in  int // file descriptor
-	out *os.File
-	was *term.State
+	in         int // file descriptor
+	out        *os.File
+	savedState *term.State
 
-	mu    sync.Mutex
-	taken bool
-	over  bool
+	mu       sync.Mutex
+	raw      bool
+	restored bool
 }
 
-// openTerminal returns the terminal that both in and out are, if this process is in its
-// foreground, or else nil. It does not change the terminal.
+// openTerminal returns the terminal connected to in and out, without changing its settings. It returns nil if either
+// is not a terminal or this process is not in the foreground.
 func openTerminal(in io.Reader, out io.Writer) *terminal {
 	keys, ok := in.(*os.File)
 	screen, also := out.(*os.File)
@@ -31,7 +31,7 @@ func openTerminal(in io.Reader, out io.Writer) *terminal {
 	}
 	t := &terminal{in: int(keys.Fd()), out: screen}
 	var err error
-	if t.was, err = term.GetState(t.in); err != nil {
+	if t.savedState, err = term.GetState(t.in); err != nil {
 		return nil
 	}
 	if group, err := unix.IoctlGetInt(t.in, unix.TIOCGPGRP); err != nil || group != unix.Getpgrp() {
@@ -40,37 +40,37 @@ func openTerminal(in io.Reader, out io.Writer) *terminal {
 	return t
 }
 
-// take sets raw mode. It is called again after this process was stopped and continued. After
-// giveBack it does nothing.
-func (t *terminal) take() error {
+// makeRaw puts the terminal into raw mode. It is called again after SIGCONT. It does nothing once restore has been
+// called.
+func (t *terminal) makeRaw() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.over {
+	if t.restored {
 		return nil
 	}
 	if _, err := term.MakeRaw(t.in); err != nil {
 		return err
 	}
-	t.taken = true
+	t.raw = true
 	return nil
 }
 
-// giveBack writes last and restores the terminal. Only the first call does something.
-func (t *terminal) giveBack(last []byte) {
+// restore writes finalOutput and restores the terminal's original settings. Later calls do nothing.
+func (t *terminal) restore(finalOutput []byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.taken || t.over {
+	if !t.raw || t.restored {
 		return
 	}
-	t.over = true
-	t.out.Write(last)
-	term.Restore(t.in, t.was)
+	t.restored = true
+	t.out.Write(finalOutput)
+	term.Restore(t.in, t.savedState)
 }
 
-// restoreOnPanic gives the terminal back if the goroutine panics. It must be deferred.
-func (t *terminal) restoreOnPanic(last []byte) {
+// restoreOnPanic restores the terminal if the goroutine panics. It must be deferred.
+func (t *terminal) restoreOnPanic(finalOutput []byte) {
 	if p := recover(); p != nil {
-		t.giveBack(last)
+		t.restore(finalOutput)
 		panic(p)
 	}
 }
@@ -84,9 +84,9 @@ func (t *terminal) size() (width, height int) {
 	return width, height
 }
 
-// read sends what the user types to keys until ctx ends or the terminal is gone. It closes
-// keys when it returns.
-func (t *terminal) read(ctx context.Context, keys chan<- []byte) {
+// readKeys sends the user's input on the keys channel until ctx is done or the terminal is closed. It closes the
+// channel when it returns.
+func (t *terminal) readKeys(ctx context.Context, keys chan<- []byte) {
 	defer close(keys)
 	ended, end, err := os.Pipe()
 	if err != nil {

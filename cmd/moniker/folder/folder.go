@@ -1,11 +1,10 @@
-// Package folder reads and writes the files of a node or a demo, except the log and the
-// snapshots: the options of the last start, the keys, and the pid of the process.
+// Package folder manages the data directory of a node or a demo. It reads and writes the options of the last start,
+// the keys and the pid file, but not the Raft log or the snapshots.
 //
-// Only one process can have a folder open (flock). Write replaces a file atomically: after a
-// crash the file has either the old or the new content. It writes a temporary file, syncs
-// it, renames it and syncs the folder. Replace does the same for many files at once. A
-// damaged file is an error that names the file, and the file stays as it is. Files have mode
-// 0600, and the folder 0700.
+// Only one process can have a data directory open, which flock enforces. Write replaces a file atomically, so after a
+// crash the file has either the old or the new content. To do so, it writes a temporary file, syncs it, renames it
+// and syncs the directory. Replace replaces several files in one atomic step. A damaged file is left untouched and
+// causes an error that names it. Files have mode 0600, and the directory has mode 0700.
 package folder
 
 import (
@@ -25,44 +24,46 @@ import (
 	"moniker/cmd/moniker/cli"
 )
 
-// Files that other processes may read while the folder is open.
+// Files that other processes may read while the data directory is open.
 const (
 	lockFile = "lock"
 	pidFile  = "pid"
-	// SocketFile has the path of the local socket.
+	// SocketFile contains the path of the local socket.
 	SocketFile = "socket"
-	// SocketName is the local socket, unless its path is too long for the system.
+	// SocketName is the file name of the local socket. The socket is created elsewhere if its path would exceed the
+	// system's limit.
 	SocketName = "admin.sock"
 	// LogFile is the log file of the node.
 	LogFile = "log"
-	// RemovedFile exists if the node was removed from its cluster, which is final.
+	// RemovedFile exists if the node was removed from its cluster. Removal is permanent.
 	RemovedFile = "removed"
-	// InitRefusedFile exists if another cluster dialled the node before it could make its own. It has the reason.
+	// InitRefusedFile exists if the node refused to bootstrap a cluster because an existing cluster dialed it first.
+	// The file contains the reason.
 	InitRefusedFile = "init-refused"
-	// LastBackupFile has the time of the newest good backup that the node knows of.
+	// LastBackupFile contains the time of the latest successful backup known to the node.
 	LastBackupFile = "last-backup"
-	// DemoFile has the nodes and ports of a demo.
+	// DemoFile lists the nodes and ports of a demo.
 	DemoFile = "demo.json"
 )
 
-// Kind is what a folder is used for. Error messages contain it.
+// Kind says whether a data directory belongs to a node or a demo. It appears in error messages.
 type Kind string
 
-// Kinds.
+// The kinds of data directory.
 const (
 	Node Kind = "node"
 	Demo Kind = "demo"
 )
 
-// Folder is an open folder. Its methods may be called from any goroutine, but two writes of
-// the same file must not overlap.
+// Folder is an open data directory. Its methods may be called from any goroutine, but two writes of the same file
+// must not overlap.
 type Folder struct {
 	dir  string
 	lock *os.File
 }
 
-// Open creates dir if necessary, locks it and writes the pid of this process. It fails at
-// once if another process has the folder open, or if it belongs to another user.
+// Open creates dir if necessary, locks it and writes the pid of this process. It fails immediately if another process
+// has the directory open, or if the directory belongs to another user.
 func Open(dir string, kind Kind) (*Folder, error) {
 	command := map[Kind]string{Node: "serve", Demo: "demo"}[kind]
 	if err := CheckUser(dir, command+" --dir "+cli.QuoteArg(dir), ""); err != nil {
@@ -72,27 +73,27 @@ func Open(dir string, kind Kind) (*Folder, error) {
 		return nil, err
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, cli.Failf(advice(dir, err), "cannot create %s: %s.", cli.Path(dir), reason(err))
+		return nil, cli.Failf(fsErrorHint(dir, err), "cannot create %s: %s.", cli.Path(dir), fsErrorText(err))
 	}
 	lock, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
-		return nil, cli.Failf(advice(dir, err), "%s cannot be used: %s.", cli.Path(dir), reason(err))
+		return nil, cli.Failf(fsErrorHint(dir, err), "%s cannot be used: %s.", cli.Path(dir), fsErrorText(err))
 	}
-	if taken, err := lockNow(lock); err != nil {
+	if alreadyLocked, err := tryLock(lock); err != nil {
 		lock.Close()
-		if !taken {
-			return nil, cli.Failf("", "cannot lock %s: %s.", cli.Path(dir), reason(err))
+		if !alreadyLocked {
+			return nil, cli.Failf("", "cannot lock %s: %s.", cli.Path(dir), fsErrorText(err))
 		}
-		return nil, inUse(dir, kindOf(dir, kind))
+		return nil, inUseError(dir, detectKind(dir, kind))
 	}
 	f := &Folder{dir: dir, lock: lock}
-	err = f.moveNewFiles()
+	err = f.installCommittedFiles()
 	if err == nil {
-		err = f.tidy()
+		err = f.secureAndClean()
 	}
 	if err != nil {
 		f.Close()
-		return nil, f.unusable(err)
+		return nil, f.unusableError(err)
 	}
 	if err := f.Write(pidFile, []byte(strconv.Itoa(os.Getpid())+"\n")); err != nil {
 		f.Close()
@@ -101,10 +102,10 @@ func Open(dir string, kind Kind) (*Folder, error) {
 	return f, nil
 }
 
-// tidy makes the folder and its files private, because a user may have created or copied
-// them, and deletes files that were not finished. It does not touch a folder that also has
+// secureAndClean restricts the directory and its files to their owner, because a user may have created or copied them
+// with wider permissions. It also deletes leftover temporary files. It does not touch a directory that is shared with
 // other content, such as /tmp.
-func (f *Folder) tidy() error {
+func (f *Folder) secureAndClean() error {
 	info, err := os.Stat(f.dir)
 	if err != nil {
 		return err
@@ -113,7 +114,7 @@ func (f *Folder) tidy() error {
 	if err != nil {
 		return err
 	}
-	if info.Mode().Perm()&0o002 != 0 || slices.ContainsFunc(entries, f.foreign) {
+	if info.Mode().Perm()&0o002 != 0 || slices.ContainsFunc(entries, f.isUnrelatedSubdir) {
 		return nil
 	}
 	if err := store.MakePrivate(f.dir, info); err != nil {
@@ -121,7 +122,7 @@ func (f *Folder) tidy() error {
 	}
 	for _, e := range entries {
 		path := f.Path(e.Name())
-		if strings.HasPrefix(e.Name(), unfinished) {
+		if strings.HasPrefix(e.Name(), tempPrefix) {
 			if err := os.RemoveAll(path); err != nil {
 				return err
 			}
@@ -140,17 +141,17 @@ func (f *Folder) tidy() error {
 	return nil
 }
 
-// foreign reports whether e is a subfolder that moniker did not create.
-func (f *Folder) foreign(e fs.DirEntry) bool {
-	if !e.IsDir() || slices.Contains([]string{"snapshots", "keys", "lost+found", preparedDir}, e.Name()) {
+// isUnrelatedSubdir reports whether e is a subdirectory that moniker did not create.
+func (f *Folder) isUnrelatedSubdir(e fs.DirEntry) bool {
+	if !e.IsDir() || slices.Contains([]string{"snapshots", "keys", "lost+found", stagingDir}, e.Name()) {
 		return false
 	}
-	_, err := os.Lstat(filepath.Join(f.dir, e.Name(), lockFile)) // the folders of a demo's nodes have one
+	_, err := os.Lstat(filepath.Join(f.dir, e.Name(), lockFile)) // the data directories of a demo's nodes contain a lock file
 	return err != nil
 }
 
-// kindOf returns the kind of a folder by its files, or wanted if they do not show the kind.
-func kindOf(dir string, wanted Kind) Kind {
+// detectKind infers the kind of a data directory from its files. It returns fallback if the files are inconclusive.
+func detectKind(dir string, fallback Kind) Kind {
 	for _, k := range []struct {
 		file string
 		kind Kind
@@ -159,50 +160,50 @@ func kindOf(dir string, wanted Kind) Kind {
 			return k.kind
 		}
 	}
-	return wanted
+	return fallback
 }
 
-func inUse(dir string, kind Kind) error {
+func inUseError(dir string, kind Kind) error {
 	pid := ""
 	if n, ok := PID(dir); ok {
 		pid = fmt.Sprintf(" (pid %d)", n)
 	}
-	do := "Stop it first, or use another folder: --dir OTHER"
+	hint := "Stop it first, or use another folder: --dir OTHER"
 	if kind == Demo {
-		do = "Stop it with Ctrl-C there, or use another folder: --dir OTHER"
+		hint = "Stop it with Ctrl-C there, or use another folder: --dir OTHER"
 	}
-	return cli.Failf(do, "%s is in use by a running %s%s.", cli.Path(dir), kind, pid)
+	return cli.Failf(hint, "%s is in use by a running %s%s.", cli.Path(dir), kind, pid)
 }
 
 // Dir returns the path that was given to Open.
 func (f *Folder) Dir() string { return f.dir }
 
-// Path returns the path of a file in the folder.
+// Path returns the path of a file in the data directory.
 func (f *Folder) Path(name string) string { return filepath.Join(f.dir, name) }
 
 // Read returns the content of a file. ok is false if the file does not exist.
-func (f *Folder) Read(name string) (data []byte, ok bool, err error) { return read(f.Path(name)) }
+func (f *Folder) Read(name string) (data []byte, ok bool, err error) { return readFile(f.Path(name)) }
 
-// unfinished is the prefix of temporary files.
-const unfinished = ".new-"
+// tempPrefix is the prefix of temporary files.
+const tempPrefix = ".new-"
 
-// maxFile limits what is read into memory. The files are much smaller.
-const maxFile = 1 << 20
+// maxFileBytes limits how much of a file is read into memory. Valid files are much smaller.
+const maxFileBytes = 1 << 20
 
-func read(path string) ([]byte, bool, error) {
+func readFile(path string) ([]byte, bool, error) {
 	file, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, false, nil
 	}
 	if err != nil {
-		return nil, false, cli.Failf(advice(filepath.Dir(path), err), "cannot read %s: %s.", cli.Path(path), reason(err))
+		return nil, false, cli.Failf(fsErrorHint(filepath.Dir(path), err), "cannot read %s: %s.", cli.Path(path), fsErrorText(err))
 	}
 	defer file.Close()
-	data, err := io.ReadAll(io.LimitReader(file, maxFile+1))
+	data, err := io.ReadAll(io.LimitReader(file, maxFileBytes+1))
 	if err != nil {
-		return nil, false, cli.Failf(advice(filepath.Dir(path), err), "cannot read %s: %s.", cli.Path(path), reason(err))
+		return nil, false, cli.Failf(fsErrorHint(filepath.Dir(path), err), "cannot read %s: %s.", cli.Path(path), fsErrorText(err))
 	}
-	if len(data) > maxFile {
+	if len(data) > maxFileBytes {
 		return nil, false, Damaged(path, "it is larger than 1 MiB")
 	}
 	return bytes.TrimPrefix(data, []byte("\ufeff")), true, nil // an editor may have added a byte-order mark
@@ -210,15 +211,15 @@ func read(path string) ([]byte, bool, error) {
 
 // Write replaces a file atomically.
 func (f *Folder) Write(name string, data []byte) error {
-	if err := replace(f.Path(name), data); err != nil {
-		return cli.Failf(advice(f.dir, err), "cannot write %s: %s.", cli.Path(f.Path(name)), reason(err))
+	if err := writeFileAtomic(f.Path(name), data); err != nil {
+		return cli.Failf(fsErrorHint(f.dir, err), "cannot write %s: %s.", cli.Path(f.Path(name)), fsErrorText(err))
 	}
 	return nil
 }
 
-func replace(path string, data []byte) (err error) {
+func writeFileAtomic(path string, data []byte) (err error) {
 	dir := filepath.Dir(path)
-	temp, err := os.CreateTemp(dir, unfinished+"*") // 0600
+	temp, err := os.CreateTemp(dir, tempPrefix+"*") // created with mode 0600
 	if err != nil {
 		return err
 	}
@@ -246,17 +247,17 @@ func replace(path string, data []byte) (err error) {
 // Remove deletes a file if it exists.
 func (f *Folder) Remove(name string) { os.Remove(f.Path(name)) }
 
-// Close unlocks the folder and deletes the pid file. The lock file stays, because otherwise
-// two processes could lock different files with the same name.
+// Close unlocks the data directory and deletes the pid file. The lock file stays, because otherwise two processes
+// could lock different files with the same name.
 func (f *Folder) Close() error {
 	f.Remove(pidFile)
 	return f.lock.Close()
 }
 
-// PID returns the pid in a folder. It may be out of date, because a process that was killed
-// does not delete it.
+// PID returns the pid recorded in a data directory. The pid may be stale, because a killed process does not delete
+// its pid file.
 func PID(dir string) (int, bool) {
-	data, ok, err := read(filepath.Join(dir, pidFile))
+	data, ok, err := readFile(filepath.Join(dir, pidFile))
 	if err != nil || !ok {
 		return 0, false
 	}
@@ -264,19 +265,19 @@ func PID(dir string) (int, bool) {
 	return n, err == nil && n > 0
 }
 
-// Damaged returns the error for a file of a node with wrong content. The advice is the same as for a damaged
-// log, because nothing shows what else the folder has lost.
-func Damaged(path, why string) error {
-	return cli.Failf(store.JoinAnew, "%s is damaged: %s.", cli.Path(path), why)
+// Damaged returns the error for a corrupt file in a node's data directory. The error gives the same advice as for a
+// corrupt Raft log, because other data in the directory may be lost too.
+func Damaged(path, reason string) error {
+	return cli.Failf(store.JoinAnew, "%s is damaged: %s.", cli.Path(path), reason)
 }
 
-// DamagedDemo returns the error for a file of a demo with wrong content.
-func DamagedDemo(path, why string) error {
-	return cli.Failf("Nothing was changed. Delete the folder of the demo, or use another one: --dir OTHER", "%s is damaged: %s.", cli.Path(path), why)
+// DamagedDemo returns the error for a corrupt file in a demo's data directory.
+func DamagedDemo(path, reason string) error {
+	return cli.Failf("Nothing was changed. Delete the folder of the demo, or use another one: --dir OTHER", "%s is damaged: %s.", cli.Path(path), reason)
 }
 
-// advice returns what the user can do about an error of the file system, or "".
-func advice(dir string, err error) string {
+// fsErrorHint returns advice on how to fix a file system error, or "" if there is none.
+func fsErrorHint(dir string, err error) string {
 	switch {
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Sprintf("Start moniker as the owner of the folder, or change the owner: sudo chown -R %d %s", os.Geteuid(), cli.QuoteArg(dir))
@@ -286,8 +287,8 @@ func advice(dir string, err error) string {
 	return ""
 }
 
-// reason returns an error of the file system without the operation and the path.
-func reason(err error) string {
+// fsErrorText returns the text of a file system error without the operation and the path.
+func fsErrorText(err error) string {
 	var p *fs.PathError
 	if errors.As(err, &p) {
 		return p.Err.Error()

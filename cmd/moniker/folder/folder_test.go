@@ -16,7 +16,7 @@ import (
 	"moniker/transport"
 )
 
-func open(t *testing.T) *Folder {
+func openTempDataDir(t *testing.T) *Folder {
 	t.Helper()
 	f, err := Open(filepath.Join(t.TempDir(), "n1"), Node)
 	if err != nil {
@@ -26,7 +26,7 @@ func open(t *testing.T) *Folder {
 	return f
 }
 
-func TestFolderInUseNamesItsKind(t *testing.T) {
+func TestInUseErrorSaysWhetherNodeOrDemoHoldsLock(t *testing.T) {
 	for _, c := range []struct {
 		file         string
 		made, wanted Kind
@@ -46,8 +46,8 @@ func TestFolderInUseNamesItsKind(t *testing.T) {
 	}
 }
 
-func TestOnlyOneProcessOpensFolder(t *testing.T) {
-	f := open(t)
+func TestOpenLocksDataDirExclusively(t *testing.T) {
+	f := openTempDataDir(t)
 	_, err := Open(f.Dir(), Node)
 	var e *cli.Error
 	want := fmt.Sprintf("%s is in use by a running node (pid %d).", f.Dir(), os.Getpid())
@@ -69,7 +69,7 @@ func TestOnlyOneProcessOpensFolder(t *testing.T) {
 }
 
 func TestFilesArePrivate(t *testing.T) {
-	f := open(t)
+	f := openTempDataDir(t)
 	if err := f.SetRecord(Record{Name: "n1", SSH: "a:1", Peer: "a:2"}); err != nil {
 		t.Fatal(err)
 	}
@@ -108,7 +108,7 @@ func newKeys(t *testing.T) Keys {
 }
 
 func TestRecordAndKeysRoundTrip(t *testing.T) {
-	f := open(t)
+	f := openTempDataDir(t)
 	r := Record{Name: "n2", SSH: "127.0.0.1:2202", Peer: "127.0.0.1:7202", Cluster: "c1", Node: "SHA256:x", Initialised: true}
 	r.AdvertiseSSH = "chat.example:22"
 	k := newKeys(t)
@@ -131,8 +131,8 @@ func TestRecordAndKeysRoundTrip(t *testing.T) {
 	}
 }
 
-func TestEmptyFolder(t *testing.T) {
-	f := open(t)
+func TestEmptyDataDirHasNoRecordOrKeys(t *testing.T) {
+	f := openTempDataDir(t)
 	if _, ok, err := ReadRecord(f.Dir()); ok || err != nil {
 		t.Errorf("record: %v, %v", ok, err)
 	}
@@ -141,12 +141,12 @@ func TestEmptyFolder(t *testing.T) {
 	}
 }
 
-func TestDamagedFilesAreNamedAndKept(t *testing.T) {
-	const whole = `{"format":3,"name":"n1","ssh":"a:1","peer":"a:2","advertise":"","metrics":"","cluster":"","node":"","founder":false,"initialised":false}`
-	for _, c := range []struct{ file, text, why string }{
+func TestDamagedFilesAreReportedAndLeftUnchanged(t *testing.T) {
+	const valid = `{"format":3,"name":"n1","ssh":"a:1","peer":"a:2","advertise":"","metrics":"","cluster":"","node":"","founder":false,"initialised":false}`
+	for _, c := range []struct{ file, text, reason string }{
 		{RecordFile, "", "it is empty"},
-		{RecordFile, whole[:40], "it ends in the middle"},
-		{RecordFile, whole + "{}", "there is more after its end"},
+		{RecordFile, valid[:40], "it ends in the middle"},
+		{RecordFile, valid + "{}", "there is more after its end"},
 		{RecordFile, `{"format":3,"name":"n1","colour":"red"}`, "it is not what moniker writes"},
 		{RecordFile, "\x00\x00\x00\x00", "it is not what moniker writes"},
 		{RecordFile, `{"format":3,"name":"n1"}`, "name, ssh or peer is missing"},
@@ -156,8 +156,8 @@ func TestDamagedFilesAreNamedAndKept(t *testing.T) {
 		{"ca.key", "nonsense", "not a cluster authority"},
 		{HostKeyFile, "nonsense", "no key found"},
 	} {
-		t.Run(c.file+" "+c.why, func(t *testing.T) {
-			f := open(t)
+		t.Run(c.file+" "+c.reason, func(t *testing.T) {
+			f := openTempDataDir(t)
 			path := f.Path(c.file)
 			if err := os.WriteFile(path, []byte(c.text), 0o600); err != nil {
 				t.Fatal(err)
@@ -166,7 +166,7 @@ func TestDamagedFilesAreNamedAndKept(t *testing.T) {
 			if err == nil {
 				_, err = f.Keys()
 			}
-			if err == nil || !strings.HasPrefix(err.Error(), path+" is damaged: ") || !strings.Contains(err.Error(), c.why) {
+			if err == nil || !strings.HasPrefix(err.Error(), path+" is damaged: ") || !strings.Contains(err.Error(), c.reason) {
 				t.Errorf("got %v", err)
 			}
 			if e := new(cli.Error); !errors.As(err, &e) || e.Do != store.JoinAnew {
@@ -179,13 +179,14 @@ func TestDamagedFilesAreNamedAndKept(t *testing.T) {
 	}
 }
 
-// The files of another version are not damaged, and must not be changed.
-func TestFolderOfAnotherFormatIsRefused(t *testing.T) {
+// A data directory written by another version must be reported as incompatible, not as damaged, and must not be
+// changed.
+func TestUnsupportedDataDirFormatIsRejected(t *testing.T) {
 	for format, text := range map[int]string{
 		0: `{"name":"n1","ssh":"a:1","peer":"a:2"}`,
 		5: `{"format":5,"name":"n1","ssh":"a:1","peer":"a:2","colour":"red"}`,
 	} {
-		f := open(t)
+		f := openTempDataDir(t)
 		if err := os.WriteFile(f.Path(RecordFile), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -196,9 +197,9 @@ func TestFolderOfAnotherFormatIsRefused(t *testing.T) {
 	}
 }
 
-// Release 0.1.0 reads format 3, and nothing in it that it does not know.
-func TestFolderIsReadableByEarlierReleasesUntilTheLevelIsRaised(t *testing.T) {
-	f := open(t)
+// Release 0.1.0 reads only format 3 and rejects unknown fields.
+func TestRecordStaysBackwardCompatibleUntilFeatureLevelIsRaised(t *testing.T) {
+	f := openTempDataDir(t)
 	r := Record{Name: "n1", SSH: "a:1", Peer: "a:2", Options: Options{AdvertiseSSH: "a:3"}}
 	for level, want := range map[uint64]string{0: `"format": 3`, fsm.Newest: `"format": 4`} {
 		r.Level = level
@@ -224,14 +225,14 @@ func TestFolderIsReadableByEarlierReleasesUntilTheLevelIsRaised(t *testing.T) {
 
 // A write that fails, or a process that dies before the rename, leaves the old file.
 func TestWriteIsAtomic(t *testing.T) {
-	f := open(t)
+	f := openTempDataDir(t)
 	if err := f.Write("x", []byte("old")); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.MkdirAll(f.Path("dir/x"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := f.Write("dir", []byte("new")); err == nil { // a rename onto a folder fails
+	if err := f.Write("dir", []byte("new")); err == nil { // renaming a file onto a directory fails
 		t.Error("a folder was replaced by a file")
 	}
 	if err := f.Write("absent/x", []byte("new")); err == nil || !strings.Contains(err.Error(), "cannot write "+f.Path("absent/x")+": no such file or directory.") {
@@ -249,8 +250,8 @@ func TestWriteIsAtomic(t *testing.T) {
 }
 
 func TestLargeFileIsRefused(t *testing.T) {
-	f := open(t)
-	if err := os.WriteFile(f.Path("x"), make([]byte, maxFile+1), 0o600); err != nil {
+	f := openTempDataDir(t)
+	if err := os.WriteFile(f.Path("x"), make([]byte, maxFileBytes+1), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if _, _, err := f.Read("x"); err == nil || !strings.Contains(err.Error(), "larger than 1 MiB") {
@@ -258,8 +259,8 @@ func TestLargeFileIsRefused(t *testing.T) {
 	}
 }
 
-// A user may have created the folder, or copied files into it.
-func TestFolderMadeBeforeBecomesPrivate(t *testing.T) {
+// A user may have created the data directory, or copied files into it, with permissions that are too wide.
+func TestOpenRestrictsPermissionsOfExistingDir(t *testing.T) {
 	dir := t.TempDir()
 	paths := []string{dir, filepath.Join(dir, "node.key"), filepath.Join(dir, ".new-123"), filepath.Join(dir, "snapshots"), filepath.Join(dir, "sub")}
 	for _, p := range paths[1:3] {
@@ -273,7 +274,7 @@ func TestFolderMadeBeforeBecomesPrivate(t *testing.T) {
 	open := func(mode os.FileMode) (folder, file os.FileMode) {
 		t.Helper()
 		for _, p := range paths[:2] {
-			if err := os.Chmod(p, mode); err != nil { // whatever the umask is
+			if err := os.Chmod(p, mode); err != nil { // Chmod is not affected by the umask
 				t.Fatal(err)
 			}
 		}
@@ -306,10 +307,10 @@ func TestFolderMadeBeforeBecomesPrivate(t *testing.T) {
 	}
 }
 
-// Release 0.1.0 refuses a record with any other field.
-func TestRecordAtLevel1HasOnlyTheFieldsOfTheFirstRelease(t *testing.T) {
+// Release 0.1.0 rejects a record that contains an unknown field.
+func TestLevel1RecordHasOnlyFirstReleaseFields(t *testing.T) {
 	const want = `{"format":3,"name":"n1","ssh":"a:1","peer":"a:2","advertise":"","metrics":"","ssh_config":"","cluster":"c","node":"k","founder":true,"initialised":true}`
-	f := open(t)
+	f := openTempDataDir(t)
 	for _, level := range []uint64{0, 1} {
 		if err := f.SetRecord(Record{Name: "n1", SSH: "a:1", Peer: "a:2", Cluster: "c", Node: "k", Founder: true, Initialised: true, Level: level}); err != nil {
 			t.Fatal(err)
@@ -321,7 +322,7 @@ func TestRecordAtLevel1HasOnlyTheFieldsOfTheFirstRelease(t *testing.T) {
 	}
 }
 
-func TestRecordThatAnEditorHasSavedIsRead(t *testing.T) {
+func TestReadRecordAcceptsBOMAndCRLF(t *testing.T) {
 	dir := t.TempDir()
 	text := "\ufeff{\r\n\"format\": 3, \"name\": \"n1\", \"ssh\": \"a:1\", \"peer\": \"a:2\"\r\n}\r\n"
 	if err := os.WriteFile(filepath.Join(dir, RecordFile), []byte(text), 0o600); err != nil {

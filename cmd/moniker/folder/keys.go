@@ -22,16 +22,17 @@ const (
 	caKeyFile    = "ca.key"
 	// membersFile has the ids of the nodes that were members when this node joined.
 	membersFile = "joined_members.json"
-	// HostKeyFile is the cluster's one SSH host key.
+	// HostKeyFile holds the SSH host key that all nodes of the cluster share.
 	HostKeyFile = "ssh_host_key"
-	// nextHostKeyFile has the key that takes its place, and the version of both.
+	// nextHostKeyFile holds the upcoming SSH host key during a rotation, and the version number that covers both the
+	// current and the upcoming key.
 	nextHostKeyFile = "ssh_next_host_key.json"
 )
 
 // nextHostKey is the content of nextHostKeyFile.
 type nextHostKey struct {
 	Version uint64 `json:"version"`
-	Key     string `json:"key"` // PEM; empty: there is none
+	Key     string `json:"key"` // PEM-encoded; empty if there is no upcoming key
 }
 
 const pemCertificate = "CERTIFICATE"
@@ -39,13 +40,13 @@ const pemCertificate = "CERTIFICATE"
 // Keys are the keys and certificates of a node. A field is zero if its file does not exist.
 type Keys struct {
 	Node      transport.NodeKey
-	Cert      []byte               // DER: the node's certificate
-	CA        []byte               // DER: the cluster's CA certificate
-	Authority *transport.Authority // only voters have it
+	Cert      []byte               // the node's certificate, DER-encoded
+	CA        []byte               // the cluster's CA certificate, DER-encoded
+	Authority *transport.Authority // the CA with its private key, which only voters hold
 	Host      ssh.Signer           // the cluster's SSH host key
-	HostPEM   []byte               // the same, encoded for nodes that join
-	NextPEM   []byte               // the SSH host key that clients learn; empty: none
-	Version   uint64               // of the host keys; zero if they have never changed
+	HostPEM   []byte               // Host in PEM encoding, to send to joining nodes
+	NextPEM   []byte               // upcoming SSH host key that is announced to clients; may be empty
+	Version   uint64               // version of the host keys; zero if they have never changed
 	Members   []id.Node            // the members when this node joined
 }
 
@@ -58,19 +59,19 @@ func (k Keys) Credentials(cluster string) transport.Credentials {
 func (f *Folder) Keys() (Keys, error) {
 	var k Keys
 	steps := []struct {
-		name string
-		take func([]byte) error
+		name  string
+		parse func([]byte) error
 	}{
 		{nodeKeyFile, func(b []byte) (err error) {
 			k.Node, err = transport.ParseNodeKey(b)
 			return err
 		}},
 		{nodeCertFile, func(b []byte) (err error) {
-			k.Cert, err = certificate(b)
+			k.Cert, err = decodeCertificatePEM(b)
 			return err
 		}},
 		{caCertFile, func(b []byte) (err error) {
-			k.CA, err = certificate(b)
+			k.CA, err = decodeCertificatePEM(b)
 			return err
 		}},
 		{caKeyFile, func(b []byte) (err error) {
@@ -98,7 +99,7 @@ func (f *Folder) Keys() (Keys, error) {
 		if !ok {
 			continue
 		}
-		if err := s.take(data); err != nil {
+		if err := s.parse(data); err != nil {
 			return Keys{}, Damaged(f.Path(s.name), err.Error())
 		}
 	}
@@ -108,12 +109,11 @@ func (f *Folder) Keys() (Keys, error) {
 	return k, nil
 }
 
-// SetCA replaces the certificates of the CA and of the node, and the key of the CA, which it
-// deletes if authority is nil. If it is interrupted, the next process finds all of the old ones
-// or all of the new ones.
+// SetCA replaces the CA certificate, the node certificate and the CA key. If authority is nil, it deletes the CA key.
+// If SetCA is interrupted, the next process sees either all old or all new files.
 func (f *Folder) SetCA(c transport.Credentials, authority *transport.Authority) error {
-	if err := f.moveNewFiles(); err != nil { // of an earlier call that failed
-		return f.unusable(err)
+	if err := f.installCommittedFiles(); err != nil { // finish the replacement of an earlier call that failed
+		return f.unusableError(err)
 	}
 	files, err := f.Replacement()
 	if err != nil {
@@ -131,8 +131,8 @@ func (f *Folder) SetCA(c transport.Credentials, authority *transport.Authority) 
 	return nil
 }
 
-// SetKeys writes the keys that are not zero. It writes the node's certificate last, so that a
-// folder with that file is complete.
+// SetKeys writes the non-zero fields of k. It writes the node's certificate last, so that the presence of that file
+// implies that all keys were written.
 func (f *Folder) SetKeys(k Keys) error {
 	files := make(map[string][]byte)
 	if !k.Node.IsZero() {
@@ -150,10 +150,10 @@ func (f *Folder) SetKeys(k Keys) error {
 		files[caKeyFile] = text
 	}
 	if k.CA != nil {
-		files[caCertFile] = certificatePEM(k.CA)
+		files[caCertFile] = encodeCertificatePEM(k.CA)
 	}
 	if k.Cert != nil {
-		files[nodeCertFile] = certificatePEM(k.Cert)
+		files[nodeCertFile] = encodeCertificatePEM(k.Cert)
 	}
 	files[HostKeyFile] = k.HostPEM
 	if k.Version > 0 {
@@ -195,11 +195,11 @@ func NewHostKey() ([]byte, ssh.Signer, error) {
 	return pem.EncodeToMemory(block), signer, err
 }
 
-func certificatePEM(der []byte) []byte {
+func encodeCertificatePEM(der []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: pemCertificate, Bytes: der})
 }
 
-func certificate(text []byte) ([]byte, error) {
+func decodeCertificatePEM(text []byte) ([]byte, error) {
 	block, _ := pem.Decode(text)
 	if block == nil || block.Type != pemCertificate {
 		return nil, errors.New("it has no PEM block CERTIFICATE")

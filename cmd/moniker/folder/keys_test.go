@@ -8,7 +8,7 @@ import (
 	"moniker/transport"
 )
 
-func TestSetCAReplacesOnlyTheCertificatesAndTheKeyOfTheCA(t *testing.T) {
+func TestSetCAReplacesOnlyCertificatesAndCAKey(t *testing.T) {
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -26,7 +26,7 @@ func TestSetCAReplacesOnlyTheCertificatesAndTheKeyOfTheCA(t *testing.T) {
 		"non-voter":             {},
 		"interrupted non-voter": {left: old.Authority},
 	} {
-		f := open(t)
+		f := openTempDataDir(t)
 		must(f.SetKeys(old))
 		must(f.SetCA(transport.Credentials{CA: next.Cert(), Cert: cert}, c.gets))
 		must(f.SetKeys(Keys{Authority: c.left}))

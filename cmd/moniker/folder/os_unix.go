@@ -9,15 +9,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// lockNow locks a file for this process. taken means that another process has locked it.
-func lockNow(f *os.File) (taken bool, err error) {
+// tryLock locks f exclusively without blocking. alreadyLocked is true if another process holds the lock.
+func tryLock(f *os.File) (alreadyLocked bool, err error) {
 	err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	return errors.Is(err, unix.EWOULDBLOCK), err
 }
 
-// ownerOf returns the owner of a file or a folder, and whether this process may read and write it. ok is
-// false if that is not known.
-func ownerOf(path string) (uid int, usable, ok bool) {
+// fileOwner returns the owner of a file or directory, and whether this process may read and write it. ok is false if
+// the owner cannot be determined.
+func fileOwner(path string) (uid int, usable, ok bool) {
 	var s unix.Stat_t
 	if unix.Stat(path, &s) != nil {
 		return 0, false, false

@@ -7,21 +7,21 @@ import (
 	"testing"
 )
 
-// A power cut can lose the files of a folder that was not synced. So each new folder must be synced
-// before the rename that makes the new files count, and the rename before an old file is replaced.
+// A power failure can lose the files of a directory that was not synced. Each staged directory must therefore be
+// synced before the rename that commits the replacement. That rename must be synced before any old file is replaced.
 func TestReplacementIsSyncedBeforeOldFilesAreReplaced(t *testing.T) {
-	f := open(t)
-	writeNode(t, f, "old")
+	f := openTempDataDir(t)
+	writeNodeFiles(t, f, "old")
 	r, err := f.Replacement()
 	if err != nil {
 		t.Fatal(err)
 	}
-	writeNode(t, r, "new")
-	var before, after []string // the folders that were synced before and after the rename
+	writeNodeFiles(t, r, "new")
+	var before, after []string // the directories that were synced before and after the rename
 	err = f.replace(r, func(dir string) error {
-		if _, err := os.Stat(f.Path(completeDir)); err != nil {
+		if _, err := os.Stat(f.Path(committedDir)); err != nil {
 			before = append(before, dir)
-		} else if has(t, f.Dir()) == "old" {
+		} else if readNodeFiles(t, f.Dir()) == "old" {
 			after = append(after, dir)
 		}
 		return syncDir(dir)

@@ -12,18 +12,18 @@ import (
 )
 
 const (
-	// RecordFile has the Record, except for its Options and Further.
-	RecordFile  = "node.json"
-	optionsFile = "options.json"
-	furtherFile = "further-options.json"
+	// RecordFile stores the Record. The embedded Options and Further structs are stored in separate files.
+	RecordFile         = "node.json"
+	optionsFile        = "options.json"
+	furtherOptionsFile = "further-options.json"
 )
 
-// The formats of a folder, log and snapshots included. A folder has the first one while its
-// cluster is at feature level 1, so that release 0.1.0 can read it, and leveled from then
-// on, so that this release refuses it with a clear reason.
+// Format versions of a data directory, including its Raft log and snapshots. A directory uses formatLevel1 while its
+// cluster is at feature level 1, so that release 0.1.0 can read it. At higher levels it uses formatWithLevel, so that
+// release 0.1.0 rejects it with a clear error.
 const (
-	first   = 3
-	leveled = 4
+	formatLevel1    = 3
+	formatWithLevel = 4
 )
 
 // recordFile is the content of RecordFile.
@@ -32,73 +32,73 @@ type recordFile struct {
 	Record
 }
 
-// Record has the options of the last start, so that --dir is enough for the next one.
+// Record stores the options of the node's last start, so that the next start needs only --dir.
 type Record struct {
 	Name        string `json:"name"`
 	SSH         string `json:"ssh"`
 	Peer        string `json:"peer"`
-	Advertise   string `json:"advertise"`   // the address that other nodes use; empty: Peer
-	Metrics     string `json:"metrics"`     // empty: none
-	SSHConfig   string `json:"ssh_config"`  // that the users of a demo need, if they have no key; empty: none
+	Advertise   string `json:"advertise"`   // the address that other nodes dial; defaults to Peer
+	Metrics     string `json:"metrics"`     // metrics listen address; empty if disabled
+	SSHConfig   string `json:"ssh_config"`  // ssh_config path for demo users without their own key; may be empty
 	Cluster     string `json:"cluster"`     // the cluster's id; empty until the node is a member
 	Node        string `json:"node"`        // the node's id; empty until it has a key
-	Founder     bool   `json:"founder"`     // this node made the cluster
+	Founder     bool   `json:"founder"`     // this node bootstrapped the cluster
 	Initialised bool   `json:"initialised"` // the store exists; if it is missing later, the node must not start
 
-	// Level is the feature level of the cluster when this node last looked. Zero is level 1.
+	// Level is the cluster's feature level as last seen by this node. Zero means level 1.
 	Level uint64 `json:"feature_level,omitempty"`
-	// ArchiveOwner is the mark of an archive that is older than the cluster, after restore or recover. It is
-	// empty below feature level 3.
+	// ArchiveOwner is the owner ID stored in an archive that predates the current cluster, as is the case after
+	// restore or recover. It is empty below feature level 3.
 	ArchiveOwner string `json:"archive_owner,omitempty"`
 
 	Options `json:"-"`
 	Further `json:"-"`
 }
 
-// Options are those that release 0.1.0 does not know. They have a file of their own, because
-// that release refuses a record with unknown fields, and a node may go back to it.
+// Options holds the options that release 0.1.0 does not support. They are stored in a separate file, because 0.1.0
+// rejects a record with unknown fields and a node may be downgraded to that release.
 type Options struct {
-	AdvertiseSSH string `json:"advertise_ssh,omitempty"` // the address that users connect to; empty: SSH
-	LogFormat    string `json:"log_format,omitempty"`    // json; empty: text
+	AdvertiseSSH string `json:"advertise_ssh,omitempty"` // the address that users connect to; defaults to Record.SSH
+	LogFormat    string `json:"log_format,omitempty"`    // "json", or empty for text
 }
 
-// Further are the options that release 0.2.0 does not know. The reader of their file ignores unknown
-// fields, so that all later releases can share it.
+// Further holds the options added after release 0.2.0. Unknown fields in their file are ignored, so that all later
+// releases can share the file.
 type Further struct {
-	BackupDir   string `json:"backup_dir,omitempty"`   // empty: no scheduled backups
-	BackupEvery string `json:"backup_every,omitempty"` // as it was typed; empty: the default
-	BackupKeep  string `json:"backup_keep,omitempty"`  // as it was typed; empty: the default
+	BackupDir   string `json:"backup_dir,omitempty"`   // empty disables scheduled backups
+	BackupEvery string `json:"backup_every,omitempty"` // unparsed flag value; empty means the default
+	BackupKeep  string `json:"backup_keep,omitempty"`  // unparsed flag value; empty means the default
 
-	Peers     string `json:"peers,omitempty"`     // with commas between them
-	Secret    string `json:"secret,omitempty"`    // @FILE, and never the secret itself
-	LogLevel  string `json:"log_level,omitempty"` // empty: info
+	Peers     string `json:"peers,omitempty"`     // comma-separated
+	Secret    string `json:"secret,omitempty"`    // a file reference (@FILE), never the secret itself
+	LogLevel  string `json:"log_level,omitempty"` // empty means info
 	ProxyFrom string `json:"proxy_from,omitempty"`
 }
 
-// format returns the format of a folder with this record.
-func (r Record) format() int {
+// formatVersion returns the data directory format that the record's feature level requires.
+func (r Record) formatVersion() int {
 	if r.Level > 1 {
-		return leveled
+		return formatWithLevel
 	}
-	return first
+	return formatLevel1
 }
 
-// ReadRecord reads the record of a folder, which another process may have open. ok is false
-// if there is none.
+// ReadRecord reads the record of a data directory, even if another process has the directory open. ok is false if
+// there is no record.
 func ReadRecord(dir string) (r Record, ok bool, err error) {
 	path := filepath.Join(dir, RecordFile)
-	data, ok, err := read(path)
+	data, ok, err := readFile(path)
 	if err != nil || !ok {
 		return Record{}, false, err
 	}
 	var k recordFile
-	if json.Unmarshal(data, &k) == nil { // checked first, because another format may have other fields
-		const do = "Start the node with that version, or use another folder: --dir OTHER"
+	if json.Unmarshal(data, &k) == nil { // check the format before strict decoding, because another format may have other fields
+		const hint = "Start the node with that version, or use another folder: --dir OTHER"
 		switch {
-		case k.Format < first || k.Format > leveled:
-			return Record{}, false, cli.Failf(do, "%s was written by another version of moniker: it has format %d, and this version knows up to format %d.", cli.Path(dir), k.Format, leveled)
+		case k.Format < formatLevel1 || k.Format > formatWithLevel:
+			return Record{}, false, cli.Failf(hint, "%s was written by another version of moniker: it has format %d, and this version knows up to format %d.", cli.Path(dir), k.Format, formatWithLevel)
 		case k.Level > fsm.Newest:
-			return Record{}, false, cli.Failf(do, "%s was written by a newer version of moniker: it is at feature level %d, and this version knows up to level %d.", cli.Path(dir), k.Level, fsm.Newest)
+			return Record{}, false, cli.Failf(hint, "%s was written by a newer version of moniker: it is at feature level %d, and this version knows up to level %d.", cli.Path(dir), k.Level, fsm.Newest)
 		}
 	}
 	if err := Strict(data, &k); err != nil {
@@ -109,7 +109,7 @@ func ReadRecord(dir string) (r Record, ok bool, err error) {
 		return Record{}, false, Damaged(path, "name, ssh or peer is missing")
 	}
 	path = filepath.Join(dir, optionsFile)
-	if data, ok, err = read(path); err != nil {
+	if data, ok, err = readFile(path); err != nil {
 		return Record{}, false, err
 	}
 	if ok {
@@ -117,8 +117,8 @@ func ReadRecord(dir string) (r Record, ok bool, err error) {
 			return Record{}, false, Damaged(path, err.Error())
 		}
 	}
-	path = filepath.Join(dir, furtherFile)
-	if data, ok, err = read(path); err != nil {
+	path = filepath.Join(dir, furtherOptionsFile)
+	if data, ok, err = readFile(path); err != nil {
 		return Record{}, false, err
 	}
 	if ok {
@@ -129,7 +129,7 @@ func ReadRecord(dir string) (r Record, ok bool, err error) {
 	return r, true, nil
 }
 
-// SetRecord writes node.json, and the files of the options that are set.
+// SetRecord writes node.json and the option files. It deletes an option file if none of its options is set.
 func (f *Folder) SetRecord(r Record) error {
 	if r.Level == 1 {
 		r.Level = 0 // release 0.1.0 refuses the field
@@ -140,11 +140,11 @@ func (f *Folder) SetRecord(r Record) error {
 		return err
 	}
 	if r.Further == (Further{}) {
-		f.Remove(furtherFile)
-	} else if err := f.WriteJSON(furtherFile, r.Further); err != nil {
+		f.Remove(furtherOptionsFile)
+	} else if err := f.WriteJSON(furtherOptionsFile, r.Further); err != nil {
 		return err
 	}
-	return f.WriteJSON(RecordFile, recordFile{r.format(), r})
+	return f.WriteJSON(RecordFile, recordFile{r.formatVersion(), r})
 }
 
 // WriteJSON writes a value as indented JSON.
@@ -156,8 +156,8 @@ func (f *Folder) WriteJSON(name string, v any) error {
 	return f.Write(name, append(data, '\n'))
 }
 
-// Strict decodes one JSON value. Unknown fields and data after the value are errors. The text
-// of an error is the end of a sentence for the user.
+// Strict decodes one JSON value and rejects unknown fields and trailing data. Its errors are worded to complete a
+// sentence that is shown to the user.
 func Strict(data []byte, v any) error {
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.DisallowUnknownFields()

@@ -11,31 +11,30 @@ import (
 	"moniker/cmd/moniker/cli"
 )
 
-// A restored backup replaces the keys, the record, the log and the snapshots of a folder, all
-// of them or none. The new files are written into a subfolder. Renaming that subfolder is the
-// moment at which they count. They are then moved to their places, and if that is interrupted,
-// the next process that opens the folder continues. A new CA replaces the certificates in the same way.
+// Restoring a backup atomically replaces the keys, the record, the Raft log and the snapshots in a data directory.
+// The new files are written to a staging subdirectory, and renaming that subdirectory is the commit point. The files
+// are then moved into place. If the move is interrupted, the next process that opens the data directory finishes it.
+// A CA rotation replaces the certificates in the same way.
 const (
-	preparedDir = unfinished + "cluster" // does not count yet
-	completeDir = "new-cluster"          // counts
+	stagingDir   = tempPrefix + "cluster" // holds the new files before the commit
+	committedDir = "new-cluster"          // holds the new files after the commit
 )
 
-// Replacement returns an empty subfolder for new files. It is not locked and must not be
+// Replacement returns an empty staging subdirectory to fill and pass to Replace. It is not locked and must not be
 // closed.
 func (f *Folder) Replacement() (*Folder, error) {
-	r := &Folder{dir: f.Path(preparedDir)}
+	r := &Folder{dir: f.Path(stagingDir)}
 	if err := errors.Join(os.RemoveAll(r.dir), os.Mkdir(r.dir, 0o700)); err != nil {
-		return nil, f.unusable(err)
+		return nil, f.unusableError(err)
 	}
 	return r, nil
 }
 
-// Replace replaces the files of f by those of r, which Replacement returned. If it fails or is
-// interrupted, the folder has all of the old files, or FinishReplacing gives it all of the new
-// ones.
+// Replace atomically replaces the files of f with the files of r, which must come from Replacement. After a failure
+// or a crash, either f still has all the old files, or FinishReplacing installs all the new files.
 func (f *Folder) Replace(r *Folder) error { return f.replace(r, syncDir) }
 
-// replace takes syncDir as an argument, because a test cannot see a sync otherwise.
+// replace implements Replace. It takes syncDir as an argument so that tests can observe the syncs.
 func (f *Folder) replace(r *Folder, syncDir func(string) error) error {
 	err := filepath.WalkDir(r.dir, func(path string, d fs.DirEntry, err error) error {
 		if err == nil && d.IsDir() {
@@ -44,29 +43,29 @@ func (f *Folder) replace(r *Folder, syncDir func(string) error) error {
 		return err
 	})
 	if err == nil {
-		err = os.Rename(r.dir, f.Path(completeDir))
+		err = os.Rename(r.dir, f.Path(committedDir))
 	}
 	if err == nil {
 		err = syncDir(f.dir)
 	}
 	if err == nil {
-		err = f.moveNewFiles()
+		err = f.installCommittedFiles()
 	}
 	if err != nil {
-		return f.unusable(err)
+		return f.unusableError(err)
 	}
 	return nil
 }
 
-// moveNewFiles renames the committed files into place. It does nothing if there are none.
-func (f *Folder) moveNewFiles() error {
-	from := f.Path(completeDir)
+// installCommittedFiles renames the committed files into place. It does nothing if there are none.
+func (f *Folder) installCommittedFiles() error {
+	from := f.Path(committedDir)
 	entries, err := os.ReadDir(from)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	for _, e := range entries {
-		if e.IsDir() && err == nil { // a folder that is not empty cannot be replaced by a rename
+		if e.IsDir() && err == nil { // rename cannot replace a non-empty directory
 			err = os.RemoveAll(f.Path(e.Name()))
 		}
 		if err == nil {
@@ -80,10 +79,9 @@ func (f *Folder) moveNewFiles() error {
 	return errors.Join(syncDir(f.dir), os.Remove(from), syncDir(f.dir))
 }
 
-// FinishReplacing finishes a replacement that was interrupted. Call it before reading the
-// record of a folder whose node shall start.
+// FinishReplacing completes an interrupted Replace. Call it at node startup, before reading the record.
 func FinishReplacing(dir string) error {
-	if _, err := os.Lstat(filepath.Join(dir, completeDir)); err != nil {
+	if _, err := os.Lstat(filepath.Join(dir, committedDir)); err != nil {
 		return nil
 	}
 	f, err := Open(dir, Node)
@@ -93,24 +91,24 @@ func FinishReplacing(dir string) error {
 	return f.Close()
 }
 
-// CheckEmpty returns an error if dir has files, so that no data is replaced by mistake.
-// What an interrupted restore leaves does not count, nor what a node leaves that has never been in a cluster.
+// CheckEmpty returns an error if dir contains files, so that no data is replaced by mistake. It ignores files left by
+// an interrupted restore or by a node that never joined a cluster.
 func CheckEmpty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return cli.Failf(advice(dir, err), "%s cannot be used: %s.", cli.Path(dir), reason(err))
+		return cli.Failf(fsErrorHint(dir, err), "%s cannot be used: %s.", cli.Path(dir), fsErrorText(err))
 	}
 	leftovers := []string{lockFile, pidFile, LogFile, LogFile + ".old", SocketFile, SocketName, nodeKeyFile, InitRefusedFile, "lost+found"}
 	for _, e := range entries {
-		if !slices.Contains(leftovers, e.Name()) && !strings.HasPrefix(e.Name(), unfinished) {
+		if !slices.Contains(leftovers, e.Name()) && !strings.HasPrefix(e.Name(), tempPrefix) {
 			return cli.Failf("Use an empty folder or a new one: --dir OTHER", "%s is not empty.", cli.Path(dir))
 		}
 	}
 	return nil
 }
 
-func (f *Folder) unusable(err error) error {
-	return cli.Failf(advice(f.dir, err), "%s cannot be used: %s.", cli.Path(f.dir), reason(err))
+func (f *Folder) unusableError(err error) error {
+	return cli.Failf(fsErrorHint(f.dir, err), "%s cannot be used: %s.", cli.Path(f.dir), fsErrorText(err))
 }
 
 func syncDir(dir string) error {

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// writeNode writes the files of a node, each with the same text.
-func writeNode(t *testing.T, f *Folder, text string) {
+// writeNodeFiles writes the files of a node, each with the same text.
+func writeNodeFiles(t *testing.T, f *Folder, text string) {
 	t.Helper()
 	if err := os.MkdirAll(filepath.Join(f.Path("snapshots"), text), 0o700); err != nil {
 		t.Fatal(err)
@@ -20,8 +20,8 @@ func writeNode(t *testing.T, f *Folder, text string) {
 	}
 }
 
-// has returns the text of a node's files, and fails if they have several.
-func has(t *testing.T, dir string) string {
+// readNodeFiles returns the text that writeNodeFiles wrote to a node's files. It fails the test if the files differ.
+func readNodeFiles(t *testing.T, dir string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(dir, "ca.crt"))
 	snapshots, e := os.ReadDir(filepath.Join(dir, "snapshots"))
@@ -36,9 +36,9 @@ func has(t *testing.T, dir string) string {
 	return string(text)
 }
 
-func TestReplaceReplacesAllFilesOfANode(t *testing.T) {
-	f := open(t)
-	writeNode(t, f, "old")
+func TestReplaceInstallsAllNodeFiles(t *testing.T) {
+	f := openTempDataDir(t)
+	writeNodeFiles(t, f, "old")
 	if err := os.WriteFile(f.Path(RemovedFile), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -46,31 +46,31 @@ func TestReplaceReplacesAllFilesOfANode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	writeNode(t, r, "new")
+	writeNodeFiles(t, r, "new")
 	if err := f.Replace(r); err != nil {
 		t.Fatal(err)
 	}
-	if got := has(t, f.Dir()); got != "new" {
+	if got := readNodeFiles(t, f.Dir()); got != "new" {
 		t.Errorf("the files are %s", got)
 	}
-	for _, name := range []string{RemovedFile, preparedDir, completeDir} {
+	for _, name := range []string{RemovedFile, stagingDir, committedDir} {
 		if _, err := os.Lstat(f.Path(name)); err == nil {
 			t.Errorf("%s is left", name)
 		}
 	}
 }
 
-// A folder in which a replacement was interrupted, after any of its steps, has all of the old
-// files or all of the new ones.
+// The test interrupts a replacement after each of its steps. The data directory must end up with either all old files
+// or all new files.
 func TestInterruptedReplacementIsAllOrNothing(t *testing.T) {
 	for steps := range 7 {
-		f := open(t)
-		writeNode(t, f, "old")
+		f := openTempDataDir(t)
+		writeNodeFiles(t, f, "old")
 		r, err := f.Replacement()
 		if err != nil {
 			t.Fatal(err)
 		}
-		writeNode(t, r, "new")
+		writeNodeFiles(t, r, "new")
 		want := "old"
 		step := func(n int, do func() error) {
 			if steps < n {
@@ -80,17 +80,17 @@ func TestInterruptedReplacementIsAllOrNothing(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		step(1, func() error { want = "new"; return os.Rename(f.Path(preparedDir), f.Path(completeDir)) })
+		step(1, func() error { want = "new"; return os.Rename(f.Path(stagingDir), f.Path(committedDir)) })
 		for i, name := range []string{"ca.crt", "node.json", "raft.db"} {
-			step(2+i, func() error { return os.Rename(filepath.Join(f.Path(completeDir), name), f.Path(name)) })
+			step(2+i, func() error { return os.Rename(filepath.Join(f.Path(committedDir), name), f.Path(name)) })
 		}
 		step(5, func() error { return os.RemoveAll(f.Path("snapshots")) })
-		step(6, func() error { return os.Rename(filepath.Join(f.Path(completeDir), "snapshots"), f.Path("snapshots")) })
+		step(6, func() error { return os.Rename(filepath.Join(f.Path(committedDir), "snapshots"), f.Path("snapshots")) })
 		f.Close()
 		if err := FinishReplacing(f.Dir()); err != nil {
 			t.Fatal(err)
 		}
-		if got := has(t, f.Dir()); got != want {
+		if got := readNodeFiles(t, f.Dir()); got != want {
 			t.Errorf("after %d steps the files are %s, want %s", steps, got, want)
 		}
 		again, err := Open(f.Dir(), Node)
@@ -98,7 +98,7 @@ func TestInterruptedReplacementIsAllOrNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 		again.Close()
-		for _, name := range []string{preparedDir, completeDir} {
+		for _, name := range []string{stagingDir, committedDir} {
 			if _, err := os.Lstat(f.Path(name)); err == nil {
 				t.Errorf("after %d steps %s is left", steps, name)
 			}
@@ -107,7 +107,7 @@ func TestInterruptedReplacementIsAllOrNothing(t *testing.T) {
 }
 
 func TestCheckEmpty(t *testing.T) {
-	f := open(t)
+	f := openTempDataDir(t)
 	if _, err := f.Replacement(); err != nil {
 		t.Fatal(err)
 	}
@@ -116,14 +116,14 @@ func TestCheckEmpty(t *testing.T) {
 			t.Errorf("%s: %v", dir, err)
 		}
 	}
-	writeNode(t, f, "old")
+	writeNodeFiles(t, f, "old")
 	if err := CheckEmpty(f.Dir()); err == nil || err.Error() != f.Dir()+" is not empty." {
 		t.Errorf("with files: %v", err)
 	}
 }
 
-func TestFolderOfANodeThatOnlyWaitedIsEmpty(t *testing.T) {
-	f := open(t)
+func TestCheckEmptyIgnoresFilesOfNodeThatNeverJoined(t *testing.T) {
+	f := openTempDataDir(t)
 	for _, name := range []string{LogFile, SocketFile, nodeKeyFile, nodeCertFile} {
 		if err := f.Write(name, nil); err != nil {
 			t.Fatal(err)

@@ -2,13 +2,13 @@ package folder
 
 import "os"
 
-// Spool is a temporary file in a folder.
+// Spool is a temporary file in a data directory.
 type Spool struct{ *os.File }
 
-// Spool returns an empty file that ends with Close, or with the process. Windows cannot delete an open file, so
-// there the next process that opens the folder deletes what a crash has left.
+// Spool creates a temporary file that is deleted on Close or when the process exits. Windows cannot delete an open
+// file, so there a crash leaves the file behind until the data directory is next opened.
 func (f *Folder) Spool() (Spool, error) {
-	file, err := os.CreateTemp(f.dir, unfinished+"spool-*")
+	file, err := os.CreateTemp(f.dir, tempPrefix+"spool-*")
 	if err != nil {
 		return Spool{}, err
 	}

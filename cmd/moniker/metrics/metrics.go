@@ -1,8 +1,7 @@
-// Package metrics serves metrics at /metrics over HTTP, in the text format of Prometheus, and
-// the other pages that a node adds. Everyone who reaches the port can read them. The number and
-// the duration of connections are limited, so that scrapers cannot slow the node down. Idle or
-// slow connections keep no other out. A PROXY header before a request is skipped, because some load
-// balancers send one with their health checks.
+// Package metrics serves Prometheus metrics over HTTP at /metrics, along with any other pages that a node registers.
+// There is no authentication. The number and the duration of connections are limited, so that scrapers cannot slow
+// the node down. Idle or slow connections do not block other clients. A PROXY protocol header before a request is
+// skipped, because some load balancers send one with their health checks.
 package metrics
 
 import (
@@ -25,34 +24,34 @@ import (
 )
 
 const (
-	path       = "/metrics"
-	maxConns   = 256              // at a time; the oldest one is closed for one more
-	maxDraws   = 4                // answers of one page that are made at a time
-	headBytes  = 8 << 10          // of a request
-	headWithin = 5 * time.Second  // to receive a request
-	sendWithin = 10 * time.Second // to send an answer
+	metricsPath          = "/metrics"
+	maxConns             = 256 // max open connections; at the limit, a new connection evicts the oldest
+	maxConcurrentRenders = 4   // max responses generated concurrently for each page
+	maxHeaderBytes       = 8 << 10
+	readTimeout          = 5 * time.Second
+	writeTimeout         = 10 * time.Second
 )
 
-// Kind is what a value does over time.
+// Kind is the Prometheus type of a metric.
 type Kind byte
 
-// Kinds.
+// The supported metric types.
 const (
 	Counter Kind = iota + 1 // only grows while the process runs
-	Gauge                   // can grow and fall
+	Gauge                   // can go up and down
 )
 
-// Metric is a value and its name.
+// Metric is the current value of a metric, with its name and metadata.
 type Metric struct {
-	Name   string // "moniker_posts_total"
+	Name   string // for example "moniker_posts_total"
 	Help   string
 	Kind   Kind
 	Value  int64
-	Milli  bool              // Value is in thousandths of the unit that Name has
-	Labels map[string]string // always the same; may be nil
+	Milli  bool              // Value is in thousandths of the metric's unit
+	Labels map[string]string // constant labels; may be nil
 }
 
-// Float returns the value as a scrape shows it.
+// Float returns the value as it is exported to Prometheus, divided by 1000 if Milli is set.
 func (m Metric) Float() float64 {
 	if m.Milli {
 		return float64(m.Value) / 1000
@@ -63,16 +62,16 @@ func (m Metric) Float() float64 {
 // Source returns the current metrics. It must be fast and always return the same names.
 type Source func() []Metric
 
-// Exporter serves metrics and other pages. All are added before Serve is called.
+// Exporter serves metrics and other pages over HTTP. All sources and pages must be added before Serve is called.
 type Exporter struct {
 	registry *prometheus.Registry
-	pages    map[string]http.Handler // by path
+	pages    map[string]http.Handler // keyed by URL path
 }
 
 // New returns an exporter with the metrics of the Go runtime and the process.
 func New() *Exporter {
 	e := &Exporter{registry: prometheus.NewRegistry(), pages: map[string]http.Handler{}}
-	e.Handle(path, promhttp.HandlerFor(e.registry, promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}))
+	e.Handle(metricsPath, promhttp.HandlerFor(e.registry, promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}))
 	e.registry.MustRegister(
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
@@ -80,32 +79,32 @@ func New() *Exporter {
 	return e
 }
 
-// Add adds a source. It panics if a name exists already.
-func (e *Exporter) Add(s Source) { e.registry.MustRegister(source{s}) }
+// Add registers a source of metrics. It panics if a metric name is already registered.
+func (e *Exporter) Add(s Source) { e.registry.MustRegister(sourceCollector{s}) }
 
-// Handle adds a page. It gets only GET and HEAD requests for exactly this path.
-func (e *Exporter) Handle(path string, page http.Handler) { e.pages[path] = limited(page) }
+// Handle registers a page. The handler receives only GET and HEAD requests for exactly this path.
+func (e *Exporter) Handle(path string, page http.Handler) { e.pages[path] = limitConcurrency(page) }
 
-// Durations adds a histogram of durations, and returns the function that counts one. Its name
-// ends in _seconds.
-func (e *Exporter) Durations(name, help string) (count func(time.Duration)) {
+// Durations registers a histogram of durations and returns a function that records one observation. The name should
+// end in _seconds.
+func (e *Exporter) Durations(name, help string) (observe func(time.Duration)) {
 	h := prometheus.NewHistogram(prometheus.HistogramOpts{
-		Name: name, Help: help, Buckets: prometheus.ExponentialBuckets(0.0001, 2, 17), // to 6.6 s
+		Name: name, Help: help, Buckets: prometheus.ExponentialBuckets(0.0001, 2, 17), // 100 µs to 6.6 s
 	})
 	e.registry.MustRegister(h)
 	return func(d time.Duration) { h.Observe(d.Seconds()) }
 }
 
-// source is a prometheus.Collector.
-type source struct{ read Source }
+// sourceCollector adapts a Source to prometheus.Collector.
+type sourceCollector struct{ read Source }
 
-func (s source) Describe(to chan<- *prometheus.Desc) {
+func (s sourceCollector) Describe(to chan<- *prometheus.Desc) {
 	for _, m := range s.read() {
 		to <- m.desc()
 	}
 }
 
-func (s source) Collect(to chan<- prometheus.Metric) {
+func (s sourceCollector) Collect(to chan<- prometheus.Metric) {
 	for _, m := range s.read() {
 		kind := prometheus.CounterValue
 		if m.Kind == Gauge {
@@ -117,8 +116,8 @@ func (s source) Collect(to chan<- prometheus.Metric) {
 
 func (m Metric) desc() *prometheus.Desc { return prometheus.NewDesc(m.Name, m.Help, nil, m.Labels) }
 
-// Serve answers requests on l until ctx ends or l fails. It closes l, and all its goroutines
-// have ended when it returns.
+// Serve handles requests on l until ctx is done or l fails. It closes l and waits for its goroutines before it
+// returns.
 func (e *Exporter) Serve(ctx context.Context, l net.Listener) error {
 	server := &http.Server{
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -132,10 +131,10 @@ func (e *Exporter) Serve(ctx context.Context, l net.Listener) error {
 				page.ServeHTTP(w, r)
 			}
 		}),
-		ReadTimeout: headWithin, WriteTimeout: sendWithin, MaxHeaderBytes: headBytes,
-		ConnContext: func(_ context.Context, c net.Conn) context.Context { return c.(*conn).open },
+		ReadTimeout: readTimeout, WriteTimeout: writeTimeout, MaxHeaderBytes: maxHeaderBytes,
+		ConnContext: func(_ context.Context, c net.Conn) context.Context { return c.(*cancelingConn).ctx },
 	}
-	server.SetKeepAlivesEnabled(false) // so that idle connections end at once
+	server.SetKeepAlivesEnabled(false) // close each connection after its response, so that none sits idle
 	var all sync.WaitGroup
 	defer all.Wait()
 	stop := make(chan struct{})
@@ -154,37 +153,37 @@ func (e *Exporter) Serve(ctx context.Context, l net.Listener) error {
 	return err
 }
 
-// limited returns a page that works on maxDraws requests at a time. It sends an answer only when
-// that is complete, so that a client that reads slowly keeps no other waiting.
-func limited(page http.Handler) http.Handler {
-	slots := make(chan struct{}, maxDraws)
+// limitConcurrency wraps page so that it handles at most maxConcurrentRenders requests at a time. Each response is
+// buffered and sent after its slot is released, so that a slow reader does not delay other clients.
+func limitConcurrency(page http.Handler) http.Handler {
+	slots := make(chan struct{}, maxConcurrentRenders)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		answer := &heldAnswer{ResponseWriter: w}
-		defer answer.body.WriteTo(w)
+		resp := &bufferedResponse{ResponseWriter: w}
+		defer resp.body.WriteTo(w)
 		select {
 		case slots <- struct{}{}:
 			defer func() { <-slots }()
-			page.ServeHTTP(answer, r)
+			page.ServeHTTP(resp, r)
 		case <-r.Context().Done():
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 	})
 }
 
-// heldAnswer keeps the body of an answer.
-type heldAnswer struct {
+// bufferedResponse is an http.ResponseWriter that buffers the response body.
+type bufferedResponse struct {
 	http.ResponseWriter
 	body bytes.Buffer
 }
 
-func (a *heldAnswer) Write(p []byte) (int, error) { return a.body.Write(p) }
+func (r *bufferedResponse) Write(p []byte) (int, error) { return r.body.Write(p) }
 
-// limitedListener has at most maxConns open connections. It closes the oldest one for a new one,
-// because a probe or a scrape takes milliseconds.
+// limitedListener allows at most maxConns open connections. At the limit it evicts the oldest connection, because a
+// legitimate health check or scrape takes only milliseconds.
 type limitedListener struct {
 	net.Listener
 	ctx   context.Context
-	conns []*conn // the oldest first; only Accept uses it
+	conns []*cancelingConn // oldest first; accessed only by Accept
 }
 
 // Accept returns the next connection.
@@ -194,31 +193,31 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 		return nil, err
 	}
 	if len(l.conns) == maxConns {
-		l.conns = slices.DeleteFunc(l.conns, func(c *conn) bool { return c.open.Err() != nil })
+		l.conns = slices.DeleteFunc(l.conns, func(c *cancelingConn) bool { return c.ctx.Err() != nil })
 	}
 	if len(l.conns) == maxConns {
 		l.conns[0].Close()
 		l.conns = slices.Delete(l.conns, 0, 1)
 	}
-	c := &conn{Conn: nc, request: proxyproto.NewConn(nc, proxyproto.WithPolicy(proxyproto.IGNORE), proxyproto.SetReadHeaderTimeout(0))}
-	c.open, c.end = context.WithCancel(context.Background())
+	c := &cancelingConn{Conn: nc, request: proxyproto.NewConn(nc, proxyproto.WithPolicy(proxyproto.IGNORE), proxyproto.SetReadHeaderTimeout(0))}
+	c.ctx, c.cancel = context.WithCancel(context.Background())
 	l.conns = append(l.conns, c)
 	return c, nil
 }
 
-// conn is a connection whose request stops waiting when it is closed.
-type conn struct {
+// cancelingConn is a connection that cancels its request's context when it is closed.
+type cancelingConn struct {
 	net.Conn
-	request io.Reader // Conn without a PROXY header; the deadline of the request covers the header too
-	open    context.Context
-	end     context.CancelFunc
+	request io.Reader // reads Conn, skipping any PROXY header; the request's read deadline also covers that header
+	ctx     context.Context
+	cancel  context.CancelFunc
 }
 
-// Read reads the request.
-func (c *conn) Read(b []byte) (int, error) { return c.request.Read(b) }
+// Read reads from the connection, skipping any PROXY header.
+func (c *cancelingConn) Read(b []byte) (int, error) { return c.request.Read(b) }
 
-// Close closes the connection.
-func (c *conn) Close() error {
-	defer c.end()
+// Close closes the connection and cancels its context.
+func (c *cancelingConn) Close() error {
+	defer c.cancel()
 	return c.Conn.Close()
 }

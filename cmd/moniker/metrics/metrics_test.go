@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// exporter serves two metrics until the test ends.
-func exporter(t *testing.T) (addr string, stop func()) {
+// startExporter serves two metrics until the test ends.
+func startExporter(t *testing.T) (addr string, stop func()) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -41,7 +41,7 @@ func exporter(t *testing.T) (addr string, stop func()) {
 	return l.Addr().String(), stop
 }
 
-func ask(t *testing.T, method, url string) (int, string) {
+func doRequest(t *testing.T, method, url string) (int, string) {
 	t.Helper()
 	r, err := http.NewRequest(method, url, nil)
 	if err != nil {
@@ -60,8 +60,8 @@ func ask(t *testing.T, method, url string) (int, string) {
 }
 
 func TestMetricsAreServed(t *testing.T) {
-	addr, _ := exporter(t)
-	status, text := ask(t, "GET", "http://"+addr+"/metrics")
+	addr, _ := startExporter(t)
+	status, text := doRequest(t, "GET", "http://"+addr+"/metrics")
 	for _, line := range []string{
 		"# HELP moniker_lines_total lines said\n# TYPE moniker_lines_total counter\nmoniker_lines_total 7\n",
 		"# TYPE moniker_people gauge\nmoniker_people 3\n",
@@ -74,16 +74,16 @@ func TestMetricsAreServed(t *testing.T) {
 }
 
 func TestOtherPathsAndMethodsAreRefused(t *testing.T) {
-	addr, _ := exporter(t)
+	addr, _ := startExporter(t)
 	for _, path := range []string{"/", "/metrics/", "/debug/pprof/", "/metricsx", "//metrics"} {
-		if status, _ := ask(t, "GET", "http://"+addr+path); status != 404 {
+		if status, _ := doRequest(t, "GET", "http://"+addr+path); status != 404 {
 			t.Errorf("%s: %d", path, status)
 		}
 	}
-	if status, _ := ask(t, "POST", "http://"+addr+path); status != 405 {
+	if status, _ := doRequest(t, "POST", "http://"+addr+metricsPath); status != 405 {
 		t.Errorf("POST: %d", status)
 	}
-	long, err := http.Get("http://" + addr + path + "?" + strings.Repeat("x", 4*headBytes))
+	long, err := http.Get("http://" + addr + metricsPath + "?" + strings.Repeat("x", 4*maxHeaderBytes))
 	if err == nil { // otherwise the server closed the connection before the request was complete
 		long.Body.Close()
 		if long.StatusCode != http.StatusRequestHeaderFieldsTooLarge {
@@ -92,8 +92,8 @@ func TestOtherPathsAndMethodsAreRefused(t *testing.T) {
 	}
 }
 
-// hold opens connections that send a text and then neither write nor read.
-func hold(t *testing.T, addr string, n int, text string) (all []net.Conn) {
+// openStalledConns opens n connections that send text and then neither write nor read.
+func openStalledConns(t *testing.T, addr string, n int, text string) (all []net.Conn) {
 	t.Helper()
 	for range n {
 		c, err := net.Dial("tcp", addr)
@@ -109,71 +109,71 @@ func hold(t *testing.T, addr string, n int, text string) (all []net.Conn) {
 	return all
 }
 
-func TestIdleConnectionsKeepNoScrapeOut(t *testing.T) {
+func TestIdleConnectionsDoNotBlockScrape(t *testing.T) {
 	for _, text := range []string{"", "GET /metrics HTTP/1.1\r\nHost:", "GET /none HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\n"} {
-		addr, stop := exporter(t)
-		hold(t, addr, maxConns+10, text)
-		if status, _ := ask(t, "GET", "http://"+addr+path); status != 200 {
+		addr, stop := startExporter(t)
+		openStalledConns(t, addr, maxConns+10, text)
+		if status, _ := doRequest(t, "GET", "http://"+addr+metricsPath); status != 200 {
 			t.Errorf("after %q: %d", text, status)
 		}
 		stop() // does not wait for the open connections
 	}
 }
 
-func TestOldestConnectionIsClosedForOneMore(t *testing.T) {
-	l := &limitedListener{Listener: pipes{}, ctx: t.Context()}
-	var all []*conn
+func TestOldestConnectionIsEvictedAtLimit(t *testing.T) {
+	l := &limitedListener{Listener: pipeListener{}, ctx: t.Context()}
+	var all []*cancelingConn
 	accept := func(n int) {
 		for range n {
 			c, _ := l.Accept()
-			all = append(all, c.(*conn))
+			all = append(all, c.(*cancelingConn))
 		}
 	}
 	accept(maxConns)
 	all[5].Close()
 	accept(3)
 	for i, c := range all {
-		if closed := c.open.Err() != nil; closed != (i < 2 || i == 5) {
+		if closed := c.ctx.Err() != nil; closed != (i < 2 || i == 5) {
 			t.Errorf("connection %d is closed: %v", i, closed)
 		}
 	}
 }
 
-// pipes is a listener that always has a connection.
-type pipes struct{ net.Listener }
+// pipeListener is a listener whose Accept immediately returns a new in-memory connection.
+type pipeListener struct{ net.Listener }
 
-func (pipes) Accept() (net.Conn, error) {
+func (pipeListener) Accept() (net.Conn, error) {
 	c, _ := net.Pipe()
 	return c, nil
 }
 
-// stuck is a client that does not read until the channel is closed.
-type stuck struct {
+// blockedResponseWriter simulates a client that does not read until the unblock channel is closed.
+type blockedResponseWriter struct {
 	http.ResponseWriter
-	until chan struct{}
+	unblock chan struct{}
 }
 
-func (s stuck) Write(p []byte) (int, error) {
-	<-s.until
+func (w blockedResponseWriter) Write(p []byte) (int, error) {
+	<-w.unblock
 	return len(p), nil
 }
 
-func TestPageWaitsForItsWorkAndNotForSlowReaders(t *testing.T) {
+func TestRenderSlotsAreLimitedAndNotHeldBySlowReaders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var drawn atomic.Int64
+		var renders atomic.Int64
 		work, read := make(chan struct{}), make(chan struct{})
 		defer close(read)
-		page := limited(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			drawn.Add(1)
+		page := limitConcurrency(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			renders.Add(1)
 			<-work
 			io.WriteString(w, "ok")
 		}))
-		for range 3 * maxDraws {
-			go page.ServeHTTP(stuck{httptest.NewRecorder(), read}, httptest.NewRequest("GET", "/", nil))
+		for range 3 * maxConcurrentRenders {
+			go page.ServeHTTP(blockedResponseWriter{httptest.NewRecorder(), read}, httptest.NewRequest("GET", "/", nil))
 		}
 		synctest.Wait()
-		if drawn.Load() != maxDraws {
-			t.Errorf("%d answers are made at a time", drawn.Load())
+		if renders.Load() != maxConcurrentRenders {
+			t.Errorf("%d answers are made at a time", renders.Load())
 		}
 		closed, cancel := context.WithCancel(t.Context())
 		cancel()
@@ -184,14 +184,14 @@ func TestPageWaitsForItsWorkAndNotForSlowReaders(t *testing.T) {
 		}
 		close(work)
 		synctest.Wait()
-		if drawn.Load() != 3*maxDraws {
-			t.Errorf("%d answers were made while no client read", drawn.Load())
+		if renders.Load() != 3*maxConcurrentRenders {
+			t.Errorf("%d answers were made while no client read", renders.Load())
 		}
 	})
 }
 
 func TestProxyHeaderIsOptional(t *testing.T) {
-	addr, _ := exporter(t)
+	addr, _ := startExporter(t)
 	for _, header := range []string{"", "PROXY UNKNOWN\r\n", "PROXY TCP4 192.0.2.1 192.0.2.2 1 2\r\n", "\r\n\r\n\x00\r\nQUIT\n\x20\x00\x00\x00"} {
 		c, err := net.Dial("tcp", addr)
 		if err != nil {

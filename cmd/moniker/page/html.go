@@ -1,8 +1,8 @@
 package page
 
-// source is the template of the page. Its style has no comments, because html/template would remove
-// them, and the policy has the hash of the style as it is written here.
-const source = `<!DOCTYPE html>
+// pageTemplate is the HTML template of the status page. Its CSS must not contain comments. html/template would strip
+// them, and the CSS would no longer match the hash in the Content-Security-Policy.
+const pageTemplate = `<!DOCTYPE html>
 <html lang="en">
 <head>
 <meta charset="utf-8">

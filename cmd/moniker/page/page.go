@@ -1,6 +1,6 @@
-// Package page draws a node's status page: HTML without scripts that loads nothing else, and loads
-// itself again every two seconds. Everyone who reaches the port for metrics can read it, so it has
-// no address, key or text of a user, and their names only if the operators want that.
+// Package page renders a node's status page. The page is self-contained HTML without scripts, and reloads every two
+// seconds. Anyone who can reach the metrics port can read it, so it never shows users' addresses, keys or messages.
+// It shows nicknames only if an operator enables that.
 package page
 
 import (
@@ -14,21 +14,22 @@ import (
 	"time"
 )
 
-// fresh is how long a page is shown to others as well, so that many readers cost no more than one.
-const fresh = time.Second
+// cacheTTL is how long a rendered page is reused, so that the rendering cost does not grow with the number of
+// readers.
+const cacheTTL = time.Second
 
-// View is what the page shows.
+// View holds the data that the status page shows.
 type View struct {
 	Self        string // the node that serves the page
-	Leader      string // empty: none is known
+	Leader      string // empty if no leader is known
 	Quorum      bool
-	Up, Voters  int    // voters that answer, and all
-	Sessions    string // in the cluster
-	Lines       string // a second, in the cluster
+	Up, Voters  int    // number of reachable voters, and total number of voters
+	Sessions    string // number of sessions in the cluster
+	Lines       string // messages per second in the cluster
 	Nodes       []Node
 	NamesHidden bool
 	Names       []Name
-	More        bool // there are more names
+	More        bool // Names was truncated
 }
 
 // Node is a row of the table of nodes.
@@ -37,34 +38,34 @@ type Node struct {
 	Up, Voter         bool
 	Sessions, Applied string
 	Release           string
-	Archive           string // its number of messages, or what is wrong with it
+	Archive           string // number of archived messages, or a description of the archive's problem
 	ArchiveIsUnwell   bool
 }
 
-// Name is a row of the table of names.
+// Name is a row in the table of nicknames.
 type Name struct{ Name, State, Nodes, Left string }
 
-// Handler serves the page. look is called at most once a second, by one goroutine at a time.
-func Handler(look func() View) http.Handler {
-	drawn := template.Must(template.New("page").Parse(source))
+// Handler serves the status page. It calls getView at most once a second, and never concurrently.
+func Handler(getView func() View) http.Handler {
+	tmpl := template.Must(template.New("page").Parse(pageTemplate))
 	var mu sync.Mutex
-	var newest []byte
-	var at time.Time
-	draw := func() ([]byte, error) {
+	var cached []byte
+	var cachedAt time.Time
+	render := func() ([]byte, error) {
 		mu.Lock()
 		defer mu.Unlock()
-		if newest == nil || time.Since(at) >= fresh {
+		if cached == nil || time.Since(cachedAt) >= cacheTTL {
 			var out bytes.Buffer
-			if err := drawn.Execute(&out, look()); err != nil {
+			if err := tmpl.Execute(&out, getView()); err != nil {
 				return nil, err
 			}
-			newest, at = out.Bytes(), time.Now()
+			cached, cachedAt = out.Bytes(), time.Now()
 		}
-		return newest, nil
+		return cached, nil
 	}
 	policy := "default-src 'none'; style-src '" + styleHash() + "'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		body, err := draw()
+		body, err := render()
 		if err != nil {
 			http.Error(w, "the page cannot be drawn", http.StatusInternalServerError)
 			return
@@ -79,9 +80,9 @@ func Handler(look func() View) http.Handler {
 	})
 }
 
-// styleHash returns the source expression that allows the page's own style and no other.
+// styleHash returns the Content-Security-Policy hash source that allows only the page's inline style sheet.
 func styleHash() string {
-	_, style, _ := strings.Cut(source, "<style>")
+	_, style, _ := strings.Cut(pageTemplate, "<style>")
 	style, _, _ = strings.Cut(style, "</style>")
 	sum := sha256.Sum256([]byte(style))
 	return "sha256-" + base64.StdEncoding.EncodeToString(sum[:])

@@ -10,19 +10,19 @@ import (
 	"time"
 )
 
-func get(t *testing.T, look func() View) (header func(string) string, body string) {
+func getPage(t *testing.T, getView func() View) (header func(string) string, body string) {
 	t.Helper()
 	w := httptest.NewRecorder()
-	Handler(look).ServeHTTP(w, httptest.NewRequest("GET", "/", nil))
+	Handler(getView).ServeHTTP(w, httptest.NewRequest("GET", "/", nil))
 	if w.Code != 200 {
 		t.Fatalf("status %d: %s", w.Code, w.Body)
 	}
 	return w.Header().Get, w.Body.String()
 }
 
-func TestTextOfUsersStaysText(t *testing.T) {
+func TestUserTextIsHTMLEscaped(t *testing.T) {
 	const evil = `<script>alert(1)</script><img src=x onerror="x">'"&`
-	_, body := get(t, func() View {
+	_, body := getPage(t, func() View {
 		return View{
 			Self: evil, Leader: evil, Sessions: evil, Lines: evil,
 			Nodes: []Node{{Name: evil, State: evil, Sessions: evil, Applied: evil, Release: evil}},
@@ -33,13 +33,13 @@ func TestTextOfUsersStaysText(t *testing.T) {
 		t.Errorf("a text became HTML:\n%s", body)
 	}
 	const shown = "&lt;script&gt;alert(1)&lt;/script&gt;"
-	if n := strings.Count(body, shown); n != 14 { // the title of a cluster without a majority has no leader
+	if n := strings.Count(body, shown); n != 14 { // without a quorum, the title omits the leader
 		t.Errorf("%d of 14 texts are shown:\n%s", n, body)
 	}
 }
 
-func TestPolicyAllowsOnlyThePagesOwnStyle(t *testing.T) {
-	header, body := get(t, func() View { return View{} })
+func TestCSPAllowsOnlyOwnInlineStyle(t *testing.T) {
+	header, body := getPage(t, func() View { return View{} })
 	_, style, _ := strings.Cut(body, "<style>")
 	style, _, found := strings.Cut(style, "</style>")
 	sum := sha256.Sum256([]byte(style))
@@ -54,34 +54,34 @@ func TestPolicyAllowsOnlyThePagesOwnStyle(t *testing.T) {
 	}
 }
 
-func TestHiddenNamesAreNotInThePage(t *testing.T) {
+func TestHiddenNicknamesAreOmitted(t *testing.T) {
 	v := View{NamesHidden: true, Names: []Name{{Name: "alice"}}}
-	if _, body := get(t, func() View { return v }); strings.Contains(body, "alice") || !strings.Contains(body, "setting set page.names 1") {
+	if _, body := getPage(t, func() View { return v }); strings.Contains(body, "alice") || !strings.Contains(body, "setting set page.names 1") {
 		t.Errorf("hidden names:\n%s", body)
 	}
 	v.NamesHidden = false
-	if _, body := get(t, func() View { return v }); !strings.Contains(body, "alice") {
+	if _, body := getPage(t, func() View { return v }); !strings.Contains(body, "alice") {
 		t.Errorf("shown names:\n%s", body)
 	}
 }
 
-func TestManyReadersCostOneLookASecond(t *testing.T) {
+func TestPageIsRenderedAtMostOncePerSecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		looks := 0
-		h := Handler(func() View { looks++; return View{} })
+		calls := 0
+		h := Handler(func() View { calls++; return View{} })
 		read := func() {
 			for range 5 {
 				h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil))
 			}
 		}
 		read()
-		if looks != 1 {
-			t.Errorf("%d looks for 5 readers", looks)
+		if calls != 1 {
+			t.Errorf("%d looks for 5 readers", calls)
 		}
-		time.Sleep(fresh) // virtual time
+		time.Sleep(cacheTTL) // virtual time
 		read()
-		if looks != 2 {
-			t.Errorf("%d looks in 2 seconds", looks)
+		if calls != 2 {
+			t.Errorf("%d looks in 2 seconds", calls)
 		}
 	})
 }

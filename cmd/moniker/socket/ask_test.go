@@ -15,8 +15,8 @@ import (
 	"moniker/transport"
 )
 
-// asks prints the answer to a question, if it can ask one.
-func asks(ctx context.Context, r admin.Request, _ func(string)) int {
+// promptingHandler asks a question if the client supports prompts, and prints the answer.
+func promptingHandler(ctx context.Context, r admin.Request, _ func(string)) int {
 	if r.Ask != nil {
 		answer, _ := r.Ask(ctx, "sure?")
 		fmt.Fprint(r.Stdout, answer)
@@ -24,12 +24,12 @@ func asks(ctx context.Context, r admin.Request, _ func(string)) int {
 	return 0
 }
 
-func repeats(_ context.Context, question string) string { return question + " yes" }
+func answerYes(_ context.Context, question string) string { return question + " yes" }
 
-func TestOnlyClientAtTerminalIsAsked(t *testing.T) {
+func TestOnlyClientWithTerminalIsPrompted(t *testing.T) {
 	dir := t.TempDir()
-	serving(t, dir, Server{Run: asks})
-	for want, call := range map[string]Call{"sure? yes": {Ask: repeats}, "": {Width: 80}} { // 0.2.0 sends the second
+	startServer(t, dir, Server{Run: promptingHandler})
+	for want, call := range map[string]Call{"sure? yes": {Ask: answerYes}, "": {Width: 80}} { // the call without Ask is what a 0.2.0 client sends
 		var out bytes.Buffer
 		if exit, err := Do(t.Context(), dial(t, dir), call, Streams{Out: &out, Err: &out}); exit != 0 || err != nil || out.String() != want {
 			t.Errorf("exit %d, %v, %q; want %q", exit, err, out.String(), want)
@@ -37,8 +37,8 @@ func TestOnlyClientAtTerminalIsAsked(t *testing.T) {
 	}
 }
 
-// playNode answers each connection of a folder's socket with a function of its first frame.
-func playNode(t *testing.T, answer func(conn net.Conn, kind byte, payload []byte)) net.Conn {
+// dialFakeNode starts a fake node and connects to it. The node passes the first frame of each connection to handler.
+func dialFakeNode(t *testing.T, handler func(conn net.Conn, kind byte, payload []byte)) net.Conn {
 	dir := t.TempDir()
 	l, err := net.Listen("unix", filepath.Join(dir, folder.SocketName))
 	if err != nil {
@@ -47,34 +47,35 @@ func playNode(t *testing.T, answer func(conn net.Conn, kind byte, payload []byte
 	t.Cleanup(func() { l.Close() })
 	go func() {
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
-			transport.WriteFrame(conn, kindHere, nil)
-			kind, payload, _ := transport.ReadFrame(conn, maxCall, nil)
-			answer(conn, kind, payload)
+			transport.WriteFrame(conn, kindHello, nil)
+			kind, payload, _ := transport.ReadFrame(conn, maxCallBytes, nil)
+			handler(conn, kind, payload)
 			conn.Close()
 		}
 	}()
 	return dial(t, dir)
 }
 
-func TestNodeWithoutQuestionsGetsPlainCall(t *testing.T) {
-	conn := playNode(t, func(conn net.Conn, kind byte, payload []byte) {
+func TestClientFallsBackWhenNodeLacksPromptSupport(t *testing.T) {
+	conn := dialFakeNode(t, func(conn net.Conn, kind byte, payload []byte) {
 		if kind == kindCall && string(payload) == `{"args":["status"],"width":0,"color":false}` {
 			transport.WriteFrame(conn, kindExit, []byte{7})
 		}
 	})
-	if exit, err := Do(t.Context(), conn, Call{Args: []string{"status"}, Ask: repeats}, Streams{}); exit != 7 || err != nil {
+	if exit, err := Do(t.Context(), conn, Call{Args: []string{"status"}, Ask: answerYes}, Streams{}); exit != 7 || err != nil {
 		t.Errorf("exit %d, %v", exit, err)
 	}
 }
 
-// Nothing is changed before the answer, so the result is known.
-func TestQuestionEndsWithNodeOrInterrupt(t *testing.T) {
+// A command changes nothing before its prompt is answered, so the client must report a definite failure rather than
+// an unknown outcome.
+func TestPromptIsCanceledByNodeExitOrInterrupt(t *testing.T) {
 	for _, want := range []int{cli.NoLeader, cli.Failed} {
 		ctx, interrupt := context.WithCancel(t.Context())
 		defer interrupt()
-		conn := playNode(t, func(conn net.Conn, _ byte, _ []byte) {
+		conn := dialFakeNode(t, func(conn net.Conn, _ byte, _ []byte) {
 			transport.WriteFrame(conn, kindTerminal, nil)
-			transport.ReadFrame(conn, maxCall, nil)
+			transport.ReadFrame(conn, maxCallBytes, nil)
 			transport.WriteFrame(conn, kindAsk, []byte("sure?"))
 			if want == cli.Failed {
 				io.Copy(io.Discard, conn)

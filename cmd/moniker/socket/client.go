@@ -35,7 +35,7 @@ func Do(ctx context.Context, conn net.Conn, call Call, s Streams) (exit int, err
 			return 0, err
 		}
 	}
-	var asking sync.WaitGroup // beside the loop, so that the end of the node ends a question
+	var asking sync.WaitGroup // prompts run concurrently with the read loop, so that a node exit cancels a pending prompt
 	var unanswered atomic.Bool
 	defer asking.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -47,21 +47,21 @@ func Do(ctx context.Context, conn net.Conn, call Call, s Streams) (exit int, err
 		return 0, err
 	}
 	if err := transport.WriteFrame(conn, kindCall, data); err != nil {
-		return 0, connectionLost()
+		return 0, connectionLostError()
 	}
 	var buf []byte
 	var stopping *StoppingError
 	for {
-		kind, payload, err := transport.ReadFrame(conn, maxPiece, buf)
+		kind, payload, err := transport.ReadFrame(conn, maxChunkBytes, buf)
 		switch {
 		case ctx.Err() != nil && unanswered.Load():
 			return 0, cli.Failf("", "nothing was changed.")
 		case ctx.Err() != nil:
-			return 0, unknown("interrupted before the answer arrived.")
+			return 0, unknownOutcomeError("interrupted before the answer arrived.")
 		case err != nil && unanswered.Load():
-			return 0, endedEarly()
+			return 0, nodeExitedError()
 		case err != nil:
-			return 0, connectionLost()
+			return 0, connectionLostError()
 		}
 		buf = payload
 		switch kind {
@@ -76,21 +76,21 @@ func Do(ctx context.Context, conn net.Conn, call Call, s Streams) (exit int, err
 				stopping.Said = append(stopping.Said, payload...)
 				break
 			}
-			s.Err.Write(payload) // an error does not matter, because the exit status still arrives
-		case kindWant:
+			s.Err.Write(payload) // a write error is ignored, because the exit status still arrives
+		case kindWantInput:
 			err = sendInput(conn, s.In)
-		case kindAsk: // it comes only after offerTerminal
+		case kindAsk: // the node sends this frame only after offerTerminal
 			question := string(payload)
 			unanswered.Store(true)
 			asking.Go(func() {
 				if answer := call.Ask(ctx, question); ctx.Err() == nil {
 					unanswered.Store(false)
-					transport.WriteFrame(conn, kindInput, []byte(answer)) // the loop notices a lost connection
+					transport.WriteFrame(conn, kindInput, []byte(answer)) // the read loop detects a lost connection
 				}
 			})
 		case kindExit:
 			if len(payload) != 1 {
-				return 0, connectionLost()
+				return 0, connectionLostError()
 			}
 			if stopping != nil {
 				return int(payload[0]), stopping
@@ -103,8 +103,8 @@ func Do(ctx context.Context, conn net.Conn, call Call, s Streams) (exit int, err
 	}
 }
 
-// offerTerminal announces that the client can ask questions, and returns the connection for the call.
-// A node of 0.2.0 closes conn, so it is dialled again.
+// offerTerminal announces to the node that the client can prompt its user, and returns the connection to use for the
+// call. A 0.2.0 node responds by closing conn, in which case offerTerminal redials.
 func offerTerminal(ctx context.Context, conn net.Conn) (net.Conn, error) {
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	if transport.WriteFrame(conn, kindTerminal, nil) == nil {
@@ -113,102 +113,103 @@ func offerTerminal(ctx context.Context, conn net.Conn) (net.Conn, error) {
 		}
 	}
 	conn.Close()
-	was, _ := conn.(dialed)
+	was, _ := conn.(dialedConn)
 	if again, err := new(net.Dialer).DialContext(ctx, "unix", was.path); err == nil {
-		if again, ok := greeted(again, was.path); ok {
+		if again, ok := awaitHello(again, was.path); ok {
 			return again, nil
 		}
 	}
 	if ctx.Err() != nil {
 		return nil, cli.Failf("", "nothing was changed.")
 	}
-	return nil, endedEarly()
+	return nil, nodeExitedError()
 }
 
-func endedEarly() error {
+func nodeExitedError() error {
 	return &cli.Error{Exit: cli.NoLeader, What: "the node has ended.", Do: "Nothing was changed."}
 }
 
-// sendInput sends one piece of standard input, or an empty one at its end.
+// sendInput sends one chunk of standard input, or an empty chunk at EOF.
 func sendInput(conn net.Conn, in io.Reader) error {
-	piece := make([]byte, maxPiece)
+	chunk := make([]byte, maxChunkBytes)
 	n, err := 0, io.EOF
 	for in != nil {
-		if n, err = in.Read(piece); n > 0 || err != nil {
+		if n, err = in.Read(chunk); n > 0 || err != nil {
 			break
 		}
 	}
 	if n == 0 && !errors.Is(err, io.EOF) {
 		return cli.Failf("", "cannot read standard input.")
 	}
-	if transport.WriteFrame(conn, kindInput, piece[:n]) != nil {
-		return connectionLost()
+	if transport.WriteFrame(conn, kindInput, chunk[:n]) != nil {
+		return connectionLostError()
 	}
 	return nil
 }
 
-func connectionLost() error { return unknown("the node ended before it answered.") }
+func connectionLostError() error { return unknownOutcomeError("the node ended before it answered.") }
 
-// unknown returns the error for a call whose answer is not complete.
-func unknown(what string) *cli.Error {
+// unknownOutcomeError returns the error for a call whose response is incomplete, so that the command may or may not
+// have taken effect.
+func unknownOutcomeError(what string) *cli.Error {
 	return &cli.Error{Exit: cli.Unknown, What: what, Do: "If the command changes something, check the current state before you repeat it."}
 }
 
-// StoppingError means that a call ended because its node is stopping. Do returns the exit
-// status as well.
+// StoppingError means that a call ended because its node is shutting down. Do returns a valid exit status along with
+// this error.
 type StoppingError struct {
 	Node string
-	Said []byte // the node's text about it on standard error, which Do did not copy
+	Said []byte // the node's shutdown message, which Do withheld from standard error
 }
 
 func (e *StoppingError) Error() string { return e.Node + " is stopping" }
 
-// OutputError means that the answer could not be written to standard output.
+// OutputError means that the command's output could not be written to standard output.
 type OutputError struct{ Err error }
 
 func (e *OutputError) Error() string { return e.Unwrap().Error() }
 
-// Unwrap returns the error for the user.
+// Unwrap returns the *cli.Error to show to the user.
 func (e *OutputError) Unwrap() error {
-	why := e.Err
+	cause := e.Err
 	var errno syscall.Errno
-	if errors.As(why, &errno) {
-		why = errno
+	if errors.As(cause, &errno) {
+		cause = errno
 	}
-	return unknown(fmt.Sprintf("cannot write to standard output: %s.", why))
+	return unknownOutcomeError(fmt.Sprintf("cannot write to standard output: %s.", cause))
 }
 
-// AwaitReady returns nil when the node at the other end of conn serves users. It closes conn.
+// AwaitReady blocks until the node at the other end of conn serves users. It closes conn.
 func AwaitReady(ctx context.Context, conn net.Conn) error {
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	if err := transport.WriteFrame(conn, kindReady, nil); err != nil {
+	if err := transport.WriteFrame(conn, kindAwaitReady, nil); err != nil {
 		return err
 	}
 	kind, _, err := transport.ReadFrame(conn, 0, nil)
-	if err == nil && kind != kindServes {
+	if err == nil && kind != kindServing {
 		err = fmt.Errorf("a frame of kind %d instead of readiness", kind)
 	}
 	return err
 }
 
-// Any connects to the node of a folder. For the folder of a demo it connects to any running
-// node.
+// Any connects to the node whose data directory is dir. If dir belongs to a demo, it connects to any of the demo's
+// running nodes.
 func Any(dir string) (net.Conn, error) {
 	info, err := os.Stat(dir)
 	if errors.Is(err, fs.ErrPermission) {
-		return nil, notReadable(dir)
+		return nil, notReadableError(dir)
 	}
 	if err != nil || !info.IsDir() {
-		return nil, notRunning("there is no folder %s.", cli.Path(dir))
+		return nil, notRunningError("there is no folder %s.", cli.Path(dir))
 	}
 	if conn, ok := Dial(dir); ok {
 		return conn, nil
 	}
 	if _, err := os.Lstat(filepath.Join(dir, folder.RecordFile)); err == nil {
-		return nil, notRunning("the node of %s is not running.", cli.Path(dir))
+		return nil, notRunningError("the node of %s is not running.", cli.Path(dir))
 	}
-	nodes := nodesIn(dir)
+	nodes := demoNodeNames(dir)
 	for _, n := range nodes {
 		if conn, ok := Dial(filepath.Join(dir, n)); ok {
 			return conn, nil
@@ -216,21 +217,21 @@ func Any(dir string) (net.Conn, error) {
 	}
 	switch len(nodes) {
 	case 0:
-		if !readable(dir) {
-			return nil, notReadable(dir)
+		if !isReadable(dir) {
+			return nil, notReadableError(dir)
 		}
-		return nil, notRunning("%s is not the folder of a node or a demo.", cli.Path(dir))
+		return nil, notRunningError("%s is not the folder of a node or a demo.", cli.Path(dir))
 	case 1:
-		return nil, notRunning("the only node in %s, %s, is not running.", cli.Path(dir), nodes[0])
+		return nil, notRunningError("the only node in %s, %s, is not running.", cli.Path(dir), nodes[0])
 	}
-	return nil, notRunning("none of the %d nodes in %s is running.", len(nodes), cli.Path(dir))
+	return nil, notRunningError("none of the %d nodes in %s is running.", len(nodes), cli.Path(dir))
 }
 
-// Other connects to a running node of a demo whose name is not in than. ok is false if there
-// is none, or if dir is not the folder of a demo.
-func Other(dir string, than map[string]bool) (conn net.Conn, name string, ok bool) {
-	for _, n := range nodesIn(dir) {
-		if than[n] {
+// Other connects to a running demo node whose name is not in exclude. ok is false if there is no such node, or if dir
+// does not belong to a demo.
+func Other(dir string, exclude map[string]bool) (conn net.Conn, name string, ok bool) {
+	for _, n := range demoNodeNames(dir) {
+		if exclude[n] {
 			continue
 		}
 		if conn, ok := Dial(filepath.Join(dir, n)); ok {
@@ -240,20 +241,20 @@ func Other(dir string, than map[string]bool) (conn net.Conn, name string, ok boo
 	return nil, "", false
 }
 
-// notReadable returns the error for a folder of another user.
-func notReadable(dir string) error {
+// notReadableError returns the error for a data directory that belongs to another user.
+func notReadableError(dir string) error {
 	return cli.Failf("Nothing was changed. Only root and the user that runs a node can use its folder: sudo moniker admin ...", "cannot read %s: permission denied.", cli.Path(dir))
 }
 
-func notRunning(format string, args ...any) error {
+func notRunningError(format string, args ...any) error {
 	return &cli.Error{
 		Exit: cli.NoLeader, What: fmt.Sprintf(format, args...),
 		Do: "Nothing was changed. To start a node: moniker demo, or moniker serve --dir DIR\nTo use another folder: --dir OTHER",
 	}
 }
 
-// nodesIn returns the names of a demo's nodes, n1, n2 and so on, in the order of their numbers.
-func nodesIn(dir string) []string {
+// demoNodeNames returns the names of the demo nodes in dir (n1, n2 and so on), in numeric order.
+func demoNodeNames(dir string) []string {
 	found, _ := filepath.Glob(filepath.Join(escapeGlob(dir), "n*", folder.RecordFile))
 	var names []string
 	for _, path := range found {

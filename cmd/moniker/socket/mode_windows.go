@@ -2,11 +2,11 @@ package socket
 
 import "os"
 
-// readable reports whether this process may list a folder.
-func readable(dir string) bool {
+// isReadable reports whether this process may list dir.
+func isReadable(dir string) bool {
 	_, err := os.ReadDir(dir)
 	return err == nil
 }
 
-// setPrivate does nothing, because Windows protects a socket by the rights of its folder.
+// setPrivate does nothing, because on Windows a socket is protected by the permissions of its directory.
 func setPrivate(uintptr) {}

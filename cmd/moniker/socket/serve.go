@@ -18,20 +18,20 @@ import (
 )
 
 const (
-	maxCalls    = 32               // at a time
-	callWithin  = 10 * time.Second // for a client to send its call
-	pauseWithin = 30 * time.Second // for a client to continue reading; it may pause longer while slots are free
-	lastWithin  = time.Second      // for a client to read the end of its answer when the server ends
+	maxCalls             = 32               // max concurrent calls
+	callReadTimeout      = 10 * time.Second // how long a client may take to send its call
+	stallTimeout         = 30 * time.Second // how long a client may stop reading; enforced only while all slots are in use
+	shutdownWriteTimeout = time.Second      // how long a client may take to read the rest of its response at shutdown
 )
 
-// Server answers calls.
+// Server serves admin calls on a node's local socket.
 type Server struct {
-	// Run runs a call. It calls stopping if the call ends because the node is about to stop.
+	// Run executes a call. It invokes the stopping callback if the call ends because the node is shutting down.
 	Run   func(ctx context.Context, r admin.Request, stopping func(node string)) (exit int)
 	Ready <-chan struct{} // closed when the node serves users
 }
 
-// Serve answers calls on l until ctx ends, and returns when all calls have ended. It closes l.
+// Serve handles calls on l until ctx is done, and returns when all calls have finished. It closes l.
 func (s Server) Serve(ctx context.Context, l net.Listener) error {
 	var calls sync.WaitGroup
 	defer calls.Wait()
@@ -47,12 +47,12 @@ func (s Server) Serve(ctx context.Context, l net.Listener) error {
 			l.Close()
 			return
 		}
-		<-closed // Close also removes the socket's folder, and the process may end next
+		<-closed // wait until Close has removed the socket's temporary directory, because the process may exit next
 	}()
 	slots := make(chan struct{}, maxCalls)
 	for {
 		select {
-		case slots <- struct{}{}: // without a free slot, new connections wait in the system's queue
+		case slots <- struct{}{}: // without a free slot, new connections wait in the listen backlog
 		case <-ctx.Done():
 			return nil
 		}
@@ -65,41 +65,40 @@ func (s Server) Serve(ctx context.Context, l net.Listener) error {
 		}
 		calls.Go(func() {
 			defer func() { <-slots }()
-			s.answer(ctx, client{Conn: conn, uid: userOf(conn), ctx: ctx, crowded: func() bool { return len(slots) == cap(slots) }})
+			s.serveConn(ctx, clientConn{Conn: conn, uid: peerUID(conn), ctx: ctx, slotsFull: func() bool { return len(slots) == cap(slots) }})
 		})
 	}
 }
 
-// client is a connection whose other end may stop reading for a while, such as a pager or a
-// terminal after Ctrl-S.
-type client struct {
+// clientConn is the server's connection to a client. It tolerates a client that stops reading for a while, for
+// example because of a pager or Ctrl-S.
+type clientConn struct {
 	net.Conn
-	uid     uint32          // the local user
-	ctx     context.Context // the server's
-	crowded func() bool     // whether all slots are taken
+	uid       uint32          // the client's OS user ID
+	ctx       context.Context // the server's context
+	slotsFull func() bool     // reports whether all call slots are in use
 }
 
-// Write waits until the client has read p, unless another client needs the slot or the server
-// ends.
-func (c client) Write(p []byte) (int, error) {
-	defer context.AfterFunc(c.ctx, c.hurry)()
+// Write blocks until the client has read p. It times out only if all slots are in use or the server is shutting down.
+func (c clientConn) Write(p []byte) (int, error) {
+	defer context.AfterFunc(c.ctx, c.setShutdownDeadline)()
 	for sent := 0; ; {
-		c.SetWriteDeadline(time.Now().Add(pauseWithin))
-		if c.ctx.Err() != nil { // checked after the deadline is set, because that may replace the one of hurry
-			c.hurry()
+		c.SetWriteDeadline(time.Now().Add(stallTimeout))
+		if c.ctx.Err() != nil { // checked after SetWriteDeadline, which may have overwritten the shutdown deadline
+			c.setShutdownDeadline()
 		}
 		n, err := c.Conn.Write(p[sent:])
 		sent += n
-		if !errors.Is(err, os.ErrDeadlineExceeded) || c.ctx.Err() != nil || c.crowded() {
+		if !errors.Is(err, os.ErrDeadlineExceeded) || c.ctx.Err() != nil || c.slotsFull() {
 			return sent, err
 		}
 	}
 }
 
-func (c client) hurry() { c.SetWriteDeadline(time.Now().Add(lastWithin)) }
+func (c clientConn) setShutdownDeadline() { c.SetWriteDeadline(time.Now().Add(shutdownWriteTimeout)) }
 
-// nameOf returns the name of a local user, or "" if it has none.
-func nameOf(uid uint32) string {
+// lookupUsername returns the name of a local user, or "" if it has none.
+func lookupUsername(uid uint32) string {
 	u, err := user.LookupId(strconv.FormatUint(uint64(uid), 10))
 	if err != nil {
 		return ""
@@ -107,37 +106,37 @@ func nameOf(uid uint32) string {
 	return u.Username
 }
 
-// answer serves one connection, which has one call.
-func (s Server) answer(ctx context.Context, conn client) {
+// serveConn serves one connection. Each connection carries a single call.
+func (s Server) serveConn(ctx context.Context, conn clientConn) {
 	ctx, cancel := context.WithCancel(ctx)
 	var reader sync.WaitGroup
 	defer reader.Wait()
 	defer conn.Close()
 	defer cancel()
-	out := &output{conn: conn}
-	if out.send(kindHere, nil) != nil {
+	out := &frameSender{conn: conn}
+	if out.send(kindHello, nil) != nil {
 		return
 	}
-	conn.SetReadDeadline(time.Now().Add(callWithin))
-	kind, payload, err := transport.ReadFrame(conn, maxCall, nil)
+	conn.SetReadDeadline(time.Now().Add(callReadTimeout))
+	kind, payload, err := transport.ReadFrame(conn, maxCallBytes, nil)
 	atTerminal := err == nil && kind == kindTerminal && out.send(kindTerminal, nil) == nil
 	if atTerminal {
-		kind, payload, err = transport.ReadFrame(conn, maxCall, nil)
+		kind, payload, err = transport.ReadFrame(conn, maxCallBytes, nil)
 	}
 	if err != nil {
 		return
 	}
 	conn.SetReadDeadline(time.Time{})
-	input := &input{out: out, pieces: make(chan []byte), ctx: ctx}
+	input := &inputStream{out: out, chunks: make(chan []byte), ctx: ctx}
 	reader.Go(func() {
 		defer cancel() // the client has closed the connection
-		input.receive(conn)
+		input.receiveLoop(conn)
 	})
 	switch kind {
-	case kindReady:
+	case kindAwaitReady:
 		select {
 		case <-s.Ready:
-			out.send(kindServes, nil)
+			out.send(kindServing, nil)
 		case <-ctx.Done():
 		}
 	case kindCall:
@@ -146,43 +145,43 @@ func (s Server) answer(ctx context.Context, conn client) {
 			return
 		}
 		r := admin.Request{
-			UID: conn.uid, User: nameOf(conn.uid), Args: call.Args, Stdin: input, Stdout: stream{out, kindOut}, Stderr: stream{out, kindErr}, Width: call.Width, Color: call.Color,
+			UID: conn.uid, User: lookupUsername(conn.uid), Args: call.Args, Stdin: input, Stdout: outputStream{out, kindOut}, Stderr: outputStream{out, kindErr}, Width: call.Width, Color: call.Color,
 		}
 		if atTerminal {
-			r.Ask = input.ask
+			r.Ask = input.promptUser
 		}
 		exit := s.Run(ctx, r, func(node string) { out.send(kindStopping, []byte(node)) })
 		out.send(kindExit, []byte{byte(exit)})
 	}
 }
 
-// output sends frames to the client, one at a time.
-type output struct {
-	mu   sync.Mutex // held while a frame is written, because only this call waits for it
+// frameSender sends frames to the client, one at a time.
+type frameSender struct {
+	mu   sync.Mutex // held during the write, which is safe because it can only block this call
 	conn net.Conn
-	err  error // of the first frame that was not written completely; nothing can follow it
+	err  error // first write error; it is sticky, because no frame can follow a partial frame
 }
 
-func (o *output) send(kind byte, payload []byte) error {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.err == nil {
-		o.err = transport.WriteFrame(o.conn, kind, payload)
+func (s *frameSender) send(kind byte, payload []byte) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.err == nil {
+		s.err = transport.WriteFrame(s.conn, kind, payload)
 	}
-	return o.err
+	return s.err
 }
 
-// stream is the call's standard output or standard error.
-type stream struct {
-	out  *output
+// outputStream is the call's standard output or standard error.
+type outputStream struct {
+	out  *frameSender
 	kind byte
 }
 
-// Write sends p in frames that are not too large.
-func (s stream) Write(p []byte) (int, error) {
+// Write sends p in frames of at most maxChunkBytes.
+func (s outputStream) Write(p []byte) (int, error) {
 	sent := 0
 	for sent < len(p) {
-		n := min(len(p)-sent, maxPiece)
+		n := min(len(p)-sent, maxChunkBytes)
 		if err := s.out.send(s.kind, p[sent:sent+n]); err != nil {
 			return sent, err
 		}
@@ -191,57 +190,58 @@ func (s stream) Write(p []byte) (int, error) {
 	return sent, nil
 }
 
-// input is the call's standard input. Only one goroutine may call Read.
-type input struct {
-	out    *output
-	pieces chan []byte
+// inputStream is the call's standard input. Only one goroutine may call Read.
+type inputStream struct {
+	out    *frameSender
+	chunks chan []byte
 	ctx    context.Context
 	rest   []byte
 	ended  bool
 }
 
-// receive passes on pieces of input until the client closes the connection.
-func (i *input) receive(conn net.Conn) {
+// receiveLoop forwards input frames to the chunks channel until the client closes the connection.
+func (i *inputStream) receiveLoop(conn net.Conn) {
 	for {
-		kind, piece, err := transport.ReadFrame(conn, maxPiece, nil)
+		kind, chunk, err := transport.ReadFrame(conn, maxChunkBytes, nil)
 		if err != nil || kind != kindInput {
 			return
 		}
 		select {
-		case i.pieces <- piece:
+		case i.chunks <- chunk:
 		case <-i.ctx.Done():
 			return
 		}
 	}
 }
 
-// request sends a frame, and returns the piece that the client answers with.
-func (i *input) request(ctx context.Context, kind byte, payload []byte) ([]byte, error) {
+// request sends a frame to the client and returns the payload of the reply.
+func (i *inputStream) request(ctx context.Context, kind byte, payload []byte) ([]byte, error) {
 	if err := i.out.send(kind, payload); err != nil {
 		return nil, err
 	}
 	select {
-	case piece := <-i.pieces:
-		return piece, nil
+	case chunk := <-i.chunks:
+		return chunk, nil
 	case <-ctx.Done():
 		return nil, errors.New("the client closed the connection")
 	}
 }
 
-// ask has the client ask its user. ctx is that of the call, or ends before it.
-func (i *input) ask(ctx context.Context, question string) (string, error) {
+// promptUser makes the client show a question to its user, and returns the answer. ctx must be the call's context or
+// be derived from it.
+func (i *inputStream) promptUser(ctx context.Context, question string) (string, error) {
 	answer, err := i.request(ctx, kindAsk, []byte(question))
 	return string(answer), err
 }
 
-// Read requests the next piece from the client when it has none left.
-func (i *input) Read(p []byte) (int, error) {
+// Read returns buffered input, and requests the next chunk from the client when the buffer is empty.
+func (i *inputStream) Read(p []byte) (int, error) {
 	if i.ended {
 		return 0, io.EOF
 	}
 	if len(i.rest) == 0 {
 		var err error
-		if i.rest, err = i.request(i.ctx, kindWant, nil); err != nil {
+		if i.rest, err = i.request(i.ctx, kindWantInput, nil); err != nil {
 			return 0, err
 		}
 		if len(i.rest) == 0 {

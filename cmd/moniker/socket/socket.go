@@ -1,13 +1,13 @@
-// Package socket passes admin commands to a running node on this machine through a local
-// socket in the node's folder. The client sends the arguments and the properties of its
-// terminal, and the node sends the output and the exit status. The socket has mode 0600, so
-// only the node's user can open it.
+// Package socket passes admin commands to a running node on this machine through a Unix socket in the node's data
+// directory. The client sends the arguments and the properties of its terminal, and the node sends the output and the
+// exit status. The socket has mode 0600, so only the user that runs the node can open it.
 //
-// The client reads its standard input only when the command does, piece by piece, so that a
-// command in a shell loop does not consume the input of the loop.
+// The client reads its standard input in chunks, and only when the command requests input, so that a command in a
+// shell loop does not consume the loop's input.
 //
-// A node asks questions only after kindTerminal, because a client of 0.2.0 would ignore them. That
-// is a frame of its own, because a node of 0.2.0 refuses a call with a further field.
+// A node sends prompts only after the client has sent kindTerminal, because a 0.2.0 client would ignore them.
+// kindTerminal is a separate frame rather than a field of Call, because a 0.2.0 node rejects calls with unknown
+// fields.
 package socket
 
 import (
@@ -27,66 +27,67 @@ import (
 	"moniker/transport"
 )
 
-// Kinds of frames. Numbers are append-only.
+// Frame kinds. The comment on each kind names its sender. The values are part of the protocol, so new kinds must be
+// appended.
 const (
-	kindCall     byte = iota + 1 // client: a call, once, first
-	kindInput                    // client: a piece of standard input; empty at its end
-	kindOut                      // node: standard output
-	kindErr                      // node: standard error
-	kindWant                     // node: requests a piece of standard input
-	kindExit                     // node: the exit status, last
-	kindReady                    // client: instead of a call, asks for an answer once the node serves users
-	kindServes                   // node: the answer to kindReady
-	kindHere                     // node: once, first, because the system also connects to a suspended process
-	kindStopping                 // node: its name, because the call ends since the node stops; only text about that follows on standard error
-	kindTerminal                 // client: before the call, it can ask questions; node: the answer to that
-	kindAsk                      // node: a question; the answer is a kindInput
+	kindCall       byte = iota + 1 // client: the Call, sent once before any input
+	kindInput                      // client: a chunk of standard input; empty at EOF
+	kindOut                        // node: standard output
+	kindErr                        // node: standard error
+	kindWantInput                  // node: requests a chunk of standard input
+	kindExit                       // node: the exit status; always the last frame
+	kindAwaitReady                 // client: sent instead of a call, to wait until the node serves users
+	kindServing                    // node: the reply to kindAwaitReady
+	kindHello                      // node: the first frame; it proves liveness, because connect succeeds even if the process is suspended
+	kindStopping                   // node: it is shutting down; the payload is its name, and any later standard error output is about the shutdown
+	kindTerminal                   // client: announces before the call that it can prompt its user; node: acknowledges the announcement
+	kindAsk                        // node: a question for the user; the client replies with kindInput
 )
 
 const (
-	maxCall  = 64 << 10
-	maxPiece = 32 << 10
-	// hereWithin is the time that a node has to send kindHere.
-	hereWithin = 2 * time.Second
-	// maxPath is the length of a path that fits into a socket address on every system
-	// (sun_path has 104 bytes on macOS and 108 on Linux, with the final zero).
+	maxCallBytes  = 64 << 10
+	maxChunkBytes = 32 << 10
+	// helloTimeout is how long a client waits for the node's kindHello frame.
+	helloTimeout = 2 * time.Second
+	// maxPath is the longest socket path that works on every OS. sun_path holds 104 bytes on macOS and 108 on Linux,
+	// including the terminating NUL.
 	maxPath = 103
 )
 
 // Call is an admin command for a node.
 type Call struct {
 	Args  []string `json:"args"`
-	Width int      `json:"width"` // of the terminal; 0: none
+	Width int      `json:"width"` // terminal width; 0 without a terminal
 	Color bool     `json:"color"`
 
-	// Ask shows a question of the node and returns the answer, or nothing when ctx ends. It is nil
-	// without a terminal.
+	// Ask shows the node's question to the user and returns the answer, or "" if ctx is done first. Ask is nil if the
+	// client has no terminal.
 	Ask func(ctx context.Context, question string) string `json:"-"`
 }
 
 func encodeCall(c Call) ([]byte, error) {
 	data, err := json.Marshal(c)
-	if err == nil && len(data) > maxCall {
+	if err == nil && len(data) > maxCallBytes {
 		return nil, &cli.Error{Exit: cli.Usage, What: "the arguments are too long."}
 	}
 	return data, err
 }
 
-// Listen opens the socket of a folder and writes its path to folder.SocketFile. If the path is
-// too long for the system, the socket is in a new temporary folder, which Close removes.
+// Listen creates the admin socket in a data directory and writes its path to folder.SocketFile. If the path would be
+// too long for the OS, Listen creates the socket in a new temporary directory, which Close removes.
 func Listen(f *folder.Folder) (net.Listener, error) {
 	path, err := filepath.Abs(f.Path(folder.SocketName))
 	if err != nil {
 		return nil, err
 	}
-	away := ""
+	tempDir := ""
 	if len(path) > maxPath {
-		if away, err = shortFolder(); err != nil {
+		if tempDir, err = makeShortTempDir(); err != nil {
 			return nil, cli.Failf("", "cannot create a socket for %s.", cli.Path(f.Dir()))
 		}
-		path = filepath.Join(away, folder.SocketName)
+		path = filepath.Join(tempDir, folder.SocketName)
 	}
-	os.Remove(path) // a process that was killed may have left it
+	os.Remove(path) // a killed process may have left a stale socket
 	l, err := ListenPrivate(path)
 	if err == nil {
 		err = f.Write(folder.SocketFile, []byte(path+"\n"))
@@ -95,14 +96,14 @@ func Listen(f *folder.Folder) (net.Listener, error) {
 		if l != nil {
 			l.Close()
 		}
-		os.RemoveAll(away)
+		os.RemoveAll(tempDir)
 		return nil, cli.Failf("", "cannot create a socket in %s.", cli.Path(f.Dir()))
 	}
-	return &listener{Listener: l, away: away}, nil
+	return &listener{Listener: l, tempDir: tempDir}, nil
 }
 
-// shortFolder creates a folder with mode 0700 and a path that is short enough.
-func shortFolder() (string, error) {
+// makeShortTempDir creates a temporary directory with mode 0700 whose path is short enough to hold a socket.
+func makeShortTempDir() (string, error) {
 	for _, base := range []string{os.TempDir(), "/tmp"} {
 		dir, err := os.MkdirTemp(base, "moniker-")
 		if err != nil {
@@ -116,8 +117,8 @@ func shortFolder() (string, error) {
 	return "", errors.New("no temporary folder with a short path")
 }
 
-// ListenPrivate creates a socket with mode 0600. Systems that ignore the mode before the socket is
-// bound get it right after that.
+// ListenPrivate listens on a Unix socket with mode 0600. It sets the mode both before and after binding, because some
+// systems ignore the mode of an unbound socket.
 func ListenPrivate(path string) (net.Listener, error) {
 	config := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) error {
 		return raw.Control(func(fd uintptr) { setPrivate(fd) })
@@ -135,13 +136,13 @@ func ListenPrivate(path string) (net.Listener, error) {
 
 type listener struct {
 	net.Listener
-	away string
+	tempDir string
 }
 
 func (l *listener) Close() error {
 	err := l.Listener.Close()
-	if l.away != "" {
-		os.RemoveAll(l.away)
+	if l.tempDir != "" {
+		os.RemoveAll(l.tempDir)
 	}
 	return err
 }
@@ -152,45 +153,45 @@ func Dial(dir string) (conn net.Conn, ok bool) {
 	if recorded, err := os.Open(filepath.Join(dir, folder.SocketFile)); err == nil {
 		data, _ := io.ReadAll(io.LimitReader(recorded, 4096))
 		recorded.Close()
-		if path := strings.TrimSpace(string(data)); !ofAnotherFolder(path, dir) {
+		if path := strings.TrimSpace(string(data)); !isInOtherDataDir(path, dir) {
 			paths = append(paths, path)
 		}
 	}
-	// The folder may have been moved, or may have another path for this process.
+	// Also try the default path, because the directory may have been moved or be mounted elsewhere for this process.
 	paths = append(paths, filepath.Join(dir, folder.SocketName))
 	for _, path := range paths {
 		if path == "" {
 			continue
 		}
 		if conn, err := net.Dial("unix", path); err == nil {
-			return greeted(conn, path)
+			return awaitHello(conn, path)
 		}
 	}
 	return nil, false
 }
 
-// ofAnotherFolder reports whether a socket lies in the folder of a node other than dir. A copy of a folder names the
-// socket of its original.
-func ofAnotherFolder(path, dir string) bool {
+// isInOtherDataDir reports whether the socket at path is in a data directory other than dir. This happens when dir is
+// a copy, which still records the socket path of the original.
+func isInOtherDataDir(path, dir string) bool {
 	_, err := os.Stat(filepath.Join(filepath.Dir(path), folder.SocketFile))
 	here, _ := os.Stat(dir)
 	there, _ := os.Stat(filepath.Dir(path))
 	return err == nil && !os.SameFile(here, there)
 }
 
-// dialed is a connection to a node, with the path that led to it.
-type dialed struct {
+// dialedConn is a connection to a node that remembers its socket path for redialing.
+type dialedConn struct {
 	net.Conn
 	path string
 }
 
-// greeted waits for kindHere. It closes conn if that does not come.
-func greeted(conn net.Conn, path string) (_ net.Conn, ok bool) {
-	conn.SetReadDeadline(time.Now().Add(hereWithin))
-	if kind, _, err := transport.ReadFrame(conn, 0, nil); err != nil || kind != kindHere {
+// awaitHello waits for the node's kindHello frame. It closes conn if the frame does not arrive in time.
+func awaitHello(conn net.Conn, path string) (_ net.Conn, ok bool) {
+	conn.SetReadDeadline(time.Now().Add(helloTimeout))
+	if kind, _, err := transport.ReadFrame(conn, 0, nil); err != nil || kind != kindHello {
 		conn.Close()
 		return nil, false
 	}
 	conn.SetReadDeadline(time.Time{})
-	return dialed{conn, path}, true
+	return dialedConn{conn, path}, true
 }

@@ -22,8 +22,8 @@ import (
 	"moniker/transport"
 )
 
-// serving runs a server on a folder until the test ends.
-func serving(t *testing.T, dir string, s Server) {
+// startServer runs s on the socket in dir until the test ends.
+func startServer(t *testing.T, dir string, s Server) {
 	t.Helper()
 	f, err := folder.Open(dir, folder.Node)
 	if err != nil {
@@ -56,8 +56,9 @@ func dial(t *testing.T, dir string) net.Conn {
 	return conn
 }
 
-// echo answers with the properties of the call.
-func echo(_ context.Context, r admin.Request, _ func(string)) int {
+// echoHandler prints the fields of the request. For the command "cat", it copies standard input to standard output
+// instead.
+func echoHandler(_ context.Context, r admin.Request, _ func(string)) int {
 	if len(r.Args) > 0 && r.Args[0] == "cat" {
 		io.Copy(r.Stdout, r.Stdin)
 		return 0
@@ -67,9 +68,9 @@ func echo(_ context.Context, r admin.Request, _ func(string)) int {
 	return 4
 }
 
-func TestCall(t *testing.T) {
+func TestCallReturnsOutputAndExitStatus(t *testing.T) {
 	dir := t.TempDir()
-	serving(t, dir, Server{Run: echo})
+	startServer(t, dir, Server{Run: echoHandler})
 	var out, errs bytes.Buffer
 	exit, err := Do(t.Context(), dial(t, dir), Call{Args: []string{"nick", "a b"}, Width: 72, Color: true}, Streams{Out: &out, Err: &errs})
 	if err != nil || exit != 4 {
@@ -80,14 +81,14 @@ func TestCall(t *testing.T) {
 	}
 }
 
-func TestCallHasItsLocalUser(t *testing.T) {
+func TestRequestIdentifiesCallingOSUser(t *testing.T) {
 	dir := t.TempDir()
 	me, err := user.Current()
 	if err != nil {
 		t.Fatal(err)
 	}
 	got := make(chan admin.Request, 1)
-	serving(t, dir, Server{Run: func(_ context.Context, r admin.Request, _ func(string)) int { got <- r; return 0 }})
+	startServer(t, dir, Server{Run: func(_ context.Context, r admin.Request, _ func(string)) int { got <- r; return 0 }})
 	if _, err := Do(t.Context(), dial(t, dir), Call{}, Streams{Out: io.Discard, Err: io.Discard}); err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +99,7 @@ func TestCallHasItsLocalUser(t *testing.T) {
 
 func TestInputIsReadOnlyOnDemand(t *testing.T) {
 	dir := t.TempDir()
-	serving(t, dir, Server{Run: echo})
+	startServer(t, dir, Server{Run: echoHandler})
 	text := strings.Repeat("0123456789", 20_000)
 	in := strings.NewReader(text)
 	var out bytes.Buffer
@@ -117,18 +118,18 @@ func TestInputIsReadOnlyOnDemand(t *testing.T) {
 	}
 }
 
-// shortOfFiles is a listener whose first Accept fails for lack of file descriptors.
-type shortOfFiles struct {
+// emfileListener is a listener whose first Accept fails for lack of file descriptors.
+type emfileListener struct {
 	net.Listener
 	failed bool
 }
 
-func (s *shortOfFiles) Accept() (net.Conn, error) {
-	if !s.failed {
-		s.failed = true
+func (l *emfileListener) Accept() (net.Conn, error) {
+	if !l.failed {
+		l.failed = true
 		return nil, &net.OpError{Op: "accept", Net: "unix", Err: syscall.EMFILE}
 	}
-	return s.Listener.Accept()
+	return l.Listener.Accept()
 }
 
 func TestServerSurvivesLackOfFileDescriptors(t *testing.T) {
@@ -138,7 +139,7 @@ func TestServerSurvivesLackOfFileDescriptors(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
-	go func() { ended <- Server{Run: echo}.Serve(ctx, &shortOfFiles{Listener: l}) }()
+	go func() { ended <- Server{Run: echoHandler}.Serve(ctx, &emfileListener{Listener: l}) }()
 	conn, err := net.Dial("unix", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
@@ -154,16 +155,16 @@ func TestServerSurvivesLackOfFileDescriptors(t *testing.T) {
 
 func TestSocketIsPrivate(t *testing.T) {
 	dir := t.TempDir()
-	serving(t, dir, Server{Run: echo})
+	startServer(t, dir, Server{Run: echoHandler})
 	info, err := os.Stat(filepath.Join(dir, folder.SocketName))
 	if err != nil || info.Mode().Perm() != 0o600 {
 		t.Fatalf("mode is %v, %v", info.Mode(), err)
 	}
 }
 
-func TestLongPath(t *testing.T) {
+func TestLongSocketPathFallsBackToTempDir(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), strings.Repeat("long", 40))
-	serving(t, dir, Server{Run: echo})
+	startServer(t, dir, Server{Run: echoHandler})
 	recorded, err := os.ReadFile(filepath.Join(dir, folder.SocketFile))
 	if err != nil {
 		t.Fatal(err)
@@ -181,7 +182,7 @@ func TestLongPath(t *testing.T) {
 	}
 }
 
-func TestCloseRemovesShortFolder(t *testing.T) {
+func TestCloseRemovesTempSocketDir(t *testing.T) {
 	f, err := folder.Open(filepath.Join(t.TempDir(), strings.Repeat("long", 40)), folder.Node)
 	if err != nil {
 		t.Fatal(err)
@@ -191,26 +192,27 @@ func TestCloseRemovesShortFolder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	away := filepath.Dir(l.Addr().String())
+	tempDir := filepath.Dir(l.Addr().String())
 	l.Close()
-	if _, err := os.Stat(away); !os.IsNotExist(err) {
-		t.Errorf("%s is left behind", away)
+	if _, err := os.Stat(tempDir); !os.IsNotExist(err) {
+		t.Errorf("%s is left behind", tempDir)
 	}
 }
 
-// slow is a listener whose Close takes long.
-type slow struct {
-	shut chan struct{}
-	gone chan struct{}
+// slowCloseListener is a listener whose Close blocks until finishClose is closed.
+type slowCloseListener struct {
+	closing     chan struct{}
+	finishClose chan struct{}
 }
 
-func (s *slow) Accept() (net.Conn, error) { <-s.shut; return nil, net.ErrClosed }
-func (s *slow) Addr() net.Addr            { return &net.UnixAddr{} }
-func (s *slow) Close() error              { close(s.shut); <-s.gone; return nil }
+func (s *slowCloseListener) Accept() (net.Conn, error) { <-s.closing; return nil, net.ErrClosed }
+func (s *slowCloseListener) Addr() net.Addr            { return &net.UnixAddr{} }
+func (s *slowCloseListener) Close() error              { close(s.closing); <-s.finishClose; return nil }
 
-// resting runs a call that writes more than a client reads that has paused. All goroutines
-// end before the test does.
-func resting(t *testing.T, ctx context.Context, crowded bool) (here net.Conn, answered <-chan struct{}) {
+// serveOverPipe serves one call over an unbuffered pipe, so that the call's writes block while the client is not
+// reading. It returns the client's end, and a channel that is closed when the call has finished. Its goroutine exits
+// before the test ends.
+func serveOverPipe(t *testing.T, ctx context.Context, slotsFull bool) (here net.Conn, answered <-chan struct{}) {
 	t.Helper()
 	here, there := net.Pipe()
 	t.Cleanup(func() { here.Close() })
@@ -221,18 +223,18 @@ func resting(t *testing.T, ctx context.Context, crowded bool) (here net.Conn, an
 			io.WriteString(r.Stdout, "one\n")
 			io.WriteString(r.Stdout, "two\n")
 			return 3
-		}}.answer(ctx, client{Conn: there, ctx: ctx, crowded: func() bool { return crowded }})
+		}}.serveConn(ctx, clientConn{Conn: there, ctx: ctx, slotsFull: func() bool { return slotsFull }})
 	}()
-	if kind, _, err := transport.ReadFrame(here, 0, nil); err != nil || kind != kindHere {
+	if kind, _, err := transport.ReadFrame(here, 0, nil); err != nil || kind != kindHello {
 		t.Fatalf("kind %d, %v", kind, err)
 	}
 	return here, done
 }
 
-func TestClientMayPause(t *testing.T) {
+func TestPausedClientStaysConnectedWhileSlotsAreFree(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		conn, _ := resting(t, t.Context(), false)
-		out := restingWriter{pause: 20 * pauseWithin}
+		conn, _ := serveOverPipe(t, t.Context(), false)
+		out := slowWriter{pause: 20 * stallTimeout}
 		exit, err := Do(t.Context(), conn, Call{}, Streams{Out: &out, Err: io.Discard})
 		if err != nil || exit != 3 || out.String() != "one\ntwo\n" {
 			t.Errorf("exit status %d, %v, %q", exit, err, out.String())
@@ -240,31 +242,31 @@ func TestClientMayPause(t *testing.T) {
 	})
 }
 
-// restingWriter pauses before it reads something.
-type restingWriter struct {
+// slowWriter sleeps before each write.
+type slowWriter struct {
 	bytes.Buffer
 	pause time.Duration
 }
 
-func (w *restingWriter) Write(p []byte) (int, error) {
+func (w *slowWriter) Write(p []byte) (int, error) {
 	time.Sleep(w.pause)
 	return w.Buffer.Write(p)
 }
 
 func TestPausedClientIsDroppedWhenSlotsAreFull(t *testing.T) {
 	for name, c := range map[string]struct {
-		crowded, ends bool
-		within        time.Duration
+		slotsFull, ends bool
+		within          time.Duration
 	}{
-		"to others who need its slot":  {crowded: true, within: pauseWithin},
-		"to the end of the server":     {ends: true, within: lastWithin},
-		"to the end in a crowded time": {crowded: true, ends: true, within: lastWithin},
+		"to others who need its slot":  {slotsFull: true, within: stallTimeout},
+		"to the end of the server":     {ends: true, within: shutdownWriteTimeout},
+		"to the end in a crowded time": {slotsFull: true, ends: true, within: shutdownWriteTimeout},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
-				conn, answered := resting(t, ctx, c.crowded)
+				conn, answered := serveOverPipe(t, ctx, c.slotsFull)
 				call, err := encodeCall(Call{})
 				if err != nil {
 					t.Fatal(err)
@@ -272,7 +274,7 @@ func TestPausedClientIsDroppedWhenSlotsAreFull(t *testing.T) {
 				if err := transport.WriteFrame(conn, kindCall, call); err != nil {
 					t.Fatal(err)
 				}
-				synctest.Wait() // its answer is being written
+				synctest.Wait() // the server is blocked writing the response
 				began := time.Now()
 				if c.ends {
 					cancel()
@@ -286,9 +288,9 @@ func TestPausedClientIsDroppedWhenSlotsAreFull(t *testing.T) {
 	}
 }
 
-func TestServeReturnsWhenItsListenerIsGone(t *testing.T) {
+func TestServeWaitsForListenerClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := &slow{make(chan struct{}), make(chan struct{})}
+		l := &slowCloseListener{make(chan struct{}), make(chan struct{})}
 		ctx, cancel := context.WithCancel(t.Context())
 		returned := false
 		go func() {
@@ -302,7 +304,7 @@ func TestServeReturnsWhenItsListenerIsGone(t *testing.T) {
 		if returned {
 			t.Error("it returned before")
 		}
-		close(l.gone)
+		close(l.finishClose)
 		synctest.Wait()
 		if !returned {
 			t.Error("it has not returned")
@@ -313,7 +315,7 @@ func TestServeReturnsWhenItsListenerIsGone(t *testing.T) {
 func TestAwaitReady(t *testing.T) {
 	dir := t.TempDir()
 	ready := make(chan struct{})
-	serving(t, dir, Server{Run: echo, Ready: ready})
+	startServer(t, dir, Server{Run: echoHandler, Ready: ready})
 	conn := dial(t, dir)
 	done := make(chan error, 1)
 	go func() { done <- AwaitReady(t.Context(), conn) }()
@@ -328,10 +330,10 @@ func TestAwaitReady(t *testing.T) {
 	}
 }
 
-func TestClosedConnectionEndsCall(t *testing.T) {
+func TestClosedConnectionCancelsCall(t *testing.T) {
 	dir := t.TempDir()
 	began, ended := make(chan struct{}), make(chan struct{})
-	serving(t, dir, Server{Run: func(ctx context.Context, _ admin.Request, _ func(string)) int {
+	startServer(t, dir, Server{Run: func(ctx context.Context, _ admin.Request, _ func(string)) int {
 		close(began)
 		<-ctx.Done()
 		close(ended)
@@ -348,18 +350,18 @@ func TestClosedConnectionEndsCall(t *testing.T) {
 	cancel()
 	<-ended
 	var stopped *cli.Error
-	if err := <-done; !asError(err, &stopped) || stopped.Exit != cli.Unknown {
+	if err := <-done; !asCLIError(err, &stopped) || stopped.Exit != cli.Unknown {
 		t.Errorf("got %v", err)
 	}
 }
 
-func asError(err error, into **cli.Error) bool {
+func asCLIError(err error, into **cli.Error) bool {
 	e, ok := err.(*cli.Error)
 	*into = e
 	return ok
 }
 
-func TestAnyRunningNodeOfDemoAnswers(t *testing.T) {
+func TestAnyConnectsToRunningDemoNode(t *testing.T) {
 	dir := t.TempDir()
 	for _, n := range []string{"n1", "n2", "n10", "notes"} {
 		sub := filepath.Join(dir, n)
@@ -371,20 +373,20 @@ func TestAnyRunningNodeOfDemoAnswers(t *testing.T) {
 		}
 	}
 	_, err := Any(dir)
-	wantTrouble(t, err, "none of the 3 nodes in "+dir+" is running.")
+	checkNotRunningError(t, err, "none of the 3 nodes in "+dir+" is running.")
 	_, err = Any(filepath.Join(dir, "n2"))
-	wantTrouble(t, err, "the node of "+dir+"/n2 is not running.")
+	checkNotRunningError(t, err, "the node of "+dir+"/n2 is not running.")
 	_, err = Any(filepath.Join(dir, "absent"))
-	wantTrouble(t, err, "there is no folder "+dir+"/absent.")
+	checkNotRunningError(t, err, "there is no folder "+dir+"/absent.")
 	_, err = Any(t.TempDir())
 	if err == nil || !strings.Contains(err.Error(), "is not the folder of a node or a demo.") {
 		t.Errorf("got %v", err)
 	}
-	serving(t, filepath.Join(dir, "n10"), Server{Run: echo})
+	startServer(t, filepath.Join(dir, "n10"), Server{Run: echoHandler})
 	dial(t, dir).Close()
 }
 
-func TestUnreadableFolderIsReported(t *testing.T) {
+func TestUnreadableDataDirIsReported(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.Chmod(dir, 0); err != nil {
 		t.Fatal(err)
@@ -398,22 +400,22 @@ func TestUnreadableFolderIsReported(t *testing.T) {
 	}
 	for _, path := range []string{dir, filepath.Join(dir, "n1")} {
 		var e *cli.Error
-		if _, err := Any(path); !asError(err, &e) || e.Exit != cli.Failed || e.What != "cannot read "+path+": permission denied." {
+		if _, err := Any(path); !asCLIError(err, &e) || e.Exit != cli.Failed || e.What != "cannot read "+path+": permission denied." {
 			t.Errorf("got %v", err)
 		}
 	}
 }
 
-func wantTrouble(t *testing.T, err error, what string) {
+func checkNotRunningError(t *testing.T, err error, what string) {
 	t.Helper()
 	var e *cli.Error
-	if !asError(err, &e) || e.Exit != cli.NoLeader || e.What != what {
+	if !asCLIError(err, &e) || e.Exit != cli.NoLeader || e.What != what {
 		t.Errorf("got %v, want %s", err, what)
 	}
 }
 
-func TestCopyOfAFolderDoesNotLeadToTheOriginal(t *testing.T) {
-	dir, err := shortFolder()
+func TestDialOnCopiedDataDirDoesNotReachOriginalNode(t *testing.T) {
+	dir, err := makeShortTempDir()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,9 +6,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// userOf returns the local user at the other end of a connection.
-func userOf(conn net.Conn) uint32 {
-	uid := ^uint32(0) // no user has this number
+// peerUID returns the user ID of the process at the other end of conn.
+func peerUID(conn net.Conn) uint32 {
+	uid := ^uint32(0) // an invalid user ID, returned if the lookup fails
 	if c, ok := conn.(*net.UnixConn); ok {
 		if raw, err := c.SyscallConn(); err == nil {
 			raw.Control(func(fd uintptr) {

@@ -7,5 +7,6 @@ import (
 	"os"
 )
 
-// userOf returns the user of this node, because only that user and root can open the socket.
-func userOf(net.Conn) uint32 { return uint32(os.Getuid()) }
+// peerUID returns this process's own user ID as an approximation, because only that user and root can open the
+// socket.
+func peerUID(net.Conn) uint32 { return uint32(os.Getuid()) }

@@ -8,33 +8,33 @@ import (
 	"time"
 )
 
-// conn is a connection that was dialled to addr. While addr is cut, reads and writes wait for
-// the heal, their deadline or Close.
+// conn is a connection that was dialed through a Board. While the link to addr is cut, reads and writes block until
+// the link heals, their deadline passes or the connection is closed.
 type conn struct {
 	net.Conn
-	board   *Board
-	addr    string
-	readBy  deadline
-	writeBy deadline
-	once    sync.Once
-	closed  chan struct{}
+	board         *Board
+	addr          string
+	readDeadline  deadline
+	writeDeadline deadline
+	once          sync.Once
+	closed        chan struct{}
 
-	mu      sync.Mutex // also held to set a deadline, so that none is set after Close
-	held    []byte     // data that arrived while the link was cut
-	heldErr error      // the error after this data
+	mu         sync.Mutex // also held while setting a deadline, so that no deadline is set after Close
+	delayed    []byte     // data that arrived while the link was cut
+	delayedErr error      // read error to return after the delayed data
 }
 
 func newConn(raw net.Conn, b *Board, addr string) *conn {
-	return &conn{Conn: raw, board: b, addr: addr, readBy: newDeadline(), writeBy: newDeadline(), closed: make(chan struct{})}
+	return &conn{Conn: raw, board: b, addr: addr, readDeadline: newDeadline(), writeDeadline: newDeadline(), closed: make(chan struct{})}
 }
 
-// Read returns data that has arrived, but waits while the link is cut.
+// Read implements net.Conn. It blocks while the link is cut.
 func (c *conn) Read(p []byte) (int, error) {
 	for {
-		if err := c.pass(&c.readBy); err != nil {
+		if err := c.waitUntilHealed(&c.readDeadline); err != nil {
 			return 0, err
 		}
-		if n, err, was := c.takeHeld(p); was {
+		if n, err, ok := c.readDelayed(p); ok {
 			return n, err
 		}
 		n, err := c.Conn.Read(p)
@@ -44,16 +44,16 @@ func (c *conn) Read(p []byte) (int, error) {
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			return n, err
 		}
-		if cut, _ := c.board.look(c.addr); !cut {
+		if cut, _ := c.board.linkState(c.addr); !cut {
 			return n, err
 		}
-		c.hold(p[:n], err) // the link was cut before the data arrived
+		c.bufferDelayed(p[:n], err) // the link was cut before the data arrived
 	}
 }
 
-// Write sends p, but waits while the link is cut.
+// Write implements net.Conn. It blocks while the link is cut.
 func (c *conn) Write(p []byte) (int, error) {
-	if err := c.pass(&c.writeBy); err != nil {
+	if err := c.waitUntilHealed(&c.writeDeadline); err != nil {
 		return 0, err
 	}
 	n, err := c.Conn.Write(p)
@@ -63,7 +63,7 @@ func (c *conn) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// Close closes this end at once. While the link is cut, the other end does not notice it.
+// Close closes the local end immediately. If the link is cut, the peer sees the close only after the link heals.
 func (c *conn) Close() error {
 	err := net.ErrClosed
 	c.once.Do(func() {
@@ -71,10 +71,10 @@ func (c *conn) Close() error {
 		close(c.closed)
 		c.Conn.SetDeadline(time.Unix(1, 0)) // interrupts reads and writes
 		c.mu.Unlock()
-		c.readBy.set(time.Time{})
-		c.writeBy.set(time.Time{})
+		c.readDeadline.set(time.Time{})
+		c.writeDeadline.set(time.Time{})
 		err = nil
-		if !c.board.part(c.addr, c.Conn) {
+		if !c.board.deferCloseIfCut(c.addr, c.Conn) {
 			err = c.Conn.Close()
 		}
 	})
@@ -86,114 +86,116 @@ func (c *conn) SetDeadline(t time.Time) error {
 	return errors.Join(c.SetReadDeadline(t), c.SetWriteDeadline(t))
 }
 
-// SetReadDeadline also applies to reads that wait for a heal.
+// SetReadDeadline sets the read deadline, which also applies to reads that are blocked on a cut link.
 func (c *conn) SetReadDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.isClosed() {
 		return net.ErrClosed
 	}
-	c.readBy.set(t)
+	c.readDeadline.set(t)
 	return c.Conn.SetReadDeadline(t)
 }
 
-// SetWriteDeadline also applies to writes that wait for a heal.
+// SetWriteDeadline sets the write deadline, which also applies to writes that are blocked on a cut link.
 func (c *conn) SetWriteDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.isClosed() {
 		return net.ErrClosed
 	}
-	c.writeBy.set(t)
+	c.writeDeadline.set(t)
 	return c.Conn.SetWriteDeadline(t)
 }
 
-// pass waits until the link is not cut.
-func (c *conn) pass(d *deadline) error {
+// waitUntilHealed blocks while the link is cut. It returns an error if the deadline passes or the connection is
+// closed.
+func (c *conn) waitUntilHealed(d *deadline) error {
 	for {
-		cut, changed := c.board.look(c.addr)
-		over := d.wait()
+		cut, changed := c.board.linkState(c.addr)
+		expired := d.expiredChan()
 		switch {
 		case c.isClosed():
 			return net.ErrClosed
-		case isOver(over):
+		case isClosedChan(expired):
 			return os.ErrDeadlineExceeded
 		case !cut:
 			return nil
 		}
 		select {
 		case <-changed:
-		case <-over:
+		case <-expired:
 		case <-c.closed:
 		}
 	}
 }
 
-func (c *conn) isClosed() bool { return isOver(c.closed) }
+func (c *conn) isClosed() bool { return isClosedChan(c.closed) }
 
-func (c *conn) hold(p []byte, err error) {
+func (c *conn) bufferDelayed(p []byte, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.held, c.heldErr = append(c.held, p...), err
+	c.delayed, c.delayedErr = append(c.delayed, p...), err
 }
 
-// takeHeld returns data that was held. The result is false if there is none.
-func (c *conn) takeHeld(p []byte) (int, error, bool) {
+// readDelayed copies into p the data that arrived while the link was cut. The boolean is false if neither data nor an
+// error is pending.
+func (c *conn) readDelayed(p []byte) (int, error, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.held) == 0 && c.heldErr == nil {
+	if len(c.delayed) == 0 && c.delayedErr == nil {
 		return 0, nil, false
 	}
-	n := copy(p, c.held)
-	c.held = c.held[n:]
-	if len(c.held) > 0 {
+	n := copy(p, c.delayed)
+	c.delayed = c.delayed[n:]
+	if len(c.delayed) > 0 {
 		return n, nil, true
 	}
-	err := c.heldErr
-	c.held, c.heldErr = nil, nil
+	err := c.delayedErr
+	c.delayed, c.delayedErr = nil, nil
 	return n, err, true
 }
 
-// deadline can be changed while goroutines wait for it.
+// deadline is an I/O deadline that can be changed while goroutines are waiting on it.
 type deadline struct {
-	mu    sync.Mutex
-	timer *time.Timer
-	over  chan struct{} // closed when the deadline has passed
+	mu      sync.Mutex
+	timer   *time.Timer
+	expired chan struct{} // closed when the deadline has passed
 }
 
-func newDeadline() deadline { return deadline{over: make(chan struct{})} }
+func newDeadline() deadline { return deadline{expired: make(chan struct{})} }
 
-// set changes the deadline, also for goroutines that are waiting. The zero time means never.
+// set changes the deadline, including for goroutines that are already waiting. The zero time means no deadline.
 func (d *deadline) set(t time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.timer != nil && !d.timer.Stop() {
-		<-d.over // the timer is about to close it
+		<-d.expired // the timer has fired, so wait until it has closed the channel
 	}
 	d.timer = nil
-	passed := isOver(d.over)
+	passed := isClosedChan(d.expired)
 	if left := time.Until(t); t.IsZero() || left > 0 {
 		if passed {
-			d.over = make(chan struct{})
+			d.expired = make(chan struct{})
 		}
 		if !t.IsZero() {
-			over := d.over
-			d.timer = time.AfterFunc(left, func() { close(over) })
+			expired := d.expired
+			d.timer = time.AfterFunc(left, func() { close(expired) })
 		}
 		return
 	}
 	if !passed {
-		close(d.over)
+		close(d.expired)
 	}
 }
 
-func (d *deadline) wait() <-chan struct{} {
+func (d *deadline) expiredChan() <-chan struct{} {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.over
+	return d.expired
 }
 
-func isOver(c <-chan struct{}) bool {
+func isClosedChan(c <-chan struct{}) bool {
 	select {
 	case <-c:
 		return true

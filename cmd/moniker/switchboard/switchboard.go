@@ -1,6 +1,6 @@
-// Package switchboard is a network whose links can be cut without special rights on the
-// machine. Connections to an address that is cut stall in both directions, as if every packet
-// were lost. Nothing is refused or reset, and delayed data arrives after the link is healed.
+// Package switchboard simulates network partitions without requiring OS privileges. Connections to an address that is
+// cut stall in both directions, as if every packet were lost. No connection is refused or reset, and delayed data
+// arrives after the link is healed.
 //
 // A Board controls only the connections that were dialled through it. To cut the link between
 // two nodes, each node cuts the address of the other on its own Board.
@@ -17,28 +17,28 @@ import (
 	"moniker/transport"
 )
 
-// Board is a transport.Network. Its methods may be called from any goroutine.
+// Board is a transport.Network whose links can be cut and healed. Its methods may be called from any goroutine.
 type Board struct {
 	network transport.Network
 
-	mu      sync.Mutex
-	cut     map[string]bool
-	changed chan struct{}         // closed and replaced at every change
-	parting map[string][]net.Conn // connections that were closed while cut; the other side learns of it after the heal
+	mu           sync.Mutex
+	cut          map[string]bool
+	changed      chan struct{}         // closed and replaced at every change
+	pendingClose map[string][]net.Conn // connections that were closed while their link was cut; the peer sees the close after the link heals
 }
 
-// New returns a board without cut links.
+// New returns a Board that wraps network. Initially no link is cut.
 func New(network transport.Network) *Board {
 	return &Board{network: network, changed: make(chan struct{})}
 }
 
-// Listen calls the Listen of the underlying network.
+// Listen listens on the underlying network.
 func (b *Board) Listen(addr string) (net.Listener, error) { return b.network.Listen(addr) }
 
-// Dial connects to addr. While addr is cut, it waits for the heal or for ctx.
+// Dial connects to addr. If addr is cut, Dial blocks until the link heals or ctx is done.
 func (b *Board) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	for {
-		cut, changed := b.look(addr)
+		cut, changed := b.linkState(addr)
 		if !cut {
 			break
 		}
@@ -62,24 +62,24 @@ func (b *Board) Cut(addrs ...string) {
 	for _, a := range addrs {
 		b.cut[a] = true
 	}
-	var over []net.Conn
-	for a, conns := range b.parting {
+	var toClose []net.Conn
+	for a, conns := range b.pendingClose {
 		if !b.cut[a] {
-			over = append(over, conns...)
-			delete(b.parting, a)
+			toClose = append(toClose, conns...)
+			delete(b.pendingClose, a)
 		}
 	}
 	close(b.changed)
 	b.changed = make(chan struct{})
 	b.mu.Unlock()
-	for _, c := range over {
+	for _, c := range toClose {
 		c.Close()
 	}
 }
 
-// Follow executes commands from r, one on each line, until r ends. "cut ADDR ADDR ..." cuts
-// these addresses and heals all others, and "heal" heals all. Other lines are ignored. Follow
-// calls done after each line.
+// Follow reads commands from r, one per line, and executes them until EOF. "cut ADDR ADDR ..." cuts the given
+// addresses and heals all others, and "heal" heals all addresses. Other lines are ignored. Follow calls done after
+// each line.
 func (b *Board) Follow(r io.Reader, done func()) {
 	for lines := bufio.NewScanner(r); lines.Scan(); done() {
 		switch fields := strings.Fields(lines.Text()); {
@@ -91,24 +91,24 @@ func (b *Board) Follow(r io.Reader, done func()) {
 	}
 }
 
-// look reports whether addr is cut. changed is closed when that may have changed.
-func (b *Board) look(addr string) (cut bool, changed <-chan struct{}) {
+// linkState reports whether addr is cut, and returns a channel that is closed at the next call to Cut.
+func (b *Board) linkState(addr string) (cut bool, changed <-chan struct{}) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.cut[addr], b.changed
 }
 
-// part keeps a connection that its user closed open until addr is healed. It returns false if
-// addr is not cut.
-func (b *Board) part(addr string, raw net.Conn) bool {
+// deferCloseIfCut arranges for raw to be closed when the link to addr heals. If addr is not cut, it does nothing and
+// returns false.
+func (b *Board) deferCloseIfCut(addr string, raw net.Conn) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !b.cut[addr] {
 		return false
 	}
-	if b.parting == nil {
-		b.parting = map[string][]net.Conn{}
+	if b.pendingClose == nil {
+		b.pendingClose = map[string][]net.Conn{}
 	}
-	b.parting[addr] = append(b.parting[addr], raw)
+	b.pendingClose[addr] = append(b.pendingClose[addr], raw)
 	return true
 }

@@ -15,18 +15,18 @@ import (
 	"moniker/transport/memnet"
 )
 
-const there = "b:1"
+const remoteAddr = "b:1"
 
-// pair returns both ends of a connection that a dialled to b through the board.
-func pair(t *testing.T) (board *Board, dialled, accepted net.Conn) {
+// newConnPair dials a connection through a new Board and returns both of its ends.
+func newConnPair(t *testing.T) (board *Board, dialled, accepted net.Conn) {
 	t.Helper()
 	n := memnet.New()
-	l, err := n.Host("b").Listen(there)
+	l, err := n.Host("b").Listen(remoteAddr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	board = New(n.Host("a"))
-	if dialled, err = board.Dial(t.Context(), there); err != nil {
+	if dialled, err = board.Dial(t.Context(), remoteAddr); err != nil {
 		t.Fatal(err)
 	}
 	if accepted, err = l.Accept(); err != nil {
@@ -41,8 +41,9 @@ func pair(t *testing.T) (board *Board, dialled, accepted net.Conn) {
 	return board, dialled, accepted
 }
 
-// reading reads until the end of conn and passes on the data.
-func reading(conn net.Conn) (got func() string, end func() error) {
+// readInBackground reads conn in a goroutine. It returns one function that returns the data read so far, and another
+// that waits for the reader to finish and returns its error.
+func readInBackground(conn net.Conn) (got func() string, end func() error) {
 	var text strings.Builder
 	done := make(chan error, 1)
 	go func() {
@@ -52,7 +53,7 @@ func reading(conn net.Conn) (got func() string, end func() error) {
 	return func() string { synctest.Wait(); return text.String() }, func() error { return <-done }
 }
 
-func writing(conn net.Conn, text string) chan error {
+func writeInBackground(conn net.Conn, text string) chan error {
 	done := make(chan error, 1)
 	go func() {
 		_, err := io.WriteString(conn, text)
@@ -63,16 +64,16 @@ func writing(conn net.Conn, text string) chan error {
 
 func TestCutStallsBothWaysAndLosesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		board, a, b := pair(t)
-		atA, endA := reading(a)
-		atB, endB := reading(b)
+		board, a, b := newConnPair(t)
+		atA, endA := readInBackground(a)
+		atB, endB := readInBackground(b)
 		io.WriteString(a, "1")
 		io.WriteString(b, "1")
 		if atA() != "1" || atB() != "1" {
 			t.Fatalf("before: %q, %q", atA(), atB())
 		}
-		board.Cut("c:1", there)
-		written := writing(a, "2")
+		board.Cut("c:1", remoteAddr)
+		written := writeInBackground(a, "2")
 		io.WriteString(b, "2")
 		io.WriteString(b, "3")
 		time.Sleep(time.Hour)
@@ -92,17 +93,17 @@ func TestCutStallsBothWaysAndLosesNothing(t *testing.T) {
 
 func TestDialWaitsForDeadlineOrHeal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		board, _, _ := pair(t)
-		board.Cut(there)
+		board, _, _ := newConnPair(t)
+		board.Cut(remoteAddr)
 		began := time.Now()
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
-		if conn, err := board.Dial(ctx, there); conn != nil || !errors.Is(err, context.DeadlineExceeded) || time.Since(began) != 5*time.Second {
+		if conn, err := board.Dial(ctx, remoteAddr); conn != nil || !errors.Is(err, context.DeadlineExceeded) || time.Since(began) != 5*time.Second {
 			t.Errorf("got %v, %v after %v", conn, err, time.Since(began))
 		}
 		dialled := make(chan error, 1)
 		go func() {
-			conn, err := board.Dial(t.Context(), there)
+			conn, err := board.Dial(t.Context(), remoteAddr)
 			if err == nil {
 				conn.Close()
 			}
@@ -121,17 +122,17 @@ func TestDialWaitsForDeadlineOrHeal(t *testing.T) {
 
 func TestDeadlinesWorkWhileCut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		board, a, b := pair(t)
-		board.Cut(there)
+		board, a, b := newConnPair(t)
+		board.Cut(remoteAddr)
 		io.WriteString(b, "kept")
 		began := time.Now()
 		a.SetReadDeadline(began.Add(time.Second))
 		if n, err := a.Read(make([]byte, 9)); n != 0 || !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(began) != time.Second {
 			t.Errorf("read %d, %v after %v", n, err, time.Since(began))
 		}
-		written := writing(a, "x")
+		written := writeInBackground(a, "x")
 		synctest.Wait()
-		a.SetWriteDeadline(time.Now().Add(time.Second)) // also applies to the Write that waits
+		a.SetWriteDeadline(time.Now().Add(time.Second)) // also applies to the Write that is already blocked
 		if err := <-written; !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(began) != 2*time.Second {
 			t.Errorf("wrote with %v after %v", err, time.Since(began))
 		}
@@ -143,7 +144,7 @@ func TestDeadlinesWorkWhileCut(t *testing.T) {
 				t.Errorf("read %q, %v, want %q", buf[:n], err, want)
 			}
 		}
-		if err := <-writing(a, "y"); err != nil {
+		if err := <-writeInBackground(a, "y"); err != nil {
 			t.Error(err)
 		}
 	})
@@ -151,12 +152,12 @@ func TestDeadlinesWorkWhileCut(t *testing.T) {
 
 func TestCloseWhileCutArrivesAfterHeal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		board, a, b := pair(t)
-		_, endA := reading(a)
-		_, endB := reading(b)
-		synctest.Wait() // a is in the network's own Read
-		board.Cut(there)
-		written := writing(a, "x")
+		board, a, b := newConnPair(t)
+		_, endA := readInBackground(a)
+		_, endB := readInBackground(b)
+		synctest.Wait() // the dialing side is blocked in the underlying connection's Read
+		board.Cut(remoteAddr)
+		written := writeInBackground(a, "x")
 		synctest.Wait()
 		if err := a.Close(); err != nil {
 			t.Error(err)
@@ -185,7 +186,7 @@ func TestCloseWhileCutArrivesAfterHeal(t *testing.T) {
 
 func TestFollowAppliesCommandsInOrder(t *testing.T) {
 	board := New(memnet.New().Host("a"))
-	cut := func(addr string) bool { is, _ := board.look(addr); return is }
+	cut := func(addr string) bool { is, _ := board.linkState(addr); return is }
 	var got []string
 	board.Follow(strings.NewReader("heal\ncut b:1 c:1\nbark b:1\ncut c:1\n\nheal now\nheal\n"), func() {
 		is := ""
@@ -201,8 +202,8 @@ func TestFollowAppliesCommandsInOrder(t *testing.T) {
 	}
 }
 
-// The read is already waiting in the socket when the link is cut.
-func TestWithTCP(t *testing.T) {
+// The read is already blocked on the socket when the link is cut.
+func TestCutAndHealOverRealTCP(t *testing.T) {
 	l, err := transport.TCP{}.Listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -234,7 +235,7 @@ func TestWithTCP(t *testing.T) {
 	if _, err := io.WriteString(b, "late"); err != nil {
 		t.Fatal(err)
 	}
-	written := writing(a, "x")
+	written := writeInBackground(a, "x")
 	b.SetReadDeadline(time.Now().Add(200 * time.Millisecond))
 	if n, err := b.Read(make([]byte, 1)); n != 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("through a cut link came %d bytes, %v", n, err)

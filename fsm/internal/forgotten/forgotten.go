@@ -1,5 +1,5 @@
-// Package forgotten records the latest erasures of people. A node that has missed one learns from it that it
-// must not attach the person's sessions again, because that would make the person again.
+// Package forgotten records the most recent user erasures. A node that missed an erasure learns from this table that
+// it must not reattach the user's sessions, because that would recreate the user.
 package forgotten
 
 import (
@@ -10,23 +10,23 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Max is how many erasures are recorded. The oldest are dropped first.
-const Max = 1_000
+// MaxErasures is how many erasures are recorded. The oldest are dropped first.
+const MaxErasures = 1_000
 
-// AnyUser is the key of the last erasure that a user has asked for.
+// AnyUser is the key under which the most recent erasure requested by any user is recorded.
 const AnyUser id.Identity = ""
 
-// Entry is an erasure.
+// Entry records the erasure of a user.
 type Entry struct {
 	ID    id.Event
 	At    id.Time
-	Token id.Token // the newest token that was granted before it
+	Token id.Token // the last fencing token granted before the erasure
 }
 
 // Event implements boundedlog.Entry.
 func (e Entry) Event() id.Event { return e.ID }
 
-// Cost implements boundedlog.Entry; entries are bounded by their number.
+// Cost implements boundedlog.Entry. It is constant because the log is limited by entry count.
 func (Entry) Cost() int { return 1 }
 
 // Table holds the last erasure of each identity.
@@ -43,23 +43,23 @@ func New() *Table {
 	})}
 }
 
-// Record records an erasure in place of an earlier one of the identity.
+// Record stores an erasure, replacing any earlier erasure of the same identity.
 func (t *Table) Record(tn *turn.Turn, who id.Identity, e Entry) {
-	t.Append(tn, string(who), e, boundedlog.Limits{PerKey: 1, All: Max})
+	t.Append(tn, string(who), e, boundedlog.Limits{PerKey: 1, All: MaxErasures})
 }
 
-// Of returns the last erasure of an identity.
-func (t *Table) Of(who id.Identity) (e Entry, ok bool) {
+// LastErasure returns the last erasure of an identity.
+func (t *Table) LastErasure(who id.Identity) (e Entry, ok bool) {
 	if last := t.Last(string(who), 1); len(last) > 0 {
 		return last[0], true
 	}
 	return e, false
 }
 
-// Wait returns how much of an interval is left since the last erasure of an identity. It is not above zero if
-// nothing is.
-func (t *Table) Wait(who id.Identity, interval id.Duration, now id.Time) id.Duration {
-	if e, ok := t.Of(who); ok {
+// RemainingCooldown returns the time left until the given interval has passed since the identity's last erasure. The
+// result is zero or negative if there is no need to wait.
+func (t *Table) RemainingCooldown(who id.Identity, interval id.Duration, now id.Time) id.Duration {
+	if e, ok := t.LastErasure(who); ok {
 		return e.At.Add(interval).Sub(now)
 	}
 	return 0

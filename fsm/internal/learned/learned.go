@@ -1,6 +1,6 @@
-// Package learned records which SSH host key the client behind each login key has learned last. A
-// client that has a host key does not ask for it again, so a node cannot tell it from one that will never
-// learn it. The oldest rows are forgotten first.
+// Package learned records, for each login key, the SSH host key that its client learned most recently. The record is
+// needed because a client that already has a host key does not ask for it again, so to a node it looks like a client
+// that will never learn the key. The oldest rows are evicted first.
 package learned
 
 import (
@@ -14,17 +14,17 @@ import (
 	"moniker/fsm/wire"
 )
 
-// MaxPrint is the longest fingerprint, in bytes.
-const MaxPrint = 64
+// MaxFingerprintLen is the longest fingerprint, in bytes.
+const MaxFingerprintLen = 64
 
-// RowBytes is about how much memory a row takes.
+// RowBytes is the approximate memory use of a row.
 const RowBytes = 310
 
-// row says that the client that logs in with one key knows a host key.
+// row records that the client with a given login key knows a host key.
 type row struct {
 	login, host id.Fingerprint
-	node        string   // where it has learned that; empty if the user has added the key for all nodes
-	at          id.Index // the entry that recorded it
+	node        string   // the node that taught the host key; empty if the user added the key for all nodes
+	at          id.Index // the log entry that wrote the row
 }
 
 // Key returns the login key.
@@ -32,8 +32,8 @@ func (r row) Key() id.Fingerprint { return r.login }
 
 // Code implements wire.Coded.
 func (r *row) Code(x *wire.Coder) {
-	wire.String(x, &r.login, MaxPrint)
-	wire.String(x, &r.host, MaxPrint)
+	wire.String(x, &r.login, MaxFingerprintLen)
+	wire.String(x, &r.host, MaxFingerprintLen)
 	wire.String(x, &r.node, member.MaxName)
 	wire.Uint(x, &r.at)
 }
@@ -41,7 +41,7 @@ func (r *row) Code(x *wire.Coder) {
 // Table holds a host key for each login key.
 type Table struct {
 	rows   rowMap
-	oldest ageQueue // worked out from the rows
+	oldest ageQueue // derived from the rows
 }
 
 type (
@@ -57,27 +57,27 @@ func New() *Table {
 	}
 }
 
-// Knows reports whether the client that logs in with a key has learned a host key, and at which node.
-func (t *Table) Knows(login, host id.Fingerprint) (node string, ok bool) {
+// HasLearned reports whether the client that logs in with a key has learned a host key, and at which node.
+func (t *Table) HasLearned(login, host id.Fingerprint) (node string, ok bool) {
 	r, ok := t.rows.Get(login)
 	return r.node, ok && r.host == host
 }
 
-// Record records that a client has learned a host key, in place of an earlier one.
+// Record stores the host key that a client has learned, replacing any host key recorded earlier.
 func (t *Table) Record(tn *turn.Turn, login, host id.Fingerprint, node string) {
 	r := row{login, host, node, tn.Index}
 	t.rows.Put(r)
-	t.index(r)
+	t.updateAgeIndex(r)
 	r.Code(tn.Journal.Put(table.LearnedHostKeys))
 }
 
-func (t *Table) index(r row) { t.oldest.Set(r.login, r.at) }
+func (t *Table) updateAgeIndex(r row) { t.oldest.Set(r.login, r.at) }
 
-// Bytes returns about how much memory the table takes.
+// Bytes returns the approximate memory use of the table.
 func (t *Table) Bytes() int { return t.rows.Bytes() }
 
-// Trim removes up to budget of the oldest rows while the table takes more than limit bytes. It returns the
-// rest of the budget.
+// Trim evicts the oldest rows while the table's size in bytes exceeds the limit. Each eviction costs one unit of
+// budget. Trim returns the remaining budget.
 func (t *Table) Trim(tn *turn.Turn, limit, budget int) int {
 	for ; budget > 0 && t.Bytes() > limit; budget-- {
 		login, _, _ := t.oldest.First()
@@ -95,9 +95,9 @@ func (t *Table) Forget(tn *turn.Turn, login id.Fingerprint) {
 	}
 }
 
-// Parts returns the section of the table.
+// Parts returns the table's snapshot section.
 func (t *Table) Parts() []table.Part {
-	return []table.Part{table.RowsPart(table.LearnedHostKeys, t.rows, t.index)}
+	return []table.Part{table.RowsPart(table.LearnedHostKeys, t.rows, t.updateAgeIndex)}
 }
 
 // Check returns an error for the first invariant that is broken, or nil.

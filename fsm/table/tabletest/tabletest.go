@@ -1,4 +1,4 @@
-// Package tabletest helps to test tables: it sends them through a snapshot.
+// Package tabletest provides test helpers that round-trip tables through their snapshot encoding.
 package tabletest
 
 import (
@@ -8,7 +8,7 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Bytes returns what a snapshot has of the parts.
+// Bytes returns the snapshot encoding of the parts.
 func Bytes(parts []table.Part) []byte {
 	var e wire.Encoder
 	for _, p := range parts {
@@ -17,7 +17,7 @@ func Bytes(parts []table.Part) []byte {
 	return e.Bytes()
 }
 
-// Clone returns a function that gives the Bytes of the parts as they are now.
+// Clone captures the current contents of the parts and returns a function that encodes those contents.
 func Clone(parts []table.Part) func() []byte {
 	var clones []func(*wire.Coder)
 	for _, p := range parts {
@@ -32,8 +32,8 @@ func Clone(parts []table.Part) func() []byte {
 	}
 }
 
-// Copy reads the parts of one table into those of another, which is empty. It fails the
-// test if a fault is found, or if the copy is written otherwise.
+// Copy encodes the parts of one table and decodes them into the parts of an empty table. It fails the test if
+// decoding fails or if the copy encodes differently.
 func Copy(t interface {
 	Helper()
 	Fatalf(format string, args ...any)
@@ -42,7 +42,7 @@ func Copy(t interface {
 	Read(t, Bytes(from), to)
 }
 
-// Read reads parts from what Bytes returned.
+// Read decodes data, as returned by Bytes, into the given parts. It fails the test unless the data round-trips.
 func Read(t interface {
 	Helper()
 	Fatalf(format string, args ...any)
@@ -55,7 +55,7 @@ func Read(t interface {
 	if err := d.Done(); err != nil {
 		t.Fatalf("%x is not read: %v", data, err)
 	}
-	if again := Bytes(to); !bytes.Equal(again, data) {
-		t.Fatalf("%x is read and written as %x", data, again)
+	if reencoded := Bytes(to); !bytes.Equal(reencoded, data) {
+		t.Fatalf("%x is read and written as %x", data, reencoded)
 	}
 }

@@ -14,61 +14,65 @@ import (
 )
 
 const (
-	window    = 4   // requests in flight; a node remembers at least so many ids of a user's messages
-	maxEvents = 256 // that wait for the program before the client stops reading
+	maxInFlight = 4   // requests in flight; a node remembers at least this many idempotency keys per user
+	maxEvents   = 256 // queued events at which the client stops reading
 
-	maxRequest = 128 << 10 // bytes of a line that a node reads
+	maxRequest = 128 << 10 // longest request line that a node accepts, in bytes
 )
 
-// ErrClosed is the error of a request that has no answer when Run returns. It may have been done.
+// ErrClosed is returned for a request that is still unanswered when Run returns. The request may have been executed.
 var ErrClosed = errors.New("the client has stopped")
 
-// ErrNodeCannotAsk is the error of DoAsking at a node that treats a person as a program. That node has not got the
-// request. An earlier node may have done it, if its connection was lost before the answer.
+// ErrNodeCannotAsk is returned by DoAsking when the current node does not support confirmation prompts. The request
+// was not sent to that node. A previous node may have executed it, if that connection was lost before the response
+// arrived.
 var ErrNodeCannotAsk = errors.New("the node cannot ask for consent")
 
-// Config says how a client connects. Only Nodes and Dial are required.
+// Config specifies how a client connects. Only Nodes and Dial are required.
 type Config struct {
-	// Nodes returns the names that Dial takes. It is called again for each round, so the list may change.
+	// Nodes returns the node names to pass to Dial. It is called before each round of connection attempts, so the
+	// list may change.
 	Nodes func() []string
 	// Dial opens the subsystem on a node. Read must fail when the node dies, and after Close.
 	Dial func(ctx context.Context, node string) (io.ReadWriteCloser, error)
 
-	Nick  string // the name to log in with; empty: that of the SSH login
-	After string // the last event that the program has handled; empty: it begins with the login
-	Needs string // a request that a node must know; empty: a node of any release will do
+	Nick  string // nickname to log in with; defaults to the SSH login name
+	After string // ID of the last event that the program handled; if empty, events start at login
+	Needs string // request type that a node must support; if empty, any release is accepted
 
-	// Person states that a person makes the requests. A node then asks for consent with the error "confirm", and a slash
-	// command has no default place. Nodes up to release 0.3.0 ignore it: see DoAsking.
+	// Person indicates that a human makes the requests. The node then asks for consent with the error "confirm", and
+	// slash commands have no default place. Nodes up to release 0.3.0 ignore this field. See DoAsking.
 	Person bool
-	// Persist makes the client try until it is erased: also if it has never been let in, after a ban, and for as long
-	// as nodes lack messages that it has missed. It is for programs that no person watches.
+	// Persist makes the client keep reconnecting until its user is erased. It retries even if it has never logged in,
+	// after a ban, and for as long as nodes lack messages that it missed. Persist is intended for unattended
+	// programs.
 	Persist bool
-	// Trouble is called with the reason when a node cannot be used, and with nil when one can be again. It may be nil.
+	// Trouble is an optional callback. It is called with an error when a node is unusable, and with nil when a node
+	// is usable again.
 	Trouble func(node string, why error)
 }
 
-// Client is a session that moves from node to node. Its methods are safe for concurrent use.
+// Client is a bot session that fails over between nodes. Its methods are safe for concurrent use.
 type Client struct {
-	config Config
-	ready  signal // there may be events, or Run has returned
-	send   signal // there may be requests to write
-	room   signal // there may be room for events
+	config     Config
+	ready      signal // there may be events, or Run has returned
+	send       signal // there may be requests to write
+	queueSpace signal // the event queue may have space
 
 	mu      sync.Mutex
-	calls   []*call // without an answer, in order
+	calls   []*pendingCall // unanswered requests, in order
 	events  []Event
 	stopped bool
 }
 
-// call is a request that has no answer yet.
-type call struct {
+// pendingCall is a request that is waiting for its response.
+type pendingCall struct {
 	Request
-	line      []byte
-	done      func(Event, error)
-	asking    bool // only a node that asks for consent may get it
-	written   bool // to the present connection
-	cancelled bool // it only keeps its place in the window, and is not sent again
+	line         []byte
+	done         func(Event, error)
+	needsConsent bool // may be sent only to a node that supports confirmation prompts
+	written      bool // already sent on the current connection
+	cancelled    bool // still counts as in flight, but is not resent
 }
 
 // signal wakes one goroutine.
@@ -81,43 +85,44 @@ func (s signal) raise() {
 	}
 }
 
-// New returns a client, which connects when Run is called. Requests may be made before.
+// New returns a client that connects when Run is called. Requests may be made before Run is called.
 func New(c Config) *Client {
-	return &Client{config: c, ready: make(signal, 1), send: make(signal, 1), room: make(signal, 1)}
+	return &Client{config: c, ready: make(signal, 1), send: make(signal, 1), queueSpace: make(signal, 1)}
 }
 
-// Do makes a request and waits for its answer. A refusal is an *Error. After the error of ctx the request may have
-// been done: to find out, send the same message again under the same ID.
+// Do sends a request and waits for its response. A refusal is returned as an *Error. If Do returns the context's
+// error, the request may still have been executed. To find out, resend the same message with the same ID.
 func (c *Client) Do(ctx context.Context, r Request) (Event, error) {
-	return c.await(ctx, &call{Request: r})
+	return c.enqueueAndWait(ctx, &pendingCall{Request: r})
 }
 
-// DoAsking makes a request that may need a person's consent, and waits for its answer. It never writes the request
-// to a node that has not confirmed Config.Person, not even after a failover, and returns ErrNodeCannotAsk instead.
+// DoAsking sends a request that may need the user's consent, and waits for its response. If the node has not
+// acknowledged Config.Person, DoAsking returns ErrNodeCannotAsk without sending the request. This also applies after
+// a failover.
 func (c *Client) DoAsking(ctx context.Context, r Request) (Event, error) {
-	return c.await(ctx, &call{Request: r, asking: true})
+	return c.enqueueAndWait(ctx, &pendingCall{Request: r, needsConsent: true})
 }
 
-func (c *Client) await(ctx context.Context, made *call) (Event, error) {
+func (c *Client) enqueueAndWait(ctx context.Context, pending *pendingCall) (Event, error) {
 	type result struct {
 		answer Event
 		err    error
 	}
 	answered := make(chan result, 1)
-	c.enqueue(made, func(e Event, err error) { answered <- result{e, err} })
+	c.enqueue(pending, func(e Event, err error) { answered <- result{e, err} })
 	select {
 	case got := <-answered:
 		return got.answer, got.err
 	case <-ctx.Done():
-		c.take(func(other *call) bool {
-			made.cancelled = true
-			return other == made && !made.written
+		c.removeCalls(func(other *pendingCall) bool {
+			pending.cancelled = true
+			return other == pending && !pending.written
 		})
 		return Event{}, ctx.Err()
 	}
 }
 
-// All is Do for a list of places or users. It joins all pages.
+// All requests every page of a list of places or users and returns the combined result.
 func (c *Client) All(ctx context.Context, r Request) (all Event, err error) {
 	for {
 		page, err := c.Do(ctx, r)
@@ -129,40 +134,41 @@ func (c *Client) All(ctx context.Context, r Request) (all Event, err error) {
 	}
 }
 
-// Send is Do that does not wait. done gets the result, must not block, and may be nil. Send calls it itself if the
-// request cannot be sent or the client has stopped.
+// Send queues a request and returns immediately. The optional done callback receives the result and must not block.
+// Send calls it synchronously if the request cannot be sent or the client has stopped.
 func (c *Client) Send(r Request, done func(Event, error)) {
 	if done == nil {
 		done = func(Event, error) {}
 	}
-	c.enqueue(&call{Request: r}, done)
+	c.enqueue(&pendingCall{Request: r}, done)
 }
 
-func (c *Client) enqueue(made *call, done func(Event, error)) {
-	if made.ID == "" {
-		made.ID = rand.Text()
+func (c *Client) enqueue(pending *pendingCall, done func(Event, error)) {
+	if pending.ID == "" {
+		pending.ID = rand.Text()
 	}
-	line, err := encode(made.Request)
+	line, err := encodeRequest(pending.Request)
 	if err != nil {
 		done(Event{}, err)
 		return
 	}
-	made.line, made.done = line, done
+	pending.line, pending.done = line, done
 	c.mu.Lock()
 	stopped := c.stopped
 	if !stopped {
-		c.calls = append(c.calls, made)
+		c.calls = append(c.calls, pending)
 	}
 	c.mu.Unlock()
 	if stopped {
 		done(Event{}, ErrClosed)
 	}
 	c.send.raise()
-	c.room.raise()
+	c.queueSpace.raise()
 }
 
-// encode returns the line of a request. It refuses one that no node would answer.
-func encode(r Request) ([]byte, error) {
+// encodeRequest returns a request as a JSON line. It fails if the request cannot be encoded or exceeds the nodes'
+// line limit.
+func encodeRequest(r Request) ([]byte, error) {
 	var line bytes.Buffer
 	out := json.NewEncoder(&line)
 	out.SetEscapeHTML(false)
@@ -174,41 +180,43 @@ func encode(r Request) ([]byte, error) {
 	return line.Bytes(), nil
 }
 
-// take removes the calls that match, and returns them.
-func (c *Client) take(match func(*call) bool) []*call {
+// removeCalls removes the calls that match, and returns them.
+func (c *Client) removeCalls(match func(*pendingCall) bool) []*pendingCall {
 	defer c.send.raise()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.takeLocked(match)
+	return c.removeCallsLocked(match)
 }
 
-func (c *Client) takeLocked(match func(*call) bool) (taken []*call) {
-	c.calls = slices.DeleteFunc(c.calls, func(one *call) bool {
-		is := match(one)
-		if is {
-			taken = append(taken, one)
+func (c *Client) removeCallsLocked(match func(*pendingCall) bool) (removed []*pendingCall) {
+	c.calls = slices.DeleteFunc(c.calls, func(pc *pendingCall) bool {
+		matched := match(pc)
+		if matched {
+			removed = append(removed, pc)
 		}
-		return is
+		return matched
 	})
-	return taken
+	return removed
 }
 
-// unwritten returns the lines that are to be written now. It removes and returns the calls that the node may not get.
-func (c *Client) unwritten(nodeAsks bool) (all [][]byte, withheld []*call) {
+// nextLinesToWrite returns the unsent requests that fit in the in-flight window and marks them as written. If the
+// node cannot ask for consent, it also removes and returns the calls that need consent.
+func (c *Client) nextLinesToWrite(nodeAsks bool) (all [][]byte, withheld []*pendingCall) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !nodeAsks {
-		withheld = c.takeLocked(func(one *call) bool { return one.asking })
+		withheld = c.removeCallsLocked(func(pc *pendingCall) bool { return pc.needsConsent })
 	}
-	for _, one := range c.calls[:min(window, len(c.calls))] {
-		if !one.written {
-			one.written, all = true, append(all, one.line)
+	for _, pc := range c.calls[:min(maxInFlight, len(c.calls))] {
+		if !pc.written {
+			pc.written, all = true, append(all, pc.line)
 		}
 	}
 	return all, withheld
 }
 
-// Events yields the events until ctx ends, or until Run has returned and all are taken. Each login is a hello.
+// Events yields events until ctx is done, or until Run has returned and the queue is drained. Each login produces a
+// "hello" event.
 func (c *Client) Events(ctx context.Context) iter.Seq[Event] {
 	return func(yield func(Event) bool) {
 		for ctx.Err() == nil {
@@ -218,7 +226,7 @@ func (c *Client) Events(ctx context.Context) iter.Seq[Event] {
 					return
 				}
 			case err == ErrClosed:
-				c.ready.raise() // for other loops
+				c.ready.raise() // wake other goroutines that range over Events
 				return
 			default:
 				select {
@@ -230,12 +238,12 @@ func (c *Client) Events(ctx context.Context) iter.Seq[Event] {
 	}
 }
 
-// ErrNoEvent is the error of Poll while no event waits.
+// ErrNoEvent is returned by Poll when no event is queued.
 var ErrNoEvent = errors.New("no event waits")
 
 // Poll returns the next event without waiting. The error is ErrNoEvent, or ErrClosed after the last event.
 func (c *Client) Poll() (e Event, err error) {
-	defer c.room.raise()
+	defer c.queueSpace.raise()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -250,15 +258,15 @@ func (c *Client) Poll() (e Event, err error) {
 	return e, ErrNoEvent
 }
 
-// Waiting returns how many events Poll has now.
+// Waiting returns the number of queued events.
 func (c *Client) Waiting() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.events)
 }
 
-// Ready has a value when it is time to call Poll again after ErrNoEvent. It is for a program that waits for other
-// things, too.
+// Ready returns a channel that signals when to call Poll again after ErrNoEvent. It lets a program wait for events in
+// a select statement.
 func (c *Client) Ready() <-chan struct{} { return c.ready }
 
 // deliver queues an event, and waits while too many are queued.
@@ -267,15 +275,15 @@ func (c *Client) deliver(ctx context.Context, e Event) {
 	c.events = append(c.events, e)
 	c.mu.Unlock()
 	c.ready.raise()
-	for ctx.Err() == nil && c.full() {
+	for ctx.Err() == nil && c.isEventQueueFull() {
 		select {
-		case <-c.room:
+		case <-c.queueSpace:
 		case <-ctx.Done():
 		}
 	}
 }
 
-func (c *Client) full() bool {
+func (c *Client) isEventQueueFull() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.events) >= maxEvents && len(c.calls) == 0

@@ -12,98 +12,98 @@ import (
 	"time"
 )
 
-func TestClientResumesAfterItsLastEventUnderItsPresentName(t *testing.T) {
-	play(t, Config{Nick: "wanted"}, func(s *script) {
+func TestClientResumesAfterLastEventWithCurrentNick(t *testing.T) {
+	runClientTest(t, Config{Nick: "wanted"}, func(s *clientFixture) {
 		p, hello := s.accept()
-		s.equal("the first hello", hello, Request{Do: "hello", Nick: "wanted"})
-		p.sends(greeting)
+		s.assertEqual("the first hello", hello, Request{Do: "hello", Nick: "wanted"})
+		p.sendLines(greeting)
 		p.conn.Close()
 
 		p, hello = s.accept()
-		s.equal("the second hello", []any{p.node, hello}, []any{"n2", Request{Do: "hello", Nick: "echo", After: "10-1"}})
-		s.start(Request{Do: "say", ID: "a"})
-		p.sends(strings.Replace(greeting, "10-1", "20-1", 1), message(11), `{"event":"named","nick":"other"}`, `{"event":"read"}`)
-		p.answers("a")
+		s.assertEqual("the second hello", []any{p.node, hello}, []any{"n2", Request{Do: "hello", Nick: "echo", After: "10-1"}})
+		s.startRequest(Request{Do: "say", ID: "a"})
+		p.sendLines(strings.Replace(greeting, "10-1", "20-1", 1), messageEventJSON(11), `{"event":"named","nick":"other"}`, `{"event":"read"}`)
+		p.sendDone("a")
 		io.WriteString(p.conn, `{"event":"message","id":"12-1"`)
 		p.conn.Close()
 
 		p, hello = s.accept()
-		s.equal("the third hello", []any{p.node, hello}, []any{"n1", Request{Do: "hello", Nick: "other", After: "11-1"}})
-		s.equal("the events", s.taken(), "hello 10-1, hello 20-1, message 11-1, named, read")
+		s.assertEqual("the third hello", []any{p.node, hello}, []any{"n1", Request{Do: "hello", Nick: "other", After: "11-1"}})
+		s.assertEqual("the events", s.drainEvents(), "hello 10-1, hello 20-1, message 11-1, named, read")
 	})
 }
 
-func TestHelloDoesNotReplaceTheAfterOfTheConfig(t *testing.T) {
-	play(t, Config{After: "5-1"}, func(s *script) {
+func TestHelloDoesNotOverrideConfiguredResumePoint(t *testing.T) {
+	runClientTest(t, Config{After: "5-1"}, func(s *clientFixture) {
 		s.login().conn.Close()
 		_, hello := s.accept()
-		s.equal("after", hello.After, "5-1")
+		s.assertEqual("after", hello.After, "5-1")
 	})
 }
 
-func TestEventOfALaterReleaseIsDelivered(t *testing.T) {
-	play(t, Config{}, func(s *script) {
-		s.login().sends(`{"event":"poll","votes":3,"text":["a","b"],"id":"11-1"}`)
-		s.equal("the events", s.taken(), "hello 10-1, poll 11-1")
+func TestUnknownEventTypeIsDelivered(t *testing.T) {
+	runClientTest(t, Config{}, func(s *clientFixture) {
+		s.login().sendLines(`{"event":"poll","votes":3,"text":["a","b"],"id":"11-1"}`)
+		s.assertEqual("the events", s.drainEvents(), "hello 10-1, poll 11-1")
 	})
 }
 
-func TestFourRequestsAreInFlightAndAreSentAgainInOrder(t *testing.T) {
-	play(t, Config{}, func(s *script) {
+func TestInFlightRequestsAreLimitedAndResentInOrder(t *testing.T) {
+	runClientTest(t, Config{}, func(s *clientFixture) {
 		var results []chan error
 		for _, id := range strings.Fields("a b c d e f") {
-			results = append(results, s.start(Request{Do: "say", ID: id}))
+			results = append(results, s.startRequest(Request{Do: "say", ID: id}))
 		}
 		p, _ := s.accept()
-		s.equal("before the hello", p.got(), "")
-		p.sends(greeting)
-		s.equal("at first", p.got(), "a b c d")
-		p.answers("a")
-		p.answers("f") // which was not sent
-		s.equal("after one answer", p.got(), "e")
+		s.assertEqual("before the hello", p.drainRequestIDs(), "")
+		p.sendLines(greeting)
+		s.assertEqual("at first", p.drainRequestIDs(), "a b c d")
+		p.sendDone("a")
+		p.sendDone("f") // "f" has not been sent yet
+		s.assertEqual("after one answer", p.drainRequestIDs(), "e")
 		p.conn.Close()
 		p = s.login()
-		s.equal("at the next node", p.got(), "b c d e")
+		s.assertEqual("at the next node", p.drainRequestIDs(), "b c d e")
 		for _, id := range strings.Fields("b c d e f") {
-			p.answers(id)
+			p.sendDone(id)
 		}
-		s.equal("at last", p.got(), "f")
+		s.assertEqual("at last", p.drainRequestIDs(), "f")
 		for _, result := range results {
-			s.equal("a result", []any{len(result), <-result}, []any{1, nil})
+			s.assertEqual("a result", []any{len(result), <-result}, []any{1, nil})
 		}
 	})
 }
 
-func TestRequestKeepsTheIDThatTheClientHasMade(t *testing.T) {
-	play(t, Config{}, func(s *script) {
+func TestGeneratedRequestIDIsStableAcrossReconnect(t *testing.T) {
+	runClientTest(t, Config{}, func(s *clientFixture) {
 		s.Send(Request{Do: "say"}, nil)
 		s.Send(Request{Do: "say"}, nil)
 		p := s.login()
-		ids := p.got()
+		ids := p.drainRequestIDs()
 		if all := strings.Fields(ids); len(all) != 2 || all[0] == all[1] {
 			s.Errorf("the ids are %q", all)
 		}
 		p.conn.Close()
-		s.equal("the ids", s.login().got(), ids)
+		s.assertEqual("the ids", s.login().drainRequestIDs(), ids)
 	})
 }
 
-func TestCommandIsNotSentAgain(t *testing.T) {
-	play(t, Config{}, func(s *script) {
-		written := s.start(Request{Do: "command", ID: "a"})
+func TestSlashCommandIsNotResent(t *testing.T) {
+	runClientTest(t, Config{}, func(s *clientFixture) {
+		written := s.startRequest(Request{Do: "command", ID: "a"})
 		for _, id := range strings.Fields("b c d") {
-			s.start(Request{Do: "say", ID: id})
+			s.startRequest(Request{Do: "say", ID: id})
 		}
-		s.start(Request{Do: "command", ID: "e"})
+		s.startRequest(Request{Do: "command", ID: "e"})
 		p := s.login()
 		p.conn.Close()
-		s.equal("the requests", s.login().got(), "b c d e")
-		s.equal("the error", codeOf(<-written), "unknown")
+		s.assertEqual("the requests", s.login().drainRequestIDs(), "b c d e")
+		s.assertEqual("the error", errorCode(<-written), "unknown")
 	})
 }
 
-func TestRequestThatNeedsConsentNeverReachesANodeThatCannotAsk(t *testing.T) {
-	play(t, Config{Person: true}, func(s *script) {
+func TestConsentRequestIsNotSentToNodeWithoutPromptSupport(t *testing.T) {
+	runClientTest(t, Config{Person: true}, func(s *clientFixture) {
 		result := make(chan error, 1)
 		leave := func() {
 			_, err := s.DoAsking(s.Context(), Request{Do: "leave", ID: "a"})
@@ -111,63 +111,65 @@ func TestRequestThatNeedsConsentNeverReachesANodeThatCannotAsk(t *testing.T) {
 		}
 		go leave()
 		p, hello := s.accept()
-		s.equal("person", hello.Person, true)
-		p.sends(strings.Replace(greeting, "{", `{"person":true,`, 1))
-		s.equal("at a node that asks", p.got(), "a")
-		s.start(Request{Do: "say", ID: "b"})
+		s.assertEqual("person", hello.Person, true)
+		p.sendLines(strings.Replace(greeting, "{", `{"person":true,`, 1))
+		s.assertEqual("at a node that asks", p.drainRequestIDs(), "a")
+		s.startRequest(Request{Do: "say", ID: "b"})
 		p.conn.Close()
 		p = s.login()
-		s.equal("after the failover", p.got(), "b")
-		s.equal("the error", <-result, ErrNodeCannotAsk)
+		s.assertEqual("after the failover", p.drainRequestIDs(), "b")
+		s.assertEqual("the error", <-result, ErrNodeCannotAsk)
 		leave()
-		s.equal("a later request", []any{<-result, p.got()}, []any{ErrNodeCannotAsk, ""})
+		s.assertEqual("a later request", []any{<-result, p.drainRequestIDs()}, []any{ErrNodeCannotAsk, ""})
 	})
 }
 
-func TestRefusalIsAnError(t *testing.T) {
-	play(t, Config{}, func(s *script) {
-		result := s.start(Request{Do: "say", ID: "a"})
-		s.login().sends(`{"event":"refused","request":"a","error":"slow mode","text":"Wait.","wait_ms":1500}`)
-		s.equal("the error", <-result, &Error{"slow mode", "Wait.", 1500 * time.Millisecond})
+func TestRefusalIsReturnedAsError(t *testing.T) {
+	runClientTest(t, Config{}, func(s *clientFixture) {
+		result := s.startRequest(Request{Do: "say", ID: "a"})
+		s.login().sendLines(`{"event":"refused","request":"a","error":"slow mode","text":"Wait.","wait_ms":1500}`)
+		s.assertEqual("the error", <-result, &Error{"slow mode", "Wait.", 1500 * time.Millisecond})
 	})
 }
 
-// A node ends the connection at a line that is too long, and cannot say which request that was.
-func TestRequestThatCannotBeSentIsRefusedAndHoldsUpNoOther(t *testing.T) {
-	play(t, Config{}, func(s *script) {
+// The client must reject an oversized request itself, because a node would close the connection without identifying
+// the request.
+func TestUnsendableRequestFailsWithoutBlockingOthers(t *testing.T) {
+	runClientTest(t, Config{}, func(s *clientFixture) {
 		p := s.login()
-		long := s.start(Request{Do: "say", ID: "a", Text: strings.Repeat("\x00", 22_000)})
-		late := s.start(Request{Do: "history", ID: "b", Since: time.Date(10_000, 1, 1, 0, 0, 0, 0, time.UTC)})
-		s.start(Request{Do: "say", ID: "c"})
-		if got := p.got(); got != "c" || len(long) == 0 || len(late) == 0 {
+		long := s.startRequest(Request{Do: "say", ID: "a", Text: strings.Repeat("\x00", 22_000)})
+		late := s.startRequest(Request{Do: "history", ID: "b", Since: time.Date(10_000, 1, 1, 0, 0, 0, 0, time.UTC)})
+		s.startRequest(Request{Do: "say", ID: "c"})
+		if got := p.drainRequestIDs(); got != "c" || len(long) == 0 || len(late) == 0 {
 			s.Fatalf("the node has got %q", got)
 		}
-		s.equal("the errors", []string{codeOf(<-long), codeOf(<-late)}, []string{"too long", "bad request"})
+		s.assertEqual("the errors", []string{errorCode(<-long), errorCode(<-late)}, []string{"too long", "bad request"})
 	})
 }
 
-// A node remembers only the ids of the last few messages, so it could say the first one twice if more were sent.
-func TestCancelledRequestCountsUntilItIsAnswered(t *testing.T) {
-	play(t, Config{}, func(s *script) {
+// A node remembers only the IDs of the last few messages. If cancelling freed an in-flight slot, the node could
+// forget the first message's ID and post its retry a second time.
+func TestCancelledRequestCountsAsInFlightUntilAnswered(t *testing.T) {
+	runClientTest(t, Config{}, func(s *clientFixture) {
 		p := s.login()
-		s.start(Request{Do: "say", ID: "a"})
+		s.startRequest(Request{Do: "say", ID: "a"})
 		for _, id := range strings.Fields("b c d e") {
 			ctx, cancel := context.WithTimeout(s.Context(), time.Second)
 			_, err := s.Do(ctx, Request{Do: "say", ID: id})
 			cancel()
-			s.equal("the error", err, context.DeadlineExceeded)
+			s.assertEqual("the error", err, context.DeadlineExceeded)
 		}
-		s.start(Request{Do: "say", ID: "f"})
-		s.equal("the requests", p.got(), "a b c d")
-		p.answers("b")
-		s.equal("after an answer", p.got(), "f")
+		s.startRequest(Request{Do: "say", ID: "f"})
+		s.assertEqual("the requests", p.drainRequestIDs(), "a b c d")
+		p.sendDone("b")
+		s.assertEqual("after an answer", p.drainRequestIDs(), "f")
 		p.conn.Close()
-		s.equal("at the next node", s.login().got(), "a f")
+		s.assertEqual("at the next node", s.login().drainRequestIDs(), "a f")
 	})
 }
 
-func TestAllJoinsPages(t *testing.T) {
-	play(t, Config{}, func(s *script) {
+func TestAllConcatenatesPages(t *testing.T) {
+	runClientTest(t, Config{}, func(s *clientFixture) {
 		p := s.login()
 		go func() {
 			for r := range p.lines {
@@ -176,56 +178,56 @@ func TestAllJoinsPages(t *testing.T) {
 			}
 		}()
 		all, err := s.All(s.Context(), Request{Do: "who"})
-		s.equal("the result", []any{all.Users, err}, []any{[]User{{Nick: "a"}, {Nick: "b"}}, nil})
+		s.assertEqual("the result", []any{all.Users, err}, []any{[]User{{Nick: "a"}, {Nick: "b"}}, nil})
 	})
 }
 
-func TestClientLeavesANodeThatStaysCutOff(t *testing.T) {
+func TestClientFailsOverAfterProlongedQuorumLoss(t *testing.T) {
 	const cutOff = `{"event":"cut off","text":"no majority"}`
-	play(t, Config{}, func(s *script) {
+	runClientTest(t, Config{}, func(s *clientFixture) {
 		p := s.login()
-		p.sends(cutOff)
-		s.staysFor(cutOffTime - time.Millisecond)
-		p.sends(`{"event":"serving"}`)
-		s.staysFor(time.Hour)
-		p.sends(cutOff)
-		s.equal("the next node", s.login().node, "n2")
-		s.hasReported("n1: no majority", "n1: <nil>", "n1: no majority", "n1: has no majority", "n2: <nil>")
-		s.equal("the events", s.taken(), "hello 10-1, hello 10-1")
+		p.sendLines(cutOff)
+		s.assertNoDialOrExit(noQuorumTimeout - time.Millisecond)
+		p.sendLines(`{"event":"serving"}`)
+		s.assertNoDialOrExit(time.Hour)
+		p.sendLines(cutOff)
+		s.assertEqual("the next node", s.login().node, "n2")
+		s.assertReported("n1: no majority", "n1: <nil>", "n1: no majority", "n1: has no majority", "n2: <nil>")
+		s.assertEqual("the events", s.drainEvents(), "hello 10-1, hello 10-1")
 	})
-	play(t, Config{Nodes: func() []string { return []string{"only"} }}, func(s *script) {
-		s.login().sends(cutOff)
-		s.staysFor(time.Hour)
+	runClientTest(t, Config{Nodes: func() []string { return []string{"only"} }}, func(s *clientFixture) {
+		s.login().sendLines(cutOff)
+		s.assertNoDialOrExit(time.Hour)
 	})
 }
 
-func TestClientLeavesANodeThatDoesNotAnswerItsHello(t *testing.T) {
-	play(t, Config{}, func(s *script) {
+func TestClientFailsOverAfterHelloTimeout(t *testing.T) {
+	runClientTest(t, Config{}, func(s *clientFixture) {
 		s.accept()
-		s.equal("the next node", s.login().node, "n2")
-		s.staysFor(time.Hour)
+		s.assertEqual("the next node", s.login().node, "n2")
+		s.assertNoDialOrExit(time.Hour)
 	})
 }
 
-func TestClientLooksForANodeThatHasTheMissedMessages(t *testing.T) {
+func TestClientTriesOtherNodesForMissedMessages(t *testing.T) {
 	for _, persist := range []bool{false, true} {
-		play(t, Config{After: "5-1", Persist: persist}, func(s *script) {
+		runClientTest(t, Config{After: "5-1", Persist: persist}, func(s *clientFixture) {
 			began := time.Now()
 			for time.Since(began) < time.Minute {
 				p, hello := s.accept()
-				s.equal("after", hello.After, "5-1")
-				p.sends(greeting, `{"event":"skipped","after":"5-1","incomplete":true}`, message(8))
-				if got := s.taken(); got != "hello 10-1" {
-					s.equal("the events", got, "hello 10-1, skipped, message 8-1")
+				s.assertEqual("after", hello.After, "5-1")
+				p.sendLines(greeting, `{"event":"skipped","after":"5-1","incomplete":true}`, messageEventJSON(8))
+				if got := s.drainEvents(); got != "hello 10-1" {
+					s.assertEqual("the events", got, "hello 10-1, skipped, message 8-1")
 					break
 				}
 			}
-			s.equal("the time of the search", time.Since(began), map[bool]time.Duration{false: gapTime, true: time.Minute}[persist])
+			s.assertEqual("the time of the search", time.Since(began), map[bool]time.Duration{false: gapSearchTimeout, true: time.Minute}[persist])
 		})
 	}
 }
 
-func TestWhichEndsAreFinal(t *testing.T) {
+func TestClientStopsOnlyOnPermanentErrors(t *testing.T) {
 	for _, c := range []struct {
 		bye                      string
 		admitted, persist, final bool
@@ -244,69 +246,69 @@ func TestWhichEndsAreFinal(t *testing.T) {
 		{"silent", true, false, false},
 	} {
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
-			play(t, Config{Persist: c.persist}, func(s *script) {
-				pending := s.start(Request{Do: "say"})
+			runClientTest(t, Config{Persist: c.persist}, func(s *clientFixture) {
+				pending := s.startRequest(Request{Do: "say"})
 				p, _ := s.accept()
 				if c.admitted {
-					p.sends(greeting)
+					p.sendLines(greeting)
 				}
-				p.says(c.bye)
+				p.sendBye(c.bye)
 				if !c.final {
-					s.equal("the next node", s.login().node, "n2")
+					s.assertEqual("the next node", s.login().node, "n2")
 					return
 				}
-				s.equal("the error", codeOf(s.result()), c.bye)
-				s.equal("the errors of requests", []error{<-pending, <-s.start(Request{Do: "say"})}, []error{ErrClosed, ErrClosed})
+				s.assertEqual("the error", errorCode(s.awaitRunResult()), c.bye)
+				s.assertEqual("the errors of requests", []error{<-pending, <-s.startRequest(Request{Do: "say"})}, []error{ErrClosed, ErrClosed})
 			})
 		})
 	}
 }
 
-func TestClientThatWasNeverLetInGivesUpUnlessItPersists(t *testing.T) {
+func TestFailedFirstLoginIsRetriedOnlyWithPersist(t *testing.T) {
 	for _, persist := range []bool{false, true} {
-		play(t, Config{Persist: persist}, func(s *script) {
+		runClientTest(t, Config{Persist: persist}, func(s *clientFixture) {
 			p, _ := s.accept()
 			s.setDown("n1", true)
 			s.setDown("n2", true)
 			p.conn.Close()
 			if !persist {
-				s.equal("the error", s.result().Error(), "n1: the connection has ended\nn2: is down")
+				s.assertEqual("the error", s.awaitRunResult().Error(), "n1: the connection has ended\nn2: is down")
 				return
 			}
-			s.staysFor(10*pause - time.Millisecond)
+			s.assertNoDialOrExit(10*reconnectInterval - time.Millisecond)
 			s.mu.Lock()
-			s.equal("the attempts", len(s.troubles), 2*10)
+			s.assertEqual("the attempts", len(s.reports), 2*10)
 			s.mu.Unlock()
 			s.setDown("n2", false)
-			s.equal("the node", s.login().node, "n2")
+			s.assertEqual("the node", s.login().node, "n2")
 		})
 	}
 }
 
-func TestClientPassesANodeThatLacksWhatItNeeds(t *testing.T) {
-	play(t, Config{Needs: "sync"}, func(s *script) {
-		s.start(Request{Do: "sync", ID: "a"})
+func TestClientSkipsNodeWithoutRequiredRequestType(t *testing.T) {
+	runClientTest(t, Config{Needs: "sync"}, func(s *clientFixture) {
+		s.startRequest(Request{Do: "sync", ID: "a"})
 		old, _ := s.accept()
-		old.sends(`{"event":"hello","version":1,"id":"9-1","nick":"echo"}`)
-		s.equal("the requests", []string{old.got(), s.login().got()}, []string{"", "a"})
-		s.equal("the events", s.taken(), "hello 10-1")
+		old.sendLines(`{"event":"hello","version":1,"id":"9-1","nick":"echo"}`)
+		s.assertEqual("the requests", []string{old.drainRequestIDs(), s.login().drainRequestIDs()}, []string{"", "a"})
+		s.assertEqual("the events", s.drainEvents(), "hello 10-1")
 	})
 }
 
-func TestQuitEndsRunAndKeepsTheEvents(t *testing.T) {
-	play(t, Config{Persist: true}, func(s *script) {
-		quit, p := s.start(Request{Do: "quit", ID: "a"}), s.login()
-		p.sends(message(11))
-		p.answers("a")
-		s.equal("the results", []error{<-quit, s.result()}, []error{nil, nil})
-		s.equal("the events", s.taken(), "hello 10-1, message 11-1")
+func TestQuitEndsRunAndPreservesQueuedEvents(t *testing.T) {
+	runClientTest(t, Config{Persist: true}, func(s *clientFixture) {
+		quit, p := s.startRequest(Request{Do: "quit", ID: "a"}), s.login()
+		p.sendLines(messageEventJSON(11))
+		p.sendDone("a")
+		s.assertEqual("the results", []error{<-quit, s.awaitRunResult()}, []error{nil, nil})
+		s.assertEqual("the events", s.drainEvents(), "hello 10-1, message 11-1")
 		_, err := s.Poll()
-		s.equal("the last error", err, ErrClosed)
+		s.assertEqual("the last error", err, ErrClosed)
 	})
 }
 
-func TestEndOfRunEndsEachLoopOverEvents(t *testing.T) {
-	play(t, Config{}, func(s *script) {
+func TestEventIteratorsStopWhenRunReturns(t *testing.T) {
+	runClientTest(t, Config{}, func(s *clientFixture) {
 		p := s.login()
 		var ended atomic.Int32
 		for range 3 {
@@ -318,9 +320,9 @@ func TestEndOfRunEndsEachLoopOverEvents(t *testing.T) {
 		}
 		synctest.Wait()
 		s.stop()
-		s.equal("the error", s.result(), nil)
+		s.assertEqual("the error", s.awaitRunResult(), nil)
 		synctest.Wait()
-		s.equal("the loops that have ended", ended.Load(), int32(3))
+		s.assertEqual("the loops that have ended", ended.Load(), int32(3))
 		if _, err := p.conn.Write([]byte("\n")); !errors.Is(err, io.ErrClosedPipe) {
 			s.Errorf("the connection is open: %v", err)
 		}
@@ -328,30 +330,30 @@ func TestEndOfRunEndsEachLoopOverEvents(t *testing.T) {
 }
 
 // flood sends messages in the background, and then answers a request. It counts the messages that the client has read.
-func (p *peer) flood(n int) *atomic.Int32 {
+func (c *fakeNodeConn) flood(n int) *atomic.Int32 {
 	var read atomic.Int32
 	go func() {
 		for i := range n {
-			if _, err := io.WriteString(p.conn, message(11+i)+"\n"); err == nil {
+			if _, err := io.WriteString(c.conn, messageEventJSON(11+i)+"\n"); err == nil {
 				read.Add(1)
 			}
 		}
-		fmt.Fprintf(p.conn, `{"event":"done","request":%q,"id":"999-1"}`+"\n", (<-p.lines).ID)
+		fmt.Fprintf(c.conn, `{"event":"done","request":%q,"id":"999-1"}`+"\n", (<-c.lines).ID)
 	}()
 	synctest.Wait()
 	return &read
 }
 
-func TestEventsWaitInTheNodeWhileTheProgramTakesNone(t *testing.T) {
-	play(t, Config{}, func(s *script) {
+func TestClientStopsReadingWhenEventQueueIsFull(t *testing.T) {
+	runClientTest(t, Config{}, func(s *clientFixture) {
 		p := s.login()
-		s.taken()
+		s.drainEvents()
 		read := p.flood(3 * maxEvents)
-		s.staysFor(time.Hour)
-		s.equal("the events that are read", read.Load(), int32(maxEvents))
+		s.assertNoDialOrExit(time.Hour)
+		s.assertEqual("the events that are read", read.Load(), int32(maxEvents))
 		next := 11
 		for e := range s.Events(s.Context()) {
-			s.equal("the id", e.ID, fmt.Sprint(next, "-1"))
+			s.assertEqual("the id", e.ID, fmt.Sprint(next, "-1"))
 			next++
 			if next == 11+3*maxEvents {
 				break
@@ -360,34 +362,34 @@ func TestEventsWaitInTheNodeWhileTheProgramTakesNone(t *testing.T) {
 	})
 }
 
-func TestRunEndsWhileEventsWait(t *testing.T) {
-	play(t, Config{}, func(s *script) {
+func TestRunCanBeCancelledWithFullEventQueue(t *testing.T) {
+	runClientTest(t, Config{}, func(s *clientFixture) {
 		s.login().flood(2 * maxEvents)
 		s.stop()
-		s.equal("the error", s.result(), nil)
+		s.assertEqual("the error", s.awaitRunResult(), nil)
 	})
 }
 
-func TestProgramCallsDoWhileItHandlesAnEvent(t *testing.T) {
-	play(t, Config{}, func(s *script) {
+func TestCallingDoFromEventHandlerDoesNotDeadlock(t *testing.T) {
+	runClientTest(t, Config{}, func(s *clientFixture) {
 		s.login().flood(3 * maxEvents)
 		ctx, cancel := context.WithTimeout(s.Context(), time.Hour)
 		defer cancel()
 		for range s.Events(ctx) {
 			synctest.Wait() // so that the queue is full again
 			answer, err := s.Do(ctx, Request{Do: "say", ID: "a"})
-			s.equal("the result", []any{answer.ID, err}, []any{"999-1", nil})
+			s.assertEqual("the result", []any{answer.ID, err}, []any{"999-1", nil})
 			break
 		}
-		s.equal("the events that wait", strings.Count(s.taken(), "message"), 3*maxEvents)
+		s.assertEqual("the events that wait", strings.Count(s.drainEvents(), "message"), 3*maxEvents)
 	})
 }
 
-func TestLogToLeavesOutRepeats(t *testing.T) {
+func TestLogToSuppressesRepeatedErrors(t *testing.T) {
 	var out strings.Builder
 	log, down := LogTo(&out), errors.New("is down")
-	for _, why := range []error{down, down, nil, down} {
-		log("n1", why)
+	for _, err := range []error{down, down, nil, down} {
+		log("n1", err)
 	}
 	if want := "n1: is down\nn1: connected\nn1: is down\n"; out.String() != want {
 		t.Errorf("the log is %q, want %q", out.String(), want)

@@ -17,8 +17,8 @@ import (
 
 const subsystem = "moniker-json"
 
-// OpenSSH returns a Config that runs ssh. args are its options, and then NAME@HOST or NAME@HOST,HOST,... The
-// errors of ssh go to standard error.
+// OpenSSH returns a Config that connects by running ssh. args holds the ssh options, followed by NAME@HOST or
+// NAME@HOST,HOST,... Errors from ssh go to standard error.
 func OpenSSH(args ...string) Config {
 	options, list := args[:len(args)-1], args[len(args)-1]
 	login := list[:strings.LastIndexByte(list, '@')+1]
@@ -26,20 +26,20 @@ func OpenSSH(args ...string) Config {
 		Nodes: func() []string { return strings.Split(list[len(login):], ",") },
 		Dial: func(_ context.Context, node string) (io.ReadWriteCloser, error) {
 			ours := []string{"-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=5", "-o", "ServerAliveInterval=5"}
-			return start(exec.Command("ssh", slices.Concat(ours, options, []string{"-s", login + node, subsystem})...))
+			return startSSHProcess(exec.Command("ssh", slices.Concat(ours, options, []string{"-s", login + node, subsystem})...))
 		},
 	}
 }
 
-// process is the standard input and output of ssh.
-type process struct {
+// sshProcess exposes the standard input and output of an ssh subprocess as a connection.
+type sshProcess struct {
 	io.Reader
 	io.Writer
 	cmd *exec.Cmd
 }
 
-func start(cmd *exec.Cmd) (_ io.ReadWriteCloser, err error) {
-	p := process{cmd: cmd}
+func startSSHProcess(cmd *exec.Cmd) (_ io.ReadWriteCloser, err error) {
+	p := sshProcess{cmd: cmd}
 	cmd.Stderr = os.Stderr
 	if p.Writer, err = cmd.StdinPipe(); err != nil {
 		return nil, err
@@ -51,34 +51,34 @@ func start(cmd *exec.Cmd) (_ io.ReadWriteCloser, err error) {
 }
 
 // Close implements io.Closer.
-func (p process) Close() error {
+func (p sshProcess) Close() error {
 	_ = p.cmd.Process.Kill()
 	return p.cmd.Wait()
 }
 
 const (
-	keepAlive = 2 * time.Second // between two questions whether the node is there
-	maxSilent = 3               // such intervals without an answer and without data
+	keepAliveInterval  = 2 * time.Second // time between keepalive requests
+	maxSilentIntervals = 3               // intervals without a reply or data before the connection is closed
 )
 
-// channel is the subsystem on a connection of its own.
-type channel struct {
+// subsystemChannel is the bot subsystem's SSH channel. It owns its connection.
+type subsystemChannel struct {
 	ssh.Channel
-	conn    ssh.Conn
-	heard   atomic.Bool // since the last interval
-	running sync.WaitGroup
+	conn        ssh.Conn
+	sawActivity atomic.Bool // data or a keepalive reply arrived in the current interval
+	running     sync.WaitGroup
 }
 
-// Open opens the subsystem on a connection, for a Config's Dial. The result closes the connection if the node is
-// silent for a few seconds, and when it is closed itself. So does an error.
+// Open starts the bot subsystem on conn, for use in Config.Dial. It takes ownership of conn. The connection is closed
+// if Open fails, if the result is closed, or if the node is silent for a few seconds.
 func Open(conn ssh.Conn) (io.ReadWriteCloser, error) {
-	c := &channel{conn: conn}
-	over := make(chan struct{})
+	c := &subsystemChannel{conn: conn}
+	closed := make(chan struct{})
 	c.running.Go(func() {
 		_ = conn.Wait()
-		close(over)
+		close(closed)
 	})
-	c.running.Go(func() { c.watch(over) })
+	c.running.Go(func() { c.runKeepAlive(closed) })
 	ch, requests, err := conn.OpenChannel("session", nil)
 	if err == nil {
 		c.Channel = ch
@@ -95,26 +95,27 @@ func Open(conn ssh.Conn) (io.ReadWriteCloser, error) {
 	return c, nil
 }
 
-// watch closes the connection when the node does not answer. It counts ticks, so that the sleep of a laptop is no silence.
-func (c *channel) watch(over <-chan struct{}) {
-	var asking atomic.Bool
-	tick := time.NewTicker(keepAlive)
+// runKeepAlive sends keepalives and closes the connection when the node stops responding. It counts ticks instead of
+// elapsed time so that suspending a laptop does not cause a timeout.
+func (c *subsystemChannel) runKeepAlive(closed <-chan struct{}) {
+	var probing atomic.Bool
+	tick := time.NewTicker(keepAliveInterval)
 	defer tick.Stop()
-	for silent := 0; silent < maxSilent; {
+	for silent := 0; silent < maxSilentIntervals; {
 		select {
-		case <-over:
+		case <-closed:
 			return
 		case <-tick.C:
 		}
 		silent++
-		if c.heard.Swap(false) {
+		if c.sawActivity.Swap(false) {
 			silent = 0
 		}
-		if !asking.Swap(true) {
+		if !probing.Swap(true) {
 			c.running.Go(func() {
 				if _, _, err := c.conn.SendRequest("keepalive@openssh.com", true, nil); err == nil {
-					c.heard.Store(true)
-					asking.Store(false)
+					c.sawActivity.Store(true)
+					probing.Store(false)
 				}
 			})
 		}
@@ -123,16 +124,16 @@ func (c *channel) watch(over <-chan struct{}) {
 }
 
 // Read implements io.Reader.
-func (c *channel) Read(p []byte) (int, error) {
+func (c *subsystemChannel) Read(p []byte) (int, error) {
 	n, err := c.Channel.Read(p)
 	if n > 0 {
-		c.heard.Store(true)
+		c.sawActivity.Store(true)
 	}
 	return n, err
 }
 
 // Close implements io.Closer.
-func (c *channel) Close() error {
+func (c *subsystemChannel) Close() error {
 	defer c.running.Wait()
 	return c.conn.Close()
 }

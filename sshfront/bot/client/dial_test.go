@@ -14,10 +14,10 @@ import (
 	"moniker/sshfront/fake"
 )
 
-// sshNode is an SSH server in memory.
+// sshNode is an in-memory SSH server.
 type sshNode struct {
 	noSubsystem bool
-	silent      atomic.Bool // it answers no request
+	silent      atomic.Bool // if set, the server ignores all requests
 }
 
 // connect returns a client's connection to the node.
@@ -28,10 +28,10 @@ func (n *sshNode) connect(t *testing.T) ssh.Conn {
 		config := &ssh.ServerConfig{NoClientAuth: true}
 		config.AddHostKey(fake.Key("host"))
 		if _, channels, requests, err := ssh.NewServerConn(nc, config); err == nil {
-			go n.answer(requests)
+			go n.handleRequests(requests)
 			for asked := range channels {
 				_, requests, _ := asked.Accept()
-				go n.answer(requests)
+				go n.handleRequests(requests)
 			}
 		}
 	}()
@@ -46,7 +46,7 @@ func (n *sshNode) connect(t *testing.T) ssh.Conn {
 	return ssh.NewClient(conn, channels, requests)
 }
 
-func (n *sshNode) answer(requests <-chan *ssh.Request) {
+func (n *sshNode) handleRequests(requests <-chan *ssh.Request) {
 	for r := range requests {
 		if !n.silent.Load() {
 			_ = r.Reply(!n.noSubsystem && string(r.Payload) == "\x00\x00\x00\x0cmoniker-json", nil)
@@ -78,7 +78,7 @@ func TestOpenClosesTheConnectionOnlyWhenTheNodeIsSilent(t *testing.T) {
 	})
 }
 
-func TestOpenFailsAndClosesTheConnection(t *testing.T) {
+func TestOpenClosesConnectionOnFailure(t *testing.T) {
 	for _, silent := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			n := sshNode{noSubsystem: !silent}

@@ -1,19 +1,20 @@
-// Package client is a client of moniker-json that outlives nodes. `moniker irc`, `moniker webhook` and the
-// example bots use it. The page of package bot explains the protocol.
+// Package client implements a moniker-json client that fails over between nodes. `moniker irc`, `moniker webhook` and
+// the example bots use it. The documentation of package bot explains the protocol.
 //
-// # What it guarantees
+// # Guarantees
 //
-//   - The program gets each event once and in order. After a lost connection the client continues at another
-//     node, after the last event that it has got.
-//   - Requests are done in the order of the calls. One without an answer is sent again under its id, so a
-//     message is said once. Only a slash command is not, because it may not be done twice.
-//   - Events wait in the node while the program does not take them. While a request is unanswered they wait in
-//     the client, so that a program may call Do while it handles an event. So every program takes its events.
+//   - The program receives each event once and in order. After losing a connection, the client resumes on another
+//     node, after the last event that it received.
+//   - Requests are executed in call order. An unanswered request is resent with the same ID, so a message is posted
+//     only once. Slash commands are never resent, because they must not run twice.
+//   - If the program does not consume events, they queue up on the node. While a request is outstanding, they queue
+//     up in the client instead, so that a program can call Do while it handles an event. Every program must therefore
+//     consume its events.
 //
 // # Files
 //
-//	client.go   what a program calls, and the queues of requests and events
-//	run.go      goes from node to node, and serves one connection
-//	dial.go     two ways to reach a node: OpenSSH, and a connection of package ssh
-//	objects.go  the objects of the protocol
+//	client.go   the API, and the request and event queues
+//	run.go      the reconnect loop, and the handling of one connection
+//	dial.go     the two transports: an OpenSSH subprocess and an ssh.Conn
+//	objects.go  the protocol objects
 package client

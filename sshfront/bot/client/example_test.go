@@ -10,7 +10,7 @@ import (
 	"moniker/sshfront/bot/client"
 )
 
-// This bot answers the first message that is meant for it, and quits.
+// This bot replies to the first message that mentions it, and then quits.
 func Example() {
 	// For a real cluster: config := client.OpenSSH("echo@n1.example.org,n2.example.org")
 	config := client.Config{Nodes: func() []string { return []string{"n1"} }, Dial: dialScriptedNode}
@@ -39,7 +39,7 @@ func Example() {
 	// echo replies to 8-1: pong
 }
 
-// dialScriptedNode connects to a node that has one message, and prints what the client says.
+// dialScriptedNode connects to a fake node that delivers one message and prints the messages that the client posts.
 func dialScriptedNode(context.Context, string) (io.ReadWriteCloser, error) {
 	node, conn := net.Pipe()
 	go func() {

@@ -20,36 +20,36 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// script is a client and its nodes, whose every line a test writes. It runs in virtual time, so a test also fails
-// if a goroutine outlasts Run.
-type script struct {
+// clientFixture is a client connected to fake nodes whose output the test controls. It runs under synctest, so a test
+// also fails if a goroutine outlives Run.
+type clientFixture struct {
 	*testing.T
 	*Client
 	stop  context.CancelFunc
-	ended chan error // has the result of Run
-	dials chan *peer
+	ended chan error // receives the result of Run
+	dials chan *fakeNodeConn
 
-	mu       sync.Mutex
-	down     map[string]bool
-	troubles []string
+	mu      sync.Mutex
+	down    map[string]bool
+	reports []string
 }
 
-// peer is a node's end of a connection.
-type peer struct {
-	*script
+// fakeNodeConn is a node's end of a connection.
+type fakeNodeConn struct {
+	*clientFixture
 	node  string
 	conn  net.Conn
 	lines chan Request // closed when the connection has ended
 }
 
-// play runs a test with a client that has the nodes n1 and n2, unless config has others.
-func play(t *testing.T, config Config, test func(*script)) {
+// runClientTest runs a test against a running client. The nodes are n1 and n2 unless config specifies others.
+func runClientTest(t *testing.T, config Config, test func(*clientFixture)) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &script{T: t, ended: make(chan error, 1), dials: make(chan *peer, 100), down: map[string]bool{}}
+		s := &clientFixture{T: t, ended: make(chan error, 1), dials: make(chan *fakeNodeConn, 100), down: map[string]bool{}}
 		if config.Nodes == nil {
 			config.Nodes = func() []string { return []string{"n1", "n2"} }
 		}
-		config.Dial, config.Trouble = s.dial, s.trouble
+		config.Dial, config.Trouble = s.dial, s.recordNodeStatus
 		s.Client = New(config)
 		var ctx context.Context
 		ctx, s.stop = context.WithCancel(t.Context())
@@ -58,146 +58,150 @@ func play(t *testing.T, config Config, test func(*script)) {
 	})
 }
 
-func (s *script) dial(_ context.Context, node string) (io.ReadWriteCloser, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.down[node] {
+func (f *clientFixture) dial(_ context.Context, node string) (io.ReadWriteCloser, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.down[node] {
 		return nil, errors.New("is down")
 	}
 	ours, theirs := net.Pipe()
-	p := &peer{s, node, ours, make(chan Request, 100)}
+	p := &fakeNodeConn{f, node, ours, make(chan Request, 100)}
 	go func() {
 		defer close(p.lines)
 		for lines := bufio.NewScanner(ours); lines.Scan(); {
 			var r Request
 			if err := json.Unmarshal(lines.Bytes(), &r); err != nil {
-				s.Error(err)
+				f.Error(err)
 			}
 			p.lines <- r
 		}
 	}()
-	s.dials <- p
+	f.dials <- p
 	return theirs, nil
 }
 
-func (s *script) trouble(node string, why error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.troubles = append(s.troubles, fmt.Sprint(node, ": ", why))
+func (f *clientFixture) recordNodeStatus(node string, err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.reports = append(f.reports, fmt.Sprint(node, ": ", err))
 }
 
-func (s *script) setDown(node string, down bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.down[node] = down
+func (f *clientFixture) setDown(node string, down bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.down[node] = down
 }
 
-func (s *script) equal(what string, got, want any) {
-	s.Helper()
+func (f *clientFixture) assertEqual(what string, got, want any) {
+	f.Helper()
 	if !reflect.DeepEqual(got, want) {
-		s.Errorf("%s: %+v, want %+v", what, got, want)
+		f.Errorf("%s: %+v, want %+v", what, got, want)
 	}
 }
 
-func (s *script) hasReported(want ...string) {
-	s.Helper()
+func (f *clientFixture) assertReported(want ...string) {
+	f.Helper()
 	synctest.Wait()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.equal("the troubles", s.troubles, want)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.assertEqual("the troubles", f.reports, want)
 }
 
 // accept waits for the next connection, and returns its hello.
-func (s *script) accept() (*peer, Request) {
-	s.Helper()
+func (f *clientFixture) accept() (*fakeNodeConn, Request) {
+	f.Helper()
 	select {
-	case p := <-s.dials:
+	case p := <-f.dials:
 		return p, <-p.lines
-	case err := <-s.ended:
-		s.Fatalf("Run has returned %v", err)
+	case err := <-f.ended:
+		f.Fatalf("Run has returned %v", err)
 	case <-time.After(time.Minute):
-		s.Fatal("the client does not connect")
+		f.Fatal("the client does not connect")
 	}
 	return nil, Request{}
 }
 
 const greeting = `{"event":"hello","version":1,"id":"10-1","nick":"echo","requests":["say","sync"]}`
 
-// login lets the client in at the next node that it dials.
-func (s *script) login() *peer {
-	s.Helper()
-	p, _ := s.accept()
-	p.sends(greeting)
+// login accepts the client's next connection and responds to its hello.
+func (f *clientFixture) login() *fakeNodeConn {
+	f.Helper()
+	p, _ := f.accept()
+	p.sendLines(greeting)
 	return p
 }
 
-// staysFor checks that the client neither dials nor stops.
-func (s *script) staysFor(d time.Duration) {
-	s.Helper()
+// assertNoDialOrExit checks that the client neither dials nor stops.
+func (f *clientFixture) assertNoDialOrExit(d time.Duration) {
+	f.Helper()
 	select {
-	case p := <-s.dials:
-		s.Fatalf("the client has dialled %s", p.node)
-	case err := <-s.ended:
-		s.Fatalf("Run has returned %v", err)
+	case p := <-f.dials:
+		f.Fatalf("the client has dialled %s", p.node)
+	case err := <-f.ended:
+		f.Fatalf("Run has returned %v", err)
 	case <-time.After(d):
 	}
 }
 
-// result waits for Run.
-func (s *script) result() error {
-	s.Helper()
+// awaitRunResult waits for Run to return, and returns its error.
+func (f *clientFixture) awaitRunResult() error {
+	f.Helper()
 	select {
-	case err := <-s.ended:
+	case err := <-f.ended:
 		return err
 	case <-time.After(10 * time.Second):
-		s.Fatal("Run does not return")
+		f.Fatal("Run does not return")
 		return nil
 	}
 }
 
-// taken returns the kinds and ids of the events that wait.
-func (s *script) taken() string {
+// drainEvents consumes the queued events and returns their types and IDs.
+func (f *clientFixture) drainEvents() string {
 	synctest.Wait()
 	var all []string
-	for e, err := s.Poll(); err == nil; e, err = s.Poll() {
+	for e, err := f.Poll(); err == nil; e, err = f.Poll() {
 		all = append(all, strings.TrimSpace(e.Event+" "+e.ID))
 	}
 	return strings.Join(all, ", ")
 }
 
-// start makes a request, and returns a channel for its error.
-func (s *script) start(r Request) chan error {
+// startRequest makes a request, and returns a channel for its error.
+func (f *clientFixture) startRequest(r Request) chan error {
 	result := make(chan error, 2)
-	s.Send(r, func(_ Event, err error) { result <- err })
+	f.Send(r, func(_ Event, err error) { result <- err })
 	return result
 }
 
-func (p *peer) sends(lines ...string) {
+func (c *fakeNodeConn) sendLines(lines ...string) {
 	for _, line := range lines {
-		_, _ = io.WriteString(p.conn, line+"\n") // the client may have left
+		_, _ = io.WriteString(c.conn, line+"\n") // the client may have left
 	}
 	synctest.Wait()
 }
 
-func (p *peer) answers(id string) { p.sends(`{"event":"done","request":"` + id + `","id":"99-1"}`) }
+func (c *fakeNodeConn) sendDone(id string) {
+	c.sendLines(`{"event":"done","request":"` + id + `","id":"99-1"}`)
+}
 
-func (p *peer) says(bye string) { p.sends(`{"event":"bye","error":"` + bye + `","text":"Bye."}`) }
+func (c *fakeNodeConn) sendBye(bye string) {
+	c.sendLines(`{"event":"bye","error":"` + bye + `","text":"Bye."}`)
+}
 
-// got returns the ids of the requests that have come since the last call.
-func (p *peer) got() string {
+// drainRequestIDs returns the IDs of the requests received since the last call.
+func (c *fakeNodeConn) drainRequestIDs() string {
 	synctest.Wait()
 	var ids []string
-	for len(p.lines) > 0 {
-		ids = append(ids, (<-p.lines).ID)
+	for len(c.lines) > 0 {
+		ids = append(ids, (<-c.lines).ID)
 	}
 	return strings.Join(ids, " ")
 }
 
-func message(n int) string { return fmt.Sprintf(`{"event":"message","id":"%d-1"}`, n) }
+func messageEventJSON(n int) string { return fmt.Sprintf(`{"event":"message","id":"%d-1"}`, n) }
 
-// codeOf returns the code of an *Error, and "" for other errors.
-func codeOf(err error) string {
-	if e, is := errors.AsType[*Error](err); is {
+// errorCode returns the code of an *Error, and "" for other errors.
+func errorCode(err error) string {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Code
 	}
 	return ""

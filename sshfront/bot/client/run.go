@@ -17,31 +17,31 @@ import (
 )
 
 const (
-	pause      = time.Second      // between two rounds of all nodes
-	helloTime  = 15 * time.Second // for the answer to hello
-	cutOffTime = 3 * time.Second  // at a node without a majority, which is longer than an election
-	gapTime    = 20 * time.Second // to look for a node that has all missed messages
-	maxLine    = 16 << 20
+	reconnectInterval = time.Second      // minimum time between rounds of connection attempts
+	helloTimeout      = 15 * time.Second // how long to wait for the response to hello
+	noQuorumTimeout   = 3 * time.Second  // how long to stay on a node without quorum; longer than an election
+	gapSearchTimeout  = 20 * time.Second // how long to search for a node that has all missed messages
+	maxLine           = 16 << 20
 )
 
-// trip is the state of Run.
-type trip struct {
+// reconnectLoop holds the state that Run keeps across connections.
+type reconnectLoop struct {
 	*Client
-	nick, after string
-	admitted    bool      // by any node so far
-	troubled    bool      // Trouble was called with an error last
-	gapSince    time.Time // when the first of the nodes that were tried last lacked messages
+	nick, after   string
+	admitted      bool      // the client has logged in at least once
+	errorReported bool      // the last call to Config.Trouble reported an error
+	gapSince      time.Time // when the current search for missed messages began
 }
 
-// errQuit ends Run after the request quit.
+// errQuit makes Run return after a "quit" request.
 var errQuit = errors.New("the program has quit")
 
-// Run serves the client, and is called once. It returns nil when ctx ends or after the request quit. Otherwise the
-// error says why it is of no use to go on: an *Error if the user may not stay, and else the errors of all nodes if
-// none has let the client in yet.
+// Run connects the client and reconnects as needed. It must be called only once. It returns nil when ctx is done or
+// after a "quit" request. It returns an *Error if the user is permanently refused. If no node accepts the first
+// login, it returns the errors of all nodes.
 func (c *Client) Run(ctx context.Context) error {
 	defer c.stop()
-	t := trip{Client: c, nick: c.config.Nick, after: c.config.After}
+	t := reconnectLoop{Client: c, nick: c.config.Nick, after: c.config.After}
 	last := ""
 	for ctx.Err() == nil {
 		began, nodes := time.Now(), slices.Clone(c.config.Nodes())
@@ -50,13 +50,13 @@ func (c *Client) Run(ctx context.Context) error {
 		}
 		var failed []error
 		for _, node := range nodes {
-			served, err := t.visit(ctx, node)
+			served, err := t.serveConnection(ctx, node)
 			if ctx.Err() != nil || err == errQuit {
 				return nil
-			} else if t.isFinal(err) {
+			} else if t.isPermanentError(err) {
 				return err
 			}
-			t.report(node, err)
+			t.reportNodeStatus(node, err)
 			failed = append(failed, fmt.Errorf("%s: %w", node, err))
 			if served {
 				last = node
@@ -68,54 +68,55 @@ func (c *Client) Run(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(pause - time.Since(began)):
+		case <-time.After(reconnectInterval - time.Since(began)):
 		}
 	}
 	return nil
 }
 
-// stop ends all calls.
+// stop marks the client as stopped and fails all pending calls with ErrClosed.
 func (c *Client) stop() {
 	c.mu.Lock()
 	c.stopped = true
 	c.mu.Unlock()
-	for _, one := range c.take(func(*call) bool { return true }) {
-		one.done(Event{}, ErrClosed)
+	for _, pc := range c.removeCalls(func(*pendingCall) bool { return true }) {
+		pc.done(Event{}, ErrClosed)
 	}
 	c.ready.raise()
 }
 
-// isFinal reports whether every node would answer with an error.
-func (t *trip) isFinal(err error) bool {
+// isPermanentError reports whether reconnecting is pointless because every node would return the same error.
+func (l *reconnectLoop) isPermanentError(err error) bool {
 	var bye *Error
 	switch {
 	case !errors.As(err, &bye):
 		return false
-	case bye.Code == "erased": // to log in again would make the user again
+	case bye.Code == "erased": // logging in again would recreate the user
 		return true
-	case t.config.Persist, t.admitted && bye.Code == "limit": // the sessions on a dead node count until its lease ends
+	case l.config.Persist, l.admitted && bye.Code == "limit": // the sessions on a dead node count until its lease ends
 		return false
 	}
 	return !slices.Contains([]string{"unreachable", "stopping", "silent"}, bye.Code)
 }
 
-func (t *trip) report(node string, why error) {
-	if t.config.Trouble != nil && (why != nil || t.troubled) {
-		t.config.Trouble(node, why)
+func (l *reconnectLoop) reportNodeStatus(node string, reason error) {
+	if l.config.Trouble != nil && (reason != nil || l.errorReported) {
+		l.config.Trouble(node, reason)
 	}
-	t.troubled = why != nil
+	l.errorReported = reason != nil
 }
 
-// visit serves one connection, and returns why it has ended. served reports that the node has let the client in.
-func (t *trip) visit(ctx context.Context, node string) (served bool, err error) {
+// serveConnection connects to a node and returns the error that ended the connection. served reports whether the
+// login succeeded.
+func (l *reconnectLoop) serveConnection(ctx context.Context, node string) (served bool, err error) {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
-	conn, err := t.config.Dial(ctx, node)
+	conn, err := l.config.Dial(ctx, node)
 	if err != nil {
 		return false, err
 	}
 	var running sync.WaitGroup
-	defer t.forgetConnection()
+	defer l.resetInFlightCalls()
 	defer running.Wait()
 	defer end(nil)
 	running.Go(func() {
@@ -123,38 +124,38 @@ func (t *trip) visit(ctx context.Context, node string) (served bool, err error) 
 		conn.Close()
 	})
 
-	v := visit{trip: t, node: node, end: end, greeted: make(chan struct{})}
-	v.giveUpIn(helloTime, errors.New("does not answer"))
-	defer v.stay()
+	v := connection{reconnectLoop: l, node: node, cancel: end, greeted: make(chan struct{})}
+	v.setTimeout(helloTimeout, errors.New("does not answer"))
+	defer v.clearTimeout()
 	hello := map[string]any{"do": "hello", "version": 1}
-	for name, value := range map[string]string{"after": t.after, "nick": t.nick} {
+	for name, value := range map[string]string{"after": l.after, "nick": l.nick} {
 		if value != "" {
 			hello[name] = value
 		}
 	}
-	if t.config.Person {
+	if l.config.Person {
 		hello["person"] = true
 	}
-	running.Go(func() { v.write(ctx, conn, hello) })
-	err = v.read(ctx, conn)
+	running.Go(func() { v.writeLoop(ctx, conn, hello) })
+	err = v.readLoop(ctx, conn)
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
 	return v.served, err
 }
 
-// write sends the hello, and then requests until ctx ends. If a write fails, so does the next read.
-func (v *visit) write(ctx context.Context, conn io.Writer, hello any) {
+// writeLoop sends the hello, and then requests until ctx ends. If a write fails, so does the next read.
+func (c *connection) writeLoop(ctx context.Context, conn io.Writer, hello any) {
 	_ = json.NewEncoder(conn).Encode(hello)
-	for wake := v.greeted; ; wake = v.send {
+	for wake := c.greeted; ; wake = c.send {
 		select {
 		case <-wake:
 		case <-ctx.Done():
 			return
 		}
-		lines, withheld := v.unwritten(v.asks)
-		for _, one := range withheld {
-			one.done(Event{}, ErrNodeCannotAsk)
+		lines, withheld := c.nextLinesToWrite(c.canAskConsent)
+		for _, pc := range withheld {
+			pc.done(Event{}, ErrNodeCannotAsk)
 		}
 		for _, line := range lines {
 			_, _ = conn.Write(line)
@@ -162,129 +163,130 @@ func (v *visit) write(ctx context.Context, conn io.Writer, hello any) {
 	}
 }
 
-// forgetConnection prepares the calls for the next node.
-func (c *Client) forgetConnection() {
-	for _, one := range c.take(func(one *call) bool {
-		written := one.written
-		one.written = false
-		return one.cancelled || (written && one.Do == "command")
+// resetInFlightCalls marks the pending calls for resending after a connection ends. It drops cancelled calls and
+// fails slash commands that were already sent.
+func (c *Client) resetInFlightCalls() {
+	for _, pc := range c.removeCalls(func(pc *pendingCall) bool {
+		written := pc.written
+		pc.written = false
+		return pc.cancelled || (written && pc.Do == "command")
 	}) {
-		one.done(Event{}, &Error{Code: "unknown", Text: "It is not known whether the command was done."})
+		pc.done(Event{}, &Error{Code: "unknown", Text: "It is not known whether the command was done."})
 	}
 }
 
-// visit is the state of one connection.
-type visit struct {
-	*trip
-	node    string // as Config.Nodes has it
-	name    string // as it calls itself
-	end     context.CancelCauseFunc
-	greeted chan struct{}
-	asks    bool // the node asks for consent; set before greeted is closed
-	served  bool
-	timer   *time.Timer
+// connection holds the state of one connection to a node.
+type connection struct {
+	*reconnectLoop
+	node          string // node name from Config.Nodes
+	name          string // node name from the hello response
+	cancel        context.CancelCauseFunc
+	greeted       chan struct{}
+	canAskConsent bool // the node asks for consent; set before greeted is closed
+	served        bool
+	timer         *time.Timer
 }
 
-// giveUpIn ends the connection after a while, unless stay is called before.
-func (v *visit) giveUpIn(d time.Duration, why error) {
-	v.stay()
-	v.timer = time.AfterFunc(d, func() { v.end(why) })
+// setTimeout closes the connection with the given reason after d, unless clearTimeout is called first.
+func (c *connection) setTimeout(d time.Duration, reason error) {
+	c.clearTimeout()
+	c.timer = time.AfterFunc(d, func() { c.cancel(reason) })
 }
 
-func (v *visit) stay() {
-	if v.timer != nil {
-		v.timer.Stop()
+func (c *connection) clearTimeout() {
+	if c.timer != nil {
+		c.timer.Stop()
 	}
 }
 
-// read handles lines until the connection is of no more use, and returns why.
-func (v *visit) read(ctx context.Context, conn io.Reader) error {
+// readLoop handles incoming lines until the connection becomes unusable, and returns the reason.
+func (c *connection) readLoop(ctx context.Context, conn io.Reader) error {
 	lines := bufio.NewScanner(conn)
 	lines.Buffer(nil, maxLine)
 	for lines.Scan() {
 		var e Event
 		if err := json.Unmarshal(lines.Bytes(), &e); errors.As(err, new(*json.SyntaxError)) {
 			return errors.New("the connection has ended within a line")
-		} // a field of another type is one that a later release has added
-		if err := v.handle(ctx, e); err != nil {
+		} // type mismatches are ignored because they come from fields added in later releases
+		if err := c.handleEvent(ctx, e); err != nil {
 			return err
 		}
 	}
 	return cmp.Or(lines.Err(), errors.New("the connection has ended"))
 }
 
-func (v *visit) handle(ctx context.Context, e Event) error {
+func (c *connection) handleEvent(ctx context.Context, e Event) error {
 	switch e.Event {
 	case "hello":
-		if err := v.greet(e); err != nil {
+		if err := c.handleHello(e); err != nil {
 			return err
 		}
 	case "done", "refused":
-		return v.answered(e)
+		return c.handleResponse(e)
 	case "bye":
-		return errorOf(e)
+		return errorFromEvent(e)
 	case "named":
-		v.nick = e.Nick
+		c.nick = e.Nick
 	case "cut off":
-		v.report(v.node, errors.New(strings.TrimPrefix(e.Text, v.name+" ")))
-		if len(v.config.Nodes()) > 1 {
-			v.giveUpIn(cutOffTime, errors.New("has no majority"))
+		c.reportNodeStatus(c.node, errors.New(strings.TrimPrefix(e.Text, c.name+" ")))
+		if len(c.config.Nodes()) > 1 {
+			c.setTimeout(noQuorumTimeout, errors.New("has no majority"))
 		}
 		return nil
 	case "serving":
-		v.stay()
-		v.report(v.node, nil)
+		c.clearTimeout()
+		c.reportNodeStatus(c.node, nil)
 		return nil
 	case "skipped":
-		if e.Incomplete && v.looksFurther() {
+		if e.Incomplete && c.shouldTryAnotherNode() {
 			return errors.New("lacks older messages for now")
 		}
-		v.gapSince = time.Time{}
+		c.gapSince = time.Time{}
 	default:
-		v.after, v.gapSince = cmp.Or(e.ID, v.after), time.Time{}
+		c.after, c.gapSince = cmp.Or(e.ID, c.after), time.Time{}
 	}
-	v.deliver(ctx, e)
+	c.deliver(ctx, e)
 	return nil
 }
 
-func (v *visit) greet(e Event) error {
-	if need := v.config.Needs; need != "" && !slices.Contains(e.Requests, need) {
+func (c *connection) handleHello(e Event) error {
+	if need := c.config.Needs; need != "" && !slices.Contains(e.Requests, need) {
 		return errors.New("runs a release that is too old for this client")
-	} else if v.served {
+	} else if c.served {
 		return errors.New("has sent a second hello")
 	}
-	v.stay()
-	v.name = e.Node
-	v.asks = e.Person
-	v.nick = e.Nick
-	v.after = cmp.Or(v.after, e.ID)
-	v.admitted = true
-	v.served = true
-	v.report(v.node, nil)
-	close(v.greeted)
+	c.clearTimeout()
+	c.name = e.Node
+	c.canAskConsent = e.Person
+	c.nick = e.Nick
+	c.after = cmp.Or(c.after, e.ID)
+	c.admitted = true
+	c.served = true
+	c.reportNodeStatus(c.node, nil)
+	close(c.greeted)
 	return nil
 }
 
-// looksFurther reports whether to ask another node for the messages that this one lacks.
-func (t *trip) looksFurther() bool {
-	if t.gapSince.IsZero() {
-		t.gapSince = time.Now()
+// shouldTryAnotherNode reports whether to ask another node for the messages that this one lacks.
+func (l *reconnectLoop) shouldTryAnotherNode() bool {
+	if l.gapSince.IsZero() {
+		l.gapSince = time.Now()
 	}
-	return t.config.Persist || time.Since(t.gapSince) < gapTime
+	return l.config.Persist || time.Since(l.gapSince) < gapSearchTimeout
 }
 
-func (v *visit) answered(e Event) (err error) {
+func (c *connection) handleResponse(e Event) (err error) {
 	first := true // a program may use an id again
-	for _, one := range v.take(func(one *call) bool {
-		is := first && one.written && one.ID == e.Request
-		first = first && !is
-		return is
+	for _, pc := range c.removeCalls(func(pc *pendingCall) bool {
+		matched := first && pc.written && pc.ID == e.Request
+		first = first && !matched
+		return matched
 	}) {
 		if e.Event == "refused" {
-			one.done(e, errorOf(e))
+			pc.done(e, errorFromEvent(e))
 		} else {
-			one.done(e, nil)
-			if one.Do == "quit" {
+			pc.done(e, nil)
+			if pc.Do == "quit" {
 				err = errQuit
 			}
 		}
@@ -292,16 +294,17 @@ func (v *visit) answered(e Event) (err error) {
 	return err
 }
 
-// LogTo returns a Trouble that writes a line to w. It leaves out what a node's last line has said already.
-func LogTo(w io.Writer) func(node string, why error) {
+// LogTo returns a callback for Config.Trouble that logs to w. It suppresses an error that repeats the same node's
+// previous error.
+func LogTo(w io.Writer) func(node string, reason error) {
 	last := map[string]string{}
-	return func(node string, why error) {
-		if why == nil {
+	return func(node string, reason error) {
+		if reason == nil {
 			clear(last)
 			fmt.Fprintf(w, "%s: connected\n", node)
-		} else if last[node] != why.Error() {
-			last[node] = why.Error()
-			fmt.Fprintf(w, "%s: %v\n", node, why)
+		} else if last[node] != reason.Error() {
+			last[node] = reason.Error()
+			fmt.Fprintf(w, "%s: %v\n", node, reason)
 		}
 	}
 }

@@ -1,14 +1,13 @@
-// Package budget counts the bytes that clients make a node keep.
+// Package budget tracks and limits the memory that a node holds for its clients.
 //
-// Each connection has an Account, which counts what the SSH library has queued for it and what its
-// channels keep. The first Allowance bytes of an account are free, so that an ordinary terminal
-// takes no lock of the node and is never evicted. The rest, its excess, counts against the Node.
+// Each connection has an Account, which counts the bytes that the SSH library has queued for the connection and the
+// bytes that its channels hold. The first Allowance bytes of an account are free, so that an ordinary terminal never
+// takes the node's lock and is never evicted. The remainder is called the excess, and counts against the Node.
 //
-// An account is evicted when it holds more than MaxConnection, or when the node's budget is used up
-// and no other account holds more. Its owner then ends channels or the connection. That takes time,
-// so evicted accounts have a second budget of the same size. While that one is used up too, accounts
-// with an excess read nothing from their sockets. The excess of all accounts therefore stays within
-// about twice the node's budget.
+// An account is evicted when it holds more than MaxConnection, or when the node's budget is exhausted and no other
+// account holds more. Its owner then closes channels or the connection. Closing takes time, so evicted accounts share
+// a second budget of the same size. While the second budget is exhausted too, accounts with an excess stop reading
+// from their sockets. The total excess therefore stays within about twice the node's budget.
 package budget
 
 import "sync"
@@ -16,11 +15,12 @@ import "sync"
 const (
 	// Allowance is how many bytes of each connection do not count against the node.
 	Allowance = 1 << 20
-	// MaxConnection is how many bytes a connection may hold. Ten full pipes need two thirds of it.
+	// MaxConnection is the maximum number of bytes that a connection may hold. Ten pipe sessions with full buffers
+	// need two thirds of this limit.
 	MaxConnection = 64 << 20
 )
 
-// Reason is the budget that was exceeded.
+// Reason identifies the limit that caused an eviction.
 type Reason byte
 
 // The reasons for an eviction.
@@ -35,21 +35,21 @@ type Node struct {
 
 	mu      sync.Mutex
 	freed   sync.Cond
-	shares  map[*Account]share // of the accounts that have an excess or are evicted
+	shares  map[*Account]share // only accounts that have an excess or are evicted
 	active  int64              // excess of the accounts that are not evicted
-	evicted int64              // excess of the others
+	evicted int64              // excess of the evicted accounts
 }
 
 // share is the node's record of an account.
 type share struct {
 	excess  int64
-	ceiling int64 // the excess up to which an evicted account may still read; zero: it is not evicted
+	ceiling int64 // excess up to which an evicted account may still read; zero if not evicted
 }
 
-// eviction is a call of Account.evict, which is made after all locks are released.
+// eviction is a pending call of Account.evict. The call is made after all locks are released.
 type eviction struct {
 	account *Account
-	why     Reason
+	reason  Reason
 	held    int64
 }
 
@@ -60,38 +60,38 @@ func NewNode(limit int64) *Node {
 	return n
 }
 
-// Used returns the excess of all accounts.
+// Used returns the total number of bytes that accounts hold beyond their Allowance.
 func (n *Node) Used() int64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.active + n.evicted
 }
 
-// set records the excess of an account, and returns the evictions that this causes. pardon ends an
-// earlier eviction of the account.
-func (n *Node) set(a *Account, excess int64, pardon bool) (all []eviction) {
+// setExcess records the excess of an account and returns the resulting evictions. If endEviction is set, it first
+// clears the account's evicted status.
+func (n *Node) setExcess(a *Account, excess int64, endEviction bool) (all []eviction) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	s := n.shares[a]
-	if (s.ceiling > 0 && (pardon || excess < s.excess)) || excess == 0 {
+	if (s.ceiling > 0 && (endEviction || excess < s.excess)) || excess == 0 {
 		n.freed.Broadcast()
 	}
 	s.excess = excess
-	if pardon {
+	if endEviction {
 		s.ceiling = 0
 	}
-	n.putLocked(a, s)
+	n.putShareLocked(a, s)
 	if s.ceiling == 0 && Allowance+excess > MaxConnection {
 		all = append(all, n.evictLocked(a, ConnectionFull))
 	}
 	for n.active > n.limit {
-		all = append(all, n.evictLocked(n.largestLocked(), NodeFull))
+		all = append(all, n.evictLocked(n.largestAccountLocked(), NodeFull))
 	}
 	return all
 }
 
-// putLocked replaces the share of an account, and keeps the sums.
-func (n *Node) putLocked(a *Account, s share) {
+// putShareLocked replaces the share of an account and updates the totals.
+func (n *Node) putShareLocked(a *Account, s share) {
 	sum := func(s share) *int64 {
 		if s.ceiling > 0 {
 			return &n.evicted
@@ -107,17 +107,17 @@ func (n *Node) putLocked(a *Account, s share) {
 	}
 }
 
-// evictLocked leaves the account room to read on, because the client's answers to the end of its
-// channels come after the data that is in flight.
-func (n *Node) evictLocked(a *Account, why Reason) eviction {
+// evictLocked marks an account as evicted. The account may read another Allowance bytes, because the client's replies
+// to the closing of its channels arrive after the data that is already in flight.
+func (n *Node) evictLocked(a *Account, reason Reason) eviction {
 	excess := n.shares[a].excess
-	n.putLocked(a, share{excess: excess, ceiling: excess + Allowance})
+	n.putShareLocked(a, share{excess: excess, ceiling: excess + Allowance})
 	n.freed.Broadcast()
-	return eviction{a, why, Allowance + excess}
+	return eviction{a, reason, Allowance + excess}
 }
 
-// largestLocked returns the account with the largest excess that is not evicted.
-func (n *Node) largestLocked() (largest *Account) {
+// largestAccountLocked returns the account with the largest excess, ignoring evicted accounts.
+func (n *Node) largestAccountLocked() (largest *Account) {
 	var excess int64
 	for a, s := range n.shares {
 		if s.ceiling == 0 && s.excess > excess {
@@ -127,8 +127,8 @@ func (n *Node) largestLocked() (largest *Account) {
 	return largest
 }
 
-// wait returns when the account may read from its socket.
-func (n *Node) wait(a *Account) {
+// waitUntilReadAllowed blocks until the account may read from its socket.
+func (n *Node) waitUntilReadAllowed(a *Account) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for {

@@ -11,58 +11,58 @@ import (
 
 const mib = 1 << 20
 
-// client is an account whose socket always has data, and whose writes wait for room.
-type client struct {
+// fakeClient is an account with a fake socket. Reads always return data, and writes block on the writable channel.
+type fakeClient struct {
 	net.Conn
 	*Account
-	room    chan struct{}
-	evicted []Reason
+	writable chan struct{}
+	evicted  []Reason
 }
 
-func open(n *Node) *client {
-	c := &client{room: make(chan struct{})}
-	c.Account = n.Open(func(why Reason, _ int64) { c.evicted = append(c.evicted, why) })
+func newFakeClient(n *Node) *fakeClient {
+	c := &fakeClient{writable: make(chan struct{})}
+	c.Account = n.Open(func(reason Reason, _ int64) { c.evicted = append(c.evicted, reason) })
 	return c
 }
 
-func (c *client) Read(b []byte) (int, error)  { return len(b), nil }
-func (c *client) Write(b []byte) (int, error) { <-c.room; return len(b), nil }
-func (c *client) Close() error                { c.Account.Close(); return nil }
+func (c *fakeClient) Read(b []byte) (int, error)  { return len(b), nil }
+func (c *fakeClient) Write(b []byte) (int, error) { <-c.writable; return len(b), nil }
+func (c *fakeClient) Close() error                { c.Account.Close(); return nil }
 
-// sends has the library read n bytes.
-func (c *client) sends(n int) {
+// sendBytes simulates the SSH library reading n bytes from the socket.
+func (c *fakeClient) sendBytes(n int) {
 	for buf := make([]byte, 1024); n > 0; n -= len(buf) {
-		_, _ = c.Socket(c).Read(buf)
+		_, _ = c.WrapConn(c).Read(buf)
 	}
 }
 
-// rests lets three periods pass, with a small packet in each.
-func (c *client) rests() {
+// idleThreePeriods lets three periods pass, with a small packet in each.
+func (c *fakeClient) idleThreePeriods() {
 	for range 3 {
-		time.Sleep(period)
-		c.sends(1)
+		time.Sleep(checkPeriod)
+		c.sendBytes(1)
 	}
 }
 
-func TestAccountThatHoldsMostIsEvicted(t *testing.T) {
+func TestLargestAccountIsEvicted(t *testing.T) {
 	n := NewNode(10 * mib)
-	var light []*client
+	var light []*fakeClient
 	for range 10_000 {
-		light = append(light, open(n))
-		light[len(light)-1].Keep(Allowance)
+		light = append(light, newFakeClient(n))
+		light[len(light)-1].Charge(Allowance)
 	}
-	large, small := open(n), open(n)
-	large.Keep(Allowance + 8*mib)
-	small.Keep(Allowance + 2*mib)
+	large, small := newFakeClient(n), newFakeClient(n)
+	large.Charge(Allowance + 8*mib)
+	small.Charge(Allowance + 2*mib)
 	if len(large.evicted) > 0 || n.Used() != 10*mib {
 		t.Fatalf("within the budget: %v at %d bytes", large.evicted, n.Used())
 	}
-	small.Keep(1)
-	small.Keep(1)
+	small.Charge(1)
+	small.Charge(1)
 	if len(large.evicted) != 1 || large.evicted[0] != NodeFull || len(small.evicted) > 0 {
 		t.Errorf("the large account has %v, the small one %v", large.evicted, small.evicted)
 	}
-	large.Pardon()
+	large.EndEviction()
 	if len(large.evicted) != 2 {
 		t.Error("an account that gave nothing back is not evicted again")
 	}
@@ -73,19 +73,19 @@ func TestAccountThatHoldsMostIsEvicted(t *testing.T) {
 	}
 	large.Close()
 	small.Close()
-	small.Keep(mib)
+	small.Charge(mib)
 	if n.Used() != 0 || len(n.shares) != 0 {
 		t.Errorf("%d bytes and %d accounts are left", n.Used(), len(n.shares))
 	}
 }
 
-func TestConnectionHasItsOwnLimit(t *testing.T) {
-	c := open(NewNode(1 << 40))
-	c.Keep(MaxConnection)
+func TestAccountIsEvictedAboveConnectionLimit(t *testing.T) {
+	c := newFakeClient(NewNode(1 << 40))
+	c.Charge(MaxConnection)
 	if len(c.evicted) > 0 {
 		t.Fatal("it is evicted at its limit")
 	}
-	c.Keep(1)
+	c.Charge(1)
 	if len(c.evicted) != 1 || c.evicted[0] != ConnectionFull {
 		t.Errorf("evicted for %v", c.evicted)
 	}
@@ -94,9 +94,9 @@ func TestConnectionHasItsOwnLimit(t *testing.T) {
 func TestLargePacketStaysCharged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := NewNode(1 << 40)
-		c := open(n)
-		_, _ = c.Socket(c).Read(make([]byte, 256<<10))
-		c.rests()
+		c := newFakeClient(n)
+		_, _ = c.WrapConn(c).Read(make([]byte, 256<<10))
+		c.idleThreePeriods()
 		if n.Used() < 4*mib {
 			t.Errorf("%d bytes", n.Used())
 		}
@@ -106,49 +106,50 @@ func TestLargePacketStaysCharged(t *testing.T) {
 func TestReadsWaitWhileEvictedAccountsHoldTooMuch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := NewNode(10 * mib)
-		evicted, heavy, light := open(n), open(n), open(n)
-		evicted.Keep(Allowance + 11*mib)
-		heavy.Keep(Allowance + mib)
-		light.sends(10 << 10)
+		evicted, heavy, light := newFakeClient(n), newFakeClient(n), newFakeClient(n)
+		evicted.Charge(Allowance + 11*mib)
+		heavy.Charge(Allowance + mib)
+		light.sendBytes(10 << 10)
 		done := make(chan struct{}, 2)
-		go func() { heavy.sends(1); done <- struct{}{} }()
-		go func() { evicted.sends(5 * mib); done <- struct{}{} }()
+		go func() { heavy.sendBytes(1); done <- struct{}{} }()
+		go func() { evicted.sendBytes(5 * mib); done <- struct{}{} }()
 		synctest.Wait()
 		if len(done) > 0 || n.Used() > 13*mib+64<<10 {
 			t.Fatalf("%d accounts read on, up to %d bytes", len(done), n.Used())
 		}
-		evicted.Keep(-11 * mib)
+		evicted.Charge(-11 * mib)
 		<-done
 		<-done
 	})
 }
 
-// Headers and requests pass the socket and never come out of an Input.
-func TestBytesAreForgottenOnlyWhenNoQueueCanHaveThem(t *testing.T) {
+// Packet headers and requests are read from the socket but never from an Input. They stay charged for as long as they
+// could be queued data.
+func TestOverheadIsReleasedOnlyAfterAllQueuesWereEmpty(t *testing.T) {
 	for name, c := range map[string]struct {
 		unread, stuck bool
 	}{"every input is read": {}, "an input is not read": {unread: true}, "a write is stuck": {stuck: true}} {
 		synctest.Test(t, func(t *testing.T) {
 			n := NewNode(1 << 40)
-			cl := open(n)
-			defer close(cl.room)
+			cl := newFakeClient(n)
+			defer close(cl.writable)
 			r, w := io.Pipe()
 			defer w.Close()
-			go cl.Input(r).Discard()
+			go cl.NewInput(r).Discard()
 			if c.unread {
-				cl.Input(r)
+				cl.NewInput(r)
 			}
 			if c.stuck {
-				go cl.Socket(cl).Write(nil)
+				go cl.WrapConn(cl).Write(nil)
 			}
 			synctest.Wait()
-			cl.sends(4 * mib)
-			time.Sleep(period)
-			cl.sends(1)
+			cl.sendBytes(4 * mib)
+			time.Sleep(checkPeriod)
+			cl.sendBytes(1)
 			if n.Used() < 5*mib {
 				t.Errorf("%s: only %d bytes count, although a reader may be about to wake", name, n.Used())
 			}
-			cl.rests()
+			cl.idleThreePeriods()
 			if (n.Used() > 0) != (c.unread || c.stuck) {
 				t.Errorf("%s: %d bytes count", name, n.Used())
 			}
@@ -156,13 +157,13 @@ func TestBytesAreForgottenOnlyWhenNoQueueCanHaveThem(t *testing.T) {
 	}
 }
 
-func TestDiscardFreesAStreamAndEndsItsReader(t *testing.T) {
+func TestDiscardReleasesQueuedBytesAndFailsReads(t *testing.T) {
 	n := NewNode(1 << 40)
-	c := open(n)
-	in := c.Input(io.LimitReader(c, 4*mib))
-	c.sends(4 * mib)
-	if _, err := in.Read(make([]byte, 2*mib)); err != nil || !in.Behind() || n.Used() < 2*mib || n.Used() > 3*mib {
-		t.Fatalf("after half of it: %v, behind %v, %d bytes", err, in.Behind(), n.Used())
+	c := newFakeClient(n)
+	in := c.NewInput(io.LimitReader(c, 4*mib))
+	c.sendBytes(4 * mib)
+	if _, err := in.Read(make([]byte, 2*mib)); err != nil || !in.IsBacklogged() || n.Used() < 2*mib || n.Used() > 3*mib {
+		t.Fatalf("after half of it: %v, behind %v, %d bytes", err, in.IsBacklogged(), n.Used())
 	}
 	in.Discard()
 	if _, err := in.Read(make([]byte, 1)); !errors.Is(err, io.ErrClosedPipe) || n.Used() != 0 {

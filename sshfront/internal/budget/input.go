@@ -7,26 +7,26 @@ import (
 	"sync/atomic"
 )
 
-// Input is a stream of a channel, which the SSH library queues until it is read. A read of the stream
-// must return all that is queued and fits.
+// Input wraps an input stream of an SSH channel, whose data the SSH library queues until it is read. Each read of the
+// underlying stream must return as much of the queued data as fits in the buffer.
 type Input struct {
 	account    *Account
 	stream     io.Reader
-	turn       sync.Mutex // held during a read, because the library wakes only one reader at the end
+	readMu     sync.Mutex // held during a read, because the library wakes only one reader at EOF
 	discarding atomic.Bool
 
-	// The account's lock guards these.
-	reading  bool // a read is in flight
-	behind   bool // the last read filled its buffer, so that more may be queued
-	ended    bool
-	wasEmpty bool // in this period
+	// The account's lock guards the following fields.
+	reading    bool // a read is in flight
+	backlogged bool // the last read filled its buffer, so more data may be queued
+	ended      bool
+	wasEmpty   bool // the queue was empty during the current period
 }
 
-// Input returns a reader of stream that subtracts what it reads from the account. The caller calls
-// Discard when the stream is of no more use.
-func (a *Account) Input(stream io.Reader) *Input {
+// NewInput wraps a stream in a reader that subtracts the bytes it reads from the account. The caller must call
+// Discard when it no longer needs the stream.
+func (a *Account) NewInput(stream io.Reader) *Input {
 	in := &Input{account: a, stream: stream, wasEmpty: true}
-	a.change(false, func() { a.inputs = append(a.inputs, in) })
+	a.update(false, func() { a.inputs = append(a.inputs, in) })
 	return in
 }
 
@@ -44,31 +44,31 @@ func (in *Input) Read(b []byte) (int, error) {
 
 func (in *Input) read(b []byte) (int, error) {
 	a := in.account
-	in.turn.Lock()
-	defer in.turn.Unlock()
-	a.change(false, func() { in.reading = true })
+	in.readMu.Lock()
+	defer in.readMu.Unlock()
+	a.update(false, func() { in.reading = true })
 	n, err := in.stream.Read(b)
-	a.change(false, func() {
+	a.update(false, func() {
 		in.reading = false
-		in.behind = n == len(b)
+		in.backlogged = n == len(b)
 		in.ended = err != nil
-		in.wasEmpty = !in.behind
+		in.wasEmpty = !in.backlogged
 		a.queued = max(0, a.queued-int64(n))
 	})
 	return n, err
 }
 
-// Behind reports whether the client sends faster than the stream is read.
-func (in *Input) Behind() bool {
+// IsBacklogged reports whether the client sends faster than the stream is read.
+func (in *Input) IsBacklogged() bool {
 	in.account.mu.Lock()
 	defer in.account.mu.Unlock()
-	return in.behind && !in.reading
+	return in.backlogged && !in.reading
 }
 
-// Discard drops what is queued and what still comes. It returns at the end of the stream.
+// Discard drops all queued and future data. It blocks until the stream ends.
 func (in *Input) Discard() {
 	in.discarding.Store(true)
-	for buf := make([]byte, 8); ; { // most streams never have anything
+	for buf := make([]byte, 8); ; { // start small, because most streams carry no data
 		n, err := in.read(buf)
 		if err != nil {
 			break
@@ -78,5 +78,5 @@ func (in *Input) Discard() {
 		}
 	}
 	a := in.account
-	a.change(false, func() { a.inputs = slices.DeleteFunc(a.inputs, func(other *Input) bool { return other == in }) })
+	a.update(false, func() { a.inputs = slices.DeleteFunc(a.inputs, func(other *Input) bool { return other == in }) })
 }

@@ -14,8 +14,9 @@ import (
 
 var monthOrID = regexp.MustCompile(`^20[2-9]\d-1[0-2]$`)
 
-// readID reads the value of --before or --after. An ID that is also a month, such as 2026-10, gets a hint.
-func (c command) readID(into *record.ID, typed string) error {
+// parseEventID parses the value of --before or --after. It prints a hint if the ID could also be a month, such as
+// 2026-10.
+func (c command) parseEventID(into *record.ID, typed string) error {
 	if monthOrID.MatchString(typed) {
 		fmt.Fprintf(c.Err, "moniker: %s\n", c.Text("%s is read as the ID of an event. %s", typed, c.timeHint()))
 	}
@@ -29,9 +30,9 @@ func (c command) readID(into *record.ID, typed string) error {
 	return lang.New("%v.", err)
 }
 
-// nowFor returns the present time in the zone of a value of --since or --until. Dates and times of day are in UTC, as
-// the output is. A word such as today is the user's day.
-func (c command) nowFor(typed string) time.Time {
+// referenceTime returns the current time in the zone that applies to a value of --since or --until. Dates and times
+// of day are in UTC, like the output. Words such as "today" use the user's time zone.
+func (c command) referenceTime(typed string) time.Time {
 	if strings.ContainsFunc(typed, unicode.IsDigit) {
 		return c.Host.Now().UTC()
 	}
@@ -39,7 +40,7 @@ func (c command) nowFor(typed string) time.Time {
 }
 
 func (c command) timeHint() *lang.Phrase {
-	switch c.entry.name {
+	switch c.spec.name {
 	case "search":
 		return lang.New("For a time, use before: or after:.")
 	case "history":
@@ -48,9 +49,10 @@ func (c command) timeHint() *lang.Phrase {
 	return lang.New("For a time, use history --since.")
 }
 
-// joinTimes makes one argument of each time after --since or --until, because ssh drops the quotes
-// of --since '2026-03-05 08:00'. It joins at most so many surplus words, so that it never takes the room.
-func joinTimes(args []string, surplus int) (joined []string) {
+// joinTimeArgs merges the words of each --since or --until value into one argument, because ssh drops the quotes in
+// --since '2026-03-05 08:00'. The surplus parameter limits how many extra words are merged, so that the room argument
+// is never consumed.
+func joinTimeArgs(args []string, surplus int) (joined []string) {
 	for len(args) > 0 {
 		arg := args[0]
 		args = args[1:]

@@ -12,22 +12,22 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// entry is a command in the table of `ssh host COMMAND`.
-type entry struct {
-	name  string
-	args  string // as the help shows them
-	does  string // in a few words
-	help  string // what `ssh host NAME --help` adds
-	free  bool   // the arguments end in text, which stays as it was typed
-	prose bool   // the arguments may be the words of a text
-	run   func(command) int
+// commandSpec describes one of the commands that `ssh host COMMAND` accepts.
+type commandSpec struct {
+	name    string
+	args    string // argument synopsis for the help
+	does    string // one-line description
+	help    string // additional text for `ssh host NAME --help`
+	rawText bool   // the arguments end in free text, which is passed on verbatim
+	prose   bool   // the arguments may contain prose, see words.SplitProse
+	run     func(command) int
 }
 
-// entries returns all commands, in the order of the help.
-func entries() []entry {
-	return []entry{
+// commandSpecs returns all commands, in the order in which the help lists them.
+func commandSpecs() []commandSpec {
+	return []commandSpec{
 		{
-			name: "send", args: "ROOM [TEXT]", does: "say TEXT, or what is piped in", free: true, run: command.send,
+			name: "send", args: "ROOM [TEXT]", does: "say TEXT, or what is piped in", rawText: true, run: command.send,
 			help: `ROOM may be written without the #, which a shell takes for a comment. @NAME writes to one person.
 Options stand before ROOM, because all that follows it is text, with its quotes. Without TEXT, or with -,
 the text is piped in. That is sent in messages of whole lines, without colours, and drawn as it is.
@@ -42,7 +42,7 @@ A room that is open to you is joined at the first message.`,
 			help: readHelp, run: command.history,
 		},
 		{
-			name: "search", args: "[-n N] QUERY", does: "the last messages that match", free: true,
+			name: "search", args: "[-n N] QUERY", does: "the last messages that match", rawText: true,
 			help: searchHelp, run: command.search,
 		},
 		{
@@ -63,9 +63,9 @@ A room that is open to you is joined at the first message.`,
 	}
 }
 
-// Names returns the names of all commands, in the order of the help.
+// Names returns the names of all commands, in the order in which the help lists them.
 func Names() (names []string) {
-	for _, e := range entries() {
+	for _, e := range commandSpecs() {
 		names = append(names, e.name)
 	}
 	return names
@@ -74,35 +74,35 @@ func Names() (names []string) {
 const readHelp = `ROOM is a room that you are in. The # may be left out, because a shell takes it for a comment.
 @NAME stands for your private conversation with NAME. Times are UTC.`
 
-func find(name string) (entry, bool) {
-	all := entries()
-	i := slices.IndexFunc(all, func(e entry) bool { return e.name == name })
+func findCommand(name string) (commandSpec, bool) {
+	all := commandSpecs()
+	i := slices.IndexFunc(all, func(e commandSpec) bool { return e.name == name })
 	switch {
 	case i >= 0:
 		return all[i], true
 	case name == "--help", name == "-h":
-		return find("help")
+		return findCommand("help")
 	}
-	return entry{}, false
+	return commandSpec{}, false
 }
 
-// usage returns how a command is called, and what it does.
-func (c command) usage(e entry) string {
+// usage returns a line with the synopsis and the summary of a command.
+func (c command) usage(e commandSpec) string {
 	return fmt.Sprintf("  %-36s  %s\n", "ssh HOST "+e.name+" "+e.args, c.Client.Lang().Lookup(e.does))
 }
 
-// commandList returns the help on all commands.
+// commandList returns the usage lines of all commands.
 func (c command) commandList() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "  %-36s  %s\n", "ssh NAME@HOST", c.Text("talk"))
-	for _, e := range entries() {
+	for _, e := range commandSpecs() {
 		b.WriteString(c.usage(e))
 	}
 	return b.String()
 }
 
 func (c command) help() int {
-	args, exit, ok := c.options(nil, 0, 1)
+	args, exit, ok := c.parseOptions(nil, 0, 1)
 	if !ok {
 		return exit
 	}
@@ -110,31 +110,31 @@ func (c command) help() int {
 		fmt.Fprint(c.Out, c.commandList())
 		return exitDone
 	}
-	e, known := find(args[0])
+	e, known := findCommand(args[0])
 	if !known {
-		return c.misused("there is no command %q. What there is:\n%s", args[0], c.commandList())
+		return c.usageError("there is no command %q. What there is:\n%s", args[0], c.commandList())
 	}
-	return c.start(e, "--help")
+	return c.runWithArgs(e, "--help")
 }
 
-// explain prints the help on a command with its options.
-func (c command) explain(flags *pflag.FlagSet) int {
-	fmt.Fprint(c.Out, c.usage(c.entry))
+// printHelp prints the help text of the command, including its options.
+func (c command) printHelp(flags *pflag.FlagSet) int {
+	fmt.Fprint(c.Out, c.usage(c.spec))
 	if flags.HasFlags() {
 		flags.VisitAll(func(f *pflag.Flag) { f.Usage = c.Client.Lang().Lookup(f.Usage) })
 		fmt.Fprintf(c.Out, "\n%s", flags.FlagUsages())
 	}
-	if c.entry.help != "" {
-		fmt.Fprintf(c.Out, "\n%s\n", c.Client.Lang().Lookup(c.entry.help))
+	if c.spec.help != "" {
+		fmt.Fprintf(c.Out, "\n%s\n", c.Client.Lang().Lookup(c.spec.help))
 	}
 	return exitDone
 }
 
-// options reads the options that define adds, and returns the other arguments. ok is false if the
-// command ends here, because its help was asked for or its arguments are wrong. There must be from
-// minimum to maximum arguments.
-func (c command) options(define func(*pflag.FlagSet), minimum, maximum int) (args []string, exit int, ok bool) {
-	flags := c.flags(define)
+// parseOptions parses the flags that the define callback registers, and returns the positional arguments. Their
+// number must be between minimum and maximum. ok is false if the command should exit, because help was requested or
+// the arguments are invalid.
+func (c command) parseOptions(define func(*pflag.FlagSet), minimum, maximum int) (args []string, exit int, ok bool) {
+	flags := c.newFlagSet(define)
 	var overridden []string
 	err := flags.ParseAll(c.args, func(f *pflag.Flag, value string) error {
 		if f.Changed && value != f.Value.String() && !slices.Contains(overridden, f.Name) {
@@ -142,7 +142,7 @@ func (c command) options(define func(*pflag.FlagSet), minimum, maximum int) (arg
 		}
 		return flags.Set(f.Name, value)
 	})
-	if flags.Changed("json") || flags.Changed("jsonl") { // a program reads the errors
+	if flags.Changed("json") || flags.Changed("jsonl") { // a program will parse the error messages
 		c.Client.SetLang(lang.English)
 	}
 	for _, name := range overridden {
@@ -150,27 +150,27 @@ func (c command) options(define func(*pflag.FlagSet), minimum, maximum int) (arg
 	}
 	switch n := flags.NArg(); {
 	case errors.Is(err, pflag.ErrHelp):
-		return nil, c.explain(flags), false
+		return nil, c.printHelp(flags), false
 	case err != nil:
-		return nil, c.misused("%v.\n%s", flagError(err), c.usage(c.entry)), false
+		return nil, c.usageError("%v.\n%s", translatableFlagError(err), c.usage(c.spec)), false
 	case n < minimum:
-		return nil, c.misused("%s needs %s. In a shell, quote a word that begins with #.\n%s", c.entry.name, c.entry.args, c.usage(c.entry)), false
+		return nil, c.usageError("%s needs %s. In a shell, quote a word that begins with #.\n%s", c.spec.name, c.spec.args, c.usage(c.spec)), false
 	case n > maximum:
-		return nil, c.misused("%q is one argument too many.\n%s", flags.Arg(maximum), c.usage(c.entry)), false
+		return nil, c.usageError("%q is one argument too many.\n%s", flags.Arg(maximum), c.usage(c.spec)), false
 	}
 	return flags.Args(), exitDone, true
 }
 
-// flagError returns an error of pflag as a text that can be translated.
-func flagError(err error) error {
+// translatableFlagError converts a pflag error into an error whose text can be translated.
+func translatableFlagError(err error) error {
 	unknown := new(*pflag.NotExistError)
-	lacking := new(*pflag.ValueRequiredError)
+	missingValue := new(*pflag.ValueRequiredError)
 	invalid := new(*pflag.InvalidValueError)
 	_, flag, _ := strings.Cut(err.Error(), ": ")
 	switch {
 	case errors.As(err, unknown):
 		return lang.New("unknown flag: %s", flag)
-	case errors.As(err, lacking):
+	case errors.As(err, missingValue):
 		return lang.New("flag needs an argument: %s", flag)
 	case errors.As(err, invalid):
 		return lang.New("invalid argument %q for --%s: %v", (*invalid).GetValue(), (*invalid).GetFlag().Name, (*invalid).Unwrap())
@@ -178,8 +178,8 @@ func flagError(err error) error {
 	return err
 }
 
-func (c command) flags(define func(*pflag.FlagSet)) *pflag.FlagSet {
-	flags := pflag.NewFlagSet(c.entry.name, pflag.ContinueOnError)
+func (c command) newFlagSet(define func(*pflag.FlagSet)) *pflag.FlagSet {
+	flags := pflag.NewFlagSet(c.spec.name, pflag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	flags.SortFlags = false
 	if define != nil {

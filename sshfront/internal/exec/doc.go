@@ -1,18 +1,19 @@
-// Package exec runs the commands that need no terminal: `ssh host COMMAND`. It gets all that it
-// needs in a Channel, and knows neither the server nor the connection. Package host decides who may
-// run a command, read, and send how fast.
+// Package exec runs the commands that need no terminal: `ssh host COMMAND`. It receives all its dependencies in a
+// Channel, and has no access to the server or the connection. Package host enforces permissions and rate limits.
 //
-// send, join, part, tail -f and mentions -f have a session, which operators list and end. The others have
-// none, and end as soon as their client would not be admitted.
+// The commands send, join, part, tail -f and mentions -f open a session, which operators can list and end. The other
+// commands have no session, and stop as soon as their client would no longer be admitted.
 //
 // # Files
 //
 //	exec.go      Run, and the exit statuses
 //	commands.go  the table of commands, their options and their help
-//	session.go   keeps the session of a command while the command waits
-//	send.go      send, join and part; sendline.go reads the command line of send
-//	read.go      tail and history; mentions.go: what mentions adds to that
-//	bounds.go    the IDs and times between which they read
+//	session.go   maintains the session of a command while the command waits
+//	send.go      send, join and part
+//	sendline.go  parses the command line of send
+//	read.go      tail and history
+//	mentions.go  mentions, which builds on read.go
+//	bounds.go    parses --before, --after, --since and --until
 //	search.go    search
 //	list.go      who, whois and rooms
 package exec

@@ -16,55 +16,55 @@ import (
 )
 
 const (
-	maxCommand = 16 << 10 // bytes
-	maxArgs    = 256
+	maxCommandBytes = 16 << 10
+	maxArgs         = 256
 )
 
-// Channel has the streams, the client and the node of a command.
+// Channel holds the I/O streams, the client and the node that a command runs with.
 type Channel struct {
 	Host     *host.Host
 	Client   *host.Client
 	In       io.Reader
-	Out, Err io.Writer         // a write blocks for as long as the reader rests, until Cancel is called
-	Env      map[string]string // as the client has sent it
-	Width    int               // of the terminal; 0 if there is none
+	Out, Err io.Writer         // writes block while the client is not reading, until Cancel is called
+	Env      map[string]string // environment sent by the client
+	Width    int               // terminal width; 0 without a terminal
 
-	Server context.Context         // ends when the server is to stop
-	Cancel context.CancelCauseFunc // ends the context of Run
+	Server context.Context         // cancelled when the server shuts down
+	Cancel context.CancelCauseFunc // cancels the context passed to Run
 	Go     func(func())            // starts a goroutine that the connection waits for
 
 	// Suspension reports whether the client is suspended. The channel is closed when that changes.
 	Suspension func() (suspended bool, changed <-chan struct{})
-	// Admin runs an operator's command and returns its exit status. It is nil if the node has none.
-	// The command calls changed after it has made all its changes.
+	// Admin runs an admin command and returns its exit status. It is nil if the node offers no admin commands. The
+	// command invokes the changed callback after it has made all its changes.
 	Admin func(ctx context.Context, args []string, changed func()) int
 }
 
-// command is one `ssh host WORD ...`.
+// command is one invocation of `ssh host COMMAND ...`.
 type command struct {
 	Channel
-	ctx   context.Context // ends with the channel, with the server, or when the client may not stay
-	state *state
-	entry entry
-	args  []string // without the first word
-	text  string   // what follows the first word, as it was typed
+	ctx   context.Context // cancelled when the channel closes, the server stops or the client loses access
+	state *sharedState
+	spec  commandSpec
+	args  []string // arguments after the command name
+	text  string   // verbatim text after the command name
 }
 
-// state is shared by the copies of a command.
-type state struct {
+// sharedState is shared by the copies of a command.
+type sharedState struct {
 	hasSession atomic.Bool
-	reported   bool // the user has the result of a change, or the reason for which the session has ended
+	reported   bool // the user has been shown the result of a change, or why the session ended
 }
 
-// errStopping is the cause for which a command ends with its server.
+// errStopping is the cancellation cause of a command when the server shuts down.
 var errStopping = errors.New("the server stops")
 
-// exclusion is the cause for which a command ends whose client may not stay.
-type exclusion string
+// accessRevokedError is the cancellation cause of a command whose client is no longer admitted.
+type accessRevokedError string
 
-func (e exclusion) Error() string { return string(e) }
+func (e accessRevokedError) Error() string { return string(e) }
 
-// The exit statuses of commands without a terminal, as the page for users lists them.
+// These are the exit statuses of exec commands, as listed in the user documentation.
 const (
 	exitDone        = 0
 	exitRefused     = 1
@@ -76,27 +76,27 @@ const (
 // Run runs a command line and returns the exit status.
 func Run(ctx context.Context, ch Channel, line string) int {
 	defer ch.Cancel(nil)
-	c := command{Channel: ch, ctx: ctx, state: &state{}}
+	c := command{Channel: ch, ctx: ctx, state: &sharedState{}}
 	c.chooseLang(line)
-	if why := c.Client.NotAdmitted(); why != "" {
-		return c.turnedAway(why)
+	if reason := c.Client.NotAdmitted(); reason != "" {
+		return c.rejectClient(reason)
 	}
 	defer context.AfterFunc(c.Server, func() { c.Cancel(errStopping) })()
 	who := c.Client.Identity()
 	c.Go(func() {
-		if why := c.Client.AwaitExclusion(ctx, who, c.state.hasSession.Load); why != "" {
-			c.Cancel(exclusion(why))
+		if reason := c.Client.AwaitExclusion(ctx, who, c.state.hasSession.Load); reason != "" {
+			c.Cancel(accessRevokedError(reason))
 		}
 	})
 	exit := c.run(line)
-	if why, excluded := context.Cause(ctx).(exclusion); excluded && !c.state.reported {
-		return c.turnedAway(string(why))
+	if reason, excluded := context.Cause(ctx).(accessRevokedError); excluded && !c.state.reported {
+		return c.rejectClient(string(reason))
 	}
 	return exit
 }
 
-// chooseLang sets the language of the help and of errors. Data is English, and so is all of admin. A script
-// that reads the errors gets English with the locale C, whatever its user has set, or with --json.
+// chooseLang sets the language of help texts and errors. Data and all admin output are always in English. A script
+// that parses errors can force English with the C locale or with --json, regardless of the user's preference.
 func (c command) chooseLang(line string) {
 	if name, _, _ := words.Cut(line); name == "admin" || lang.Portable(c.Env) {
 		return
@@ -107,14 +107,14 @@ func (c command) chooseLang(line string) {
 	c.Client.SetLang(lang.Choose(own, c.Env))
 }
 
-// Text returns an English sentence in the language of the user. See lang.Lang.Text.
+// Text translates an English format string into the user's language and formats it. See lang.Lang.Text.
 func (c command) Text(english string, args ...any) string {
 	return c.Client.Lang().Text(english, args...)
 }
 
-func (c command) turnedAway(why string) int {
+func (c command) rejectClient(reason string) int {
 	c.Client.TurnedAway()
-	return c.refuse("%s", why)
+	return c.refuse("%s", reason)
 }
 
 // exit reports the error that a command has ended with, if any, and returns the exit status.
@@ -123,7 +123,7 @@ func (c command) exit(err error) int {
 		return exitDone
 	}
 	cause := context.Cause(c.ctx)
-	c.Cancel(nil) // so that the report does not wait for a reader that rests
+	c.Cancel(nil) // so that the report does not block on a client that is not reading
 	var end *host.End
 	switch {
 	case errors.Is(err, host.ErrUnknown):
@@ -133,9 +133,9 @@ func (c command) exit(err error) int {
 		return c.refuse("%s stops. Run this again, through any node.", c.Host.NodeName)
 	case errors.As(err, &end) && end.Cause != host.Unreachable:
 		c.state.reported = true
-	case cause != nil: // the client has left, or Run reports an exclusion
+	case cause != nil: // the client has left, or Run will report that its access was revoked
 		return exitRefused
-	case errors.Is(err, host.ErrUnsent), host.Declined(err) != nil:
+	case errors.Is(err, host.ErrUnsent), host.DeclineReason(err) != nil:
 		c.refuse("%v", err)
 		return exitUnreachable
 	}
@@ -145,51 +145,51 @@ func (c command) exit(err error) int {
 // run finds the command in the table, and runs it.
 func (c command) run(line string) int {
 	switch {
-	case len(line) > maxCommand:
-		return c.misused("the command is too long. A long text can be piped into send.")
+	case len(line) > maxCommandBytes:
+		return c.usageError("the command is too long. A long text can be piped into send.")
 	case strings.IndexByte(line, 0) >= 0:
-		return c.misused("the command holds a zero byte.")
+		return c.usageError("the command holds a zero byte.")
 	}
 	name, text, _ := words.Cut(line) // no command has a quote in its name
-	e, known := find(name)
+	e, known := findCommand(name)
 	if !known {
-		return c.misused("there is no command %q. What there is:\n%s", name, c.commandList())
+		return c.usageError("there is no command %q. What there is:\n%s", name, c.commandList())
 	}
-	return c.start(e, text)
+	return c.runWithArgs(e, text)
 }
 
-// start runs a command with what follows its name.
-func (c command) start(e entry, text string) int {
+// runWithArgs splits the text after the command name into arguments and runs the command.
+func (c command) runWithArgs(e commandSpec, text string) int {
 	var err error
-	c.entry, c.text = e, text
+	c.spec, c.text = e, text
 	switch {
 	case e.prose:
 		c.args, err = words.SplitProse(text)
-	case !e.free:
+	case !e.rawText:
 		c.args, err = words.Split(text)
 	}
 	switch {
 	case err != nil:
-		return c.misused("%v.", err)
+		return c.usageError("%v.", err)
 	case len(c.args) > maxArgs:
-		return c.misused("the command has too many words.")
+		return c.usageError("the command has too many words.")
 	}
 	return e.run(c)
 }
 
-// refuse says why a command is refused, and returns the exit status.
+// refuse prints an error message to stderr and returns exitRefused.
 func (c command) refuse(format string, args ...any) int {
 	fmt.Fprintf(c.Err, "moniker: %s\n", c.Text(format, args...))
 	return exitRefused
 }
 
-// misused says what is wrong with the arguments, and returns the exit status.
-func (c command) misused(format string, args ...any) int {
+// usageError prints what is wrong with the arguments and returns exitUsage.
+func (c command) usageError(format string, args ...any) int {
 	c.refuse(format, args...)
 	return exitUsage
 }
 
-// admin runs a command of an operator, and refuses those of other users.
+// admin runs an admin command. It refuses if the user is not an operator.
 func (c command) admin() int {
 	who, operator := c.Client.Identity(), false
 	c.Host.View(func(st *fsm.State) { _, operator = st.Members().Operator(who) })

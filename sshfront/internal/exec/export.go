@@ -14,23 +14,23 @@ of yours, private ones too, oldest first. What others wrote is left out. The exp
 
 // export writes the user's own export. Each page counts as a read in the rate limit.
 func (c command) export() int {
-	if _, exit, ok := c.options(nil, 0, 0); !ok {
+	if _, exit, ok := c.parseOptions(nil, 0, 0); !ok {
 		return exit
 	}
 	if err := c.beginRead(); err != nil {
 		return c.exit(err)
 	}
 	pages := 0
-	done, err := export.Export{View: c.Host.View, Archive: c.Client.Past().Archive, Out: c.Out, Continue: func() error {
-		if why := c.Client.NotAllowed(); why != "" {
-			c.Cancel(exclusion(why))
-			return errors.New(why)
+	result, err := export.Export{View: c.Host.View, Archive: c.Client.Past().Archive, Out: c.Out, Continue: func() error {
+		if reason := c.Client.NotAllowed(); reason != "" {
+			c.Cancel(accessRevokedError(reason))
+			return errors.New(reason)
 		}
 		pages++
-		if pages == 1 { // beginRead has counted it
+		if pages == 1 { // beginRead has already counted the first page
 			return nil
 		}
-		return c.Client.Throttle(c.ctx, host.Read)
+		return c.Client.Throttle(c.ctx, host.CostRead)
 	}}.Own(c.ctx, c.Client.Identity())
 	exit := exitDone
 	switch {
@@ -40,15 +40,15 @@ func (c command) export() int {
 		exit = c.refuse("%s lacks a part of its archive. Use another node, try later, or ask an operator.", c.Host.NodeName)
 	case err != nil:
 		exit = c.refuse("%s cannot read its archive. Use another node, or try later.", c.Host.NodeName)
-	case !done.Known && done.Messages == 0:
+	case !result.Known && result.Messages == 0:
 		fmt.Fprintf(c.Err, "moniker: %s\n", c.Text("Nothing is stored about you."))
-	case done.StateOnly:
+	case result.StateOnly:
 		fmt.Fprintf(c.Err, "moniker: %s\n", c.Text("This cluster has no archive yet, so it has only the newest messages."))
 	}
 	if a, knows := c.Host.Archive.(interface{ MayLackRows() bool }); err == nil && knows && a.MayLackRows() {
 		fmt.Fprintf(c.Err, "moniker: %s\n", c.Text("The export may lack messages, because a part of the archive was damaged or lost."))
 	}
-	if err != nil && done.Begun {
+	if err != nil && result.Begun {
 		c.refuse("The export is not whole.")
 	}
 	return exit

@@ -20,9 +20,9 @@ func FuzzCommandLine(f *testing.F) {
 		f.Add(line)
 	}
 	f.Fuzz(func(t *testing.T, line string) {
-		fronttest.OnNewNode(t, len(line), func(f fronttest.Fuzzed) {
+		fronttest.WithFuzzFixture(t, len(line), func(f fronttest.FuzzFixture) {
 			f.Must(f.Ch.Start(line))
-			if strings.Contains(line, "f") { // it may follow a room without end
+			if strings.Contains(line, "f") { // with -f the command would run forever
 				defer time.AfterFunc(50*time.Millisecond, func() { _ = f.Ch.Signal(ssh.SIGINT) }).Stop()
 			}
 			f.Feed([]byte("piped\n"))

@@ -11,15 +11,15 @@ import (
 	"moniker/test/long"
 )
 
-// adds runs a command, and returns the texts that it has added to the lobby.
-func adds(h *fronttest.Server, w *fakecluster.World, command, input string) (said []string, status int, stderr string) {
+// runAndCollectPosts runs a command and returns the messages that it posted to the lobby.
+func runAndCollectPosts(h *fronttest.Server, w *fakecluster.Cluster, command, input string) (posted []string, status int, stderr string) {
 	h.T.Helper()
-	before := len(w.Said("#lobby"))
-	status, _, stderr = h.Pipes("ci", command, input)
-	return w.Said("#lobby")[before:], status, stderr
+	before := len(w.PostedTexts("#lobby"))
+	status, _, stderr = h.ExecWithInput("ci", command, input)
+	return w.PostedTexts("#lobby")[before:], status, stderr
 }
 
-func TestSendReadsItsLineAsPeopleWriteIt(t *testing.T) {
+func TestSendParsesCommandLineVariants(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	for _, c := range []struct{ command, input, said string }{
@@ -37,11 +37,11 @@ func TestSendReadsItsLineAsPeopleWriteIt(t *testing.T) {
 		{"send lobby", "disk \x1b[01;31m\x1b[KERROR\x1b[m\x1b[K\r\r\n\r 9%\r100%\r\n", "disk ERROR\n100%"},
 		{"send lobby", "all:\n\tcc -o a\ta.c\n", "all:\n\tcc -o a\ta.c"},
 	} {
-		if said, status, stderr := adds(h, w, c.command, c.input); status != 0 || stderr != "" || !slices.Equal(said, []string{c.said}) {
-			t.Errorf("%q: said %q, %d %q", c.command, said, status, stderr)
+		if posted, status, stderr := runAndCollectPosts(h, w, c.command, c.input); status != 0 || stderr != "" || !slices.Equal(posted, []string{c.said}) {
+			t.Errorf("%q: said %q, %d %q", c.command, posted, status, stderr)
 		}
 	}
-	for command, why := range map[string]string{
+	for command, reason := range map[string]string{
 		"send lobby --lines":         "options stand before ROOM",
 		"send lobby --id":            "options stand before ROOM",
 		"send lobby --id a --json -": "options stand before ROOM",
@@ -52,45 +52,45 @@ func TestSendReadsItsLineAsPeopleWriteIt(t *testing.T) {
 		"send lobby -h":              "options stand before ROOM",
 		`send "lobby hi`:             "a quote is not closed",
 	} {
-		if said, status, stderr := adds(h, w, command, ""); status != 2 || !strings.Contains(stderr, why) || len(said) > 0 {
-			t.Errorf("%q: said %q, %d %q", command, said, status, stderr)
+		if posted, status, stderr := runAndCollectPosts(h, w, command, ""); status != 2 || !strings.Contains(stderr, reason) || len(posted) > 0 {
+			t.Errorf("%q: said %q, %d %q", command, posted, status, stderr)
 		}
 	}
-	if said, status, stderr := adds(h, w, "send --lines=false --lines lobby", "a\nb\n"); status != 0 || len(said) != 2 || !strings.Contains(stderr, "--lines is given more than once") {
-		t.Errorf("a repeated option: said %q, %d %q", said, status, stderr)
+	if posted, status, stderr := runAndCollectPosts(h, w, "send --lines=false --lines lobby", "a\nb\n"); status != 0 || len(posted) != 2 || !strings.Contains(stderr, "--lines is given more than once") {
+		t.Errorf("a repeated option: said %q, %d %q", posted, status, stderr)
 	}
-	if _, _, stderr := adds(h, w, "send ops hi", ""); !strings.Contains(stderr, "ssh HOST join ops") {
+	if _, _, stderr := runAndCollectPosts(h, w, "send ops hi", ""); !strings.Contains(stderr, "ssh HOST join ops") {
 		t.Errorf("a missing room: %q", stderr)
 	}
-	if said, status, stderr := adds(h, w, "send lobby", "ok\n\x1b$B%S%k%I\x1b(B\n"); status != 1 || len(said) > 0 || !strings.Contains(stderr, "line 2 is neither") {
-		t.Errorf("ISO-2022-JP: said %q, %d %q", said, status, stderr)
+	if posted, status, stderr := runAndCollectPosts(h, w, "send lobby", "ok\n\x1b$B%S%k%I\x1b(B\n"); status != 1 || len(posted) > 0 || !strings.Contains(stderr, "line 2 is neither") {
+		t.Errorf("ISO-2022-JP: said %q, %d %q", posted, status, stderr)
 	}
 }
 
-func TestSendAtATerminalNeedsText(t *testing.T) {
+func TestSendWithPTYRequiresTextArgument(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	p := h.Session(h.Dial("ci", "ci"))
+	p := h.NewSession(h.Dial("ci", "ci"))
 	h.Must(p.Session.RequestPty("xterm", 0, 0, nil))
 	h.Must(p.Session.Start("send lobby"))
-	if status, shown := p.Ends(), p.Out.String()+p.Err.String(); status != 2 || !strings.Contains(shown, "ssh -T") {
+	if status, shown := p.WaitExit(), p.Out.String()+p.Err.String(); status != 2 || !strings.Contains(shown, "ssh -T") {
 		t.Errorf("%d %q", status, shown)
 	}
 }
 
-func TestPipedTextBesideTextIsReported(t *testing.T) {
+func TestSendWithTextArgumentWarnsAboutPipedInput(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	w.Hold() // so that the piped text has arrived before the message is accepted
+	w.PauseCommits() // so that the piped text has arrived before the message is accepted
 	c := h.Dial("ci", "ci")
-	p := h.Session(c)
+	p := h.NewSession(c)
 	h.Must(p.Session.Start("send lobby Backup failed:"))
-	p.Types("the log\n")
+	p.Type("the log\n")
 	_, _, err := c.SendRequest("ping", true, nil)
 	h.Must(err)
-	w.Release()
-	if status := p.Ends(); status != 0 || !strings.Contains(p.Err.String(), "what is piped in was not") || !slices.Equal(w.Said("#lobby"), []string{"Backup failed:"}) {
-		t.Errorf("%d %q %q", status, p.Err.String(), w.Said("#lobby"))
+	w.ResumeCommits()
+	if status := p.WaitExit(); status != 0 || !strings.Contains(p.Err.String(), "what is piped in was not") || !slices.Equal(w.PostedTexts("#lobby"), []string{"Backup failed:"}) {
+		t.Errorf("%d %q %q", status, p.Err.String(), w.PostedTexts("#lobby"))
 	}
 }
 
@@ -98,37 +98,37 @@ func TestStreamContinuesAfterBadBytesAndRedraws(t *testing.T) {
 	long.SkipIfShort(t, "it waits for five pauses in real time")
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	p := h.Session(h.Dial("ci", "ci"))
+	p := h.NewSession(h.Dial("ci", "ci"))
 	h.Must(p.Session.Start("send lobby"))
 	for i, piece := range []string{"\xe4 first\n", "a\n\r10%", "\r50%\r100%\n", "caf\xe9\n", "b\n"} {
-		p.Types(piece)
-		fakecluster.Until(t, "the line is sent", func() bool { return len(w.Said("#lobby")) > i })
+		p.Type(piece)
+		fakecluster.WaitUntil(t, "the line is sent", func() bool { return len(w.PostedTexts("#lobby")) > i })
 	}
 	p.In.Close()
-	status, want := p.Ends(), []string{"\ufffd first", "a", "100%", "caf\ufffd", "b"}
-	if said := w.Said("#lobby"); status != 1 || !slices.Equal(said, want) || strings.Count(p.Err.String(), "line 1 is neither") != 1 {
-		t.Errorf("said %q, %d %q", said, status, p.Err.String())
+	status, want := p.WaitExit(), []string{"\ufffd first", "a", "100%", "caf\ufffd", "b"}
+	if posted := w.PostedTexts("#lobby"); status != 1 || !slices.Equal(posted, want) || strings.Count(p.Err.String(), "line 1 is neither") != 1 {
+		t.Errorf("said %q, %d %q", posted, status, p.Err.String())
 	}
 }
 
 func TestStreamThatNeverPausesIsSent(t *testing.T) {
-	fronttest.WaitsInRealTime(t)
+	fronttest.MarkRealTimeTest(t)
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	p := h.Session(h.Dial("ci", "ci"))
+	p := h.NewSession(h.Dial("ci", "ci"))
 	h.Must(p.Session.Start("send lobby"))
 	written := 0
-	fakecluster.Until(t, "the first lines are sent", func() bool {
-		p.Types("y\n")
+	fakecluster.WaitUntil(t, "the first lines are sent", func() bool {
+		p.Type("y\n")
 		written += 2
-		return len(w.Said("#lobby")) > 0
+		return len(w.PostedTexts("#lobby")) > 0
 	})
 	if written > 1_000_000 {
 		t.Errorf("the lines have waited for a full buffer")
 	}
 }
 
-func TestIDThatIsUsedForOtherTextLosesNothing(t *testing.T) {
+func TestReusedIdempotencyKeyStillSendsDifferentText(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	for _, c := range []struct{ input, said, stderr string }{
@@ -139,14 +139,14 @@ func TestIDThatIsUsedForOtherTextLosesNothing(t *testing.T) {
 		{"backup\n", "backup", ""},
 		{"backup\nlate\n", "late", "skipped 1 message "},
 	} {
-		said, status, stderr := adds(h, w, "send --lines --id nightly lobby", c.input)
-		if status != 0 || strings.Join(said, "|") != c.said || !strings.Contains(stderr, c.stderr) || c.stderr == "" && stderr != "" {
-			t.Errorf("%q: said %q, %d %q", c.input, said, status, stderr)
+		posted, status, stderr := runAndCollectPosts(h, w, "send --lines --id nightly lobby", c.input)
+		if status != 0 || strings.Join(posted, "|") != c.said || !strings.Contains(stderr, c.stderr) || c.stderr == "" && stderr != "" {
+			t.Errorf("%q: said %q, %d %q", c.input, posted, status, stderr)
 		}
 	}
 }
 
-func TestIDOfALongTextSkipsOnlyThatText(t *testing.T) {
+func TestIdempotencyKeySkipsOnlyMatchingLongText(t *testing.T) {
 	long.SkipIfShort(t, "it sends long texts")
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
@@ -161,100 +161,100 @@ func TestIDOfALongTextSkipsOnlyThatText(t *testing.T) {
 		{lines(390, "a") + lines(30, "b"), 0, 1},
 		{lines(400, "b"), 400, 0},
 	} {
-		said, status, stderr := adds(h, w, "send --id log lobby", c.input)
-		if len(said) != c.said || status != c.status || status == 1 && !strings.Contains(stderr, "Use another id") {
-			t.Errorf("text %d: %d messages, %d %q", i, len(said), status, stderr)
+		posted, status, stderr := runAndCollectPosts(h, w, "send --id log lobby", c.input)
+		if len(posted) != c.said || status != c.status || status == 1 && !strings.Contains(stderr, "Use another id") {
+			t.Errorf("text %d: %d messages, %d %q", i, len(posted), status, stderr)
 		}
 	}
 }
 
-func TestCodeArrivesAsItIs(t *testing.T) {
+func TestPipedAndPastedCodeArrivesVerbatim(t *testing.T) {
 	const code = "ls *foo* _bar_ :tada:\na\tb\nlonger\tc"
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	bob := h.InLobby("bob")
-	h.Pipes("a-long-name", "send lobby", code+"\n")
+	bob := h.LogInToLobby("bob")
+	h.ExecWithInput("a-long-name", "send lobby", code+"\n")
 	const indent = "\r\n                "
-	bob.Sees("a-long-name" + indent + "ls *foo* _bar_ :tada:" + indent + "a       b" + indent + "longer  c")
-	if _, out, _ := h.Pipes("bob", "tail -n 1 --raw lobby", ""); out != code+"\n" {
+	bob.WaitForText("a-long-name" + indent + "ls *foo* _bar_ :tada:" + indent + "a       b" + indent + "longer  c")
+	if _, out, _ := h.ExecWithInput("bob", "tail -n 1 --raw lobby", ""); out != code+"\n" {
 		t.Errorf("tail --raw prints %q", out)
 	}
-	h.InLobby("carol").Sees("ls *foo* _bar_ :tada:") // from the history
-	h.Pipes("ci", "send --markdown lobby", "done :tada:")
-	bob.Sees("done 🎉")
+	h.LogInToLobby("carol").WaitForText("ls *foo* _bar_ :tada:") // from the history
+	h.ExecWithInput("ci", "send --markdown lobby", "done :tada:")
+	bob.WaitForText("done 🎉")
 
-	bob.Types("\x1b[200~make :tada:\r\tcc *a*\x1b[201~")
-	bob.Sees("make :tada:⏎\r\n⇥cc *a*")
-	bob.Types("\r")
-	bob.Sees("bob  make :tada:" + indent + "        cc *a*")
-	if said := w.Said("#lobby"); said[len(said)-1] != "make :tada:\n\tcc *a*" {
-		t.Errorf("said %q", said)
+	bob.Type("\x1b[200~make :tada:\r\tcc *a*\x1b[201~")
+	bob.WaitForText("make :tada:⏎\r\n⇥cc *a*")
+	bob.Type("\r")
+	bob.WaitForText("bob  make :tada:" + indent + "        cc *a*")
+	if posted := w.PostedTexts("#lobby"); posted[len(posted)-1] != "make :tada:\n\tcc *a*" {
+		t.Errorf("said %q", posted)
 	}
-	bob.Types("\x1b[A again\r")
-	bob.Sees("bob  make :tada:" + indent + "        cc *a* again")
-	bob.Types("/msg carol look: \x1b[200~:tada:\rb\x1b[201~\r")
-	bob.Sees("look: :tada:\r\n")
-	bob.Types("\x1b[200~code :tada:\rb\x1b[201~\nwhy?\r")
-	bob.Sees("bob  code :tada:")
-	bob.Types("typed :tada:\nrows\r")
-	bob.Sees("typed 🎉")
+	bob.Type("\x1b[A again\r")
+	bob.WaitForText("bob  make :tada:" + indent + "        cc *a* again")
+	bob.Type("/msg carol look: \x1b[200~:tada:\rb\x1b[201~\r")
+	bob.WaitForText("look: :tada:\r\n")
+	bob.Type("\x1b[200~code :tada:\rb\x1b[201~\nwhy?\r")
+	bob.WaitForText("bob  code :tada:")
+	bob.Type("typed :tada:\nrows\r")
+	bob.WaitForText("typed 🎉")
 }
 
 func TestLongPasteIsOfferedAsSeveralMessages(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	bob := h.InLobby("bob")
+	bob := h.LogInToLobby("bob")
 	var lines []string
 	for n := range 130 {
 		lines = append(lines, fmt.Sprint("line ", n))
 	}
 	lines[60], lines[120] = "/me is no command here", "//nor this"
 	text := strings.Join(lines, "\n")
-	bob.Types("\x1b[200~" + text + "\x1b[201~\r")
-	bob.Sees("Enter sends it as 3 messages")
-	bob.Types("\x03first\r")
-	bob.Sees("bob  first")
-	bob.Types("\x1b[200~" + text + "\x1b[201~\r/msg nobody a secret\r") // it must not become a part of the paste
-	bob.Sees("Nobody has the name nobody")
-	bob.Types("\r")
-	fakecluster.Until(t, "the parts are sent", func() bool { return len(w.Said("#lobby")) == 4 })
-	bob.Types("last\r")
-	bob.Sees("bob  last")
-	if said := w.Said("#lobby"); len(said) != 5 || strings.Join(said, "\n") != "first\n"+text+"\nlast" {
-		t.Errorf("said %q", said)
+	bob.Type("\x1b[200~" + text + "\x1b[201~\r")
+	bob.WaitForText("Enter sends it as 3 messages")
+	bob.Type("\x03first\r")
+	bob.WaitForText("bob  first")
+	bob.Type("\x1b[200~" + text + "\x1b[201~\r/msg nobody a secret\r") // the /msg must not become part of the paste
+	bob.WaitForText("Nobody has the name nobody")
+	bob.Type("\r")
+	fakecluster.WaitUntil(t, "the parts are sent", func() bool { return len(w.PostedTexts("#lobby")) == 4 })
+	bob.Type("last\r")
+	bob.WaitForText("bob  last")
+	if posted := w.PostedTexts("#lobby"); len(posted) != 5 || strings.Join(posted, "\n") != "first\n"+text+"\nlast" {
+		t.Errorf("said %q", posted)
 	}
-	bob.Types("\x1b[200~" + strings.Repeat(text, 20) + "\x1b[201~\r")
-	bob.Sees("ssh HOST send ROOM < FILE")
+	bob.Type("\x1b[200~" + strings.Repeat(text, 20) + "\x1b[201~\r")
+	bob.WaitForText("ssh HOST send ROOM < FILE")
 }
 
-func TestPipedLinesLoseColoursWhole(t *testing.T) {
+func TestColourEscapesAreStrippedFromPipedLines(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	p := h.Come("ci", "ci", false)
-	p.Types("\x1b[1mbold\x1b(B\x1b[m\ttext\n\x1b$B%S%k\x1b(B\n")
+	p := h.LogInWithKey("ci", "ci", false)
+	p.Type("\x1b[1mbold\x1b(B\x1b[m\ttext\n\x1b$B%S%k\x1b(B\n")
 	p.In.Close()
-	if status, said := p.Ends(), w.Said("#lobby"); status != 1 || !slices.Equal(said, []string{"bold\ttext"}) {
-		t.Errorf("said %q, %d", said, status)
+	if status, posted := p.WaitExit(), w.PostedTexts("#lobby"); status != 1 || !slices.Equal(posted, []string{"bold\ttext"}) {
+		t.Errorf("said %q, %d", posted, status)
 	}
 }
 
-func TestPartsOfAPasteAreSaidOnceWhenTheNodeDies(t *testing.T) {
+func TestSplitPasteIsPostedOnceAcrossNodeFailure(t *testing.T) {
 	w := fakecluster.New(t)
 	n1, n2 := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
-	alice := fronttest.Carry(t, "alice", n1, n2)
-	alice.Sees("#lobby alice> ")
+	alice := fronttest.StartChatClient(t, "alice", n1, n2)
+	alice.WaitForText("#lobby alice> ")
 	text := strings.Repeat("a\n", 60) + "/me waves\n" + strings.Repeat("b\n", 59) + "  /msg bob the end"
-	alice.Types("\x1b[200~" + text + "\x1b[201~\r")
-	alice.Sees("Enter sends it as 3 messages")
-	w.Hold()
-	alice.Types("\r")
-	fakecluster.Until(t, "proposed", func() bool { return w.Waiting() > 0 })
+	alice.Type("\x1b[200~" + text + "\x1b[201~\r")
+	alice.WaitForText("Enter sends it as 3 messages")
+	w.PauseCommits()
+	alice.Type("\r")
+	fakecluster.WaitUntil(t, "proposed", func() bool { return w.PendingProposals() > 0 })
 	alice.Kill("n1")
-	w.Release()
-	alice.Sees("reconnected to n2")
-	alice.Types("last\r")
-	alice.Sees("alice  last")
-	if said := w.Said("#lobby"); strings.Join(said, "\n") != text+"\nlast" {
-		t.Errorf("said %q", said)
+	w.ResumeCommits()
+	alice.WaitForText("reconnected to n2")
+	alice.Type("last\r")
+	alice.WaitForText("alice  last")
+	if posted := w.PostedTexts("#lobby"); strings.Join(posted, "\n") != text+"\nlast" {
+		t.Errorf("said %q", posted)
 	}
 }

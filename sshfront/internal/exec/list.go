@@ -17,17 +17,17 @@ import (
 	"moniker/sshfront/render"
 )
 
-// awaitRead waits for a node that starts, and for the rate limit.
-func (c command) awaitRead() error {
+// awaitReadAllowed waits until the node has started and the rate limit allows a read.
+func (c command) awaitReadAllowed() error {
 	if err := c.Host.AwaitStart(c.ctx, c.Client); err != nil {
 		return err
 	}
-	return c.Client.Throttle(c.ctx, host.Read)
+	return c.Client.Throttle(c.ctx, host.CostRead)
 }
 
-// beginRead is awaitRead, and warns the user if the answer may be out of date.
+// beginRead waits until a read is allowed, and warns the user if the result may be stale.
 func (c command) beginRead() error {
-	if err := c.awaitRead(); err != nil {
+	if err := c.awaitReadAllowed(); err != nil {
 		return err
 	}
 	if text := c.Host.CutOffIn(c.Client.Lang()); text != "" {
@@ -36,16 +36,16 @@ func (c command) beginRead() error {
 	return nil
 }
 
-// table prints a table, without a limit on its width if there is no terminal.
-func (c command) table(columns []render.Column, rows [][]string) int {
+// printTable prints a table, without a limit on its width if there is no terminal.
+func (c command) printTable(columns []render.Column, rows [][]string) int {
 	_, _ = c.Out.Write([]byte(render.Table{Columns: columns, Rows: rows}.Text(c.Width, false)))
 	return exitDone
 }
 
-// who lists the names that are in use, in byte order.
+// who lists the nicknames that are in use, in byte order.
 func (c command) who() int {
 	array, lines := false, false
-	_, exit, ok := c.options(func(f *pflag.FlagSet) {
+	_, exit, ok := c.parseOptions(func(f *pflag.FlagSet) {
 		f.BoolVar(&array, "json", false, "print one JSON array")
 		f.BoolVar(&lines, "jsonl", false, "print one JSON object a line")
 	}, 0, 0)
@@ -58,9 +58,9 @@ func (c command) who() int {
 	all := c.Client.Actor().Users(online.Names(c.Host.View, nil))
 	switch {
 	case array:
-		return c.printed(c.writeJSON(all))
+		return c.exitStatusAfterWrite(c.writeJSON(all))
 	case lines:
-		return c.objects(len(all), func(i int) any { return all[i] })
+		return c.printJSONLines(len(all), func(i int) any { return all[i] })
 	}
 	var rows [][]string
 	for _, u := range all {
@@ -82,13 +82,13 @@ func (c command) who() int {
 		}
 		rows = append(rows, []string{name, since, nodes, away})
 	}
-	return c.table([]render.Column{{Title: "NAME"}, {Title: "SINCE (UTC)"}, {Title: "NODES"}, {Title: "AWAY"}}, rows)
+	return c.printTable([]render.Column{{Title: "NAME"}, {Title: "SINCE (UTC)"}, {Title: "NODES"}, {Title: "AWAY"}}, rows)
 }
 
-// rooms lists the rooms that the user may know of, in byte order.
+// rooms lists the rooms that are visible to the user, in byte order.
 func (c command) rooms() int {
 	asJSON := false
-	_, exit, ok := c.options(func(f *pflag.FlagSet) {
+	_, exit, ok := c.parseOptions(func(f *pflag.FlagSet) {
 		f.BoolVar(&asJSON, "json", false, "print one JSON object a line")
 	}, 0, 0)
 	if !ok {
@@ -102,7 +102,7 @@ func (c command) rooms() int {
 	if asJSON {
 		actor.Nick = c.Client.DefaultName()
 		counts := actor.Unread(nil, nil)
-		return c.objects(len(all), func(i int) any {
+		return c.printJSONLines(len(all), func(i int) any {
 			r := all[i].Room
 			r.Unread = counts[r.Room].Unread
 			r.Mentions = counts[r.Room].ForUser
@@ -124,15 +124,15 @@ func (c command) rooms() int {
 		}
 		rows = append(rows, []string{r.Row.Name, you, strconv.Itoa(r.Members), strconv.Itoa(r.Connected), r.Topic})
 	}
-	return c.table([]render.Column{
+	return c.printTable([]render.Column{
 		{Title: "ROOM"}, {Title: "YOU"}, {Title: "PEOPLE", Right: true}, {Title: "CONNECTED", Right: true}, {Title: "TOPIC", Cut: true},
 	}, rows)
 }
 
-// whois shows who has a name. As text it is the answer to /whois.
+// whois shows the owner of a nickname. The text output is the same as for /whois.
 func (c command) whois() int {
 	asJSON := false
-	args, exit, ok := c.options(func(f *pflag.FlagSet) {
+	args, exit, ok := c.parseOptions(func(f *pflag.FlagSet) {
 		f.BoolVar(&asJSON, "json", false, "print one JSON object")
 	}, 1, 1)
 	if !ok {
@@ -147,19 +147,19 @@ func (c command) whois() int {
 		if err != nil {
 			return c.refuse("%v", err)
 		}
-		return c.printed(c.writeJSON(p))
+		return c.exitStatusAfterWrite(c.writeJSON(p))
 	}
 	owned, err := actor.OwnerOrSimilar(width.Fold.String(args[0]))
 	if err != nil {
 		return c.refuse("%v", err)
 	}
-	actor.Lang = lang.English // because the text is data
+	actor.Lang = lang.English // the output is data, which is never translated
 	_, err = fmt.Fprintln(c.Out, chat.Describe(chat.CallOf(actor), owned))
-	return c.printed(err)
+	return c.exitStatusAfterWrite(err)
 }
 
-// objects prints n JSON objects, each on a line.
-func (c command) objects(n int, object func(i int) any) int {
+// printJSONLines prints n JSON objects, each on a line.
+func (c command) printJSONLines(n int, object func(i int) any) int {
 	for i := range n {
 		if err := c.writeJSON(object(i)); err != nil {
 			return exitRefused
@@ -168,9 +168,9 @@ func (c command) objects(n int, object func(i int) any) int {
 	return exitDone
 }
 
-// printed returns the exit status of a command that has written its answer. After an error the
-// client is gone.
-func (c command) printed(err error) int {
+// exitStatusAfterWrite returns the exit status of a command, given the result of writing its output. A write error is
+// not reported, because it means that the client is gone.
+func (c command) exitStatusAfterWrite(err error) int {
 	if err != nil {
 		return exitRefused
 	}

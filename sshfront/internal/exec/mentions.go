@@ -9,22 +9,23 @@ import (
 	"moniker/sshfront/record"
 )
 
-// maxCutOff is for how long mentions -f waits at a node without a majority. Then it ends, so that its
-// script tries another node.
+// maxCutOff is how long mentions -f waits on a node without a majority. After that time the command exits, so that
+// the calling script can try another node.
 const maxCutOff = 20 * time.Second
 
 const mentionsHelp = `Shows the unread private messages and mentions of all your rooms, and marks nothing as read. With --after it shows
 those after ID, read or not. A line has the ID, the time in UTC, the room or "private", the author and the text.
 It does not make you look connected.`
 
-// mentions is tail for what is meant for the user in all places.
+// mentions prints the direct messages and mentions that are addressed to the user, across all places.
 func (c command) mentions() int {
-	return (&reading{c: c, mentions: true}).run(host.All, true)
+	return (&readCommand{c: c, mentions: true}).run(host.AllMessages, true)
 }
 
-// mentionLine returns a message as one line, which begins with the id to continue after.
-func mentionLine(e record.Event) string {
-	at, text := logParts(e)
-	text += strings.TrimSuffix(quoteLine(e.Quote), "\n")
+// formatMentionLine formats a message as one line. The line begins with the message ID, which can be passed to
+// --after.
+func formatMentionLine(e record.Event) string {
+	at, text := formatTimeAndText(e)
+	text += strings.TrimSuffix(formatQuoteLine(e.Quote), "\n")
 	return e.ID.String() + " " + at + " " + cmp.Or(e.Room, "private") + " " + strings.ReplaceAll(text, "\n", " ⏎ ") + "\n"
 }

@@ -16,9 +16,9 @@ import (
 	"moniker/fsm/turn"
 	"moniker/sshfront/amount"
 	"moniker/sshfront/fsmtime"
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/ops"
-	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/search"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
@@ -28,55 +28,55 @@ import (
 	"moniker/sshfront/when"
 )
 
-// tailed is how many messages tail shows without -n.
-const tailed = 10
+// defaultTailCount is how many messages tail shows without -n.
+const defaultTailCount = 10
 
-// notIn is the error for a room that the user could join.
-type notIn struct{ *lang.Phrase }
+// notInRoomError is the error for a room that the user has not joined but could join.
+type notInRoomError struct{ *lang.Phrase }
 
-// reading is one run of tail, history or mentions.
-type reading struct {
+// readCommand holds the state of one invocation of tail, history or mentions.
+type readCommand struct {
 	c      command
 	place  string
 	last   int
 	after  record.ID
 	before record.ID
 	period search.Period
-	quoter host.Quoter // of the page that is written
+	quoter host.Quoter // resolves quotes for the current page
 	json   bool
 	raw    bool
 	outage host.Outage
 
-	mentions bool // it shows what is meant for the user, and has no place
+	mentions bool // show messages addressed to the user; place is then empty
 }
 
-// notice is an event about the command itself. It has no id, because it is no position to continue at.
+// notice is an output event about the command itself. It has no ID, because a client cannot resume from it.
 type notice struct {
 	Event  string    `json:"event"`
-	Room   string    `json:"room,omitempty"`   // in which mentions may be missing
-	Events int       `json:"events,omitempty"` // how many were skipped, if that is known
-	After  record.ID `json:"after,omitzero"`   // messages after this one may be missing
-	Until  record.ID `json:"until,omitzero"`   // up to this one, which is the oldest that is kept
+	Room   string    `json:"room,omitempty"`   // room in which mentions may be missing
+	Events int       `json:"events,omitempty"` // number of skipped events, if known
+	After  record.ID `json:"after,omitzero"`   // messages after this ID may be missing
+	Until  record.ID `json:"until,omitzero"`   // end of the gap: the oldest retained message
 
-	Incomplete bool `json:"incomplete,omitempty"` // another node, or this one later, may have what is missing
+	Incomplete bool `json:"incomplete,omitempty"` // the missing messages may be available later or on another node
 
-	Text string `json:"text,omitempty"` // for people; notify sets it
+	Text string `json:"text,omitempty"` // human-readable explanation, set by printNotice
 
-	says *lang.Phrase // Text is its English; may be nil
+	phrase *lang.Phrase // translatable form of Text; may be nil
 }
 
-// The events for a node that has lost the majority and that has it again, as bots get them.
+// These events report that the node has lost or regained the majority. Bots receive the same events.
 const (
-	cutOff  = "cut off"
-	serving = "serving"
+	eventCutOff  = "cut off"
+	eventServing = "serving"
 )
 
-func (c command) history() int { return (&reading{c: c}).run(host.All, false) }
+func (c command) history() int { return (&readCommand{c: c}).run(host.AllMessages, false) }
 
-func (c command) tail() int { return (&reading{c: c}).run(tailed, true) }
+func (c command) tail() int { return (&readCommand{c: c}).run(defaultTailCount, true) }
 
-// run reads the options and shows the messages. last is how many it shows without -n.
-func (r *reading) run(last int, mayFollow bool) int {
+// run parses the options and prints the messages. The last parameter is the default for -n.
+func (r *readCommand) run(last int, mayFollow bool) int {
 	c := r.c
 	after := ""
 	follow := false
@@ -95,74 +95,74 @@ func (r *reading) run(last int, mayFollow bool) int {
 		}
 		r.last = last
 		f.VarP((*amount.NumberFlag)(&r.last), "lines", "n", "show only the last `N` messages")
-		f.Lookup("lines").DefValue = "0" // the help does not name it
+		f.Lookup("lines").DefValue = "0" // hides the default value from the help
 		f.StringVar(&after, "after", "", "show all messages after the event `ID`, as --json shows it")
 		f.BoolVar(&r.json, "json", false, "print one JSON object a line")
 		f.BoolVar(&r.raw, "raw", false, "print only the texts, as they were sent")
 	}
-	if f := c.flags(define); f.Parse(c.args) == nil && f.NArg() > places {
-		c.args = joinTimes(c.args, f.NArg()-places)
+	if f := c.newFlagSet(define); f.Parse(c.args) == nil && f.NArg() > places {
+		c.args = joinTimeArgs(c.args, f.NArg()-places)
 	}
-	args, exit, ok := c.options(define, places, places)
+	args, exit, ok := c.parseOptions(define, places, places)
 	if !ok {
 		return exit
 	}
-	from, _, notSince := when.Range(since, "", c.nowFor(since))
-	_, to, notUntil := when.Range("", until, c.nowFor(until))
+	from, _, notSince := when.Range(since, "", c.referenceTime(since))
+	_, to, notUntil := when.Range("", until, c.referenceTime(until))
 	r.period = search.Period{Since: from, Until: to}
-	if err := cmp.Or(c.readID(&r.after, after), c.readID(&r.before, before), notSince, notUntil); err != nil {
-		return c.misused("%v", err)
+	if err := cmp.Or(c.parseEventID(&r.after, after), c.parseEventID(&r.before, before), notSince, notUntil); err != nil {
+		return c.usageError("%v", err)
 	}
 	if r.last < 0 {
-		return c.misused("-n takes a number of messages.")
+		return c.usageError("-n takes a number of messages.")
 	}
 	if r.json && r.raw {
-		return c.misused("give --json or --raw, not both.")
+		return c.usageError("give --json or --raw, not both.")
 	}
 	if after != "" && r.last == last {
-		r.last = host.All
+		r.last = host.AllMessages
 	}
 	if follow {
 		return c.exit(r.follow(args))
 	}
-	return c.exit(r.showKept(args))
+	return c.exit(r.showHistory(args))
 }
 
-// placeOf returns the place that an actor has named. For a room that they are not in, the error names the command that
-// joins it.
-func placeOf(a ops.Actor, err error) (string, error) {
-	if err == nil || ops.RefusalOf(err).Code != fsm.NotInRoom {
+// placeOrJoinHint takes the result of a place lookup and returns the place. If the user is not in the room, the
+// returned error shows the command for joining it.
+func placeOrJoinHint(a ops.Actor, err error) (string, error) {
+	if err == nil || ops.AsRefusal(err).Code != fsm.NotInRoom {
 		return a.Place, err
 	}
 	word := strings.TrimPrefix(a.Place, "#")
 	sees := fsm.Query(a.View, func(st *fsm.State) bool { return st.Sees(a.Place, a.Who) })
 	if sees {
-		return a.Place, notIn{lang.New("You are not in %s. To join it: ssh HOST join %s", a.Place, word)}
+		return a.Place, notInRoomError{lang.New("You are not in %s. To join it: ssh HOST join %s", a.Place, word)}
 	}
 	return "", lang.New("There is no room %s that you can see. To make a new one: ssh HOST join %s", a.Place, word)
 }
 
-// findPlace sets the place that the arguments name, if there are any.
-func (r *reading) findPlace(args []string) (err error) {
+// resolvePlace sets r.place from the first argument, if there is one.
+func (r *readCommand) resolvePlace(args []string) (err error) {
 	if len(args) > 0 {
-		r.place, err = placeOf(r.c.Client.Actor().PlaceToRead(args[0]))
+		r.place, err = placeOrJoinHint(r.c.Client.Actor().PlaceToRead(args[0]))
 	}
 	return err
 }
 
-// showKept shows the messages that the history has of a place.
-func (r *reading) showKept(args []string) error {
+// showHistory prints the selected messages from the history.
+func (r *readCommand) showHistory(args []string) error {
 	if err := r.c.beginRead(); err != nil {
 		return err
 	}
-	if err := r.findPlace(args); err != nil {
+	if err := r.resolvePlace(args); err != nil {
 		return err
 	}
 	backlog := r.c.Client.OpenBacklog(r.selection(), r.last)
 	for {
 		page, err := backlog.Next()
 		if err != nil {
-			return r.closed()
+			return r.accessLostError()
 		}
 		if err := r.showPage(page, 0, backlog.Done()); err != nil || backlog.Done() {
 			return err
@@ -170,27 +170,27 @@ func (r *reading) showKept(args []string) error {
 	}
 }
 
-// selection returns the messages that the user has asked for.
-func (r *reading) selection() host.Selection {
+// selection returns the filter for the messages that the user has requested.
+func (r *readCommand) selection() host.Selection {
 	return host.Selection{
 		Place: r.place, Mentions: r.mentions,
 		After: id.Event(r.after), Before: id.Event(r.before), Since: r.period.Since, Until: r.period.Until,
 	}
 }
 
-// follow shows the messages that are kept of a place, and then all its events. On a node without a
-// majority it begins without a session.
-func (r *reading) follow(args []string) error {
-	if err := r.c.awaitRead(); err != nil {
+// follow prints the history of a place and then streams its live events. On a node without a majority it starts
+// without a session.
+func (r *readCommand) follow(args []string) error {
+	if err := r.c.awaitReadAllowed(); err != nil {
 		return err
 	}
-	if err := r.findPlace(args); err != nil {
+	if err := r.resolvePlace(args); err != nil {
 		return err
 	}
 	return r.c.withSession(true, func(s *session) error {
 		r.c = s.c
 		reader := s.NewReader()
-		if err := s.keep(); err != nil {
+		if err := s.maintain(); err != nil {
 			return err
 		}
 		if _, err := r.showHealth(); err != nil {
@@ -207,9 +207,9 @@ func (r *reading) follow(args []string) error {
 }
 
 // showNext shows the next page of old messages or of events, or waits for one.
-func (r *reading) showNext(s *session, follower *host.Follower) error {
+func (r *readCommand) showNext(s *session, follower *host.Follower) error {
 	if follower.Live() { // old messages need no session
-		if err := s.keep(); err != nil {
+		if err := s.maintain(); err != nil {
 			return err
 		}
 		if shown, err := r.showHealth(); shown {
@@ -219,9 +219,9 @@ func (r *reading) showNext(s *session, follower *host.Follower) error {
 	u, more, err := follower.Next()
 	switch {
 	case err != nil, !r.mentions && s.Access.Live && !s.Access.Reads(r.place):
-		return r.closed()
+		return r.accessLostError()
 	case !more:
-		s.rest(r.outage.Next)
+		s.awaitWakeUp(r.outage.Next)
 		return nil
 	case u.Old:
 		return r.showPage(u.Page, u.Lost, follower.Live())
@@ -238,36 +238,38 @@ func (r *reading) showNext(s *session, follower *host.Follower) error {
 	if err := r.write(page); err != nil {
 		return err
 	}
-	s.Again() // the next page waits for the other sessions
-	s.rest(r.outage.Next)
+	s.Again() // yield to other sessions before the next page
+	s.awaitWakeUp(r.outage.Next)
 	return nil
 }
 
-// showHealth reports that the node has lost the majority, or has it again. It returns whether it did.
-func (r *reading) showHealth() (shown bool, err error) {
+// showHealth prints a notice if the node has lost or regained the majority. It reports whether there was anything to
+// show.
+func (r *readCommand) showHealth() (shown bool, err error) {
 	node, was := r.c.Host, r.outage.Level
 	switch worse, over, _ := r.outage.Follow(node.Health(), time.Now()); {
 	case worse && was == 0:
-		return true, r.notify(notice{Event: cutOff, says: lang.New("%s. New messages wait.", noMajority{node})})
+		return true, r.printNotice(notice{Event: eventCutOff, phrase: lang.New("%s. New messages wait.", noMajorityText{node})})
 	case over:
-		return true, r.notify(notice{Event: serving, says: lang.New("%s has a majority again.", node.NodeName)})
+		return true, r.printNotice(notice{Event: eventServing, phrase: lang.New("%s has a majority again.", node.NodeName)})
 	case r.mentions && was > 0 && time.Since(r.outage.Began) >= maxCutOff:
 		return true, &host.End{Cause: host.Unreachable, Text: r.c.Client.Lang().Text("%s has been cut off for too long. Connect to another node.", node.NodeName)}
 	}
 	return false, nil
 }
 
-// noMajority is an argument of a text, which says that a node is cut off.
-type noMajority struct{ *host.Host }
+// noMajorityText is a translatable format argument that says that the node is cut off.
+type noMajorityText struct{ *host.Host }
 
-func (n noMajority) In(l lang.Lang) string {
+func (n noMajorityText) In(l lang.Lang) string {
 	return cmp.Or(n.CutOffIn(l), l.Text("%s cannot reach a majority", n.NodeName))
 }
 
-// showPage shows old messages, after a report of what is missing before them. lost is how many events they stand in for.
-func (r *reading) showPage(p host.Page, lost int, last bool) error {
-	for _, n := range r.notices(p, lost) {
-		if err := r.notify(n); err != nil {
+// showPage prints a page of history, preceded by notices about missing messages. The lost parameter is the number of
+// missed live events that the page replaces.
+func (r *readCommand) showPage(p host.Page, lost int, last bool) error {
+	for _, n := range r.gapNotices(p, lost) {
+		if err := r.printNotice(n); err != nil {
 			return err
 		}
 	}
@@ -279,7 +281,7 @@ func (r *reading) showPage(p host.Page, lost int, last bool) error {
 	if err := r.write(out); err != nil || last || len(p.Messages) > 0 {
 		return err
 	}
-	select { // the client's pace does not hold this search back
+	select { // an empty page causes no backpressure from the client, so pace the scan here
 	case <-time.After(time.Until(r.c.Host.Scheduler.NextScan())):
 		return nil
 	case <-r.c.ctx.Done():
@@ -287,15 +289,15 @@ func (r *reading) showPage(p host.Page, lost int, last bool) error {
 	}
 }
 
-// notices returns the reports of lost events, and of the messages that may be missing before a page.
-func (r *reading) notices(p host.Page, lost int) (all []notice) {
+// gapNotices returns the notices about lost events and about messages that may be missing before a page.
+func (r *readCommand) gapNotices(p host.Page, lost int) (all []notice) {
 	skipped := notice{Event: record.Skipped, After: record.ID(p.After)}
 	for _, gap := range p.Missing.Gaps {
 		skipped.Until = record.ID(r.c.Client.Past().FirstAfter(gap).ID)
 		n := skipped
-		n.says = past.ExplainInLog(gap, r.title(), n.After, n.Until)
+		n.phrase = chathistory.ExplainHistoryGap(gap, r.placeTitle(), n.After, n.Until)
 		if r.mentions {
-			n.says = past.ExplainInMentions(gap)
+			n.phrase = chathistory.ExplainMentionsGap(gap)
 		}
 		if r.mentions && room.Valid(gap.Place) {
 			n.Room = gap.Place
@@ -304,9 +306,9 @@ func (r *reading) notices(p host.Page, lost int) (all []notice) {
 	}
 	switch {
 	case p.Missing.Flags().Incomplete:
-		skipped.Incomplete, skipped.says = true, p.Missing.Note()
+		skipped.Incomplete, skipped.phrase = true, p.Missing.Note()
 		all = []notice{skipped}
-	case r.mentions, lost == 0: // old messages replace all that mentions has lost
+	case r.mentions, lost == 0: // for mentions, the history replaces all lost events
 		return all
 	case len(all) == 0:
 		all = []notice{{Event: record.Skipped}}
@@ -315,8 +317,8 @@ func (r *reading) notices(p host.Page, lost int) (all []notice) {
 	return all
 }
 
-// title returns the place as users name it, as an argument of a text.
-func (r *reading) title() any {
+// placeTitle returns the user-facing name of the place, for use as a format argument.
+func (r *readCommand) placeTitle() any {
 	if r.mentions {
 		return lang.New("your mentions")
 	}
@@ -326,38 +328,38 @@ func (r *reading) title() any {
 	return r.place
 }
 
-// closed returns the error for a place that the user may not read any more.
-func (r *reading) closed() error {
-	if why := r.c.Client.NotAllowed(); why != "" {
-		r.c.Cancel(exclusion(why))
+// accessLostError returns the error for a place that the user may not read any more.
+func (r *readCommand) accessLostError() error {
+	if reason := r.c.Client.NotAllowed(); reason != "" {
+		r.c.Cancel(accessRevokedError(reason))
 	}
-	text := lang.New("You may not read %s any more.", r.title())
+	text := lang.New("You may not read %s any more.", r.placeTitle())
 	if banned := (texts.User{View: r.c.Host.View, Who: r.c.Client.Identity(), Lang: r.c.Client.Lang()}).BannedFrom(r.place); banned != "" {
 		return lang.New("%s %s", text, banned)
 	}
 	return text
 }
 
-// notify shows a notice among the events, and its text on stderr.
-func (r *reading) notify(n notice) (err error) {
-	if n.says != nil {
-		n.Text = n.says.In(lang.English)
+// printNotice writes a notice to the event output, and its explanation to stderr.
+func (r *readCommand) printNotice(n notice) (err error) {
+	if n.phrase != nil {
+		n.Text = n.phrase.In(lang.English)
 	}
 	switch {
 	case r.json:
 		err = r.c.writeJSON(n)
-	case r.raw && n.Events > 0 && n.says == nil:
-		n.says = lang.New("%s skipped.", lang.Count(n.Events, "event"))
+	case r.raw && n.Events > 0 && n.phrase == nil:
+		n.phrase = lang.New("%s skipped.", lang.Count(n.Events, "event"))
 	case n.Events > 0 && !r.raw && !r.mentions:
 		_, err = fmt.Fprintf(r.c.Out, "-- %d events skipped --\n", n.Events)
 	}
-	if err == nil && n.says != nil {
-		_, err = fmt.Fprintf(r.c.Err, "moniker: %s\n", n.says.In(r.c.Client.Lang()))
+	if err == nil && n.phrase != nil {
+		_, err = fmt.Fprintf(r.c.Err, "moniker: %s\n", n.phrase.In(r.c.Client.Lang()))
 	}
 	return err
 }
 
-func (r *reading) appendEvent(page []byte, e record.Event) []byte {
+func (r *readCommand) appendEvent(page []byte, e record.Event) []byte {
 	place := r.place
 	if r.mentions {
 		place = cmp.Or(e.Room, room.Conversation(e.Owner, e.ToOwner))
@@ -369,16 +371,16 @@ func (r *reading) appendEvent(page []byte, e record.Event) []byte {
 	case r.json:
 		return appendJSON(page, e)
 	case r.mentions && !r.raw:
-		return append(page, mentionLine(e)...)
+		return append(page, formatMentionLine(e)...)
 	case !r.raw:
-		return append(page, logLine(e)...)
+		return append(page, formatLogLine(e)...)
 	case e.Event == record.Message && !e.Deleted:
 		return append(append(page, safe.Text(e.Text)...), '\n')
 	}
 	return page
 }
 
-func (r *reading) write(page []byte) (err error) {
+func (r *readCommand) write(page []byte) (err error) {
 	r.quoter = host.Quoter{}
 	if len(page) > 0 {
 		_, err = r.c.Out.Write(page)
@@ -400,18 +402,18 @@ func appendJSON(b []byte, v any) []byte {
 	return append(append(b, line...), '\n')
 }
 
-// logLine returns an event as a line of text, or "" if it is shown only as JSON. Further rows of a
-// message are indented, so that each line that begins with a time is an event.
-func logLine(e record.Event) string {
-	at, text := logParts(e)
+// formatLogLine formats an event as a line of text. It returns "" for events that are shown only as JSON.
+// Continuation lines of a message are indented, so that every line that begins with a time is an event.
+func formatLogLine(e record.Event) string {
+	at, text := formatTimeAndText(e)
 	if text == "" {
 		return ""
 	}
-	return at + " " + strings.ReplaceAll(text, "\n", "\n    ") + "\n" + quoteLine(e.Quote)
+	return at + " " + strings.ReplaceAll(text, "\n", "\n    ") + "\n" + formatQuoteLine(e.Quote)
 }
 
-// logParts returns the time and the text of logLine.
-func logParts(e record.Event) (at, text string) {
+// formatTimeAndText returns the timestamp and the text that make up the log line of an event.
+func formatTimeAndText(e record.Event) (at, text string) {
 	switch {
 	case e.Deleted:
 	case e.Event == record.Message && e.Emote:
@@ -428,9 +430,9 @@ func logParts(e record.Event) (at, text string) {
 	return fsmtime.ToTime(id.Wall(e.Time)).UTC().Format(time.DateTime), safe.Text(text)
 }
 
-// quoteLine returns the row below a reply, or "". It is indented less than the rows of a text, so that no
-// text can imitate it.
-func quoteLine(q record.Quote) string {
+// formatQuoteLine returns the line that shows the quoted message below a reply, or "" if there is no quote. It is
+// indented less than continuation lines, so that no message text can imitate it.
+func formatQuoteLine(q record.Quote) string {
 	const cells = 64
 	text := q.Nick + ": " + q.Text
 	switch {

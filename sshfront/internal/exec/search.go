@@ -12,8 +12,8 @@ import (
 	"moniker/fsm/id"
 	"moniker/sshfront/amount"
 	"moniker/sshfront/fsmtime"
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/internal/host"
-	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/search"
 	"moniker/sshfront/record"
 )
@@ -22,27 +22,27 @@ const searchHelp = `QUERY has words, "phrases in quotes" and the filters from:NA
 Without in:, all your rooms and conversations are searched. Write -- before a word that begins with -.
 Dates such as 2026-03-05, 2026-03, today, yesterday, mon or 2d are in the zone that you have /set. Times are shown in UTC.`
 
-// hitsPerPage bounds the work of search between two checks of its client's rights.
+// hitsPerPage limits how much work a search does between two checks of the client's permissions.
 const hitsPerPage = 1000
 
-// maxHits bounds the memory of one search, which keeps the ids of its hits until it has the oldest.
+// maxHits limits the memory of one search, which holds the IDs of all hits until it has found the oldest hit.
 const maxHits = 100_000
 
-// searching is one run of search.
-type searching struct {
-	reading
+// searchCommand holds the state of one invocation of search.
+type searchCommand struct {
+	readCommand
 	finder search.Finder
 	before record.ID
 }
 
 func (c command) search() int {
 	c.args = search.Split(c.text)
-	s := searching{reading: reading{c: c, last: search.PageHits}, finder: search.Finder{Reader: c.Client.Past()}}
+	s := searchCommand{readCommand: readCommand{c: c, last: search.PageHits}, finder: search.Finder{Reader: c.Client.Past()}}
 	if len(c.args) > maxArgs {
-		return c.misused("the command has too many words.")
+		return c.usageError("the command has too many words.")
 	}
 	before := ""
-	args, exit, ok := c.options(func(f *pflag.FlagSet) {
+	args, exit, ok := c.parseOptions(func(f *pflag.FlagSet) {
 		f.VarP((*amount.NumberFlag)(&s.last), "lines", "n", "show the last `N` messages that match")
 		f.StringVar(&before, "before", "", "search only the messages before the event `ID`, as --json shows it")
 		f.BoolVar(&s.json, "json", false, "print one JSON object a line")
@@ -50,67 +50,67 @@ func (c command) search() int {
 	if !ok {
 		return exit
 	}
-	if err := c.readID(&s.before, before); err != nil {
-		return c.misused("%v", err)
+	if err := c.parseEventID(&s.before, before); err != nil {
+		return c.usageError("%v", err)
 	}
 	if s.last < 1 {
-		return c.misused("-n takes a number of messages.")
+		return c.usageError("-n takes a number of messages.")
 	}
 	if err := c.beginRead(); err != nil {
 		return c.exit(err)
 	}
 	var noPlace error
-	typed, _ := search.CutAll(strings.Join(args, " "))
+	typed, _ := search.CutAllKeyword(strings.Join(args, " "))
 	q, err := search.Parse(typed, c.Client.Now(), func(typed string) (place string, _ error) {
-		place, noPlace = placeOf(c.Client.Actor().PlaceToRead(typed))
+		place, noPlace = placeOrJoinHint(c.Client.Actor().PlaceToRead(typed))
 		return place, noPlace
 	})
 	switch {
 	case err != nil && errors.Is(err, noPlace):
 		return c.exit(noPlace)
 	case err != nil:
-		return c.misused("%v", err)
+		return c.usageError("%v", err)
 	}
-	page, err := s.find(q)
+	page, err := s.findHits(q)
 	if err == nil {
-		err = s.show(q, page)
+		err = s.printHits(q, page)
 	}
 	return c.exit(err)
 }
 
-// find returns as many hits as were asked for, as one page. Each page of the finder counts as a read in the
-// rate limit.
-func (s *searching) find(q search.Query) (search.Page, error) {
-	var hits []past.Ref
-	var missing past.Missing
-	for before, most := id.Event(s.before), min(s.last, maxHits); ; {
-		page := s.finder.Find([]search.Query{q}, before, min(most-len(hits), hitsPerPage))
+// findHits collects the requested number of hits into one page. Each page from the finder counts as one read against
+// the rate limit.
+func (s *searchCommand) findHits(q search.Query) (search.Page, error) {
+	var hits []chathistory.Ref
+	var missing chathistory.Missing
+	for before, limit := id.Event(s.before), min(s.last, maxHits); ; {
+		page := s.finder.Find([]search.Query{q}, before, min(limit-len(hits), hitsPerPage))
 		hits = append(hits, page.Hits...)
 		missing.Add(page.Missing)
-		if len(hits) == most || !page.More() {
+		if len(hits) == limit || !page.More() {
 			page.Hits, page.Missing = hits, missing
 			return page, nil
 		}
-		if s.c.ctx.Err() != nil { // Throttle notices that only while it waits
+		if s.c.ctx.Err() != nil { // Throttle notices cancellation only while it waits
 			return page, host.ErrUnsent
 		}
-		if err := s.c.Client.Throttle(s.c.ctx, host.Read); err != nil {
+		if err := s.c.Client.Throttle(s.c.ctx, host.CostRead); err != nil {
 			return page, err
 		}
 		before = page.Next
 	}
 }
 
-// show prints the hits, oldest first, and on stderr how far back the search has looked. It reads the texts a
-// page at a time, because a client can take hours to read.
-func (s *searching) show(q search.Query, page search.Page) error {
+// printHits prints the hits, oldest first, and reports on stderr how far back the search went. It loads the message
+// texts one page at a time, because a client can take hours to read the output.
+func (s *searchCommand) printHits(q search.Query, page search.Page) error {
 	clock := func(at id.Wall) string { return fsmtime.ToTime(at).UTC().Format(time.DateTime) }
-	reader := search.Reader{Lang: s.c.Client.Lang(), Now: s.c.Host.Now().UTC(), Clock: clock, Title: s.finder.Title}
+	reader := search.User{Lang: s.c.Client.Lang(), Now: s.c.Host.Now().UTC(), Clock: clock, Title: s.finder.Title}
 	reported := false
-	report := func(m past.Missing) error {
-		if why := reader.Explain(m); why != nil && !reported {
+	report := func(m chathistory.Missing) error {
+		if reason := reader.ExplainMissing(m); reason != nil && !reported {
 			reported = m.Unavailable != nil
-			return s.notify(notice{Event: record.Skipped, Incomplete: m.Flags().Incomplete, says: why})
+			return s.printNotice(notice{Event: record.Skipped, Incomplete: m.Flags().Incomplete, phrase: reason})
 		}
 		return nil
 	}
@@ -119,7 +119,7 @@ func (s *searching) show(q search.Query, page search.Page) error {
 	}
 	slices.Reverse(page.Hits)
 	for hits := page.Hits; len(hits) > 0; {
-		found, done, missing := s.finder.ReadFirst(q, hits)
+		found, done, missing := s.finder.ReadBatch(q, hits)
 		hits = hits[done:]
 		if err := report(missing); err != nil {
 			return err
@@ -129,26 +129,26 @@ func (s *searching) show(q search.Query, page search.Page) error {
 			e := s.c.Client.Quoted(m.Place, record.OfMessage(m.Place, m.Message))
 			if s.json {
 				out = appendJSON(out, e)
-			} else { // the place follows the time
-				line := logLine(e)
+			} else { // insert the place after the timestamp
+				line := formatLogLine(e)
 				out = fmt.Appendf(out, "%s %s%s", line[:len(time.DateTime)], reader.Title(m.Place), line[len(time.DateTime):])
 			}
 		}
-		if why := s.c.Client.NotAllowed(); why != "" {
-			s.c.Cancel(exclusion(why))
-			return errors.New(why)
+		if reason := s.c.Client.NotAllowed(); reason != "" {
+			s.c.Cancel(accessRevokedError(reason))
+			return errors.New(reason)
 		}
 		if err := s.write(out); err != nil {
 			return err
 		}
 	}
-	if q.Doubt != nil {
-		fmt.Fprintf(s.c.Err, "moniker: %s\n", q.Doubt.In(reader.Lang))
+	if q.Hint != nil {
+		fmt.Fprintf(s.c.Err, "moniker: %s\n", q.Hint.In(reader.Lang))
 	}
 	if len(page.Hits) == 0 {
-		fmt.Fprintf(s.c.Err, "moniker: %s\n", q.NothingFound(reader.Lang))
+		fmt.Fprintf(s.c.Err, "moniker: %s\n", q.NoResultsText(reader.Lang))
 	}
-	if text := reader.Searched(q, page); text != "" {
+	if text := reader.DescribeSearchedRange(q, page); text != "" {
 		fmt.Fprintf(s.c.Err, "moniker: %s\n", text)
 	}
 	if page.More() {

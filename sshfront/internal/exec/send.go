@@ -18,54 +18,55 @@ import (
 )
 
 const (
-	// sendPause is how long piped text may pause before the lines that have come are sent.
+	// sendPause is how long piped input may pause before the buffered lines are sent.
 	sendPause = 300 * time.Millisecond
-	// sendDelay is how long lines wait for more in a stream that never pauses.
-	sendDelay = 3 * time.Second
-	// strayPause is how long a send with a TEXT looks for piped text, which it does not send.
-	strayPause = 100 * time.Millisecond
-	// maxSilent is how many bytes may be read without a message at the cost of a request. A progress
-	// bar has no end, and makes no message.
-	maxSilent = 4 << 20
+	// maxSendDelay is the longest time that lines stay buffered when the input never pauses.
+	maxSendDelay = 3 * time.Second
+	// strayInputTimeout is how long a send command with a TEXT argument waits for piped input, so that it can warn
+	// that the input is ignored.
+	strayInputTimeout = 100 * time.Millisecond
+	// maxBytesWithoutMessage is how much input may be read without producing a message before it counts as one
+	// request against the rate limit. A progress bar, for example, can run forever without producing a message.
+	maxBytesWithoutMessage = 4 << 20
 )
 
-// sending is one run of send.
-type sending struct {
-	sendLine
-	session *session
-	to      *host.Sender
-	packer  packer.Packer
-	in      <-chan []byte   // closed at the end of the text
-	paused  bool            // the lines that have come are due
-	since   time.Time       // when the wait for the next message began; zero: it has not
-	latest  time.Time       // when the last line came
-	silent  int             // bytes that were read since the last message
-	sent    int             // messages, without those that an earlier command has sent
-	skipped int             // those
-	noted   map[string]bool // the warnings that the user has got
+// sendCommand holds the state of one invocation of send.
+type sendCommand struct {
+	sendArgs
+	session           *session
+	sender            *host.Sender
+	packer            packer.Packer
+	in                <-chan []byte // piped input; closed at EOF
+	paused            bool          // the input has paused, so buffered lines must be sent
+	since             time.Time     // when the wait for the next message began; zero if not waiting
+	latest            time.Time     // when the last line arrived
+	bytesSinceMessage int
+	sent              int             // number of messages sent by this command
+	skipped           int             // number of messages that an earlier command already sent
+	warned            map[string]bool // warnings that were already printed
 }
 
 func (c command) send() int {
-	line, exit, ok := c.readSendLine()
+	line, exit, ok := c.parseSendArgs()
 	if !ok {
 		return exit
 	}
-	s := sending{sendLine: line, packer: packer.Packer{MaxChars: c.Host.TextLimit(), MaxRows: host.MaxRows}, noted: map[string]bool{}}
+	s := sendCommand{sendArgs: line, packer: packer.Packer{MaxChars: c.Host.TextLimit(), MaxRows: host.MaxRows}, warned: map[string]bool{}}
 	if s.lines {
 		s.packer.MaxRows = 1
 	}
 	err := c.withSession(false, func(session *session) error {
-		if err := c.Client.Throttle(c.ctx, host.Read); err != nil { // a command without text costs no line
+		if err := c.Client.Throttle(c.ctx, host.CostRead); err != nil { // charged as a read, so that a command without text uses no message quota
 			return err
 		}
-		if err := session.open(); err != nil {
+		if err := session.ensureLoggedIn(); err != nil {
 			return err
 		}
 		s.session = session
-		s.to = session.NewSender(s.id, s.waitInSlowMode)
-		s.in = c.pieces()
-		s.to.ReplyTo = id.Event(s.reply)
-		if err := s.enter(); err != nil {
+		s.sender = session.NewSender(s.id, s.waitInSlowMode)
+		s.in = c.readInputChunks()
+		s.sender.ReplyTo = id.Event(s.reply)
+		if err := s.resolveAndJoinPlace(); err != nil {
 			return err
 		}
 		if s.text == "" {
@@ -78,11 +79,11 @@ func (c command) send() int {
 		}
 		return s.warnOfPipedText()
 	})
-	return s.report(c, err)
+	return s.reportResult(c, err)
 }
 
-// report says what became of the text, and returns the exit status.
-func (s *sending) report(c command, err error) int {
+// reportResult prints a summary if any text was skipped, altered or not sent, and returns the exit status.
+func (s *sendCommand) reportResult(c command, err error) int {
 	if err == nil && s.skipped > 0 {
 		fmt.Fprintf(c.Err, "moniker: %s\n", c.Text("skipped %s that a command with the same id and text has sent.", lang.Count(s.skipped, "message")))
 	}
@@ -97,7 +98,7 @@ func (s *sending) report(c command, err error) int {
 		return c.refuse("%v. Nothing was sent.", s.packer.Err())
 	case s.packer.Err() != nil:
 		return c.refuse("%v. Only the text before it was sent.", s.packer.Err())
-	case s.packer.Unreadable() != nil:
+	case s.packer.EncodingErr() != nil:
 		return c.refuse("the text was sent with \ufffd for the bytes that cannot be read.")
 	case s.sent+s.skipped == 0:
 		fmt.Fprintf(c.Err, "moniker: %s\n", c.Text("there was no text, so nothing was sent."))
@@ -105,12 +106,13 @@ func (s *sending) report(c command, err error) int {
 	return exitDone
 }
 
-// pieces reads what is piped in, until the end of the input or of the command.
-func (c command) pieces() <-chan []byte {
+// readInputChunks starts a goroutine that delivers stdin in chunks on the returned channel, until the input or the
+// command ends.
+func (c command) readInputChunks() <-chan []byte {
 	in := make(chan []byte)
 	c.Go(func() {
 		defer close(in)
-		buf := make([]byte, packer.MaxPiece)
+		buf := make([]byte, packer.MaxChunk)
 		for {
 			n, err := c.In.Read(buf)
 			if n > 0 {
@@ -128,61 +130,62 @@ func (c command) pieces() <-chan []byte {
 	return in
 }
 
-// enter finds the place that the user has named, and joins it if it is a room.
-func (s *sending) enter() (err error) {
+// resolveAndJoinPlace resolves the destination that the user typed. If it is a room that the user is not in, it joins
+// the room.
+func (s *sendCommand) resolveAndJoinPlace() (err error) {
 	c := s.session.c
-	s.place, err = placeOf(c.Client.Actor().PlaceToWrite(s.place))
-	if !errors.As(err, new(notIn)) {
+	s.place, err = placeOrJoinHint(c.Client.Actor().PlaceToWrite(s.place))
+	if !errors.As(err, new(notInRoomError)) {
 		return err
 	}
-	return s.to.Do(c.ctx, func(a ops.Actor) (ops.Change, error) { return a.Join(s.place) })
+	return s.sender.Do(c.ctx, func(a ops.Actor) (ops.Change, error) { return a.Join(s.place) })
 }
 
-// run sends the text as it comes. The first message waits until the text ends, fills the buffer or
-// pauses. A text that pauses is a stream, whose bad bytes are not in the sender's hands. Any other is a
-// file, of which nothing is sent if it is in another encoding.
-func (s *sending) run() (err error) {
+// run sends the input as it arrives. The first message waits until the input ends, fills the buffer or pauses. Input
+// that pauses is treated as a stream, and is sent despite invalid bytes because the sender cannot fix them. Other
+// input is treated as a file, and is rejected entirely if its encoding is unsupported.
+func (s *sendCommand) run() (err error) {
 	p := &s.packer
-	for err == nil && !p.Ended() && !p.Full() && !(s.paused && p.Waiting()) {
-		err = s.read()
+	for err == nil && !p.Ended() && !p.Full() && !(s.paused && p.HasBufferedText()) {
+		err = s.readInput()
 	}
 	if err != nil {
 		return err
 	}
-	if bad := p.Unreadable(); bad != nil && !s.paused {
+	if bad := p.EncodingErr(); bad != nil && !s.paused {
 		return lang.New("%v. Nothing was sent.", bad)
 	}
 	if s.text == "" && !s.markdown {
-		s.to.Form = fsm.Verbatim
+		s.sender.Form = fsm.Verbatim
 	}
-	s.skipped = s.to.Begin(s.place, p.Ahead(), p.Ended())
+	s.skipped = s.sender.Begin(s.place, p.Peek(), p.Ended())
 	for err == nil {
-		if bad := p.Unreadable(); bad != nil {
-			if err := s.warn(s.session.c.Client.Lang().Error(bad)); err != nil {
+		if bad := p.EncodingErr(); bad != nil {
+			if err := s.warnOnce(s.session.c.Client.Lang().Error(bad)); err != nil {
 				return err
 			}
 		}
 		switch text, due := p.Next(s.paused); {
 		case due:
-			err = s.say(text)
+			err = s.sendMessage(text)
 		case p.Ended():
-			return s.to.Behind()
+			return s.sender.Behind()
 		default:
-			err = s.read()
+			err = s.readInput()
 		}
 	}
 	return err
 }
 
-// read waits for more text, or for a pause in it. With an id it ignores pauses, because the messages
-// must be the same when the command is repeated.
-func (s *sending) read() error {
+// readInput waits for more input or for a pause in the input. With --id it ignores pauses, because a retried command
+// must produce the same messages.
+func (s *sendCommand) readInput() error {
 	var until time.Time
 	if s.id == "" && !s.paused {
 		if s.since.IsZero() {
 			s.since, s.latest = time.Now(), time.Now()
 		}
-		until = s.since.Add(min(sendDelay, s.latest.Sub(s.since)+sendPause))
+		until = s.since.Add(min(maxSendDelay, s.latest.Sub(s.since)+sendPause))
 	}
 	piece, received, err := receive(s.session, s.in, until)
 	switch {
@@ -194,45 +197,45 @@ func (s *sending) read() error {
 	case s.packer.Add(piece):
 		s.paused, s.latest = false, time.Now()
 	}
-	s.silent += len(piece)
-	if s.silent > maxSilent {
-		s.silent = 0
-		return s.session.c.Client.Throttle(s.session.c.ctx, host.Line)
+	s.bytesSinceMessage += len(piece)
+	if s.bytesSinceMessage > maxBytesWithoutMessage {
+		s.bytesSinceMessage = 0
+		return s.session.c.Client.Throttle(s.session.c.ctx, host.CostWrite)
 	}
 	return err
 }
 
-// warnOfPipedText warns if text is piped into a command that has its own. That text is not sent,
-// because it may be the rest of a script or the list of a loop.
-func (s *sending) warnOfPipedText() error {
-	if piece, _, _ := receive(s.session, s.in, time.Now().Add(strayPause)); piece == nil {
+// warnOfPipedText warns if the command has both a TEXT argument and piped input. The piped input is not sent, because
+// it may be the rest of a shell script or the input of a loop.
+func (s *sendCommand) warnOfPipedText() error {
+	if piece, _, _ := receive(s.session, s.in, time.Now().Add(strayInputTimeout)); piece == nil {
 		return nil
 	}
-	return s.warn(s.session.c.Text("TEXT was sent, and what is piped in was not. To send both: (echo TEXT; cat FILE) | ssh HOST send ROOM. To pipe nothing in: ssh -n"))
+	return s.warnOnce(s.session.c.Text("TEXT was sent, and what is piped in was not. To send both: (echo TEXT; cat FILE) | ssh HOST send ROOM. To pipe nothing in: ssh -n"))
 }
 
-// say sends a message when it is its turn.
-func (s *sending) say(text string) error {
+// sendMessage waits for the rate limit and then sends one message.
+func (s *sendCommand) sendMessage(text string) error {
 	c := s.session.c
-	for wait := s.to.Wait(); wait > 0; wait = s.to.Wait() {
-		if err := s.wait(wait, s.session.c.Text("long text goes out slowly, in order. It takes as long as the command runs.")); err != nil {
+	for wait := s.sender.Wait(); wait > 0; wait = s.sender.Wait() {
+		if err := s.sleepWithWarning(wait, s.session.c.Text("long text goes out slowly, in order. It takes as long as the command runs.")); err != nil {
 			return err
 		}
 	}
-	if err := s.session.open(); err != nil {
+	if err := s.session.ensureLoggedIn(); err != nil {
 		return err
 	}
-	at, err := s.to.Send(c.ctx, s.place, text)
+	at, err := s.sender.Send(c.ctx, s.place, text)
 	if err != nil {
 		return err
 	}
-	s.silent, s.since = 0, time.Time{}
-	if at.IsZero() { // an earlier command has sent it
+	s.bytesSinceMessage, s.since = 0, time.Time{}
+	if at.IsZero() { // an earlier command already sent this message
 		return nil
 	}
-	if s.text != "" || strings.Contains(text, "@here") || s.partnerHasNoAccess() { // piped text is a program's, in which names are not meant
-		for note := range strings.Lines(s.to.Note()) {
-			if err := s.warn(strings.TrimSpace(note)); err != nil {
+	if s.text != "" || strings.Contains(text, "@here") || s.partnerHasNoAccess() { // other piped text is program output, whose mentions are accidental
+		for note := range strings.Lines(s.sender.Note()) {
+			if err := s.warnOnce(strings.TrimSpace(note)); err != nil {
 				return err
 			}
 		}
@@ -241,56 +244,57 @@ func (s *sending) say(text string) error {
 	if !s.json {
 		return nil
 	}
-	said, kept := c.Client.Past().Find(s.place, at)
-	if !kept { // the room keeps nothing, or little
-		said.ID = at
-		said.From = c.Client.Identity()
-		said.Nick = s.to.Name()
-		said.Text = text
-		c.Host.View(func(st *fsm.State) { said.Wall = st.Clock() })
+	posted, found := c.Client.Past().Find(s.place, at)
+	if !found { // the room's retention has already dropped the message
+		posted.ID = at
+		posted.From = c.Client.Identity()
+		posted.Nick = s.sender.Name()
+		posted.Text = text
+		c.Host.View(func(st *fsm.State) { posted.Wall = st.Clock() })
 	}
-	return c.writeJSON(c.Client.Quoted(s.place, record.OfMessage(s.place, said.Message)))
+	return c.writeJSON(c.Client.Quoted(s.place, record.OfMessage(s.place, posted.Message)))
 }
 
-func (s *sending) partnerHasNoAccess() bool {
+func (s *sendCommand) partnerHasNoAccess() bool {
 	actor := s.session.c.Client.Actor()
 	partner, private := ops.Partner(s.place, actor.Who)
 	return private && actor.NoAccessNote(ops.User{ID: partner}) != ""
 }
 
-// warn writes a warning, once for the command.
-func (s *sending) warn(text string) (err error) {
-	if !s.noted[text] {
-		s.noted[text] = true
+// warnOnce prints a warning, unless this command has already printed it.
+func (s *sendCommand) warnOnce(text string) (err error) {
+	if !s.warned[text] {
+		s.warned[text] = true
 		_, err = fmt.Fprintf(s.session.c.Err, "moniker: %s\n", text)
 	}
 	return err
 }
 
-// wait waits for a time. If that is long, the user gets the reason.
-func (s *sending) wait(d time.Duration, reason string) error {
+// sleepWithWarning sleeps for d. If d exceeds sendPause, it first prints the reason.
+func (s *sendCommand) sleepWithWarning(d time.Duration, reason string) error {
 	if d > sendPause {
-		if err := s.warn(reason); err != nil {
+		if err := s.warnOnce(reason); err != nil {
 			return err
 		}
 	}
 	return s.session.sleep(d)
 }
 
-func (s *sending) waitInSlowMode(_ context.Context, d time.Duration) error {
-	if err := s.wait(d, s.session.c.Text("%s is in slow mode, so messages wait for their turn. Ctrl-C gives up.", s.place)); err != nil {
+func (s *sendCommand) waitInSlowMode(_ context.Context, d time.Duration) error {
+	if err := s.sleepWithWarning(d, s.session.c.Text("%s is in slow mode, so messages wait for their turn. Ctrl-C gives up.", s.place)); err != nil {
 		return err
 	}
-	return s.session.open()
+	return s.session.ensureLoggedIn()
 }
 
-func (c command) join() int { return c.changeRoom(ops.Actor.Join, true) }
+func (c command) join() int { return c.runRoomOperation(ops.Actor.Join, true) }
 
-func (c command) part() int { return c.changeRoom(ops.Actor.Leave, false) }
+func (c command) part() int { return c.runRoomOperation(ops.Actor.Leave, false) }
 
-// changeRoom does an operation on the room that the argument names. With showNote it prints the operation's note.
-func (c command) changeRoom(operation func(ops.Actor, string) (ops.Change, error), showNote bool) int {
-	args, exit, ok := c.options(nil, 1, 1)
+// runRoomOperation applies an operation to the room named on the command line. If showSuccessNote is set, it prints
+// the operation's result text.
+func (c command) runRoomOperation(operation func(ops.Actor, string) (ops.Change, error), showNote bool) int {
+	args, exit, ok := c.parseOptions(nil, 1, 1)
 	if !ok {
 		return exit
 	}
@@ -299,7 +303,7 @@ func (c command) changeRoom(operation func(ops.Actor, string) (ops.Change, error
 		return c.refuse("%v", err)
 	}
 	return c.exit(c.withSession(false, func(s *session) error {
-		if err := s.open(); err != nil {
+		if err := s.ensureLoggedIn(); err != nil {
 			return err
 		}
 		to := s.NewSender("", nil)

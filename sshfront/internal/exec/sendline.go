@@ -11,51 +11,51 @@ import (
 	"moniker/sshfront/record"
 )
 
-// sendLine is the command line of send.
-type sendLine struct {
+// sendArgs holds the parsed command line of send.
+type sendArgs struct {
 	lines, json, markdown bool
 	id                    string
 	reply                 record.ID
 	place                 string
-	text                  string // as it was typed; empty if the text is piped in
+	text                  string // verbatim TEXT argument; empty if the text is piped in
 }
 
-func (l *sendLine) define(f *pflag.FlagSet) {
-	f.BoolVar(&l.lines, "lines", false, "make each line a message of its own")
-	f.BoolVar(&l.markdown, "markdown", false, "draw piped text with its markup, as TEXT is")
-	f.StringVar(&l.id, "id", "", "if a command with the same `ID` was interrupted, send only what is missing")
-	f.TextVar(&l.reply, "reply", record.ID{}, "make the first message a reply to the message `ID`, as --json shows it")
-	f.BoolVar(&l.json, "json", false, "print each message as a JSON object on a line")
+func (a *sendArgs) defineFlags(f *pflag.FlagSet) {
+	f.BoolVar(&a.lines, "lines", false, "make each line a message of its own")
+	f.BoolVar(&a.markdown, "markdown", false, "draw piped text with its markup, as TEXT is")
+	f.StringVar(&a.id, "id", "", "if a command with the same `ID` was interrupted, send only what is missing")
+	f.TextVar(&a.reply, "reply", record.ID{}, "make the first message a reply to the message `ID`, as --json shows it")
+	f.BoolVar(&a.json, "json", false, "print each message as a JSON object on a line")
 }
 
-// readSendLine reads the command line of send. ok is false if the command ends here.
-func (c command) readSendLine() (l sendLine, exit int, ok bool) {
+// parseSendArgs parses the command line of send. ok is false if the command should exit.
+func (c command) parseSendArgs() (l sendArgs, exit int, ok bool) {
 	var err error
-	if c.args, l.text, err = cutBeforeText(c.flags(l.define), c.text); err != nil {
-		return l, c.misused("%v.", err), false
+	if c.args, l.text, err = splitArgsAndText(c.newFlagSet(l.defineFlags), c.text); err != nil {
+		return l, c.usageError("%v.", err), false
 	}
-	args, exit, ok := c.options(l.define, 0, 1)
+	args, exit, ok := c.parseOptions(l.defineFlags, 0, 1)
 	switch text := words.Trim(l.text); {
 	case !ok:
 		return l, exit, false
 	case len(args) == 0:
-		return l, c.misused("send needs a ROOM. In a shell, write it without the #, or in quotes.\n%s", c.usage(c.entry)), false
-	case !slices.Contains(c.args, "--") && misplacesOption(c.flags(new(sendLine).define), text):
-		return l, c.misused("%.40q would be the text, because options stand before ROOM. Move the option there. To say it, write -- before ROOM, or pipe it in.\n%s",
-			text, c.usage(c.entry)), false
+		return l, c.usageError("send needs a ROOM. In a shell, write it without the #, or in quotes.\n%s", c.usage(c.spec)), false
+	case !slices.Contains(c.args, "--") && hasMisplacedOption(c.newFlagSet(new(sendArgs).defineFlags), text):
+		return l, c.usageError("%.40q would be the text, because options stand before ROOM. Move the option there. To say it, write -- before ROOM, or pipe it in.\n%s",
+			text, c.usage(c.spec)), false
 	case text == "" || text == "-":
 		l.text = ""
 	}
 	l.place = args[0]
 	if l.text == "" && c.Width > 0 {
-		return l, c.misused("there is no TEXT, and a terminal passes on no piped text. To pipe it in: ssh -T HOST send ROOM"), false
+		return l, c.usageError("there is no TEXT, and a terminal passes on no piped text. To pipe it in: ssh -T HOST send ROOM"), false
 	}
 	return l, exitDone, true
 }
 
-// cutBeforeText returns the options of a line and the word after them, and the text that follows. Of a
-// text with several lines, the first keeps its indent.
-func cutBeforeText(flags *pflag.FlagSet, line string) (args []string, text string, err error) {
+// splitArgsAndText splits a command line into the arguments (the options and the first word after them) and the
+// remaining text. If the text has several lines, the indentation of the first line is preserved.
+func splitArgsAndText(flags *pflag.FlagSet, line string) (args []string, text string, err error) {
 	isValue, isLast := false, false
 	for text = line; words.Trim(text) != ""; {
 		var word string
@@ -70,17 +70,18 @@ func cutBeforeText(flags *pflag.FlagSet, line string) (args []string, text strin
 		isValue, isLast = !isValue && option != nil && option.NoOptDefVal == "", !isValue && word == "--"
 	}
 	if strings.Contains(words.Trim(text), "\n") {
-		gap := line[len(strings.TrimRightFunc(line[:len(line)-len(text)], words.IsBlank)) : len(line)-len(text)]
+		gap := line[len(strings.TrimRightFunc(line[:len(line)-len(text)], words.IsSpace)) : len(line)-len(text)]
 		_, separator := utf8.DecodeRuneInString(gap)
 		text = gap[max(separator, strings.LastIndexByte(gap, '\n')+1):] + text
 	}
 	return args, text, nil
 }
 
-// misplacesOption reports whether a text begins with one of some options, also after - or --, or asks for help.
-func misplacesOption(flags *pflag.FlagSet, text string) bool {
+// hasMisplacedOption reports whether a message text is a request for help or begins with one of the flags, optionally
+// preceded by "-" or "--".
+func hasMisplacedOption(flags *pflag.FlagSet, text string) bool {
 	word := words.Trim(strings.TrimPrefix(strings.TrimPrefix(text, "-- "), "- "))
-	word = word[:strings.IndexFunc(word+"=", func(r rune) bool { return r == '=' || words.IsBlank(r) })]
+	word = word[:strings.IndexFunc(word+"=", func(r rune) bool { return r == '=' || words.IsSpace(r) })]
 	name, is := strings.CutPrefix(word, "--")
 	return (is && flags.Lookup(name) != nil) || text == "-h" || text == "--help"
 }

@@ -10,21 +10,21 @@ import (
 	"moniker/sshfront/internal/host"
 )
 
-// session is the session of a command. A command waits for input, for the rate limit and for its
-// reader only through it, so that a kick or a suspended client is noticed in each of these waits.
+// session is the chat session of an exec command. The command must use it whenever it waits for input, for the rate
+// limit or for the client to read output, so that it notices a kick or a suspended client during the wait.
 type session struct {
 	*host.CommandSession
-	c         command // with streams that keep the session while a write blocks
+	c         command // its output streams maintain the session while a write blocks
 	suspended bool
-	changed   <-chan struct{} // is closed when suspended is out of date
-	due       time.Time       // when to call keep again; zero: at the next wake-up
+	changed   <-chan struct{} // closed when the suspended field becomes stale
+	due       time.Time       // when to call maintain again; zero means at the next wake-up
 }
 
-// withSession runs f with a session that is not open yet, and ends that afterwards.
+// withSession calls f with a new session that is not logged in yet, and ends the session afterwards.
 func (c command) withSession(passive bool, f func(*session) error) error {
 	s := &session{CommandSession: c.Client.NewCommandSession(passive), c: c}
 	defer s.end()
-	s.c.Out, s.c.Err = keepingWriter{s, c.Out}, keepingWriter{s, c.Err}
+	s.c.Out, s.c.Err = sessionWriter{s, c.Out}, sessionWriter{s, c.Err}
 	return f(s)
 }
 
@@ -40,8 +40,9 @@ func (s *session) end() {
 	}
 }
 
-// keep makes the session follow the client, the node and the state. An error ends the command.
-func (s *session) keep() (err error) {
+// maintain updates the session to match the client's suspension, the node's health and the replicated state. If it
+// returns an error, the command must exit.
+func (s *session) maintain() (err error) {
 	if s.c.ctx.Err() != nil {
 		return context.Cause(s.c.ctx)
 	}
@@ -51,8 +52,8 @@ func (s *session) keep() (err error) {
 	return err
 }
 
-// open waits for a suspended client, and logs it in if it has no session.
-func (s *session) open() error {
+// ensureLoggedIn waits while the client is suspended, and then logs it in unless it already has a session.
+func (s *session) ensureLoggedIn() error {
 	for {
 		s.suspended, _ = s.c.Suspension()
 		if !s.suspended {
@@ -60,23 +61,24 @@ func (s *session) open() error {
 				return err
 			}
 		}
-		if err := s.keep(); err != nil || s.Named() {
+		if err := s.maintain(); err != nil || s.Named() {
 			return err
 		}
 		if s.suspended {
-			s.rest(time.Time{})
+			s.awaitWakeUp(time.Time{})
 		}
 	}
 }
 
-// restOn blocks until keep is due, until a time that is not zero, or until it receives from a channel.
-func restOn[T any](s *session, from <-chan T, until time.Time) (v T, received bool) {
-	if until.IsZero() || (!s.due.IsZero() && s.due.Before(until)) {
-		until = s.due
+// receiveOrWake blocks until it receives from the channel, the deadline passes, or maintain needs to be called. A
+// zero deadline means no deadline.
+func receiveOrWake[T any](s *session, from <-chan T, deadline time.Time) (v T, received bool) {
+	if deadline.IsZero() || (!s.due.IsZero() && s.due.Before(deadline)) {
+		deadline = s.due
 	}
 	var timer <-chan time.Time
-	if !until.IsZero() {
-		timer = time.After(time.Until(until))
+	if !deadline.IsZero() {
+		timer = time.After(time.Until(deadline))
 	}
 	select {
 	case v = <-from:
@@ -89,33 +91,34 @@ func restOn[T any](s *session, from <-chan T, until time.Time) (v T, received bo
 	return v, false
 }
 
-func (s *session) rest(until time.Time) { restOn[any](s, nil, until) }
+func (s *session) awaitWakeUp(deadline time.Time) { receiveOrWake[any](s, nil, deadline) }
 
-// receive keeps the session until it receives from a channel, or until a time that is not zero.
-func receive[T any](s *session, from <-chan T, until time.Time) (v T, received bool, err error) {
-	for !received && (until.IsZero() || time.Now().Before(until)) {
-		if err := s.keep(); err != nil {
+// receive waits for a value from the channel and maintains the session in the meantime. It gives up at the deadline,
+// unless the deadline is zero.
+func receive[T any](s *session, from <-chan T, deadline time.Time) (v T, received bool, err error) {
+	for !received && (deadline.IsZero() || time.Now().Before(deadline)) {
+		if err := s.maintain(); err != nil {
 			return v, false, err
 		}
-		v, received = restOn(s, from, until)
+		v, received = receiveOrWake(s, from, deadline)
 	}
 	return v, received, nil
 }
 
-// sleep keeps the session for a time.
+// sleep waits for d and maintains the session in the meantime.
 func (s *session) sleep(d time.Duration) error {
 	_, _, err := receive[any](s, nil, time.Now().Add(d))
 	return err
 }
 
-// keepingWriter keeps a session while a write blocks.
-type keepingWriter struct {
+// sessionWriter is an io.Writer that maintains a session while a write blocks.
+type sessionWriter struct {
 	s *session
 	w io.Writer
 }
 
-func (k keepingWriter) Write(b []byte) (int, error) {
-	if err := k.s.keep(); err != nil {
+func (k sessionWriter) Write(b []byte) (int, error) {
+	if err := k.s.maintain(); err != nil {
 		return 0, err
 	}
 	done, own := make(chan error, 1), slices.Clone(b) // the write may outlast this call

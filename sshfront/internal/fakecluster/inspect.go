@@ -12,8 +12,9 @@ import (
 	"moniker/sshfront/internal/testkey"
 )
 
-// Until polls a condition that no channel reports.
-func Until(t testing.TB, what string, ok func() bool) {
+// WaitUntil polls ok until it returns true, and fails the test on timeout. Use it for conditions that no channel
+// signals.
+func WaitUntil(t testing.TB, what string, ok func() bool) {
 	t.Helper()
 	tick := time.NewTicker(2 * time.Millisecond)
 	defer tick.Stop()
@@ -26,8 +27,8 @@ func Until(t testing.TB, what string, ok func() bool) {
 	}
 }
 
-// WantKept compares the texts in the history of a place.
-func (w *World) WantKept(place string, want ...string) {
+// AssertHistory checks that the in-memory history of a place contains exactly the given texts.
+func (w *Cluster) AssertHistory(place string, want ...string) {
 	w.t.Helper()
 	var got []string
 	w.Mu.RLock()
@@ -40,8 +41,8 @@ func (w *World) WantKept(place string, want ...string) {
 	}
 }
 
-// LastSaid returns the newest message of a place.
-func (w *World) LastSaid(place string) (text string) {
+// LastMessageText returns the text of the newest message in a place.
+func (w *Cluster) LastMessageText(place string) (text string) {
 	w.N1.View(func(st *fsm.State) {
 		for _, m := range st.History().Last(place, 1) {
 			text = m.Text
@@ -50,8 +51,8 @@ func (w *World) LastSaid(place string) (text string) {
 	return text
 }
 
-// Texts returns the messages of the lobby.
-func (w *World) Texts() string {
+// LobbyTexts returns the texts of the lobby's recent messages, joined by "|".
+func (w *Cluster) LobbyTexts() string {
 	var all []string
 	w.N1.View(func(st *fsm.State) {
 		for _, m := range st.History().Last("#lobby", 50) {
@@ -61,31 +62,31 @@ func (w *World) Texts() string {
 	return strings.Join(all, "|")
 }
 
-// KeptDraft reports whether the state has a draft of a user.
-func (w *World) KeptDraft(who string) (kept bool) {
+// HasDraft reports whether the state has a saved draft for a user.
+func (w *Cluster) HasDraft(who string) (kept bool) {
 	w.N1.View(func(st *fsm.State) { _, kept = st.Drafts().Of(testkey.ID(who)) })
 	return kept
 }
 
-// Knows reports whether the state has a record of a user.
-func (w *World) Knows(name string) (known bool) {
+// HasUser reports whether the state has a record of a user.
+func (w *Cluster) HasUser(name string) (known bool) {
 	w.N1.View(func(st *fsm.State) { _, known = st.People().Get(testkey.ID(name)) })
 	return known
 }
 
-// Away returns since when a user is away in the state.
-func (w *World) Away(name string) (a fsm.Away, is bool) {
+// AwayStatus returns a user's away status, and reports whether the user is away.
+func (w *Cluster) AwayStatus(name string) (a fsm.Away, is bool) {
 	w.N1.View(func(st *fsm.State) { a, is = st.Away(testkey.ID(name)) })
 	return a, is
 }
 
 // CheckState returns an error if the state breaks an invariant.
-func (w *World) CheckState() error {
+func (w *Cluster) CheckState() error {
 	return fsm.Query(w.N1.View, (*fsm.State).Invariants)
 }
 
-// Said returns the texts that were said in a place, from all events.
-func (w *World) Said(place string) (all []string) {
+// PostedTexts returns the texts of all messages posted in a place, according to the event feed.
+func (w *Cluster) PostedTexts(place string) (all []string) {
 	events, _, _ := w.Events.Next(0, 1<<30)
 	for _, e := range events {
 		if e.Kind == turn.Said && e.Place == place {

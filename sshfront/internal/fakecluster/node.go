@@ -8,28 +8,28 @@ import (
 	"moniker/sshfront/internal/host"
 )
 
-// Node is a node of a World. It implements host.Cluster.
+// Node is one node of a fake Cluster. It implements host.Cluster.
 type Node struct {
-	World *World
-	ID    id.Node
-	Inc   id.Incarnation
-	Last  uint64
+	Cluster     *Cluster
+	ID          id.Node
+	Inc         id.Incarnation
+	LastSession uint64
 }
 
 // Feed returns the events of the replica.
-func (n *Node) Feed() host.Feed { return &n.World.Events }
+func (n *Node) Feed() host.Feed { return &n.Cluster.Events }
 
 // View calls f with the state of the replica.
 func (n *Node) View(f func(*fsm.State)) {
-	n.World.Mu.RLock()
-	defer n.World.Mu.RUnlock()
-	f(n.World.Log.State)
+	n.Cluster.Mu.RLock()
+	defer n.Cluster.Mu.RUnlock()
+	f(n.Cluster.Log.State)
 }
 
 // Propose commits a command, and waits until the replica has applied it.
 func (n *Node) Propose(ctx context.Context, c fsm.Command) (fsm.Answer, error) {
 	answer := make(chan fsm.Answer, 1)
-	n.World.propose(func() { n.World.commit(n.Inc, worldEntry{command: c, done: func(a fsm.Answer) { answer <- a }}) })
+	n.Cluster.propose(func() { n.Cluster.commit(n.Inc, logEntry{command: c, done: func(a fsm.Answer) { answer <- a }}) })
 	select {
 	case a := <-answer:
 		return a, nil
@@ -40,11 +40,11 @@ func (n *Node) Propose(ctx context.Context, c fsm.Command) (fsm.Answer, error) {
 
 // Open returns a new *Seat.
 func (n *Node) Open(who id.Identity, key id.Fingerprint, wake func()) host.Seat {
-	n.World.Mu.Lock()
-	defer n.World.Mu.Unlock()
-	n.Last++
+	n.Cluster.Mu.Lock()
+	defer n.Cluster.Mu.Unlock()
+	n.LastSession++
 	s := &Seat{Node: n, Who: who, key: key, Wake: wake, Reads: map[string]id.Event{},
-		holding: host.Holding{Session: id.Session{Incarnation: n.Inc, Number: n.Last}}}
-	n.World.seats = append(n.World.seats, s)
+		holding: host.Holding{Session: id.Session{Incarnation: n.Inc, Number: n.LastSession}}}
+	n.Cluster.seats = append(n.Cluster.seats, s)
 	return s
 }

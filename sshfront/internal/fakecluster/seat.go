@@ -55,7 +55,7 @@ func (s *Seat) Take(ctx context.Context, n lease.Nick) (fsm.Answer, error) {
 	s.proposed = true
 	s.Mu.Unlock()
 	answer := make(chan fsm.Answer, 1)
-	s.Node.World.propose(func() {
+	s.Node.Cluster.propose(func() {
 		var c fsm.Command = fsm.Claim{Session: h.Session, Nick: n}
 		if !h.Attached {
 			c = fsm.Attach{Session: h.Session, Identity: s.Who, Nick: n, By: s.key, Address: s.from, For: s.purpose}
@@ -73,7 +73,7 @@ func (s *Seat) Take(ctx context.Context, n lease.Nick) (fsm.Answer, error) {
 	})
 	select {
 	case a := <-answer:
-		if !s.Node.World.LoseAnswer.Swap(false) {
+		if !s.Node.Cluster.LoseAnswer.Swap(false) {
 			return a, nil
 		}
 	case <-ctx.Done():
@@ -89,15 +89,15 @@ func (s *Seat) Do(build func(id.Session, id.Token) fsm.Command, done func(fsm.An
 		return
 	}
 	c := build(h.Session, h.Token)
-	if reason := s.Node.World.DeclinePosts.Load(); reason != nil && c.Kind() == fsm.KindPost {
+	if reason := s.Node.Cluster.DeclinePosts.Load(); reason != nil && c.Kind() == fsm.KindPost {
 		done(fsm.Answer{}, errors.Join(host.ErrUnsent, *reason))
 		return
 	}
-	if s.Node.World.LoseAnswer.Swap(false) {
+	if s.Node.Cluster.LoseAnswer.Swap(false) {
 		s.commit(c, func(fsm.Answer) { done(fsm.Answer{}, host.ErrUnknown) })
 		return
 	}
-	s.Node.World.propose(func() { s.commit(c, func(a fsm.Answer) { done(a, nil) }) })
+	s.Node.Cluster.propose(func() { s.commit(c, func(a fsm.Answer) { done(a, nil) }) })
 }
 
 // Leave ends the session and commits its read positions.
@@ -116,7 +116,7 @@ func (s *Seat) Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error) {
 	level := fsm.QueryLevel(s.Node.View)
 	c := how.Leave(h.Session, reads, level)
 	answer := make(chan fsm.Answer, 1)
-	s.Node.World.propose(func() { s.commit(c, func(a fsm.Answer) { answer <- a }) })
+	s.Node.Cluster.propose(func() { s.commit(c, func(a fsm.Answer) { answer <- a }) })
 	select {
 	case a := <-answer:
 		return a, nil
@@ -137,24 +137,24 @@ func (s *Seat) Read(place string, at id.Event) {
 
 // commit commits a command of the seat. done gets the answer when the replica has applied it.
 func (s *Seat) commit(c fsm.Command, done func(fsm.Answer)) {
-	s.Node.World.commit(s.Node.Inc, worldEntry{command: c, seat: s, done: done})
+	s.Node.Cluster.commit(s.Node.Inc, logEntry{command: c, seat: s, done: done})
 }
 
-// follow updates the seat if an event has ended or renamed its session, as package cluster does.
-func (s *Seat) follow(e turn.Event) {
+// handleEvent updates the seat if an event has ended or renamed its session, as package cluster does.
+func (s *Seat) handleEvent(e turn.Event) {
 	if s.Holds().Session != e.Session {
 		return
 	}
 	switch e.Why {
 	case turn.GaveWay, turn.ByOperator, turn.KeyMoved, turn.KeyGone, turn.Barred, turn.Erased:
 		if e.Kind == turn.Detached {
-			s.Lose(&fsm.Answer{Code: fsm.NoSession})
+			s.ForceDetach(&fsm.Answer{Code: fsm.NoSession})
 		}
 	case turn.Moved:
 		if e.Kind == turn.Renamed {
-			name := s.Node.World.State(e.Key)
+			name := s.Node.Cluster.NickStatus(e.Key)
 			s.Mu.Lock()
-			if name.Token == e.Token { // else a later entry of the batch has changed it again
+			if name.Token == e.Token { // otherwise a later entry in the batch has changed the nickname again
 				s.holding.Nick, s.holding.Token = name.Nick, e.Token
 			}
 			s.Mu.Unlock()
@@ -163,16 +163,16 @@ func (s *Seat) follow(e turn.Event) {
 	}
 }
 
-// Lose detaches the seat, as if its node had lost its incarnation.
-func (s *Seat) Lose(refused *fsm.Answer) {
+// ForceDetach detaches the seat, as if its node had lost its incarnation.
+func (s *Seat) ForceDetach(refused *fsm.Answer) {
 	s.Mu.Lock()
 	s.holding.Attached, s.holding.Refused = false, refused
 	s.Mu.Unlock()
 	s.Wake()
 }
 
-// compare brings the seat in line with the replica's state.
-func (s *Seat) compare() {
+// syncWithState updates the seat to match the replica's state.
+func (s *Seat) syncWithState() {
 	var name lease.Status
 	live, ended := false, false
 	session := s.Holds().Session
@@ -203,15 +203,15 @@ func (s *Seat) compare() {
 	}
 }
 
-// AttachAgain gives the seat a new session under an incarnation of its node, as a node does that had
-// lost its lease. The replica applies both steps in one batch. It needs SeatsFollowState.
-func (s *Seat) AttachAgain(inc id.Incarnation) {
-	w, was := s.Node.World, s.Holds()
+// ReattachInOneBatch detaches the seat's session and attaches a new one under the given incarnation, as a node does
+// after losing its lease. The replica applies both steps in one batch. SeatsFollowState must be set.
+func (s *Seat) ReattachInOneBatch(inc id.Incarnation) {
+	w, was := s.Node.Cluster, s.Holds()
 	w.FallBehind()
 	w.Apply(was.Session.Incarnation, fsm.Detach{Session: was.Session})
 	w.Mu.Lock()
-	s.Node.Last++
-	next := id.Session{Incarnation: inc, Number: s.Node.Last}
+	s.Node.LastSession++
+	next := id.Session{Incarnation: inc, Number: s.Node.LastSession}
 	w.Mu.Unlock()
 	s.Mu.Lock()
 	s.holding = host.Holding{Session: next}
@@ -220,8 +220,8 @@ func (s *Seat) AttachAgain(inc id.Incarnation) {
 	w.CatchUp(ByEntries)
 }
 
-// Positions returns how far the seat has read each place.
-func (s *Seat) Positions() (all []fsm.Position) {
+// ReadPositions returns how far the seat has read each place.
+func (s *Seat) ReadPositions() (all []fsm.Position) {
 	s.Mu.Lock()
 	defer s.Mu.Unlock()
 	for place, at := range s.Reads {
@@ -237,18 +237,18 @@ func (s *Seat) ReadCalls() int {
 	return s.readCalls
 }
 
-// Regain attaches the seat with a new session ID, as a node does that has a new incarnation.
-func (s *Seat) Regain() {
-	w := s.Node.World
+// Reattach attaches the seat with a new session ID, as a node does after it gets a new incarnation.
+func (s *Seat) Reattach() {
+	w := s.Node.Cluster
 	s.Mu.Lock()
 	h := s.holding
 	s.Mu.Unlock()
 	w.Mu.Lock()
-	s.Node.Last++
-	next := id.Session{Incarnation: s.Node.Inc, Number: s.Node.Last}
+	s.Node.LastSession++
+	next := id.Session{Incarnation: s.Node.Inc, Number: s.Node.LastSession}
 	w.Mu.Unlock()
 	w.Apply(s.Node.Inc, fsm.Detach{Session: h.Session})
-	a := w.OK(s.Node.Inc, fsm.Attach{Session: next, Identity: s.Who, Nick: h.Nick})
+	a := w.MustApply(s.Node.Inc, fsm.Attach{Session: next, Identity: s.Who, Nick: h.Nick})
 	s.Mu.Lock()
 	s.holding = host.Holding{Session: next, Token: a.Token, Nick: h.Nick, Attached: true}
 	s.Mu.Unlock()

@@ -17,8 +17,9 @@ import (
 	"moniker/sshfront/fake"
 )
 
-// runBridge runs a bridge whose first connection is c. It shows the bridge's error, as the program does.
-func (v *Visit) runBridge(c *ssh.Client, serve func(client.Config) error) {
+// runBridge runs a bridge whose first connection is c. It writes the bridge's error to the output, as the real
+// program does.
+func (v *Client) runBridge(c *ssh.Client, serve func(client.Config) error) {
 	config := client.Config{
 		Nick:    cmp.Or(v.User, "alice"),
 		Nodes:   func() []string { return []string{"n1"} },
@@ -34,7 +35,7 @@ func (v *Visit) runBridge(c *ssh.Client, serve func(client.Config) error) {
 			return client.Open(c)
 		},
 	}
-	v.background(func() int {
+	v.runInBackground(func() int {
 		if err := serve(config); err != nil {
 			fmt.Fprintln(&v.Out, err)
 			return 1
@@ -45,8 +46,9 @@ func (v *Visit) runBridge(c *ssh.Client, serve func(client.Config) error) {
 	v.Cleanup(func() { <-run.ended })
 }
 
-// connectIRC runs moniker irc for a client with tags, which it needs to get reactions.
-func (v *Visit) connectIRC(c *ssh.Client) {
+// connectIRC runs moniker irc for an IRC client with the message-tags capability, which is needed to receive
+// reactions.
+func (v *Client) connectIRC(c *ssh.Client) {
 	lines, input := io.Pipe()
 	v.runBridge(c, func(config client.Config) error {
 		return bridgetest.ServeIRC(v.Context(), config, struct {
@@ -58,9 +60,9 @@ func (v *Visit) connectIRC(c *ssh.Client) {
 	v.Input("CAP REQ message-tags\nCAP END\n")
 }
 
-// connectWebhook runs moniker webhook for the visit's room, or else for #ops. Each input is the body of a post, and
-// the output has the answers.
-func (v *Visit) connectWebhook(c *ssh.Client) {
+// connectWebhook runs moniker webhook for the client's room, or for #ops if its place is not a room. Each input
+// becomes the body of an HTTP POST, and the responses are written to the output.
+func (v *Client) connectWebhook(c *ssh.Client) {
 	l, room := fake.Listen(), "#"+v.place
 	if strings.HasPrefix(v.place, "@") {
 		room = "#ops"
@@ -85,8 +87,8 @@ func (v *Visit) connectWebhook(c *ssh.Client) {
 		fmt.Fprintln(&v.Out, answer.StatusCode, string(text))
 	}
 	v.Input = func(body string) {
-		if body != "\n" { // the way has no first input
-			go post(body) // it ends with the webhook
+		if body != "\n" { // skip the empty initial input
+			go post(body) // the goroutine exits when the webhook does
 		}
 	}
 }

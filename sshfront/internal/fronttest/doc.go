@@ -1,6 +1,7 @@
-// Package fronttest runs a real SSH server on a node of package fakecluster, and plays its clients. It imports
-// sshfront, so its users are external tests, such as package exec_test. Their TestMain calls [Main].
+// Package fronttest runs a real SSH server on a node from package fakecluster, and simulates its clients. It imports
+// sshfront, so only external tests such as package exec_test can use it. Their TestMain calls [Main].
 //
-// [StartServer] returns a [Server], to which a [User], a [Bot] or a [Carrier] (moniker chat) connects.
-// [InScene] prepares three users and two rooms in virtual time. There a [Visit] uses one of the [Ways] in.
+// [StartServer] returns a [Server], to which a [User], a [Bot] or a [ChatClient] (moniker chat) connects.
+// [WithFixture] sets up three users and two rooms in virtual time. Within a fixture, a [Client] connects through one
+// of the [Interfaces].
 package fronttest

@@ -12,79 +12,82 @@ import (
 	"moniker/sshfront/session"
 )
 
-// Moody is a node whose health the test sets.
-type Moody struct {
-	*Watched
+// FakeHealthNode is a node whose health the test sets.
+type FakeHealthNode struct {
+	*SeatTrackingNode
 	Mu sync.Mutex
 	H  session.Health
 }
 
-// NewMoody starts a server on a node whose health the test sets.
-func NewMoody(t *testing.T) (*Moody, *Server) { return NewMoodyOf(t, func(*session.Limits) {}) }
+// NewFakeHealthNode starts a server on a node whose health the test sets.
+func NewFakeHealthNode(t *testing.T) (*FakeHealthNode, *Server) {
+	return NewFakeHealthNodeWithLimits(t, func(*session.Limits) {})
+}
 
-// NewMoodyOf starts a server with changed limits on a node whose health the test sets.
-func NewMoodyOf(t *testing.T, limit func(*session.Limits)) (*Moody, *Server) {
+// NewFakeHealthNodeWithLimits starts a server with changed limits on a node whose health the test sets.
+func NewFakeHealthNodeWithLimits(t *testing.T, limit func(*session.Limits)) (*FakeHealthNode, *Server) {
 	w := fakecluster.New(t)
-	m := &Moody{Watched: &Watched{Node: w.N1}, H: session.Health{Standing: session.Serving}}
+	m := &FakeHealthNode{SeatTrackingNode: &SeatTrackingNode{Node: w.N1}, H: session.Health{Standing: session.Serving}}
 	return m, StartServer(t, w.N1, func(c *sshfront.Config) {
-		c.Cluster, c.Health = m.Watched, m.health
+		c.Cluster, c.Health = m.SeatTrackingNode, m.health
 		limit(&c.Limits)
 	})
 }
 
-func (m *Moody) health() session.Health {
-	m.Mu.Lock()
-	defer m.Mu.Unlock()
-	return m.H
+func (n *FakeHealthNode) health() session.Health {
+	n.Mu.Lock()
+	defer n.Mu.Unlock()
+	return n.H
 }
 
-// Is sets the node's health and wakes all seats.
-func (m *Moody) Is(s session.Standing, since time.Duration) {
-	m.Mu.Lock()
-	m.H = session.Health{Standing: s, For: since}
-	m.Mu.Unlock()
-	seats := m.World.Seats()
+// SetHealth sets the node's health and wakes all seats.
+func (n *FakeHealthNode) SetHealth(s session.Standing, since time.Duration) {
+	n.Mu.Lock()
+	n.H = session.Health{Standing: s, For: since}
+	n.Mu.Unlock()
+	seats := n.Cluster.Seats()
 	for _, s := range seats {
 		s.Wake()
 	}
 }
 
-// KeepsUnsent cuts the node off and ends the session in the log, while its user types on.
-func (m *Moody) KeepsUnsent(p *User, lines ...string) {
-	m.Seat().Lose(nil)
-	m.Is(session.ReadOnly, 12*time.Second)
-	p.Sees("Read-only.")
+// PartitionAndType makes the node read-only and detaches the user's seat. It then types the lines and waits until
+// each is shown as unsent.
+func (n *FakeHealthNode) PartitionAndType(p *User, lines ...string) {
+	n.Seat().ForceDetach(nil)
+	n.SetHealth(session.ReadOnly, 12*time.Second)
+	p.WaitForText("Read-only.")
 	for i, text := range lines {
-		p.Types(text + "\r")
-		p.Sees(" " + strconv.Itoa(i+1) + " unsent | ")
+		p.Type(text + "\r")
+		p.WaitForText(" " + strconv.Itoa(i+1) + " unsent | ")
 	}
 }
 
-// ComesBack reconnects the node and gives the user a new session.
-func (m *Moody) ComesBack(p *User) {
-	m.Is(session.Serving, 0)
-	p.Sees("has a majority again")
-	m.Seat().Regain()
+// HealPartition reconnects the node and gives the user a new session.
+func (n *FakeHealthNode) HealPartition(p *User) {
+	n.SetHealth(session.Serving, 0)
+	p.WaitForText("has a majority again")
+	n.Seat().Reattach()
 }
 
-// Watched returns the newest seat of a node.
-type Watched struct {
+// SeatTrackingNode is a node that records its most recently opened seat.
+type SeatTrackingNode struct {
 	*fakecluster.Node
 	last *fakecluster.Seat
 }
 
 // Open opens a seat and records it.
-func (n *Watched) Open(who id.Identity, key id.Fingerprint, wake func()) session.Seat {
+func (n *SeatTrackingNode) Open(who id.Identity, key id.Fingerprint, wake func()) session.Seat {
 	s := n.Node.Open(who, key, wake).(*fakecluster.Seat)
-	n.World.Mu.Lock()
+	n.Cluster.Mu.Lock()
 	n.last = s
-	n.World.Mu.Unlock()
+	n.Cluster.Mu.Unlock()
 	return s
 }
 
 // Seat returns the newest seat.
-func (n *Watched) Seat() *fakecluster.Seat {
-	n.World.Mu.Lock()
-	defer n.World.Mu.Unlock()
+func (n *SeatTrackingNode) Seat() *fakecluster.Seat {
+	n.Cluster.Mu.Lock()
+	defer n.Cluster.Mu.Unlock()
 	return n.last
 }

@@ -12,39 +12,39 @@ import (
 	"moniker/test/rig"
 )
 
-// Main runs the tests of a package, and fails if a goroutine outlasts them.
+// Main runs the tests of a package, and fails if they leak a goroutine.
 func Main(m *testing.M) {
-	// The parallel tests mostly wait for timeouts of real connections, so that more of them than
-	// there are processors can run at a time. The command line overrides this. Fuzzing keeps the
-	// default, because the flag is also its number of processes.
+	// The parallel tests mostly wait for timeouts on real connections, so parallelism can exceed the number of
+	// processors. The command line overrides this value. Fuzzing uses the default, because the same flag sets its
+	// number of worker processes.
 	if !strings.Contains(strings.Join(os.Args, " "), "-test.fuzz") {
 		long.Parallel(16)
 	}
 	long.CollectGarbageLessOften()
-	goleak.VerifyTestMain(settled{m})
+	goleak.VerifyTestMain(goroutineDrainRunner{m})
 }
 
-// WaitsInRealTime marks a long run that waits seconds for a timeout of a real TCP connection. It runs
-// beside the other such tests. A test that needs no socket uses synctest.Test instead.
-func WaitsInRealTime(t *testing.T) {
+// MarkRealTimeTest marks a test as long and parallel, because it waits seconds for a timeout on a real TCP
+// connection. A test that needs no socket should use synctest.Test instead.
+func MarkRealTimeTest(t *testing.T) {
 	t.Helper()
 	long.Only(t, "it waits for a timeout in real time")
 	t.Parallel()
 }
 
-// settled runs the tests, and then gives goroutines time to end. goleak waits for half a
+// goroutineDrainRunner runs the tests, and then gives goroutines time to end. goleak waits for half a
 // second, which is too short on a busy machine.
-type settled struct{ tests *testing.M }
+type goroutineDrainRunner struct{ tests *testing.M }
 
-func (s settled) Run() int {
-	code := s.tests.Run()
+func (r goroutineDrainRunner) Run() int {
+	code := r.tests.Run()
 	for try := 0; try < 20 && goleak.Find() != nil; try++ {
 	}
 	return code
 }
 
-// Tool returns the path of a program, and makes the test a long run. See rig.RequireTools.
-func Tool(t *testing.T, name string) string {
+// RequireTool returns the path of an external program, and marks the test as long. See rig.RequireTools.
+func RequireTool(t *testing.T, name string) string {
 	t.Helper()
 	rig.RequireTools(t, name)
 	path, err := exec.LookPath(name)

@@ -20,24 +20,25 @@ import (
 	"moniker/sshfront/internal/testkey"
 )
 
-// Balancer is the address of the load balancer. LocalV2 and UnknownV1 are headers that name no client.
+// Balancer is the address of the load balancer. LocalV2 and UnknownV1 are PROXY headers without a client address.
 const (
 	Balancer  = "10.0.0.9"
 	LocalV2   = "\r\n\r\n\x00\r\nQUIT\n\x20\x00\x00\x00"
 	UnknownV1 = "PROXY UNKNOWN\r\n"
 )
 
-// Balanced is a server in virtual time that lists the network of balancer. Its admin prints the client's address.
-type Balanced struct {
+// ProxiedServer is a server in virtual time that expects PROXY headers from Balancer's network. Its admin command
+// prints the client's address.
+type ProxiedServer struct {
 	*Server
 	Log *fake.Tape
 }
 
-// BehindBalancer runs a test in virtual time, with a server behind a load balancer.
-func BehindBalancer(t *testing.T, test func(t *testing.T, h Balanced)) {
+// WithProxiedServer runs a test in virtual time, with a server behind a load balancer.
+func WithProxiedServer(t *testing.T, test func(t *testing.T, h ProxiedServer)) {
 	synctest.Test(t, func(t *testing.T) {
 		log := &fake.Tape{}
-		test(t, Balanced{StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) {
+		test(t, ProxiedServer{StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) {
 			c.ProxyFrom = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/24")}
 			c.Logger = hclog.New(&hclog.LoggerOptions{Output: log})
 			c.Admin = func(_ context.Context, r sshfront.AdminRequest) int {
@@ -48,8 +49,8 @@ func BehindBalancer(t *testing.T, test func(t *testing.T, h Balanced)) {
 	})
 }
 
-// HeaderOf returns a header that names a client. One of version 2 has a further field.
-func HeaderOf(version byte, client string) string {
+// ProxyHeader returns a PROXY header for the given client address. A version 2 header includes an extra TLV field.
+func ProxyHeader(version byte, client string) string {
 	from := net.TCPAddrFromAddrPort(netip.AddrPortFrom(netip.MustParseAddr(client), 40000))
 	h := proxyproto.HeaderProxyFromAddrs(version, from, from)
 	if strings.Contains(client, ":") {
@@ -60,11 +61,11 @@ func HeaderOf(version byte, client string) string {
 	return string(b)
 }
 
-// Sends connects from an address, and lets the server read each piece by itself.
-func (h Balanced) Sends(from string, pieces ...string) net.Conn {
-	nc, err := h.ln.(*fake.Listener).Dial(netip.MustParseAddr(from))
-	h.Must(err)
-	h.T.Cleanup(func() { nc.Close() })
+// DialAndSend connects from an address and writes the pieces so that the server reads each one separately.
+func (s ProxiedServer) DialAndSend(from string, pieces ...string) net.Conn {
+	nc, err := s.ln.(*fake.Listener).Dial(netip.MustParseAddr(from))
+	s.Must(err)
+	s.T.Cleanup(func() { nc.Close() })
 	for _, piece := range pieces {
 		_, _ = io.WriteString(nc, piece)
 		synctest.Wait()
@@ -72,19 +73,19 @@ func (h Balanced) Sends(from string, pieces ...string) net.Conn {
 	return nc
 }
 
-// Over makes a user's SSH handshake on a connection.
-func (h Balanced) Over(nc net.Conn, name string) (*ssh.Client, error) {
-	sc, chans, reqs, err := ssh.NewClientConn(nc, h.Addr, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Of(name))))
+// Handshake performs the named user's SSH handshake on an existing connection.
+func (s ProxiedServer) Handshake(nc net.Conn, name string) (*ssh.Client, error) {
+	sc, chans, reqs, err := ssh.NewClientConn(nc, s.Addr, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Signer(name))))
 	if err != nil {
 		return nil, err
 	}
 	return ssh.NewClient(sc, chans, reqs), nil
 }
 
-// LogsInFrom connects a user through the load balancer, from the address client.
-func (h Balanced) LogsInFrom(client, name string) *ssh.Client {
-	h.T.Helper()
-	c, err := h.Over(h.Sends(Balancer, HeaderOf(2, client)), name)
-	h.Must(err)
+// DialViaBalancer connects a user through the load balancer, from the given client address.
+func (s ProxiedServer) DialViaBalancer(client, name string) *ssh.Client {
+	s.T.Helper()
+	c, err := s.Handshake(s.DialAndSend(Balancer, ProxyHeader(2, client)), name)
+	s.Must(err)
 	return c
 }

@@ -15,40 +15,40 @@ import (
 	"moniker/sshfront/resume"
 )
 
-// Carrier is moniker chat in a test: a terminal that goes from node to node.
-type Carrier struct {
-	t     *testing.T
-	keys  chan []byte
-	Sized chan struct{}
-	Out   fake.Tape
-	ended chan struct{}
-	exit  int
-	Err   error
+// ChatClient runs moniker chat in a test. Its terminal fails over from node to node.
+type ChatClient struct {
+	t       *testing.T
+	keys    chan []byte
+	Resized chan struct{}
+	Out     fake.Tape
+	ended   chan struct{}
+	exit    int
+	Err     error
 
 	Mu            sync.Mutex
 	Width, Height int
 	nodes         map[string]*Server
 	down          map[string]bool // nodes that accept no connection
-	Conns         map[string]*Stalling
+	Conns         map[string]*StallableConn
 }
 
-// Stalling is a connection that can stop to carry anything, as if the machine at its other end did.
-type Stalling struct {
+// StallableConn is a connection that can be made to hang, as if the remote machine had frozen.
+type StallableConn struct {
 	net.Conn
-	mu    sync.Mutex
-	still chan struct{} // closed when the connection is; nil while it works
+	mu      sync.Mutex
+	stalled chan struct{} // nil until Stall is called; closed by Close
 }
 
 // Stall blocks reads and writes until the connection is closed.
-func (s *Stalling) Stall() {
+func (s *StallableConn) Stall() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.still = make(chan struct{})
+	s.stalled = make(chan struct{})
 }
 
-func (s *Stalling) wait() {
+func (s *StallableConn) wait() {
 	s.mu.Lock()
-	still := s.still
+	still := s.stalled
 	s.mu.Unlock()
 	if still != nil {
 		<-still
@@ -56,42 +56,42 @@ func (s *Stalling) wait() {
 }
 
 // Read does not return while the connection is stalled.
-func (s *Stalling) Read(p []byte) (int, error) {
+func (s *StallableConn) Read(p []byte) (int, error) {
 	n, err := s.Conn.Read(p)
 	s.wait()
 	return n, err
 }
 
 // Write waits while the connection is stalled.
-func (s *Stalling) Write(p []byte) (int, error) {
+func (s *StallableConn) Write(p []byte) (int, error) {
 	s.wait()
 	return s.Conn.Write(p)
 }
 
 // Close ends a stall and closes the connection.
-func (s *Stalling) Close() error {
+func (s *StallableConn) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.still != nil {
+	if s.stalled != nil {
 		select {
-		case <-s.still:
+		case <-s.stalled:
 		default:
-			close(s.still)
+			close(s.stalled)
 		}
 	}
 	return s.Conn.Close()
 }
 
-// Carry starts moniker chat for a user. The first node is tried first.
-func Carry(t *testing.T, user string, nodes ...*Server) *Carrier {
-	return CarryIn(t, "", user, nodes...)
+// StartChatClient starts moniker chat for a user. The first node is tried first.
+func StartChatClient(t *testing.T, user string, nodes ...*Server) *ChatClient {
+	return StartChatClientWithLocale(t, "", user, nodes...)
 }
 
-// CarryIn starts moniker chat with a locale.
-func CarryIn(t *testing.T, locale, user string, nodes ...*Server) *Carrier {
-	c := &Carrier{
-		t: t, keys: make(chan []byte, 100), Sized: make(chan struct{}, 1), ended: make(chan struct{}), Width: 80, Height: 24,
-		nodes: map[string]*Server{}, down: map[string]bool{}, Conns: map[string]*Stalling{},
+// StartChatClientWithLocale starts moniker chat with a locale.
+func StartChatClientWithLocale(t *testing.T, locale, user string, nodes ...*Server) *ChatClient {
+	c := &ChatClient{
+		t: t, keys: make(chan []byte, 100), Resized: make(chan struct{}, 1), ended: make(chan struct{}), Width: 80, Height: 24,
+		nodes: map[string]*Server{}, down: map[string]bool{}, Conns: map[string]*StallableConn{},
 	}
 	var names []string
 	for _, n := range nodes {
@@ -106,7 +106,7 @@ func CarryIn(t *testing.T, locale, user string, nodes ...*Server) *Carrier {
 			Dial:  func(_ context.Context, node string) (*ssh.Client, error) { return c.dial(user, node) },
 			Open: func() (resume.Terminal, error) {
 				return resume.Terminal{
-					Keys: c.keys, Resized: c.Sized, Screen: &c.Out, Term: "xterm-256color", Env: map[string]string{"NO_COLOR": "1", "LC_MESSAGES": locale},
+					Keys: c.keys, Resized: c.Resized, Screen: &c.Out, Term: "xterm-256color", Env: map[string]string{"NO_COLOR": "1", "LC_MESSAGES": locale},
 					Size: func() (int, int) {
 						c.Mu.Lock()
 						defer c.Mu.Unlock()
@@ -123,7 +123,7 @@ func CarryIn(t *testing.T, locale, user string, nodes ...*Server) *Carrier {
 	return c
 }
 
-func (c *Carrier) dial(user, node string) (*ssh.Client, error) {
+func (c *ChatClient) dial(user, node string) (*ssh.Client, error) {
 	c.Mu.Lock()
 	defer c.Mu.Unlock()
 	if c.down[node] {
@@ -133,8 +133,8 @@ func (c *Carrier) dial(user, node string) (*ssh.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Stalling{Conn: nc}
-	conn, chans, reqs, err := ssh.NewClientConn(s, node, testkey.ClientConfig(user, ssh.PublicKeys(testkey.Of(user))))
+	s := &StallableConn{Conn: nc}
+	conn, chans, reqs, err := ssh.NewClientConn(s, node, testkey.ClientConfig(user, ssh.PublicKeys(testkey.Signer(user))))
 	if err != nil {
 		nc.Close()
 		return nil, err
@@ -143,8 +143,8 @@ func (c *Carrier) dial(user, node string) (*ssh.Client, error) {
 	return ssh.NewClient(conn, chans, reqs), nil
 }
 
-// Kill breaks the connection to a node, which takes no other one until it is back.
-func (c *Carrier) Kill(node string) {
+// Kill closes the connection to a node and makes the node unreachable until Revive.
+func (c *ChatClient) Kill(node string) {
 	c.Mu.Lock()
 	defer c.Mu.Unlock()
 	c.down[node] = true
@@ -154,17 +154,17 @@ func (c *Carrier) Kill(node string) {
 }
 
 // Revive makes a node reachable again.
-func (c *Carrier) Revive(node string) {
+func (c *ChatClient) Revive(node string) {
 	c.Mu.Lock()
 	defer c.Mu.Unlock()
 	c.down[node] = false
 }
 
-// Types sends keys.
-func (c *Carrier) Types(s string) { c.keys <- []byte(s) }
+// Type sends keystrokes.
+func (c *ChatClient) Type(s string) { c.keys <- []byte(s) }
 
-// Sees waits until the output contains want, and returns the output.
-func (c *Carrier) Sees(want string) string {
+// WaitForText waits until the output contains want, and returns the output.
+func (c *ChatClient) WaitForText(want string) string {
 	c.t.Helper()
 	s, ok := c.Out.Await(func(s string) bool { return strings.Contains(s, want) })
 	if !ok {
@@ -173,8 +173,8 @@ func (c *Carrier) Sees(want string) string {
 	return s
 }
 
-// Ends waits until moniker chat has ended, and returns its exit status.
-func (c *Carrier) Ends() int {
+// WaitExit waits until moniker chat has ended, and returns its exit status.
+func (c *ChatClient) WaitExit() int {
 	c.t.Helper()
 	<-c.ended
 	return c.exit

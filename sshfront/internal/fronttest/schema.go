@@ -11,7 +11,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 
-// The directions of moniker-json, as schema.json names them.
+// These are the two directions of moniker-json traffic, as named in schema.json.
 const (
 	FromBot = "from-bot"
 	ToBot   = "to-bot"
@@ -32,17 +32,17 @@ func ReadSchema() (root SchemaNode) {
 	return root
 }
 
-// forbidOthers lets no object have a property that it does not declare. The published schema allows those, because
-// later releases add some.
-func forbidOthers(node any) {
+// forbidAdditionalProperties makes every object in the schema reject undeclared properties. The published schema
+// allows them, because later releases may add properties.
+func forbidAdditionalProperties(node any) {
 	switch node := node.(type) {
 	case []any:
 		for _, child := range node {
-			forbidOthers(child)
+			forbidAdditionalProperties(child)
 		}
 	case SchemaNode:
 		for _, child := range node {
-			forbidOthers(child)
+			forbidAdditionalProperties(child)
 		}
 		if node["properties"] != nil {
 			node["additionalProperties"] = false
@@ -52,9 +52,9 @@ func forbidOthers(node any) {
 
 var strictSchemas = sync.OnceValue(func() map[string]*jsonschema.Schema {
 	root, c := ReadSchema(), jsonschema.NewCompiler()
-	forbidOthers(root)
+	forbidAdditionalProperties(root)
 	c.AssertFormat()
-	// The compiler takes a relative name for a file, and does not find it if the path has a space.
+	// The compiler treats a relative name as a file path, and fails to resolve it if the path contains a space.
 	const name = "file:///strict.json"
 	if err := c.AddResource(name, root); err != nil {
 		panic(err)
@@ -62,8 +62,8 @@ var strictSchemas = sync.OnceValue(func() map[string]*jsonschema.Schema {
 	return map[string]*jsonschema.Schema{FromBot: c.MustCompile(name + "#/$defs/" + FromBot), ToBot: c.MustCompile(name + "#/$defs/" + ToBot)}
 })
 
-// SchemaError returns why a line does not fit the strict schema, or nil.
-func SchemaError(direction, line string) error {
+// ValidateSchema returns an error if a line does not match the strict schema.
+func ValidateSchema(direction, line string) error {
 	v, err := jsonschema.UnmarshalJSON(strings.NewReader(line))
 	if err != nil {
 		return err
@@ -71,11 +71,11 @@ func SchemaError(direction, line string) error {
 	return strictSchemas()[direction].Validate(v)
 }
 
-// fitSchema checks the complete lines of a text against the strict schema.
-func fitSchema(t testing.TB, direction, text string) {
+// assertMatchesSchema checks the complete lines of a text against the strict schema.
+func assertMatchesSchema(t testing.TB, direction, text string) {
 	t.Helper()
 	for line := range strings.Lines(text[:strings.LastIndexByte(text, '\n')+1]) {
-		if err := SchemaError(direction, line); err != nil {
+		if err := ValidateSchema(direction, line); err != nil {
 			t.Errorf("%.2000s does not fit the schema: %v", line, err)
 			return
 		}

@@ -21,24 +21,24 @@ import (
 	"moniker/sshfront/session"
 )
 
-// Server is a server on one node of a world. It listens on loopback, or in memory if the test
-// runs in virtual time.
+// Server is a test server on one node of a fake cluster. It listens on loopback, or in memory if the test runs in
+// virtual time.
 type Server struct {
-	T     testing.TB
-	World *fakecluster.World
-	Srv   *sshfront.Server
-	ln    net.Listener
-	Addr  string
-	Stop  func() error // ends Serve and waits for it
+	T       testing.TB
+	Cluster *fakecluster.Cluster
+	Srv     *sshfront.Server
+	ln      net.Listener
+	Addr    string
+	Stop    func() error // ends Serve and waits for it
 }
 
-// StartServer starts a server that stops with the test. change edits its configuration, and may be nil.
-func StartServer(t testing.TB, node *fakecluster.Node, change func(*sshfront.Config)) *Server {
-	return StartServerAt(t, Listens(t), node, change)
+// StartServer starts a server that stops when the test ends. The optional configure function edits its configuration.
+func StartServer(t testing.TB, node *fakecluster.Node, configure func(*sshfront.Config)) *Server {
+	return StartServerOnListener(t, Listen(t), node, configure)
 }
 
-// Listens returns a listener on loopback, or in memory if the test runs in virtual time.
-func Listens(t testing.TB) net.Listener {
+// Listen returns a listener on loopback, or in memory if the test runs in virtual time.
+func Listen(t testing.TB) net.Listener {
 	// The clock of a synctest bubble starts in 2000. A goroutine that reads a socket would stop it.
 	if time.Now().Year() == 2000 {
 		return fake.Listen()
@@ -50,18 +50,18 @@ func Listens(t testing.TB) net.Listener {
 	return ln
 }
 
-// StartServerAt starts a server on a listener. change edits its configuration, and may be nil.
-func StartServerAt(t testing.TB, ln net.Listener, node *fakecluster.Node, change func(*sshfront.Config)) *Server {
+// StartServerOnListener starts a server on ln. The optional configure function edits its configuration.
+func StartServerOnListener(t testing.TB, ln net.Listener, node *fakecluster.Node, configure func(*sshfront.Config)) *Server {
 	name := "n1"
-	if node == node.World.N2 {
+	if node == node.Cluster.N2 {
 		name = "n2"
 	}
 	cfg := sshfront.Config{HostKeys: testkey.HostKeys, Config: session.Config{
-		NodeName: name, Cluster: node, Archive: node.World, Now: node.World.Wall,
+		NodeName: name, Cluster: node, Archive: node.Cluster, Now: node.Cluster.WallTime,
 		Others: func(name, _ string) []string { return []string{"ssh -p 2202 " + name + "@127.0.0.1"} },
 	}}
-	if change != nil {
-		change(&cfg)
+	if configure != nil {
+		configure(&cfg)
 	}
 	srv, err := sshfront.New(cfg)
 	if err != nil {
@@ -70,13 +70,13 @@ func StartServerAt(t testing.TB, ln net.Listener, node *fakecluster.Node, change
 	ctx, cancel := context.WithCancel(context.Background())
 	served := make(chan error, 1)
 	go func() { served <- srv.Serve(ctx, ln) }()
-	h := &Server{T: t, World: node.World, Srv: srv, ln: ln, Addr: ln.Addr().String()}
+	h := &Server{T: t, Cluster: node.Cluster, Srv: srv, ln: ln, Addr: ln.Addr().String()}
 	h.Stop = sync.OnceValue(func() error {
 		cancel()
 		return <-served
 	})
 	t.Cleanup(func() {
-		node.World.Release()
+		node.Cluster.ResumeCommits()
 		if err := h.Stop(); err != nil {
 			t.Errorf("Serve: %v", err)
 		}
@@ -92,39 +92,39 @@ func (h *Server) Connect() (net.Conn, error) {
 	return net.Dial("tcp", h.Addr)
 }
 
-// Dial connects as user, with somebody's key.
-func (h *Server) Dial(user, somebody string) *ssh.Client {
+// Dial connects with the given SSH user name and the test key for keyName.
+func (h *Server) Dial(user, keyName string) *ssh.Client {
 	h.T.Helper()
 	nc, err := h.Connect()
 	h.Must(err)
-	sc, chans, reqs, err := ssh.NewClientConn(nc, h.Addr, testkey.ClientConfig(user, ssh.PublicKeys(testkey.Of(somebody))))
+	sc, chans, reqs, err := ssh.NewClientConn(nc, h.Addr, testkey.ClientConfig(user, ssh.PublicKeys(testkey.Signer(keyName))))
 	h.Must(err)
 	c := ssh.NewClient(sc, chans, reqs)
 	h.T.Cleanup(func() { c.Close() })
 	return c
 }
 
-// Arrive connects a user under their own name, with a terminal of 80 by 24.
-func (h *Server) Arrive(name string) *User { return h.Come(name, name, true) }
+// LogIn connects a user with their own nickname and key, and opens an 80x24 terminal.
+func (h *Server) LogIn(name string) *User { return h.LogInWithKey(name, name, true) }
 
-// InLobby connects a user with a terminal, and waits for the prompt.
-func (h *Server) InLobby(name string) *User {
+// LogInToLobby connects a user with a terminal, and waits for the prompt.
+func (h *Server) LogInToLobby(name string) *User {
 	h.T.Helper()
-	p := h.Arrive(name)
-	p.Sees("#lobby " + name + "> ")
+	p := h.LogIn(name)
+	p.WaitForText("#lobby " + name + "> ")
 	return p
 }
 
-// Come connects as user with the key of another name, and starts a shell.
-func (h *Server) Come(user, somebody string, pty bool) *User {
+// LogInWithKey connects with the given SSH user name and the test key for keyName, and starts a shell.
+func (h *Server) LogInWithKey(user, keyName string, pty bool) *User {
 	h.T.Helper()
-	return h.Open(h.Dial(user, somebody), pty, 80, 24)
+	return h.OpenShell(h.Dial(user, keyName), pty, 80, 24)
 }
 
-// Open starts a shell on a connection, with a terminal if pty is set.
-func (h *Server) Open(c *ssh.Client, pty bool, width, height int) *User {
+// OpenShell starts a shell on a connection, with a terminal if pty is set.
+func (h *Server) OpenShell(c *ssh.Client, pty bool, width, height int) *User {
 	h.T.Helper()
-	p := h.Session(c)
+	p := h.NewSession(c)
 	if pty {
 		h.Must(p.Session.Setenv("NO_COLOR", "1"))
 		h.Must(p.Session.RequestPty("xterm-256color", height, width, nil))
@@ -133,8 +133,8 @@ func (h *Server) Open(c *ssh.Client, pty bool, width, height int) *User {
 	return p
 }
 
-// Session opens a channel and starts nothing on it.
-func (h *Server) Session(c *ssh.Client) *User {
+// NewSession opens a channel and starts nothing on it.
+func (h *Server) NewSession(c *ssh.Client) *User {
 	h.T.Helper()
 	s, err := c.NewSession()
 	h.Must(err)
@@ -153,10 +153,11 @@ func (h *Server) Must(err error) {
 	}
 }
 
-// Subsystem opens the subsystem for bots. The library's sessions do not read the output of one.
-func (h *Server) Subsystem(user, somebody string) *Bot {
+// OpenBotSubsystem connects and opens the bot subsystem. It uses a raw channel, because ssh.Session does not copy a
+// subsystem's output.
+func (h *Server) OpenBotSubsystem(user, keyName string) *Bot {
 	h.T.Helper()
-	b := &Bot{T: h.T, Client: h.Dial(user, somebody), exit: make(chan int, 1)}
+	b := &Bot{T: h.T, Client: h.Dial(user, keyName), exit: make(chan int, 1)}
 	ch, requests, err := b.Client.OpenChannel("session", nil)
 	h.Must(err)
 	b.Ch = ch
@@ -175,36 +176,36 @@ func (h *Server) Subsystem(user, somebody string) *Bot {
 		h.T.Fatal("there is no subsystem for bots")
 	}
 	go io.Copy(&b.Out, ch)
-	h.T.Cleanup(func() { fitSchema(h.T, ToBot, b.Out.String()) })
+	h.T.Cleanup(func() { assertMatchesSchema(h.T, ToBot, b.Out.String()) })
 	return b
 }
 
-// Bot logs a bot in, which has seen the event after, or none.
-func (h *Server) Bot(name, after string) *Bot {
+// LogInBot connects a bot and completes its hello. If after is not empty, the bot resumes from that event ID.
+func (h *Server) LogInBot(name, after string) *Bot {
 	h.T.Helper()
-	b := h.Subsystem(name, name)
+	b := h.OpenBotSubsystem(name, name)
 	if after != "" {
 		after = `,"after":"` + after + `"`
 	}
-	b.Sends(`{"do":"hello","version":1` + after + `}`)
-	b.Gets("hello")
+	b.Send(`{"do":"hello","version":1` + after + `}`)
+	b.WaitForEvent("hello")
 	return b
 }
 
-// Runs runs one command and returns its exit status and output.
-func (h *Server) Runs(somebody, cmd string) (int, string, string) {
+// Exec runs one command and returns its exit status and output.
+func (h *Server) Exec(keyName, cmd string) (int, string, string) {
 	h.T.Helper()
-	c := h.Dial("x", somebody)
+	c := h.Dial("x", keyName)
 	defer c.Close()
-	p := h.Session(c)
+	p := h.NewSession(c)
 	h.Must(p.Session.Start(cmd))
 	p.In.Close()
-	status := p.Ends()
+	status := p.WaitExit()
 	return status, p.Out.String(), p.Err.String()
 }
 
-// Guest connects without a key.
-func (h *Server) Guest(user string) *User {
+// LogInGuest connects without a key.
+func (h *Server) LogInGuest(user string) *User {
 	h.T.Helper()
 	conf := testkey.ClientConfig(user, ssh.KeyboardInteractive(func(_, _ string, questions []string, _ []bool) ([]string, error) {
 		h.T.Errorf("a guest is asked %q", questions)
@@ -213,21 +214,22 @@ func (h *Server) Guest(user string) *User {
 	c, err := ssh.Dial("tcp", h.Addr, conf)
 	h.Must(err)
 	h.T.Cleanup(func() { c.Close() })
-	return h.Open(c, true, 80, 24)
+	return h.OpenShell(c, true, 80, 24)
 }
 
-// OpenSSHVersion and ChatVersion identify clients. HostKeyNotice is a part of the notice about a new host key.
+// OpenSSHVersion and ChatVersion are client version strings. HostKeyNotice is a substring of the notice about a new
+// host key.
 const (
 	OpenSSHVersion = "SSH-2.0-OpenSSH_9.2"
 	ChatVersion    = "SSH-2.0-moniker_chat"
 	HostKeyNotice  = "sed -i.bak"
 )
 
-// Owner returns the identity that owns a name.
-func (h *Server) Owner(name string) id.Identity { return h.World.State(name).Owner }
+// Owner returns the identity that owns a nickname.
+func (h *Server) Owner(name string) id.Identity { return h.Cluster.NickStatus(name).Owner }
 
-// WaitingAdmin is an admin command that runs until its context ends.
-func WaitingAdmin(running chan<- struct{}) func(context.Context, sshfront.AdminRequest) int {
+// BlockingAdmin returns an admin handler that closes the running channel and then blocks until its context ends.
+func BlockingAdmin(running chan<- struct{}) func(context.Context, sshfront.AdminRequest) int {
 	return func(ctx context.Context, _ sshfront.AdminRequest) int {
 		close(running)
 		<-ctx.Done()
@@ -235,46 +237,46 @@ func WaitingAdmin(running chan<- struct{}) func(context.Context, sshfront.AdminR
 	}
 }
 
-// Tapped is a user whose connection can be made to stop reading.
-func (h *Server) Tapped(name string) (*User, *Tap) {
+// LogInPausable connects a user over a connection whose reads can be paused.
+func (h *Server) LogInPausable(name string) (*User, *PausableConn) {
 	h.T.Helper()
 	nc, err := h.Connect()
 	h.Must(err)
 	if tcp, ok := nc.(*net.TCPConn); ok {
 		h.Must(tcp.SetReadBuffer(16 << 10))
 	}
-	c := &Tap{Conn: nc}
-	sc, chans, reqs, err := ssh.NewClientConn(c, h.Addr, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Of(name))))
+	c := &PausableConn{Conn: nc}
+	sc, chans, reqs, err := ssh.NewClientConn(c, h.Addr, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Signer(name))))
 	h.Must(err)
 	client := ssh.NewClient(sc, chans, reqs)
 	h.T.Cleanup(func() {
-		c.Open()
+		c.Resume()
 		client.Close()
 	})
-	return h.Open(client, true, 80, 24), c
+	return h.OpenShell(client, true, 80, 24), c
 }
 
-// InOps connects a user and has them join #ops, which is made if it does not exist.
-func (h *Server) InOps(name string) *User {
+// LogInToOps connects a user and joins #ops, creating the room if necessary.
+func (h *Server) LogInToOps(name string) *User {
 	h.T.Helper()
-	p := h.Arrive(name)
-	p.Sees("#lobby " + name + "> ")
-	p.Types("/join #ops\r")
-	p.Sees("#ops " + name + "> ")
+	p := h.LogIn(name)
+	p.WaitForText("#lobby " + name + "> ")
+	p.Type("/join #ops\r")
+	p.WaitForText("#ops " + name + "> ")
 	return p
 }
 
-// Pipes runs a command with input, and returns its exit status, output and errors.
-func (h *Server) Pipes(somebody, cmd, input string) (int, string, string) {
+// ExecWithInput runs a command with input, and returns its exit status, output and errors.
+func (h *Server) ExecWithInput(keyName, cmd, input string) (int, string, string) {
 	h.T.Helper()
-	c := h.Dial(somebody, somebody)
+	c := h.Dial(keyName, keyName)
 	defer c.Close()
-	p := h.Session(c)
+	p := h.NewSession(c)
 	h.Must(p.Session.Start(cmd))
 	if _, err := p.In.Write([]byte(input)); err != nil && input == "" {
 		h.T.Fatal(err)
 	}
 	p.In.Close()
-	status := p.Ends()
+	status := p.WaitExit()
 	return status, p.Out.String(), p.Err.String()
 }

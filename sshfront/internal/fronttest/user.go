@@ -23,37 +23,37 @@ type User struct {
 	Out, Err fake.Tape
 }
 
-// Types sends input.
-func (p *User) Types(s string) {
-	p.T.Helper()
-	if _, err := io.WriteString(p.In, s); err != nil {
-		p.T.Fatalf("typing %q: %v", s, err)
+// Type sends input.
+func (u *User) Type(s string) {
+	u.T.Helper()
+	if _, err := io.WriteString(u.In, s); err != nil {
+		u.T.Fatalf("typing %q: %v", s, err)
 	}
 }
 
-// Sees waits until the output contains want.
-func (p *User) Sees(want string) string {
-	p.T.Helper()
-	s, ok := p.Out.Await(func(s string) bool { return strings.Contains(s, want) })
+// WaitForText waits until the output contains want.
+func (u *User) WaitForText(want string) string {
+	u.T.Helper()
+	s, ok := u.Out.Await(func(s string) bool { return strings.Contains(s, want) })
 	if !ok {
-		p.T.Fatalf("never saw %q in\n%s\nstderr\n%s", want, s, p.Err.String())
+		u.T.Fatalf("never saw %q in\n%s\nstderr\n%s", want, s, u.Err.String())
 	}
 	return s
 }
 
-// SawNot checks that the output does not contain a text so far.
-func (p *User) SawNot(what string) {
-	p.T.Helper()
-	if s := p.Out.String(); strings.Contains(s, what) {
-		p.T.Fatalf("saw %q in\n%s", what, s)
+// AssertNotShown checks that the output does not contain a text so far.
+func (u *User) AssertNotShown(what string) {
+	u.T.Helper()
+	if s := u.Out.String(); strings.Contains(s, what) {
+		u.T.Fatalf("saw %q in\n%s", what, s)
 	}
 }
 
-// Ends waits for the exit status. It returns -1 if the client got none.
-func (p *User) Ends() int {
-	p.T.Helper()
+// WaitExit waits for the exit status. It returns -1 if the client got none.
+func (u *User) WaitExit() int {
+	u.T.Helper()
 	done := make(chan error, 1)
-	go func() { done <- p.Session.Wait() }()
+	go func() { done <- u.Session.Wait() }()
 	select {
 	case err := <-done:
 		var exit *ssh.ExitError
@@ -65,17 +65,17 @@ func (p *User) Ends() int {
 		}
 		return -1
 	case <-time.After(fake.Patience):
-		p.Client.Close()
+		u.Client.Close()
 		<-done
-		p.T.Fatalf("the session did not end; saw\n%s", p.Out.String())
+		u.T.Fatalf("the session did not end; saw\n%s", u.Out.String())
 	}
 	return -1
 }
 
-const Tall = 200 // rows, so that nothing is out of sight
+const TallScreenRows = 200 // enough rows that nothing scrolls off the screen
 
-// Objects returns the JSON objects that stand one a line.
-func Objects[T any](t *testing.T, text string) (all []T) {
+// ParseJSONLines decodes a text that has one JSON object per line.
+func ParseJSONLines[T any](t *testing.T, text string) (all []T) {
 	t.Helper()
 	for line := range strings.Lines(text) {
 		var v T
@@ -87,25 +87,24 @@ func Objects[T any](t *testing.T, text string) (all []T) {
 	return all
 }
 
-// Screen returns what a terminal of 80 by 24 shows after the output of p, without blanks at
-// the right and below.
-func (p *User) Screen() string { return p.ScreenOf(80, 24) }
+// Screen renders the user's output on an 80x24 terminal, without trailing spaces or empty rows.
+func (u *User) Screen() string { return u.ScreenWithSize(80, 24) }
 
-// ScreenOf returns the screen of a terminal of another size.
-func (p *User) ScreenOf(width, height int) string {
+// ScreenWithSize renders the user's output on a terminal of the given size.
+func (u *User) ScreenWithSize(width, height int) string {
 	screen := rig.NewScreen(width, height)
 	defer screen.Close()
-	if _, err := screen.Write([]byte(p.Out.String())); err != nil {
-		p.T.Fatal(err)
+	if _, err := screen.Write([]byte(u.Out.String())); err != nil {
+		u.T.Fatal(err)
 	}
 	return screen.Text()
 }
 
-// Shows waits until the screen is want.
-func (p *User) Shows(want string) {
-	p.T.Helper()
+// WaitForScreen waits until the rendered screen equals want.
+func (u *User) WaitForScreen(want string) {
+	u.T.Helper()
 	want = strings.TrimPrefix(want, "\n")
-	if _, ok := p.Out.Await(func(string) bool { return p.Screen() == want }); !ok {
-		p.T.Errorf("the screen is\n%s\nwant\n%s", p.Screen(), want)
+	if _, ok := u.Out.Await(func(string) bool { return u.Screen() == want }); !ok {
+		u.T.Errorf("the screen is\n%s\nwant\n%s", u.Screen(), want)
 	}
 }

@@ -11,43 +11,43 @@ import (
 	"moniker/sshfront/internal/ops"
 )
 
-// Reads reports whether the client may read a place, by the state st: a room that its user is in, or
-// a conversation of its user. NotAllowed reports whether it may still be here.
+// Reads reports whether the client may read a place according to st. Users may read the rooms that they are in and
+// their own direct conversations. Reads does not check whether the client may stay connected; use NotAllowed for
+// that.
 func (c *Client) Reads(st *fsm.State, place string) bool {
 	return room.MayRead(c.who, place, st.Rooms().In(place, c.who))
 }
 
-// Access caches the places that the newest applied state lets a session read and write.
-// Events cannot decide that, because many come at once when a node has fallen behind, and some
-// never come.
+// Access caches the places that a session may read and write according to the newest applied state. Access cannot be
+// derived from events, because a node that has fallen behind delivers many events at once and loses some.
 type Access struct {
-	Live  bool     // the state has the session, and still lets its user in
-	Rooms []string // that the user is in
+	Live  bool     // the session exists in the state and its user is still admitted
+	Rooms []string // rooms that the user is a member of
 
-	at      uint64 // the cursor of the feed that fits the state
-	who     id.Identity
-	since   []id.Event  // when the user joined each of Rooms
-	newest  id.Event    // the last of since
-	profile profile.Row // has the users whom they ignore
+	cursor   uint64 // feed cursor at which this access is valid
+	who      id.Identity
+	joinedAt []id.Event  // when the user joined each of Rooms
+	lastJoin id.Event    // latest entry in joinedAt
+	profile  profile.Row // provides the user's ignore list
 }
 
-// load takes the access of a client with a session from a state.
+// load recomputes the access of a client's session from st.
 func (a *Access) load(st *fsm.State, c *Client, session id.Session) {
-	v := c.judge(st)
+	v := c.checkAdmission(st)
 	_, exists := st.Lease().Session(session)
-	a.Live = exists && v.stays() && v.who == c.who
-	a.at = c.host.Cluster.Feed().Head()
+	a.Live = exists && v.canStay() && v.who == c.who
+	a.cursor = c.host.Cluster.Feed().Head()
 	a.who = c.who
 	a.profile = st.Profiles().Of(c.who)
 	if rooms := st.Rooms().Of(c.who); !slices.Equal(rooms, a.Rooms) {
 		a.Rooms = slices.Clone(rooms)
 	}
-	a.since, a.newest = a.since[:0], id.Event{}
+	a.joinedAt, a.lastJoin = a.joinedAt[:0], id.Event{}
 	for _, name := range a.Rooms {
-		joined := ops.Joined(st, name, c.who)
-		a.since = append(a.since, joined)
-		if joined.After(a.newest) {
-			a.newest = joined
+		joined := ops.JoinEvent(st, name, c.who)
+		a.joinedAt = append(a.joinedAt, joined)
+		if joined.After(a.lastJoin) {
+			a.lastJoin = joined
 		}
 	}
 }
@@ -60,24 +60,25 @@ func (a *Access) Reads(place string) bool {
 // Joined returns the event by which the user joined a room. It is zero if they are not in it.
 func (a *Access) Joined(place string) id.Event {
 	if i := slices.Index(a.Rooms, place); i >= 0 {
-		return a.since[i]
+		return a.joinedAt[i]
 	}
 	return id.Event{}
 }
 
-// beforeJoining reports whether an event is of a room that the user has joined only after it. Names
-// are used again, so it may be of another room.
-func (a *Access) beforeJoining(e *turn.Event) bool {
-	if !a.newest.After(e.ID) {
-		return false // so it is with nearly all events
+// isBeforeJoin reports whether an event happened in a room before the user joined it. Room names are reused, so such
+// an event may belong to an earlier room with the same name.
+func (a *Access) isBeforeJoin(e *turn.Event) bool {
+	if !a.lastJoin.After(e.ID) {
+		return false // fast path for nearly all events
 	}
 	i := slices.Index(a.Rooms, e.Place)
-	return i >= 0 && a.since[i].After(e.ID)
+	return i >= 0 && a.joinedAt[i].After(e.ID)
 }
 
-// Hears reports whether the user gets an event: it happened where they could read and still can,
-// or it is about them and contains no message. A message from before they joined passes, and the
-// Reader drops it unless the history has it. Settings and the message of the day cannot be ignored.
+// Hears reports whether the user may receive an event. The event must be from a place that the user could read at the
+// time and can still read, or it must be about the user and contain no message. Messages from before the user joined
+// pass this check, and the Reader drops them unless they are in the history. The ignore list does not apply to
+// setting changes and the message of the day.
 func (a *Access) Hears(e *turn.Event) bool {
 	if len(a.profile.Ignores) > 0 && e.Kind != turn.SettingSet && e.Kind != turn.MotdSet && a.profile.Ignoring(e.Identity) {
 		return false
@@ -89,35 +90,36 @@ func (a *Access) Hears(e *turn.Event) bool {
 	switch {
 	case e.Kind == turn.BotCalled:
 		return mine
-	case e.Place == "" || (a.Reads(e.Place) && !a.beforeJoining(e)):
+	case e.Place == "" || (a.Reads(e.Place) && !a.isBeforeJoin(e)):
 		return true
 	}
 	return mine && e.Kind != turn.Amended && e.Kind != turn.Reacted && e.Kind != turn.Unreacted
 }
 
-// covers reports whether the access is still right after events, the last of which is before the
-// cursor next. It does not look at the state, because messages change no user's access.
-func (a *Access) covers(events []turn.Event, next, head uint64) bool {
+// revalidate reports whether the cached access is still valid after a batch of events, and if so advances it to the
+// head of the feed. The next parameter is the cursor after the batch. It does not need to read the state, because
+// messages never change a user's access.
+func (a *Access) revalidate(events []turn.Event, next, head uint64) bool {
 	switch {
 	case !a.Live:
 		return false
-	case a.at == head:
+	case a.cursor == head:
 		return true
-	case a.at > next || next < head:
+	case a.cursor > next || next < head:
 		return false
 	}
 	for i := range events {
-		if changesAccess(events[i].Kind) {
+		if mayChangeAccess(events[i].Kind) {
 			return false
 		}
 	}
-	a.at = head
+	a.cursor = head
 	return true
 }
 
-// changesAccess reports whether an event of a kind may change what a user can read. It is false
-// only for kinds that are frequent and surely do not.
-func changesAccess(k turn.Kind) bool {
+// mayChangeAccess reports whether an event of kind k may change what a user can read. It returns false only for
+// frequent kinds that are known to have no effect on access.
+func mayChangeAccess(k turn.Kind) bool {
 	switch k {
 	case turn.Said, turn.Amended, turn.Reacted, turn.Unreacted, turn.PresenceChanged:
 		return false

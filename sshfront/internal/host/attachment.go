@@ -17,56 +17,58 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// Way is how a user comes in.
+// Way identifies the interface through which a user is connected: a terminal, a pipe, an exec command or a bot.
 type Way string
 
-// Ways, as the log shows them.
+// These are the interfaces. Their values appear in the log.
 const (
-	Terminal Way = "terminal" // also moniker chat
+	Terminal Way = "terminal" // includes `moniker chat`
 	Pipe     Way = "pipe"     // lines that are piped into `ssh -T`
-	Command  Way = "command"  // its login and logout are not announced
+	Command  Way = "command"  // exec command, whose login and logout are not announced
 	Bot      Way = "bot"
 )
 
-// Build returns a command of the state machine for a session and the token of its name.
-type Build = func(id.Session, id.Token) fsm.Command
+// CommandBuilder builds a state machine command from a session ID and the fencing token of the session's nickname.
+type CommandBuilder = func(id.Session, id.Token) fsm.Command
 
-// Attachment is a client's session in the cluster. It belongs to one goroutine, except for Seat.
+// Attachment is a client's session in the cluster. Except for the Seat method, it must be used by only one goroutine.
 type Attachment struct {
-	Access Access // as of the last Look
+	Access Access // refreshed by RefreshAccess
 
-	client   *Client
-	way      Way
-	seat     atomic.Pointer[Seat]
-	name     lease.Nick // as the user knows it; zero while the session has none
-	onSeat   func()
-	listener listener
-	reading  bool   // there is a Reader, so messages wake the listener
-	place    string // see Reader.LookAt
-	waiting  bool   // the next line is counted as held back
-	turned   bool   // the client is counted as turned away
-	auditor  auditor
+	client     *Client
+	way        Way
+	seat       atomic.Pointer[Seat]
+	name       lease.Nick // nickname as shown to the user; zero until a claim is granted
+	onSeat     func()
+	subscriber subscriber
+	hasReader  bool   // a Reader exists, so messages wake the subscriber
+	place      string // see Reader.LookAt
+	throttled  bool   // the pending request was already counted as throttled
+	rejected   bool   // the client was already counted as rejected
+	auditor    auditor
 }
 
-// Attach returns an attachment without a name for the client, which is identified. onSeat is
-// called when the seat or the health of the node has changed, and onEvents when there may be events
-// for the user. Neither may block. The caller calls Close.
-func (c *Client) Attach(way Way, onSeat, onEvents func()) *Attachment {
-	a := &Attachment{client: c, way: way, onSeat: onSeat, listener: listener{wake: onEvents}}
+// NewAttachment opens a local seat for an identified client and returns an attachment without a nickname. It proposes
+// nothing: fsm.Attach is proposed only when Login or PrepareClaim claims the first nickname. onSeat is called when
+// the seat or the node's health changes, and onEvents when there may be events for the user. Neither callback may
+// block. The caller must call Close.
+func (c *Client) NewAttachment(way Way, onSeat, onEvents func()) *Attachment {
+	a := &Attachment{client: c, way: way, onSeat: onSeat, subscriber: subscriber{wake: onEvents}}
 	a.Reopen()
 	return a
 }
 
-// programSeat is a Seat that can also record that it is for a bot or a pipe.
+// programSeat is implemented by seats that can be marked as belonging to a bot or a pipe.
 type programSeat interface {
 	ForBot()
 	ForPipe()
 }
 
-// seatsQueue is the scheduler's queue for changed seats. They have their own, because a new leader changes all at once.
+// seatsQueue is the scheduler queue for seat changes. They have their own queue because a new leader changes all
+// seats at once.
 const seatsQueue = "seats"
 
-// Reopen takes a new seat for the identity that the client has now. The caller has left the old one.
+// Reopen opens a new seat for the client's current identity. The caller must have left the old seat.
 func (a *Attachment) Reopen() {
 	c := a.client
 	seat := c.host.Cluster.Open(c.who, c.key, func() { c.host.Scheduler.Wake(scheduler.Events, seatsQueue, a.onSeat) })
@@ -87,17 +89,17 @@ func (a *Attachment) Reopen() {
 // Client returns the client that is attached.
 func (a *Attachment) Client() *Client { return a.client }
 
-// Seat returns the present seat. Any goroutine may call it.
+// Seat returns the current seat. Any goroutine may call it.
 func (a *Attachment) Seat() Seat { return *a.seat.Load() }
 
-// Name returns the name of the session as its user knows it. It is zero while there is none.
+// Name returns the session's nickname as shown to its user. It is zero if the session has no nickname.
 func (a *Attachment) Name() lease.Nick { return a.name }
 
-// Named reports whether the session has a name.
+// Named reports whether the session has a nickname.
 func (a *Attachment) Named() bool { return a.name.Key != "" }
 
-// SetName records the name that the session has, as all others see it. A user who logs in as ALICE
-// is still alice, because only /nick changes the spelling.
+// SetName records the session's nickname, in the spelling that other users see. A user who logs in as ALICE is still
+// alice, because only /nick changes the spelling.
 func (a *Attachment) SetName(n lease.Nick) {
 	a.client.host.View(func(st *fsm.State) {
 		if is := st.Lease().Name(n.Key); is.Owner == a.client.who {
@@ -107,23 +109,24 @@ func (a *Attachment) SetName(n lease.Nick) {
 	a.name = n
 }
 
-// NameRequest returns a function that asks the present seat for a name. Any goroutine may call that,
-// and the owner of the attachment then calls NameAnswered.
-func (a *Attachment) NameRequest(n lease.Nick) func(context.Context) (fsm.Answer, error) {
+// PrepareClaim returns a function that claims a nickname for the current seat. Any goroutine may call the function.
+// The goroutine that owns the attachment must then pass the answer to RecordClaim.
+func (a *Attachment) PrepareClaim(n lease.Nick) func(context.Context) (fsm.Answer, error) {
 	h := a.client.host
 	who := a.client.who
 	seat := a.Seat()
 	program := a.way != Terminal && !a.Named()
 	return func(ctx context.Context) (fsm.Answer, error) {
 		if program {
-			return h.takeForProgram(ctx, seat, who, n)
+			return h.claimNickForProgram(ctx, seat, who, n)
 		}
 		return seat.Take(ctx, n)
 	}
 }
 
-// NameAnswered records the answer to a NameRequest. A login waits for its turn here.
-func (a *Attachment) NameAnswered(n lease.Nick, answer fsm.Answer) {
+// RecordClaim records whether the claim made through PrepareClaim was granted. After a successful login it blocks
+// until the scheduler lets the session proceed.
+func (a *Attachment) RecordClaim(n lease.Nick, answer fsm.Answer) {
 	counts := &a.client.host.counts
 	switch {
 	case answer.Code != fsm.OK:
@@ -133,110 +136,111 @@ func (a *Attachment) NameAnswered(n lease.Nick, answer fsm.Answer) {
 		a.Log("changed name", "to", n.Display)
 		a.SetName(n)
 	default:
-		a.client.host.Scheduler.Wait(scheduler.Login, scheduler.Shared) // one entry can answer the logins of a crowd
+		a.client.host.Scheduler.Wait(scheduler.Login, scheduler.SharedQueue) // one log entry can grant many logins at once
 		a.SetName(n)
 		counts.begun.Add(1)
 		a.Log("joined")
 	}
 }
 
-// DropName records that the session has no name any more, and logs why. A reason that the state has, such
-// as a ban, takes the place of because.
-func (a *Attachment) DropName(because string) {
+// DropName clears the attachment's nickname and logs the logout with the given reason. It does not release the
+// nickname in the cluster. If the state records why the session ended, for example a ban, that reason is logged
+// instead.
+func (a *Attachment) DropName(reason string) {
 	if a.Named() {
 		if end := a.WhyEnded(); end != nil {
-			because = end.because
+			reason = end.logReason
 		}
-		a.Log("left", "because", because)
+		a.Log("left", "because", reason)
 		a.client.host.counts.ended.Add(1)
 		a.name = lease.Nick{}
 	}
 }
 
-// Close ends the session, and waits for the answer of the cluster for limit at most. Without an
-// answer the session ends with the lease of the node. Close then waits for its turn in the scheduler.
-func (a *Attachment) Close(how fsm.Parting, because string, limit time.Duration) error {
+// Close ends the session and waits for the cluster's answer, up to the timeout. Without an answer, the session ends
+// when the node's lease expires. Close then blocks until the scheduler lets it proceed.
+func (a *Attachment) Close(how fsm.Parting, reason string, timeout time.Duration) error {
 	a.StopListening()
 	a.auditor.stop()
-	a.DropName(because)
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	a.DropName(reason)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	_, err := a.Seat().Leave(ctx, how)
-	a.client.host.Scheduler.Wait(scheduler.Departure, scheduler.Shared) // one entry can answer a crowd that leaves
+	a.client.host.Scheduler.Wait(scheduler.Departure, scheduler.SharedQueue) // one log entry can answer many logouts at once
 	return err
 }
 
-// StopListening ends the calls of onEvents, until the next Look.
-func (a *Attachment) StopListening() { a.client.host.audience.leave(&a.listener) }
+// StopListening stops calls to the onEvents callback until RefreshAccess is called again.
+func (a *Attachment) StopListening() { a.client.host.fanout.unsubscribe(&a.subscriber) }
 
-// Look takes Access from the newest applied state.
-func (a *Attachment) Look() {
+// RefreshAccess refreshes Access from the newest applied state and updates the session's event subscriptions.
+func (a *Attachment) RefreshAccess() {
 	c, session := a.client, a.Seat().Holds().Session
 	c.host.View(func(st *fsm.State) { a.Access.load(st, c, session) })
-	a.listen()
+	a.updateSubscriptions()
 }
 
-// listen puts the session into the groups whose events it needs.
-func (a *Attachment) listen() {
+// updateSubscriptions subscribes the session to the groups whose events it needs.
+func (a *Attachment) updateSubscriptions() {
 	who := a.client.who
-	groups := append(make([]group, 0, 8), group{}, userGroup(who))
+	groups := append(make([]subscriberGroup, 0, 8), subscriberGroup{}, userGroup(who))
 	terminal := a.way == Terminal || a.way == Pipe
-	if a.reading {
+	if a.hasReader {
 		for _, name := range a.Access.Rooms {
 			if terminal || a.place == "" || a.place == name {
-				groups = append(groups, group{ofMessages, name})
+				groups = append(groups, subscriberGroup{groupMessages, name})
 			}
 			switch {
 			case terminal && a.place == name:
-				groups = append(groups, group{ofScreen, name})
+				groups = append(groups, subscriberGroup{groupScreen, name})
 			case a.way == Bot || a.place == name:
-				groups = append(groups, group{ofRecords, name})
+				groups = append(groups, subscriberGroup{groupRecords, name})
 			}
 		}
 	}
 	if partner, private := ops.Partner(a.place, who); private && terminal {
-		groups = append(groups, group{ofScreen, string(partner)})
+		groups = append(groups, subscriberGroup{groupScreen, string(partner)})
 	}
 	if a.way == Bot {
-		groups = append(groups, group{of: ofLogins})
+		groups = append(groups, subscriberGroup{kind: groupLogins})
 	}
-	a.client.host.audience.listen(&a.listener, groups)
+	a.client.host.fanout.subscribe(&a.subscriber, groups)
 }
 
-// Again has onEvents called once more, for a session that has left events unread.
+// Again schedules another call of the onEvents callback. A session uses it to yield while it still has unread events.
 func (a *Attachment) Again() {
-	a.client.host.Scheduler.Wake(scheduler.Events, scheduler.Shared, a.listener.wake)
+	a.client.host.Scheduler.Wake(scheduler.Events, scheduler.SharedQueue, a.subscriber.wake)
 }
 
-// Wait returns when the user may make one more request. If that is now, it returns zero and counts
-// the request.
+// Wait checks the rate limit without blocking. If a request is allowed now, Wait counts it and returns the zero time.
+// Otherwise it returns the time at which the request will be allowed.
 func (a *Attachment) Wait(cost Cost, now time.Time) time.Time {
 	h := a.client.host
-	at := h.spend(budget{a.client.who, cost, a.way != Terminal}, now)
-	if !at.IsZero() && !a.waiting {
-		h.counts.heldBack.Add(1)
+	at := h.tryAcquireToken(limiterKey{a.client.who, cost, a.way != Terminal}, now)
+	if !at.IsZero() && !a.throttled {
+		h.counts.throttled.Add(1)
 	}
-	a.waiting = !at.IsZero()
+	a.throttled = !at.IsZero()
 	return at
 }
 
-// Propose sends a command to the cluster. If it is a message and line is not "", that is its id, and
-// the cluster does not say it twice. done is called once, on any goroutine, and must not block.
-func (a *Attachment) Propose(line string, build Build, done func(fsm.Answer, error)) {
+// Propose sends a command to the cluster. If the command is a message and idempotencyKey is not empty, the cluster
+// does not post a retry with the same key a second time. done is called once, on any goroutine, and must not block.
+func (a *Attachment) Propose(idempotencyKey string, build CommandBuilder, done func(fsm.Answer, error)) {
 	message := false
 	a.Seat().Do(func(s id.Session, token id.Token) fsm.Command {
 		c := build(s, token)
 		if post, is := c.(fsm.Post); is {
-			post.Line, message = line, true
+			post.Line, message = idempotencyKey, true
 			return post
 		}
 		return c
 	}, func(answer fsm.Answer, err error) {
 		if err == nil && answer.Code == fsm.OK && message {
-			a.client.host.counts.linesSaid.Add(1)
+			a.client.host.counts.linesPosted.Add(1)
 		}
-		if message && Declined(err) != nil {
-			if earlier, said := a.earlierAnswer(line); said {
+		if message && DeclineReason(err) != nil {
+			if earlier, found := a.earlierAnswer(idempotencyKey); found {
 				answer, err = earlier, nil
 			}
 		}
@@ -244,14 +248,14 @@ func (a *Attachment) Propose(line string, build Build, done func(fsm.Answer, err
 	})
 }
 
-// Actor returns the user of the session, in no place.
+// Actor returns an ops.Actor for the session's user, with no place set.
 func (a *Attachment) Actor() ops.Actor {
 	actor := a.client.Actor()
 	actor.Nick, actor.Person = a.name, a.client.Person
 	return actor
 }
 
-// Texts returns the user as the reader of texts, in the client's language and in UTC.
+// Texts returns a formatter for user-facing texts that uses the client's language and UTC.
 func (a *Attachment) Texts() texts.User {
 	c := a.client
 	u := texts.User{View: c.host.Cluster.View, Node: c.host.NodeName, Who: c.who, Key: c.key, Name: a.name, Lang: c.Lang()}
@@ -261,7 +265,7 @@ func (a *Attachment) Texts() texts.User {
 	return u
 }
 
-// SetLang is Client.SetLang.
+// SetLang sets the language of the client's error messages.
 func (a *Attachment) SetLang(l lang.Lang) { a.client.SetLang(l) }
 
 // Log logs what the user did, or what happened to their session.
@@ -276,26 +280,26 @@ func (a *Attachment) Log(what string, more ...any) {
 // Cause is why a session has ended, or could not begin.
 type Cause byte
 
-// Causes.
+// These are the values of Cause.
 const (
-	Excluded    Cause = iota + 1 // a ban, or the allowlist
+	Excluded    Cause = iota + 1 // the user is banned or not on the allowlist
 	KeyRemoved                   // the key was removed
 	KeyMoved                     // the key belongs to another user
-	Ended                        // by an operator, or because the user has too many sessions
-	NameRefused                  // End.Code has the refusal
-	Unreachable                  // the node has no answer from the others
+	Ended                        // an operator ended the session, or the user has too many sessions
+	NameRefused                  // the nickname claim was refused, see End.Code
+	Unreachable                  // the node gets no answer from the other nodes
 	Erased                       // the user was erased
 )
 
-// End is the reason for which a session has ended, or could not begin.
+// End is an error that explains why a session has ended or could not begin.
 type End struct {
 	Cause Cause
-	Text  string // for the user
+	Text  string // explanation for the user
 	Code  fsm.Code
 
-	ByNode bool // the state still has the session, and the node does not let it stay
+	ByNode bool // this node ends the session, although it still exists in the state
 
-	because string // for the log; set by WhyEnded
+	logReason string // set by WhyEnded
 }
 
 func (e *End) Error() string { return e.Text }
@@ -308,64 +312,64 @@ func (e *End) Unwrap() error {
 	return Refusal(e.Text)
 }
 
-// WhyEnded returns why the state has ended the session or does not let it stay. It returns nil if
-// the state has no reason. Then the session is live, or the node has lost its lease and attaches
-// it again.
+// WhyEnded returns the reason why the session has ended or must end, according to the state. If it returns nil, the
+// session is either live, or the node has lost its lease and will reattach the session.
 func (a *Attachment) WhyEnded() *End {
 	c, holds := a.client, a.Seat().Holds()
-	var v verdict
+	var v admissionResult
 	var why turn.Why
 	open, erased := false, false
 	c.host.View(func(st *fsm.State) {
-		v = c.judge(st)
-		why = endOf(st, c.who, holds.Session, a.name.Key)
+		v = c.checkAdmission(st)
+		why = sessionEndReason(st, c.who, holds.Session, a.name.Key)
 		erased = st.Forgotten(c.who, holds.Token)
 		_, open = st.Lease().Session(holds.Session)
 	})
 	switch {
 	case erased:
-		return a.erased()
+		return a.erasedError()
 	case v.removed:
-		return &End{Cause: KeyRemoved, Text: a.Texts().SessionEnded(turn.KeyGone), because: v.rule()}
+		return &End{Cause: KeyRemoved, Text: a.Texts().SessionEnded(turn.KeyGone), logReason: v.rejectionReason()}
 	case v.who != c.who:
-		return &End{Cause: KeyMoved, Text: a.Texts().Refused(fsm.Answer{Code: fsm.NotByKey}), because: "the key belongs to another user"}
-	case !v.stays():
-		return &End{Cause: Excluded, Text: c.whyNotAllowed(v), ByNode: open, because: v.rule()}
+		return &End{Cause: KeyMoved, Text: a.Texts().Refused(fsm.Answer{Code: fsm.NotByKey}), logReason: "the key belongs to another user"}
+	case !v.canStay():
+		return &End{Cause: Excluded, Text: c.accessRevokedText(v), ByNode: open, logReason: v.rejectionReason()}
 	case why == turn.ByOperator && v.unlisted: // the user cannot connect again
-		return &End{Cause: Excluded, Text: c.whyNotAdmitted(v), because: v.rule()}
+		return &End{Cause: Excluded, Text: c.loginDeniedText(v), logReason: v.rejectionReason()}
 	}
-	because, ended := map[turn.Why]string{turn.GaveWay: "too many sessions", turn.ByOperator: "ended by an operator", turn.Barred: "banned"}[why]
+	reason, ended := map[turn.Why]string{turn.GaveWay: "too many sessions", turn.ByOperator: "ended by an operator", turn.Barred: "banned"}[why]
 	if !ended {
 		return nil
 	}
-	return &End{Cause: Ended, Text: a.Texts().SessionEnded(why), because: because}
+	return &End{Cause: Ended, Text: a.Texts().SessionEnded(why), logReason: reason}
 }
 
-// ErasedSince returns an end if the user was erased after the last event that a client has seen, and else nil.
-// A client that comes back by itself must not make the user again.
+// ErasedSince returns an End if the user was erased after the last event that the client has seen, and nil otherwise.
+// The check prevents an automatic reconnect from recreating an erased user.
 func (a *Attachment) ErasedSince(seen id.Event) *End {
 	erased := fsm.Query(a.client.host.View, func(st *fsm.State) bool { return st.ForgottenSince(a.client.who, seen) })
 	if erased {
-		return a.erased()
+		return a.erasedError()
 	}
 	return nil
 }
 
-func (a *Attachment) erased() *End {
-	return &End{Cause: Erased, Text: a.Texts().SessionEnded(turn.Erased), because: "erased"}
+func (a *Attachment) erasedError() *End {
+	return &End{Cause: Erased, Text: a.Texts().SessionEnded(turn.Erased), logReason: "erased"}
 }
 
-// TurnAway counts and logs, once, that a rule of admission keeps the client out.
+// TurnAway counts and logs that an admission rule rejected the client. Only the first call has an effect.
 func (a *Attachment) TurnAway() {
-	if !a.turned {
-		a.turned = true
+	if !a.rejected {
+		a.rejected = true
 		a.client.TurnedAway()
 	}
 }
 
-// endOf returns why a session of who has ended, or zero if the state does not remember. name is
-// the last name that it was seen with. An operator may have renamed it since.
-func endOf(st *fsm.State, who id.Identity, session id.Session, name string) turn.Why {
+// sessionEndReason returns why a user's session ended, or zero if the state has no record of it. It searches the log
+// of the session's last known nickname and of the user's other nicknames, because an operator may have renamed the
+// user.
+func sessionEndReason(st *fsm.State, who id.Identity, session id.Session, name string) turn.Why {
 	for _, key := range append([]string{name}, st.Lease().Owned(who)...) {
 		for _, e := range slices.Backward(st.OwnerLog().Of(key)) {
 			if e.Kind == turn.Detached && e.Session == session {

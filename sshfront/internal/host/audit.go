@@ -13,15 +13,16 @@ import (
 	"moniker/sshfront/internal/ops"
 )
 
-// maxResultWait is how long the answer to a change waits until its result is in the audit.
+// maxResultWait is the longest time that the answer to a change is delayed while its result is written to the audit
+// log.
 const maxResultWait = time.Second
 
-// Apply proposes a change, with the arguments of Propose. If the change needs a line in the audit of operators, it is
-// proposed only after that line is committed. If this node learns only with the answer that the room is private, the line
-// follows the change.
-func (a *Attachment) Apply(line string, change ops.Change, done func(fsm.Answer, error)) {
+// Apply proposes a change. See Propose for idempotencyKey and done. If the change requires an audit entry, the entry
+// is committed first. The exception is when this node learns only with the answer that the room is private, in which
+// case the entry is written after the change.
+func (a *Attachment) Apply(idempotencyKey string, change ops.Change, done func(fsm.Answer, error)) {
 	if change.Audit == nil {
-		a.Propose(line, change.Command, done)
+		a.Propose(idempotencyKey, change.Command, done)
 		return
 	}
 	act := fsm.BeginAct{Who: a.client.who}
@@ -33,19 +34,19 @@ func (a *Attachment) Apply(line string, change ops.Change, done func(fsm.Answer,
 
 func (a *Attachment) applyAudited(ctx context.Context, change ops.Change, act fsm.BeginAct) (fsm.Answer, error) {
 	h := a.client.host
-	recorded, err := h.beginAct(ctx, act, change.Audit())
+	recorded, err := h.beginAuditEntry(ctx, act, change.Audit())
 	if err != nil {
-		return fsm.Answer{}, errors.Join(ErrUnsent, Declined(err))
+		return fsm.Answer{}, errors.Join(ErrUnsent, DeclineReason(err))
 	}
 	answer, err := awaitAnswer(ctx, func(done func(fsm.Answer, error)) { a.Propose("", change.Command, done) })
 	if err != nil {
-		return answer, err // the audit shows that no result came
+		return answer, err // the audit entry stays without a result
 	}
 	var result audit.Result
 	if answer.Code != fsm.OK {
 		result = audit.Result{Exit: 1, Error: answer.Code.String()}
 	} else if recorded.IsZero() {
-		recorded, _ = h.beginAct(ctx, act, change.Audit()) // after an error, only the log has it
+		recorded, _ = h.beginAuditEntry(ctx, act, change.Audit()) // if this fails, only the node's log records the action
 	}
 	if !recorded.IsZero() {
 		ctx, cancel := context.WithTimeout(ctx, maxResultWait)
@@ -55,9 +56,9 @@ func (a *Attachment) applyAudited(ctx context.Context, change ops.Change, act fs
 	return answer, nil
 }
 
-// beginAct logs a command and adds it to the audit. The event is zero if the command is "", or if the cluster's feature
-// level has no audit.
-func (h *Host) beginAct(ctx context.Context, act fsm.BeginAct, command string) (id.Event, error) {
+// beginAuditEntry logs an operator's command and adds it to the audit log. It returns a zero event if the command is
+// empty or the cluster's feature level has no audit log.
+func (h *Host) beginAuditEntry(ctx context.Context, act fsm.BeginAct, command string) (id.Event, error) {
 	if command == "" {
 		return id.Event{}, nil
 	}
@@ -82,7 +83,7 @@ type auditor struct {
 
 func (a *auditor) start(apply func(context.Context)) {
 	a.stop()
-	ctx, cancel := context.WithTimeout(context.Background(), maxAnswerTime)
+	ctx, cancel := context.WithTimeout(context.Background(), answerTimeout)
 	a.cancel = cancel
 	a.running.Go(func() { apply(ctx) })
 }

@@ -7,44 +7,45 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
-	"moniker/sshfront/internal/past"
+	"moniker/sshfront/internal/chathistory"
 )
 
-// pageBytes is the most text in a page for a program, but for one long message.
+// pageBytes limits the text in one page for an exec command or bot. One long message may exceed the limit.
 const pageBytes = 32 << 10
 
-// ErrClosed means that the user may not read a place, or not any more.
-var ErrClosed = errors.New("the place is closed to the user")
+// ErrAccessDenied means that the user may not read a place, or has lost access to it.
+var ErrAccessDenied = errors.New("the place is closed to the user")
 
-// Selection is the messages that a program asks for. A zero bound is open. Unless they are asked for after an event,
-// most deleted ones are left out.
+// Selection specifies the messages that an exec command or bot requests. A zero bound means no limit. Most deleted
+// messages are omitted, unless the selection starts after a specific event.
 type Selection struct {
-	Place string // empty for all of the user's
+	Place string // empty selects all of the user's places
 
-	// Mentions selects those of all places that are meant for the user: the unread ones if After is zero, and else
-	// all. Read returns a read position that the state may not have yet. It may be nil.
+	// Mentions selects the messages that are addressed to the user, across all places. If After is zero, only unread
+	// messages are selected. Read, which may be nil, returns a read position that may be newer than the position in
+	// the state.
 	Mentions bool
 	Read     func(place string) id.Event
 
-	After, Before id.Event // both are left out
-	Since, Until  id.Wall  // from Since on, before Until
-	Backward      bool     // the newest come first
-	From          id.Event // where an earlier List has ended
+	After, Before id.Event // exclusive bounds
+	Since, Until  id.Wall  // Since is inclusive, Until is exclusive
+	Backward      bool     // return the newest messages first
+	From          id.Event // continuation cursor from an earlier call of List
 }
 
-// Page is the next messages of a selection, with their present texts. A deleted one has none.
+// Page holds the next messages of a selection, with their current texts. Deleted messages have no text.
 type Page struct {
-	Messages []past.Said
-	Missing  past.Missing // that no earlier page has reported
-	After    id.Event     // in a Backlog, the last message of the earlier pages, or Selection.After
+	Messages []chathistory.Said
+	Missing  chathistory.Missing // gaps that no earlier page has reported
+	After    id.Event            // set by Backlog: the last message of the earlier pages, or Selection.After
 }
 
-// query returns the query for a selection, up to an event. openEnded reports that the selection asks for whatever is
-// kept, so that expired messages are not missing from it.
-func (c *Client) query(s Selection, end id.Event) (q past.Query, openEnded bool) {
-	q = past.Query{Places: past.In(s.Place), Everywhere: s.Place == ""}
+// buildQuery converts a selection into a history query that stops at the end event. openEnded is true if the
+// selection has no lower bound, in which case expired messages do not count as missing.
+func (c *Client) buildQuery(s Selection, end id.Event) (q chathistory.Query, openEnded bool) {
+	q = chathistory.Query{Places: chathistory.SpansOf(s.Place), Everywhere: s.Place == ""}
 	if s.Mentions {
-		q = c.mentions(s)
+		q = c.mentionsQuery(s)
 	}
 	q.After, q.Before = s.After, s.Before
 	q.Since, q.Until = s.Since, s.Until
@@ -56,32 +57,33 @@ func (c *Client) query(s Selection, end id.Event) (q past.Query, openEnded bool)
 	if s.Mentions || !q.After.IsZero() {
 		return q, false
 	}
-	q.Filter = past.Thin()
+	q.Filter = chathistory.CollapseTombstones()
 	return q, s.Since == 0
 }
 
-// pageOf returns rows of a place, or of all, that have just been read. The error is ErrClosed if the client may not
-// stay, or may not read that place.
-func (c *Client) pageOf(place string, rows []archival.Row, missing past.Missing) (Page, error) {
+// authorizedPage rechecks the client's access and wraps freshly read rows in a Page. An empty place stands for all
+// places. It returns ErrAccessDenied if the client is no longer admitted or may not read the place.
+func (c *Client) authorizedPage(place string, rows []archival.Row, missing chathistory.Missing) (Page, error) {
 	allowed := false
 	c.host.View(func(st *fsm.State) {
-		v := c.judge(st)
-		allowed = v.stays() && v.who == c.who && (place == "" || c.Reads(st, place))
+		v := c.checkAdmission(st)
+		allowed = v.canStay() && v.who == c.who && (place == "" || c.Reads(st, place))
 	})
 	if !allowed {
-		return Page{}, ErrClosed
+		return Page{}, ErrAccessDenied
 	}
 	if place != "" {
 		missing = missing.In(archival.Span{Place: place})
 	}
-	return Page{Messages: past.SaidOf(rows), Missing: missing}, nil
+	return Page{Messages: chathistory.MessagesWithPlaces(rows), Missing: missing}, nil
 }
 
-// List returns the first page of a selection, and the From of the next page, or zero. The error is ErrClosed.
-func (c *Client) List(s Selection, budget past.Budget) (p Page, next id.Event, err error) {
-	q, openEnded := c.query(s, c.host.position().Event)
+// List returns one page of a selection and the Selection.From value for the next page, which is zero after the last
+// page. The only possible error is ErrAccessDenied.
+func (c *Client) List(s Selection, budget chathistory.Budget) (p Page, next id.Event, err error) {
+	q, openEnded := c.buildQuery(s, c.host.currentPosition().Event)
 	cursor, limit := c.Past().Open(q), budget.Rows
-	budget.Rows++ // so that a full last page has no next one
+	budget.Rows++ // read one extra row to find out whether another page follows
 	rows, missing := cursor.Next(budget)
 	next = cursor.Position()
 	if len(rows) > limit {
@@ -90,38 +92,39 @@ func (c *Client) List(s Selection, budget past.Budget) (p Page, next id.Event, e
 	if openEnded {
 		missing = missing.WithoutExpired()
 	}
-	p, err = c.pageOf(s.Place, rows, missing)
+	p, err = c.authorizedPage(s.Place, rows, missing)
 	return p, next, err
 }
 
-// Backlog gives a program the messages up to one moment, oldest first. Each page is read when it is asked
-// for, because a client can take hours. It needs no session.
+// Backlog iterates over the history up to a fixed position, oldest first. Pages are read on demand, because a client
+// can take hours to consume them. A Backlog does not need a session.
 type Backlog struct {
 	client *Client
 	place  string
-	end    Position // where a Reader continues after it
+	end    Position // where a Reader continues after the backlog
 	rows   interface {
-		Next(past.Budget) ([]archival.Row, past.Missing)
+		Next(chathistory.Budget) ([]archival.Row, chathistory.Missing)
 		Done() bool
 	}
-	after       id.Event // for the next page
-	openEnded   bool     // as Client.query reports it, until the first message
+	after       id.Event // Page.After of the next page
+	openEnded   bool     // expired messages are not reported as missing; cleared at the first message
 	unavailable bool     // a page has reported that the archive is unavailable
 }
 
-// All asks Client.OpenBacklog for all messages of a selection.
-const All = math.MaxInt
+// AllMessages asks Client.OpenBacklog for all messages of a selection.
+const AllMessages = math.MaxInt
 
-// OpenBacklog returns the last messages of a selection. It may be Backward only for All.
-func (c *Client) OpenBacklog(s Selection, last int) *Backlog {
-	end := c.host.position()
-	q, openEnded := c.query(s, end.Event)
-	end.Event = end.Event.Max(s.After) // this node may be behind the client's last one
+// OpenBacklog returns an iterator over the last n messages of a selection. Selection.Backward may be set only if n is
+// AllMessages.
+func (c *Client) OpenBacklog(s Selection, n int) *Backlog {
+	end := c.host.currentPosition()
+	q, openEnded := c.buildQuery(s, end.Event)
+	end.Event = end.Event.Max(s.After) // this node may lag behind the node that the client used before
 	b := &Backlog{client: c, place: s.Place, end: end, after: s.After, openEnded: openEnded}
-	if last == All {
+	if n == AllMessages {
 		b.rows = c.Past().Open(q)
 	} else {
-		b.rows = c.Past().Tail(q, last)
+		b.rows = c.Past().Tail(q, n)
 	}
 	return b
 }
@@ -129,10 +132,10 @@ func (c *Client) OpenBacklog(s Selection, last int) *Backlog {
 // Done reports whether the last page has been read.
 func (b *Backlog) Done() bool { return b.rows.Done() }
 
-// Next returns the next page, whose gaps begin before its messages. The work is bounded, so the page may be empty.
-// The error is ErrClosed.
+// Next returns the next page. Any gaps that the page reports begin before its messages. The work per call is bounded,
+// so the page may be empty. The only possible error is ErrAccessDenied.
 func (b *Backlog) Next() (Page, error) {
-	rows, missing := b.rows.Next(past.Budget{Rows: maxEvents, Bytes: pageBytes, StopAtGap: true})
+	rows, missing := b.rows.Next(chathistory.Budget{Rows: maxEvents, Bytes: pageBytes, StopAtGap: true})
 	if b.openEnded {
 		missing = missing.WithoutExpired()
 	}
@@ -140,11 +143,11 @@ func (b *Backlog) Next() (Page, error) {
 		missing.Unavailable = nil
 	}
 	b.unavailable = b.unavailable || missing.Unavailable != nil
-	p, err := b.client.pageOf(b.place, rows, missing)
+	p, err := b.client.authorizedPage(b.place, rows, missing)
 	p.After = b.after
 	if len(rows) > 0 {
 		b.after = rows[len(rows)-1].ID
-		b.openEnded = false // what expires from here on is missing in the middle
+		b.openEnded = false // messages that expire from now on leave a gap in the output
 	}
 	return p, err
 }

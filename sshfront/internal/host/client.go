@@ -15,33 +15,32 @@ import (
 	"moniker/fsm/profile"
 	"moniker/fsm/setting"
 	"moniker/sshfront/gate"
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/internal/ops"
-	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/internal/zone"
 	"moniker/sshfront/lang"
 )
 
-// Client is who is at the other end of an authenticated connection. It belongs to the
-// session or the command that runs on the connection; NotAllowed, Banned and AwaitExclusion may be
-// called by others as well.
+// Client represents the peer of an authenticated connection. It is owned by the session or command that runs on the
+// connection. Other goroutines may also call NotAllowed, Banned and AwaitExclusion.
 type Client struct {
 	host   *Host
-	key    id.Fingerprint // that authenticated
-	who    id.Identity    // whose key it was at the last call of Identify
-	user   string         // the name that the client logged in with
+	key    id.Fingerprint // key that the client authenticated with
+	who    id.Identity    // owner of the key at the last call of Identify
+	user   string         // SSH user name
 	addr   net.Addr
-	listed atomic.Bool  // the key was on the allowlist, or an operator's, when it was last admitted
-	lang   atomic.Value // of lang.Lang
+	listed atomic.Bool  // at the last admission, the key was on the allowlist or belonged to an operator
+	lang   atomic.Value // holds a lang.Lang
 
-	// Bare is the key in the certificate that Key returns the fingerprint of, and "" if that is
-	// a key's. The next session makes it a key of the user's.
+	// Bare is the fingerprint of the public key inside the client's certificate. It is empty if Key returns the
+	// fingerprint of a plain key. The next session adds the bare key to the user's keys.
 	Bare id.Fingerprint
 
-	Person bool // the interface has stated that a person is here
+	Person bool // the interface has declared that a human is using it
 }
 
-// NewClient returns the client that authenticated with key and asked for the name user.
+// NewClient returns a client that authenticated with the given key and SSH user name.
 func (h *Host) NewClient(key id.Fingerprint, user string, addr net.Addr) *Client {
 	return &Client{host: h, key: key, user: user, addr: addr}
 }
@@ -49,29 +48,29 @@ func (h *Host) NewClient(key id.Fingerprint, user string, addr net.Addr) *Client
 // Key returns the key that authenticated. A guest has a placeholder.
 func (c *Client) Key() id.Fingerprint { return c.key }
 
-// User returns the name that the client logged in with, as it was typed.
+// User returns the SSH user name exactly as the client sent it.
 func (c *Client) User() string { return c.user }
 
-// SetLang sets the language of the client's refusals. They are English before.
+// SetLang sets the language of the client's error messages. The default is English.
 func (c *Client) SetLang(l lang.Lang) { c.lang.Store(l) }
 
-// Lang returns the language of the client's refusals.
+// Lang returns the language of the client's error messages.
 func (c *Client) Lang() lang.Lang {
 	l, _ := c.lang.Load().(lang.Lang)
 	return l
 }
 
-// Identity returns whose key it was at the last call of Identify.
+// Identity returns the identity that owned the client's key at the last call of Identify.
 func (c *Client) Identity() id.Identity { return c.who }
 
-// Actor returns the user without a session, in no place.
+// Actor returns an ops.Actor for the client's user, with no nickname or place set.
 func (c *Client) Actor() ops.Actor {
 	return ops.Actor{View: c.host.Cluster.View, Archive: c.host.archiveOf(c.who), Node: c.host.NodeName, Who: c.who, Key: c.key, Lang: c.Lang()}
 }
 
-// Past returns the reader of the user's old messages.
-func (c *Client) Past() past.Reader {
-	return past.Reader{View: c.host.View, Archive: c.host.archiveOf(c.who), Who: c.who}
+// Past returns a reader for the message history that the user may see.
+func (c *Client) Past() chathistory.Reader {
+	return chathistory.Reader{View: c.host.View, Archive: c.host.archiveOf(c.who), Who: c.who}
 }
 
 // Now returns the time in the zone that the user has set, or else in UTC.
@@ -84,55 +83,55 @@ func (c *Client) Now() time.Time {
 	return c.host.Now().UTC()
 }
 
-// Identify looks up whose key it is now. It reports false if its owner removed the key, so
-// that it lets no client in.
+// Identify looks up the current owner of the client's key. It returns false if the owner has removed the key, which
+// means that it can no longer log in.
 func (c *Client) Identify() (admitted bool) {
 	c.host.View(func(st *fsm.State) { c.who, admitted = st.Keys().Who(c.key) })
 	return admitted
 }
 
-// verdict is the result of the rules of admission for a client.
-type verdict struct {
-	who     id.Identity // whose key it is
+// admissionResult is the outcome of applying the admission rules to a client.
+type admissionResult struct {
+	who     id.Identity // owner of the key
 	removed bool        // the key was removed
-	banned  bool        // by ban
+	banned  bool        // the ban field has the details
 	ban     ban.Ban
 	now     id.Time
 
-	delisted bool // the key was taken off the allowlist, which is in force
+	delisted bool // the allowlist is enabled and the key was removed from it
 
-	// These keep new sessions and commands out, and leave open sessions alone.
+	// These conditions reject new sessions and commands, but do not end open sessions.
 	unlisted, unregistered, noGuests bool
 }
 
-// stays reports whether an open session may stay.
-func (v *verdict) stays() bool { return !v.removed && !v.banned && !v.delisted }
+// canStay reports whether an open session may stay connected.
+func (r *admissionResult) canStay() bool { return !r.removed && !r.banned && !r.delisted }
 
-// rule returns the rule that keeps a client out, as the log shows it.
-func (v *verdict) rule() string {
+// rejectionReason describes, for the log, which rule rejects the client.
+func (r *admissionResult) rejectionReason() string {
 	switch {
-	case v.removed:
+	case r.removed:
 		return "the key was removed"
-	case v.banned && ban.Network(v.ban.ID.Subject):
-		return "banned with the network " + v.ban.ID.Subject
-	case v.banned:
+	case r.banned && ban.Network(r.ban.ID.Subject):
+		return "banned with the network " + r.ban.ID.Subject
+	case r.banned:
 		return "banned"
-	case v.unlisted:
+	case r.unlisted:
 		return "not on the allowlist"
-	case v.unregistered:
+	case r.unregistered:
 		return "no registered name"
-	case v.noGuests:
+	case r.noGuests:
 		return "guests are not admitted"
 	}
 	return "refused by the cluster"
 }
 
-// judge applies the rules of admission. A banned network does not keep operators out, so that they
-// can undo the ban.
-func (c *Client) judge(st *fsm.State) verdict {
+// checkAdmission applies the admission rules to the client. Network bans do not apply to operators, so that they can
+// lift the ban.
+func (c *Client) checkAdmission(st *fsm.State) admissionResult {
 	who, admitted := st.Keys().Who(c.key)
 	_, operator := st.Members().Operator(who)
-	v := verdict{
+	v := admissionResult{
 		who: who, removed: !admitted, now: st.Time(),
 		unlisted: st.UnlistedKey(c.key), unregistered: st.Unregistered(who), noGuests: who.Guest() && st.Settings().Get(setting.Guests) == 0,
 	}
@@ -152,23 +151,23 @@ func (c *Client) judge(st *fsm.State) verdict {
 	return v
 }
 
-func (c *Client) verdict() verdict {
-	return fsm.Query(c.host.View, func(st *fsm.State) verdict { return c.judge(st) })
+func (c *Client) currentAdmission() admissionResult {
+	return fsm.Query(c.host.View, func(st *fsm.State) admissionResult { return c.checkAdmission(st) })
 }
 
 // NotAdmitted identifies the client, and returns why it may not begin a session or a command, or ""
 // if it may.
 func (c *Client) NotAdmitted() string {
-	v := c.verdict()
+	v := c.currentAdmission()
 	c.who = v.who
-	return c.whyNotAdmitted(v)
+	return c.loginDeniedText(v)
 }
 
-func (c *Client) whyNotAdmitted(v verdict) string {
+func (c *Client) loginDeniedText(v admissionResult) string {
 	u := texts.User{Key: c.key, Lang: c.Lang()}
 	switch {
-	case !v.stays():
-		return c.whyNotAllowed(v)
+	case !v.canStay():
+		return c.accessRevokedText(v)
 	case v.unlisted:
 		return u.NotListed()
 	case v.unregistered:
@@ -179,11 +178,11 @@ func (c *Client) whyNotAdmitted(v verdict) string {
 	return ""
 }
 
-// NotAllowed returns why a client that has a session may not stay, or "" if it may: because its key
-// was removed, because of a ban, or because its key was taken off the allowlist.
-func (c *Client) NotAllowed() string { return c.whyNotAllowed(c.verdict()) }
+// NotAllowed returns the reason why a client with a session must be disconnected, or "" if it may stay. The possible
+// reasons are a removed key, a ban, and removal from the allowlist.
+func (c *Client) NotAllowed() string { return c.accessRevokedText(c.currentAdmission()) }
 
-func (c *Client) whyNotAllowed(v verdict) string {
+func (c *Client) accessRevokedText(v admissionResult) string {
 	switch {
 	case v.removed:
 		return c.Lang().Text("this key was removed, and cannot log in any more.") + "\n" + c.Lang().Text("  your key   %s", c.key)
@@ -195,44 +194,43 @@ func (c *Client) whyNotAllowed(v verdict) string {
 	return ""
 }
 
-// Banned returns by which ban the client is kept out, of its user or of its network, or "".
+// Banned returns a description of the ban on the client's user or network, or "" if there is no ban.
 func (c *Client) Banned() string {
-	v := c.verdict()
+	v := c.currentAdmission()
 	return v.banText(c.Lang())
 }
 
-func (v *verdict) banText(l lang.Lang) string {
-	if !v.banned {
+func (r *admissionResult) banText(l lang.Lang) string {
+	if !r.banned {
 		return ""
 	}
-	because := texts.BecauseIn(l, v.ban, v.now)
-	if ban.Network(v.ban.ID.Subject) {
-		return l.Text("%s, which is your network, is banned from this cluster%s.", v.ban.ID.Subject, because)
+	because := texts.BanSuffix(l, r.ban, r.now)
+	if ban.Network(r.ban.ID.Subject) {
+		return l.Text("%s, which is your network, is banned from this cluster%s.", r.ban.ID.Subject, because)
 	}
 	return l.Text("You are banned from this cluster%s.", because)
 }
 
-// AwaitExclusion returns the reason as soon as a command of the client has to end, and "" when ctx
-// ends. A command with a session ends by the rule of NotAllowed. One without a session ends when it
-// would not be admitted, because no operator can see or end it. who is the identity that the
-// command runs for.
+// AwaitExclusion blocks until a command that runs as the given identity must stop, and returns the reason. It returns
+// "" if ctx ends first. A command with a session stops for the reasons that NotAllowed reports. A command without a
+// session stops as soon as it would no longer be admitted, because operators cannot see or end it.
 func (c *Client) AwaitExclusion(ctx context.Context, who id.Identity, hasSession func() bool) string {
 	news := NewSignal()
-	l := &listener{wake: news.Raise}
-	c.host.audience.listen(l, []group{{}, userGroup(who)})
-	defer c.host.audience.leave(l)
+	l := &subscriber{wake: news.Raise}
+	c.host.fanout.subscribe(l, []subscriberGroup{{}, userGroup(who)})
+	defer c.host.fanout.unsubscribe(l)
 	for {
-		v := c.verdict()
-		why := c.whyNotAllowed(v)
+		v := c.currentAdmission()
+		reason := c.accessRevokedText(v)
 		switch {
-		case why != "":
+		case reason != "":
 		case v.who != who:
-			why = texts.User{Lang: c.Lang()}.Refused(fsm.Answer{Code: fsm.NotByKey})
+			reason = texts.User{Lang: c.Lang()}.Refused(fsm.Answer{Code: fsm.NotByKey})
 		case !hasSession():
-			why = c.whyNotAdmitted(v)
+			reason = c.loginDeniedText(v)
 		}
-		if why != "" {
-			return why
+		if reason != "" {
+			return reason
 		}
 		select {
 		case <-news:
@@ -242,52 +240,52 @@ func (c *Client) AwaitExclusion(ctx context.Context, who id.Identity, hasSession
 	}
 }
 
-// TurnedAway counts and logs that a rule of admission keeps the client out.
+// TurnedAway counts and logs that an admission rule rejected the client.
 func (c *Client) TurnedAway() {
-	c.host.counts.turnedAway.Add(1)
+	c.host.counts.rejected.Add(1)
 	c.LogTurnedAway()
 }
 
-// LogTurnedAway logs that a rule of admission keeps the client out, and which.
+// LogTurnedAway logs which admission rule rejected the client.
 func (c *Client) LogTurnedAway() {
-	v := c.verdict()
-	c.Log("turned away", v.rule())
+	v := c.currentAdmission()
+	c.Log("turned away", v.rejectionReason())
 }
 
-// Log logs a refusal that the client can cause at will.
-func (c *Client) Log(what, why string) {
-	c.host.LogSeldom(hclog.Info, what, why, "from", c.addr, "key", c.key)
+// Log writes a rate-limited log line about a refusal that the client can trigger at will.
+func (c *Client) Log(what, reason string) {
+	c.host.LogSeldom(hclog.Info, what, reason, "from", c.addr, "key", c.key)
 }
 
-// LoginName returns the name under which a person logs in whose client asks for a name. Clients send the local user name
-// by themselves, so a user of the team gets their name in the team, unless they own the other one.
-func (c *Client) LoginName(asked string) string {
+// LoginName returns the nickname to claim when the client requests the given one. SSH clients send the local user
+// name by default, so a team member gets their team nickname unless they own the requested nickname.
+func (c *Client) LoginName(requested string) string {
 	c.host.View(func(st *fsm.State) {
 		team, ofTeam := st.TeamName(c.who)
 		if !ofTeam {
 			return
 		}
-		if n, _ := ops.NameFor(st, c.who, asked); n.Key == team.Key || st.Lease().Row(n.Key).Owner != c.who {
-			asked = team.Display
+		if n, _ := ops.ParseNickToClaim(st, c.who, requested); n.Key == team.Key || st.Lease().Row(n.Key).Owner != c.who {
+			requested = team.Display
 		}
 	})
-	return asked
+	return requested
 }
 
-// DefaultName returns the name for a session that asks for none. That is the one that the client
-// logged in with, if it is the user's, else their name in the team, else one that they have a session on, else any of theirs.
-// A user who owns no name gets the one that the client logged in with, or their last one if that is
-// no name or belongs to another user.
+// DefaultName returns the nickname for a session that does not request one. Among the nicknames that the user owns,
+// it prefers the SSH user name, then the team nickname, then a nickname with a live session, then any other. A user
+// who owns no nickname gets the SSH user name, or their previous nickname if the SSH user name is invalid or belongs
+// to another user.
 func (c *Client) DefaultName() (name lease.Nick) {
 	user := c.LoginName(c.user)
 	c.host.View(func(st *fsm.State) {
-		asked, _ := ops.NameFor(st, c.who, user)
+		requested, _ := ops.ParseNickToClaim(st, c.who, user)
 		for _, key := range st.Lease().Owned(c.who) {
 			switch n := st.Lease().Name(key); {
-			case key == asked.Key:
+			case key == requested.Key:
 				name = n.Nick
 				return
-			case isSpare(key):
+			case isFallbackNick(key):
 			case name.Key == "" || len(n.Live) > 0:
 				name = n.Nick
 			}
@@ -296,8 +294,8 @@ func (c *Client) DefaultName() (name lease.Nick) {
 			return
 		}
 		p, _ := st.People().Get(c.who)
-		name = asked
-		if last, err := ops.NameFor(st, c.who, p.Nick); err == nil && !isSpare(last.Key) && (asked.Key == "" || ops.HasOther(st, c.who, asked)) {
+		name = requested
+		if last, err := ops.ParseNickToClaim(st, c.who, p.Nick); err == nil && !isFallbackNick(last.Key) && (requested.Key == "" || ops.IsOwnedByOther(st, c.who, requested)) {
 			name = last
 		}
 	})

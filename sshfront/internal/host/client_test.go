@@ -9,9 +9,9 @@ import (
 	"moniker/sshfront/gate"
 )
 
-func TestAddressIsInTheNarrowestNetwork(t *testing.T) {
+func TestAddressMatchesNarrowestBannedNetwork(t *testing.T) {
 	list := &ban.Networks{List: []string{"10.0.0.0/8", "10.1.0.0/16", "10.1.2.3/32", "2001:db8::/32", "2001:db8::1/128", "nonsense/8"}}
-	var n networks
+	var n networkBanMatcher
 	for address, want := range map[string]string{
 		"10.1.2.3": "10.1.2.3/32", "10.1.2.4": "10.1.0.0/16", "10.2.0.1": "10.0.0.0/8", "11.0.0.1": "",
 		"2001:db8::1": "2001:db8::1/128", "2001:db8::2": "2001:db8::/32", "2001:db9::1": "", "::a01:203": "",

@@ -8,11 +8,11 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/turn"
-	"moniker/sshfront/internal/past"
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/lang"
 )
 
-// The errors of a Seat and of Propose. Each error that they return is one of these by errors.Is.
+// Every error from a Seat or from Propose matches one of these errors with errors.Is.
 var (
 	// ErrUnsent means that the command was not applied and never will be.
 	ErrUnsent error = lang.New("it was not sent")
@@ -22,85 +22,84 @@ var (
 
 // Cluster is the node that sessions run on. Its methods are safe for concurrent use.
 type Cluster interface {
-	// Open returns a seat without a name for an identity that logged in with key. wake is
-	// called when the answer of Holds or of Config.Health has changed, and when the user has read
-	// further at another terminal. It must not block.
+	// Open returns a seat without a nickname for an identity that logged in with the given key. The wake callback is
+	// called when the result of Holds or Config.Health changes, and when the user's read position advances at another
+	// terminal. It must not block.
 	Open(who id.Identity, key id.Fingerprint, wake func()) Seat
 	// Propose proposes a command that belongs to no seat, and waits for its answer until ctx
 	// ends.
 	Propose(ctx context.Context, c fsm.Command) (fsm.Answer, error)
-	// View runs f on the newest applied state, under a read lock. f copies what it needs.
+	// View runs f on the newest applied state, under a read lock. f must copy any data that it retains.
 	View(f func(*fsm.State))
 	// Feed returns the events that this node has applied.
 	Feed() Feed
 }
 
-// Archive has all messages of the cluster, also those that the state has dropped.
-type Archive = past.Archive
+// Archive stores all messages of the cluster, including those that are no longer in memory.
+type Archive = chathistory.Archive
 
-// Standing grades how well a node can serve its users.
+// Standing is the health level of a node, which says how well it can serve its users.
 type Standing byte
 
-// Standings, from best to worst.
+// These are the health levels, from best to worst.
 const (
-	Serving  Standing = iota + 1 // commands are sent
+	Serving  Standing = iota + 1 // commands are proposed normally
 	Waiting                      // there is no majority, and commands wait on this node
-	ReadOnly                     // the lease may have ended, so that users can only read
-	Lost                         // names may have new owners, so that sessions must end
+	ReadOnly                     // the lease may have expired, so users can only read
+	Lost                         // nicknames may have new owners, so sessions must end
 	Starting                     // the node has not served yet
 )
 
-// Health is the present state of a node.
+// Health describes the current health of a node.
 type Health struct {
 	Standing Standing
-	For      time.Duration // how long this has been its Standing
-	Away     time.Duration // how long it has not been Serving
-	Removed  bool          // an operator removed it from the cluster; it is Lost then
+	For      time.Duration // time since Standing last changed
+	Away     time.Duration // time since the node stopped Serving
+	Removed  bool          // an operator removed the node from the cluster; implies Lost
 	Leader   string        // the name of the leader, or ""
 }
 
-// Feed is the events in their order, in a bounded ring.
+// Feed provides the applied events in order, from a bounded ring buffer.
 type Feed interface {
-	// Head returns the cursor after the newest event. Inside View it fits the state that
-	// View shows.
+	// Head returns the cursor after the newest event. When called inside View, the cursor is consistent with the
+	// viewed state.
 	Head() uint64
-	// Next returns up to limit events after a cursor, and the cursor after them. The caller
-	// does not write to the events. skipped is how many events the ring has lost before them.
+	// Next returns up to limit events after a cursor, and the cursor that follows them. The caller must not modify
+	// the events. skipped is the number of preceding events that the ring has already dropped.
 	Next(after uint64, limit int) (events []turn.Event, next uint64, skipped int)
 	// Since returns the cursor after an event. It reports false if the ring may have lost events
 	// that came after it.
-	Since(e id.Event) (cursor uint64, whole bool)
-	// Watch calls wake when there are more events, once for several of them. wake must not
-	// block.
+	Since(e id.Event) (cursor uint64, complete bool)
+	// Watch calls wake when new events are available. One call may cover several events. wake must not block.
 	Watch(wake func()) (stop func())
 }
 
-// Seat is a session as its node knows it. It has a name, or can ask for one.
+// Seat is a node's local handle for a session. It holds a nickname or can claim one.
 type Seat interface {
-	// From records the address of the user, before the first Take. Operators see it.
+	// From records the user's network address, which operators can see. It must be called before the first Take.
 	From(address string)
-	// ForCommand records that the seat is only for a command, so that other users do not see it join.
-	// It is called before Take.
+	// ForCommand marks the seat as belonging to an exec command, so that its login is not announced. It must be
+	// called before Take.
 	ForCommand()
-	// Take asks for a name, by Attach for the first one and by Claim for others. It waits for
-	// the answer until ctx ends.
+	// Take claims a nickname. It proposes fsm.Attach for the seat's first nickname and fsm.Claim for later ones, and
+	// waits for the answer until ctx ends.
 	Take(ctx context.Context, n lease.Nick) (fsm.Answer, error)
-	// Do proposes the command that build makes of the seat's session and token. Commands keep
-	// the order of the calls. done is called once, before Do returns or on a goroutine of the
-	// node, and must not block.
+	// Do calls build with the seat's session and fencing token, and proposes the resulting command. Commands are
+	// proposed in call order. done is called once, either before Do returns or on a goroutine of the node, and must
+	// not block.
 	Do(build func(s id.Session, token id.Token) fsm.Command, done func(fsm.Answer, error))
 	// Leave ends the seat. ctx only limits the wait for the answer. Nothing is proposed if Take
 	// was never called.
 	Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error)
-	// Holds returns what the seat has now.
+	// Holds returns the seat's current session, nickname and fencing token.
 	Holds() Holding
-	// Read records how far the user has read a place. It is cheap, because it is sent with a
-	// renewal or with Leave. A position that the state would refuse is dropped.
+	// Read records the user's read position in a place. It is cheap, because the position is sent along with the next
+	// lease renewal or with Leave. A position that the state would refuse is dropped.
 	Read(place string, at id.Event)
 }
 
-// Holding is what a seat has. A node that has lost its incarnation attaches its seats again, each
-// with a new session ID. If that was refused, Refused is the answer until a Take succeeds.
+// Holding describes the session and nickname of a seat. A node that has lost its incarnation reattaches its seats,
+// each with a new session ID. If reattaching is refused, Refused holds the answer until a Take succeeds.
 type Holding struct {
 	Session  id.Session
 	Token    id.Token

@@ -15,44 +15,44 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// loginPause is how often a command without a session looks whether its node can give it one.
-const loginPause = time.Second
+// loginRetryInterval is how often a command without a session checks whether it can log in.
+const loginRetryInterval = time.Second
 
-// CommandSession is the attachment of a command, which can run for days. The command has a session
-// while its client answers and its node serves, and gets a new one after an interruption. It belongs
-// to one goroutine.
+// CommandSession is the attachment of an exec command, which can run for days. The command has a session while its
+// client is responsive and its node is serving, and gets a new session after an interruption. It is not safe for
+// concurrent use.
 type CommandSession struct {
 	*Attachment
-	Wake Signal // is raised when Keep is due, and when there may be events
+	Wake Signal // raised when Keep should be called or there may be new events
 
 	passive bool       // the command only reads
 	idle    id.Session // the session that was marked as idle
 }
 
-// NewCommandSession returns an attachment that has no session yet. A passive command only reads, so
-// it does not make its user look active, and any name will do for it. The caller calls End.
+// NewCommandSession returns an attachment that is not logged in yet. A passive command only reads, so it does not
+// make its user look active and can use any nickname. The caller must call End.
 func (c *Client) NewCommandSession(passive bool) *CommandSession {
 	s := &CommandSession{Wake: NewSignal(), passive: passive}
-	s.Attachment = c.Attach(Command, s.Wake.Raise, s.Wake.Raise)
+	s.Attachment = c.NewAttachment(Command, s.Wake.Raise, s.Wake.Raise)
 	return s
 }
 
 // End logs the client out.
 func (s *CommandSession) End() { s.Leave("the command has ended") }
 
-// Leave is End with another reason for the log.
-func (s *CommandSession) Leave(because string) {
-	_ = s.Close(fsm.Finished, because, s.client.host.Limits.Goodbye)
+// Leave logs the client out and writes the given reason to the log.
+func (s *CommandSession) Leave(reason string) {
+	_ = s.Close(fsm.Finished, reason, s.client.host.Limits.Goodbye)
 }
 
-// release gives up the session, and prepares for the next one.
-func (s *CommandSession) release(because string) {
-	s.Leave(because)
+// resetSession ends the current session and opens a new seat for the next login.
+func (s *CommandSession) resetSession(reason string) {
+	s.Leave(reason)
 	s.Reopen()
-	s.Look()
+	s.RefreshAccess()
 }
 
-// Open logs the client in, unless it has a session. An error is an *End, or ErrUnsent by errors.Is.
+// Open logs the client in, unless it already has a session. Any error is an *End or wraps ErrUnsent.
 func (s *CommandSession) Open(ctx context.Context) error {
 	if s.Named() {
 		return nil
@@ -62,28 +62,30 @@ func (s *CommandSession) Open(ctx context.Context) error {
 	}
 	answer, err := s.Login(ctx, s.client.DefaultName())
 	if s.passive && (answer.Code == fsm.Taken || answer.Code == fsm.Unwanted || answer.Code == fsm.BadName) {
-		_, err = s.Login(ctx, s.client.spareName())
+		_, err = s.Login(ctx, s.client.fallbackNick())
 	}
 	if errors.Is(err, ErrUnsent) {
-		s.release("no answer") // the cluster may still attach this seat
+		s.resetSession("no answer") // the cluster may still attach this seat
 	}
 	return err
 }
 
-// sparePrefix begins the name of a passive command whose user has no other.
-const sparePrefix = "reader-"
+// fallbackNickPrefix is the prefix of the generated nickname that a passive command claims if its default nickname is
+// unavailable.
+const fallbackNickPrefix = "reader-"
 
-func isSpare(key string) bool {
-	digits, is := strings.CutPrefix(key, sparePrefix)
+func isFallbackNick(key string) bool {
+	digits, is := strings.CutPrefix(key, fallbackNickPrefix)
 	return is && len(digits) == 6 && strings.Trim(digits, "0123456789") == ""
 }
 
-// spareName returns the spare name that the user has, or a new one. No message is sent under it.
-func (c *Client) spareName() lease.Nick {
-	name, _ := ops.ParseNewName(fmt.Sprintf("%s%06d", sparePrefix, rand.N(1_000_000)))
+// fallbackNick returns the user's existing fallback nickname, or generates a new one. Messages are never sent under
+// this nickname.
+func (c *Client) fallbackNick() lease.Nick {
+	name, _ := ops.ParseNewNick(fmt.Sprintf("%s%06d", fallbackNickPrefix, rand.N(1_000_000)))
 	c.host.View(func(st *fsm.State) {
 		for _, key := range st.Lease().Owned(c.who) {
-			if isSpare(key) {
+			if isFallbackNick(key) {
 				name = st.Lease().Name(key).Nick
 			}
 		}
@@ -91,41 +93,41 @@ func (c *Client) spareName() lease.Nick {
 	return name
 }
 
-// Keep gives up the session while the client is suspended or the node has lost its names, and logs in
-// when that is over. It returns when to call it again though Wake is not raised, or zero. An error
-// means that the command has to end.
-func (s *CommandSession) Keep(ctx context.Context, suspended bool) (again time.Time, err error) {
+// Keep maintains the session. It logs out while the client is suspended or the node's health is Lost, and logs in
+// again afterwards. If retryAt is not zero, the caller must call Keep again at that time even if Wake is not raised.
+// An error means that the command must exit.
+func (s *CommandSession) Keep(ctx context.Context, suspended bool) (retryAt time.Time, err error) {
 	health := s.client.host.Health()
 	if !s.Named() && !suspended && health.Standing == Serving {
 		if err := s.Open(ctx); err != nil && !errors.Is(err, ErrUnsent) {
-			return again, err
+			return retryAt, err
 		}
 	}
 	if s.Named() {
 		switch err := s.Check(); {
 		case errors.Is(err, ErrUnsent):
-			s.release("the node is cut off")
+			s.resetSession("the node is cut off")
 		case err != nil:
-			return again, err
+			return retryAt, err
 		case suspended:
-			s.release("the client is suspended")
+			s.resetSession("the client is suspended")
 		default:
-			s.keepIdle()
-			return again, nil
+			s.markIdleIfPassive()
+			return retryAt, nil
 		}
 	}
 	if health.Removed {
-		return again, &End{Cause: Unreachable, Text: s.client.Lang().Text("%s was removed from the cluster. Connect to another node.", s.client.host.NodeName)}
+		return retryAt, &End{Cause: Unreachable, Text: s.client.Lang().Text("%s was removed from the cluster. Connect to another node.", s.client.host.NodeName)}
 	}
 	if !suspended {
-		again = time.Now().Add(loginPause)
+		retryAt = time.Now().Add(loginRetryInterval)
 	}
-	return again, nil
+	return retryAt, nil
 }
 
-// keepIdle marks each session of a passive command as idle. A node that has lost its lease attaches a
-// new one.
-func (s *CommandSession) keepIdle() {
+// markIdleIfPassive marks the session of a passive command as idle. It does so once per session ID, because a node
+// that has lost its lease attaches a new session.
+func (s *CommandSession) markIdleIfPassive() {
 	if holds := s.Seat().Holds(); s.passive && holds.Attached && holds.Session != s.idle {
 		s.idle = holds.Session
 		s.MarkIdle()

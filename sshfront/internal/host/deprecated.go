@@ -4,14 +4,16 @@ import (
 	"context"
 	"time"
 
+	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/fsm/lease"
 	"moniker/sshfront/internal/ops"
 )
 
-// SlashRunner returns the change of a slash command. Package session supplies it for Sender.Run.
+// SlashRunner converts a slash command into the change to propose. Package session supplies it for Sender.Run.
 type SlashRunner func(actor ops.Actor, line string) (ops.Change, error)
 
-// Run runs a slash command that changes something. It costs a line.
+// Run runs a slash command that changes the state. It counts as one message against the rate limit.
 //
 // Deprecated: Only programs of earlier releases use it.
 func (s *Sender) Run(ctx context.Context, line string) error {
@@ -55,14 +57,13 @@ func (*Attachment) Await() {}
 // Deprecated: The scheduler needs no call.
 func (*Attachment) Yield() {}
 
-// ScanTurn returns when a search through many messages may take its next step.
+// ScanTurn returns the time at which a long history scan may take its next step.
 //
 // Deprecated: Use Scheduler.NextScan.
 func (h *Host) ScanTurn() time.Time { return h.Scheduler.NextScan() }
 
-// NewSender logs the client in. If that fails, there is nothing to close. again is an id that the
-// user has chosen for all messages of the command, so that a repeated command sends none of them
-// twice; it may be empty.
+// NewSender logs the client in and returns a Sender. On error there is nothing to close. The optional idempotency key
+// covers all messages of the command, so that a retried command sends no message twice.
 //
 // Deprecated: Use CommandSession.NewSender.
 func (c *Client) NewSender(ctx context.Context, again string) (*Sender, error) {
@@ -72,7 +73,7 @@ func (c *Client) NewSender(ctx context.Context, again string) (*Sender, error) {
 		return nil, err
 	}
 	return user.NewSender(again, func(ctx context.Context, d time.Duration) error {
-		if !pause(ctx, d, nil) {
+		if !sleepOrWake(ctx, d, nil) {
 			return ErrUnsent
 		}
 		return nil
@@ -84,11 +85,35 @@ func (c *Client) NewSender(ctx context.Context, again string) (*Sender, error) {
 // Deprecated: Only a Sender from Client.NewSender needs it.
 func (s *Sender) Close() { s.user.End() }
 
-// AttachOn is Attach for a bot whose seat the caller has opened, and leaves.
+// AttachOn returns a bot attachment that uses an existing seat. The caller remains responsible for leaving the seat.
 //
-// Deprecated: Use Attach.
+// Deprecated: Use NewAttachment.
 func (c *Client) AttachOn(seat Seat) *Attachment {
-	a := &Attachment{client: c, way: Bot, onSeat: func() {}, listener: listener{wake: func() {}}}
+	a := &Attachment{client: c, way: Bot, onSeat: func() {}, subscriber: subscriber{wake: func() {}}}
 	a.seat.Store(&seat)
 	return a
 }
+
+// Attach returns an attachment without a nickname.
+//
+// Deprecated: Use NewAttachment.
+func (c *Client) Attach(way Way, onSeat, onEvents func()) *Attachment {
+	return c.NewAttachment(way, onSeat, onEvents)
+}
+
+// NameRequest returns a function that claims a nickname.
+//
+// Deprecated: Use PrepareClaim.
+func (a *Attachment) NameRequest(n lease.Nick) func(context.Context) (fsm.Answer, error) {
+	return a.PrepareClaim(n)
+}
+
+// NameAnswered records the answer to a claim.
+//
+// Deprecated: Use RecordClaim.
+func (a *Attachment) NameAnswered(n lease.Nick, answer fsm.Answer) { a.RecordClaim(n, answer) }
+
+// Look reloads Access from the newest applied state.
+//
+// Deprecated: Use RefreshAccess.
+func (a *Attachment) Look() { a.RefreshAccess() }

@@ -1,45 +1,49 @@
-// Package host has the rules for a user who is connected to a node. A terminal, a pipe, `moniker
-// chat`, a command and a bot are views of one Attachment, and read through one Reader. None of them
-// decides by itself who may enter, stay, read, or send how fast. The package knows no screen.
+// Package host enforces the rules for users who are connected to a node. Terminals, pipes, `moniker chat`, exec
+// commands and bots all act through an Attachment and read through a Reader, so none of them implements its own
+// admission, access control or rate limiting. The package does no rendering.
 //
-// # What it guarantees
+// # Guarantees
 //
 //   - Access is decided by the newest applied state, because events can be late or lost.
-//   - A reader gets the present text of a message. It gets no deleted or replaced text, and no
-//     event of a room from before its own membership, except messages that the history has.
+//   - A reader gets the current text of a message, never a deleted or replaced text. It gets no events of a room from
+//     before its user joined, except for messages that are in the history.
 //   - A reader learns when events or messages are missing.
-//   - A command or a bot never ends a terminal of its user, and never slows one down.
-//   - Each name that a session gets is counted and logged once, and so is its end.
+//   - An exec command or a bot never evicts a terminal session of its user, and never slows one down.
+//   - Each login and each logout is counted and logged exactly once.
 //
-// # The life of a program
+// # Lifecycle of an exec command or bot
 //
-//	why := client.NotAdmitted()            may it enter?
-//	user := client.Attach(way, wake, wake) a seat, with the client's address
+//	reason := client.NotAdmitted()         check admission
+//	user := client.Attach(way, wake, wake) open a local seat; nothing is proposed yet
 //	defer user.Close(how)
-//	user.Login(ctx, name)                  a session under a name
-//	user.Wait(cost, now), user.Propose     or user.Do, which repeats until there is an answer
-//	reader := user.NewReader()             reader.Next gives events; a Follower adds old messages
-//	user.Check()                           after each wake-up: why the session has ended
+//	user.Login(ctx, name)                  claim a nickname, which starts the session
+//	user.Wait(cost, now), user.Propose     or user.Do, which retries until there is an answer
+//	reader := user.NewReader()             reader.Next returns events; a Follower adds history
+//	user.Check()                           after each wake-up, check whether the session has ended
 //
-// A terminal does the same in steps, because it stays responsive while it waits.
+// A terminal performs the same steps asynchronously, because it must stay responsive while it waits.
 //
 // # Files
 //
-//	cluster.go     what the front end needs of its node; health.go follows whether the node serves
-//	host.go        what all clients of a node share: configuration and counters
-//	log.go         limits the lines of the log that any client can cause
-//	client.go      who a client is, and whether it may enter and stay; networks.go: banned networks
-//	attachment.go  a client's session in the cluster: its seat, name and commands
-//	audit.go       records that an operator of the cluster enters a private room
-//	program.go     the login, the retries and the end of a command or a bot
-//	command.go     the session of a command that outlasts interruptions; sender.go sends piped text
-//	series.go      the ids by which a repeated command sends nothing twice
-//	rate.go        how fast a user may send
-//	access.go      what a user may read
-//	reader.go      events; revisions.go keeps their texts current
-//	backlog.go     old messages, in pages; quote.go: those that replies answer;
-//	               mentions.go: those that are meant for a user
-//	follower.go    old messages and then events, for programs
-//	routes.go      which sessions an event is for; presence.go: which logins and logouts are announced
-//	audience.go    has the scheduler wake those sessions
+//	cluster.go      the interfaces that the front end needs from its node
+//	health.go       tracks whether the node can serve
+//	host.go         the configuration and counters that all clients of a node share
+//	log.go          rate-limits log lines that any client can trigger
+//	client.go       a client's identity and admission; networks.go matches banned networks
+//	attachment.go   a client's session in the cluster: its seat, nickname and commands
+//	audit.go        records that a cluster operator enters a private room
+//	program.go      login, retries and session checks for exec commands and bots
+//	command.go      an exec command's session, which is reopened after interruptions
+//	sender.go       sends piped text
+//	idempotency.go  the keys that prevent a retried command from sending duplicates
+//	rate.go         per-user rate limits; archivelock.go serializes a user's archive reads
+//	access.go       which places a user may read
+//	reader.go       reads events; revisions.go applies later edits and deletions to them
+//	backlog.go      reads history in pages
+//	quote.go        finds the messages that replies quote
+//	mentions.go     selects the messages that are addressed to a user
+//	follower.go     reads history and then live events, for exec commands and bots
+//	routes.go       which sessions an event is routed to
+//	presence.go     which logins and logouts are announced
+//	fanout.go       wakes the sessions on an event's route through the scheduler
 package host

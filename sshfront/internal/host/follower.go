@@ -5,23 +5,23 @@ import (
 	"moniker/fsm/turn"
 )
 
-// Follower gives a program old messages and then live events, so that no message is missing or repeated. If the feed
-// loses events, a backlog has the messages among them.
+// Follower delivers history and then live events to an exec command or bot, without missing or repeating a message.
+// If the feed loses events, the follower recovers the lost messages from the history.
 type Follower struct {
 	reader    *Reader
-	selection Selection // of its backlogs; it does not narrow the events
-	backlog   *Backlog  // comes before the events of the reader; nil if there is none
-	skipped   bool      // the feed has lost events, and no update has reported that
+	selection Selection // filters the history, but not the live events
+	backlog   *Backlog  // history to deliver before live events; may be nil
+	skipped   bool      // the feed has lost events, and no Update has reported the loss yet
 }
 
-// Update is a page of old messages, or the next events.
+// Update is either a page of history or a batch of live events.
 type Update struct {
 	Page
-	Old    bool          // it is a page
-	Events []*turn.Event // as in Batch
+	Old    bool          // the update is a page of history
+	Events []*turn.Event // live events, see Batch.Events
 
-	Skipped bool // this page and the following ones stand in for events that the feed has lost
-	Lost    int  // how many those are, if that is known
+	Skipped bool // this page and the following ones replace events that the feed has lost
+	Lost    int  // number of lost events, if known
 }
 
 // Follow returns a follower that begins with the last messages of a selection.
@@ -31,27 +31,28 @@ func (r *Reader) Follow(s Selection, last int) *Follower {
 	return f
 }
 
-// FollowAfter returns a follower of all places that begins after an event which the client has seen, on any node.
+// FollowAfter returns a follower for all of the user's places that starts after the given event. The client may have
+// received that event from any node.
 func (r *Reader) FollowAfter(after id.Event) *Follower {
 	f := &Follower{reader: r, skipped: !r.Resume(after)}
 	if f.skipped {
-		f.catchUp(after, All)
+		f.catchUp(after, AllMessages)
 	}
 	return f
 }
 
-// catchUp begins a backlog, and moves the reader to its end.
+// catchUp opens a backlog and moves the reader to the position where the backlog ends.
 func (f *Follower) catchUp(after id.Event, last int) {
 	f.selection.After = after
 	f.backlog = f.reader.user.client.OpenBacklog(f.selection, last)
 	f.reader.Seek(f.backlog.end)
 }
 
-// Live reports whether the follower has no old messages left to read.
+// Live reports whether the follower has finished reading the history.
 func (f *Follower) Live() bool { return f.backlog == nil }
 
-// Next returns the next update, which may be empty. It reports false if there is nothing to read for now. The error
-// is ErrClosed.
+// Next returns the next update, which may be empty. It returns false if there is currently nothing to read. The only
+// possible error is ErrAccessDenied.
 func (f *Follower) Next() (u Update, more bool, err error) {
 	if f.Live() {
 		batch, more := f.reader.Next(f.reader.Head())
@@ -59,7 +60,7 @@ func (f *Follower) Next() (u Update, more bool, err error) {
 			return Update{Events: batch.Events}, more, nil
 		}
 		u.Lost, f.skipped = batch.Lost, true
-		f.catchUp(batch.After, All)
+		f.catchUp(batch.After, AllMessages)
 	}
 	u.Old, u.Skipped = true, f.skipped
 	f.skipped = false

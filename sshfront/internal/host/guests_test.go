@@ -15,39 +15,39 @@ import (
 	"moniker/sshfront/internal/testkey"
 )
 
-func TestGuestHasANameUntilTheyLeave(t *testing.T) {
+func TestGuestNickIsReleasedOnLogout(t *testing.T) {
 	w := fakecluster.New(t)
 	w.Set(setting.Guests, 1)
 	h := fronttest.StartServer(t, w.N1, nil)
-	alice := h.InLobby("alice")
-	carol := h.Guest("carol")
-	carol.Sees("Welcome, carol. You are a guest: the name is yours until you leave. With a key")
-	carol.Sees("it would stay yours: ssh-keygen -t ed25519")
-	carol.Sees("Here: alice, carol (guest).")
-	carol.Sees("#lobby carol> ")
-	alice.Sees("carol joined")
-	alice.Types("/names\r")
-	alice.Sees("#lobby, 2: alice, carol (guest)")
-	alice.Types("/whois carol\r")
-	alice.Sees("key     none: a guest")
-	carol.Types("hello\r")
-	alice.Sees("carol  hello")
-	carol.Types("/register\r")
-	carol.Sees("You are a guest: the name is yours until you leave.")
-	carol.Types("/key add\r")
-	carol.Sees("You are a guest and have no key. To create one: ssh-keygen -t ed25519")
-	if who := w.State("carol").Owner; !who.Guest() {
+	alice := h.LogInToLobby("alice")
+	carol := h.LogInGuest("carol")
+	carol.WaitForText("Welcome, carol. You are a guest: the name is yours until you leave. With a key")
+	carol.WaitForText("it would stay yours: ssh-keygen -t ed25519")
+	carol.WaitForText("Here: alice, carol (guest).")
+	carol.WaitForText("#lobby carol> ")
+	alice.WaitForText("carol joined")
+	alice.Type("/names\r")
+	alice.WaitForText("#lobby, 2: alice, carol (guest)")
+	alice.Type("/whois carol\r")
+	alice.WaitForText("key     none: a guest")
+	carol.Type("hello\r")
+	alice.WaitForText("carol  hello")
+	carol.Type("/register\r")
+	carol.WaitForText("You are a guest: the name is yours until you leave.")
+	carol.Type("/key add\r")
+	carol.WaitForText("You are a guest and have no key. To create one: ssh-keygen -t ed25519")
+	if who := w.NickStatus("carol").Owner; !who.Guest() {
 		t.Errorf("carol is %s's", who)
 	}
-	carol.Types("\x04")
-	carol.Sees("Bye. carol is free now.")
-	carol.Ends()
-	alice.Sees("carol left")
-	if n := w.State("carol"); n.State != lease.Free {
+	carol.Type("\x04")
+	carol.WaitForText("Bye. carol is free now.")
+	carol.WaitExit()
+	alice.WaitForText("carol left")
+	if n := w.NickStatus("carol"); n.State != lease.Free {
 		t.Errorf("carol is %+v", n)
 	}
-	again := h.Guest("carol")
-	again.Sees("Welcome, carol. You are a guest")
+	again := h.LogInGuest("carol")
+	again.WaitForText("Welcome, carol. You are a guest")
 	w.N1.View(func(st *fsm.State) {
 		if all := st.People().Guests(); len(all) != 1 {
 			t.Errorf("remembered are %v", all)
@@ -59,98 +59,98 @@ func TestGuestHasANameUntilTheyLeave(t *testing.T) {
 }
 
 // Clients offer their keys first, so a user with a key never becomes a guest.
-func TestUserWithAKeyIsNoGuest(t *testing.T) {
+func TestUserWithKeyIsNotTreatedAsGuest(t *testing.T) {
 	w := fakecluster.New(t)
 	w.Set(setting.Guests, 1)
 	h := fronttest.StartServer(t, w.N1, nil)
-	c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Of("alice")), ssh.KeyboardInteractive(
+	c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Signer("alice")), ssh.KeyboardInteractive(
 		func(string, string, []string, []bool) ([]string, error) { return nil, nil })))
 	h.Must(err)
 	t.Cleanup(func() { c.Close() })
-	h.Open(c, true, 80, 24).Sees("if you /register")
-	if got := w.State("alice").Owner; got != testkey.ID("alice") {
+	h.OpenShell(c, true, 80, 24).WaitForText("if you /register")
+	if got := w.NickStatus("alice").Owner; got != testkey.ID("alice") {
 		t.Errorf("alice is %s's", got)
 	}
-	none := testkey.ClientConfig("bob") // whom the method "none" would let in
+	none := testkey.ClientConfig("bob") // offers only the authentication method "none"
 	if c, err := ssh.Dial("tcp", h.Addr, none); err == nil {
 		c.Close()
 		t.Error("somebody got in who asked for nothing")
 	}
 }
 
-func TestGuestDoesNotGetANameThatIsTaken(t *testing.T) {
+func TestGuestCannotClaimOwnedNick(t *testing.T) {
 	w := fakecluster.New(t)
 	w.Set(setting.Guests, 1)
 	h := fronttest.StartServer(t, w.N1, nil)
-	h.InLobby("alice")
-	guest := h.Guest("alice")
-	s := guest.Sees("Another name [alice2]: ")
+	h.LogInToLobby("alice")
+	guest := h.LogInGuest("alice")
+	s := guest.WaitForText("Another name [alice2]: ")
 	if !strings.Contains(s, "alice belongs to another key, and its owner is here.") || strings.Contains(s, "your key") || strings.Contains(s, "/key add") {
 		t.Errorf("a guest is told %s", s)
 	}
-	guest.Types("K7QM 2XWD 9FHT\r")
-	guest.Sees("You have no key that the code could add.")
-	guest.Types("alice2\r")
-	guest.Sees("#lobby alice2> ")
+	guest.Type("K7QM 2XWD 9FHT\r")
+	guest.WaitForText("You have no key that the code could add.")
+	guest.Type("alice2\r")
+	guest.WaitForText("#lobby alice2> ")
 	if err := w.CheckState(); err != nil {
 		t.Error(err)
 	}
 }
 
-func TestGuestsAreLimited(t *testing.T) {
+func TestGuestLimitIsEnforced(t *testing.T) {
 	w := fakecluster.New(t)
 	w.Set(setting.Guests, 1)
 	w.Set(setting.LimitGuests, 1)
 	h := fronttest.StartServer(t, w.N1, nil)
-	h.Guest("carol").Sees("#lobby carol> ")
-	h.Guest("dave").Sees("There are too many guests now.")
+	h.LogInGuest("carol").WaitForText("#lobby carol> ")
+	h.LogInGuest("dave").WaitForText("There are too many guests now.")
 	if err := w.CheckState(); err != nil {
 		t.Error(err)
 	}
 }
 
-// TestNewcomerForWhomThereIsNoRoomIsNotAskedForAnotherName fills the cluster. A user who is known
+// The cluster is at its user limit. A new user is rejected without being asked for another nickname, and a known user
 // can still log in.
-func TestNewcomerForWhomThereIsNoRoomIsNotAskedForAnotherName(t *testing.T) {
+func TestUserLimitRejectsNewUserWithoutNickPrompt(t *testing.T) {
 	w := fakecluster.New(t)
 	w.Set(setting.LimitPeople, 10)
 	h := fronttest.StartServer(t, w.N1, nil)
 	for i := range 10 {
-		h.InLobby(fmt.Sprint("user", i))
+		h.LogInToLobby(fmt.Sprint("user", i))
 	}
-	late := h.Arrive("late")
-	if s := late.Sees("Its operators can raise the limit."); strings.Contains(s, "Another name") {
+	late := h.LogIn("late")
+	if s := late.WaitForText("Its operators can raise the limit."); strings.Contains(s, "Another name") {
 		t.Errorf("a newcomer is told %s", s)
 	}
-	if exit := late.Ends(); exit == 0 {
+	if exit := late.WaitExit(); exit == 0 {
 		t.Error("the session ended with exit status 0")
 	}
-	h.InLobby("user1")
+	h.LogInToLobby("user1")
 	if err := w.CheckState(); err != nil {
 		t.Error(err)
 	}
 }
 
-// Nothing is kept of a guest who has left, so /reply would reach the author of an older
-// message.
-func TestReplyToAGuestWhoHasLeftIsNotSent(t *testing.T) {
+// The state retains nothing about a guest who has left. A /reply to that guest must not go to the author of an older
+// message instead.
+func TestReplyToDepartedGuestIsRefused(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	w.Set(setting.Guests, 1)
-	alice, bob := h.InLobby("alice"), h.InLobby("bob")
-	bob.Types("/msg alice from bob\r")
-	alice.Sees("[bob]  from bob")
-	gus := h.Guest("gus")
-	gus.Sees("#lobby gus> ")
-	gus.Types("/msg alice from gus\r")
-	alice.Sees("[gus]  from gus")
-	gus.Types("/quit\r")
-	gus.Ends()
-	alice.Types("/reply for gus alone\r")
-	alice.Sees("You cannot reply to gus, who no longer has a name.")
-	bob.Types("/msg alice again\r")
-	alice.Sees("[bob]  again")
-	alice.Types("\x15/reply for bob\r")
-	bob.Sees("[alice]  for bob")
-	bob.SawNot("for gus")
+	alice, bob := h.LogInToLobby("alice"), h.LogInToLobby("bob")
+	bob.Type("/msg alice from bob\r")
+	alice.WaitForText("[bob]  from bob")
+	gus := h.LogInGuest("gus")
+	gus.WaitForText("#lobby gus> ")
+	gus.Type("/msg alice from gus\r")
+	alice.WaitForText("[gus]  from gus")
+	gus.Type("/quit\r")
+	gus.WaitExit()
+	alice.Type("/reply for gus alone\r")
+	alice.WaitForText("You cannot reply to gus, who no longer has a name.")
+	bob.Type("/msg alice again\r")
+	alice.WaitForText("[bob]  again")
+	alice.Type("\x15/reply for bob\r")
+	bob.WaitForText("[alice]  for bob")
+	bob.AssertNotShown("for gus")
 }

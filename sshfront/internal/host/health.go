@@ -9,61 +9,62 @@ import (
 	"moniker/sshfront/render"
 )
 
-// electing is how long a node may be without a leader before its users learn of it. Most
-// elections are over sooner.
-const electing = 1500 * time.Millisecond
+// outageNoticeDelay is how long a node may be without a leader before its users are notified. Most elections finish
+// sooner.
+const outageNoticeDelay = 1500 * time.Millisecond
 
 const (
-	maxStart  = 5 * time.Second // for which a command waits for a node that starts
-	startPoll = 50 * time.Millisecond
+	startTimeout = 5 * time.Second // how long a command waits for a node that is starting
+	startPoll    = 50 * time.Millisecond
 )
 
-// outage returns the standing that users learn of, or zero if there is nothing to report.
-func (h Health) outage() Standing {
-	if h.Standing == ReadOnly || h.Standing == Lost || (h.Standing == Waiting && h.For >= electing) {
+// outageLevel returns the health level to report to users, or zero if there is nothing to report.
+func (h Health) outageLevel() Standing {
+	if h.Standing == ReadOnly || h.Standing == Lost || (h.Standing == Waiting && h.For >= outageNoticeDelay) {
 		return h.Standing
 	}
 	return 0
 }
 
-// CutOff says for how long the node has been cut off from the others, or "" if it is not.
+// CutOff returns an English text that says how long the node has been without a majority, or "" if it is not cut off.
 func (h *Host) CutOff() string { return h.CutOffIn(lang.English) }
 
-// CutOffIn is CutOff in a language.
+// CutOffIn returns a text in language l that says how long the node has been without a majority, or "" if it is not
+// cut off.
 func (h *Host) CutOffIn(l lang.Lang) string {
 	now := h.Health()
-	if now.outage() == 0 {
+	if now.outageLevel() == 0 {
 		return ""
 	}
 	return l.Text("%s has no majority for %s", h.NodeName, lang.Span(render.Ago(max(now.For, now.Away))))
 }
 
-// Trouble returns why a node cannot take a terminal now, or "".
+// Trouble returns the reason why the node cannot accept a terminal session now, or "" if it can.
 func (h *Host) Trouble() string {
-	if is := h.Health(); is.outage() > 0 || is.Standing == Starting {
+	if is := h.Health(); is.outageLevel() > 0 || is.Standing == Starting {
 		return h.NoMajority()
 	}
 	return ""
 }
 
-// AwaitStart waits until the node has served once, and returns an End if that takes too long. Until then its state
-// may be that of an old snapshot, with text that was erased later. A client with a name needs no call, because only a
-// node that serves gives one.
+// AwaitStart waits until the node has started serving, and returns an *End on timeout. Before that point the state
+// may come from an old snapshot and contain text that has since been erased. A client with a nickname need not call
+// AwaitStart, because only a serving node can claim a nickname.
 func (h *Host) AwaitStart(ctx context.Context, c *Client) error {
 	for began := time.Now(); h.Health().Standing == Starting; {
-		if time.Since(began) >= maxStart {
+		if time.Since(began) >= startTimeout {
 			text := c.Lang().Text("%s is starting and cannot reach a majority, so it shows nothing yet.", h.NodeName)
 			return &End{Cause: Unreachable, Text: text + h.OtherNodes(c.Lang().Text(" Through another node:"), c.user, c.user)}
 		}
-		if !pause(ctx, startPoll, nil) {
+		if !sleepOrWake(ctx, startPoll, nil) {
 			return ErrUnsent
 		}
 	}
 	return nil
 }
 
-// OtherNodes lists the commands by which name, who logged in as user, reaches the other nodes. Each is on a line of
-// its own, below an introduction. It returns "" if there are none.
+// OtherNodes returns the introduction followed by the commands for connecting to the other nodes, one per line. The
+// name parameter is the nickname, and user is the SSH user name. It returns "" if there are no such commands.
 func (h *Host) OtherNodes(introduction, name, user string) string {
 	commands := h.Others(name, user)
 	if len(commands) == 0 {
@@ -72,22 +73,22 @@ func (h *Host) OtherNodes(introduction, name, user string) string {
 	return introduction + "\n    " + strings.Join(commands, "\n    ")
 }
 
-// NoMajority says that the node is cut off.
+// NoMajority returns a text that says that the node cannot reach a majority.
 func (h *Host) NoMajority() string { return h.NodeName + " cannot reach a majority" }
 
-// Outage records what one client was shown of a node without a majority. It is zero while
-// the node serves.
+// Outage tracks what one client has been shown about the node's loss of its majority. It is zero while the node is
+// serving.
 type Outage struct {
-	Level Standing // the worst so far: Waiting, ReadOnly or Lost
+	Level Standing // worst level so far: Waiting, ReadOnly or Lost
 	Began time.Time
-	Next  time.Time // when to call Follow again though nothing happens; zero: not at all
+	Next  time.Time // when to call Follow again even without a wake-up; zero means never
 }
 
-// Follow takes the present health of the node. It reports whether the outage has begun or become
-// worse, and returns how long it has lasted if it has just ended.
+// Follow updates the outage from the node's current health. It reports whether the outage has begun or worsened, and
+// whether it has just ended. If it has ended, Follow also returns its duration.
 func (o *Outage) Follow(h Health, now time.Time) (worse, over bool, lasted time.Duration) {
 	o.Next = time.Time{}
-	switch level := h.outage(); {
+	switch level := h.outageLevel(); {
 	case level > o.Level:
 		if o.Level == 0 {
 			o.Began = now.Add(-max(h.For, h.Away))
@@ -97,7 +98,7 @@ func (o *Outage) Follow(h Health, now time.Time) (worse, over bool, lasted time.
 		over, lasted = true, now.Sub(o.Began)
 		*o = Outage{}
 	case h.Standing == Waiting && level == 0:
-		o.Next = now.Add(electing - h.For)
+		o.Next = now.Add(outageNoticeDelay - h.For)
 	}
 	if o.Level > 0 {
 		o.Next = now.Add(time.Second)

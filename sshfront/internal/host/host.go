@@ -14,31 +14,31 @@ import (
 	"moniker/sshfront/internal/scheduler"
 )
 
-// Config is what sessions need to know of their node.
+// Config holds the settings and dependencies that sessions need from their node.
 type Config struct {
-	NodeName string // as users see it: n1
+	NodeName string // name shown to users, such as "n1"
 	Cluster  Cluster
-	Archive  Archive                          // nil: there are only the messages that the state has
-	Health   func() Health                    // of the node; cheap; nil: it always serves
-	Others   func(name, user string) []string // the commands by which name, who logged in as user, reaches the other nodes; may be nil
+	Archive  Archive                          // if nil, only in-memory messages are available
+	Health   func() Health                    // must be cheap; if nil, the node is always Serving
+	Others   func(name, user string) []string // returns commands for connecting to other nodes, given a nickname and SSH user; may be nil
 	Logger   hclog.Logger                     // nil: nothing is logged
-	Now      func() time.Time                 // the wall clock, for what users read; nil: time.Now
+	Now      func() time.Time                 // wall clock for times shown to users; defaults to time.Now
 	Limits   Limits
 }
 
-// Limits bound how long clients can make the server wait. Zero means the default.
-// How many clients there may be is replicated: see fsm/setting.
+// Limits holds the timeouts that bound how long clients can make the server wait. Zero means the default. Limits on
+// the number of clients are replicated settings, see fsm/setting.
 type Limits struct {
-	Handshake time.Duration // from the connection to the end of the handshake: 2 min, for a passphrase
-	Idle      time.Duration // a connection without a session may stay: 1 day, for clients that share connections
-	Login     time.Duration // to find a name that is free: 60 s
-	Commit    time.Duration // to wait for the answer to a Take or Leave: 10 s
-	Stall     time.Duration // a write that is stuck for so long ends the connection: 30 s
-	Goodbye   time.Duration // to notify users and to detach them when the server stops: 3 s
-	Gather    time.Duration // in which joins and leaves share a line: 1 min
-	Return    time.Duration // for which the status row says that a user is back from a lost node: 10 s
-	Glance    time.Duration // text typed so soon after a line came back was not meant to follow it: 500 ms
-	Paste     time.Duration // a key pressed so long after the last byte of a paste is not part of it: 1 s
+	Handshake time.Duration // timeout for the SSH handshake; default 2 min, to allow for typing a passphrase
+	Idle      time.Duration // timeout for a connection without a session; default 1 day, for connection sharing
+	Login     time.Duration // timeout for choosing a free nickname; default 60 s
+	Commit    time.Duration // timeout for the answer to Seat.Take or Seat.Leave; default 10 s
+	Stall     time.Duration // timeout after which a blocked write closes the connection; default 30 s
+	Goodbye   time.Duration // timeout for notifying and detaching users at shutdown; default 3 s
+	Gather    time.Duration // window in which joins and leaves are merged into one line; default 1 min
+	Return    time.Duration // how long the status row shows a reconnect from a lost node; default 10 s
+	Glance    time.Duration // text typed this soon after a line returns to the prompt does not continue it; default 500 ms
+	Paste     time.Duration // pause after which input no longer counts as part of a paste; default 1 s
 }
 
 // Validate returns an error if something is missing or out of range.
@@ -57,22 +57,22 @@ func (c Config) Validate() error {
 
 // withDefaults returns c with each zero replaced by its default.
 func (c Config) withDefaults() Config {
-	span := func(d *time.Duration, usual time.Duration) {
+	setDefault := func(d *time.Duration, usual time.Duration) {
 		if *d == 0 {
 			*d = usual
 		}
 	}
 	l := &c.Limits
-	span(&l.Handshake, 2*time.Minute)
-	span(&l.Idle, 24*time.Hour)
-	span(&l.Login, 60*time.Second)
-	span(&l.Commit, 10*time.Second)
-	span(&l.Stall, 30*time.Second)
-	span(&l.Goodbye, 3*time.Second)
-	span(&l.Gather, time.Minute)
-	span(&l.Return, 10*time.Second)
-	span(&l.Glance, 500*time.Millisecond)
-	span(&l.Paste, time.Second)
+	setDefault(&l.Handshake, 2*time.Minute)
+	setDefault(&l.Idle, 24*time.Hour)
+	setDefault(&l.Login, 60*time.Second)
+	setDefault(&l.Commit, 10*time.Second)
+	setDefault(&l.Stall, 30*time.Second)
+	setDefault(&l.Goodbye, 3*time.Second)
+	setDefault(&l.Gather, time.Minute)
+	setDefault(&l.Return, 10*time.Second)
+	setDefault(&l.Glance, 500*time.Millisecond)
+	setDefault(&l.Paste, time.Second)
 	if c.Health == nil {
 		c.Health = func() Health { return Health{Standing: Serving} }
 	}
@@ -88,38 +88,38 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// Host is what all clients of a node share. Its methods are safe for concurrent use.
+// Host holds the state that all clients of a node share. Its methods are safe for concurrent use.
 type Host struct {
-	Config    // with all defaults
+	Config    // with defaults applied
 	Scheduler *scheduler.Scheduler
 	RunSlash  SlashRunner
 
-	// Deprecated: They do nothing.
+	// Deprecated: Input and Logins have no effect.
 	Input, Logins Turnstile
 
-	counts   counters
-	limiters limiters
-	wrong    *rate.Limiter // of all wrong codes
-	logins   logins
-	networks networks
-	floods   logLimiter
-	audience audience
-	turns    turns
+	counts       counters
+	limiters     rateLimiters
+	wrongCodes   *rate.Limiter // node-wide limit on invalid /key add codes
+	logins       loginLocks
+	networks     networkBanMatcher
+	logLimiter   logLimiter
+	fanout       fanout
+	archiveLocks archiveLocks
 }
 
-// New returns a host with a valid Config.
+// New returns a new Host. The Config must be valid.
 func New(c Config) *Host {
-	h := &Host{Config: c.withDefaults(), wrong: rate.NewLimiter(rate.Every(wrongPause), wrongBurst)}
+	h := &Host{Config: c.withDefaults(), wrongCodes: rate.NewLimiter(rate.Every(wrongCodeInterval), wrongCodeBurst)}
 	h.Scheduler = scheduler.New()
-	h.audience.cluster = c.Cluster
-	h.audience.scheduler = h.Scheduler
-	h.audience.groups = map[group]*members{}
-	h.audience.routes.view = h.View
-	h.turns.reading = map[id.Identity]*userTurn{}
+	h.fanout.cluster = c.Cluster
+	h.fanout.scheduler = h.Scheduler
+	h.fanout.groups = map[subscriberGroup]*subscriberSet{}
+	h.fanout.routes.view = h.View
+	h.archiveLocks.byUser = map[id.Identity]*archiveLock{}
 	return h
 }
 
-// MaxRows is how many rows a message has at most. More would push all others off the screen.
+// MaxRows is the maximum number of lines in a message. A longer message would push all other messages off the screen.
 const MaxRows = 60
 
 // TextLimit returns how many characters a message may have.
@@ -127,36 +127,37 @@ func (h *Host) TextLimit() int {
 	return int(fsm.QuerySetting(h.View, setting.LimitText))
 }
 
-// View runs f on the newest state that this node has applied. f copies what it needs.
+// View runs f on the newest state that this node has applied. f must copy any data that it retains.
 func (h *Host) View(f func(*fsm.State)) { h.Cluster.View(f) }
 
-// Counts are numbers of what has happened in sessions. They only grow.
+// Counts holds monotonically increasing counters of session activity.
 type Counts struct {
-	Begun, Ended  int64 // sessions of every way in that got a name, and those that left it
+	Begun, Ended  int64 // logins and logouts, across all interfaces
 	NamesRefused  int64
-	TurnedAway    int64 // sessions and commands of users who are banned, or not on the allowlist
-	CodesWrong    int64 // codes for another key that are not open
-	LinesSaid     int64 // lines that were committed
-	LinesHeldBack int64 // lines that waited because their author was fast
-	Skipped       int64 // events that a session was too slow for
+	TurnedAway    int64 // sessions and commands rejected by a ban or the allowlist
+	CodesWrong    int64 // attempts to use an invalid /key add code
+	LinesSaid     int64 // messages that were committed
+	LinesHeldBack int64 // requests that the rate limit delayed
+	Skipped       int64 // events that sessions missed because they read too slowly
 }
 
 type counters struct {
-	begun, ended, namesRefused, turnedAway, codesWrong, linesSaid, heldBack, skipped atomic.Int64
+	begun, ended, namesRefused, rejected, codesWrong, linesPosted, throttled, skipped atomic.Int64
 }
 
-// Counts returns the numbers so far. Each is right by itself.
+// Counts returns the current counter values. Each counter is read atomically, but together they are not a consistent
+// snapshot.
 func (h *Host) Counts() Counts {
 	c := &h.counts
 	return Counts{
-		Begun: c.begun.Load(), Ended: c.ended.Load(), NamesRefused: c.namesRefused.Load(), TurnedAway: c.turnedAway.Load(),
-		CodesWrong: c.codesWrong.Load(), LinesSaid: c.linesSaid.Load(), LinesHeldBack: c.heldBack.Load(), Skipped: c.skipped.Load(),
+		Begun: c.begun.Load(), Ended: c.ended.Load(), NamesRefused: c.namesRefused.Load(), TurnedAway: c.rejected.Load(),
+		CodesWrong: c.codesWrong.Load(), LinesSaid: c.linesPosted.Load(), LinesHeldBack: c.throttled.Load(), Skipped: c.skipped.Load(),
 	}
 }
 
-// LogSeldom logs an event that any client can cause at will. It limits the lines of each message for
-// each address and for all together, and adds the number of lines that were left out. The address is the
-// value of the key "from". It stands first in the line, before any text that a client has chosen.
+// LogSeldom logs an event that any client can trigger at will. Each message is rate-limited per address and overall,
+// and the log line includes the number of suppressed lines. The address is taken from the "from" key in args. It is
+// logged first, before any client-controlled text.
 func (h *Host) LogSeldom(level hclog.Level, message string, reason any, args ...any) {
-	h.floods.log(h.Logger, level, message, reason, args)
+	h.logLimiter.log(h.Logger, level, message, reason, args)
 }

@@ -14,7 +14,7 @@ func TestCountsHasEveryCounter(t *testing.T) {
 	h := New(Config{})
 	c := &h.counts
 	for i, a := range []interface{ Store(int64) }{
-		&c.begun, &c.ended, &c.namesRefused, &c.turnedAway, &c.codesWrong, &c.linesSaid, &c.heldBack, &c.skipped,
+		&c.begun, &c.ended, &c.namesRefused, &c.rejected, &c.codesWrong, &c.linesPosted, &c.throttled, &c.skipped,
 	} {
 		a.Store(int64(i) + 1)
 	}
@@ -38,7 +38,7 @@ func TestFloodDoesNotFillTheLog(t *testing.T) {
 	flood := func(from func(try int) int) (lines int) {
 		for try := range 9_000 {
 			at = at.Add(time.Millisecond)
-			if _, ok := s.may("late", source(from(try)), at); ok {
+			if _, ok := s.allow("late", source(from(try)), at); ok {
 				lines++
 			}
 		}
@@ -47,13 +47,13 @@ func TestFloodDoesNotFillTheLog(t *testing.T) {
 	if lines := flood(func(int) int { return 0 }); lines != sourceBurst {
 		t.Errorf("%d lines of one address", lines)
 	}
-	if leftOut, ok := s.may("late", source(1), at); !ok || leftOut != 9_000-sourceBurst {
+	if leftOut, ok := s.allow("late", source(1), at); !ok || leftOut != 9_000-sourceBurst {
 		t.Errorf("another address after the flood: logged %t, %d left out", ok, leftOut)
 	}
-	if lines := flood(func(try int) int { return try }); lines < allBurst || lines > allBurst+9 {
+	if lines := flood(func(try int) int { return try }); lines < totalBurst || lines > totalBurst+9 {
 		t.Errorf("%d lines of many addresses", lines)
 	}
-	if _, ok := s.may("gave way", source(0), at); !ok {
+	if _, ok := s.allow("gave way", source(0), at); !ok {
 		t.Error("one message silences another")
 	}
 }

@@ -12,12 +12,12 @@ import (
 	"moniker/sshfront/gate"
 )
 
-// The limits of each message that any client can cause at will. The first lines of an address come
-// at once, so that a tool such as fail2ban can count them.
+// These rate limits apply to each log message that clients can trigger at will. The first lines for an address are
+// logged immediately, so that a tool such as fail2ban can count them.
 const (
-	sourceBurst, sourcePause = 5, 10 * time.Second
-	allBurst, allPause       = 100, time.Second
-	maxLogSources            = 1024 // that are remembered
+	sourceBurst, sourceInterval = 5, 10 * time.Second
+	totalBurst, totalInterval   = 100, time.Second
+	maxLogSources               = 1024 // number of addresses tracked per message
 )
 
 // logLimiter keeps a flood from filling the log.
@@ -27,13 +27,13 @@ type logLimiter struct {
 }
 
 type messageLimit struct {
-	all     *rate.Limiter
-	sources map[gate.Source]*rate.Limiter
-	leftOut int
+	all        *rate.Limiter
+	sources    map[gate.Source]*rate.Limiter
+	suppressed int
 }
 
-// log is Host.LogSeldom.
-func (s *logLimiter) log(to hclog.Logger, level hclog.Level, message string, reason any, args []any) {
+// log writes a log line unless the rate limit suppresses it. See Host.LogSeldom.
+func (l *logLimiter) log(to hclog.Logger, level hclog.Level, message string, reason any, args []any) {
 	var line []any
 	var source gate.Source
 	for i := 0; i+1 < len(args); i += 2 {
@@ -43,7 +43,7 @@ func (s *logLimiter) log(to hclog.Logger, level hclog.Level, message string, rea
 			break
 		}
 	}
-	leftOut, ok := s.may(message, source, time.Now())
+	suppressed, ok := l.allow(message, source, time.Now())
 	if !ok {
 		return
 	}
@@ -51,37 +51,37 @@ func (s *logLimiter) log(to hclog.Logger, level hclog.Level, message string, rea
 		line = append(line, "why", reason)
 	}
 	line = append(line, args...)
-	if leftOut > 0 {
-		line = append(line, "suppressed", leftOut)
+	if suppressed > 0 {
+		line = append(line, "suppressed", suppressed)
 	}
 	to.Log(level, message, line...)
 }
 
-// may reports whether a line may be logged now, and how many with its message have been left out
-// since the last one. An address that is over its own limit does not use up that of the others.
-func (s *logLimiter) may(message string, from gate.Source, now time.Time) (leftOut int, ok bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	m := s.messages[message]
+// allow reports whether a line may be logged now, and how many lines with the same message were suppressed since the
+// last logged line. An address that exceeds its own limit does not consume the shared limit.
+func (l *logLimiter) allow(message string, from gate.Source, now time.Time) (suppressed int, ok bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	m := l.messages[message]
 	if m == nil {
-		if s.messages == nil {
-			s.messages = map[string]*messageLimit{}
+		if l.messages == nil {
+			l.messages = map[string]*messageLimit{}
 		}
-		m = &messageLimit{all: rate.NewLimiter(rate.Every(allPause), allBurst), sources: map[gate.Source]*rate.Limiter{}}
-		s.messages[message] = m
+		m = &messageLimit{all: rate.NewLimiter(rate.Every(totalInterval), totalBurst), sources: map[gate.Source]*rate.Limiter{}}
+		l.messages[message] = m
 	}
 	own := m.sources[from]
 	if own == nil {
-		own = rate.NewLimiter(rate.Every(sourcePause), sourceBurst)
+		own = rate.NewLimiter(rate.Every(sourceInterval), sourceBurst)
 	}
 	if !own.AllowN(now, 1) || !m.all.AllowN(now, 1) {
-		m.leftOut++
+		m.suppressed++
 		return 0, false
 	}
 	if len(m.sources) >= maxLogSources {
 		clear(m.sources)
 	}
 	m.sources[from] = own
-	leftOut, m.leftOut = m.leftOut, 0
-	return leftOut, true
+	suppressed, m.suppressed = m.suppressed, 0
+	return suppressed, true
 }

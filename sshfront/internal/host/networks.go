@@ -8,20 +8,20 @@ import (
 	"moniker/fsm/ban"
 )
 
-// networks finds the banned network that an address is in. It keeps the parsed form of the
-// newest list.
-type networks struct {
+// networkBanMatcher finds the banned network that contains an address. It caches the parsed form of the latest ban
+// list.
+type networkBanMatcher struct {
 	latest atomic.Pointer[parsedNetworks]
 }
 
 type parsedNetworks struct {
 	list    *ban.Networks
-	subject map[netip.Prefix]string // under which the network is banned
-	lengths []int                   // of prefixes, the longest first
+	subject map[netip.Prefix]string // ban subject of each prefix
+	lengths []int                   // distinct prefix lengths, longest first
 }
 
-// match returns the narrowest network of a list that an address is in, or "".
-func (n *networks) match(list *ban.Networks, a netip.Addr) string {
+// match returns the narrowest network in the list that contains the address, or "" if there is none.
+func (n *networkBanMatcher) match(list *ban.Networks, a netip.Addr) string {
 	p := n.latest.Load()
 	if p == nil || p.list != list {
 		p = parseNetworks(list)
@@ -39,7 +39,7 @@ func parseNetworks(list *ban.Networks) *parsedNetworks {
 	n := &parsedNetworks{list: list, subject: map[netip.Prefix]string{}}
 	for _, subject := range list.List {
 		p, err := netip.ParsePrefix(subject)
-		if err != nil { // no address is in it
+		if err != nil { // an invalid prefix matches no address
 			continue
 		}
 		n.subject[p] = subject

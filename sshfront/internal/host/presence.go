@@ -10,94 +10,94 @@ import (
 	"moniker/fsm/turn"
 )
 
-// maxAnnounced is the size of the largest room whose terminals are shown who comes and goes.
-const maxAnnounced = 200
+// maxAnnouncedRoomSize is the size of the largest room in which joins and leaves are announced.
+const maxAnnouncedRoomSize = 200
 
-// appendAnnounced appends the terminals that are shown that a user came, left or changed their name by an event.
-// A muted user is not announced, because they could talk through their name. In a conversation only a mute in the
-// cluster counts, because the other user has chosen to look at it.
-func appendAnnounced(to []group, view func(func(*fsm.State)), e *turn.Event) []group {
+// appendPresenceGroups appends the groups of terminals that should be shown the join, leave or rename in e. Muted
+// users are not announced, because they could use their nickname to send text. For direct conversations only a
+// cluster-wide mute counts, because the other user has chosen to view the conversation.
+func appendPresenceGroups(to []subscriberGroup, view func(func(*fsm.State)), e *turn.Event) []subscriberGroup {
 	view(func(st *fsm.State) {
-		if !changesPresence(st, e) {
+		if !isVisiblePresenceChange(st, e) {
 			return
 		}
 		rooms := []string{e.Place}
 		if e.Place == "" {
 			rooms = st.Rooms().Of(e.Identity)
 			if !st.Muted("", e.Identity) {
-				to = append(to, group{ofScreen, string(e.Identity)})
+				to = append(to, subscriberGroup{groupScreen, string(e.Identity)})
 			}
 		}
 		for _, name := range rooms {
-			if Announces(st, name, e.Identity) {
-				to = append(to, group{ofScreen, name})
+			if ShouldAnnounce(st, name, e.Identity) {
+				to = append(to, subscriberGroup{groupScreen, name})
 			}
 		}
 	})
 	return to
 }
 
-// Announces reports whether a room shows that a user comes, leaves or changes their name.
-func Announces(st *fsm.State, room string, who id.Identity) bool {
+// ShouldAnnounce reports whether a user's joins, leaves and renames are announced in a room.
+func ShouldAnnounce(st *fsm.State, room string, who id.Identity) bool {
 	_, sessions := st.Lease().Counts() // members stay in a room when they log out
-	return min(st.Rooms().Size(room), sessions) <= maxAnnounced && !st.Muted(room, who)
+	return min(st.Rooms().Size(room), sessions) <= maxAnnouncedRoomSize && !st.Muted(room, who)
 }
 
-// changesPresence reports whether other users see a change by an event. Logins and logouts are announced as if the
-// user's commands did not exist: see online.Connected.
-func changesPresence(st *fsm.State, e *turn.Event) bool {
+// isVisiblePresenceChange reports whether other users see e as a join, leave or rename. Logins and logouts are
+// announced as if the user's exec commands did not exist, see online.Connected.
+func isVisiblePresenceChange(st *fsm.State, e *turn.Event) bool {
 	switch e.Kind {
 	case turn.RoomJoined, turn.Renamed:
 		return true
 	case turn.RoomParted:
-		return e.Why == 0 && e.Nick != "" // without a name, it is a user forgotten long after they left
+		return e.Why == 0 && e.Nick != "" // an empty nickname means that a long-absent user was purged
 	case turn.Granted:
 		return e.Why == turn.WasFree || e.Why == turn.WasReserved
 	case turn.Attached:
-		return beginsPresence(st, e)
+		return isAnnouncedLogin(st, e)
 	}
-	return endsPresence(st, e)
+	return isAnnouncedLogout(st, e)
 }
 
-// beginsPresence reports whether a new session on a name is announced. It is if its owner has quit, or
-// has been gone for longer than a grace period while commands kept the name.
-func beginsPresence(st *fsm.State, e *turn.Event) bool {
+// isAnnouncedLogin reports whether a new session on an already owned nickname is announced. It is announced if the
+// owner had quit, or was gone for longer than the grace period while exec commands held the nickname.
+func isAnnouncedLogin(st *fsm.State, e *turn.Event) bool {
 	if e.Why == turn.ForCommand {
 		return false
 	}
-	switch was := lastVisit(st, e.Key, e.ID); {
+	switch was := lastPresenceChangeBefore(st, e.Key, e.ID); {
 	case was.Kind == turn.Graced && was.Why == turn.Quit:
 		return true
 	case was.Kind == turn.Graced || was.Kind == turn.Detached:
-		return (was.Why == turn.Quit || e.At.Sub(was.At) > st.Settings().Span(setting.LeaseGrace)) && !connectedBefore(st, e)
+		return (was.Why == turn.Quit || e.At.Sub(was.At) > st.Settings().Span(setting.LeaseGrace)) && !wasAlreadyConnected(st, e)
 	}
 	return false
 }
 
-// connectedBefore reports whether the user of a login has another session that is not newer.
-func connectedBefore(st *fsm.State, e *turn.Event) bool {
+// wasAlreadyConnected reports whether the user who logs in with e has another session that is at least as old.
+func wasAlreadyConnected(st *fsm.State, e *turn.Event) bool {
 	return slices.ContainsFunc(st.Lease().Connections(st.Lease().Of(e.Identity)), func(sid id.Session) bool {
 		row, _ := st.Lease().Session(sid)
 		return sid != e.Session && row.Since <= e.At
 	})
 }
 
-// endsPresence reports whether the end of a session or of a name's hold is announced. A /quit is
-// announced at once, and a lost connection when the name's grace period is over.
-func endsPresence(st *fsm.State, e *turn.Event) bool {
+// isAnnouncedLogout reports whether the end of a session, or the release or expiry of a nickname, is announced. A
+// /quit is announced immediately. A lost connection is announced when the nickname's grace period ends.
+func isAnnouncedLogout(st *fsm.State, e *turn.Event) bool {
 	switch {
-	case !mayEndPresence(e) || st.Lease().Present(e.Identity):
+	case !mayBeAnnouncedLogout(e) || st.Lease().Present(e.Identity):
 		return false
-	case e.Kind == turn.Detached: // no further event follows if a command keeps the name
-		return LastVisit(st, e.Key).ID == e.ID
+	case e.Kind == turn.Detached: // no further event follows if an exec command still holds the nickname
+		return LastPresenceChange(st, e.Key).ID == e.ID
 	case e.Why == turn.GraceOver:
-		was := lastVisit(st, e.Key, e.ID)
+		was := lastPresenceChangeBefore(st, e.Key, e.ID)
 		return was.Why != turn.Quit && was.Why != turn.Nick
 	}
 	return true
 }
 
-func mayEndPresence(e *turn.Event) bool {
+func mayBeAnnouncedLogout(e *turn.Event) bool {
 	switch {
 	case e.Kind == turn.Detached:
 		return e.Why == turn.Quit
@@ -107,14 +107,15 @@ func mayEndPresence(e *turn.Event) bool {
 	return e.Why == turn.Quit || e.Why == turn.GraceOver || (e.Why == turn.ByOperator && e.Kind == turn.Freed)
 }
 
-// LastVisit returns the newest change of a name that no command has caused, or zero if none is known.
-// An owner who has had only commands counts as one who has quit.
-func LastVisit(st *fsm.State, key string) ownerlog.Entry {
-	return lastVisit(st, key, id.Event{Index: st.Applied() + 1})
+// LastPresenceChange returns the newest entry in a nickname's owner log that was not caused by an exec command, or
+// zero if there is none. An owner who has only run exec commands is treated as having quit.
+func LastPresenceChange(st *fsm.State, key string) ownerlog.Entry {
+	return lastPresenceChangeBefore(st, key, id.Event{Index: st.Applied() + 1})
 }
 
-// lastVisit is LastVisit as of just before an event.
-func lastVisit(st *fsm.State, key string, before id.Event) (last ownerlog.Entry) {
+// lastPresenceChangeBefore returns the newest entry in a nickname's owner log that precedes the given event and was
+// not caused by an exec command.
+func lastPresenceChangeBefore(st *fsm.State, key string, before id.Event) (last ownerlog.Entry) {
 	var commands []id.Session
 	ofCommand := false
 	for _, was := range st.OwnerLog().Of(key) {
@@ -124,7 +125,7 @@ func lastVisit(st *fsm.State, key string, before id.Event) (last ownerlog.Entry)
 		if was.Why == turn.ForCommand && (was.Kind == turn.Attached || was.Kind == turn.Granted) {
 			commands = append(commands, was.Session)
 		}
-		if was.Kind != turn.Graced || was.Why == turn.ForCommand { // else it belongs to the entry before it
+		if was.Kind != turn.Graced || was.Why == turn.ForCommand { // other Graced entries have the same cause as the preceding entry
 			ofCommand = was.Why == turn.ForCommand || slices.Contains(commands, was.Session)
 		}
 		switch {

@@ -15,57 +15,59 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// A command or a bot has no user who could decide. So it waits for its login, and repeats what the
-// cluster did not answer.
+// Exec commands and bots have no human who could decide how to handle a failure. They therefore block on login, and
+// retry proposals that the cluster did not answer.
 
 const (
-	// RetryPause is how long a program waits before it repeats a command.
-	RetryPause = 200 * time.Millisecond
-	// maxAnswerTime is how long Do waits for an answer, over changes of the leader.
-	maxAnswerTime = time.Minute
-	// purposeLevel is the feature level from which the state keeps programs from ending terminals.
+	// RetryInterval is how long an exec command or bot waits before it retries a proposal.
+	RetryInterval = 200 * time.Millisecond
+	// answerTimeout is the total time that Do waits for an answer, including leader changes.
+	answerTimeout = time.Minute
+	// purposeLevel is the first feature level at which the state machine prevents exec commands and bots from
+	// evicting terminal sessions.
 	purposeLevel = 3
 )
 
-// Refusal is why the cluster refuses what a command without a terminal asks for.
+// Refusal is an error that explains why the cluster refused the request of an exec command.
 type Refusal string
 
 func (r Refusal) Error() string { return string(r) }
 
-// Login gives a program a session under a name, and returns the answer of the cluster. The error is
-// an *End.
+// Login claims a nickname for an exec command or bot, which starts its session, and returns the cluster's answer. Any
+// error is an *End.
 func (a *Attachment) Login(ctx context.Context, n lease.Nick) (fsm.Answer, error) {
 	h := a.client.host
 	ctx, cancel := context.WithTimeout(ctx, h.Limits.Commit)
 	defer cancel()
-	answer, err := a.NameRequest(n)(ctx)
+	answer, err := a.PrepareClaim(n)(ctx)
 	if err != nil {
 		return answer, &End{Cause: Unreachable, Text: a.client.Lang().Text("%s has no answer from the other nodes.", h.NodeName)}
 	}
-	a.NameAnswered(n, answer)
+	a.RecordClaim(n, answer)
 	if answer.Code != fsm.OK {
-		return answer, a.nameRefused(n, answer)
+		return answer, a.claimRefusedError(n, answer)
 	}
-	a.Look()
+	a.RefreshAccess()
 	return answer, nil
 }
 
-func (a *Attachment) nameRefused(n lease.Nick, answer fsm.Answer) *End {
+func (a *Attachment) claimRefusedError(n lease.Nick, answer fsm.Answer) *End {
 	return &End{Cause: NameRefused, Text: a.Texts().NameRefused(n, answer), Code: answer.Code}
 }
 
-// takeForProgram asks for the first name of a program, which must not end a terminal. Below
-// purposeLevel the node refuses it if the user has as many sessions as they may have.
-func (h *Host) takeForProgram(ctx context.Context, seat Seat, who id.Identity, n lease.Nick) (fsm.Answer, error) {
+// claimNickForProgram claims the first nickname of a non-terminal session, whose login must not evict a terminal
+// session. Below purposeLevel the node enforces this itself, by refusing the claim if the user is at the session
+// limit.
+func (h *Host) claimNickForProgram(ctx context.Context, seat Seat, who id.Identity, n lease.Nick) (fsm.Answer, error) {
 	level := fsm.QueryLevel(h.View)
 	if level >= purposeLevel {
 		return seat.Take(ctx, n)
 	}
-	done, ok := h.logins.turn(ctx, who)
+	unlock, ok := h.logins.lock(ctx, who)
 	if !ok {
 		return fsm.Answer{}, ErrUnsent
 	}
-	defer done()
+	defer unlock()
 	var limit, open int64
 	h.View(func(st *fsm.State) {
 		limit, open = st.Settings().Get(setting.LimitSessions), int64(len(st.Lease().Of(who)))
@@ -76,16 +78,15 @@ func (h *Host) takeForProgram(ctx context.Context, seat Seat, who id.Identity, n
 	return seat.Take(ctx, n)
 }
 
-// logins lets the programs of a user log in one after the other, so that each sees the sessions of
-// those before it.
-type logins struct {
+// loginLocks serializes the non-terminal logins of each user, so that each login sees the sessions that earlier
+// logins created.
+type loginLocks struct {
 	mu      sync.Mutex
 	running map[id.Identity]chan struct{} // closed when the login is over
 }
 
-// turn waits until no other program of a user logs in. The caller calls done, unless ctx has ended
-// before.
-func (l *logins) turn(ctx context.Context, who id.Identity) (done func(), ok bool) {
+// lock acquires the user's login lock and returns a function that releases it. It returns false if ctx ends first.
+func (l *loginLocks) lock(ctx context.Context, who id.Identity) (unlock func(), ok bool) {
 	mine := make(chan struct{})
 	for {
 		l.mu.Lock()
@@ -113,16 +114,16 @@ func (l *logins) turn(ctx context.Context, who id.Identity) (done func(), ok boo
 	}
 }
 
-// Check returns an *End if the session of a program has ended for good. It follows a new name that
-// an operator has given. A program calls it after each wake-up. That is cheap while no event has
-// come that could change the access.
+// Check returns an *End if the session of an exec command or bot has ended permanently. It also picks up a nickname
+// that an operator has assigned. Callers invoke it after each wake-up, which is cheap unless an event may have
+// changed the user's access.
 func (a *Attachment) Check() error {
 	h, holds := a.client.host, a.Seat().Holds()
 	if holds.Attached && holds.Nick.Key != a.name.Key {
 		a.SetName(holds.Nick)
 	}
-	if !a.Access.Live || !holds.Attached || a.Access.at != h.Cluster.Feed().Head() {
-		a.Look()
+	if !a.Access.Live || !holds.Attached || a.Access.cursor != h.Cluster.Feed().Head() {
+		a.RefreshAccess()
 	}
 	if a.Access.Live && holds.Refused == nil && h.Health().Standing != Lost {
 		return nil
@@ -140,24 +141,24 @@ func (a *Attachment) Check() error {
 	case holds.Refused.Code == fsm.NoSession:
 		return &End{Cause: Ended, Text: a.client.Lang().Text("The session has ended. Connect again.")}
 	}
-	return a.nameRefused(a.name, *holds.Refused)
+	return a.claimRefusedError(a.name, *holds.Refused)
 }
 
-// Repeats reports whether a program sends a command again after an answer: if it is not known to
-// have been applied, or if the node has lost the session meanwhile. It calls Check before.
-func Repeats(answer fsm.Answer, err error) bool {
+// ShouldRetry reports whether a proposal should be retried, because it is not known to have been applied or because
+// the node has lost the session. The caller must call Check before it retries.
+func ShouldRetry(answer fsm.Answer, err error) bool {
 	return err != nil || answer.Code == fsm.NoSession || answer.Code == fsm.Stale || answer.Code == fsm.Fenced
 }
 
-// Do proposes a change and waits. It repeats the command until the state machine has
-// accepted or refused it or the node declines it, so it must not matter if it is applied twice. wake is the signal that
-// the attachment raises. An error is an *End, a result of Declined, or ErrUnsent or ErrUnknown by errors.Is.
-func (a *Attachment) Do(ctx context.Context, wake Signal, line string, change ops.Change) (fsm.Answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, maxAnswerTime)
+// Do proposes a change and waits for the answer. It retries until the state machine accepts or refuses the command or
+// the node declines it, so the command must be idempotent. wake must be the signal that the attachment raises. Any
+// error is an *End, ErrDiskFull or ErrBusy, or wraps ErrUnsent or ErrUnknown.
+func (a *Attachment) Do(ctx context.Context, wake Signal, idempotencyKey string, change ops.Change) (fsm.Answer, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
 	for unsure := ErrUnsent; ; {
-		answer, err := awaitAnswer(ctx, func(done func(fsm.Answer, error)) { a.Apply(line, change, done) })
-		if !Repeats(answer, err) {
+		answer, err := awaitAnswer(ctx, func(done func(fsm.Answer, error)) { a.Apply(idempotencyKey, change, done) })
+		if !ShouldRetry(answer, err) {
 			return answer, nil
 		}
 		if ctx.Err() != nil && errors.Is(err, ErrUnknown) {
@@ -166,18 +167,18 @@ func (a *Attachment) Do(ctx context.Context, wake Signal, line string, change op
 		if err != nil && !errors.Is(err, ErrUnsent) {
 			unsure = ErrUnknown
 		}
-		switch err := cmp.Or(Declined(err), a.Check()); {
+		switch err := cmp.Or(DeclineReason(err), a.Check()); {
 		case err != nil && unsure == ErrUnknown:
 			return fsm.Answer{}, lang.New("%s The last request was sent, and %s", a.client.Lang().Error(err), ErrUnknown)
 		case err != nil:
 			return fsm.Answer{}, err
-		case !pause(ctx, RetryPause, wake):
+		case !sleepOrWake(ctx, RetryInterval, wake):
 			return fsm.Answer{}, lang.New("%s cannot reach the others: %s", a.client.host.NodeName, unsure)
 		}
 	}
 }
 
-// awaitAnswer calls propose, and waits for the call of done. It returns ErrUnknown if ctx ends first.
+// awaitAnswer calls propose and waits for its done callback. It returns ErrUnknown if ctx ends first.
 func awaitAnswer(ctx context.Context, propose func(done func(fsm.Answer, error))) (fsm.Answer, error) {
 	type result struct {
 		answer fsm.Answer
@@ -193,8 +194,8 @@ func awaitAnswer(ctx context.Context, propose func(done func(fsm.Answer, error))
 	}
 }
 
-// MarkIdle records that no person types in this session, so that a program that runs for long does
-// not keep its user from being away.
+// MarkIdle marks the session as idle, so that a long-running command or bot does not prevent its user from being
+// shown as away.
 func (a *Attachment) MarkIdle() {
 	a.Propose("", fsm.SetIdle{Idle: true}.By, func(fsm.Answer, error) {})
 }

@@ -7,41 +7,41 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
-	"moniker/sshfront/internal/past"
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/record"
 )
 
-// maxQuote is how many bytes of a message its replies quote.
-const maxQuote = 300
+// maxQuoteBytes is the maximum length of the text that a reply quotes.
+const maxQuoteBytes = 300
 
-// Quoter finds the quotes for one page of messages or events. It asks the newest state and then the archive, so
-// a quote never has text that was deleted or replaced, or that is of another place or of a former room.
+// Quoter finds the messages that are quoted by the replies in one page. It consults the newest state and then the
+// archive, so a quote never contains deleted or replaced text, or text from another place or a former room.
 type Quoter struct {
 	Client *Client
-	Page   []past.Said // that has just been read, oldest first; it spares questions to the archive
+	Page   []chathistory.Said // freshly read messages, oldest first; used to avoid archive queries
 
-	// StateOnly keeps it from asking the archive. It sets that itself when the archive has failed.
+	// StateOnly disables archive queries. The Quoter sets it after an archive query has failed.
 	StateOnly bool
 }
 
-// Quote returns what the client may see of the message that a reply in a place answers. It returns zero
-// if of is.
-func (f *Quoter) Quote(place string, of id.Event) (q record.Quote) {
-	if of.IsZero() {
+// Quote returns the quote of the message replyTo, limited to what the client may see. It returns a zero quote if
+// replyTo is zero.
+func (f *Quoter) Quote(place string, replyTo id.Event) (q record.Quote) {
+	if replyTo.IsZero() {
 		return q
 	}
 	var m history.Message
 	c := f.Client
-	kept := false
-	may := false
-	c.host.View(func(st *fsm.State) { m, kept = st.History().Find(place, of) })
-	if !kept {
-		m, kept = f.older(place, of)
+	found := false
+	canRead := false
+	c.host.View(func(st *fsm.State) { m, found = st.History().Find(place, replyTo) })
+	if !found {
+		m, found = f.findArchivedMessage(place, replyTo)
 	}
 	ignored := false
-	c.host.View(func(st *fsm.State) { may, ignored = c.Reads(st, place), st.Profiles().Of(c.who).Ignoring(m.From) })
+	c.host.View(func(st *fsm.State) { canRead, ignored = c.Reads(st, place), st.Profiles().Of(c.who).Ignoring(m.From) })
 	switch {
-	case !kept || !may:
+	case !found || !canRead:
 		q.Missing = record.NotKept
 	case ignored:
 		q.Missing = record.Ignored
@@ -50,15 +50,15 @@ func (f *Quoter) Quote(place string, of id.Event) (q record.Quote) {
 	default:
 		q = record.Quote{Nick: m.Nick, Text: m.Text, Emote: m.Emote}
 	}
-	if len(q.Text) > maxQuote {
-		q.Text, q.Cut = strings.ToValidUTF8(q.Text[:maxQuote], ""), true
+	if len(q.Text) > maxQuoteBytes {
+		q.Text, q.Cut = strings.ToValidUTF8(q.Text[:maxQuoteBytes], ""), true
 	}
 	return q
 }
 
-// older returns a message that the state does not have.
-func (f *Quoter) older(place string, of id.Event) (m history.Message, kept bool) {
-	if i, has := slices.BinarySearchFunc(f.Page, of, func(m past.Said, at id.Event) int { return m.ID.Compare(at) }); has {
+// findArchivedMessage looks up a message that is no longer in memory, first in Page and then in the archive.
+func (f *Quoter) findArchivedMessage(place string, replyTo id.Event) (m history.Message, found bool) {
+	if i, has := slices.BinarySearchFunc(f.Page, replyTo, func(m chathistory.Said, at id.Event) int { return m.ID.Compare(at) }); has {
 		return f.Page[i].Message, f.Page[i].Place == place
 	}
 	if f.StateOnly {
@@ -66,7 +66,7 @@ func (f *Quoter) older(place string, of id.Event) (m history.Message, kept bool)
 	}
 	reader := f.Client.Past()
 	reader.Ignored = true
-	rows, missing := reader.Get(past.Ref{Place: place, ID: of})
+	rows, missing := reader.Get(chathistory.Ref{Place: place, ID: replyTo})
 	f.StateOnly = missing.Unavailable != nil
 	if len(rows) == 0 {
 		return m, false
@@ -74,13 +74,13 @@ func (f *Quoter) older(place string, of id.Event) (m history.Message, kept bool)
 	return rows[0].Message, true
 }
 
-// Quoted returns an event of a place with its quote, if it is a reply.
+// Quoted returns e with its Quote field filled in if e is a reply.
 func (f *Quoter) Quoted(place string, e record.Event) record.Event {
 	e.Quote = f.Quote(place, id.Event(e.ReplyTo))
 	return e
 }
 
-// Quoted is Quoter.Quoted for one event.
+// Quoted returns e with its Quote field filled in if e is a reply. Use a Quoter for a whole page of events.
 func (c *Client) Quoted(place string, e record.Event) record.Event {
 	return (&Quoter{Client: c}).Quoted(place, e)
 }

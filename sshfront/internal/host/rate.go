@@ -16,70 +16,71 @@ import (
 	"moniker/sshfront/keycode"
 )
 
-// Cost is what a request counts as for the rate limit.
+// Cost is the rate limit category of a request.
 type Cost byte
 
-// Costs. Each has a budget of its own.
+// Each of these categories has its own rate limit.
 const (
-	Line  Cost = iota // a message, or a command that changes something
-	Read              // a command that only shows something
-	guess             // a code for another key
+	CostWrite       Cost = iota // a message, or a command that changes something
+	CostRead                    // a read-only command
+	costCodeAttempt             // an attempt to use a /key add code
 )
 
-// readsPerLine is how many commands that only show something a user may give for each line.
-const readsPerLine = 5
+// readsPerWrite is the ratio of the rate limit for read-only commands to the rate limit for messages.
+const readsPerWrite = 5
 
-// How often codes may be guessed. A code has 60 bits, so guessing is hopeless anyway. These
-// limits keep guesses out of the log, and let operators see them.
+// These constants limit attempts to use a /key add code. A code has 60 bits, so guessing is hopeless anyway. The
+// limits keep guesses out of the Raft log and let operators notice them.
 const (
-	guessPause = time.Minute // after which a key may try one code more
-	guessBurst = 3
+	guessInterval = time.Minute // per SSH key
+	guessBurst    = 3
 
-	wrongPause = time.Second // for all keys together, of codes that this node does not know
-	wrongBurst = 20
+	wrongCodeInterval = time.Second // for codes that this node does not know, across all keys
+	wrongCodeBurst    = 20
 )
 
-// Rate returns how many requests of a cost a user may make in a second, and how many at once.
+// Rate returns the per-user rate limit and burst size for a category of requests.
 func (h *Host) Rate(cost Cost) (limit rate.Limit, burst int) {
-	if cost == guess {
-		return rate.Every(guessPause), guessBurst
+	if cost == costCodeAttempt {
+		return rate.Every(guessInterval), guessBurst
 	}
 	h.View(func(st *fsm.State) {
 		limit = rate.Limit(float64(st.Settings().Get(setting.RateLines)) / 60)
 		burst = int(st.Settings().Get(setting.RateBurst))
 	})
-	if cost == Read {
-		return readsPerLine * limit, readsPerLine * burst
+	if cost == CostRead {
+		return readsPerWrite * limit, readsPerWrite * burst
 	}
 	return limit, burst
 }
 
-// budget names a rate limiter. A user's terminals on a node share one, and their programs share
-// another, so that a script does not slow its user down. A new session does not reset it.
-type budget struct {
+// limiterKey identifies a rate limiter. A user's terminals on a node share one limiter, and their other sessions
+// share another, so that a script does not slow its user down. A new session does not reset the limiter.
+type limiterKey struct {
 	who     id.Identity
 	cost    Cost
 	program bool
 }
 
-// spend returns when a budget allows one more request. If that is now, it returns zero and counts
-// the request. A fast user is slowed down and never refused.
-func (h *Host) spend(b budget, now time.Time) time.Time {
+// tryAcquireToken counts a request and returns the zero time if the rate limit allows the request now. Otherwise it
+// returns the time at which to try again. Fast users are delayed but never refused.
+func (h *Host) tryAcquireToken(b limiterKey, now time.Time) time.Time {
 	limit, burst := h.Rate(b.cost)
-	return h.limiters.spend(b, limit, burst, now)
+	return h.limiters.tryAcquireToken(b, limit, burst, now)
 }
 
-// limiters are the budgets that are in use.
-type limiters struct {
-	mu   sync.Mutex
-	all  map[budget]*rate.Limiter
-	kept int // how many the last sweep has left
+// rateLimiters holds the rate limiters that are in use.
+type rateLimiters struct {
+	mu             sync.Mutex
+	all            map[limiterKey]*rate.Limiter
+	sizeAfterSweep int
 }
 
-// minSweep is from how many limiters on those are forgotten that are as good as new.
-const minSweep = 1024
+// minSweepSize is the number of limiters at which sweeping starts. A sweep deletes the limiters whose token bucket is
+// full.
+const minSweepSize = 1024
 
-func (s *limiters) spend(b budget, limit rate.Limit, burst int, now time.Time) time.Time {
+func (s *rateLimiters) tryAcquireToken(b limiterKey, limit rate.Limit, burst int, now time.Time) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := s.all[b]
@@ -103,8 +104,9 @@ func (s *limiters) spend(b budget, limit rate.Limit, burst int, now time.Time) t
 	return now.Add(wait)
 }
 
-// overdraw counts a request that does not wait, so that the next ones wait longer. The budget has just been used.
-func (s *limiters) overdraw(b budget, now time.Time) {
+// forceAcquireToken counts a request without waiting, so that later requests wait longer. It assumes that the limiter
+// was just used and therefore exists.
+func (s *rateLimiters) forceAcquireToken(b limiterKey, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if l := s.all[b]; l != nil {
@@ -112,20 +114,20 @@ func (s *limiters) overdraw(b budget, now time.Time) {
 	}
 }
 
-// NextStep returns the step that follows an accepted change, and counts its command as a line for the rate limit.
+// NextStep returns the step that follows an accepted change, and counts its command against the write rate limit.
 func (a *Attachment) NextStep(accepted ops.Change) (ops.Change, error) {
 	next, err := accepted.Then()
 	if next.Command != nil {
-		a.client.host.limiters.overdraw(budget{a.client.who, Line, a.way != Terminal}, time.Now())
+		a.client.host.limiters.forceAcquireToken(limiterKey{a.client.who, CostWrite, a.way != Terminal}, time.Now())
 	}
 	return next, err
 }
 
-func (s *limiters) sweepLocked(now time.Time) {
+func (s *rateLimiters) sweepLocked(now time.Time) {
 	if s.all == nil {
-		s.all = map[budget]*rate.Limiter{}
+		s.all = map[limiterKey]*rate.Limiter{}
 	}
-	if len(s.all) < max(minSweep, 2*s.kept) {
+	if len(s.all) < max(minSweepSize, 2*s.sizeAfterSweep) {
 		return
 	}
 	for b, l := range s.all {
@@ -133,28 +135,28 @@ func (s *limiters) sweepLocked(now time.Time) {
 			delete(s.all, b)
 		}
 	}
-	s.kept = len(s.all)
+	s.sizeAfterSweep = len(s.all)
 }
 
-// Throttle waits until a command of the client may make a request, and counts it. It returns
-// ErrUnsent if ctx ends before.
+// Throttle waits until the rate limit allows a request from one of the client's exec commands, and counts the
+// request. It returns ErrUnsent if ctx ends first.
 func (c *Client) Throttle(ctx context.Context, cost Cost) error {
 	for waited := false; ; waited = true {
-		at := c.host.spend(budget{c.who, cost, true}, time.Now())
+		at := c.host.tryAcquireToken(limiterKey{c.who, cost, true}, time.Now())
 		if at.IsZero() {
 			return nil
 		}
 		if !waited {
-			c.host.counts.heldBack.Add(1)
+			c.host.counts.throttled.Add(1)
 		}
-		if !pause(ctx, time.Until(at), nil) {
+		if !sleepOrWake(ctx, time.Until(at), nil) {
 			return ErrUnsent
 		}
 	}
 }
 
-// pause waits for d, or until wake is raised. It reports false if ctx ends before.
-func pause(ctx context.Context, d time.Duration, wake Signal) bool {
+// sleepOrWake waits for d or until wake is raised. It returns false if ctx ends first.
+func sleepOrWake(ctx context.Context, d time.Duration, wake Signal) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
@@ -166,10 +168,10 @@ func pause(ctx context.Context, d time.Duration, wake Signal) bool {
 	return true
 }
 
-// TryCode returns the proof of a code that the client may try now. Otherwise it returns how long
-// the client has to wait.
+// TryCode rate-limits attempts to use a /key add code. If the attempt is allowed, it returns the proof derived from
+// the code. Otherwise it returns how long the client must wait.
 func (c *Client) TryCode(code keycode.Code, now time.Time) (keyring.Proof, time.Duration) {
-	if at := c.host.spend(budget{who: c.key.Own(), cost: guess}, now); !at.IsZero() {
+	if at := c.host.tryAcquireToken(limiterKey{who: c.key.Own(), cost: costCodeAttempt}, now); !at.IsZero() {
 		return keyring.Proof{}, at.Sub(now)
 	}
 	var proof keyring.Proof
@@ -178,13 +180,13 @@ func (c *Client) TryCode(code keycode.Code, now time.Time) (keyring.Proof, time.
 		proof = code.Proof(st.Cluster())
 		_, open = st.Keys().Code(proof, st.Time())
 	})
-	if !open && !c.host.wrong.Allow() {
-		return keyring.Proof{}, guessPause
+	if !open && !c.host.wrongCodes.Allow() {
+		return keyring.Proof{}, guessInterval
 	}
 	return proof, 0
 }
 
-// WrongCode counts and logs a wrong code, so that operators see that a client guesses.
+// WrongCode counts and logs an invalid /key add code, so that operators can see when a client is guessing.
 func (c *Client) WrongCode() {
 	c.host.counts.codesWrong.Add(1)
 	c.host.LogSeldom(hclog.Warn, "a code for another key is wrong", nil, "key", c.key, "from", c.addr)

@@ -9,113 +9,114 @@ import (
 	"moniker/fsm/turn"
 )
 
-// maxEvents is how many events are read from the feed at a time. It divides the size of the feed's pages.
+// maxEvents is how many events are read from the feed at a time. The feed's page size is a multiple of it.
 const maxEvents = 256
 
-// Position is a moment in the order of events.
+// Position is a point in the event stream.
 type Position struct {
-	Cursor uint64   // in this node's feed
-	Event  id.Event // not before any earlier event, and before all later ones; the same on each node
+	Cursor uint64   // cursor in this node's feed
+	Event  id.Event // events up to and including this ID precede the position; valid on every node
 }
 
-// PositionOf returns the position of a state that View shows.
+// PositionOf returns the position that corresponds to st. It must be called inside View.
 func (h *Host) PositionOf(st *fsm.State) Position {
 	return Position{h.Cluster.Feed().Head(), id.Event{Index: st.Applied(), Sub: math.MaxUint32}}
 }
 
-// position returns the present position. It takes the state's lock.
-func (h *Host) position() Position {
+// currentPosition returns the position of the newest applied state. It takes the state's lock.
+func (h *Host) currentPosition() Position {
 	return fsm.Query(h.View, func(st *fsm.State) Position { return h.PositionOf(st) })
 }
 
-// Reader gives a session its events. It belongs to the goroutine of its attachment.
+// Reader delivers events to a session. Only the goroutine that owns the attachment may use it.
 type Reader struct {
 	user      *Attachment
 	feed      Feed
-	at        Position // no event between its Event and its Cursor concerns the session
-	heard     []*turn.Event
+	at        Position // any events between at.Event and at.Cursor are irrelevant to the session
+	visible   []*turn.Event
 	revisions revisions
 }
 
-// Batch is the next events of a session.
+// Batch holds the next events for a session.
 type Batch struct {
-	Events []*turn.Event // valid until the next call of Next; the caller does not change them
+	Events []*turn.Event // read-only, and valid until the next call of Next
 
-	// Lost is how many events are missing before these, because the reader was too slow for the feed
-	// or its node has taken a snapshot. Most of them may have been for other users. A Backlog has the
-	// messages among them that are still kept.
+	// Lost is the number of events that are missing before this batch, because the reader fell behind the feed or its
+	// node installed a snapshot. Most of them may have been for other users. A Backlog can recover the lost messages
+	// that are still retained.
 	Lost  int
 	After id.Event // the last event before the lost ones
-	Until id.Event // the first event after them; zero if there is none yet
+	Until id.Event // the first event after the lost ones; zero if there is none yet
 }
 
-// NewReader returns the reader of the session. The caller calls Seek, Resume, Follow or FollowAfter first.
+// NewReader returns the event reader of the session. The caller must position it with Seek, Resume, Follow or
+// FollowAfter before reading.
 func (a *Attachment) NewReader() *Reader {
-	a.reading = true
+	a.hasReader = true
 	return &Reader{user: a, feed: a.client.host.Cluster.Feed()}
 }
 
 // Position returns how far the reader has read.
 func (r *Reader) Position() Position { return r.at }
 
-// Seek makes the reader continue at a position that is not before its present one.
+// Seek moves the reader to a position, which must not be before its current position.
 func (r *Reader) Seek(to Position) {
 	r.at = to
-	r.user.Look()
-	r.user.client.host.audience.reread(&r.user.listener, to.Cursor)
+	r.user.RefreshAccess()
+	r.user.client.host.fanout.redeliverFrom(&r.user.subscriber, to.Cursor)
 }
 
-// LookAt sets the place that a terminal looks at, or the only one that a command follows. A terminal gets the logins,
-// joins, leaves and renames of other users only if they are announced there.
+// LookAt sets the place that a terminal is viewing, or the single place that a command follows. A terminal receives
+// the logins, joins, leaves and renames of other users only if they are announced in that place.
 func (r *Reader) LookAt(place string) {
 	if r.user.place != place {
 		r.user.place = place
-		r.user.Look()
+		r.user.RefreshAccess()
 	}
 }
 
-// Resume makes the reader continue after an event that the client has seen, on any node. It reports
-// false if the feed may lack later events.
-func (r *Reader) Resume(after id.Event) (whole bool) {
-	cursor, whole := r.feed.Since(after)
+// Resume positions the reader after an event, which the client may have received from any node. It returns false if
+// the feed may have lost later events.
+func (r *Reader) Resume(after id.Event) (complete bool) {
+	cursor, complete := r.feed.Since(after)
 	r.Seek(Position{cursor, after})
-	return whole
+	return complete
 }
 
 // Head returns the cursor after the newest event.
 func (r *Reader) Head() uint64 { return r.feed.Head() }
 
-// Next returns the next events before the cursor head that the user may get. The batch may be
-// empty. Next reports false if there is nothing more to read, or while the session is not live. The
-// events wait then, because the node may attach the session again.
+// Next returns the next events that the user may receive, up to the head cursor. The batch may be empty. Next returns
+// false if there is nothing more to read or the session is not live. In the latter case the events stay unread,
+// because the node may reattach the session.
 func (r *Reader) Next(head uint64) (b Batch, more bool) {
 	user, access := r.user, &r.user.Access
-	clear(r.heard)
-	r.at.Cursor = max(r.at.Cursor, min(head, user.client.host.audience.skip(&user.listener, r.at.Cursor)))
+	clear(r.visible)
+	r.at.Cursor = max(r.at.Cursor, min(head, user.client.host.fanout.nextRelevantCursor(&user.subscriber, r.at.Cursor)))
 	if r.at.Cursor >= head {
 		return b, false
 	}
-	toBorder := maxEvents - r.at.Cursor%maxEvents // the feed copies events that lie in two of its pages
+	toBorder := maxEvents - r.at.Cursor%maxEvents // stop at the page boundary, because the feed copies reads that span two pages
 	events, next, lost := r.feed.Next(r.at.Cursor, int(min(head-r.at.Cursor, toBorder)))
 	if len(events)+lost == 0 {
 		return b, false
 	}
 	if user.way != Terminal {
-		n := firstPage(events)
+		n := firstPageLen(events)
 		events, next = events[:n], next-uint64(len(events)-n)
 	}
 	newest := r.feed.Head()
-	if lost > 0 || !access.covers(events, next, newest) {
-		user.Look()
+	if lost > 0 || !access.revalidate(events, next, newest) {
+		user.RefreshAccess()
 	}
 	if !access.Live {
 		return b, false
 	}
 	b = Batch{Lost: lost, After: r.at.Event}
 	from := next - uint64(len(events))
-	if revised := r.filter(events, from); (revised || next < newest) && !r.refresh(from) {
+	if revised := r.collectVisibleEvents(events, from); (revised || next < newest) && !r.applyRevisions(from) {
 		b.Lost += len(events)
-		r.heard, events = r.heard[:0], nil
+		r.visible, events = r.visible[:0], nil
 	}
 	r.at.Cursor = next
 	if len(events) > 0 {
@@ -124,35 +125,35 @@ func (r *Reader) Next(head uint64) (b Batch, more bool) {
 			r.at.Event = last
 		}
 	}
-	r.revisions.forgetAt(next)
+	r.revisions.resetIfConsumed(next)
 	if b.Lost > 0 {
 		user.client.host.counts.skipped.Add(int64(b.Lost))
 	}
-	b.Events = r.heard
+	b.Events = r.visible
 	return b, true
 }
 
-// firstPage returns how many events make a page. A program can take hours to read a batch, and the
-// texts in it are not refreshed meanwhile.
-func firstPage(events []turn.Event) (n int) {
+// firstPageLen returns how many of the events make up one page. Batches are kept small because a program can take
+// hours to read one, and its texts are not refreshed in the meantime.
+func firstPageLen(events []turn.Event) (n int) {
 	for size := 0; n < len(events) && size < pageBytes; n++ {
 		size += len(events[n].Text)
 	}
 	return n
 }
 
-// filter sets heard to the events that the session gets. from is the cursor before them. It reports whether the text
-// of one may be out of date even if no later event exists.
-func (r *Reader) filter(events []turn.Event, from uint64) (revised bool) {
-	access, routes := &r.user.Access, &r.user.client.host.audience.routes
-	r.heard = r.heard[:0]
+// collectVisibleEvents sets r.visible to the events that the session may receive. The from parameter is the cursor
+// before the first event. It reports whether any of the texts may be stale even if the feed has no later events.
+func (r *Reader) collectVisibleEvents(events []turn.Event, from uint64) (revised bool) {
+	access, routes := &r.user.Access, &r.user.client.host.fanout.routes
+	r.visible = r.visible[:0]
 	for i := range events {
 		e := &events[i]
-		revised = revised || revises(e.Kind)
-		routed := e.Kind == turn.Said || r.user.listener.inAny(routes.of(e, from+uint64(i))) // access alone decides about a message
+		revised = revised || canReviseEarlierEvent(e.Kind)
+		routed := e.Kind == turn.Said || r.user.subscriber.isInAnyGroup(routes.lookup(e, from+uint64(i))) // messages are filtered only by access, not by route
 		if routed && e.ID.After(r.at.Event) && access.Hears(e) {
-			r.heard = append(r.heard, e)
-			revised = revised || (e.Kind == turn.Said && (e.For == room.KeepsNothing || access.beforeJoining(e)))
+			r.visible = append(r.visible, e)
+			revised = revised || (e.Kind == turn.Said && (e.For == room.KeepsNothing || access.isBeforeJoin(e)))
 		}
 	}
 	return revised

@@ -9,55 +9,56 @@ import (
 	"moniker/fsm/turn"
 )
 
-// messageOf returns the message whose text an event has.
-func messageOf(e *turn.Event) (message id.Event, hasText bool) {
+// messageIDOf returns the ID of the message that e posts or edits, and whether e carries message text.
+func messageIDOf(e *turn.Event) (message id.Event, hasText bool) {
 	if e.Kind == turn.Amended {
 		return e.Of, e.Text != ""
 	}
 	return e.ID, e.Kind == turn.Said
 }
 
-// revises reports whether an event of a kind can put an earlier event out of date.
-func revises(k turn.Kind) bool {
+// canReviseEarlierEvent reports whether an event of kind k can make an earlier event stale.
+func canReviseEarlierEvent(k turn.Kind) bool {
 	return k == turn.Amended || k == turn.Cleared || k == turn.TopicSet || k == turn.Forgotten || k == turn.RoomDeleted || k == turn.Expired
 }
 
-// refresh gives the messages in heard their present texts, and drops deleted messages, edits and topics
-// that were replaced, and what erased people have done. from is the cursor before them. It reports false if a text cannot be known.
+// applyRevisions updates the messages in r.visible to their current texts. It drops deleted messages, superseded
+// edits and topics, and the actions of erased users. The from parameter is the cursor before the events. It returns
+// false if a current text cannot be determined.
 //
-// The history decides. The feed reaches further back than a busy room's history, so a message that
-// the history has dropped gets the text that the later events leave it with.
-func (r *Reader) refresh(from uint64) (known bool) {
-	if len(r.heard) == 0 {
+// The in-memory history is authoritative. The feed reaches further back than the history of a busy room, so the text
+// of a message that is no longer in memory is derived from the later events in the feed.
+func (r *Reader) applyRevisions(from uint64) (known bool) {
+	if len(r.visible) == 0 {
 		return true
 	}
 	var dropped []int
 	var head uint64
 	r.user.client.host.View(func(st *fsm.State) {
 		head = r.feed.Head()
-		for i, e := range r.heard {
-			if e.Kind != turn.Said || e.Answers != "" { // the history decides about other messages, and they are many
+		for i, e := range r.visible {
+			if e.Kind != turn.Said || e.Answers != "" { // plain messages are frequent, and are checked against the history below
 				e = st.Redact(e)
 				if e == nil {
-					r.heard[i] = nil
+					r.visible[i] = nil
 					continue
 				}
-				r.heard[i] = e
+				r.visible[i] = e
 			}
 			if e.Kind == turn.TopicSet && e.Text != "" {
 				if now, _ := st.Rooms().Room(e.Place); now.Topic.Text != e.Text {
-					r.heard[i] = nil
+					r.visible[i] = nil
 				}
 			}
-			at, hasText := messageOf(e)
+			at, hasText := messageIDOf(e)
 			if !hasText {
 				continue
 			}
-			switch m, kept := st.History().Find(e.Place, at); {
-			case kept:
-				r.heard[i] = withText(e, m.Text)
-			case r.user.Access.beforeJoining(e), e.For == room.KeepsNothing && st.Time().Sub(e.At) > liveFor:
-				r.heard[i] = nil
+			switch m, inMemory := st.History().Find(e.Place, at); {
+			case inMemory:
+				r.visible[i] = withCurrentText(e, m.Text)
+			case r.user.Access.isBeforeJoin(e), e.For == room.KeepsNothing && st.Time().Sub(e.At) > ephemeralDeliveryWindow:
+				r.visible[i] = nil
 			default:
 				dropped = append(dropped, i)
 			}
@@ -67,17 +68,19 @@ func (r *Reader) refresh(from uint64) (known bool) {
 		return false
 	}
 	for _, i := range dropped {
-		r.heard[i] = withText(r.heard[i], r.revisions.textOf(r.heard[i]))
+		r.visible[i] = withCurrentText(r.visible[i], r.revisions.currentText(r.visible[i]))
 	}
-	r.heard = slices.DeleteFunc(r.heard, func(e *turn.Event) bool { return e == nil })
+	r.visible = slices.DeleteFunc(r.visible, func(e *turn.Event) bool { return e == nil })
 	return true
 }
 
-// liveFor is how long a room that keeps nothing still delivers a message to a reader that lags or resumes.
-const liveFor = id.Minute
+// ephemeralDeliveryWindow is how long a message in a room that retains nothing is still delivered to a reader that
+// lags or resumes.
+const ephemeralDeliveryWindow = id.Minute
 
-// withText returns an event whose message has a text now, or nil if nothing of the event is left.
-func withText(e *turn.Event, text string) *turn.Event {
+// withCurrentText returns e, or a copy of e, with the message's current text. It returns nil if the message was
+// deleted or e is a superseded edit.
+func withCurrentText(e *turn.Event, text string) *turn.Event {
 	switch {
 	case text == e.Text:
 		return e
@@ -89,11 +92,11 @@ func withText(e *turn.Event, text string) *turn.Event {
 	return &now
 }
 
-// revisions are the edits and deletions in the part of the feed that a reader has before it.
+// revisions indexes the edits and deletions in the part of the feed that a reader has not read yet.
 type revisions struct {
 	until   uint64                        // the cursor up to which the feed was scanned
 	texts   map[id.Event]string           // the last text of a message; "" if it was deleted
-	cleared map[room.Participant]id.Event // erasures of all earlier messages; an empty field stands for any
+	cleared map[room.Participant]id.Event // messages before this event are erased; an empty key field is a wildcard
 }
 
 // scan records the revisions between two cursors. It reports false if the feed has lost some.
@@ -123,9 +126,9 @@ func (v *revisions) scan(feed Feed, from, to uint64) bool {
 	return true
 }
 
-// textOf returns the last text of an event's message.
-func (v *revisions) textOf(e *turn.Event) string {
-	at, _ := messageOf(e)
+// currentText returns the text of an event's message after all scanned revisions, or "" if the message was deleted.
+func (v *revisions) currentText(e *turn.Event) string {
+	at, _ := messageIDOf(e)
 	for _, of := range [...]room.Participant{{Place: e.Place, Who: e.Identity}, {Place: e.Place}, {Who: e.Identity}, {Who: e.To}, {}} {
 		if v.cleared[of].After(at) {
 			return ""
@@ -137,8 +140,8 @@ func (v *revisions) textOf(e *turn.Event) string {
 	return e.Text
 }
 
-// forgetAt forgets all revisions once the reader has reached the end of the scan.
-func (v *revisions) forgetAt(cursor uint64) {
+// resetIfConsumed discards all revisions once the reader's cursor has reached the end of the scanned range.
+func (v *revisions) resetIfConsumed(cursor uint64) {
 	if v.texts != nil && cursor >= v.until {
 		*v = revisions{}
 	}

@@ -9,38 +9,39 @@ import (
 	"moniker/fsm/turn"
 )
 
-// group is the sessions of a node that have one interest. The zero group has all sessions.
-type group struct {
-	of   interest
+// subscriberGroup identifies the sessions on a node that subscribe to the same events. The zero value stands for all
+// sessions.
+type subscriberGroup struct {
+	kind groupKind
 	name string
 }
 
-type interest byte
+type groupKind byte
 
 const (
-	ofUser     interest = iota + 1 // the sessions of the identity name
-	ofMessages                     // those that show or count the messages of the room name
-	ofRecords                      // the programs that get all events of the room name
-	ofScreen                       // the terminals that look at the room name, or at a conversation with the identity name
-	ofLogins                       // the bots, which get every login, logout and rename
+	groupUser     groupKind = iota + 1 // sessions of the named identity
+	groupMessages                      // sessions that show or count the messages of the named room
+	groupRecords                       // commands and bots that receive all events of the named room
+	groupScreen                        // terminals that view the named room, or a conversation with the named identity
+	groupLogins                        // bots, which receive every login, logout and rename
 )
 
-func userGroup(who id.Identity) group { return group{ofUser, string(who)} }
+func userGroup(who id.Identity) subscriberGroup { return subscriberGroup{groupUser, string(who)} }
 
-// route returns the groups that show an event, or whose sessions it may change or end. What a user may see is
-// decided by Access.
-func route(view func(func(*fsm.State)), e *turn.Event) []group {
-	to := make([]group, 0, 4)
+// routeEvent returns the groups whose sessions show an event, or may be changed or ended by it. Routing does not
+// check permissions, which is the job of Access.
+func routeEvent(view func(func(*fsm.State)), e *turn.Event) []subscriberGroup {
+	to := make([]subscriberGroup, 0, 4)
 	if one, other, private := room.Partners(e.Place); private && e.Kind != turn.BotCalled {
 		return append(to, userGroup(one), userGroup(other))
 	}
 	if e.Identity != "" {
 		to = append(to, userGroup(e.Identity))
 	}
-	records, screens := group{ofRecords, e.Place}, group{ofScreen, e.Place}
+	records, screens := subscriberGroup{groupRecords, e.Place}, subscriberGroup{groupScreen, e.Place}
 	switch e.Kind {
 	case turn.Said, turn.Amended, turn.Cleared, turn.RoomDeleted:
-		return append(to, group{ofMessages, e.Place})
+		return append(to, subscriberGroup{groupMessages, e.Place})
 	case turn.Reacted, turn.TopicSet, turn.RoomHidden, turn.RoomOpened, turn.RoomSlowed, turn.RoomGiven, turn.RoomTaken,
 		turn.RoomForRegistered, turn.RoomForAll, turn.RoomReadOnly, turn.RoomWritable, turn.RoomRetained:
 		return append(to, records, screens)
@@ -54,19 +55,19 @@ func route(view func(func(*fsm.State)), e *turn.Event) []group {
 		if e.Why != 0 && e.Why != turn.RoomGone { // a kick is shown in a room of any size
 			return append(to, records, screens)
 		}
-		return appendAnnounced(append(to, records), view, e)
+		return appendPresenceGroups(append(to, records), view, e)
 	case turn.Granted, turn.Attached, turn.Detached, turn.Renamed:
-		return appendAnnounced(append(to, group{of: ofLogins}), view, e)
+		return appendPresenceGroups(append(to, subscriberGroup{kind: groupLogins}), view, e)
 	case turn.Graced, turn.Freed, turn.Reserved:
-		return appendAnnounced(to, view, e)
-	case turn.KeyAdded: // a command may run for the identity that the key had by itself
+		return appendPresenceGroups(to, view, e)
+	case turn.KeyAdded: // a command may still be running under the key's previous identity
 		return append(to, userGroup(id.Fingerprint(e.Key).Own()))
-	case turn.Expired: // a terminal may have picked one of the messages
+	case turn.Expired: // a terminal may have selected one of the expired messages
 		if e.Place != "" {
 			return append(to, screens)
 		}
 	case turn.Banned:
-		if e.Identity != "" { // else it is of a network
+		if e.Identity != "" { // a network ban has no identity and goes to all sessions
 			return to
 		}
 	case turn.ProfileChanged, turn.IgnoresChanged, turn.PresenceChanged, turn.Registered, turn.NotRegistered, turn.KeyRemoved,
@@ -76,26 +77,27 @@ func route(view func(func(*fsm.State)), e *turn.Event) []group {
 		turn.TokenRevoked, turn.LevelRaised, turn.ActBegun, turn.NameRefused, turn.NamePermitted, turn.ClosedDeleted:
 		return nil
 	}
-	return []group{{}}
+	return []subscriberGroup{{}}
 }
 
-// routes keeps the route of each event in the feed, so that it is found once for all readers. It takes no lock.
-type routes struct {
+// routeCache caches the route of each event in the feed, so that it is computed once for all readers. The cache is
+// lock-free.
+type routeCache struct {
 	view func(func(*fsm.State))
-	ring [16 << 10]atomic.Pointer[routed] // as long as the feed of a node
+	ring [16 << 10]atomic.Pointer[cachedRoute] // same capacity as a node's feed
 }
 
-type routed struct {
+type cachedRoute struct {
 	cursor uint64
-	groups []group
+	groups []subscriberGroup
 }
 
-// of returns the route of the event after a cursor. The caller does not change it.
-func (r *routes) of(e *turn.Event, cursor uint64) []group {
+// lookup returns the route of e, which is the event after the given cursor. The caller must not modify the result.
+func (r *routeCache) lookup(e *turn.Event, cursor uint64) []subscriberGroup {
 	slot := &r.ring[cursor%uint64(len(r.ring))]
 	known := slot.Load()
 	if known == nil || known.cursor != cursor {
-		known = &routed{cursor, route(r.view, e)}
+		known = &cachedRoute{cursor, routeEvent(r.view, e)}
 		slot.Store(known)
 	}
 	return known.groups

@@ -13,77 +13,78 @@ import (
 	"moniker/sshfront/internal/ops"
 )
 
-// Sender acts in the cluster for a command without a terminal. Its login and logout are not
-// announced, and the user's terminals stay as they are. It belongs to one goroutine.
+// Sender posts messages and applies other changes on behalf of an exec command. Its login and logout are not
+// announced and do not affect the user's terminals. It is not safe for concurrent use.
 //
-// Its errors are a Refusal by errors.As, a result of Declined, or ErrOtherText, ErrUnsent or ErrUnknown by errors.Is.
+// The errors of a Sender match Refusal with errors.As, or match ErrDiskFull, ErrBusy, ErrIdempotencyKeyReused,
+// ErrUnsent or ErrUnknown with errors.Is.
 type Sender struct {
-	Form    fsm.Form      // of its messages
+	Form    fsm.Form      // format of the messages
 	Note    func() string // returns what a terminal would show after the last message or command; may be nil
-	ReplyTo id.Event      // the message that the first one answers; may be zero
+	ReplyTo id.Event      // message that the first sent message replies to; may be zero
 
-	user   *CommandSession
-	pause  func(context.Context, time.Duration) error // waits in slow mode
-	again  string                                     // the id that the user has chosen; may be empty
-	series *series                                    // nil before Begin
+	user           *CommandSession
+	pause          func(context.Context, time.Duration) error // waits in slow mode
+	idempotencyKey string                                     // chosen by the user; may be empty
+	keys           *idempotencyKeys                           // nil before Begin
 }
 
-// NewSender is Client.NewSender for a session that the caller opens and ends. In a room in slow mode
-// the sender calls wait, which returns after the given time with the session open, or with an error.
-func (s *CommandSession) NewSender(again string, wait func(context.Context, time.Duration) error) *Sender {
-	return &Sender{user: s, pause: wait, again: again}
+// NewSender returns a Sender that uses this session, which the caller must open and end. In a room in slow mode the
+// sender calls wait, which must either sleep for the given duration and leave the session open, or return an error.
+func (s *CommandSession) NewSender(idempotencyKey string, wait func(context.Context, time.Duration) error) *Sender {
+	return &Sender{user: s, pause: wait, idempotencyKey: idempotencyKey}
 }
 
-// Begin finds out which messages a command with the same id has sent, and returns how many Send will
-// skip. ahead are the first messages, and all reports that no more follow. Without a call of Begin,
-// the first message alone decides.
-func (s *Sender) Begin(place string, ahead iter.Seq[string], all bool) (skipped int) {
+// Begin determines which messages an earlier command with the same idempotency key has sent, and returns how many
+// Send will skip. The ahead sequence yields the first messages, and complete means that no more follow. If Begin is
+// not called, Send decides from the first message alone.
+func (s *Sender) Begin(place string, ahead iter.Seq[string], complete bool) (skipped int) {
 	var remembered []people.Line
 	c := s.user.client
 	c.host.View(func(st *fsm.State) {
 		p, _ := st.People().Get(c.who)
 		remembered = p.Lines
 	})
-	s.series = newSeries(s.again, place, remembered, ahead, all)
-	return s.series.sent
+	s.keys = newIdempotencyKeys(s.idempotencyKey, place, remembered, ahead, complete)
+	return s.keys.sent
 }
 
-// Behind returns ErrOtherText if Send has skipped messages and not come to the last one that was sent
-// before. At the end of the text, that means that they were others.
+// Behind returns ErrIdempotencyKeyReused if Send has so far skipped fewer messages than the earlier command sent. At
+// the end of the input, this means that the earlier command sent a different text.
 func (s *Sender) Behind() error {
-	if s.series != nil && s.series.number < s.series.sent {
-		return ErrOtherText
+	if s.keys != nil && s.keys.number < s.keys.sent {
+		return ErrIdempotencyKeyReused
 	}
 	return nil
 }
 
-// Name returns the name that the messages are sent under.
+// Name returns the nickname that the messages are sent under.
 func (s *Sender) Name() string { return s.user.name.Display }
 
-// Wait returns how long the next message has to wait, because many were sent before.
+// Wait returns how long the rate limit delays the next message. It does not block.
 func (s *Sender) Wait() time.Duration {
 	if s.Behind() != nil {
 		return 0
 	}
 	now := time.Now()
-	if at := s.user.Wait(Line, now); !at.IsZero() {
+	if at := s.user.Wait(CostWrite, now); !at.IsZero() {
 		return at.Sub(now)
 	}
 	return 0
 }
 
-// Send sends a message to a place, after Wait has returned zero. It returns the event, or zero if a
-// command with the same id has sent the message before.
+// Send posts a message to a place. The caller must first call Wait until it returns zero. Send returns the message
+// ID, or zero if a command with the same idempotency key has already sent the message.
 func (s *Sender) Send(ctx context.Context, place, text string) (id.Event, error) {
-	if s.series == nil {
+	if s.keys == nil {
 		s.Begin(place, slices.Values([]string{text}), false)
 	}
-	line, err := s.series.next(text)
-	if line == "" {
+	messageKey, err := s.keys.next(text)
+	if messageKey == "" {
 		return id.Event{}, err
 	}
 	message := ops.Message{Text: text, Form: s.Form}
-	if s.series.number == 1 {
+	if s.keys.number == 1 {
 		message.ReplyTo = s.ReplyTo
 	}
 	actor := s.user.Actor().In(place)
@@ -92,7 +93,7 @@ func (s *Sender) Send(ctx context.Context, place, text string) (id.Event, error)
 		return id.Event{}, Refusal(actor.Lang.Error(err))
 	}
 	for {
-		switch a, err := s.user.Do(ctx, s.user.Wake, line, change); {
+		switch a, err := s.user.Do(ctx, s.user.Wake, messageKey, change); {
 		case err != nil:
 			return id.Event{}, err
 		case a.Code == fsm.OK:
@@ -110,9 +111,9 @@ func (s *Sender) Send(ctx context.Context, place, text string) (id.Event, error)
 	}
 }
 
-// Do does an operation other than a message. It costs a line.
+// Do performs an operation other than posting a message. It counts as one message against the rate limit.
 func (s *Sender) Do(ctx context.Context, operation func(ops.Actor) (ops.Change, error)) error {
-	if err := s.user.client.Throttle(ctx, Line); err != nil {
+	if err := s.user.client.Throttle(ctx, CostWrite); err != nil {
 		return err
 	}
 	change, err := operation(s.user.Actor())

@@ -1,7 +1,8 @@
-// Package lookup finds the owner of a nickname. Its functions read the state, so the caller holds the state's lock.
+// Package lookup finds the owner of a nickname. Its functions read the state, so the caller must hold the state's
+// lock.
 //
-// A name that only looks like an owned one leads to that name. A caller that writes to the owner, or acts against
-// them, must compare the keys of the two names.
+// A look-alike of an owned nickname resolves to the owned nickname. A caller that sends a message to the owner, or
+// takes action against them, must therefore compare the keys of the two nicknames.
 package lookup
 
 import (
@@ -14,9 +15,10 @@ import (
 	"moniker/sshfront/nick"
 )
 
-// Owner returns the name n if it has an owner, and otherwise an owned name that looks like it.
+// Owner returns the status of nickname n if it has an owner, and otherwise the status of an owned nickname that looks
+// like n.
 func Owner(st *fsm.State, n lease.Nick) (lease.Status, bool) {
-	if owned, found := OwnerQuickly(st, n); found {
+	if owned, found := OwnerFast(st, n); found {
 		return owned, true
 	}
 	for variant := range nick.Variants(nick.Name(n)) {
@@ -27,16 +29,16 @@ func Owner(st *fsm.State, n lease.Nick) (lease.Status, bool) {
 	return lease.Status{}, false
 }
 
-// OwnerQuickly skips the look-alikes that were stored by earlier releases, which Owner finds. It is fast enough for
-// each word of a message.
-func OwnerQuickly(st *fsm.State, n lease.Nick) (lease.Status, bool) {
+// OwnerFast returns the status of nickname n or of an owned look-alike. Unlike Owner, it skips look-alikes that were
+// stored by earlier releases, which makes it fast enough to call for each word of a message.
+func OwnerFast(st *fsm.State, n lease.Nick) (lease.Status, bool) {
 	if owned := st.Lease().Name(n.Key); owned.State != lease.Free {
 		return owned, true
 	}
 	return st.Lease().Rival(n, "")
 }
 
-// LastOwner returns the newest entry in the log of a name that has an owner.
+// LastOwner returns the newest entry in a nickname's owner log that names an owner.
 func LastOwner(st *fsm.State, key string) (ownerlog.Entry, bool) {
 	for _, entry := range slices.Backward(st.OwnerLog().Of(key)) {
 		if entry.Identity != "" {
@@ -46,8 +48,9 @@ func LastOwner(st *fsm.State, key string) (ownerlog.Entry, bool) {
 	return ownerlog.Entry{}, false
 }
 
-// Key returns the key to show as a user's: the oldest that can log in, or else the oldest that was not removed.
-func Key(st *fsm.State, who id.Identity) id.Fingerprint {
+// DisplayKey returns the key to show for a user. It is the oldest key that can log in, or else the oldest key that
+// was not removed.
+func DisplayKey(st *fsm.State, who id.Identity) id.Fingerprint {
 	keys := st.Keys().Of(who)
 	for _, k := range keys {
 		if !st.UnlistedKey(k.Print) {

@@ -6,17 +6,17 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/sshfront/internal/past"
+	"moniker/sshfront/internal/chathistory"
 )
 
-// Count is how much of a place is unread.
+// Count holds the number of unread messages in a place.
 type Count struct {
 	Unread  int
-	ForUser int  // of these
-	Cut     bool // there may be more
+	ForUser int  // unread messages that are addressed to the user
+	Cut     bool // the counts are lower bounds
 }
 
-// String returns the count as the status row has it, such as "26>", or "" if nothing is unread.
+// String formats the count for the status row, such as "26>". It returns "" if nothing is unread.
 func (c Count) String() string {
 	if c.Unread == 0 {
 		return ""
@@ -31,24 +31,25 @@ func (c Count) String() string {
 	return text
 }
 
-// Counts counts what a user with a name has not read of each place. shown is as for Unread. The caller
-// must not hold the state's lock.
-func Counts(r past.Reader, name string, shown func(place string) id.Event) map[string]Count {
-	return CountsIn(r, name, shown, func(string) bool { return true })
+// CountUnread counts the unread messages in each place of the user with the given nickname. See UnreadPlaces for the
+// shown callback. The caller must not hold the state's lock.
+func CountUnread(r chathistory.Reader, name string, shown func(place string) id.Event) map[string]Count {
+	return CountUnreadIn(r, name, shown, func(string) bool { return true })
 }
 
-// CountsIn is Counts for the wanted places. It reads no messages of the others.
-func CountsIn(r past.Reader, name string, shown func(place string) id.Event, wanted func(place string) bool) map[string]Count {
+// CountUnreadIn counts the unread messages in the places for which wanted returns true. It reads no messages from
+// other places.
+func CountUnreadIn(r chathistory.Reader, name string, shown func(place string) id.Event, wanted func(place string) bool) map[string]Count {
 	var places []Place
 	var rule Rule
-	r.View(func(st *fsm.State) { places, rule = Unread(st, r.Who, shown), NewRule(r.View, st, r.Who, name) })
+	r.View(func(st *fsm.State) { places, rule = UnreadPlaces(st, r.Who, shown), NewRule(r.View, st, r.Who, name) })
 	places = slices.DeleteFunc(places, func(p Place) bool { return !wanted(p.Name) })
-	Extend(r, places)
+	LoadOlder(r, places)
 	all := map[string]Count{}
 	for _, p := range places {
-		c := Count{Cut: p.Missing.Expired() || p.Open()}
+		c := Count{Cut: p.Missing.Expired() || p.HasMore()}
 		for i := range p.Messages {
-			switch rule.Weigh(p.Name, &p.Messages[i]) {
+			switch rule.Classify(p.Name, &p.Messages[i]) {
 			case ForUser:
 				c.ForUser++
 				fallthrough

@@ -1,14 +1,14 @@
-// Package mention decides which messages are meant for a user, and finds them. The first screen, the
-// status row, notifications, /mentions and `ssh host mentions` all ask the same Rule.
+// Package mention decides which messages are addressed to a user, and finds them. The first screen, the status row,
+// notifications, /mentions and `ssh host mentions` all use the same Rule.
 //
-// A mention is a message of the history and no copy, so deleted text and closed rooms disappear from
-// all lists. The state's lock is held only to find where the messages of each place begin. They are
-// searched afterwards, because the history never changes a slice that it has returned.
+// Mentions are read from the history rather than stored as copies, so deleted text and closed rooms disappear from
+// all lists. The state's lock is held only to locate the messages of each place. Searching them without the lock is
+// safe, because the history never modifies a slice that it has returned.
 //
-//	rule.go   what one message means for a user
-//	find.go   the unread messages of all places, also from the archive, and the mentions among them
-//	oldest.go which of them a list shows
-//	count.go  how many they are, for lists of rooms
+//	rule.go    classifies one message for a user
+//	find.go    loads unread messages from memory and the archive, and finds the mentions
+//	oldest.go  selects the mentions that a list shows
+//	count.go   counts unread messages for room lists
 package mention
 
 import (
@@ -25,29 +25,29 @@ import (
 	"moniker/sshfront/render"
 )
 
-// Weight is how much attention a message asks of a user who looks at another place.
-type Weight byte
+// Priority says how prominently a message is shown to a user who is viewing another place.
+type Priority byte
 
-// Weights, from least to most.
+// These are the priorities, from lowest to highest.
 const (
-	Silent  Weight = iota // it cannot be unread, or is below the level of its room
-	Counted               // the status row counts it
-	ForUser               // it is private or mentions the user, so it is shown wherever they look
+	Silent  Priority = iota // never unread, or suppressed by the room's notification level
+	Counted                 // counted as unread in the status row
+	ForUser                 // a direct message or mention, shown whichever place the user is viewing
 )
 
-// Rule weighs messages for one user. Its work is bounded for each run of messages of one place. Its
-// methods take the state's lock, so the caller must not hold it.
+// Rule classifies messages for one user. Its work is bounded for each run of consecutive messages from the same
+// place. Its methods take the state's lock, so the caller must not hold it.
 type Rule struct {
 	view   func(func(*fsm.State))
 	who    id.Identity
-	names  []string // by which the user can address themselves
+	names  []string // nicknames by which the user can address themselves
 	prefs  profile.Row
-	place  string // of search
+	place  string // place that the search field was last used for
 	search render.MentionSearch
 }
 
-// NewRule returns the rule for a user who chats under a name. The other names that they own in st count,
-// too. The caller may keep it until the user's names or preferences change, and use copies of it.
+// NewRule returns the rule for a user with the given nickname. The user's other nicknames in st also count as
+// mentions. The rule may be copied, and stays valid until the user's nicknames or preferences change.
 func NewRule(view func(func(*fsm.State)), st *fsm.State, who id.Identity, name string) Rule {
 	prefs := st.Profiles().Of(who)
 	keywords, _ := prefs.Own(profile.Keywords)
@@ -57,22 +57,22 @@ func NewRule(view func(func(*fsm.State)), st *fsm.State, who id.Identity, name s
 			names = append(names, other)
 		}
 	}
-	search := render.MentionSearch{Name: name, OtherNames: strings.Join(names[1:], " "), Keywords: keywords, Rivals: Rivals{view, who}}
+	search := render.MentionSearch{Name: name, OtherNames: strings.Join(names[1:], " "), Keywords: keywords, Rivals: OtherUsers{view, who}}
 	return Rule{view: view, who: who, names: names, prefs: prefs, search: search}
 }
 
 // IgnoreOwn makes all messages of the user silent, so that a program which answers mentions never answers itself.
 func (r *Rule) IgnoreOwn() { r.names = nil }
 
-// Weigh returns the weight of a message in a place.
-func (r *Rule) Weigh(place string, m *history.Message) Weight {
-	return r.WeighAs(place, m, r.WeighAs(place, m, true) == ForUser && m.To == "" && r.Mentions(place, m))
+// Classify returns the priority of a message in a place.
+func (r *Rule) Classify(place string, m *history.Message) Priority {
+	return r.ClassifyWithMention(place, m, r.ClassifyWithMention(place, m, true) == ForUser && m.To == "" && r.Mentions(place, m))
 }
 
-// WeighAs is Weigh for a caller that knows whether the message mentions the user.
-func (r *Rule) WeighAs(place string, m *history.Message, mentions bool) Weight {
+// ClassifyWithMention returns the priority of a message when the caller already knows whether it mentions the user.
+func (r *Rule) ClassifyWithMention(place string, m *history.Message, mentions bool) Priority {
 	switch level := r.prefs.Notify(place); {
-	case !r.Heard(m), level == profile.NotifyNothing:
+	case !r.CanBeUnread(m), level == profile.NotifyNothing:
 		return Silent
 	case m.To != "" || mentions:
 		return ForUser
@@ -82,43 +82,43 @@ func (r *Rule) WeighAs(place string, m *history.Message, mentions bool) Weight {
 	return Counted
 }
 
-// Heard reports whether a message can be unread: it is not deleted, and another user wrote it who is not
-// ignored, or the user has addressed it to themselves.
-func (r *Rule) Heard(m *history.Message) bool {
+// CanBeUnread reports whether a message can count as unread. The user's own messages count only if they are
+// self-addressed. Other messages count unless they are deleted or their author is ignored.
+func (r *Rule) CanBeUnread(m *history.Message) bool {
 	if m.From == r.who {
-		return r.addressesAuthor(m)
+		return r.isSelfAddressed(m)
 	}
 	return !m.Deleted() && !r.prefs.Ignoring(m.From)
 }
 
-// Mentions reports whether a message mentions the user, whatever the level of its room: by one of their names,
-// by one of their keywords, as a reply to them, or by an @here that found them connected.
+// Mentions reports whether a message mentions the user, regardless of the room's notification level. A mention is one
+// of the user's nicknames or keywords, a reply to the user, or an @here that was posted while the user was connected.
 func (r *Rule) Mentions(place string, m *history.Message) bool {
 	if m.From == r.who {
-		return r.addressesAuthor(m)
+		return r.isSelfAddressed(m)
 	}
-	if !m.Deleted() && (m.Answers == r.who || (m.Here && r.hereMentions(place, m.ID))) {
+	if !m.Deleted() && (m.Answers == r.who || (m.Here && r.isMentionedByAtHere(place, m.ID))) {
 		return true
 	}
-	if place != r.place { // so that a noisy room does not use up the bounds of the next
+	if place != r.place { // so that a busy room does not exhaust the search budget of the next room
 		r.place = place
 		r.search.Reset()
 	}
 	return r.search.In(m.Text, m.Verbatim, func(longer string) (is bool) {
-		r.view(func(st *fsm.State) { is = Present(st, place, longer) })
+		r.view(func(st *fsm.State) { is = IsMemberNick(st, place, longer) })
 		return is
 	})
 }
 
-func (r *Rule) hereMentions(place string, at id.Event) (does bool) {
+func (r *Rule) isMentionedByAtHere(place string, at id.Event) (does bool) {
 	who := r.who
 	r.view(func(st *fsm.State) { does = st.HereMentions(place, who, at) })
 	return does
 }
 
-// addressesAuthor reports whether a message in a room begins with a name of its author, as NAME: or @NAME. So a script
-// with the user's key can alert them.
-func (r *Rule) addressesAuthor(m *history.Message) bool {
+// isSelfAddressed reports whether a room message begins with one of its author's nicknames, as "NAME:" or "@NAME".
+// This lets a script that uses the user's key alert the user.
+func (r *Rule) isSelfAddressed(m *history.Message) bool {
 	word, signed := strings.CutPrefix(m.Text, "@")
 	if !signed {
 		word, signed = strings.CutPrefix(m.Text, "＠")
@@ -132,23 +132,23 @@ func (r *Rule) addressesAuthor(m *history.Message) bool {
 	return addresses && m.To == "" && slices.ContainsFunc(r.names, spells) && !r.search.Rivals.Own(word)
 }
 
-// Rivals are all users but one.
-type Rivals struct {
-	View func(func(*fsm.State))
-	Of   id.Identity
+// OtherUsers looks up the nicknames of all users except one.
+type OtherUsers struct {
+	View   func(func(*fsm.State))
+	Except id.Identity
 }
 
 // Own implements render.Rivals. It takes the state's lock.
-func (r Rivals) Own(name string) (is bool) {
-	r.View(func(st *fsm.State) {
+func (u OtherUsers) Own(name string) (is bool) {
+	u.View(func(st *fsm.State) {
 		who, found := ownerOf(st, name)
-		is = found && who != r.Of
+		is = found && who != u.Except
 	})
 	return is
 }
 
-// Present reports whether a member of a room has a name, or one that looks like it.
-func Present(st *fsm.State, place, name string) bool {
+// IsMemberNick reports whether a member of the room owns the given nickname or a look-alike.
+func IsMemberNick(st *fsm.State, place, name string) bool {
 	who, found := ownerOf(st, name)
 	return found && st.Rooms().In(place, who)
 }
@@ -158,6 +158,6 @@ func ownerOf(st *fsm.State, name string) (id.Identity, bool) {
 	if err != nil {
 		return "", false
 	}
-	has, found := lookup.OwnerQuickly(st, lease.Nick(n))
+	has, found := lookup.OwnerFast(st, lease.Nick(n))
 	return has.Owner, found
 }

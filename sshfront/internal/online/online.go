@@ -1,6 +1,6 @@
-// Package online lists the users who are connected. Memberships and names outlast sessions, so it visits the
-// sessions, which are far fewer. Its functions lock the state for one group of sessions at a time, and the
-// caller must not hold that lock.
+// Package online lists the users who are connected. It iterates over sessions, because they are far fewer than
+// memberships and nicknames, which outlast sessions. The listing functions lock the state for one group of sessions
+// at a time, so the caller must not hold that lock.
 package online
 
 import (
@@ -15,18 +15,18 @@ import (
 // View calls a function with the state, under its lock.
 type View = func(func(*fsm.State))
 
-// Name is a name that is in use.
+// Name identifies a nickname that is in use.
 type Name struct {
 	Key   string
 	Owner id.Identity
 }
 
-// Names returns the names in use that keep accepts, in byte order of their keys. A nil keep accepts all.
-func Names(view View, keep func(*fsm.State, Name) bool) (all []Name) {
+// Names returns the nicknames that are in use and pass the filter, sorted by key. A nil filter accepts all nicknames.
+func Names(view View, filter func(*fsm.State, Name) bool) (all []Name) {
 	for group := range lease.Groups {
 		view(func(st *fsm.State) {
 			for _, s := range st.Lease().SessionsIn(group) {
-				if n := (Name{s.Nick, s.Identity}); (keep == nil || keep(st, n)) && connects(st, s) {
+				if n := (Name{s.Nick, s.Identity}); (filter == nil || filter(st, n)) && countsAsConnected(st, s) {
 					all = append(all, n)
 				}
 			}
@@ -36,13 +36,13 @@ func Names(view View, keep func(*fsm.State, Name) bool) (all []Name) {
 	return slices.CompactFunc(all, func(a, b Name) bool { return a.Key == b.Key })
 }
 
-// ByRoom returns how many members of each room are connected.
-func ByRoom(view View) map[string]int {
+// CountByRoom returns how many members of each room are connected.
+func CountByRoom(view View) map[string]int {
 	counts, seen := map[string]int{}, map[id.Identity]bool{}
 	for group := range lease.Groups {
 		view(func(st *fsm.State) {
 			for _, s := range st.Lease().SessionsIn(group) {
-				if !seen[s.Identity] && connects(st, s) {
+				if !seen[s.Identity] && countsAsConnected(st, s) {
 					seen[s.Identity] = true
 					for _, room := range st.Rooms().Of(s.Identity) {
 						counts[room]++
@@ -54,17 +54,17 @@ func ByRoom(view View) map[string]int {
 	return counts
 }
 
-func connects(st *fsm.State, s lease.Session) bool {
+func countsAsConnected(st *fsm.State, s lease.Session) bool {
 	return len(st.Lease().Connections([]id.Session{s.ID})) > 0
 }
 
-// Connected reports whether a user is here: at a terminal, through `ssh -T` or as a bot. A command such
-// as `tail -f`, `mentions -f` or `send` keeps its user's name, but does not count. The state knows the
-// difference from feature level 3 on. All texts and lists follow this rule.
+// Connected reports whether a user is connected at a terminal, through `ssh -T` or as a bot. An exec command such as
+// `tail -f`, `mentions -f` or `send` holds its user's nickname but does not count. The state records the difference
+// from feature level 3 on. All texts and lists use this definition.
 func Connected(st *fsm.State, who id.Identity) bool { return st.Lease().Present(who) }
 
-// InUse reports whether the owner of a name is Connected under that name.
+// InUse reports whether the owner of a nickname is connected under that nickname.
 func InUse(st *fsm.State, n lease.Name) bool { return len(st.Lease().Connections(n.Sessions)) > 0 }
 
-// NoAccess reports whether a user is not Connected, and the allowlist keeps all their keys out.
-func NoAccess(st *fsm.State, who id.Identity) bool { return st.Unlisted(who) && !Connected(st, who) }
+// IsLockedOut reports whether a user is offline and the allowlist rejects all their keys.
+func IsLockedOut(st *fsm.State, who id.Identity) bool { return st.Unlisted(who) && !Connected(st, who) }

@@ -11,46 +11,46 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// NewName returns a name for the actor's session to claim.
+// NewName parses and validates a nickname that the actor wants to claim.
 func (a Actor) NewName(typed string) (n lease.Nick, err error) {
-	a.View(func(st *fsm.State) { n, err = NameFor(st, a.Who, typed) })
+	a.View(func(st *fsm.State) { n, err = ParseNickToClaim(st, a.Who, typed) })
 	return n, cmp.Or(err, a.CheckNoCode(typed))
 }
 
-// SetRegistration registers the name of the actor's session, or ends that.
+// SetRegistration registers or unregisters the nickname of the actor's session.
 func (a Actor) SetRegistration(on bool) (Change, error) {
 	if a.Who.Guest() {
-		return Change{}, refuse(fsm.NoKey, "You are a guest: the name is yours until you leave. With a key it would stay yours: %s", texts.MakeKey)
+		return Change{}, newRefusal(fsm.NoKey, "You are a guest: the name is yours until you leave. With a key it would stay yours: %s", texts.MakeKey)
 	}
 	var n lease.Status
 	var result *lang.Phrase
 	a.View(func(st *fsm.State) {
 		n = st.Lease().Name(a.Nick.Key)
-		grace := texts.Lasted(st.Settings().Span(setting.LeaseGrace))
+		grace := texts.RoundedDuration(st.Settings().Span(setting.LeaseGrace))
 		switch {
 		case n.Team:
 			result = lang.New("%s is your name in the team, and does not expire.", n.Display)
 		case on:
-			result = lang.New("%s is registered. It stays yours for %s after you last used it.", n.Display, texts.Lasted(st.Settings().Span(setting.RegistrationTTL)))
+			result = lang.New("%s is registered. It stays yours for %s after you last used it.", n.Display, texts.RoundedDuration(st.Settings().Span(setting.RegistrationTTL)))
 		case st.RegistersNames():
 			result = lang.New("%s is not registered until your next login. It stays yours for %s after you leave.", n.Display, grace)
 		default:
 			result = lang.New("%s is not registered. It stays yours for %s after you leave.", n.Display, grace)
 		}
 	})
-	change := Change{Command: fsm.KeepName{Keep: on}.By, Note: a.note("%s", result)}
+	change := Change{Command: fsm.KeepName{Keep: on}.By, Note: a.staticNote("%s", result)}
 	if n.Registered == on {
 		change.Needless = result
 	}
 	return change, nil
 }
 
-// HasTeamName reports whether the actor's session is on their name in the team.
+// HasTeamName reports whether the actor's session is using their team nickname.
 func (a Actor) HasTeamName() bool {
 	return fsm.Query(a.View, func(st *fsm.State) bool { return st.Lease().Row(a.Nick.Key).Team })
 }
 
-// Release gives up a name of the actor that no session uses.
+// Release releases one of the actor's nicknames. It refuses if a session is using the nickname.
 func (a Actor) Release(name string) (Change, error) {
 	typed, err := ParseUser(name)
 	if err != nil {
@@ -59,20 +59,20 @@ func (a Actor) Release(name string) (Change, error) {
 	n := fsm.Query(a.View, func(st *fsm.State) lease.Status { return st.Lease().Name(typed.Key) })
 	switch {
 	case n.State == lease.Free:
-		return Change{}, refuse(fsm.NoSuchName, "Nobody has the name %s.", typed.Display)
+		return Change{}, newRefusal(fsm.NoSuchName, "Nobody has the name %s.", typed.Display)
 	case n.Owner != a.Who:
-		return Change{}, refuse(fsm.NotTheirs, "%s belongs to another user.", n.Display)
+		return Change{}, newRefusal(fsm.NotTheirs, "%s belongs to another user.", n.Display)
 	case n.Team:
-		return Change{}, a.refuseAs(fsm.OfTeam)
+		return Change{}, a.refusalForCode(fsm.OfTeam)
 	case n.State == lease.Held && n.Key == a.Nick.Key:
-		return Change{}, refuse(fsm.InUse, "You are using %s. To leave and give it up, type /release.", n.Display)
+		return Change{}, newRefusal(fsm.InUse, "You are using %s. To leave and give it up, type /release.", n.Display)
 	case n.State == lease.Held:
-		return Change{}, refuse(fsm.InUse, "Another terminal of yours uses %s. To give it up, type /release there.", n.Display)
+		return Change{}, newRefusal(fsm.InUse, "Another terminal of yours uses %s. To give it up, type /release there.", n.Display)
 	}
-	return Change{Command: fsm.GiveUp{Key: n.Key}.By, Note: a.note("%s is free now.", n.Display)}, nil
+	return Change{Command: fsm.GiveUp{Key: n.Key}.By, Note: a.staticNote("%s is free now.", n.Display)}, nil
 }
 
-// Ignore hides from the actor all that the owner of a name writes and does.
+// Ignore adds the owner of a nickname to the actor's ignore list, which hides that user's messages and actions.
 func (a Actor) Ignore(name string) (Change, error) {
 	owned, err := a.Owner(name)
 	if err != nil {
@@ -80,44 +80,44 @@ func (a Actor) Ignore(name string) (Change, error) {
 	}
 	change := Change{
 		Command: fsm.SetIgnored{Who: owned.Owner, On: true}.By,
-		Note:    a.note("You ignore %s, under any name. /unignore %s ends it.", owned.Display, owned.Display),
+		Note:    a.staticNote("You ignore %s, under any name. /unignore %s ends it.", owned.Display, owned.Display),
 	}
 	limit := int(fsm.QuerySetting(a.View, setting.LimitIgnored))
 	switch own := a.Profile(); {
 	case owned.Owner == a.Who:
-		return Change{}, refuse(fsm.BadValue, "%s is you.", owned.Display)
+		return Change{}, newRefusal(fsm.BadValue, "%s is you.", owned.Display)
 	case own.Ignoring(owned.Owner):
 		change.Needless = lang.New("You already ignore %s. /unignore %s ends it.", owned.Display, owned.Display)
 	case len(own.Ignores) >= limit:
-		change.Obstacle = refuse(fsm.TooMany, "You ignore %s, which is the limit. To make room for another: /unignore NAME", lang.Count(len(own.Ignores), "user"))
+		change.Obstacle = newRefusal(fsm.TooMany, "You ignore %s, which is the limit. To make room for another: /unignore NAME", lang.Count(len(own.Ignores), "user"))
 	}
 	return change, nil
 }
 
-// Unignore shows the actor again what a user writes.
+// Unignore removes a user from the actor's ignore list.
 func (a Actor) Unignore(who User) (Change, error) {
-	return Change{Command: fsm.SetIgnored{Who: who.ID}.By, Note: a.note("You no longer ignore %s.", who.Name)}, nil
+	return Change{Command: fsm.SetIgnored{Who: who.ID}.By, Note: a.staticNote("You no longer ignore %s.", who.Name)}, nil
 }
 
-// Forget erases the actor, if the code is that of the ForgetQuestion that they have just got.
+// Forget erases the actor's account. The code must match the confirmation code that ForgetQuestion has just issued.
 func (a Actor) Forget(code string) (Change, error) {
-	if _, err := a.identitiesToForget(); err != nil {
+	if _, err := a.identitiesToErase(); err != nil {
 		return Change{}, err
 	}
 	if a.Asked != "/forget "+code {
-		return Change{}, refuse(fsm.BadValue, "Nothing was erased. /forget alone shows what it would erase of you, and a code for your next line.")
+		return Change{}, newRefusal(fsm.BadValue, "Nothing was erased. /forget alone shows what it would erase of you, and a code for your next line.")
 	}
 	return Change{Command: fsm.ForgetSelf{}.By}, nil
 }
 
-func (a Actor) identitiesToForget() (all []id.Identity, err error) {
+func (a Actor) identitiesToErase() (all []id.Identity, err error) {
 	var may fsm.Answer
 	a.View(func(st *fsm.State) { all, may = st.MayForgetSelf(a.Who) })
 	switch may.Code {
 	case fsm.OK:
 		return all, nil
 	case fsm.IsOperator:
-		return nil, refuse(may.Code, "An operator of the cluster cannot be erased. First end that: moniker admin operator remove")
+		return nil, newRefusal(may.Code, "An operator of the cluster cannot be erased. First end that: moniker admin operator remove")
 	}
-	return nil, a.refuseAs(may.Code)
+	return nil, a.refusalForCode(may.Code)
 }

@@ -10,123 +10,126 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
-	"moniker/sshfront/internal/past"
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/lang"
 )
 
-// Target records what the writer of a line saw when they began it. A message that arrives later does not change what the
-// line means. With the zero Target all messages count.
+// Target records what the user saw when they began typing a line, so that messages that arrive later do not change
+// what the line refers to. With the zero Target, all messages count as seen.
 type Target struct {
-	Pick  id.Event // the message that the user has picked; text is a reply to it
-	Whole bool     // the prompt was filled with the text of Pick, so all after /edit is the new text
-	Shown id.Event // up to which event the terminal had shown messages
+	Pick  id.Event // message that the user has selected; plain text replies to it
+	Whole bool     // the prompt was prefilled from Pick, so everything after /edit is the new text
+	Shown id.Event // last event that the terminal had shown
 
-	// These are the lowest messages of their kinds on the screen, which mixes all places.
-	Own     id.Event // by the user
-	Other   id.Event // by another user
-	Private id.Event // by another user, in a conversation
+	// These fields identify the bottommost message of each kind on the screen, which mixes messages from all places.
+	Own     id.Event // posted by the user
+	Other   id.Event // posted by another user
+	Private id.Event // direct message from another user
 
-	PrivateRoom id.Event // the event by which the user joined the prompt's room, if that was private
+	PrivateRoom id.Event // the user's join event for the prompt's room, if that room was private
 }
 
-// Picked reports whether the user has picked a message.
+// Picked reports whether the user has selected a message.
 func (t Target) Picked() bool { return !t.Pick.IsZero() }
 
-// missed reports whether an event came after the line was begun.
-func (t Target) missed(e id.Event) bool { return !t.Shown.IsZero() && e.After(t.Shown) }
+// isUnseen reports whether an event arrived after the user began typing the line.
+func (t Target) isUnseen(e id.Event) bool { return !t.Shown.IsZero() && e.After(t.Shown) }
 
-// Screen is what a terminal knows about the line that it runs.
+// Screen is the terminal state that is needed to interpret an input line.
 type Screen struct {
 	Target  Target
 	Sent    id.Event // the last message that this terminal has sent
 	Deleted id.Event // the last deletion in the place that another session has made
-	Wrote   Wrote    // the newest private message that the terminal has shown
+	Wrote   Wrote    // the newest direct message that the terminal has shown
 
-	Seen func(place string) id.Event // returns the newest message that it has shown of a place; may be nil
+	Seen func(place string) id.Event // returns the newest message shown for a place; may be nil
 }
 
-// Wrote is who wrote a private message, and when.
+// Wrote identifies a direct message and its author.
 type Wrote struct {
 	From id.Identity
 	Nick string
 	At   id.Event
 }
 
-// doubt returns a refusal after which the text returns to its writer.
-func doubt(format string, args ...any) *Refusal {
-	r := refuse(fsm.NotTheirs, format, args...)
+// ambiguousAudienceRefusal returns a Refusal with Doubt set, which hands the text back to its author.
+func ambiguousAudienceRefusal(format string, args ...any) *Refusal {
+	r := newRefusal(fsm.NotTheirs, format, args...)
 	r.Doubt = true
 	return r
 }
 
-// PrivateRoom identifies a private room by the event in which a user has joined it. It returns zero for other places.
-func PrivateRoom(st *fsm.State, place string, who id.Identity) id.Event {
+// PrivateRoomJoinEvent returns the event by which a user joined a private room, which serves to identify the room. It
+// returns zero for other places.
+func PrivateRoomJoinEvent(st *fsm.State, place string, who id.Identity) id.Event {
 	if r, _ := st.Rooms().Room(place); !r.Private {
 		return id.Event{}
 	}
-	return Joined(st, place, who)
+	return JoinEvent(st, place, who)
 }
 
-// checkStillPrivate refuses text for a room that was private when its writer began it.
+// checkStillPrivate returns an error if the room was made public while the user was typing.
 func (a Actor) checkStillPrivate() (err error) {
 	was := a.Target.PrivateRoom
 	if was.IsZero() {
 		return nil
 	}
 	a.View(func(st *fsm.State) {
-		if Joined(st, a.Place, a.Who) == was && PrivateRoom(st, a.Place, a.Who) != was {
-			err = doubt("Not sent, because %s was opened to everybody while you typed.", a.Place)
+		if JoinEvent(st, a.Place, a.Who) == was && PrivateRoomJoinEvent(st, a.Place, a.Who) != was {
+			err = ambiguousAudienceRefusal("Not sent, because %s was opened to everybody while you typed.", a.Place)
 		}
 	})
 	return err
 }
 
-// checkSameOwner returns a question if a person at a terminal may mean an earlier owner of a name. act tells the questions apart.
-func (a Actor) checkSameOwner(act string, now lease.Status) error {
-	question := act + now.Token.String()
-	if !a.mustAsk(question) || a.Target.Shown.IsZero() {
+// checkSameOwner asks for confirmation if a user at a terminal may mean a previous owner of a nickname. The action
+// parameter distinguishes the confirmations of different commands.
+func (a Actor) checkSameOwner(action string, current lease.Status) error {
+	question := action + current.Token.String()
+	if !a.needsConfirmation(question) || a.Target.Shown.IsZero() {
 		return nil
 	}
-	inDoubt := fsm.Query(a.View, func(st *fsm.State) bool { return a.mayMeanEarlierOwner(st, now) })
+	inDoubt := fsm.Query(a.View, func(st *fsm.State) bool { return a.mayMeanEarlierOwner(st, current) })
 	if !inDoubt {
 		return nil
 	}
-	r := doubt("The name %s has a new owner, with the key %s. If you mean that user, enter the line again.", now.Display, id.Short(now.Owner))
+	r := ambiguousAudienceRefusal("The name %s has a new owner, with the key %s. If you mean that user, enter the line again.", current.Display, id.Short(current.Owner))
 	r.Question = question
 	return r
 }
 
-// mayMeanEarlierOwner reports whether a name has changed its owner since the line was begun, or since the actor's last
-// private message from or to that name.
-func (a Actor) mayMeanEarlierOwner(st *fsm.State, now lease.Status) bool {
+// mayMeanEarlierOwner reports whether a nickname has changed owner since the actor began typing, or since their last
+// direct message from or to that nickname.
+func (a Actor) mayMeanEarlierOwner(st *fsm.State, current lease.Status) bool {
 	earlier := map[id.Identity]bool{}
-	for _, entry := range st.OwnerLog().Of(now.Key) {
-		if entry.Identity == now.Owner || entry.Identity == a.Who || entry.Identity == "" {
+	for _, entry := range st.OwnerLog().Of(current.Key) {
+		if entry.Identity == current.Owner || entry.Identity == a.Who || entry.Identity == "" {
 			continue
 		}
-		if a.Target.missed(entry.ID) {
+		if a.Target.isUnseen(entry.ID) {
 			return true
 		}
 		earlier[entry.Identity] = true
 	}
-	if strings.EqualFold(a.Wrote.Nick, now.Display) && a.Wrote.From != now.Owner { // the log forgets erased users
+	if strings.EqualFold(a.Wrote.Nick, current.Display) && a.Wrote.From != current.Owner { // the owner log omits erased users
 		earlier[a.Wrote.From] = true
 	}
 	if len(earlier) == 0 {
 		return false
 	}
-	withOwner := a.lastTalk(st, now.Owner, now.Display)
+	withOwner := a.lastSeenDirectMessage(st, current.Owner, current.Display)
 	for who := range earlier {
-		known := who == a.Wrote.From || a.hasTalkedTo(st, who)
-		if known && !withOwner.After(a.lastTalk(st, who, now.Display)) {
+		known := who == a.Wrote.From || a.hasConversationWith(st, who)
+		if known && !withOwner.After(a.lastSeenDirectMessage(st, who, current.Display)) {
 			return true
 		}
 	}
 	return false
 }
 
-// lastTalk returns the last recent message that the actor had seen of their conversation with a user under a name, or zero.
-func (a Actor) lastTalk(st *fsm.State, who id.Identity, name string) id.Event {
+// lastSeenDirectMessage returns the newest message that the actor has seen in their conversation with a user while
+// that user had the given nickname. It searches only recent messages, and returns zero if there is none.
+func (a Actor) lastSeenDirectMessage(st *fsm.State, who id.Identity, name string) id.Event {
 	for _, m := range slices.Backward(st.History().Last(room.Conversation(a.Who, who), fsm.AmendBack)) {
 		theirs := m.Nick
 		if m.From == a.Who {
@@ -139,30 +142,31 @@ func (a Actor) lastTalk(st *fsm.State, who id.Identity, name string) id.Event {
 	return id.Event{}
 }
 
-// hasSeen reports whether a message came before the line was begun, or was sent by the terminal itself.
+// hasSeen reports whether a message arrived before the actor began typing, or was sent from this terminal.
 func (a Actor) hasSeen(m *history.Message) bool {
-	return !a.Target.missed(m.ID) || (m.From == a.Who && !m.ID.After(a.Sent))
+	return !a.Target.isUnseen(m.ID) || (m.From == a.Who && !m.ID.After(a.Sent))
 }
 
-// LastWriter returns a name of the user who had last written to the actor in private when the line was begun.
+// LastWriter returns a current nickname of the user who sent the last direct message that the actor received before
+// they began typing.
 func (a Actor) LastWriter() (to lease.Status, err error) {
-	last, found := a.lastPrivateMessage()
+	last, found := a.lastDirectMessageAuthor()
 	if !found {
-		return to, refuse(fsm.NotThere, "Nobody has written to you in private yet. To begin: /msg NAME TEXT")
+		return to, newRefusal(fsm.NotThere, "Nobody has written to you in private yet. To begin: /msg NAME TEXT")
 	}
 	if last.ID == "" {
-		return to, refuse(fsm.NotThere, "The last private message to you is gone. To write to a user: /msg NAME TEXT")
+		return to, newRefusal(fsm.NotThere, "The last private message to you is gone. To write to a user: /msg NAME TEXT")
 	}
-	a.View(func(st *fsm.State) { to, found = NameOf(st, last.ID, last.Name) })
+	a.View(func(st *fsm.State) { to, found = ReachableNick(st, last.ID, last.Name) })
 	if !found {
-		return to, a.refuseGone(last, lang.New("You cannot reply to %s, who no longer has a name. To write to another user: /msg NAME TEXT", last.Name))
+		return to, a.departedUserError(last, lang.New("You cannot reply to %s, who no longer has a name. To write to another user: /msg NAME TEXT", last.Name))
 	}
 	return to, nil
 }
 
-// lastPrivateMessage returns the writer of the last private message on the screen, or else of the last one in the history.
-// It passes over ignored users. The writer is zero if the message on the screen has been erased.
-func (a Actor) lastPrivateMessage() (writer User, found bool) {
+// lastDirectMessageAuthor returns the author of the last direct message on the screen, or else in the history. It
+// skips ignored users. The author is zero if the message on the screen has been erased.
+func (a Actor) lastDirectMessageAuthor() (writer User, found bool) {
 	seen := a.Target.Private
 	if !a.Person {
 		seen = a.Wrote.At
@@ -170,24 +174,24 @@ func (a Actor) lastPrivateMessage() (writer User, found bool) {
 	if !seen.IsZero() {
 		writer = User{a.Wrote.From, a.Wrote.Nick}
 		if seen != a.Wrote.At {
-			row, _ := a.find(seen)
+			row, _ := a.findMessage(seen)
 			writer = User{row.From, row.Nick}
 		}
 		if own := a.Profile(); !own.Ignoring(writer.ID) {
 			return writer, true
 		}
 	}
-	q := past.Query{Conversations: true, Match: func(r *archival.Row) bool { return r.From != a.Who }}
+	q := chathistory.Query{Conversations: true, Match: func(r *archival.Row) bool { return r.From != a.Who }}
 	if !a.Target.Shown.IsZero() {
 		q.Before = a.Target.Shown.Next()
 	}
-	row, found := a.past().First(q)
+	row, found := a.historyReader().First(q)
 	return User{row.From, row.Nick}, found
 }
 
-// find returns a message of any place of the actor, also of an ignored user.
-func (a Actor) find(at id.Event) (archival.Row, bool) {
-	reader := a.past()
+// findMessage looks up a message by ID in all of the actor's places, including messages from ignored users.
+func (a Actor) findMessage(at id.Event) (archival.Row, bool) {
+	reader := a.historyReader()
 	reader.Ignored = true
 	recent := reader
 	recent.Archive = nil
@@ -197,19 +201,19 @@ func (a Actor) find(at id.Event) (archival.Row, bool) {
 	return reader.Find("", at)
 }
 
-// Choice names a message of the actor's place by counting back from the last one.
+// Choice selects a message in the actor's place by counting back from the newest message.
 type Choice struct {
-	N        int         // 1 is the last one
+	N        int         // 1 selects the newest matching message
 	Author   id.Identity // empty: any user whom the actor does not ignore
-	NotOwn   bool        // the actor's messages do not count
-	Contains string      // a part of its text
-	Harmless bool        // the caller only shows the message, so no doubt matters
+	NotOwn   bool        // skip the actor's own messages
+	Contains string      // substring that the text must contain
+	Harmless bool        // the caller only displays the message, so skip the ambiguity check
 
-	Fewer func(found int) *lang.Phrase // returns the refusal if there are fewer than N; may be nil
+	Fewer func(found int) *lang.Phrase // returns the error text if fewer than N messages match; may be nil
 }
 
-// counts returns a function that reports whether a message counts for a choice.
-func (a Actor) counts(c Choice) func(*history.Message) bool {
+// choiceFilter returns a function that reports whether a message meets the criteria of c.
+func (a Actor) choiceFilter(c Choice) func(*history.Message) bool {
 	own := a.Profile()
 	return func(m *history.Message) bool {
 		switch {
@@ -222,86 +226,87 @@ func (a Actor) counts(c Choice) func(*history.Message) bool {
 	}
 }
 
-// Picked returns the message that the actor has picked.
+// Picked returns the message that the actor has selected.
 func (a Actor) Picked() (m history.Message, err error) {
 	m = a.recentMessage(a.Target.Pick)
 	if m.Deleted() {
-		return m, refuse(fsm.NotThere, "The message that you picked is not here any more.")
+		return m, newRefusal(fsm.NotThere, "The message that you picked is not here any more.")
 	}
 	return m, nil
 }
 
-// Choose returns the message of a choice. It refuses if the actor may mean a message of another place on their screen.
+// Choose returns the message that c selects. It refuses if the actor may instead mean a message from another place
+// that is on their screen.
 func (a Actor) Choose(c Choice) (history.Message, error) {
-	m, err := a.nthLast(c)
+	m, err := a.nthLastMessage(c)
 	if c.Harmless {
 		return m, err
 	}
-	rival, found := a.rivalOf(c, m.ID)
-	switch there := a.In(rival.Place); {
-	case !found, err != nil && rival.Place == "":
+	conflict, found := a.findConflictingMessage(c, m.ID)
+	switch there := a.In(conflict.Place); {
+	case !found, err != nil && conflict.Place == "":
 		return m, err
-	case there.With != "" && rival.From == a.Who:
-		return m, doubt("Nothing was changed. You may mean your message to %s: /query %[1]s first, or pick a message here with Alt-Up.", there.With)
+	case there.With != "" && conflict.From == a.Who:
+		return m, ambiguousAudienceRefusal("Nothing was changed. You may mean your message to %s: /query %[1]s first, or pick a message here with Alt-Up.", there.With)
 	case there.With != "":
-		return m, doubt("Nothing was changed. You may mean the private message of %s: /query %[1]s first, or pick a message here with Alt-Up.", there.With)
-	case room.Valid(rival.Place):
-		return m, doubt("Nothing was changed. You may mean a message in %s: /join %[1]s first, or pick a message here with Alt-Up.", rival.Place)
+		return m, ambiguousAudienceRefusal("Nothing was changed. You may mean the private message of %s: /query %[1]s first, or pick a message here with Alt-Up.", there.With)
+	case room.Valid(conflict.Place):
+		return m, ambiguousAudienceRefusal("Nothing was changed. You may mean a message in %s: /join %[1]s first, or pick a message here with Alt-Up.", conflict.Place)
 	}
-	return m, doubt("Nothing was changed. You may mean a message that is gone or elsewhere. Pick a message here with Alt-Up.")
+	return m, ambiguousAudienceRefusal("Nothing was changed. You may mean a message that is gone or elsewhere. Pick a message here with Alt-Up.")
 }
 
-// rivalOf returns a message of another place that fits a choice, and is below the chosen one on the screen. The row is
-// zero if the screen has a message that cannot be read any more.
-func (a Actor) rivalOf(c Choice, chosen id.Event) (archival.Row, bool) {
+// findConflictingMessage returns a message from another place that also matches c and is below the chosen message on
+// the screen. The row is zero if the message on the screen can no longer be read.
+func (a Actor) findConflictingMessage(c Choice, chosen id.Event) (archival.Row, bool) {
 	lowest := a.Target.Other
 	if c.Author == a.Who {
 		lowest = a.Target.Own
-		if a.Person && (a.Target.missed(a.Sent) || lowest.IsZero()) { // the line was typed ahead
+		if a.Person && (a.Target.isUnseen(a.Sent) || lowest.IsZero()) { // the line was typed ahead
 			lowest = a.Sent
 		}
 	}
 	if lowest.IsZero() || lowest == chosen {
 		return archival.Row{}, false
 	}
-	counts := a.counts(c)
-	isRival := func(r *archival.Row) bool { return r.Place != a.Place && !r.Deleted() && counts(&r.Message) }
-	row, kept := a.find(lowest)
+	matches := a.choiceFilter(c)
+	isConflict := func(r *archival.Row) bool { return r.Place != a.Place && !r.Deleted() && matches(&r.Message) }
+	row, kept := a.findMessage(lowest)
 	switch {
 	case !a.Person:
-		return row, isRival(&row)
-	case !kept || isRival(&row):
+		return row, isConflict(&row)
+	case !kept || isConflict(&row):
 		return row, true
-	case chosen.IsZero(), c.N == 1 && !row.Deleted() && counts(&row.Message): // the lowest one is here, and fits
+	case chosen.IsZero(), c.N == 1 && !row.Deleted() && matches(&row.Message): // the bottommost message is in this place and matches
 		return row, false
 	}
 	onScreen := func(r *archival.Row) bool {
 		return r.To != "" || (r.From == a.Who && a.Seen != nil && !r.ID.After(a.Seen(r.Place)))
 	}
-	match := func(r *archival.Row) bool { return isRival(r) && onScreen(r) }
-	if newer, found := a.past().First(past.Query{Everywhere: true, After: chosen, Match: match}); found {
+	match := func(r *archival.Row) bool { return isConflict(r) && onScreen(r) }
+	if newer, found := a.historyReader().First(chathistory.Query{Everywhere: true, After: chosen, Match: match}); found {
 		return newer, true
 	}
 	return row, false
 }
 
-// nthLast returns the message of a choice. Deleted messages do not count.
-func (a Actor) nthLast(c Choice) (history.Message, error) {
-	counts, found := a.counts(c), 0
+// nthLastMessage returns the Nth most recent message that matches c. It skips deleted messages.
+func (a Actor) nthLastMessage(c Choice) (history.Message, error) {
+	matches, found := a.choiceFilter(c), 0
 	for _, m := range slices.Backward(a.recentMessages()) {
 		switch {
-		case !counts(&m):
+		case !matches(&m):
 		case !m.Deleted():
 			found++
 			if found == c.N {
 				return m, nil
 			}
-		case a.Target.missed(a.Deleted): // the user may have meant this one
-			return m, refuse(fsm.NotThere, "Not done, because a message was deleted while you typed. Alt-Up picks the one that you mean.")
+		case a.Target.isUnseen(a.Deleted): // the user may have meant the deleted message
+			return m, newRefusal(fsm.NotThere, "Not done, because a message was deleted while you typed. Alt-Up picks the one that you mean.")
 		}
 	}
 	if c.Fewer == nil {
-		return history.Message{}, refuse(fsm.NotThere, "Only %s in %s can be found.", lang.Count(found, "message"), a.Title())
+		return history.Message{}, newRefusal(fsm.NotThere, "Only %s in %s can be found.", lang.Count(found, "message"), a.Title())
 	}
 	return history.Message{}, &Refusal{Code: fsm.NotThere, Phrase: c.Fewer(found)}
 }

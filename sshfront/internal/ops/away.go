@@ -13,13 +13,13 @@ import (
 
 // SetAway marks the actor as away. The reason may be empty.
 func (a Actor) SetAway(reason string) (Change, error) {
-	reason = words.OneLine(reason)
+	reason = words.CollapseWhitespace(reason)
 	if n := utf8.RuneCountInString(reason); n > presence.MaxText {
-		return Change{}, &Refusal{Code: fsm.TooLong, Phrase: texts.TooLong(lang.New("A reason"), n, presence.MaxText)}
+		return Change{}, &Refusal{Code: fsm.TooLong, Phrase: texts.ExplainTooLong(lang.New("A reason"), n, presence.MaxText)}
 	}
-	change := Change{Command: fsm.SetAway{Away: true, Text: reason}.By, Note: a.note("You are away. /back ends it.")}
+	change := Change{Command: fsm.SetAway{Away: true, Text: reason}.By, Note: a.staticNote("You are away. /back ends it.")}
 	if reason != "" {
-		change.Note = a.note("You are away: %s. /back ends it.", reason)
+		change.Note = a.staticNote("You are away: %s. /back ends it.", reason)
 	}
 	if now, is := a.Absence(a.Who); is && now.Marked && now.Text == reason {
 		change.Needless = lang.New("You are %s. /back ends it.", now.Full())
@@ -27,14 +27,14 @@ func (a Actor) SetAway(reason string) (Change, error) {
 	return change, a.CheckNoCode(reason)
 }
 
-// SetBack ends the actor's absence.
+// SetBack clears the actor's away status.
 func (a Actor) SetBack() (Change, error) {
-	change := Change{Command: fsm.SetAway{}.By, Note: a.note("You are back.")}
+	change := Change{Command: fsm.SetAway{}.By, Note: a.staticNote("You are back.")}
 	switch was, is := a.Absence(a.Who); {
 	case !is || !was.Marked:
 		change.Needless = lang.New("You are not away.")
 	case was.Duration >= id.Second:
-		change.Note = a.note("You are back after %s.", texts.Lasted(was.Duration))
+		change.Note = a.staticNote("You are back after %s.", texts.RoundedDuration(was.Duration))
 	}
 	return change, nil
 }
@@ -45,13 +45,13 @@ func AbsenceOf(st *fsm.State, who id.Identity) (away Absence, is bool) {
 	return Absence{mark, st.Time().Sub(mark.At)}, is
 }
 
-// Absence calls AbsenceFor with the newest state.
+// Absence returns a user's current away status, omitting the reason if the actor may not see it.
 func (a Actor) Absence(who id.Identity) (away Absence, is bool) {
 	a.View(func(st *fsm.State) { away, is = a.AbsenceFor(st, who) })
 	return away, is
 }
 
-// AbsenceFor returns a user's absence. It leaves out a reason that the actor may not see.
+// AbsenceFor returns a user's away status in st, omitting the reason if the actor may not see it.
 func (a Actor) AbsenceFor(st *fsm.State, who id.Identity) (away Absence, is bool) {
 	away, is = AbsenceOf(st, who)
 	if st.Hushed(a.Place, who, a.Who) {
@@ -71,10 +71,10 @@ func (away Absence) Brief() *lang.Phrase {
 	if away.Duration < id.Minute {
 		return lang.New("away")
 	}
-	return lang.New("away %s", texts.Lasted(away.Duration))
+	return lang.New("away %s", texts.RoundedDuration(away.Duration))
 }
 
-// Full returns Brief with the user's reason, if there is one.
+// Full returns a text such as "away 9 min: lunch", which includes the user's reason if they gave one.
 func (away Absence) Full() *lang.Phrase {
 	if away.Text == "" {
 		return away.Brief()

@@ -6,8 +6,8 @@ import (
 	"moniker/sshfront/keycode"
 )
 
-// OpenCode returns the code of /key add in text that can still be used, if there is one.
-// Other users who read such a code could log in as the user who made it.
+// OpenCode searches text for a /key add code that is still valid. Anyone who reads such a code could log in as the
+// user who created it.
 func (a Actor) OpenCode(text string) (keycode.Code, bool) {
 	codes := keycode.In(text)
 	if len(codes) == 0 {
@@ -17,7 +17,7 @@ func (a Actor) OpenCode(text string) (keycode.Code, bool) {
 	made := 0
 	a.View(func(st *fsm.State) { cluster, made = st.Cluster(), st.Keys().Codes() })
 	if made == 0 {
-		return "", false // deriving a proof takes milliseconds
+		return "", false // skip deriving proofs, which takes milliseconds each
 	}
 	for _, code := range codes {
 		proof, open := code.Proof(cluster), false
@@ -29,31 +29,33 @@ func (a Actor) OpenCode(text string) (keycode.Code, bool) {
 	return "", false
 }
 
-// codesMayBeOpen reports whether any user has a code of /key add, or the node cannot know.
-func (a Actor) codesMayBeOpen() bool {
+// mayHavePendingKeyCodes reports whether any user has a pending /key add code, or the node's state is too stale to
+// know.
+func (a Actor) mayHavePendingKeyCodes() bool {
 	open := fsm.Query(a.View, func(st *fsm.State) bool { return st.Keys().Codes() > 0 })
 	return open || a.Stale
 }
 
-// CheckNoCode refuses a text or a name that would show other users an open code of /key add.
+// CheckNoCode returns an error if a text or name would reveal a valid /key add code to other users.
 func (a Actor) CheckNoCode(text string) error {
 	code, open := a.OpenCode(text)
 	if !open {
 		return nil
 	}
-	return refuse(fsm.BadValue, "That has a code of /key add in it. Everybody who reads the code could log in as you. To use it: /key %s", code)
+	return newRefusal(fsm.BadValue, "That has a code of /key add in it. Everybody who reads the code could log in as you. To use it: /key %s", code)
 }
 
-// CheckMayUseCode refuses a key that the allowlist keeps out, because a code would put it on the list. The state machine
-// accepts such a key, so that a node can add the key in a listed certificate.
+// CheckMayUseCode returns an error if the allowlist rejects the actor's key, because using a code would add the key
+// to the list. The state machine does not enforce this, so that a node can add the key contained in an allowlisted
+// certificate.
 func (a Actor) CheckMayUseCode() error {
 	unlisted := false
 	a.View(func(st *fsm.State) {
 		_, valid := st.Keys().Who(a.Key)
-		unlisted = st.UnlistedKey(a.Key) || (!valid && st.Settings().Get(setting.Allowlist) == 1) // also an operator's removed key
+		unlisted = st.UnlistedKey(a.Key) || (!valid && st.Settings().Get(setting.Allowlist) == 1) // also covers an operator's removed key
 	})
 	if unlisted {
-		return a.refuseAs(fsm.NotAllowed)
+		return a.refusalForCode(fsm.NotAllowed)
 	}
 	return nil
 }

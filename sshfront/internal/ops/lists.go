@@ -15,35 +15,35 @@ import (
 	"moniker/sshfront/record"
 )
 
-// MembersPerLock is how many users or rooms are visited under one hold of the state's lock.
+// MembersPerLock is the maximum number of users or rooms to visit before releasing the state's lock.
 const MembersPerLock = 500
 
-// ViewInParts calls f with a part of a long list at a time, each time under a lock of its own.
-func ViewInParts[T any](view online.View, all []T, f func(st *fsm.State, some []T)) {
-	for some := range slices.Chunk(all, MembersPerLock) {
-		view(func(st *fsm.State) { f(st, some) })
+// ViewInChunks calls f for each chunk of a long list, and releases the state's lock between chunks.
+func ViewInChunks[T any](view online.View, all []T, f func(st *fsm.State, chunk []T)) {
+	for chunk := range slices.Chunk(all, MembersPerLock) {
+		view(func(st *fsm.State) { f(st, chunk) })
 	}
 }
 
-// ListedUser is a name that is in use.
+// ListedUser is an entry in a list of connected users.
 type ListedUser struct {
 	record.User
-	Operator     bool        `json:"operator,omitempty"` // of the actor's room
-	ConnectedFor id.Duration `json:"-"`                  // the age of its oldest session
+	Operator     bool        `json:"operator,omitempty"` // is an operator of the actor's room
+	ConnectedFor id.Duration `json:"-"`                  // age of the nickname's oldest session
 }
 
-// Users returns the records of those names that are still in use. The caller takes a page of the names of online.Names or
-// ConnectedTo.
+// Users returns a record for each of the given nicknames that is still in use. Callers pass a page of the result of
+// online.Names or ConnectedTo.
 func (a Actor) Users(names []online.Name) []ListedUser {
 	all := make([]ListedUser, 0, len(names))
-	ViewInParts(a.View, names, func(st *fsm.State, some []online.Name) {
-		runs := st.RunsFunc(a.Place)
+	ViewInChunks(a.View, names, func(st *fsm.State, some []online.Name) {
+		isOperator := st.RunsFunc(a.Place)
 		for _, listed := range some {
 			n := st.Lease().Name(listed.Key)
 			if !online.InUse(st, n.Name) || n.Owner != listed.Owner {
 				continue
 			}
-			u := ListedUser{User: record.OfName(st, n), Operator: runs(n.Owner)}
+			u := ListedUser{User: record.OfName(st, n), Operator: isOperator(n.Owner)}
 			for _, session := range st.Lease().Connections(n.Live) {
 				row, _ := st.Lease().Session(session)
 				u.ConnectedFor = max(u.ConnectedFor, st.Time().Sub(row.Since))
@@ -54,7 +54,7 @@ func (a Actor) Users(names []online.Name) []ListedUser {
 	return all
 }
 
-// Whois returns what the actor may know about the owner of a name.
+// Whois returns the details that the actor may see about the owner of a nickname.
 func (a Actor) Whois(typed string) (p record.Person, err error) {
 	owned, err := a.Owner(typed)
 	if err == nil {
@@ -63,20 +63,21 @@ func (a Actor) Whois(typed string) (p record.Person, err error) {
 	return p, err
 }
 
-// WhoisOwner returns what the actor may know about an identity, under its present name.
+// WhoisOwner returns the details that the actor may see about an identity, under its current nickname.
 func (a Actor) WhoisOwner(who id.Identity) (p record.Person, err error) {
 	a.View(func(st *fsm.State) {
 		last, _ := st.People().Get(who)
-		if name, has := NameOf(st, who, last.Nick); has {
+		if name, has := ReachableNick(st, who, last.Nick); has {
 			p = record.OfPerson(st, name, a.Who)
 		} else {
-			err = refuse(fsm.NoSuchName, "That user has no name now.")
+			err = newRefusal(fsm.NoSuchName, "That user has no name now.")
 		}
 	})
 	return p, err
 }
 
-// SpareNames returns how many more names limit.names allows the actor, beside those that are in use or registered.
+// SpareNames returns how many more nicknames the actor may claim under limit.names. Nicknames that are in use or
+// registered count against the limit.
 func (a Actor) SpareNames() (spare int) {
 	a.View(func(st *fsm.State) {
 		spare = int(st.Settings().Get(setting.LimitNames))
@@ -89,15 +90,15 @@ func (a Actor) SpareNames() (spare int) {
 	return max(0, spare)
 }
 
-// ListedRoom is a room that the actor may know of.
+// ListedRoom is an entry in the list of rooms that the actor can see.
 type ListedRoom struct {
 	record.Room
 	Row        room.Room
-	Registered bool // it is for registered users
-	Invited    bool // the actor has an invitation to it
+	Registered bool // the room is limited to registered users
+	Invited    bool // the actor is invited to the room
 }
 
-// Rooms returns the rooms that the actor may know of, in byte order. It does not count unread messages.
+// Rooms returns the rooms that the actor can see, in byte order. It does not count unread messages.
 func (a Actor) Rooms() []ListedRoom {
 	var names []string
 	a.View(func(st *fsm.State) {
@@ -108,14 +109,14 @@ func (a Actor) Rooms() []ListedRoom {
 	return a.RoomsNamed(names)
 }
 
-// RoomsNamed returns those of some rooms that exist, and that the actor may know of.
+// RoomsNamed returns the rooms with the given names, omitting rooms that do not exist or that the actor cannot see.
 func (a Actor) RoomsNamed(names []string) (all []ListedRoom) {
-	connected := online.ByRoom(a.View)
-	ViewInParts(a.View, names, func(st *fsm.State, some []string) {
+	connected := online.CountByRoom(a.View)
+	ViewInChunks(a.View, names, func(st *fsm.State, some []string) {
 		for _, name := range some {
 			listed, sees := record.OfRoom(st, name, a.Who)
-			_, invited := Invitation(st, name, a.Who)
-			hidden := listed.Private && !invited && onlyInvited(st, name, a.Who)
+			_, invited := InvitedBy(st, name, a.Who)
+			hidden := listed.Private && !invited && isOnlyInvited(st, name, a.Who)
 			if !sees || hidden {
 				continue
 			}
@@ -127,10 +128,10 @@ func (a Actor) RoomsNamed(names []string) (all []ListedRoom) {
 	return all
 }
 
-// Heir returns the person with whom a user can share a room that no other operator with access runs. That is the longest
-// other member who has a key and access, and is neither muted nor a bot. It is empty if there is none, or if the user
-// is not the room's only operator.
-func Heir(st *fsm.State, name string, operator id.Identity) id.Identity {
+// CoOperatorCandidate suggests a second operator for a room in which the given user is the only operator with access.
+// The candidate is the longest-standing other member who has a key and access, and is neither muted nor a bot. The
+// result is empty if there is no such member, or if the user is not the room's only operator.
+func CoOperatorCandidate(st *fsm.State, name string, operator id.Identity) id.Identity {
 	otherWithAccess := func(who id.Identity) bool { return who != operator && !st.Unlisted(who) }
 	operators := st.Rooms().Operators(name)
 	if !slices.Contains(operators, operator) || slices.ContainsFunc(operators, otherWithAccess) {
@@ -144,36 +145,36 @@ func Heir(st *fsm.State, name string, operator id.Identity) id.Identity {
 	return heir
 }
 
-// onlyInvited reports whether a user has an invitation to a room, and no other right to know of it.
-func onlyInvited(st *fsm.State, name string, who id.Identity) bool {
+// isOnlyInvited reports whether a user is invited to a room but is neither a member nor an operator.
+func isOnlyInvited(st *fsm.State, name string, who id.Identity) bool {
 	_, invited := st.Rooms().Invitation(room.Participant{Place: name, Who: who})
-	return invited && !Inside(st, name, who)
+	return invited && !IsMemberOrOperator(st, name, who)
 }
 
-// Invitation returns the name of the user who has invited another one to a room. It reports false if there is no
-// invitation, or if the invited user ignores its sender.
-func Invitation(st *fsm.State, name string, who id.Identity) (by string, invited bool) {
+// InvitedBy returns the nickname of the user who invited the given user to a room. It returns false if there is no
+// invitation, or if the invited user ignores the inviter.
+func InvitedBy(st *fsm.State, name string, who id.Identity) (by string, invited bool) {
 	i, invited := st.Rooms().Invitation(room.Participant{Place: name, Who: who})
 	return i.Nick, invited && !st.Profiles().Of(who).Ignoring(i.By)
 }
 
-// Unread counts the unread messages in the wanted places, or in all if wanted is nil. shown returns up to which event the
-// caller has shown a place, and may be nil.
+// Unread counts the unread messages in the places for which wanted returns true, or in all places if wanted is nil.
+// The optional shown callback returns the last event that the caller has displayed in a place.
 func (a Actor) Unread(shown func(place string) id.Event, wanted func(place string) bool) map[string]mention.Count {
 	if wanted == nil {
-		return mention.Counts(a.past(), a.Nick.Display, shown)
+		return mention.CountUnread(a.historyReader(), a.Nick.Display, shown)
 	}
-	return mention.CountsIn(a.past(), a.Nick.Display, shown, wanted)
+	return mention.CountUnreadIn(a.historyReader(), a.Nick.Display, shown, wanted)
 }
 
-// ConnectedTo returns the names that are in use in a room, in the order of their keys. For a large room it
-// visits the sessions and not the members.
+// ConnectedTo returns the nicknames of a room's connected members, sorted by key. For a large room it iterates over
+// sessions instead of members.
 func (a Actor) ConnectedTo(place string) (all []online.Name) {
 	large := false
 	a.View(func(st *fsm.State) {
 		large = st.Rooms().Size(place) > MembersPerLock
 		if !large {
-			all = NamesIn(st, place)
+			all = ConnectedNicksIn(st, place)
 		}
 	})
 	if large {
@@ -182,8 +183,8 @@ func (a Actor) ConnectedTo(place string) (all []online.Name) {
 	return all
 }
 
-// NamesIn returns the names that are in use in a room, in the order of their keys. It visits all members.
-func NamesIn(st *fsm.State, place string) (all []online.Name) {
+// ConnectedNicksIn returns the nicknames of a room's connected members, sorted by key. It iterates over all members.
+func ConnectedNicksIn(st *fsm.State, place string) (all []online.Name) {
 	for _, who := range st.Rooms().Crowd(place) {
 		for _, key := range st.Lease().Owned(who) {
 			if online.InUse(st, st.Lease().Row(key)) {
@@ -195,13 +196,13 @@ func NamesIn(st *fsm.State, place string) (all []online.Name) {
 	return all
 }
 
-// Bans returns the bans and mutes that hold in the user's room, and the cluster time. It reports false if the
-// user may not list them.
+// Bans returns the bans and mutes that apply in the actor's room, and the cluster time. It returns false if the actor
+// may not list them.
 func (a Actor) Bans() (all []ban.Ban, now id.Time, allowed bool) {
 	a.View(func(st *fsm.State) {
-		allowed = Inside(st, a.Place, a.Who)
+		allowed = IsMemberOrOperator(st, a.Place, a.Who)
 		if allowed {
-			all, now = slices.Concat(bansOfRoom(st, a.Place), mutedEverywhere(st, a.Place)), st.Time()
+			all, now = slices.Concat(bansOfRoom(st, a.Place), clusterWideMutes(st, a.Place)), st.Time()
 		}
 	})
 	return all, now, allowed
@@ -210,8 +211,8 @@ func (a Actor) Bans() (all []ban.Ban, now id.Time, allowed bool) {
 // bansOfRoom returns the bans and mutes of a room.
 func bansOfRoom(st *fsm.State, place string) []ban.Ban { return st.Bans().In(place) }
 
-// mutedEverywhere returns the mutes of the whole cluster that concern members of a room.
-func mutedEverywhere(st *fsm.State, place string) (some []ban.Ban) {
+// clusterWideMutes returns the cluster-wide mutes that affect members of a room.
+func clusterWideMutes(st *fsm.State, place string) (some []ban.Ban) {
 	for _, b := range st.Bans().In("") {
 		if b.ID.Kind == ban.Mute && st.Rooms().In(place, id.Identity(b.ID.Subject)) {
 			some = append(some, b)

@@ -11,7 +11,7 @@ import (
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
-	"moniker/sshfront/internal/past"
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/keycode"
 	"moniker/sshfront/lang"
@@ -27,76 +27,77 @@ type Message struct {
 	ReplyTo id.Event // may be zero
 }
 
-// post returns the command for a message, without its place.
-func (a Actor) post(m Message) fsm.Post {
+// buildPost returns the command that posts m. The caller sets the destination.
+func (a Actor) buildPost(m Message) fsm.Post {
 	if m.Form != fsm.Markdown {
 		a.View(func(st *fsm.State) { m.Form = m.Form.At(st.Level()) })
 	}
 	return fsm.Post{Text: m.Text, Emote: m.Emote, Form: m.Form, ReplyTo: m.ReplyTo}
 }
 
-// Say posts a message to the actor's place. In a conversation it goes to the partner's identity, whatever name the partner
-// has now.
+// Say posts a message to the actor's place. In a conversation the message goes to the partner's identity, whatever
+// their current nickname is.
 func (a Actor) Say(m Message) (Change, error) {
 	if err := a.CheckNoCode(m.Text); err != nil {
 		return Change{}, err
 	}
-	if code, is := keycode.Said(m.Text); is && a.codesMayBeOpen() { // it may be an open code with a typo
-		return Change{}, refuse(fsm.BadValue, "That looks like a code of /key add. To use it: /key %s\nTo send it as a message, put a word before it.", code)
+	if code, is := keycode.Said(m.Text); is && a.mayHavePendingKeyCodes() { // the text may be a valid code with a typo
+		return Change{}, newRefusal(fsm.BadValue, "That looks like a code of /key add. To use it: /key %s\nTo send it as a message, put a word before it.", code)
 	}
 	who, private := Partner(a.Place, a.Who)
 	if !private {
-		return a.sayInRoom(m), a.checkStillPrivate()
+		return a.postToRoom(m), a.checkStillPrivate()
 	}
 	to, named := a.PartnerName()
 	if !named {
-		return Change{}, a.refuseGone(User{who, a.With}, lang.New("You cannot write to %s, who no longer has a name.", a.With))
+		return Change{}, a.departedUserError(User{who, a.With}, lang.New("You cannot write to %s, who no longer has a name.", a.With))
 	}
 	return a.Write(to, m)
 }
 
-// PartnerName returns the present name of the other user in the actor's conversation. It reports false in a room, and if
-// that user has no name.
+// PartnerName returns the current nickname of the other user in the actor's conversation. It returns false in a room,
+// or if the other user has no nickname.
 func (a Actor) PartnerName() (to lease.Status, named bool) {
 	if who, private := Partner(a.Place, a.Who); private {
-		a.View(func(st *fsm.State) { to, named = NameOf(st, who, a.With) })
+		a.View(func(st *fsm.State) { to, named = ReachableNick(st, who, a.With) })
 	}
 	return to, named
 }
 
-func (a Actor) sayInRoom(m Message) Change {
-	word := a.roomWord(m.Text, m.Form)
+func (a Actor) postToRoom(m Message) Change {
+	word := a.findRoomWideMention(m.Text, m.Form)
 	if word == hereWord {
 		m.Form |= fsm.Here
 	}
-	post := a.post(m)
+	post := a.buildPost(m)
 	post.Room = a.Place
 	return Change{Command: post.By, Note: func() string {
-		said := history.Message{Text: m.Text, Verbatim: post.Form&fsm.Verbatim != 0}
+		posted := history.Message{Text: m.Text, Verbatim: post.Form&fsm.Verbatim != 0}
 		if !m.ReplyTo.IsZero() {
-			said.Answers = a.recentMessage(m.ReplyTo).From
+			posted.Answers = a.recentMessage(m.ReplyTo).From
 		}
-		return strings.TrimSpace(a.hereNote(word, m.Text) + "\n" + a.mentionNotes(said, history.Message{}))
+		return strings.TrimSpace(a.atHereWarning(word, m.Text) + "\n" + a.absentMentionNotes(posted, history.Message{}))
 	}}
 }
 
-// recentMessage returns a message of the actor's place, or zero if the state does not have it.
+// recentMessage looks up a message in the actor's place by ID. It returns zero if the message is not in memory.
 func (a Actor) recentMessage(at id.Event) (m history.Message) {
 	a.View(func(st *fsm.State) { m, _ = st.History().Find(a.Place, at) })
 	return m
 }
 
-// Write posts a private message to the owner of a name. The state machine refuses it if the name has another owner by then.
+// Write sends a direct message to the owner of a nickname. The state machine refuses it if the nickname has changed
+// owner in the meantime.
 func (a Actor) Write(to lease.Status, m Message) (Change, error) {
-	post := a.post(m)
+	post := a.buildPost(m)
 	post.To, post.Owner = to.Key, to.Owner
-	return Change{Command: post.By, Note: func() string { return a.partnerNote(to) }}, a.CheckNoCode(m.Text)
+	return Change{Command: post.By, Note: func() string { return a.directMessageNote(to) }}, a.CheckNoCode(m.Text)
 }
 
 // CallBot sends a slash command to the bot that offers it. The bot may answer in the actor's place.
 func (a Actor) CallBot(bot User, command, args string) (Change, error) {
 	call := fsm.CallBot{Place: a.Place, Bot: bot.ID, Name: command, Args: args}
-	return Change{Command: call.By, Note: a.note("Sent to the bot %s.", bot.Name)}, a.checkStillPrivate()
+	return Change{Command: call.By, Note: a.staticNote("Sent to the bot %s.", bot.Name)}, a.checkStillPrivate()
 }
 
 // Edit replaces the text of a message in the actor's place.
@@ -107,7 +108,7 @@ func (a Actor) Edit(of id.Event, text string) (Change, error) {
 		edited := before
 		edited.Text = text
 		change.Note = func() string {
-			return strings.TrimSpace(a.editedHereNote(before, text) + "\n" + a.mentionNotes(edited, before))
+			return strings.TrimSpace(a.atHereEditWarning(before, text) + "\n" + a.absentMentionNotes(edited, before))
 		}
 	}
 	return change, cmp.Or(a.CheckNoCode(text), a.checkStillPrivate())
@@ -118,8 +119,8 @@ func (a Actor) DeleteRecent(of id.Event) Change {
 	return Change{Command: fsm.Amend{Place: a.Place, Of: of}.By}
 }
 
-// Delete deletes a message of any age and place, which the caller has read.
-func (a Actor) Delete(m past.Said) Change {
+// Delete deletes a message that the caller has read from the history. The message may be of any age and in any place.
+func (a Actor) Delete(m chathistory.Said) Change {
 	archived := fsm.Query(a.View, (*fsm.State).HasArchive)
 	if !archived {
 		return a.In(m.Place).DeleteRecent(m.ID)
@@ -142,24 +143,25 @@ func (a Actor) DeleteAll(name string) (Change, error) {
 		span, _ = st.Readable(a.Who, a.Place)
 		archived = st.HasArchive()
 	})
-	n, exact := a.past().Count(archival.Query{Spans: []archival.Span{span}}.From(who.ID))
+	n, exact := a.historyReader().Count(archival.Query{Spans: []archival.Span{span}}.From(who.ID))
 	if n == 0 && exact {
-		return Change{}, refuse(fsm.NotThere, "%s has no message in %s that can be found.", texts.Shorten(who.Name), a.Title())
+		return Change{}, newRefusal(fsm.NotThere, "%s has no message in %s that can be found.", texts.Shorten(who.Name), a.Title())
 	}
 	command := fsm.RoomClear{Room: a.Place, Who: who.ID}
 	if archived {
 		command.Counted = uint64(n)
 	}
-	return Change{Command: command.By, Repeat: !archived}, a.consentToClear(who, name, countOfMessages(n, exact))
+	return Change{Command: command.By, Repeat: !archived}, a.confirmDeleteAll(who, name, formatMessageCount(n, exact))
 }
 
-// React adds or removes a reaction to a message in the actor's place. text must come from Reaction.
+// React adds or removes a reaction to a message in the actor's place. The text must come from ParseReaction.
 func (a Actor) React(of id.Event, text string, on bool) (Change, error) {
 	return Change{Command: fsm.React{Place: a.Place, Of: of, Text: text, On: on}.By}, a.CheckNoCode(text)
 }
 
-// Reaction reads an emoji, its short code or a word. It refuses words with signs that could be read as markup.
-func Reaction(typed string) (string, error) {
+// ParseReaction parses an emoji, an emoji short code or a word. It rejects words with punctuation that could be
+// interpreted as markup.
+func ParseReaction(typed string) (string, error) {
 	if e, ok := markup.Emoji(typed); ok {
 		return e, nil
 	}
@@ -168,7 +170,7 @@ func Reaction(typed string) (string, error) {
 		return r < utf8.RuneSelf && !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("+-!?'", r)
 	}
 	if text == "" || len(text) > history.MaxReaction || strings.ContainsFunc(text, isSign) {
-		return "", refuse(fsm.BadValue, "A reaction is an emoji, a short code such as :tada:, or a word of at most %d letters and digits.", history.MaxReaction)
+		return "", newRefusal(fsm.BadValue, "A reaction is an emoji, a short code such as :tada:, or a word of at most %d letters and digits.", history.MaxReaction)
 	}
 	return text, nil
 }

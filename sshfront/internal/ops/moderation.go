@@ -12,59 +12,60 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// checkMeasure refuses a kick, ban or mute that is wrong in itself. removes reports that it takes the user out of the room.
-func (a Actor) checkMeasure(who User, reason string, removes bool) error {
+// validateModeration checks the target and the reason of a kick, ban or mute. The removes parameter says whether the
+// action removes the user from the room.
+func (a Actor) validateModeration(who User, reason string, removes bool) error {
 	switch {
 	case who.ID == a.Who && removes:
-		return refuse(fsm.BadValue, "That is you.").hint("To leave: /part")
+		return newRefusal(fsm.BadValue, "That is you.").withHint("To leave: /part")
 	case who.ID == a.Who:
-		return refuse(fsm.BadValue, "That is you.").hint("You cannot mute yourself.")
+		return newRefusal(fsm.BadValue, "That is you.").withHint("You cannot mute yourself.")
 	case removes && a.Place == room.Lobby:
-		return LobbyIsOpen()
+		return LobbyRemovalError()
 	case len(reason) > ban.MaxReason:
-		return refuse(fsm.TooLong, "A reason can have at most %d bytes.", ban.MaxReason)
+		return newRefusal(fsm.TooLong, "A reason can have at most %d bytes.", ban.MaxReason)
 	case removes:
-		return cmp.Or(a.CheckNoCode(reason), a.consentToRemove(who))
+		return cmp.Or(a.CheckNoCode(reason), a.confirmRemoveLastMember(who))
 	}
 	return a.CheckNoCode(reason)
 }
 
-// LobbyIsOpen returns the refusal to remove a user from the lobby.
-func LobbyIsOpen() error {
-	return refuse(fsm.NotAllowed, "Nobody can be kept out of %s. To keep a user from writing there: /mute NAME", room.Lobby)
+// LobbyRemovalError returns the error for an attempt to kick or ban a user from the lobby.
+func LobbyRemovalError() error {
+	return newRefusal(fsm.NotAllowed, "Nobody can be kept out of %s. To keep a user from writing there: /mute NAME", room.Lobby)
 }
 
-func (a Actor) notAMember(who User) error {
-	return refuse(fsm.NotThere, "%s is not in %s.%s", who.Name, a.Place, a.formerNote(who))
+func (a Actor) notMemberError(who User) error {
+	return newRefusal(fsm.NotThere, "%s is not in %s.%s", who.Name, a.Place, a.formerOwnerHint(who))
 }
 
 // Kick removes a user from the actor's room, or withdraws their invitation.
 func (a Actor) Kick(who User, reason string) (Change, error) {
-	if err := a.checkMeasure(who, reason, true); err != nil {
+	if err := a.validateModeration(who, reason, true); err != nil {
 		return Change{}, err
 	}
 	change := Change{Command: fsm.RoomKick{Room: a.Place, Who: who.ID, Reason: reason}.By}
-	switch in, invited := a.standingOf(who); {
+	switch in, invited := a.membershipStatus(who); {
 	case invited:
-		change.Note = a.note("%s is no longer invited to %s.", who.Name, a.Place)
+		change.Note = a.staticNote("%s is no longer invited to %s.", who.Name, a.Place)
 	case !in:
-		change.Obstacle = a.notAMember(who)
+		change.Obstacle = a.notMemberError(who)
 	}
 	return change, nil
 }
 
-// Ban bans a user from the actor's room, or mutes them there. A duration of 0 has no end.
+// Ban bans a user from the actor's room, or mutes them there. A duration of 0 means permanently.
 func (a Actor) Ban(kind ban.Kind, who User, d id.Duration, reason string) (Change, error) {
-	note := a.Lang.Text("%s is banned from %s %s.", who.Name, a.Place, howLong(d))
+	note := a.Lang.Text("%s is banned from %s %s.", who.Name, a.Place, formatBanDuration(d))
 	if kind == ban.Mute {
-		note = a.Lang.Text("%s is muted in %s %s.", who.Name, a.Place, howLong(d))
+		note = a.Lang.Text("%s is muted in %s %s.", who.Name, a.Place, formatBanDuration(d))
 	}
-	note += a.formerNote(who) + a.ReplacedNote(kind, who)
+	note += a.formerOwnerHint(who) + a.ReplacedNote(kind, who)
 	change := Change{Command: fsm.RoomBan{Room: a.Place, What: kind, Who: who.ID, For: d, Reason: reason}.By, Note: func() string { return note }}
 	if kind == ban.Out && who.ID.Guest() {
-		change.Obstacle = refuse(fsm.NoKey, "%s is a guest, and a ban would not keep them out. Use /kick or /mute.", who.Name)
+		change.Obstacle = newRefusal(fsm.NoKey, "%s is a guest, and a ban would not keep them out. Use /kick or /mute.", who.Name)
 	}
-	return change, a.checkMeasure(who, reason, kind == ban.Out)
+	return change, a.validateModeration(who, reason, kind == ban.Out)
 }
 
 // Unban ends a ban or a mute in the actor's room.
@@ -74,69 +75,70 @@ func (a Actor) Unban(kind ban.Kind, who User) (Change, error) {
 	a.View(func(st *fsm.State) { _, everywhere = st.Barred("", ban.Mute, who.ID) })
 	switch {
 	case kind == ban.Out:
-		change.Note = a.note("%s is no longer banned from %s.", who.Name, a.Place)
+		change.Note = a.staticNote("%s is no longer banned from %s.", who.Name, a.Place)
 	case everywhere:
-		change.Note = a.note("%s is no longer muted in %s, but still in all rooms. Only an operator of the cluster can end that: moniker admin mute remove %s",
+		change.Note = a.staticNote("%s is no longer muted in %s, but still in all rooms. Only an operator of the cluster can end that: moniker admin mute remove %s",
 			who.Name, a.Place, who.Name)
 	default:
-		change.Note = a.note("%s is no longer muted in %s.", who.Name, a.Place)
+		change.Note = a.staticNote("%s is no longer muted in %s.", who.Name, a.Place)
 	}
 	return change, nil
 }
 
-// SetOperator makes a member an operator of the actor's room, or ends that. A deputy who is made an operator stays one when
-// the others return.
+// SetOperator grants or revokes a member's operator status in the actor's room. A member who is standing in for
+// operators without access keeps a granted status when those operators return.
 func (a Actor) SetOperator(who User, on bool) (Change, error) {
 	if a.Place == room.Lobby {
-		return Change{}, refuse(fsm.NotAllowed, "%s is run by the operators of the cluster.", a.Place).hint("To add one: moniker admin operator add KEY")
+		return Change{}, newRefusal(fsm.NotAllowed, "%s is run by the operators of the cluster.", a.Place).withHint("To add one: moniker admin operator add KEY")
 	}
 	var operators []id.Identity
-	var runs, otherHasAccess bool
+	var actsAsOperator, otherHasAccess bool
 	a.View(func(st *fsm.State) {
 		operators = slices.Clone(st.Rooms().Operators(a.Place))
-		runs = slices.Contains(st.RoomOperators(a.Place), who.ID)
+		actsAsOperator = slices.Contains(st.RoomOperators(a.Place), who.ID)
 		otherHasAccess = slices.ContainsFunc(operators, func(other id.Identity) bool { return other != who.ID && !st.Unlisted(other) })
 	})
 	change := Change{Command: fsm.RoomOperator{Room: a.Place, Who: who.ID, On: on}.By}
-	in, _ := a.standingOf(who)
+	in, _ := a.membershipStatus(who)
 	switch is := slices.Contains(operators, who.ID); {
 	case !in:
-		change.Obstacle = a.notAMember(who)
+		change.Obstacle = a.notMemberError(who)
 	case on && is:
 		change.Needless = lang.New("%s is already an operator of %s.", who.Name, a.Place)
-	case !on && !is && runs:
-		change.Obstacle = refuse(fsm.LastOperator, "%s runs %s while its operators have no access. Add another operator first: /op NAME", who.Name, a.Place)
+	case !on && !is && actsAsOperator:
+		change.Obstacle = newRefusal(fsm.LastOperator, "%s runs %s while its operators have no access. Add another operator first: /op NAME", who.Name, a.Place)
 	case !on && !is:
 		change.Needless = lang.New("%s is not an operator of %s.", who.Name, a.Place)
 	case !on && len(operators) == 1:
-		change.Obstacle = refuse(fsm.LastOperator, "%s is the only operator of %s. Add another one first: /op NAME", who.Name, a.Place)
-	case !on && runs && !otherHasAccess:
-		change.Obstacle = refuse(fsm.LastOperator, "The other operators of %s have no access. Add another one first: /op NAME", a.Place)
+		change.Obstacle = newRefusal(fsm.LastOperator, "%s is the only operator of %s. Add another one first: /op NAME", who.Name, a.Place)
+	case !on && actsAsOperator && !otherHasAccess:
+		change.Obstacle = newRefusal(fsm.LastOperator, "The other operators of %s have no access. Add another one first: /op NAME", a.Place)
 	}
 	return change, nil
 }
 
-// howLong repeats the time of a ban or mute, which is 0 if it has no end.
-func howLong(d id.Duration) *lang.Phrase {
+// formatBanDuration formats the duration of a ban or mute. Zero means permanent.
+func formatBanDuration(d id.Duration) *lang.Phrase {
 	if d == 0 {
 		return lang.New("without an end")
 	}
-	return lang.New("for %s", texts.Span(d))
+	return lang.New("for %s", texts.DurationAsTyped(d))
 }
 
-// ReplacedNote returns a blank and a sentence about the user's ban or mute in the actor's room, or "" if there is none.
+// ReplacedNote returns a sentence, with a leading space, that says that the user's existing ban or mute in the
+// actor's room is being replaced. It returns "" if there is none.
 func (a Actor) ReplacedNote(kind ban.Kind, who User) (note string) {
 	a.View(func(st *fsm.State) {
 		if old, exists := st.Bans().Get(ban.Key{Place: a.Place, Kind: kind, Subject: string(who.ID)}); exists {
-			note = a.replaced(old, kind, st.Time())
+			note = a.describeReplacedBan(old, kind, st.Time())
 		}
 	})
 	return note
 }
 
-// replaced describes a ban or mute that a new one replaces.
-func (a Actor) replaced(b ban.Ban, kind ban.Kind, now id.Time) string {
-	switch terms := texts.BecauseIn(a.Lang, b, now); {
+// describeReplacedBan describes a ban or mute that a new one replaces.
+func (a Actor) describeReplacedBan(b ban.Ban, kind ban.Kind, now id.Time) string {
+	switch terms := texts.BanSuffix(a.Lang, b, now); {
 	case kind == ban.Mute && b.Until == 0:
 		return a.Lang.Text(" This replaces the mute without an end%s.", terms)
 	case kind == ban.Mute:

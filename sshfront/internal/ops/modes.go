@@ -15,12 +15,12 @@ import (
 
 // SetTopic sets the topic of the actor's room. An empty text removes it.
 func (a Actor) SetTopic(text string) (Change, error) {
-	text = words.OneLine(text)
+	text = words.CollapseWhitespace(text)
 	change := Change{Command: fsm.SetTopic{Room: a.Place, Text: text}.By, Obstacle: a.CheckOperator()}
 	limit := int(fsm.QuerySetting(a.View, setting.LimitTopic))
 	n := utf8.RuneCountInString(text)
-	switch tooLong := (&Refusal{Code: fsm.TooLong, Phrase: texts.TooLong(lang.New("A topic"), n, limit)}); {
-	case len(text) > room.MaxTopic: // no command can carry it
+	switch tooLong := (&Refusal{Code: fsm.TooLong, Phrase: texts.ExplainTooLong(lang.New("A topic"), n, limit)}); {
+	case len(text) > room.MaxTopic: // too long to encode in a command
 		return change, tooLong
 	case n > limit:
 		change.Obstacle = change.Check(tooLong)
@@ -28,23 +28,23 @@ func (a Actor) SetTopic(text string) (Change, error) {
 	return change, cmp.Or(a.CheckNoCode(text), a.checkStillPrivate())
 }
 
-// SetPrivate hides the actor's room from users outside of it, or opens it.
+// SetPrivate makes the actor's room private, which hides it from non-members, or makes it public.
 func (a Actor) SetPrivate(on bool) (Change, error) {
 	change := Change{Command: fsm.SetPrivate{Room: a.Place, On: on}.By, Obstacle: a.CheckOperator()}
 	switch is := a.RoomRow().Private; {
 	case a.Place == room.Lobby:
-		return change, refuse(fsm.NotAllowed, "%s is open to everybody and cannot be private.", a.Place)
+		return change, newRefusal(fsm.NotAllowed, "%s is open to everybody and cannot be private.", a.Place)
 	case on && is:
 		change.Needless = lang.New("%s is already private.", a.Place)
 	case !on && !is:
 		change.Needless = lang.New("%s is already open to everybody.", a.Place)
 	case !on:
-		return change, a.consentToOpen()
+		return change, a.confirmMakePublic()
 	}
 	return change, nil
 }
 
-// SetRegistered limits the actor's room to registered users, or ends that.
+// SetRegistered sets whether the actor's room is limited to registered users.
 func (a Actor) SetRegistered(on bool) (Change, error) {
 	change := Change{Command: fsm.SetRegistered{Room: a.Place, On: on}.By, Obstacle: a.CheckOperator()}
 	is := fsm.Query(a.View, func(st *fsm.State) bool { return st.Rooms().Registered(a.Place) })
@@ -57,7 +57,7 @@ func (a Actor) SetRegistered(on bool) (Change, error) {
 	return change, nil
 }
 
-// SetReadOnly lets only the operators of the actor's room write in it, or ends that.
+// SetReadOnly sets whether only room operators may post in the actor's room.
 func (a Actor) SetReadOnly(on bool) (Change, error) {
 	change := Change{Command: fsm.SetReadOnly{Room: a.Place, On: on}.By, Obstacle: a.CheckOperator()}
 	switch is := a.RoomRow().ReadOnly; {
@@ -76,7 +76,7 @@ func (a Actor) SetSlow(d id.Duration) (Change, error) {
 	case d == now && d == 0:
 		change.Needless = lang.New("%s is not in slow mode.", a.Place)
 	case d == now:
-		change.Needless = lang.New("%s is already in slow mode: one message per user every %s.", a.Place, texts.Span(d))
+		change.Needless = lang.New("%s is already in slow mode: one message per user every %s.", a.Place, texts.DurationAsTyped(d))
 	}
 	return change, nil
 }

@@ -15,9 +15,9 @@ import (
 	"moniker/sshfront/nick"
 )
 
-// ParseNewName returns a nickname that no user has yet, as a user typed it to claim it. The error is a text
-// for the user and says why it cannot be a name.
-func ParseNewName(typed string) (lease.Nick, error) {
+// ParseNewNick parses a nickname and applies the rules for newly claimed nicknames. The error is a user-facing
+// explanation of why the nickname is invalid.
+func ParseNewNick(typed string) (lease.Nick, error) {
 	n, err := parseName(typed)
 	if err != nil {
 		return lease.Nick{}, err
@@ -31,26 +31,27 @@ func ParseNewName(typed string) (lease.Nick, error) {
 	return lease.Nick(n), nil
 }
 
-// NameFor parses a name that a user claims, and may have already. Names that exist stay with their owners,
-// whatever the rules for new ones are.
-func NameFor(st *fsm.State, who id.Identity, typed string) (lease.Nick, error) {
+// ParseNickToClaim parses a nickname that a user wants to claim. If the user already owns the nickname, the rules for
+// new nicknames do not apply.
+func ParseNickToClaim(st *fsm.State, who id.Identity, typed string) (lease.Nick, error) {
 	n, err := parseName(typed)
 	if err != nil {
 		return lease.Nick{}, err
 	}
 	if has := st.Lease().Name(n.Key); has.State == lease.Free || has.Owner != who {
-		if _, err := ParseNewName(typed); err != nil {
+		if _, err := ParseNewNick(typed); err != nil {
 			return lease.Nick{}, err
 		}
 	}
-	return Comparable(st, who, n), nil
+	return WithCompatibleSkeletons(st, who, n), nil
 }
 
-// Comparable returns a name with the skeletons to propose for a user. The state compares only bytes,
-// and may have skeletons of an earlier release, which found fewer look-alikes. A user who owns the
-// name keeps those while another user has a name that looks like it only by now. Any other user gets
-// those by which the state finds a look-alike, or a name that operators refuse.
-func Comparable(st *fsm.State, who id.Identity, n nick.Name) lease.Nick {
+// WithCompatibleSkeletons returns n with the skeletons that the user's claim should carry. The state machine compares
+// skeletons as bytes, and may hold skeletons from an earlier release that detected fewer look-alikes. A user who
+// already owns the nickname keeps the old skeletons if the new ones would conflict with another user's nickname. Any
+// other user gets the variant that matches an existing look-alike or a nickname that operators have blocked, so that
+// the state machine detects the conflict.
+func WithCompatibleSkeletons(st *fsm.State, who id.Identity, n nick.Name) lease.Nick {
 	taken := func(n nick.Name) bool {
 		_, is := st.Lease().Rival(lease.Nick(n), who)
 		return is
@@ -68,20 +69,20 @@ func Comparable(st *fsm.State, who id.Identity, n nick.Name) lease.Nick {
 	case taken(n):
 		return lease.Nick(nick.Unfolded(n))
 	}
-	if st.Level() < 3 { // so that nodes of the earlier release find the look-alikes that they know
+	if st.Level() < 3 { // so that nodes on the earlier release can still detect look-alikes
 		return lease.Nick(nick.Unfolded(n))
 	}
 	return lease.Nick(n)
 }
 
-// HasOther reports whether another user than who has the name n, or one that looks like it.
-func HasOther(st *fsm.State, who id.Identity, n lease.Nick) bool {
+// IsOwnedByOther reports whether nickname n or a look-alike is owned by anyone other than the given user.
+func IsOwnedByOther(st *fsm.State, who id.Identity, n lease.Nick) bool {
 	has, ok := lookup.Owner(st, n)
 	return ok && has.Owner != who
 }
 
-// parseName is nick.Parse for text that may have been pasted: the error names a line break
-// as one, not by its code point.
+// parseName parses a name that may have been pasted. Its error calls a newline "a line break", where nick.Parse would
+// show the code point.
 func parseName(typed string) (nick.Name, error) {
 	n, err := nick.Parse(typed)
 	if e, ok := err.(*nick.Error); ok && e.About == "U+000A" {
@@ -90,8 +91,7 @@ func parseName(typed string) (nick.Name, error) {
 	return n, err
 }
 
-// ParseUser returns the name of another user, typed with @ or without. A colon may follow it, as
-// when a message is addressed.
+// ParseUser parses a nickname that refers to another user. It accepts a leading @ and a trailing colon.
 func ParseUser(typed string) (lease.Nick, error) {
 	switch {
 	case strings.HasPrefix(typed, "#"):
@@ -104,7 +104,7 @@ func ParseUser(typed string) (lease.Nick, error) {
 	return lease.Nick(n), err
 }
 
-// ParseRoom returns the name of a room, typed with # or without. The error is a text for the user.
+// ParseRoom parses a room name, with or without the leading #. The error is a user-facing text.
 func ParseRoom(typed string) (string, error) {
 	n, err := parseRoom(typed)
 	if err != nil {
@@ -118,9 +118,9 @@ func ParseRoom(typed string) (string, error) {
 
 func parseRoom(typed string) (nick.Name, error) { return parseName(strings.TrimPrefix(typed, "#")) }
 
-// NameOf returns a name by which an identity can be reached: the last known one if it still
-// belongs to the identity, else one that is in use, else any.
-func NameOf(st *fsm.State, who id.Identity, lastKnown string) (lease.Status, bool) {
+// ReachableNick returns a nickname at which an identity can be reached. It prefers lastKnown if the identity still
+// owns it, then a nickname that is in use, then any other.
+func ReachableNick(st *fsm.State, who id.Identity, lastKnown string) (lease.Status, bool) {
 	var best lease.Status
 	for _, key := range st.Lease().Owned(who) {
 		n := st.Lease().Name(key)
@@ -134,9 +134,9 @@ func NameOf(st *fsm.State, who id.Identity, lastKnown string) (lease.Status, boo
 	return best, best.State != lease.Free
 }
 
-// ToldApart returns the last name of an identity. If another one has that name now, the beginning
-// of the key follows.
-func ToldApart(st *fsm.State, who id.Identity, name string) string {
+// DisambiguateNick formats the last nickname of an identity for display. If another user now owns that nickname, it
+// appends a prefix of the identity's key.
+func DisambiguateNick(st *fsm.State, who id.Identity, name string) string {
 	n, err := parseName(name)
 	if now := st.Lease().Name(n.Key); err == nil && now.State != lease.Free && now.Owner != who {
 		return name + " (" + id.Short(who) + ")"

@@ -19,50 +19,51 @@ import (
 	"moniker/sshfront/render"
 )
 
-// The author of a message gets a note about each user for whom it is meant and who does not see it now.
-// Whether the author has had that note follows from the history, so it is the same on every node and
-// for every way in. No note depends on what the other user ignores, or wants to be notified of.
+// The author of a message is shown a note about each mentioned user who will not see the message now. Whether the
+// author has already had that note is derived from the history, so the result is the same on every node and
+// interface. Notes never depend on the other user's ignore list or notification settings.
 
 const (
-	maxNotes     = 3             // after one message
-	maxNoted     = 10            // users for whom one message searches the history
-	maxAddressed = 64            // words of one message that are looked up as names
-	maxSearched  = 1 << 19       // bytes of one message, times the members whose names are looked for
-	noteBack     = 200           // messages in which an earlier mention is looked for
-	notePause    = id.Hour       // without a mention, after which a note is repeated
-	longGone     = 168 * id.Hour // after that, a member without a name has to be addressed
+	maxNotes           = 3             // notes shown after one message
+	maxNotedUsers      = 10            // users per message for whom the history is searched
+	maxAddressed       = 64            // words per message that are looked up as nicknames
+	maxSearchCost      = 1 << 19       // limit on message length times the number of members to search for
+	noteLookback       = 200           // messages that are searched for an earlier mention
+	noteRepeatInterval = id.Hour       // a note is repeated after this long without a mention
+	longAbsence        = 168 * id.Hour // after this long, a member without a nickname must be addressed explicitly
 )
 
-// reader is a user whom a message may be meant for.
-type reader struct {
+// mentionCandidate is a user whom a message may mention.
+type mentionCandidate struct {
 	User
-	addressed bool // as in "bob:" or "@bob", or by a reply
+	addressed bool // explicitly addressed with "bob:", "@bob" or a reply
 }
 
-// mentionNotes returns the notes for a message that the user has just posted to a room, or edited. Its ID
-// is zero unless it was edited. before is the message before that edit, whose readers get no note.
-func (a Actor) mentionNotes(m, before history.Message) string {
+// absentMentionNotes returns notes about the absent users whom a newly posted or edited room message mentions. m.ID
+// is zero unless the message was edited. For an edit, the before parameter is the previous version, and users whom it
+// already mentioned are skipped.
+func (a Actor) absentMentionNotes(m, before history.Message) string {
 	var notes []string
 	var noted []User
-	present := a.presentHere()
-	var search render.MentionSearch // one for all readers, so that they share its bound
-	for _, r := range a.readersOf(m) {
+	present := a.memberNickMatcher()
+	var search render.MentionSearch // shared by all candidates, so that one work limit covers them all
+	for _, r := range a.mentionCandidates(m) {
 		same := func(u User) bool { return u.ID == r.ID || u.Name == r.Name }
-		meant := func(m *history.Message) bool { return m.Answers == r.ID || search.In(m.Text, m.Verbatim, present) }
-		search.Name, search.Rivals = r.Name, mention.Rivals{View: a.View, Of: r.ID}
-		if r.ID == a.Who || slices.ContainsFunc(noted, same) || !meant(&m) || meant(&before) {
+		mentionsUser := func(m *history.Message) bool { return m.Answers == r.ID || search.In(m.Text, m.Verbatim, present) }
+		search.Name, search.Rivals = r.Name, mention.OtherUsers{View: a.View, Except: r.ID}
+		if r.ID == a.Who || slices.ContainsFunc(noted, same) || !mentionsUser(&m) || mentionsUser(&before) {
 			continue
 		}
-		note, said := "", []history.Message(nil)
-		a.View(func(st *fsm.State) { note, said = a.missing(st, a.Place, r) })
+		note, recent := "", []history.Message(nil)
+		a.View(func(st *fsm.State) { note, recent = a.absenceNote(st, a.Place, r) })
 		if note == "" {
 			continue
 		}
-		if !a.repeats(said, m.ID, meant) {
+		if !a.hasEarlierMention(recent, m.ID, mentionsUser) {
 			notes = append(notes, note)
 		}
 		noted = append(noted, r.User)
-		if len(noted) == maxNoted {
+		if len(noted) == maxNotedUsers {
 			break
 		}
 	}
@@ -72,49 +73,48 @@ func (a Actor) mentionNotes(m, before history.Message) string {
 	return strings.Join(notes, "\n")
 }
 
-// presentHere returns a function that reports whether a name belongs to a member of the actor's room.
-func (a Actor) presentHere() func(name string) bool {
+// memberNickMatcher returns a function that reports whether a nickname belongs to a member of the actor's room.
+func (a Actor) memberNickMatcher() func(name string) bool {
 	return func(name string) bool {
-		return fsm.Query(a.View, func(st *fsm.State) bool { return mention.Present(st, a.Place, name) })
+		return fsm.Query(a.View, func(st *fsm.State) bool { return mention.IsMemberNick(st, a.Place, name) })
 	}
 }
 
-// readersOf returns the users whom a message answers or addresses, and then the members of the room under
-// each of their names. It leaves the members out if they are too many.
-func (a Actor) readersOf(m history.Message) (all []reader) {
+// mentionCandidates returns the users whom a message replies to or addresses, followed by the room's members under
+// each of their nicknames. It omits the members if there are too many.
+func (a Actor) mentionCandidates(m history.Message) (all []mentionCandidate) {
 	addressed := addressedNames(m.Text)
 	a.View(func(st *fsm.State) {
 		if p, known := st.People().Get(m.Answers); known {
-			all = append(all, reader{User{m.Answers, p.Nick}, true})
+			all = append(all, mentionCandidate{User{m.Answers, p.Nick}, true})
 		}
 		for _, n := range addressed {
-			if has, found := lookup.OwnerQuickly(st, n); found {
-				all = append(all, reader{User{has.Owner, has.Display}, true})
-			} else if was, ok := lastOwner(st, n.Key); ok && leftAs(st, was) {
+			if has, found := lookup.OwnerFast(st, n); found {
+				all = append(all, mentionCandidate{User{has.Owner, has.Display}, true})
+			} else if was, ok := lastOwner(st, n.Key); ok && hasLeftUnderNick(st, was) {
 				if shares, _ := a.sharedRoom(st, was.ID); shares {
-					all = append(all, reader{was, true})
+					all = append(all, mentionCandidate{was, true})
 				}
 			}
 		}
-		if n := st.Rooms().Size(a.Place); n > MembersPerLock || n*len(m.Text) > maxSearched {
+		if n := st.Rooms().Size(a.Place); n > MembersPerLock || n*len(m.Text) > maxSearchCost {
 			return
 		}
 		for _, who := range st.Rooms().Crowd(a.Place) {
 			keys := st.Lease().Owned(who)
 			for _, key := range keys {
-				all = append(all, reader{User: User{who, st.Lease().Row(key).Display}})
+				all = append(all, mentionCandidate{User: User{who, st.Lease().Row(key).Display}})
 			}
 			if len(keys) == 0 {
 				p, _ := st.People().Get(who)
-				all = append(all, reader{User: User{who, p.Nick}})
+				all = append(all, mentionCandidate{User: User{who, p.Nick}})
 			}
 		}
 	})
 	return all
 }
 
-// addressedNames returns what may be names before the colon that ends the beginning of a text, and after
-// each @.
+// addressedNames returns the possible nicknames in a leading "alice, bob:" prefix and after each @ in the text.
 func addressedNames(text string) (all []lease.Nick) {
 	tried := 0
 	try := func(word string) {
@@ -135,7 +135,7 @@ func addressedNames(text string) (all []lease.Nick) {
 		last := ' '
 		for i, r := range rest[:min(len(rest), nick.MaxBytes)] + " " {
 			inName := unicode.In(r, unicode.L, unicode.N, unicode.M)
-			if i > 0 && (!inName || r >= utf8.RuneSelf || last >= utf8.RuneSelf) { // some scripts have no blanks
+			if i > 0 && (!inName || r >= utf8.RuneSelf || last >= utf8.RuneSelf) { // some writing systems do not separate words with spaces
 				try(rest[:i])
 			}
 			last = r
@@ -147,32 +147,32 @@ func addressedNames(text string) (all []lease.Nick) {
 	return all
 }
 
-// missing returns why a reader does not see a message in a place now, or "". said are the last
-// messages there since that is so, within notePause.
-func (a Actor) missing(st *fsm.State, place string, r reader) (note string, said []history.Message) {
-	said = st.History().Last(place, noteBack)
+// absenceNote explains why a user will not see a message in a place now, or returns "" if they will. It also returns
+// the messages posted there during the absence, going back at most noteRepeatInterval.
+func (a Actor) absenceNote(st *fsm.State, place string, r mentionCandidate) (note string, recent []history.Message) {
+	recent = st.History().Last(place, noteLookback)
 	since := func(is func(history.Message) bool) []history.Message {
-		if i := slices.IndexFunc(said, func(m history.Message) bool { return is(m) && id.Duration(st.Clock()-m.Wall) < notePause }); i >= 0 {
-			return said[i:]
+		if i := slices.IndexFunc(recent, func(m history.Message) bool { return is(m) && id.Duration(st.Clock()-m.Wall) < noteRepeatInterval }); i >= 0 {
+			return recent[i:]
 		}
 		return nil
 	}
 	p, _ := st.People().Get(r.ID)
 	_, _, private := room.Partners(place)
 	if !private && !st.Rooms().In(place, r.ID) {
-		return a.Lang.Text("%s is not in %s and will not see this.", r.Name, place), nil // every time, because the message is lost
+		return a.Lang.Text("%s is not in %s and will not see this.", r.Name, place), nil // always warn, because the user never gets the message
 	}
 	if len(st.Lease().Owned(r.ID)) == 0 {
 		n, _ := nick.Parse(r.Name)
-		if st.Lease().Name(n.Key).State != lease.Free || (!r.addressed && st.Time().Sub(p.Seen) > longGone) {
+		if st.Lease().Name(n.Key).State != lease.Free || (!r.addressed && st.Time().Sub(p.Seen) > longAbsence) {
 			return "", nil
 		}
 	}
-	if online.NoAccess(st, r.ID) {
+	if online.IsLockedOut(st, r.ID) {
 		if r.addressed {
-			said = nil // every time, because the message is lost
+			recent = nil // always warn, because the user never gets the message
 		}
-		return a.noAccess(r.Name), since(func(history.Message) bool { return true })
+		return a.noAccessText(r.Name), since(func(history.Message) bool { return true })
 	}
 	if !online.Connected(st, r.ID) {
 		return a.Lang.Text("%s left at %s and is not connected.", r.Name, a.DayAndClock(p.Wall)), since(func(m history.Message) bool { return m.Wall > p.Wall })
@@ -186,12 +186,12 @@ func (a Actor) missing(st *fsm.State, place string, r reader) (note string, said
 	return "", nil
 }
 
-// repeats reports whether the user has written another message of said that is meant for a
-// reader. edited is the message that the note is about. If it is zero, that is the user's last one.
-func (a Actor) repeats(said []history.Message, edited id.Event, meant func(*history.Message) bool) bool {
+// hasEarlierMention reports whether the actor has already mentioned a user in one of the recent messages. It skips
+// the message that the note is about, which is the edited message or, if edited is zero, the actor's latest mention.
+func (a Actor) hasEarlierMention(recent []history.Message, edited id.Event, mentionsUser func(*history.Message) bool) bool {
 	skipsLast := edited.IsZero()
-	for i := len(said) - 1; i >= 0; i-- {
-		if m := &said[i]; m.From == a.Who && m.ID != edited && meant(m) {
+	for i := len(recent) - 1; i >= 0; i-- {
+		if m := &recent[i]; m.From == a.Who && m.ID != edited && mentionsUser(m) {
 			if !skipsLast {
 				return true
 			}
@@ -201,25 +201,25 @@ func (a Actor) repeats(said []history.Message, edited id.Event, meant func(*hist
 	return false
 }
 
-// partnerNote returns the note for a message that the user has just posted to the owner of a name. If
-// the user ignores that one, it says so every time.
-func (a Actor) partnerNote(to lease.Status) string {
-	note, said := "", []history.Message(nil)
+// directMessageNote returns the note to show after the actor has sent a direct message. If the actor ignores the
+// recipient, the note says so every time.
+func (a Actor) directMessageNote(to lease.Status) string {
+	note, recent := "", []history.Message(nil)
 	place := room.Conversation(a.Who, to.Owner)
 	a.View(func(st *fsm.State) {
-		note, said = a.missing(st, place, reader{User{to.Owner, to.Display}, true})
-		if !online.Connected(st, to.Owner) && !online.NoAccess(st, to.Owner) {
+		note, recent = a.absenceNote(st, place, mentionCandidate{User{to.Owner, to.Display}, true})
+		if !online.Connected(st, to.Owner) && !online.IsLockedOut(st, to.Owner) {
 			note = a.Lang.Text("%s is not connected and will see this at the next login.", to.Display)
 		}
 	})
-	if a.repeats(said, id.Event{}, func(*history.Message) bool { return true }) {
+	if a.hasEarlierMention(recent, id.Event{}, func(*history.Message) bool { return true }) {
 		note = ""
 	}
 	return cmp.Or(a.IgnoredNote(to.Owner, to.Display), note)
 }
 
-// IgnoredNote warns the author of a private message that they ignore its reader and will not
-// see an answer. It is empty if they do not.
+// IgnoredNote returns a warning that the actor ignores the recipient of a direct message and will not see a reply. It
+// returns "" if the recipient is not ignored.
 func (a Actor) IgnoredNote(who id.Identity, name string) (text string) {
 	a.View(func(st *fsm.State) {
 		if st.Profiles().Of(a.Who).Ignoring(who) {
@@ -229,17 +229,17 @@ func (a Actor) IgnoredNote(who id.Identity, name string) (text string) {
 	return text
 }
 
-// NoAccessNote says that the allowlist keeps a user out. It is empty if the user has access.
+// NoAccessNote returns a warning that the allowlist locks a user out, or "" if the user has access.
 func (a Actor) NoAccessNote(who User) (note string) {
 	a.View(func(st *fsm.State) {
-		if online.NoAccess(st, who.ID) {
+		if online.IsLockedOut(st, who.ID) {
 			p, _ := st.People().Get(who.ID)
-			note = a.noAccess(cmp.Or(who.Name, p.Nick))
+			note = a.noAccessText(cmp.Or(who.Name, p.Nick))
 		}
 	})
 	return note
 }
 
-func (a Actor) noAccess(name string) string {
+func (a Actor) noAccessText(name string) string {
 	return a.Lang.Text("%s has no access to this server and will not see this, unless an operator lets them in.", name)
 }

@@ -10,19 +10,20 @@ import (
 	"moniker/fsm/room"
 )
 
-// In returns the actor in a room or a conversation, whether or not they may read it.
+// In returns a copy of the actor with its place set to a room or conversation. It does not check access.
 func (a Actor) In(place string) Actor {
 	a.Place, a.With = place, ""
 	if _, private := Partner(place, a.Who); private {
-		a.View(func(st *fsm.State) { a.With = With(st, place, a.Who) })
+		a.View(func(st *fsm.State) { a.With = PartnerNick(st, place, a.Who) })
 	} else {
 		a.Room = place
 	}
 	return a
 }
 
-// PlaceToWrite returns the actor in a place that they name: a room of theirs with # or without, or the conversation
-// with @NAME. With the code NotInRoom, the result still has the name of the room.
+// PlaceToWrite resolves a typed destination and returns a copy of the actor with that place set. The destination is
+// one of the actor's rooms, with or without #, or @NAME for a conversation. If the error has the code NotInRoom, the
+// place is still set.
 func (a Actor) PlaceToWrite(typed string) (Actor, error) {
 	if name, is := strings.CutPrefix(typed, "@"); is {
 		return a.Conversation(name)
@@ -30,19 +31,20 @@ func (a Actor) PlaceToWrite(typed string) (Actor, error) {
 	return a.OwnRoom(typed)
 }
 
-// OwnRoom returns the actor in a room of theirs that they name.
+// OwnRoom parses a room name and returns a copy of the actor with that place set. It returns an error if the actor is
+// not a member.
 func (a Actor) OwnRoom(typed string) (Actor, error) {
 	name, err := ParseRoom(typed)
 	if err != nil {
 		return a, err
 	}
 	if !a.IsIn(name) {
-		return a.In(name), refuse(fsm.NotInRoom, "You are not in %s.", name).hint("/rooms lists the rooms.")
+		return a.In(name), newRefusal(fsm.NotInRoom, "You are not in %s.", name).withHint("/rooms lists the rooms.")
 	}
 	return a.In(name), nil
 }
 
-// Conversation returns the actor in their conversation with the owner of a name.
+// Conversation returns a copy of the actor whose place is the direct conversation with the owner of a nickname.
 func (a Actor) Conversation(name string) (Actor, error) {
 	other, err := a.Recipient(name)
 	if err == nil {
@@ -51,17 +53,17 @@ func (a Actor) Conversation(name string) (Actor, error) {
 	return a, err
 }
 
-// PlaceToRead takes the same words as PlaceToWrite, for an operation that writes no new message. A name without an owner
-// means the conversation with its last owner.
+// PlaceToRead resolves a typed room name or @NAME for an operation that posts no message, and returns a copy of the
+// actor with that place set. A nickname without an owner resolves to the conversation with its last owner.
 func (a Actor) PlaceToRead(typed string) (Actor, error) {
 	if place, is := a.FormerConversation(typed); is {
 		return a.In(place), nil
 	}
-	a.Screen = Screen{} // no text is sent, so no audience is in doubt
+	a.Screen = Screen{} // no text is sent, so skip the audience checks
 	return a.PlaceToWrite(typed)
 }
 
-// FormerConversation returns the conversation that the actor has had with the last owner of @NAME, if that name is free.
+// FormerConversation returns the actor's conversation with the last owner of @NAME, if that nickname is now free.
 func (a Actor) FormerConversation(typed string) (place string, is bool) {
 	n, err := ParseUser(typed)
 	if err != nil || !strings.HasPrefix(typed, "@") {
@@ -70,18 +72,18 @@ func (a Actor) FormerConversation(typed string) (place string, is bool) {
 	a.View(func(st *fsm.State) {
 		if was, ok := lastOwner(st, n.Key); ok && st.Lease().Name(n.Key).State == lease.Free {
 			place = room.Conversation(a.Who, was.ID)
-			is = a.hasTalkedTo(st, was.ID)
+			is = a.hasConversationWith(st, was.ID)
 		}
 	})
 	return place, is
 }
 
-// hasTalkedTo reports whether the state has a conversation of the actor with another user.
-func (a Actor) hasTalkedTo(st *fsm.State, other id.Identity) bool {
+// hasConversationWith reports whether the state has a conversation of the actor with another user.
+func (a Actor) hasConversationWith(st *fsm.State, other id.Identity) bool {
 	return slices.Contains(st.Rooms().Reads(a.Who), room.Conversation(a.Who, other))
 }
 
-// Title returns the actor's place as users name it.
+// Title returns the display name of the actor's place, such as "#ops" or "@bob".
 func (a Actor) Title() string {
 	if a.With != "" {
 		return "@" + a.With
@@ -89,30 +91,30 @@ func (a Actor) Title() string {
 	return a.Place
 }
 
-// RoomRow returns what the state has about the actor's room. It is zero if there is no such room.
+// RoomRow returns the state's record of the actor's room. It is zero if there is no such room.
 func (a Actor) RoomRow() (r room.Room) {
 	a.View(func(st *fsm.State) { r, _ = st.Rooms().Room(a.Place) })
 	return r
 }
 
-// CheckInRoom refuses an operation for rooms in a conversation.
+// CheckInRoom returns an error if the actor's place is a direct conversation rather than a room.
 func (a Actor) CheckInRoom() error {
 	if a.With == "" {
 		return nil
 	}
-	return refuse(fsm.BadValue, "That works only in rooms, and this is a private conversation. /query goes back to %s.", a.Room)
+	return newRefusal(fsm.BadValue, "That works only in rooms, and this is a private conversation. /query goes back to %s.", a.Room)
 }
 
-// CheckOperator refuses an actor who is no operator of their room.
+// CheckOperator returns an error unless the actor is an operator of their current room.
 func (a Actor) CheckOperator() error {
 	operator := fsm.Query(a.View, func(st *fsm.State) bool { return st.Runs(a.Place, a.Who) })
 	if err := a.CheckInRoom(); err != nil || operator {
 		return err
 	}
-	return refuse(fsm.NotOperator, "Only operators can do that. %s", a.Operators())
+	return newRefusal(fsm.NotOperator, "Only operators can do that. %s", a.Operators())
 }
 
-// Partner returns the other identity in a private conversation, and false for a room.
+// Partner returns the other identity in a direct conversation. It returns false for a room.
 func Partner(place string, who id.Identity) (id.Identity, bool) {
 	a, b, private := room.Partners(place)
 	if a == who {
@@ -121,31 +123,32 @@ func Partner(place string, who id.Identity) (id.Identity, bool) {
 	return a, private
 }
 
-// With returns the present name of the other user in a private conversation. It returns "" for a
-// room, and if that user has no name any more.
-func With(st *fsm.State, place string, who id.Identity) string {
+// PartnerNick returns the current nickname of the other user in a direct conversation. It returns "" for a room, or
+// if that user no longer has a nickname.
+func PartnerNick(st *fsm.State, place string, who id.Identity) string {
 	other, private := Partner(place, who)
 	if !private {
 		return ""
 	}
 	p, _ := st.People().Get(other)
-	n, _ := NameOf(st, other, p.Nick)
+	n, _ := ReachableNick(st, other, p.Nick)
 	return n.Display
 }
 
-// Inside reports whether a user may learn who is in a room and who is kept out: as a member, or as an operator.
-func Inside(st *fsm.State, room string, who id.Identity) bool {
+// IsMemberOrOperator reports whether a user is a member or an operator of a room, and so may list its members and
+// bans.
+func IsMemberOrOperator(st *fsm.State, room string, who id.Identity) bool {
 	return st.Rooms().In(room, who) || st.Runs(room, who)
 }
 
-// IsIn reports whether the user is in a room. A room on the user's screen may be one from
-// which the user was removed.
+// IsIn reports whether the actor is a member of a room. The screen may still show a room from which the actor was
+// removed.
 func (a Actor) IsIn(name string) bool {
 	return fsm.Query(a.View, func(st *fsm.State) bool { return st.Rooms().In(name, a.Who) })
 }
 
-// Joined returns the event by which a user joined a room. It is zero if they are not in it.
-func Joined(st *fsm.State, place string, who id.Identity) id.Event {
+// JoinEvent returns the event by which a user joined a room. It is zero if they are not in it.
+func JoinEvent(st *fsm.State, place string, who id.Identity) id.Event {
 	m, _ := st.Rooms().Member(room.Participant{Place: place, Who: who})
 	return m.Since
 }

@@ -11,54 +11,56 @@ import (
 	"moniker/sshfront/internal/texts"
 )
 
-// SetRetention sets how long the actor's room keeps its messages. typed is that period as the actor wrote it.
-// A person is asked first if it erases messages, or may do so.
-func (a Actor) SetRetention(keeps id.Duration, typed string) (Change, error) {
-	change := Change{Command: fsm.RoomRetain{Room: a.Place, Keeps: keeps}.By, Obstacle: a.CheckOperator()}
+// SetRetention sets the retention period of the actor's room. The typed parameter is the period as the actor entered
+// it. A human must confirm the change if it may erase messages.
+func (a Actor) SetRetention(retention id.Duration, typed string) (Change, error) {
+	change := Change{Command: fsm.RoomRetain{Room: a.Place, Keeps: retention}.By, Obstacle: a.CheckOperator()}
 	var now id.Wall
 	archived := false
 	a.View(func(st *fsm.State) { now, archived = st.Clock(), st.HasArchive() })
-	if keeps == 0 || !archived || change.Obstacle != nil {
+	if retention == 0 || !archived || change.Obstacle != nil {
 		return change, nil
 	}
-	n, exact := a.countIn(Cutoff(now, keeps), a.Place)
-	messages := countOfMessages(n, exact)
-	question := fmt.Sprint("/keep ", a.Place, " ", keeps)
+	n, exact := a.countRoomMessages(RetentionCutoff(now, retention), a.Place)
+	messages := formatMessageCount(n, exact)
+	question := fmt.Sprint("/keep ", a.Place, " ", retention)
 	var refusal error
-	if keeps == room.KeepsNothing {
-		change.Note = a.note("Keeping nothing erases %s now.", messages)
-		refusal = ask(question, "This erases all messages of %s for good: %s. To do that, type again: /keep %s", a.Place, messages, typed)
+	if retention == room.KeepsNothing {
+		change.Note = a.staticNote("Keeping nothing erases %s now.", messages)
+		refusal = confirmationError(question, "This erases all messages of %s for good: %s. To do that, type again: /keep %s", a.Place, messages, typed)
 	} else {
-		change.Note = a.note("An age of %s erases %s now.", texts.Span(keeps), messages)
-		refusal = ask(question, "This erases the messages of %s that are older than %s for good: %s now. To do that, type again: /keep %s",
-			a.Place, texts.Span(keeps), messages, typed)
+		change.Note = a.staticNote("An age of %s erases %s now.", texts.DurationAsTyped(retention), messages)
+		refusal = confirmationError(question, "This erases the messages of %s that are older than %s for good: %s now. To do that, type again: /keep %s",
+			a.Place, texts.DurationAsTyped(retention), messages, typed)
 	}
-	if a.mustAsk(question) && (n > 0 || !exact) {
+	if a.needsConfirmation(question) && (n > 0 || !exact) {
 		return change, refusal
 	}
 	return change, nil
 }
 
-// Cutoff returns the Until of a query for the messages that an age erases now. The age is positive, or room.KeepsNothing.
-func Cutoff(now id.Wall, keeps id.Duration) id.Wall {
-	if keeps == room.KeepsNothing {
+// RetentionCutoff returns the Query.Until value that selects the messages that a retention period would erase now.
+// The period must be positive or room.KeepsNothing.
+func RetentionCutoff(now id.Wall, retention id.Duration) id.Wall {
+	if retention == room.KeepsNothing {
 		return 0
 	}
-	return now - id.Wall(keeps)
+	return now - id.Wall(retention)
 }
 
-// countIn counts the messages of an open room from before a time, or all if that is zero.
-func (a Actor) countIn(until id.Wall, name string) (n int, exact bool) {
+// countRoomMessages counts the messages of an existing room that were posted before the given time. A zero time
+// counts all messages.
+func (a Actor) countRoomMessages(until id.Wall, name string) (n int, exact bool) {
 	var r room.Room
 	a.View(func(st *fsm.State) { r, _ = st.Rooms().Room(name) })
-	return a.past().Count(archival.Query{Spans: []archival.Span{{Place: name, After: r.Made}}, Until: until})
+	return a.historyReader().Count(archival.Query{Spans: []archival.Span{{Place: name, After: r.Made}}, Until: until})
 }
 
-// countOfOthers counts the messages of ErasedWith.
-func (a Actor) countOfOthers(all []id.Identity) (n int, exact bool) {
-	queries := fsm.Query(a.View, func(st *fsm.State) []archival.Query { return ErasedWith(st, all) })
+// countCollateralErasures counts the messages of other users that would be erased together with the given identities.
+func (a Actor) countCollateralErasures(identities []id.Identity) (n int, exact bool) {
+	queries := fsm.Query(a.View, func(st *fsm.State) []archival.Query { return CollateralErasureQueries(st, identities) })
 	for _, q := range queries {
-		more, exact := a.past().Count(q)
+		more, exact := a.historyReader().Count(q)
 		n += more
 		if !exact {
 			return n, false
@@ -67,15 +69,15 @@ func (a Actor) countOfOthers(all []id.Identity) (n int, exact bool) {
 	return n, true
 }
 
-// ErasedWith returns the queries for the messages of other users that are erased with a person. all comes from
-// fsm.State.MayForget.
-func ErasedWith(st *fsm.State, all []id.Identity) (queries []archival.Query) {
-	ofOthers := func(r *archival.Row) bool { return !slices.Contains(all, r.From) }
-	for _, who := range all {
+// CollateralErasureQueries returns queries for the messages of other users that are erased together with a user. The
+// identities must come from fsm.State.MayForget.
+func CollateralErasureQueries(st *fsm.State, identities []id.Identity) (queries []archival.Query) {
+	ofOthers := func(r *archival.Row) bool { return !slices.Contains(identities, r.From) }
+	for _, who := range identities {
 		queries = append(queries, archival.Query{Partner: who, Match: ofOthers})
 	}
-	for _, name := range EmptiedBy(st, all[0]) {
-		span, _ := st.Readable(all[0], name)
+	for _, name := range RoomsErasedOnLeave(st, identities[0]) {
+		span, _ := st.Readable(identities[0], name)
 		queries = append(queries, archival.Query{Spans: []archival.Span{span}, Match: ofOthers})
 	}
 	return queries

@@ -14,16 +14,16 @@ import (
 	"moniker/sshfront/nick"
 )
 
-// Join enters a room, and creates it if it does not exist. name is a result of ParseRoom.
+// Join joins a room, and creates it if it does not exist. The name must come from ParseRoom.
 func (a Actor) Join(name string) (Change, error) {
-	join := JoinOrMake(a.View, name)
-	change := Change{Command: join.By, Note: a.newRoomNote(name), Audit: a.auditFromOutside(name, "join")}
-	a.View(func(st *fsm.State) { change.Obstacle = a.obstacleToJoin(st, join) })
+	join := JoinOrCreateCommand(a.View, name)
+	change := Change{Command: join.By, Note: a.newRoomNote(name), Audit: a.nonMemberAuditFunc(name, "join")}
+	a.View(func(st *fsm.State) { change.Obstacle = a.checkCanJoin(st, join) })
 	return change, a.CheckNoCode(strings.TrimPrefix(name, "#"))
 }
 
-// CreatePrivate creates a room, and then makes it private. The room is open between these steps, so the operation fails if
-// another user has entered it. It can be repeated after either step.
+// CreatePrivate creates a room and then makes it private. The room is public between the two steps, so the operation
+// fails if another user has joined it. It is safe to retry after either step.
 func (a Actor) CreatePrivate(name string) (Change, error) {
 	a = a.In(name)
 	join, err := a.Join(name)
@@ -31,7 +31,7 @@ func (a Actor) CreatePrivate(name string) (Change, error) {
 	join.Note = nil
 	join.Then = func() (Change, error) {
 		if created() == "" && !a.IsAlone() {
-			return Change{}, refuse(fsm.Exists, "Another user has just created %s. You are a member, and it was not made private.", name)
+			return Change{}, newRefusal(fsm.Exists, "Another user has just created %s. You are a member, and it was not made private.", name)
 		}
 		hide, err := a.SetPrivate(true)
 		hide.Undone = a.Lang.Text("%s was created, but is not private.", name)
@@ -41,7 +41,7 @@ func (a Actor) CreatePrivate(name string) (Change, error) {
 	return join, err
 }
 
-// IsAlone reports whether the actor is the only member of their room, and nobody is invited to it.
+// IsAlone reports whether the actor is the only member of their room and there are no pending invitations.
 func (a Actor) IsAlone() (alone bool) {
 	a.View(func(st *fsm.State) {
 		rooms := st.Rooms()
@@ -54,28 +54,29 @@ func (a Actor) checkAlone() error {
 	if a.IsAlone() {
 		return nil
 	}
-	return refuse(fsm.InUse, "%s is private now, but another user has entered it before that. To see who: /join %[1]s", a.Place)
+	return newRefusal(fsm.InUse, "%s is private now, but another user has entered it before that. To see who: /join %[1]s", a.Place)
 }
 
-func (a Actor) obstacleToJoin(st *fsm.State, join fsm.Join) error {
+func (a Actor) checkCanJoin(st *fsm.State, join fsm.Join) error {
 	own, all := len(st.Rooms().Of(a.Who)), st.Rooms().Len()
 	_, exists := st.Rooms().Room(join.Room)
 	other, alike := st.Rooms().Alike(join.Skeletons)
 	switch {
 	case st.Rooms().In(join.Room, a.Who):
 	case int64(own) >= st.Settings().Get(setting.LimitRooms):
-		return refuse(fsm.TooMany, "You are in %s, which is the limit. To leave one: /part #ROOM", lang.Count(own, "room"))
+		return newRefusal(fsm.TooMany, "You are in %s, which is the limit. To leave one: /part #ROOM", lang.Count(own, "room"))
 	case exists:
 	case int64(all) >= st.Settings().Get(setting.LimitAllRooms):
-		return refuse(fsm.TooMany, "%s does not exist and cannot be created: the cluster has %s, which is the limit. /rooms lists them.", join.Room, lang.Count(all, "room"))
+		return newRefusal(fsm.TooMany, "%s does not exist and cannot be created: the cluster has %s, which is the limit. /rooms lists them.", join.Room, lang.Count(all, "room"))
 	case alike && st.Sees(other, a.Who):
-		return refuse(fsm.Alike, "%s", texts.LooksLikeIn(a.Lang, join.Room, other))
+		return newRefusal(fsm.Alike, "%s", texts.ExplainLookAlikeRoom(a.Lang, join.Room, other))
 	}
 	return nil
 }
 
-// auditFromOutside returns the Audit function for an operator of the cluster who is not in a room, and nil for other users.
-func (a Actor) auditFromOutside(name, act string) func() string {
+// nonMemberAuditFunc returns a Change.Audit function if the actor is a cluster operator who is not a member of the
+// room. It returns nil for other users.
+func (a Actor) nonMemberAuditFunc(name, action string) func() string {
 	privileged := false
 	a.View(func(st *fsm.State) {
 		_, operator := st.Members().Operator(a.Who)
@@ -88,12 +89,12 @@ func (a Actor) auditFromOutside(name, act string) func() string {
 		if !a.In(name).RoomRow().Private {
 			return ""
 		}
-		return fmt.Sprintf("%s %s (private room)", act, name)
+		return fmt.Sprintf("%s %s (private room)", action, name)
 	}
 }
 
-// Leave takes the actor out of a room, on all their sessions. Leaving their only room is an Obstacle, because a terminal
-// needs a place. So only JSON can do that.
+// Leave removes the actor from a room, on all their sessions. If it is their only room, Change.Obstacle is set,
+// because a terminal needs a place to show. Only the JSON interface can therefore leave the last room.
 func (a Actor) Leave(name string) (Change, error) {
 	var rooms []string
 	var archived, safely bool
@@ -101,58 +102,58 @@ func (a Actor) Leave(name string) (Change, error) {
 		r, _ := st.Rooms().Room(name)
 		rooms = slices.Clone(st.Rooms().Of(a.Who))
 		archived = st.HasArchive() && r.Keeps == 0
-		safely = a.mustAsk(name) && st.Level() >= fsm.KindPartSafely.Level()
+		safely = a.needsConfirmation(name) && st.Level() >= fsm.KindPartSafely.Level()
 	})
-	change := Change{Command: fsm.Part{Room: name}.By, Note: func() string { return a.leftRoom(name, archived) }}
+	change := Change{Command: fsm.Part{Room: name}.By, Note: func() string { return a.leaveNote(name, archived) }}
 	if safely { // If the other members leave first, this is refused with InUse, and the caller calls Leave again.
 		change.Command = fsm.PartSafely{Room: name}.By
 	}
 	switch {
 	case len(rooms) == 0:
-		change.Obstacle = refuse(fsm.NotInRoom, "You are not in %s, and in no other room. To enter one: /join #ROOM", name)
+		change.Obstacle = newRefusal(fsm.NotInRoom, "You are not in %s, and in no other room. To enter one: /join #ROOM", name)
 	case !slices.Contains(rooms, name):
-		change.Obstacle = refuse(fsm.NotInRoom, "You are not in %s. You are in %s.", name, strings.Join(texts.AtMost(a.Lang, maxListed, rooms), a.Lang.Text(", ")))
+		change.Obstacle = newRefusal(fsm.NotInRoom, "You are not in %s. You are in %s.", name, strings.Join(texts.TruncateList(a.Lang, maxListed, rooms), a.Lang.Text(", ")))
 	case len(rooms) == 1:
-		change.Obstacle = refuse(fsm.NotAllowed, "%s is your only room. To go to another one: /join #ROOM. To leave moniker: /quit", name)
+		change.Obstacle = newRefusal(fsm.NotAllowed, "%s is your only room. To go to another one: /join #ROOM. To leave moniker: /quit", name)
 	}
-	return change, a.consentToLeave(name)
+	return change, a.confirmLeave(name)
 }
 
 // Invite invites a user to the actor's room.
 func (a Actor) Invite(who User) (Change, error) {
 	change := Change{
 		Command: fsm.Invite{Room: a.Place, Who: who.ID}.By,
-		Note:    a.note("%s is invited to %s.", who.Name, a.Place),
-		Audit:   a.auditFromOutside(a.Place, fmt.Sprint("invite ", who.ID, " to")),
+		Note:    a.staticNote("%s is invited to %s.", who.Name, a.Place),
+		Audit:   a.nonMemberAuditFunc(a.Place, fmt.Sprint("invite ", who.ID, " to")),
 	}
-	in, invited := a.standingOf(who)
+	in, invited := a.membershipStatus(who)
 	switch private := a.RoomRow().Private; {
 	case private && a.CheckOperator() != nil:
-		change.Obstacle = refuse(fsm.NotOperator, "Only operators can invite while %s is private. %s", a.Place, a.Operators())
+		change.Obstacle = newRefusal(fsm.NotOperator, "Only operators can invite while %s is private. %s", a.Place, a.Operators())
 	case in:
-		change.Obstacle = refuse(fsm.Exists, "%s is already in %s.", who.Name, a.Place)
+		change.Obstacle = newRefusal(fsm.Exists, "%s is already in %s.", who.Name, a.Place)
 	case invited:
-		change.Obstacle = refuse(fsm.Exists, "%s is already invited to %s.", who.Name, a.Place)
+		change.Obstacle = newRefusal(fsm.Exists, "%s is already invited to %s.", who.Name, a.Place)
 	case a.NoAccessNote(who) != "":
-		change.Note = a.note("%s is invited to %s, but has no access to this server until an operator lets them in.", who.Name, a.Place)
+		change.Note = a.staticNote("%s is invited to %s, but has no access to this server until an operator lets them in.", who.Name, a.Place)
 	case private && a.Person && a.mayHaveMessages(a.Place):
-		change.Note = a.note("%s is invited to %s. A new member can read its earlier messages, too.", who.Name, a.Place)
+		change.Note = a.staticNote("%s is invited to %s. A new member can read its earlier messages, too.", who.Name, a.Place)
 	}
 	return change, nil
 }
 
-// InviteAll invites the owners of several names, one step for each. It invites none if a name is wrong or in doubt. It skips
-// those who are members or invited, so that it can be repeated after a failure.
+// InviteAll invites the owners of several nicknames, one per step. It invites no one if any nickname is invalid or
+// ambiguous. It skips users who are already members or invited, so it is safe to retry after a failure.
 func (a Actor) InviteAll(names []string) (Change, error) {
-	a.Asked = "" // an answer confirms only one name
+	a.Asked = "" // a confirmation covers only one nickname
 	var all []User
 	var skipped error
 	for _, name := range names {
 		who, err := a.Invitee(name)
-		if err != nil && RefusalOf(err).Doubt {
-			return Change{}, refuse(fsm.NotTheirs, "Nobody was invited, because the name %s has a new owner. Invite that user alone.", who.Name)
+		if err != nil && AsRefusal(err).Doubt {
+			return Change{}, newRefusal(fsm.NotTheirs, "Nobody was invited, because the name %s has a new owner. Invite that user alone.", who.Name)
 		} else if err != nil {
-			return Change{}, refuse(RefusalOf(err).Code, "Nobody was invited. %s", err)
+			return Change{}, newRefusal(AsRefusal(err).Code, "Nobody was invited. %s", err)
 		}
 		change, _ := a.Invite(who)
 		if change.Obstacle != nil {
@@ -163,28 +164,28 @@ func (a Actor) InviteAll(names []string) (Change, error) {
 	}
 	switch {
 	case len(all) > 0:
-		return a.inviteInTurn(all)
-	case RefusalOf(skipped).Code == fsm.Exists:
-		return Change{}, refuse(fsm.Exists, "These users are already in %s, or invited.", a.Place)
+		return a.inviteSequentially(all)
+	case AsRefusal(skipped).Code == fsm.Exists:
+		return Change{}, newRefusal(fsm.Exists, "These users are already in %s, or invited.", a.Place)
 	}
 	return Change{}, skipped
 }
 
-func (a Actor) inviteInTurn(all []User) (Change, error) {
+func (a Actor) inviteSequentially(all []User) (Change, error) {
 	var names []string
 	for _, who := range all {
 		names = append(names, who.Name)
 	}
 	change, err := a.Invite(all[0])
-	change.Undone = a.Lang.Text("Not invited: %s.", texts.AllOf(a.Lang, names))
+	change.Undone = a.Lang.Text("Not invited: %s.", texts.JoinWithAnd(a.Lang, names))
 	if len(all) > 1 {
-		change.Then = func() (Change, error) { return a.inviteInTurn(all[1:]) }
+		change.Then = func() (Change, error) { return a.inviteSequentially(all[1:]) }
 	}
 	return change, err
 }
 
-// standingOf reports whether a user is a member of the actor's room, and whether they are invited to it.
-func (a Actor) standingOf(who User) (in, invited bool) {
+// membershipStatus reports whether a user is a member of the actor's room, and whether they are invited to it.
+func (a Actor) membershipStatus(who User) (in, invited bool) {
 	a.View(func(st *fsm.State) {
 		in = st.Rooms().In(a.Place, who.ID)
 		_, invited = st.Rooms().Invitation(room.Participant{Place: a.Place, Who: who.ID})
@@ -192,16 +193,16 @@ func (a Actor) standingOf(who User) (in, invited bool) {
 	return in, invited
 }
 
-// JoinRoom returns the command to join a room by its name, as ParseRoom returns it.
-func JoinRoom(name string) fsm.Join {
-	n, _ := parseRoom(name) // without skeletons the state machine refuses the name
+// JoinCommand returns the command that joins a room. The name must come from ParseRoom.
+func JoinCommand(name string) fsm.Join {
+	n, _ := parseRoom(name) // on error the skeletons are empty, and the state machine refuses the name
 	return fsm.Join{Room: name, Skeletons: n.Skeletons}
 }
 
-// JoinOrMake is JoinRoom for a room that may be new. As Comparable does for users, it finds the
-// look-alikes that have skeletons of an earlier release.
-func JoinOrMake(view func(func(*fsm.State)), name string) fsm.Join {
-	join := JoinRoom(name)
+// JoinOrCreateCommand returns the command that joins a room that may not exist yet. It chooses the skeletons so that
+// the state machine also detects look-alike rooms that an earlier release created.
+func JoinOrCreateCommand(view func(func(*fsm.State)), name string) fsm.Join {
+	join := JoinCommand(name)
 	n, _ := parseRoom(name)
 	variants := slices.Collect(nick.Variants(n))
 	view(func(st *fsm.State) {
@@ -215,7 +216,7 @@ func JoinOrMake(view func(func(*fsm.State)), name string) fsm.Join {
 	return join
 }
 
-// newRoomNote returns a function that says, after a join, that it has created the room.
+// newRoomNote returns a Change.Note function that notifies the user if their join has created the room.
 func (a Actor) newRoomNote(name string) func() string {
 	var existed, was bool
 	a.View(func(st *fsm.State) {
@@ -227,21 +228,21 @@ func (a Actor) newRoomNote(name string) func() string {
 		a.View(func(st *fsm.State) {
 			r, _ := st.Rooms().Room(name)
 			m, in := st.Rooms().Member(room.Participant{Place: name, Who: a.Who})
-			made = in && (r.Made == m.Since || (r.Made.IsZero() && !existed && st.Rooms().Runs(m.Participant))) // Made needs level 3
+			made = in && (r.Made == m.Since || (r.Made.IsZero() && !existed && st.Rooms().Runs(m.Participant))) // Made is set only from feature level 3 on
 		})
 		if !made || was || name == room.Lobby {
 			return ""
 		}
-		if meant := a.meantRoom(name); meant != "" {
-			return a.Lang.Text("%s is a new room, and you run it. If you meant %s: /part %[1]s, then /join %[2]s", name, meant)
+		if similar := a.suggestSimilarRoom(name); similar != "" {
+			return a.Lang.Text("%s is a new room, and you run it. If you meant %s: /part %[1]s, then /join %[2]s", name, similar)
 		}
 		return a.Lang.Text("%s is a new room, and you run it.", name)
 	}
 }
 
-// meantRoom returns a room that the user can see, and whose name begins with typed or is one edit from
-// it. The user's own rooms come first. It returns "" if there is none.
-func (a Actor) meantRoom(typed string) string {
+// suggestSimilarRoom returns a visible room whose name starts with the typed name or is one edit away from it. It
+// prefers the user's own rooms, and returns "" if there is no match.
+func (a Actor) suggestSimilarRoom(typed string) string {
 	var all []string
 	a.View(func(st *fsm.State) {
 		all = slices.Clone(st.Rooms().Of(a.Who))
@@ -252,16 +253,17 @@ func (a Actor) meantRoom(typed string) string {
 		}
 	})
 	for _, name := range all {
-		_, near := words.TypoOf(typed, []string{name})
-		if name != typed && (strings.HasPrefix(name, typed) || (near && len(name) > len("#ab"))) { // shorter names are all near each other
+		_, near := words.CorrectTypo(typed, []string{name})
+		if name != typed && (strings.HasPrefix(name, typed) || (near && len(name) > len("#ab"))) { // very short names all look like typos of each other
 			return name
 		}
 	}
 	return ""
 }
 
-// leftRoom says what cannot be seen after the user left a room. archived reports that its messages outlast it.
-func (a Actor) leftRoom(name string, archived bool) string {
+// leaveNote returns the text to show after the user has left a room, or "" if the result is evident from the screen.
+// The archived parameter says whether the messages survive if the room closes.
+func (a Actor) leaveNote(name string, archived bool) string {
 	exists := false
 	a.View(func(st *fsm.State) { _, exists = st.Rooms().Room(name) })
 	switch {
@@ -275,18 +277,18 @@ func (a Actor) leftRoom(name string, archived bool) string {
 	return ""
 }
 
-// Operators says who are the operators of the user's room.
+// Operators returns a sentence that lists the operators of the actor's room.
 func (a Actor) Operators() string {
 	var operators []string
 	awaited := ""
 	a.View(func(st *fsm.State) {
 		r, _ := st.Rooms().Room(a.Place)
 		if p, known := st.People().Get(r.Awaits); known {
-			awaited = ToldApart(st, r.Awaits, p.Nick)
+			awaited = DisambiguateNick(st, r.Awaits, p.Nick)
 		}
 		for _, who := range st.RoomOperators(a.Place) {
 			p, _ := st.People().Get(who)
-			operators = append(operators, ToldApart(st, who, p.Nick))
+			operators = append(operators, DisambiguateNick(st, who, p.Nick))
 		}
 	})
 	switch {
@@ -297,5 +299,5 @@ func (a Actor) Operators() string {
 	case len(operators) == 0:
 		return a.Lang.Text("%s has no operator. An operator of the cluster can name one.", a.Place)
 	}
-	return a.Lang.Text("%s is run by %s.", a.Place, texts.AllOf(a.Lang, texts.AtMost(a.Lang, maxListed, operators)))
+	return a.Lang.Text("%s is run by %s.", a.Place, texts.JoinWithAnd(a.Lang, texts.TruncateList(a.Lang, maxListed, operators)))
 }

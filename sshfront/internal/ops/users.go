@@ -17,20 +17,20 @@ import (
 
 const (
 	keyPrefix = "SHA256:"
-	maxListed = 20 // names or keys in one sentence
+	maxListed = 20 // maximum number of names or keys in one sentence
 
-	// MaxVisited is how many members of a room one command visits.
-	MaxVisited = 5000
+	// MaxMembersScanned is the maximum number of room members that one command iterates over.
+	MaxMembersScanned = 5000
 )
 
-// User is an identity, and the name by which the actor knows it.
+// User is an identity together with the nickname by which the actor knows it.
 type User struct {
 	ID   id.Identity
 	Name string
 }
 
-// OwnerOrSimilar returns the owned name that the actor has typed, with @ or without, or else one that looks like it.
-// It is only for showing that name.
+// OwnerOrSimilar looks up a typed nickname, with or without @. If it has no owner, an owned look-alike is returned
+// instead. The result must be used only for display.
 func (a Actor) OwnerOrSimilar(typed string) (owned lease.Status, err error) {
 	n, err := ParseUser(typed)
 	if err != nil {
@@ -41,13 +41,13 @@ func (a Actor) OwnerOrSimilar(typed string) (owned lease.Status, err error) {
 	if found {
 		return owned, nil
 	}
-	if why := a.nameGone(n); why != nil {
-		return owned, &Refusal{Code: fsm.NoSuchName, Phrase: why}
+	if reason := a.explainUnownedNick(n); reason != nil {
+		return owned, &Refusal{Code: fsm.NoSuchName, Phrase: reason}
 	}
-	return owned, refuse(fsm.NoSuchName, "Nobody has the name %s.", n.Display).hint("/names shows who is here.")
+	return owned, newRefusal(fsm.NoSuchName, "Nobody has the name %s.", n.Display).withHint("/names shows who is here.")
 }
 
-// Owner returns the owned name that the actor has typed. It refuses a name that only looks like an owned one, so that
+// Owner looks up the owner of a typed nickname. It refuses a nickname that only looks like an owned one, so that
 // nothing reaches the wrong user.
 func (a Actor) Owner(typed string) (lease.Status, error) {
 	owned, err := a.OwnerOrSimilar(typed)
@@ -55,38 +55,38 @@ func (a Actor) Owner(typed string) (lease.Status, error) {
 	if err != nil || owned.Key == n.Key {
 		return owned, err
 	}
-	r := refuse(fsm.NoSuchName, "Nobody has the name %s, but %s%s looks like it.", n.Display, owned.Display, unlike{n.Display, owned.Display})
+	r := newRefusal(fsm.NoSuchName, "Nobody has the name %s, but %s%s looks like it.", n.Display, owned.Display, nickDifference{n.Display, owned.Display})
 	r.Similar = owned.Display
 	return owned, r
 }
 
-// unlike is an argument of a phrase, which names a letter in which two names differ.
-type unlike struct{ typed, other string }
+// nickDifference is a translatable format argument that points out a letter in which two nicknames differ.
+type nickDifference struct{ typed, other string }
 
-func (u unlike) In(l lang.Lang) string { return texts.UnlikeIn(l, u.typed, u.other) }
+func (d nickDifference) In(l lang.Lang) string { return texts.LookAlikeHint(l, d.typed, d.other) }
 
-// Recipient returns the name of another user who is to get private text.
+// Recipient resolves a typed nickname to the recipient of a direct message, who must be another user.
 func (a Actor) Recipient(typed string) (lease.Status, error) {
 	owned, err := a.Owner(typed)
 	switch {
-	case owned.Owner == a.Who: // also by a name that looks like theirs
-		return owned, refuse(fsm.BadValue, "%s is you.", owned.Display)
+	case owned.Owner == a.Who: // includes look-alikes of the actor's own nickname
+		return owned, newRefusal(fsm.BadValue, "%s is you.", owned.Display)
 	case err != nil:
 		return owned, err
 	}
 	return owned, a.checkSameOwner("/msg", owned)
 }
 
-// Member returns the user whom a name means to an operator of the actor's room. That is the owner of the name. Without
-// an owner it is the member who had the name last, or else the last user who wrote under it in the room. The
-// beginning of a key names a member, too.
+// Member resolves the target of a moderation command in the actor's room. A nickname resolves to its owner. If it has
+// no owner, it resolves to the member who last had it, or else to the last user who posted under it in the room. A
+// key prefix also identifies a member.
 func (a Actor) Member(typed string) (User, error) {
 	if strings.HasPrefix(typed, keyPrefix) {
 		all := a.membersByKey(typed)
 		if len(all) == 0 {
-			return User{}, refuse(fsm.NoSuchName, "The key of no member begins with %s.", texts.Shorten(typed))
+			return User{}, newRefusal(fsm.NoSuchName, "The key of no member begins with %s.", texts.Shorten(typed))
 		}
-		return a.onlyOne(all, lang.New("%s begins with %s.", lang.Count(len(all), "member"), texts.Shorten(typed)))
+		return a.requireSingleMatch(all, lang.New("%s begins with %s.", lang.Count(len(all), "member"), texts.Shorten(typed)))
 	}
 	n, err := ParseUser(typed)
 	if err != nil {
@@ -96,8 +96,8 @@ func (a Actor) Member(typed string) (User, error) {
 	if noOwner == nil {
 		return User{owned.Owner, owned.Display}, nil
 	}
-	if had := a.formerMembers(n.Display, ""); len(had) > 0 {
-		return a.onlyOne(had, lang.New("%s had the name %s.", lang.Count(len(had), "member"), n.Display))
+	if had := a.membersFormerlyNamed(n.Display, ""); len(had) > 0 {
+		return a.requireSingleMatch(had, lang.New("%s had the name %s.", lang.Count(len(had), "member"), n.Display))
 	}
 	for _, m := range slices.Backward(a.recentMessages()) {
 		if a.With == "" && strings.EqualFold(m.Nick, n.Display) {
@@ -107,16 +107,17 @@ func (a Actor) Member(typed string) (User, error) {
 	return User{}, noOwner
 }
 
-// onlyOne returns the only one of some members. If there are more, several says what they have in common.
-func (a Actor) onlyOne(all []User, several *lang.Phrase) (User, error) {
+// requireSingleMatch returns the only user in the list. If there are several, it returns an error that starts with
+// the description and lists their keys.
+func (a Actor) requireSingleMatch(all []User, description *lang.Phrase) (User, error) {
 	if len(all) == 1 {
 		return all[0], nil
 	}
-	keys := texts.OneOf(a.Lang, texts.AtMost(a.Lang, maxListed, keysOf(all)))
-	return User{}, refuse(fsm.NoSuchName, "%s Type the key of the one you mean: %s", several, keys)
+	keys := texts.JoinWithOr(a.Lang, texts.TruncateList(a.Lang, maxListed, shortKeys(all)))
+	return User{}, newRefusal(fsm.NoSuchName, "%s Type the key of the one you mean: %s", description, keys)
 }
 
-// Invitee returns the user whom a name means in an invitation. That is never a former owner of the name.
+// Invitee resolves a typed nickname to the user to invite. It never returns a former owner of the nickname.
 func (a Actor) Invitee(typed string) (User, error) {
 	owned, err := a.Owner(typed)
 	if err != nil {
@@ -125,18 +126,18 @@ func (a Actor) Invitee(typed string) (User, error) {
 	return User{owned.Owner, owned.Display}, a.checkSameOwner("/invite", owned)
 }
 
-// Banned returns the user whom a name means among the bans or the mutes of the actor's room.
+// Banned resolves a typed nickname to a user who is banned or muted in the actor's room.
 func (a Actor) Banned(kind ban.Kind, typed string) (User, bool) {
 	return a.findBanned(kind, typed, bansOfRoom)
 }
 
-// MutedEverywhere returns the member whom a name means among those who are muted in all rooms.
+// MutedEverywhere resolves a typed nickname to a room member who is muted cluster-wide.
 func (a Actor) MutedEverywhere(typed string) (User, bool) {
-	return a.findBanned(ban.Mute, typed, mutedEverywhere)
+	return a.findBanned(ban.Mute, typed, clusterWideMutes)
 }
 
-// findBanned returns the owner of a name if one of the bans is theirs, or else the user who was banned last under that
-// name. The beginning of a key is possible, too.
+// findBanned returns the owner of a nickname if one of the bans applies to them, or else the user who was most
+// recently banned under that nickname. It also accepts a key prefix.
 func (a Actor) findBanned(kind ban.Kind, typed string, bans func(*fsm.State, string) []ban.Ban) (who User, found bool) {
 	now, unknown := a.Member(typed)
 	typed = strings.TrimPrefix(typed, "@")
@@ -150,7 +151,7 @@ func (a Actor) findBanned(kind ban.Kind, typed string, bans func(*fsm.State, str
 			if b.ID.Kind != kind || !(owner || (named && newest)) {
 				continue
 			}
-			who = User{subject, ToldApart(st, subject, b.Nick)}
+			who = User{subject, DisambiguateNick(st, subject, b.Nick)}
 			found = true
 			since = b.Wall
 			if owner {
@@ -165,23 +166,23 @@ func (a Actor) findBanned(kind ban.Kind, typed string, bans func(*fsm.State, str
 func (a Actor) membersByKey(prefix string) []User {
 	members := fsm.Query(a.View, func(st *fsm.State) []id.Identity { return st.Rooms().Crowd(a.Place) })
 	var found []id.Identity
-	ViewInParts(a.View, members, func(st *fsm.State, some []id.Identity) {
+	ViewInChunks(a.View, members, func(st *fsm.State, some []id.Identity) {
 		for _, who := range some {
-			if strings.HasPrefix(string(who), prefix) || strings.HasPrefix(string(lookup.Key(st, who)), prefix) {
+			if strings.HasPrefix(string(who), prefix) || strings.HasPrefix(string(lookup.DisplayKey(st, who)), prefix) {
 				found = append(found, who)
 			}
 		}
 	})
-	return a.withLastNames(found, func(string) bool { return true })
+	return a.filterByLastNick(found, func(string) bool { return true })
 }
 
-// formerMembers returns the members of the user's room whose last name this is, except its present
-// owner. In a room that is too large to visit, it finds only those who are in the log of the name.
-func (a Actor) formerMembers(name string, owner id.Identity) []User {
+// membersFormerlyNamed returns the members of the actor's room who last used the given nickname, except for its
+// current owner. In a room that is too large to scan, it finds only members who are in the nickname's owner log.
+func (a Actor) membersFormerlyNamed(name string, owner id.Identity) []User {
 	var members []id.Identity
 	n, _ := nick.Parse(name)
 	a.View(func(st *fsm.State) {
-		if st.Rooms().Size(a.Place) <= MaxVisited {
+		if st.Rooms().Size(a.Place) <= MaxMembersScanned {
 			members = st.Rooms().Crowd(a.Place)
 			return
 		}
@@ -192,15 +193,15 @@ func (a Actor) formerMembers(name string, owner id.Identity) []User {
 		}
 	})
 	members = slices.DeleteFunc(members, func(who id.Identity) bool { return who == owner })
-	return a.withLastNames(members, func(last string) bool { return strings.EqualFold(last, name) })
+	return a.filterByLastNick(members, func(last string) bool { return strings.EqualFold(last, name) })
 }
 
-// withLastNames returns the users for whose last name match is true, in the order of their keys.
-func (a Actor) withLastNames(all []id.Identity, match func(last string) bool) (found []User) {
-	ViewInParts(a.View, all, func(st *fsm.State, some []id.Identity) {
+// filterByLastNick returns the users whose most recent nickname satisfies match, sorted by identity.
+func (a Actor) filterByLastNick(all []id.Identity, match func(last string) bool) (found []User) {
+	ViewInChunks(a.View, all, func(st *fsm.State, some []id.Identity) {
 		for _, who := range some {
 			if p, _ := st.People().Get(who); match(p.Nick) {
-				found = append(found, User{who, ToldApart(st, who, p.Nick)})
+				found = append(found, User{who, DisambiguateNick(st, who, p.Nick)})
 			}
 		}
 	})
@@ -208,21 +209,21 @@ func (a Actor) withLastNames(all []id.Identity, match func(last string) bool) (f
 	return found
 }
 
-// formerNote says that a name does not mean the members who had it before, and how to name them.
-// It is empty if there are none, or if the owner of the name is a member.
-func (a Actor) formerNote(who User) string {
+// formerOwnerHint explains how to refer by key to the members who previously had a nickname. It returns "" if there
+// are none, or if the current owner is a member.
+func (a Actor) formerOwnerHint(who User) string {
 	in := fsm.Query(a.View, func(st *fsm.State) bool { return st.Rooms().In(a.Place, who.ID) })
 	if in {
 		return ""
 	}
-	had := a.formerMembers(who.Name, who.ID)
+	had := a.membersFormerlyNamed(who.Name, who.ID)
 	if len(had) == 0 {
 		return ""
 	}
-	return a.Lang.Text(" A member who was %s before has the key %s, which you can type instead of the name.", who.Name, texts.OneOf(a.Lang, texts.AtMost(a.Lang, maxListed, keysOf(had))))
+	return a.Lang.Text(" A member who was %s before has the key %s, which you can type instead of the name.", who.Name, texts.JoinWithOr(a.Lang, texts.TruncateList(a.Lang, maxListed, shortKeys(had))))
 }
 
-func keysOf(all []User) (keys []string) {
+func shortKeys(all []User) (keys []string) {
 	for _, u := range all {
 		keys = append(keys, id.Short(u.ID))
 	}

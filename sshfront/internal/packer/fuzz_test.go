@@ -8,15 +8,15 @@ import (
 	"unicode/utf8"
 )
 
-// Any text becomes messages within the limits, through a buffer of at most maxAhead. The fuzzer makes
-// short inputs, so the target repeats their second part.
+// FuzzPipedText checks that any input yields messages within the limits, and that the buffer stays bounded. The
+// fuzzer generates short inputs, so the target repeats the second byte slice to make them long.
 func FuzzPipedText(f *testing.F) {
-	f.Add([]byte{}, []byte("y\n"), uint32(600_000), uint16(MaxPiece-1), uint8(0))
+	f.Add([]byte{}, []byte("y\n"), uint32(600_000), uint16(MaxChunk-1), uint8(0))
 	f.Add([]byte("\xff\xfe"), []byte("\x00\x4e\r\x00\n\x00"), uint32(1000), uint16(2), uint8(59))
 	f.Add([]byte("e"), []byte("\u0301"), uint32(40_000), uint16(999), uint8(3))
 	f.Add([]byte("one\r\n\r"), []byte("word \t\x1b[m🎉"), uint32(9000), uint16(6), uint8(3))
 	f.Fuzz(func(t *testing.T, head, piece []byte, times uint32, readSize uint16, rows uint8) {
-		text := slices.Concat(head, slices.Repeat(piece, int(times)%(2*maxAhead/max(len(piece), 1)+1)))
+		text := slices.Concat(head, slices.Repeat(piece, int(times)%(2*maxReadAhead/max(len(piece), 1)+1)))
 		p := Packer{MaxChars: 100, MaxRows: 1 + int(rows)%60}
 		take := func() bool {
 			m, ok := p.Next(false)
@@ -27,7 +27,7 @@ func FuzzPipedText(f *testing.F) {
 		}
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		for b := range slices.Chunk(text, 1+int(readSize)%MaxPiece) {
+		for b := range slices.Chunk(text, 1+int(readSize)%MaxChunk) {
 			if p.Full() {
 				for take() {
 				}
@@ -36,7 +36,7 @@ func FuzzPipedText(f *testing.F) {
 				break
 			}
 			p.Add(b)
-			if cap(p.buf) > maxAhead+2*maxLine {
+			if cap(p.buf) > maxReadAhead+2*maxLine {
 				t.Fatalf("the buffer has %d bytes", cap(p.buf))
 			}
 		}

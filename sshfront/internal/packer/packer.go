@@ -1,9 +1,9 @@
-// Package packer cuts a text into messages: what is piped into `send`, and a long paste. A message has
-// as many whole lines as it may hold. A longer line is cut, at a blank if there is one.
+// Package packer splits a text into messages. It is used for input piped into `send` and for long pastes. Each
+// message holds as many complete lines as fit. A line that is too long is split, at a space if possible.
 //
-// The text is read by package plain, and the messages do not depend on the pieces in which it comes.
-// It waits in one buffer, and a message is cut from it only when it is asked for, so that short lines
-// take no more memory than long ones.
+// Package plain decodes the text, and the resulting messages do not depend on how the input is chunked. The text
+// stays in a single buffer and messages are cut from it on demand, so that short lines take no more memory than long
+// ones.
 package packer
 
 import (
@@ -22,101 +22,103 @@ import (
 )
 
 const (
-	// MaxPiece is how many bytes Add takes unless the packer is Full. They are less than twice as many as UTF-8.
-	MaxPiece = 16 << 10
+	// MaxChunk is the number of bytes that may be passed to Add while the packer is not Full. Converting them to
+	// UTF-8 less than doubles their size.
+	MaxChunk = 16 << 10
 
-	// maxAhead is the size of the buffer for text that is read and not sent yet. A line that the
-	// decoder has held back may exceed it.
-	maxAhead = 1 << 20
+	// maxReadAhead is the size of the buffer for text that has been read but not sent. A line that the decoder has
+	// held back may exceed it.
+	maxReadAhead = 1 << 20
 	// maxLine is how many bytes of a line are cut into messages at a time.
 	maxLine = 64 << 10
-	// maxBlank is how many bytes may pass without a message. The rate limit slows down only messages.
+	// maxBlank is the maximum amount of blank input, in bytes, between two messages. The limit is needed because the
+	// rate limit applies only to messages.
 	maxBlank = 1 << 20
 )
 
-// Packer makes messages of a text. Set its limits before the first use.
+// Packer splits a text into messages. Set its limits before the first use.
 type Packer struct {
-	MaxChars int // of a message
+	MaxChars int // maximum characters per message
 	MaxRows  int
 
-	decoder    plain.Decoder
-	buf        []byte // the result of the decoder
-	ended      bool   // no more text is added
-	err        error  // why the text has ended early
-	unreadable error  // the first line that is no text
-	taken      int    // lines that were taken from buf
-	blank      int    // bytes that were taken from buf since the last message
+	decoder     plain.Decoder
+	buf         []byte // decoded text
+	ended       bool   // no more text is added
+	err         error  // why the text has ended early
+	encodingErr error  // describes the first line with an invalid encoding
+	taken       int    // lines that were taken from buf
+	blank       int    // bytes that were taken from buf since the last message
 
-	line    string // was taken from buf, and is not in a message yet
-	chars   int    // in line
+	line    string // taken from buf but not yet added to a message
+	chars   int    // number of characters in line
 	hasLine bool
 
-	open       []byte // the message that is not full, with \n after each line
-	size, rows int    // characters and lines in open
+	current    []byte // message being built, with \n after each line
+	size, rows int    // characters and lines in the current message
 }
 
-// Full reports whether the buffer has no room for another piece.
-func (p *Packer) Full() bool { return len(p.buf)+2*MaxPiece > maxAhead }
+// Full reports whether the buffer has no room for another chunk.
+func (p *Packer) Full() bool { return len(p.buf)+2*MaxChunk > maxReadAhead }
 
-// Waiting reports whether the buffer has text.
-func (p *Packer) Waiting() bool { return len(p.buf) > 0 }
+// HasBufferedText reports whether the buffer has text.
+func (p *Packer) HasBufferedText() bool { return len(p.buf) > 0 }
 
-// Ended reports whether the packer takes no more text.
+// Ended reports whether the input has ended, through End or an error.
 func (p *Packer) Ended() bool { return p.ended }
 
 // Err returns why the text has ended early, or nil.
 func (p *Packer) Err() error { return p.err }
 
-// Unreadable returns an error that names the first line with bytes that are no text, or nil. The
-// messages have U+FFFD for such bytes.
-func (p *Packer) Unreadable() error { return p.unreadable }
+// EncodingErr returns an error that identifies the first line with undecodable bytes, or nil. In the messages such
+// bytes are replaced by U+FFFD.
+func (p *Packer) EncodingErr() error { return p.encodingErr }
 
-// Add takes the next piece of the text, and reports whether that completes a line.
-func (p *Packer) Add(piece []byte) bool {
-	text := p.decoder.Decode(piece)
-	p.store(text)
+// Add appends the next chunk of input and reports whether it completed a line.
+func (p *Packer) Add(chunk []byte) bool {
+	text := p.decoder.Decode(chunk)
+	p.appendDecoded(text)
 	return len(text) > 0
 }
 
-// End takes the end of the text.
+// End marks the end of the input.
 func (p *Packer) End() {
 	if !p.ended {
-		p.store(p.decoder.End())
+		p.appendDecoded(p.decoder.End())
 		p.ended = true
 	}
 }
 
-// store appends decoded text to the buffer.
-func (p *Packer) store(text []byte) {
-	if bad, found := plain.FirstUnreadable(text); found && p.unreadable == nil {
+// appendDecoded appends decoded text to the buffer.
+func (p *Packer) appendDecoded(text []byte) {
+	if bad, found := plain.FirstUnreadable(text); found && p.encodingErr == nil {
 		bad.Line += p.taken + bytes.Count(p.buf, []byte("\n"))
-		p.unreadable = bad
+		p.encodingErr = bad
 	}
 	if need := len(p.buf) + len(text); need > cap(p.buf) {
-		p.buf = append(make([]byte, 0, max(need, min(2*need, maxAhead))), p.buf...)
+		p.buf = append(make([]byte, 0, max(need, min(2*need, maxReadAhead))), p.buf...)
 	}
 	p.buf = append(p.buf, text...)
 }
 
-// fail ends the text, and drops what is left of it.
+// fail ends the input with an error and discards the buffered text.
 func (p *Packer) fail(err error) {
 	p.buf = nil
 	p.ended = true
 	p.err = err
 }
 
-// Ahead returns the messages that Next would return now, and leaves them to it.
-func (p *Packer) Ahead() iter.Seq[string] {
+// Peek iterates over the messages that Next would return now, without consuming them.
+func (p *Packer) Peek() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		ahead := *p
-		ahead.open = slices.Clone(p.open)
+		ahead.current = slices.Clone(p.current)
 		for text, ok := ahead.Next(false); ok && yield(text); text, ok = ahead.Next(false) {
 		}
 	}
 }
 
-// wholeRunes returns the length of b without an incomplete character at its end.
-func wholeRunes(b []byte) int {
+// completeRunesLen returns the length of b without an incomplete character at its end.
+func completeRunesLen(b []byte) int {
 	for n := 1; n < utf8.UTFMax && n <= len(b); n++ {
 		if last := b[len(b)-n:]; utf8.RuneStart(last[0]) {
 			if !utf8.FullRune(last) {
@@ -134,20 +136,20 @@ func (p *Packer) Next(flush bool) (text string, ok bool) {
 	for p.hasLine || p.takeLine() {
 		switch {
 		case p.rows > 0 && (p.size+p.chars > p.MaxChars || p.rows >= p.MaxRows):
-			if text, ok := p.close(); ok {
+			if text, ok := p.finishMessage(); ok {
 				return text, true
 			}
 		case p.chars > p.MaxChars:
-			p.cutLine()
+			p.splitLongLine()
 		default:
-			p.open = append(append(p.open, p.line...), '\n')
+			p.current = append(append(p.current, p.line...), '\n')
 			p.size = p.size + p.chars + 1
 			p.rows = p.rows + 1
 			p.hasLine = false
 		}
 	}
 	if flush || p.ended {
-		return p.close()
+		return p.finishMessage()
 	}
 	return "", false
 }
@@ -159,14 +161,14 @@ func (p *Packer) takeLine() bool {
 		p.fail(lang.New("the text has more than %d MiB of empty lines and blanks before line %d", maxBlank>>20, p.taken+1))
 		return false
 	}
-	line, _, whole := bytes.Cut(p.buf[:min(len(p.buf), maxLine)], []byte("\n"))
+	line, _, complete := bytes.Cut(p.buf[:min(len(p.buf), maxLine)], []byte("\n"))
 	n := len(line)
 	switch {
-	case whole:
+	case complete:
 		n++
 		p.taken++
 	case n == maxLine:
-		n = wholeRunes(line)
+		n = completeRunesLen(line)
 		line = line[:n]
 	case !p.ended || n == 0:
 		return false
@@ -177,11 +179,11 @@ func (p *Packer) takeLine() bool {
 	return true
 }
 
-// cutLine makes a full message of the beginning of a line that is too long for one.
-func (p *Packer) cutLine() {
+// splitLongLine fills a message with the beginning of a line that is too long for one message.
+func (p *Packer) splitLongLine() {
 	end := 0
 	chars := 0
-	blank := 0
+	lastSpace := 0
 	for letters := graphemes.FromString(p.line); letters.Next(); {
 		letter := letters.Value()
 		chars += utf8.RuneCountInString(letter)
@@ -190,7 +192,7 @@ func (p *Packer) cutLine() {
 		}
 		end += len(letter)
 		if letter == " " {
-			blank = end
+			lastSpace = end
 		}
 	}
 	if end == 0 {
@@ -198,19 +200,20 @@ func (p *Packer) cutLine() {
 		p.fail(lang.New("the text has a letter with more marks than fit into a message of %s characters", render.Thousands(int64(p.MaxChars))))
 		return
 	}
-	if blank > end/2 {
-		end = blank
+	if lastSpace > end/2 {
+		end = lastSpace
 	}
-	p.open, p.rows = append(append(p.open, p.line[:end]...), '\n'), p.MaxRows
+	p.current, p.rows = append(append(p.current, p.line[:end]...), '\n'), p.MaxRows
 	p.line, p.chars = p.line[end:], p.chars-utf8.RuneCountInString(p.line[:end])
 }
 
-// close ends the open message. It reports false for one without any text, which is not sent.
-func (p *Packer) close() (text string, ok bool) {
-	if ok = len(bytes.TrimSpace(p.open)) > 0; ok {
-		text, p.blank = string(p.open[:len(p.open)-1]), 0
+// finishMessage returns the current message and starts a new one. It returns false for a blank message, which is not
+// sent.
+func (p *Packer) finishMessage() (text string, ok bool) {
+	if ok = len(bytes.TrimSpace(p.current)) > 0; ok {
+		text, p.blank = string(p.current[:len(p.current)-1]), 0
 	}
-	p.open = p.open[:0]
+	p.current = p.current[:0]
 	p.size = 0
 	p.rows = 0
 	return text, ok

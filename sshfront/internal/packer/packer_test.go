@@ -12,8 +12,8 @@ import (
 	"unicode/utf8"
 )
 
-// packed returns the messages of a text that comes in pieces of size bytes.
-func packed(t *testing.T, text string, size, rows int) (all []string, err error) {
+// packInChunks feeds a text to a Packer in chunks of the given size and returns the messages.
+func packInChunks(t *testing.T, text string, size, rows int) (all []string, err error) {
 	t.Helper()
 	p := Packer{MaxChars: 100, MaxRows: rows}
 	drain := func() {
@@ -32,19 +32,18 @@ func packed(t *testing.T, text string, size, rows int) (all []string, err error)
 	}
 	p.End()
 	drain()
-	return all, cmp.Or(p.Err(), p.Unreadable())
+	return all, cmp.Or(p.Err(), p.EncodingErr())
 }
 
-// However a text was saved, and in whatever pieces it comes, the messages are the same and have all
-// of it.
-func TestPipedTextIsWholeHoweverItWasSaved(t *testing.T) {
+// The messages must be identical and complete for every encoding, line ending and chunk size.
+func TestMessagesAreIndependentOfEncodingAndChunkSize(t *testing.T) {
 	var lines []string
 	for n := range 300 {
 		lines = append(lines, fmt.Sprintf("%d: %s", n, []string{"", "  indented", "café", "привет мир", "日本語", "🎉 done"}[n%6]))
 	}
 	lines[7], lines[8] = "", ""
 	text := strings.Join(lines, "\n") + "\n"
-	want, err := packed(t, text, len(text), 20)
+	want, err := packInChunks(t, text, len(text), 20)
 	if got := strings.Join(want, "\n") + "\n"; err != nil || got != text {
 		t.Fatalf("%v\n%q", err, got)
 	}
@@ -64,29 +63,29 @@ func TestPipedTextIsWholeHoweverItWasSaved(t *testing.T) {
 		"UTF-16 LE": string(in16(crlf, binary.LittleEndian)), "UTF-16 BE": string(in16(crlf, binary.BigEndian)),
 	} {
 		for _, size := range []int{64, 1000, len(saved)} {
-			if got, err := packed(t, saved, size, 20); err != nil || !slices.Equal(got, want) {
+			if got, err := packInChunks(t, saved, size, 20); err != nil || !slices.Equal(got, want) {
 				t.Errorf("%s, %d bytes at a time: %v, %d messages, want %d", name, size, err, len(got), len(want))
 			}
 		}
 	}
 }
 
-func TestLongLineIsCutAtBlanks(t *testing.T) {
+func TestLongLineIsSplitAtSpaces(t *testing.T) {
 	for _, text := range []string{
 		strings.Repeat("word ", 100), strings.Repeat("x", 1000), strings.Repeat("👨\u200d👩\u200d👧", 90), strings.Repeat("é", 200_000), "a\n" + strings.Repeat("long ", 30) + "\nb",
 	} {
-		got, err := packed(t, text, 999, 20)
+		got, err := packInChunks(t, text, 999, 20)
 		whole := strings.Join(got, "")
 		if err != nil || strings.ReplaceAll(whole, "\n", "") != strings.ReplaceAll(text, "\n", "") {
 			t.Errorf("%v: %.200q", err, whole)
 		}
 	}
-	if got, _ := packed(t, strings.Repeat("word ", 30), 999, 20); !strings.HasSuffix(got[0], "word ") {
+	if got, _ := packInChunks(t, strings.Repeat("word ", 30), 999, 20); !strings.HasSuffix(got[0], "word ") {
 		t.Errorf("%q", got)
 	}
 }
 
-func TestUnreadableLineIsNamed(t *testing.T) {
+func TestEncodingErrorReportsLineNumber(t *testing.T) {
 	for text, want := range map[string]string{
 		"one\ntwo\ncaf\xe9 ol\xe9\n":       `line 3 is neither UTF-8 nor UTF-16 text: "caf` + "\ufffd ol\ufffd" + `"`,
 		"caf\xe9":                          "line 1 ",
@@ -95,26 +94,26 @@ func TestUnreadableLineIsNamed(t *testing.T) {
 		"\xff\xfea\x00\n\x00\x3d\xd8b\x00": "line 2 ",
 	} {
 		for _, size := range []int{1, 1000} {
-			if _, err := packed(t, text, size, 20); err == nil || !strings.HasPrefix(err.Error(), want) {
+			if _, err := packInChunks(t, text, size, 20); err == nil || !strings.HasPrefix(err.Error(), want) {
 				t.Errorf("%q: %v, want %s", text, err, want)
 			}
 		}
 	}
 }
 
-func TestBlankTextMakesNoMessage(t *testing.T) {
+func TestBlankTextProducesNoMessage(t *testing.T) {
 	for _, text := range []string{"", "\n", " \n\t\n"} {
-		if got, err := packed(t, text, 10, 20); err != nil || len(got) > 0 {
+		if got, err := packInChunks(t, text, 10, 20); err != nil || len(got) > 0 {
 			t.Errorf("%q: %q %v", text, got, err)
 		}
 	}
-	if got, _ := packed(t, "a\n\nb\n", 10, 1); !slices.Equal(got, []string{"a", "b"}) {
+	if got, _ := packInChunks(t, "a\n\nb\n", 10, 1); !slices.Equal(got, []string{"a", "b"}) {
 		t.Errorf("%q", got)
 	}
 }
 
-func TestShortLinesTakeNoMoreMemoryThanTheBuffer(t *testing.T) {
-	piece := []byte(strings.Repeat("y\n", MaxPiece/2))
+func TestMemoryStaysBoundedWithShortLines(t *testing.T) {
+	piece := []byte(strings.Repeat("y\n", MaxChunk/2))
 	p := Packer{MaxChars: 4000, MaxRows: 1}
 	var before, after runtime.MemStats
 	runtime.GC()
@@ -127,7 +126,7 @@ func TestShortLinesTakeNoMoreMemoryThanTheBuffer(t *testing.T) {
 	}
 	runtime.GC()
 	runtime.ReadMemStats(&after)
-	if kept := int64(after.HeapAlloc) - int64(before.HeapAlloc); kept > maxAhead+4*MaxPiece {
+	if kept := int64(after.HeapAlloc) - int64(before.HeapAlloc); kept > maxReadAhead+4*MaxChunk {
 		t.Errorf("%d bytes are kept", kept)
 	}
 	runtime.KeepAlive(&p)
@@ -135,30 +134,31 @@ func TestShortLinesTakeNoMoreMemoryThanTheBuffer(t *testing.T) {
 
 func TestEndlessBlankTextIsRefused(t *testing.T) {
 	for _, blank := range []string{"\n", " ", "\u200b"} {
-		got, err := packed(t, "a\n"+strings.Repeat(blank, 2*maxBlank/len(blank))+"b\n", MaxPiece, 1)
+		got, err := packInChunks(t, "a\n"+strings.Repeat(blank, 2*maxBlank/len(blank))+"b\n", MaxChunk, 1)
 		if err == nil || !strings.Contains(err.Error(), "1 MiB of empty lines") || !slices.Equal(got, []string{"a"}) {
 			t.Errorf("%q: %q, %v", blank, got, err)
 		}
 	}
 	half := strings.Repeat("\n", maxBlank/2)
-	if got, err := packed(t, half+"a"+half+"b"+half, MaxPiece, 1); err != nil || len(got) != 2 {
+	if got, err := packInChunks(t, half+"a"+half+"b"+half, MaxChunk, 1); err != nil || len(got) != 2 {
 		t.Errorf("%q, %v", got, err)
 	}
 }
 
-// A command that is repeated with --id counts messages, so they must not depend on the pieces.
-func TestLongLineIsCutAlikeInAnyPieces(t *testing.T) {
+// A command that is retried with --id skips messages by count, so message boundaries must not depend on how the input
+// is chunked.
+func TestLongLineSplitIsIndependentOfChunkSize(t *testing.T) {
 	text := strings.Repeat("é word", 30_000)
-	want, _ := packed(t, text, len(text), 20)
-	for _, size := range []int{999, MaxPiece} {
-		if got, err := packed(t, text, size, 20); err != nil || !slices.Equal(got, want) {
+	want, _ := packInChunks(t, text, len(text), 20)
+	for _, size := range []int{999, MaxChunk} {
+		if got, err := packInChunks(t, text, size, 20); err != nil || !slices.Equal(got, want) {
 			t.Errorf("%d bytes at a time: %v, %d messages, want %d", size, err, len(got), len(want))
 		}
 	}
 }
 
-func TestLetterThatFitsNoMessageIsRefused(t *testing.T) {
-	got, err := packed(t, "one\nक"+strings.Repeat("\u093e", 20_000)+"\ntwo\n", MaxPiece, 20)
+func TestGraphemeLongerThanMessageLimitIsRejected(t *testing.T) {
+	got, err := packInChunks(t, "one\nक"+strings.Repeat("\u093e", 20_000)+"\ntwo\n", MaxChunk, 20)
 	if err == nil || !strings.Contains(err.Error(), "more marks than fit into a message of 100 characters") || !slices.Equal(got, []string{"one"}) {
 		t.Errorf("%.100q, %v", got, err)
 	}

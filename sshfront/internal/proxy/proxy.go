@@ -1,8 +1,8 @@
-// Package proxy reads the header by which a load balancer names the client of a connection: the
-// PROXY protocol, versions 1 and 2, of https://www.haproxy.org/download/3.4/doc/proxy-protocol.txt.
+// Package proxy reads the header in which a load balancer passes on a client's address. It supports versions 1 and 2
+// of the PROXY protocol: https://www.haproxy.org/download/3.4/doc/proxy-protocol.txt.
 //
-// It uses only the parser of the library. The library's connection reads the header at its first
-// use, so that RemoteAddr can block, and it keeps a buffer for as long as it is open.
+// It uses only the parser of the proxyproto library. The library's connection type is unsuitable, because it reads
+// the header lazily, which can block RemoteAddr, and it holds a buffer for as long as it is open.
 package proxy
 
 import (
@@ -18,35 +18,35 @@ import (
 )
 
 const (
-	longestLine = 107 // bytes of a header of version 1
+	maxV1HeaderBytes = 107
 
 	// SignatureBytes is how many bytes IsHeader needs at most.
 	SignatureBytes = 12
 )
 
-// Errors of Read.
+// These errors are returned by Read.
 var (
 	ErrClosed    = errors.New("the connection ended before its first byte")
 	ErrMissing   = errors.New("it sent no PROXY header")
 	ErrMalformed = errors.New("its PROXY header is malformed")
 )
 
-// IsHeader reports whether the first bytes of a connection are those of a header.
+// IsHeader reports whether the first bytes of a connection are the start of a PROXY header.
 func IsHeader(first []byte) bool {
 	return bytes.HasPrefix(first, proxyproto.SIGV1) || bytes.HasPrefix(first, proxyproto.SIGV2)
 }
 
-// Conn is a connection through a load balancer, after its header.
+// Conn is a connection through a load balancer whose PROXY header has been read.
 type Conn struct {
-	net.Conn // to the balancer
+	net.Conn // the connection to the load balancer
 	client   net.Addr
-	rest     []byte // what came with the header
+	rest     []byte // buffered bytes that followed the header
 }
 
-// Read waits for the header of a connection, until its deadline. If the header names no TCP client,
-// as that of a health check does, the balancer counts as the client. Further fields (TLVs) are ignored.
+// Read reads the PROXY header from a connection, waiting until the connection's deadline. If the header has no TCP
+// client address, as in a health check, the load balancer counts as the client. Extra fields (TLVs) are ignored.
 func Read(nc net.Conn) (*Conn, error) {
-	r := bufio.NewReaderSize(nc, 2*longestLine)
+	r := bufio.NewReaderSize(nc, 2*maxV1HeaderBytes)
 	from := r
 	first, err := r.Peek(1)
 	switch {
@@ -55,7 +55,7 @@ func Read(nc net.Conn) (*Conn, error) {
 	case err != nil:
 		return nil, ErrClosed
 	case first[0] == proxyproto.SIGV1[0]:
-		from = wholeLine(r)
+		from = bufferV1Header(r)
 	}
 	header, err := proxyproto.Read(from)
 	switch {
@@ -72,17 +72,18 @@ func Read(nc net.Conn) (*Conn, error) {
 	return c, nil
 }
 
-// wholeLine reads a header of version 1 and returns it for the parser, which refuses one that comes in pieces.
-func wholeLine(r *bufio.Reader) *bufio.Reader {
+// bufferV1Header reads a complete version 1 header into a buffer, because the parser rejects a header that arrives in
+// pieces.
+func bufferV1Header(r *bufio.Reader) *bufio.Reader {
 	var line []byte
-	for len(line) < longestLine && !bytes.HasSuffix(line, []byte("\n")) {
+	for len(line) < maxV1HeaderBytes && !bytes.HasSuffix(line, []byte("\n")) {
 		b, err := r.ReadByte()
 		if err != nil {
 			break
 		}
 		line = append(line, b)
 	}
-	if bytes.HasPrefix(line, []byte("PROXY TCP6 ")) { // nginx writes an IPv4 address there if the families of the two ends differ
+	if bytes.HasPrefix(line, []byte("PROXY TCP6 ")) { // nginx puts an IPv4 address in a TCP6 header if the two ends have different address families
 		line = plainIPv4.ReplaceAll(line, []byte(" ::ffff:$1"))
 	}
 	return bufio.NewReader(bytes.NewReader(line))
@@ -103,7 +104,7 @@ func (c *Conn) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// Socket returns the connection that the system knows, for its options. That is nc, unless it is a Conn.
+// Socket returns the underlying connection if nc is a *Conn, and nc otherwise. Callers use it to set socket options.
 func Socket(nc net.Conn) net.Conn {
 	if c, ok := nc.(*Conn); ok {
 		return c.Conn

@@ -21,32 +21,32 @@ import (
 	"moniker/sshfront/internal/testkey"
 )
 
-func TestHeaderNamesTheClient(t *testing.T) {
-	fronttest.BehindBalancer(t, func(t *testing.T, h fronttest.Balanced) {
-		h.World.OK(h.World.N1.Inc, fsm.AddOperator{Identity: testkey.ID("alice")})
+func TestHeaderSetsClientAddress(t *testing.T) {
+	fronttest.WithProxiedServer(t, func(t *testing.T, h fronttest.ProxiedServer) {
+		h.Cluster.MustApply(h.Cluster.N1.Inc, fsm.AddOperator{Identity: testkey.ID("alice")})
 		for _, c := range []struct {
 			from, want string
 			pieces     []string
 		}{
-			{fronttest.Balancer, "192.0.2.1", []string{fronttest.HeaderOf(1, "192.0.2.1")}},
-			{fronttest.Balancer, "192.0.2.2", []string{fronttest.HeaderOf(2, "192.0.2.2")}},
-			{fronttest.Balancer, "2001:db8::1", []string{fronttest.HeaderOf(1, "2001:db8::1")}},
-			{fronttest.Balancer, "2001:db8::2", []string{fronttest.HeaderOf(2, "2001:db8::2")}},
-			{fronttest.Balancer, "192.0.2.3", []string{fronttest.HeaderOf(1, "::ffff:192.0.2.3")}},
-			{"::ffff:" + fronttest.Balancer, "192.0.2.4", []string{fronttest.HeaderOf(2, "::ffff:192.0.2.4")}},
-			{fronttest.Balancer, "192.0.2.5", strings.Split(fronttest.HeaderOf(1, "192.0.2.5"), "")},
-			{fronttest.Balancer, "192.0.2.6", strings.Split(fronttest.HeaderOf(2, "192.0.2.6"), "")},
+			{fronttest.Balancer, "192.0.2.1", []string{fronttest.ProxyHeader(1, "192.0.2.1")}},
+			{fronttest.Balancer, "192.0.2.2", []string{fronttest.ProxyHeader(2, "192.0.2.2")}},
+			{fronttest.Balancer, "2001:db8::1", []string{fronttest.ProxyHeader(1, "2001:db8::1")}},
+			{fronttest.Balancer, "2001:db8::2", []string{fronttest.ProxyHeader(2, "2001:db8::2")}},
+			{fronttest.Balancer, "192.0.2.3", []string{fronttest.ProxyHeader(1, "::ffff:192.0.2.3")}},
+			{"::ffff:" + fronttest.Balancer, "192.0.2.4", []string{fronttest.ProxyHeader(2, "::ffff:192.0.2.4")}},
+			{fronttest.Balancer, "192.0.2.5", strings.Split(fronttest.ProxyHeader(1, "192.0.2.5"), "")},
+			{fronttest.Balancer, "192.0.2.6", strings.Split(fronttest.ProxyHeader(2, "192.0.2.6"), "")},
 			{fronttest.Balancer, "192.0.2.9", []string{"PROXY TCP6 192.0.2.9 2001:db8::2 1 2\r\n"}}, // as nginx writes it
 			{fronttest.Balancer, fronttest.Balancer, []string{fronttest.LocalV2}},
 			{fronttest.Balancer, fronttest.Balancer, []string{fronttest.UnknownV1}},
-			{fronttest.Balancer, "192.0.2.7", []string{fronttest.HeaderOf(1, "192.0.2.7") + "a line before the version\r\n"}},
+			{fronttest.Balancer, "192.0.2.7", []string{fronttest.ProxyHeader(1, "192.0.2.7") + "a line before the version\r\n"}},
 			{"192.0.2.8", "192.0.2.8", nil},
 		} {
-			client, err := h.Over(h.Sends(c.from, c.pieces...), "alice")
+			client, err := h.Handshake(h.DialAndSend(c.from, c.pieces...), "alice")
 			if err != nil {
 				t.Fatalf("%s: %v", c.want, err)
 			}
-			p := h.Session(client)
+			p := h.NewSession(client)
 			h.Must(p.Session.Run("admin"))
 			if p.Out.String() != c.want {
 				t.Errorf("the client is %q, want %s", p.Out.String(), c.want)
@@ -55,28 +55,28 @@ func TestHeaderNamesTheClient(t *testing.T) {
 	})
 }
 
-func TestBansAndLimitsMeanTheClientAndNotItsBalancer(t *testing.T) {
-	fronttest.BehindBalancer(t, func(t *testing.T, h fronttest.Balanced) {
-		h.World.Set(setting.LimitAddress, 1)
-		alice := h.Open(h.LogsInFrom("192.0.2.1", "alice"), true, 80, 24)
-		mallory := h.Open(h.LogsInFrom("192.0.2.2", "mallory"), true, 80, 24)
-		mallory.Sees("#lobby mallory> ")
-		if _, err := h.Over(h.Sends(fronttest.Balancer, fronttest.HeaderOf(1, "192.0.2.2")), "bob"); err == nil || !strings.Contains(err.Error(), "Too many connections from your address") {
+func TestBansAndLimitsApplyToClientAddressNotBalancer(t *testing.T) {
+	fronttest.WithProxiedServer(t, func(t *testing.T, h fronttest.ProxiedServer) {
+		h.Cluster.Set(setting.LimitAddress, 1)
+		alice := h.OpenShell(h.DialViaBalancer("192.0.2.1", "alice"), true, 80, 24)
+		mallory := h.OpenShell(h.DialViaBalancer("192.0.2.2", "mallory"), true, 80, 24)
+		mallory.WaitForText("#lobby mallory> ")
+		if _, err := h.Handshake(h.DialAndSend(fronttest.Balancer, fronttest.ProxyHeader(1, "192.0.2.2")), "bob"); err == nil || !strings.Contains(err.Error(), "Too many connections from your address") {
 			t.Errorf("a second connection of an address: %v", err)
 		}
 		if !strings.Contains(h.Log.String(), "from=192.0.2.2:40000") {
 			t.Errorf("the log lacks the client:\n%s", h.Log)
 		}
-		h.World.OK(h.World.N1.Inc, fsm.Ban{What: ban.Out, Subject: "192.0.2.2/32"})
-		mallory.Sees("banned")
-		mallory.Ends()
-		alice.Types("still here\r")
-		alice.Sees("alice  still here")
+		h.Cluster.MustApply(h.Cluster.N1.Inc, fsm.Ban{What: ban.Out, Subject: "192.0.2.2/32"})
+		mallory.WaitForText("banned")
+		mallory.WaitExit()
+		alice.Type("still here\r")
+		alice.WaitForText("alice  still here")
 	})
 }
 
-func TestFailedHandshakesAreLoggedWithTheClientsAddress(t *testing.T) {
-	fronttest.BehindBalancer(t, func(t *testing.T, h fronttest.Balanced) {
+func TestFailedHandshakesAreLoggedWithClientAddress(t *testing.T) {
+	fronttest.WithProxiedServer(t, func(t *testing.T, h fronttest.ProxiedServer) {
 		lists := ssh.Marshal(struct {
 			Cookie [16]byte `sshtype:"20"`
 			Lists  [10 * 4]byte
@@ -85,7 +85,7 @@ func TestFailedHandshakesAreLoggedWithTheClientsAddress(t *testing.T) {
 		offer := binary.BigEndian.AppendUint32([]byte("SSH-2.0-scanner\r\n"), uint32(1+len(lists)+5))
 		offer = append(append(append(offer, 5), lists...), make([]byte, 5)...)
 		for _, client := range append(slices.Repeat([]string{"192.0.2.1"}, 20), "192.0.2.2") {
-			nc := h.Sends(fronttest.Balancer, fronttest.HeaderOf(1, client), string(offer))
+			nc := h.DialAndSend(fronttest.Balancer, fronttest.ProxyHeader(1, client), string(offer))
 			io.Copy(io.Discard, nc)
 			nc.Close()
 			synctest.Wait()
@@ -104,16 +104,16 @@ func TestFailedHandshakesAreLoggedWithTheClientsAddress(t *testing.T) {
 	})
 }
 
-// The manual's rule for fail2ban bans for "handshake failed".
-func TestClientThatHangsUpBeforeItAuthenticatesHasNotFailed(t *testing.T) {
-	fronttest.BehindBalancer(t, func(t *testing.T, h fronttest.Balanced) {
-		impatient := h.Sends(fronttest.Balancer, fronttest.HeaderOf(1, "192.0.2.1"), fronttest.ChatVersion+"\r\n")
+// A hang-up must not be logged as "handshake failed", because the fail2ban rule in the manual bans on that message.
+func TestHangUpBeforeAuthenticationIsNotLoggedAsFailure(t *testing.T) {
+	fronttest.WithProxiedServer(t, func(t *testing.T, h fronttest.ProxiedServer) {
+		impatient := h.DialAndSend(fronttest.Balancer, fronttest.ProxyHeader(1, "192.0.2.1"), fronttest.ChatVersion+"\r\n")
 		synctest.Wait()
 		impatient.Close()
-		wary := testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Of("alice")))
-		wary.HostKeyCallback = ssh.FixedHostKey(testkey.Of("retired host").PublicKey())
+		wary := testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Signer("alice")))
+		wary.HostKeyCallback = ssh.FixedHostKey(testkey.Signer("retired host").PublicKey())
 		for client, config := range map[string]*ssh.ClientConfig{"192.0.2.2": wary, "192.0.2.3": testkey.ClientConfig("keyless", ssh.Password("x"))} {
-			if _, _, _, err := ssh.NewClientConn(h.Sends(fronttest.Balancer, fronttest.HeaderOf(1, client)), "", config); err == nil {
+			if _, _, _, err := ssh.NewClientConn(h.DialAndSend(fronttest.Balancer, fronttest.ProxyHeader(1, client)), "", config); err == nil {
 				t.Fatalf("%s has logged in", client)
 			}
 		}
@@ -126,14 +126,14 @@ func TestClientThatHangsUpBeforeItAuthenticatesHasNotFailed(t *testing.T) {
 	})
 }
 
-func TestRefusalForLackOfFilesIsLoggedWithAHint(t *testing.T) {
+func TestRefusalAtOpenFileLimitIsLoggedWithHint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := &fake.Tape{}
-		h := fronttest.Balanced{Server: fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) {
+		h := fronttest.ProxiedServer{Server: fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) {
 			c.OpenFiles, c.Logger = 64, hclog.New(&hclog.LoggerOptions{Output: log})
 		}), Log: log}
-		h.Sends("192.0.2.1", "")
-		h.Sends("192.0.2.2", "")
+		h.DialAndSend("192.0.2.1", "")
+		h.DialAndSend("192.0.2.2", "")
 		if !strings.Contains(log.String(), "limit of open files") {
 			t.Errorf("logged\n%s", log)
 		}

@@ -8,38 +8,38 @@ import (
 	"moniker/sshfront/chat"
 )
 
-// Bounds of the drafts that wait in other places. They are part of what a channel is charged.
+// Limits on the drafts that are stored for other places. The memory charged to a channel includes these drafts.
 const (
 	MaxDrafts     = 32
 	maxDraftBytes = 48 << 10
-	lineOverhead  = 256 // with the name of the place
+	lineOverhead  = 256 // bytes charged per line, including the name of the place
 )
 
-// Unknown is the place of lines that were typed after a command to go somewhere, before that was done.
-const Unknown = "elsewhere"
+// UnknownPlace is the Draft.Place of lines that were typed while a command to switch places was still pending.
+const UnknownPlace = "elsewhere"
 
 // Draft holds the unsent lines of a place.
 type Draft struct {
 	Place  string
-	Joined id.Event // when the user had joined the room, because a later room may have the same name
-	Lines  []string // the first is for the prompt
+	Joined id.Event // the user's join event, which distinguishes the room from a later one with the same name
+	Lines  []string // the first line goes into the prompt
 }
 
-func (d Draft) bytes() (n int) {
+func (d Draft) size() (n int) {
 	for _, l := range d.Lines {
 		n += lineOverhead + len(l)
 	}
 	return n
 }
 
-// Parked returns the drafts that wait in other places, the oldest first. The caller does not change them.
-func (q *Queue) Parked() []Draft { return q.parked }
+// ParkedDrafts returns the drafts stored for other places, oldest first. The caller must not modify them.
+func (q *Queue) ParkedDrafts() []Draft { return q.parked }
 
-// Fits reports whether Park would keep all other drafts.
-func (q *Queue) Fits(d Draft) bool {
-	n, places := d.bytes(), 1
+// CanPark reports whether d can be stored without evicting another draft.
+func (q *Queue) CanPark(d Draft) bool {
+	n, places := d.size(), 1
 	for _, other := range q.parked {
-		n += other.bytes()
+		n += other.size()
 		if other.Place != d.Place {
 			places++
 		}
@@ -47,26 +47,26 @@ func (q *Queue) Fits(d Draft) bool {
 	return n <= maxDraftBytes && places <= MaxDrafts
 }
 
-// Park lets a draft wait in its place, after what waits there. It returns the oldest drafts if they have
-// to make room, or d if that is too large by itself.
-func (q *Queue) Park(d Draft) (over []Draft) {
-	for _, there := range q.Unpark(func(other Draft) bool { return other.Place == d.Place && other.Joined == d.Joined }) {
-		d.Lines = slices.Concat(there.Lines, d.Lines)
+// ParkDraft stores d for its place, appending it to any draft already stored there. If the limits are exceeded, it
+// evicts the oldest drafts and returns them. If d alone is too large, it returns d instead of storing it.
+func (q *Queue) ParkDraft(d Draft) (evicted []Draft) {
+	for _, existing := range q.UnparkDrafts(func(other Draft) bool { return other.Place == d.Place && other.Joined == d.Joined }) {
+		d.Lines = slices.Concat(existing.Lines, d.Lines)
 	}
-	if d.bytes() > maxDraftBytes {
+	if d.size() > maxDraftBytes {
 		return []Draft{d}
 	}
-	for !q.Fits(d) {
-		over, q.parked = append(over, q.parked[0]), slices.Delete(q.parked, 0, 1)
+	for !q.CanPark(d) {
+		evicted, q.parked = append(evicted, q.parked[0]), slices.Delete(q.parked, 0, 1)
 	}
 	q.parked = append(q.parked, d)
-	return over
+	return evicted
 }
 
-// Unpark removes the waiting drafts for which is returns true, and returns them.
-func (q *Queue) Unpark(is func(Draft) bool) (taken []Draft) {
+// UnparkDrafts removes and returns the stored drafts for which match returns true.
+func (q *Queue) UnparkDrafts(match func(Draft) bool) (taken []Draft) {
 	q.parked = slices.DeleteFunc(q.parked, func(d Draft) bool {
-		if !is(d) {
+		if !match(d) {
 			return false
 		}
 		taken = append(taken, d)
@@ -75,18 +75,18 @@ func (q *Queue) Unpark(is func(Draft) bool) (taken []Draft) {
 	return taken
 }
 
-// TakeReturned removes the returned lines and returns them, because the user leaves their place.
+// TakeReturned removes the unsent lines that are waiting to go back into the prompt, and returns them. It is called
+// when the user leaves their place.
 func (q *Queue) TakeReturned() (lines []string) {
 	lines, q.returned = q.returned, nil
 	return lines
 }
 
-// Drafts returns all that was typed as a message and not sent. The last draft is that of here, which is
-// the place that the user looks at, if it has one.
-func (q *Queue) Drafts(here string) []Draft {
-	own, later := Draft{Place: here, Lines: slices.Clone(q.returned)}, Draft{Place: Unknown}
+// Drafts returns all unsent message text, grouped by place. The draft of currentPlace, if any, comes last.
+func (q *Queue) Drafts(currentPlace string) []Draft {
+	own, later := Draft{Place: currentPlace, Lines: slices.Clone(q.returned)}, Draft{Place: UnknownPlace}
 	to := &own
-	if q.flight.line.Moves() {
+	if q.request.line.Moves() {
 		to = &later
 	}
 	add := func(at int, text string) {
@@ -106,9 +106,9 @@ func (q *Queue) Drafts(here string) []Draft {
 	return slices.DeleteFunc(append(slices.Clone(q.parked), later, own), func(d Draft) bool { return len(d.Lines) == 0 })
 }
 
-// PushKey adds a key that goes to another place. The draft leaves the prompt with it, because the keys
-// that follow are for that place.
-func (q *Queue) PushKey(key string) {
+// PushSwitchKey queues a keyboard shortcut that switches places. The draft is moved from the prompt into the queued
+// line, because the following keystrokes are for the new place.
+func (q *Queue) PushSwitchKey(key string) {
 	ed := q.screen.Editor
 	l, _ := chat.ParseKey(key, ed.Typed())
 	ed.SetDraft("")
@@ -116,10 +116,10 @@ func (q *Queue) PushKey(key string) {
 		l.Draft = ""
 	}
 	q.Push(l)
-	q.goesElsewhere()
+	q.recordExplicitMove()
 }
 
-// returnDraft makes the draft that a key has taken the next line for the prompt.
+// returnDraft makes the draft that PushSwitchKey saved in l the next line to go back into the prompt.
 func (q *Queue) returnDraft(l chat.Line) {
 	if l.Draft != "" {
 		q.returned = slices.Insert(q.returned, 0, l.Draft)

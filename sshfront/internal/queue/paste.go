@@ -8,53 +8,56 @@ import (
 	"moniker/sshfront/line"
 )
 
-// privatePaste selects the lines that follow private text in a paste without brackets.
-type privatePaste struct {
-	window   window
-	address  string // of the private text, such as "/msg bob "
-	surely   bool   // it is text, and no list of commands
-	reported bool   // the user knows that lines of it have come back
+// pasteGuard detects lines that follow a direct message in an unbracketed paste, so that they are not posted to the
+// room.
+type pasteGuard struct {
+	window   typeAheadWindow
+	address  string // prefix of the direct message, such as "/msg bob "
+	isText   bool   // the paste is known to be text rather than a list of commands
+	reported bool   // the user has been notified that lines were held back
 }
 
-func (p *privatePaste) end() {
+func (p *pasteGuard) reset() {
 	p.window.close()
-	*p = privatePaste{window: p.window}
+	*p = pasteGuard{window: p.window}
 }
 
-// FollowPaste is called for each entered line. more reports that further input came with its Enter. afterTyped reports that
-// the end of the line came at once after a typed beginning. Either is a sign of a paste without brackets, whose next lines
-// are private if this one is.
-func (q *Queue) FollowPaste(l chat.Line, more, afterTyped bool) {
+// DetectPaste checks each entered line for signs of an unbracketed paste. more is true if further input arrived
+// together with the Enter key. afterTyped is true if the end of the line arrived in one burst after a typed
+// beginning. If either is true and l is a direct message, the following lines are treated as private too.
+func (q *Queue) DetectPaste(l chat.Line, more, afterTyped bool) {
 	switch p := &q.paste; {
 	case p.reported && p.window.isOpen(): // the same paste continues
 	case !more && !afterTyped:
-		p.end()
+		p.reset()
 	case l.Private():
 		p.address = l.Address()
-		p.surely, p.reported = afterTyped, false
+		p.isText, p.reported = afterTyped, false
 		p.window.openUntilRead()
 	}
 }
 
-// addressPastedDraft puts the address before the unfinished last line of a private paste, because that may wait as a draft.
-func (q *Queue) addressPastedDraft(draft string) {
+// prefixPastedDraft prepends a prefix such as "/msg bob " to the unfinished last line of a pasted direct message,
+// because that line may remain as a draft.
+func (q *Queue) prefixPastedDraft(draft string) {
 	w := &q.paste.window
-	was := w.begun
-	w.followDraft(draft)
-	if w.begun && !was && !chat.Parse(draft).Command {
+	was := w.draftStarted
+	w.trackDraft(draft)
+	if w.draftStarted && !was && !chat.Parse(draft).Command {
 		q.screen.Editor.SetDraft(q.paste.address + draft)
 	}
 }
 
-// returnsPasted returns an entered line if it belongs to a private paste, and reports whether it has. Text comes back as
-// one private message, so that a further Enter does no harm. A paste that has only commands so far is left to run.
-func (q *Queue) returnsPasted(l chat.Line) bool {
+// holdBackPastedLine returns an entered line to the prompt if it continues a pasted direct message, and reports
+// whether it did so. Text is returned as a single direct message, so that another Enter cannot post it to the room. A
+// paste that contains only commands so far is allowed to run.
+func (q *Queue) holdBackPastedLine(l chat.Line) bool {
 	p, s := &q.paste, q.screen
 	text, isText := l.Typed, l.Plain() || (!l.BuiltIn() && l.NeedsPlace())
-	if rest, has := strings.CutPrefix(text, p.address); has && p.window.begun { // see addressPastedDraft
+	if rest, has := strings.CutPrefix(text, p.address); has && p.window.draftStarted { // see prefixPastedDraft
 		text, isText = rest, true
 	}
-	if !p.window.takeLine() || (!isText && !p.surely) {
+	if !p.window.finishLine() || (!isText && !p.isText) {
 		return false
 	}
 	if isText {
@@ -63,14 +66,15 @@ func (q *Queue) returnsPasted(l chat.Line) bool {
 		q.ReturnOrRefuse(text)
 	}
 	if afterPause := time.Now().After(p.window.until); afterPause || !p.reported {
-		s.Refuse(s.Text("The lines after your private message were not sent, because they came with it. Enter sends them in private, Ctrl-C drops them."))
+		s.ShowRefusal(s.Text("The lines after your private message were not sent, because they came with it. Enter sends them in private, Ctrl-C drops them."))
 	}
-	p.surely, p.reported = true, true
+	p.isText, p.reported = true, true
 	p.window.openUntilRead()
 	return true
 }
 
-// returnPastedText adds a line to the private message that comes back, or begins such a message.
+// returnPastedText appends a pasted line to the direct message that is being returned to the prompt, or starts a new
+// such message.
 func (q *Queue) returnPastedText(text string) {
 	p, ed := &q.paste, q.screen.Editor
 	last := len(q.returned) - 1
@@ -81,7 +85,7 @@ func (q *Queue) returnPastedText(text string) {
 		q.ReturnOrRefuse(p.address + text)
 	}
 	if history := ed.History(); len(history) > 0 {
-		history[len(history)-1] = p.address + text // Up must not bring it back as text for the room
+		history[len(history)-1] = p.address + text // The Up key must not recall the line as a message for the room.
 		ed.SetHistory(history)
 	}
 }

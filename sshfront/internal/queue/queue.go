@@ -1,22 +1,21 @@
-// Package queue keeps what a user has typed and the cluster has not accepted yet, so that none of it
-// is lost or said in another place. It knows nothing of the cluster.
+// Package queue holds input that a user has typed and the cluster has not accepted yet, so that none of it is lost or
+// posted in the wrong place. The package does not depend on the cluster.
 //
-// A line waits in the queue, is in flight, and is done. One line is in flight at a time, so that
-// each finds what the one before has changed: the name, or the room. A message that could not be
-// sent is returned: it comes back to the prompt, one at a time. When the user goes elsewhere, the
-// returned lines are parked as the draft of their place. What was typed for a place that the user has
-// lost is set aside: it goes into the history of the prompt. A program has no prompt, so its lines
-// are refused instead.
+// A line first waits in the queue and is then sent. Only one line is in flight at a time, so that each line sees the
+// effect of the previous one, such as a new nickname or room. Messages that could not be sent are "returned", which
+// means that they go back into the prompt one at a time. When the user switches places, the returned lines are
+// "parked" as the draft of the old place. Input for a place that the user has lost access to goes into the prompt
+// history. A program has no prompt, so its lines are refused instead.
 //
-//	queue.go   lines that wait, and the one in flight
-//	return.go  lines that come back to their author
-//	drafts.go  lines that wait in other places, and the keys that go there
-//	ahead.go   lines that are held back when they are entered, for one of the next three reasons
-//	doubt.go   their writer may not have seen the place
-//	paste.go   they follow private text in a paste without brackets
-//	news.go    their writer may not have seen who gets a /reply
-//	window.go  for how long each reason holds
-//	aside.go   lines for a place that the user has lost, or from before a question
+//	queue.go          waiting lines and the line in flight
+//	return.go         lines that go back into the prompt
+//	drafts.go         drafts of other places, and shortcuts that switch places
+//	typeahead.go      holding back entered lines, for one of the next three reasons
+//	placeguard.go     the user may not have seen which place they are in
+//	paste.go          the line follows a direct message in an unbracketed paste
+//	contextchange.go  the user may not have seen who receives a /reply
+//	window.go         how long each reason applies
+//	setaside.go       input for a lost place, or input interrupted by a question
 package queue
 
 import (
@@ -28,49 +27,49 @@ import (
 )
 
 const (
-	// MaxLines is how many lines wait. Then Enter leaves the draft in the prompt.
+	// MaxLines is the capacity of the queue. When the queue is full, Enter leaves the draft in the prompt.
 	MaxLines = 20
 
-	slowAfter = time.Second // then the status row shows the line in flight
+	slowAfter = time.Second // delay before the status row shows the line in flight
 )
 
-// Queue belongs to the goroutine that runs its session.
+// Queue holds the unsent input of a session. Only the goroutine that runs the session may use it.
 type Queue struct {
-	Note string // why the last Enter did nothing, for the status row
+	StatusHint string // why the last Enter did nothing, for the status row
 
-	screen *screen.Screen
-	glance time.Duration // text typed so soon after a change of the screen was typed without seeing it
+	screen       *screen.Screen
+	reactionTime time.Duration // how long a user needs to notice a change on the screen
 
 	waiting []chat.Line
-	flight  flight
+	request inFlightRequest
 
-	returned []string // lines that were not sent, and wait for their author's decision
-	restored restored // the one of them that is in the prompt
-	parked   []Draft  // of other places, the oldest first
+	returned []string     // unsent lines that the user has yet to resend or discard
+	restored restoredLine // the returned line that is currently in the prompt
+	parked   []Draft      // drafts of other places, oldest first
 
-	interrupted interrupted
-	unaware     unaware
-	doubt       doubt
-	paste       privatePaste
-	news        window // see ShowedNews
-	blindReply  bool   // a /reply has become a /msg in that window
-	wrongPlace  bool   // a program did not get to the place that its next lines are for
-	missed      bool   // the same for a terminal, whose user may not know it yet
+	interrupted   interruptedLine
+	lostPlace     lostPlace
+	placeGuard    placeGuard
+	paste         pasteGuard
+	contextChange typeAheadWindow // see RecordContextChange
+	blindReply    bool            // a /reply was expanded to /msg during the contextChange window
+	wrongPlace    bool            // a program failed to switch to the place that its next lines are for
+	moveFailed    bool            // a terminal user failed to switch places and may not know it yet
 }
 
-// flight is the request that the cluster has not answered yet.
-type flight struct {
-	active  bool
-	line    chat.Line // that it was made for; zero if it was made for none
-	message bool      // the line is a message
-	since   time.Time
-	slow    bool // it takes so long that the status row shows it
+// inFlightRequest is the request that the cluster has not answered yet.
+type inFlightRequest struct {
+	active    bool
+	line      chat.Line // the line that caused the request, or zero
+	isMessage bool      // the line is a message
+	since     time.Time
+	slow      bool // the request has taken long enough to appear in the status row
 }
 
-// New returns an empty queue. glance is how long a user needs to see a change of the screen.
-func New(s *screen.Screen, glance time.Duration) *Queue {
-	closed := window{lag: noticeableLag, glance: glance}
-	return &Queue{screen: s, glance: glance, doubt: doubt{window: closed}, paste: privatePaste{window: closed}, news: window{lag: newsLag}}
+// New returns an empty queue. reactionTime is how long a user needs to notice a change on the screen.
+func New(s *screen.Screen, reactionTime time.Duration) *Queue {
+	closed := typeAheadWindow{lag: noticeableLag, reactionTime: reactionTime}
+	return &Queue{screen: s, reactionTime: reactionTime, placeGuard: placeGuard{window: closed}, paste: pasteGuard{window: closed}, contextChange: typeAheadWindow{lag: contextChangeLag}}
 }
 
 // Push adds a line that was entered.
@@ -79,10 +78,11 @@ func (q *Queue) Push(l chat.Line) { q.waiting = append(q.waiting, l) }
 // PushFront puts back a line that was in flight.
 func (q *Queue) PushFront(l chat.Line) { q.waiting = slices.Insert(q.waiting, 0, l) }
 
-// Waiting returns the lines that wait, the oldest first. The caller does not change them.
+// Waiting returns the waiting lines, oldest first. The caller must not modify them.
 func (q *Queue) Waiting() []chat.Line { return q.waiting }
 
-// Pop removes the oldest line that waits. If that is a key, its draft is a returned line again.
+// Pop removes the oldest waiting line. If the line is a shortcut that switches places, the draft saved with it
+// becomes a returned line.
 func (q *Queue) Pop() {
 	q.returnDraft(q.waiting[0])
 	q.waiting[0] = chat.Line{}
@@ -92,45 +92,46 @@ func (q *Queue) Pop() {
 	}
 }
 
-// Room returns how many more lines may be entered.
-func (q *Queue) Room() int { return MaxLines - len(q.waiting) - len(q.returned) }
+// FreeSlots returns how many more lines may be entered.
+func (q *Queue) FreeSlots() int { return MaxLines - len(q.waiting) - len(q.returned) }
 
 // Full reports whether no more lines may be entered.
-func (q *Queue) Full() bool { return q.Room() <= 0 }
+func (q *Queue) Full() bool { return q.FreeSlots() <= 0 }
 
-// Takes reports whether a line may be entered. Returned lines alone never keep a user from going elsewhere.
-func (q *Queue) Takes(l chat.Line) bool { return !q.Full() || (l.Moves() && q.Idle()) }
+// CanAccept reports whether l may be entered. A command to switch places is accepted even if returned lines fill the
+// whole queue.
+func (q *Queue) CanAccept(l chat.Line) bool { return !q.Full() || (l.Moves() && q.Idle()) }
 
 // Idle reports whether no line waits or is in flight.
-func (q *Queue) Idle() bool { return !q.flight.active && len(q.waiting) == 0 }
+func (q *Queue) Idle() bool { return !q.request.active && len(q.waiting) == 0 }
 
-// Start records that a request is in flight. l is the line that it was made for, and may be zero.
-func (q *Queue) Start(l chat.Line, message bool) {
-	q.flight = flight{active: true, line: l, message: message, since: time.Now()}
+// StartRequest records that a request is in flight. l is the line that caused the request, and may be zero.
+func (q *Queue) StartRequest(l chat.Line, message bool) {
+	q.request = inFlightRequest{active: true, line: l, isMessage: message, since: time.Now()}
 }
 
-// Done records that the request in flight is answered.
-func (q *Queue) Done() { q.flight = flight{} }
+// FinishRequest records that the request in flight is answered.
+func (q *Queue) FinishRequest() { q.request = inFlightRequest{} }
 
 // Busy reports whether a request is in flight.
-func (q *Queue) Busy() bool { return q.flight.active }
+func (q *Queue) Busy() bool { return q.request.active }
 
 // InFlight returns the line in flight, or zero.
-func (q *Queue) InFlight() chat.Line { return q.flight.line }
+func (q *Queue) InFlight() chat.Line { return q.request.line }
 
-// Sending returns the message in flight as it was typed, or "" if there is none.
-func (q *Queue) Sending() string {
-	if !q.flight.message {
+// InFlightMessage returns the message in flight as it was typed, or "" if there is none.
+func (q *Queue) InFlightMessage() string {
+	if !q.request.isMessage {
 		return ""
 	}
-	return q.flight.line.Typed
+	return q.request.line.Typed
 }
 
-// Slow reports whether the request in flight takes long.
-func (q *Queue) Slow() bool { return q.flight.slow }
+// IsRequestSlow reports whether the request in flight has taken longer than slowAfter.
+func (q *Queue) IsRequestSlow() bool { return q.request.slow }
 
-// Due returns when Tick has something to do, or zero.
-func (q *Queue) Due() (at time.Time) {
+// NextDeadline returns when Tick must be called next, or the zero time if nothing is scheduled.
+func (q *Queue) NextDeadline() (at time.Time) {
 	at = q.slowAt()
 	for _, w := range q.windows() {
 		if t := w.lateAt; !t.IsZero() && (at.IsZero() || t.Before(at)) {
@@ -140,27 +141,28 @@ func (q *Queue) Due() (at time.Time) {
 	return at
 }
 
-// slowAt returns when the request in flight becomes slow, or zero if it is or there is none.
+// slowAt returns when the request in flight will count as slow. It returns the zero time if the request is already
+// slow or no request is in flight.
 func (q *Queue) slowAt() time.Time {
-	if !q.flight.active || q.flight.slow {
+	if !q.request.active || q.request.slow {
 		return time.Time{}
 	}
-	return q.flight.since.Add(slowAfter)
+	return q.request.since.Add(slowAfter)
 }
 
-// Tick does what is due.
+// Tick marks overdue receipts as late and a long-running request as slow.
 func (q *Queue) Tick(now time.Time) {
 	for _, w := range q.windows() {
 		w.tick(now)
 	}
 	if at := q.slowAt(); !at.IsZero() && !now.Before(at) {
-		q.flight.slow = true
+		q.request.slow = true
 	}
 }
 
-// Drop empties the queue, and returns the lines that were returned or waited, as they were typed.
-// The drafts of other places stay.
-func (q *Queue) Drop() []string {
+// Drain empties the queue and returns the text of all returned and waiting lines. The drafts of other places are not
+// affected.
+func (q *Queue) Drain() []string {
 	all := q.returned
 	for _, l := range q.waiting {
 		if l.Key == "" {

@@ -6,51 +6,52 @@ import (
 	"time"
 )
 
-// pasteBegins is what a terminal sends before pasted text.
-const pasteBegins = "\x1b[200~"
+// bracketedPasteStart is what a terminal sends before pasted text.
+const bracketedPasteStart = "\x1b[200~"
 
-// restored is a line that is back in the prompt, and when it was put there, if no key did it.
-type restored struct {
+// restoredLine is an unsent line that was put back into the prompt. Its time is set only if the line was put back
+// automatically.
+type restoredLine struct {
 	text string
 	at   time.Time
 }
 
-// Returned returns the lines that wait for their author's decision. The caller does not change them.
-func (q *Queue) Returned() []string { return q.returned }
+// ReturnedLines returns the unsent lines that the user has yet to resend or discard. The caller must not modify them.
+func (q *Queue) ReturnedLines() []string { return q.returned }
 
-// Return gives lines back to their author.
-func (q *Queue) Return(lines ...string) { q.returned = append(q.returned, lines...) }
+// ReturnToPrompt queues unsent lines to go back into the prompt, one at a time.
+func (q *Queue) ReturnToPrompt(lines ...string) { q.returned = append(q.returned, lines...) }
 
-// ReturnOrRefuse gives a line back that has just been entered, and reports whether it has. It leaves room for
-// one more line, so that the user can still enter a command. A line that does not fit is printed instead.
+// ReturnOrRefuse queues a line that was just entered to go back into the prompt, and reports whether the line fit.
+// One slot stays free, so that the user can still enter a command. A line that does not fit is printed as "Not sent".
 func (q *Queue) ReturnOrRefuse(text string) bool {
-	if q.Room() <= 1 {
-		q.screen.Refuse(q.screen.Text("Not sent: %s", text))
+	if q.FreeSlots() <= 1 {
+		q.screen.ShowRefusal(q.screen.Text("Not sent: %s", text))
 		return false
 	}
-	q.Return(text)
+	q.ReturnToPrompt(text)
 	return true
 }
 
-// ReturnWaiting takes all lines that wait out of the queue. Messages are returned, and commands are
-// refused.
+// ReturnWaiting removes all waiting lines from the queue. Messages go back to the prompt, and commands are refused.
 func (q *Queue) ReturnWaiting() {
 	for _, l := range q.waiting {
 		q.returnDraft(l)
 		if l.Says() {
-			q.Return(l.Typed)
+			q.ReturnToPrompt(l.Typed)
 		} else {
-			q.screen.Refuse(q.screen.Text("Not done: %s", l.Typed))
-			q.notDone(l)
+			q.screen.ShowRefusal(q.screen.Text("Not done: %s", l.Typed))
+			q.recordDroppedCommand(l)
 		}
 	}
 	q.waiting = nil
 }
 
-// ReturnAfterOutage is ReturnWaiting for lines that have waited while a node was cut off. It says
-// so. Commands are refused, because they were typed for another moment. What was typed after a key that goes to
-// another place is shelved under the title elsewhere, so that it does not look like a line for this one.
-func (q *Queue) ReturnAfterOutage(node, elsewhere string) {
+// ReturnAfterOutage removes the lines that were queued while the node was cut off, and notifies the user. Messages go
+// back to the prompt. Commands are refused, because they may be out of date. Text typed after a shortcut that
+// switches places is saved in the prompt history under otherTitle, so that it is not mistaken for text for the
+// current place.
+func (q *Queue) ReturnAfterOutage(node, otherTitle string) {
 	var later []string
 	moved := false
 	for _, l := range q.waiting {
@@ -64,58 +65,59 @@ func (q *Queue) ReturnAfterOutage(node, elsewhere string) {
 		moved = moved || l.Key != ""
 		q.returnDraft(l)
 		switch {
-		case !l.Says() || q.screen.Plain():
-			q.screen.Refuse(q.screen.Text("Not sent: %s", l.Typed))
-			q.wrongPlace = q.wrongPlace || (q.screen.Plain() && l.Moves())
-			q.notDone(l)
+		case !l.Says() || q.screen.IsPipe():
+			q.screen.ShowRefusal(q.screen.Text("Not sent: %s", l.Typed))
+			q.wrongPlace = q.wrongPlace || (q.screen.IsPipe() && l.Moves())
+			q.recordDroppedCommand(l)
 			continue
 		case len(q.returned) > 0:
 		case q.screen.Editor.Typed() == "":
-			q.screen.Answer(q.screen.Text("Not sent while %s was cut off. Enter sends it, Ctrl-C drops it.", node))
-		default: // it waits above the draft
-			q.screen.Answer(q.screen.Text("Not sent while %s was cut off. It comes next in the prompt.", node))
+			q.screen.ShowResponse(q.screen.Text("Not sent while %s was cut off. Enter sends it, Ctrl-C drops it.", node))
+		default: // The line is shown above the draft until the prompt is empty.
+			q.screen.ShowResponse(q.screen.Text("Not sent while %s was cut off. It comes next in the prompt.", node))
 		}
-		q.Return(l.Typed)
+		q.ReturnToPrompt(l.Typed)
 	}
 	q.waiting = nil
-	q.Shelve(elsewhere, later...)
+	q.SaveToHistory(otherTitle, later...)
 }
 
-// Restore puts a line into the prompt that was typed and not sent.
-func (q *Queue) Restore(text string) {
+// RestoreDraft puts unsent text back into the prompt.
+func (q *Queue) RestoreDraft(text string) {
 	q.screen.Editor.SetDraft(text)
 	q.restored.text = q.screen.Editor.Draft()
 }
 
-// Offer puts the oldest returned line into the prompt, if that is empty, and the user does not
-// still type for a place that they have lost.
-func (q *Queue) Offer() {
-	if len(q.returned) > 0 && q.unaware.title == "" && q.interrupted.title == "" && q.screen.Editor.Typed() == "" {
-		q.Restore(q.returned[0])
+// RestoreNextReturned puts the oldest returned line into the prompt. It does nothing if the prompt is not empty, or
+// if the user may still be typing for a place that they have lost.
+func (q *Queue) RestoreNextReturned() {
+	if len(q.returned) > 0 && q.lostPlace.title == "" && q.interrupted.title == "" && q.screen.Editor.Typed() == "" {
+		q.RestoreDraft(q.returned[0])
 		q.restored.at = time.Now()
 		q.returned = q.returned[1:]
 	}
 }
 
 // mayBeUnseen reports whether the user may not know yet that a line is back in the prompt.
-func (q *Queue) mayBeUnseen(r restored, now time.Time) bool {
-	return !r.at.IsZero() && (now.Sub(r.at) < q.glance || slices.ContainsFunc(q.windows(), (*window).isOpen))
+func (q *Queue) mayBeUnseen(r restoredLine, now time.Time) bool {
+	return !r.at.IsZero() && (now.Sub(r.at) < q.reactionTime || slices.ContainsFunc(q.windows(), (*typeAheadWindow).isOpen))
 }
 
-// keepSeenLine is called before others cause a window to open, which must not withdraw a line that the user has seen.
-func (q *Queue) keepSeenLine() {
+// pinRestoredLineIfSeen keeps a restored line in the prompt if the user has already seen it. It is called before
+// another user's action opens a type-ahead window, which would otherwise make the line count as unseen.
+func (q *Queue) pinRestoredLineIfSeen() {
 	if !q.mayBeUnseen(q.restored, time.Now()) {
 		q.restored.at = time.Time{}
 	}
 }
 
-// withdraw takes the restored line out of the prompt if p would be typed after it by mistake:
-// because it is text that was typed before the user can have seen the line, or because it begins a
-// command. The line waits until the prompt is empty.
-func (q *Queue) withdraw(p []byte, now time.Time) {
+// withdrawRestoredLine removes the restored line from the prompt if the input p would be appended to it by mistake.
+// That is the case if p starts a command, or is text typed before the user can have seen the line. The line comes
+// back when the prompt is empty.
+func (q *Queue) withdrawRestoredLine(p []byte, now time.Time) {
 	r, ed := q.restored, q.screen.Editor
-	q.restored = restored{}
-	typed, pasted := bytes.CutPrefix(p, []byte(pasteBegins))
+	q.restored = restoredLine{}
+	typed, pasted := bytes.CutPrefix(p, []byte(bracketedPasteStart))
 	text := pasted || (len(p) > 0 && p[0] >= ' ' && p[0] != 0x7f)
 	unseen := text && q.mayBeUnseen(r, now)
 	if r.text != "" && r.text == ed.Draft() && (unseen || bytes.HasPrefix(typed, []byte("/"))) {
@@ -124,8 +126,8 @@ func (q *Queue) withdraw(p []byte, now time.Time) {
 	}
 }
 
-// Recall puts the newest line that is not sent into the prompt, which is empty.
-func (q *Queue) Recall() {
+// EditNewestUnsent moves the newest unsent line into the prompt, which must be empty.
+func (q *Queue) EditNewestUnsent() {
 	if n := len(q.waiting); n > 0 {
 		l := q.waiting[n-1]
 		if l.Key != "" {

@@ -6,91 +6,103 @@ import (
 	"moniker/sshfront/resume"
 )
 
-// noticeableLag is the delay from which a user types on without seeing what their last key has done.
+// noticeableLag is the latency above which a user keeps typing without seeing the effect of their last keystroke.
 const noticeableLag = 100 * time.Millisecond
 
-// window is the time in which a user types without having seen some output. It stays open until the client's
-// receipt for that output has come. After a late receipt it stays open for a further glance.
+// typeAheadWindow is the period during which a user types without having seen some output. It stays open until the
+// client acknowledges that output with a receipt. If the receipt is late, the window stays open for a further
+// reactionTime.
 //
-// Input that depends on the receipt is not read until that has come or is late. So each line can be judged when it is entered.
-type window struct {
-	lag    time.Duration // after which a receipt is late
-	glance time.Duration
+// Input that depends on the receipt is not read until the receipt arrives or is late, so that each line can be
+// classified as soon as it is entered.
+type typeAheadWindow struct {
+	lag          time.Duration // delay after which a receipt counts as late
+	reactionTime time.Duration
 
-	until time.Time // it is open at least until then
-	begun bool      // the draft was begun in it
+	until        time.Time // the window stays open at least until this time
+	draftStarted bool      // the draft was started while the window was open
 
-	awaited bool      // a receipt
-	lateAt  time.Time // when that becomes late; zero once it is
-	unasked bool      // no request for a receipt has followed the newest output
-	asking  bool      // a request is in flight
+	awaitingReceipt bool      // the client has not acknowledged the output yet
+	lateAt          time.Time // when the receipt becomes late; zero once it is late
+	needsRequest    bool      // no receipt has been requested since the newest output
+	requestInFlight bool      // a receipt has been requested and has not arrived
 }
 
-func (w *window) isOpen() bool { return w.awaited || time.Now().Before(w.until) }
+func (w *typeAheadWindow) isOpen() bool { return w.awaitingReceipt || time.Now().Before(w.until) }
 
-// openUntilReceived opens the window until the client confirms the present output.
-func (w *window) openUntilReceived() {
-	if !w.awaited {
+// openUntilReceived opens the window until the client has acknowledged all output so far.
+func (w *typeAheadWindow) openUntilReceived() {
+	if !w.awaitingReceipt {
 		w.lateAt = time.Now().Add(w.lag)
 	}
-	w.awaited, w.unasked = true, true
+	w.awaitingReceipt, w.needsRequest = true, true
 }
 
-// openUntilRead opens the window for output that the user needs a glance to notice.
-func (w *window) openUntilRead() {
+// openUntilRead opens the window until the client has acknowledged all output so far and the user has had time to
+// notice it.
+func (w *typeAheadWindow) openUntilRead() {
 	w.openUntilReceived()
-	w.until = time.Now().Add(w.glance)
+	w.until = time.Now().Add(w.reactionTime)
 }
 
-func (w *window) close() { *w = window{lag: w.lag, glance: w.glance, asking: w.asking} }
+func (w *typeAheadWindow) close() {
+	*w = typeAheadWindow{lag: w.lag, reactionTime: w.reactionTime, requestInFlight: w.requestInFlight}
+}
 
-// hasLine reports whether a part of the present line was typed in the window.
-func (w *window) hasLine() bool { return w.begun || w.isOpen() }
+// overlapsCurrentLine reports whether part of the current line was typed while the window was open.
+func (w *typeAheadWindow) overlapsCurrentLine() bool { return w.draftStarted || w.isOpen() }
 
-// followDraft records whether the draft was begun in the window.
-func (w *window) followDraft(draft string) { w.begun = draft != "" && w.hasLine() }
+// trackDraft records whether the draft was started while the window was open.
+func (w *typeAheadWindow) trackDraft(draft string) {
+	w.draftStarted = draft != "" && w.overlapsCurrentLine()
+}
 
-// takeLine reports whether the line that has just been entered was begun in the window.
-func (w *window) takeLine() bool {
-	inside := w.hasLine()
-	w.begun = false
+// finishLine is called when a line is entered, and reports whether part of it was typed while the window was open.
+func (w *typeAheadWindow) finishLine() bool {
+	inside := w.overlapsCurrentLine()
+	w.draftStarted = false
 	return inside
 }
 
-// beginAsking reports whether the caller must request a receipt, and then call received.
-func (w *window) beginAsking() bool {
-	if !w.unasked || w.asking {
+// beginReceiptRequest reports whether the caller must request a receipt. If it returns true, the caller must call
+// onReceipt when the receipt arrives.
+func (w *typeAheadWindow) beginReceiptRequest() bool {
+	if !w.needsRequest || w.requestInFlight {
 		return false
 	}
-	w.unasked, w.asking = false, true
+	w.needsRequest, w.requestInFlight = false, true
 	return true
 }
 
-func (w *window) received() {
-	w.asking = false
-	if !w.awaited || w.unasked { // the receipt is for older output
+func (w *typeAheadWindow) onReceipt() {
+	w.requestInFlight = false
+	if !w.awaitingReceipt || w.needsRequest { // the receipt is for older output
 		return
 	}
 	if now := time.Now(); !now.Before(w.lateAt) {
-		w.until = now.Add(w.glance)
+		w.until = now.Add(w.reactionTime)
 	}
-	w.awaited, w.lateAt = false, time.Time{}
+	w.awaitingReceipt, w.lateAt = false, time.Time{}
 }
 
-// pausesInput reports whether a receipt that comes in time may still close the window.
-func (w *window) pausesInput() bool { return w.until.Before(w.lateAt) && time.Now().Before(w.lateAt) }
+// pausesInput reports whether input must wait, because a timely receipt could still close the window.
+func (w *typeAheadWindow) pausesInput() bool {
+	return w.until.Before(w.lateAt) && time.Now().Before(w.lateAt)
+}
 
-func (w *window) tick(now time.Time) {
+func (w *typeAheadWindow) tick(now time.Time) {
 	if !now.Before(w.lateAt) {
 		w.lateAt = time.Time{}
 	}
 }
 
-func (w *window) state() resume.Window { return resume.Window{Open: w.isOpen(), Begun: w.begun} }
+func (w *typeAheadWindow) state() resume.Window {
+	return resume.Window{Open: w.isOpen(), Begun: w.draftStarted}
+}
 
-func (w *window) restore(was resume.Window) {
-	w.begun = was.Begun
-	if was.Open {
+func (w *typeAheadWindow) restore(saved resume.Window) {
+	w.draftStarted = saved.Begun
+	if saved.Open {
 		w.openUntilRead()
 	}
 }

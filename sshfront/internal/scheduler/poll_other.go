@@ -4,7 +4,7 @@ package scheduler
 
 import "runtime"
 
-// poller only yields, because Go does not poll pipes on these systems.
+// poller only yields the processor, because Go does not poll pipes on non-Unix systems.
 type poller struct{}
 
 func (*poller) await() { runtime.Gosched() }

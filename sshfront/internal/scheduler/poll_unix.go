@@ -9,14 +9,14 @@ import (
 	"syscall"
 )
 
-// poller waits for Go's network poller, by a pipe that it opens at its first use.
+// poller waits for Go's network poller to run. It uses a pipe, which it opens on first use.
 type poller struct{ r, w *os.File }
 
-// await returns after Go has polled the network, which it does when a core's run queue is empty, and
-// otherwise only every 10 to 20 ms (findRunnable and sysmon in runtime/proc.go). A goroutine that merely yields stays
-// runnable, so each of raft's messages would wait that long.
+// await blocks until the Go runtime has polled the network. The runtime polls when a core's run queue is empty, and
+// otherwise only every 10 to 20 ms (see findRunnable and sysmon in runtime/proc.go). Yielding is not enough, because
+// the goroutine would stay runnable and each Raft message would wait for the periodic poll.
 func (p *poller) await() {
-	if err := p.roundTrip(); err != nil { // such as too many open files
+	if err := p.roundTrip(); err != nil { // for example, too many open files
 		runtime.Gosched()
 	}
 }
@@ -28,7 +28,7 @@ func (p *poller) close() {
 	}
 }
 
-// roundTrip writes a byte, and reads it when Go's poller has reported it.
+// roundTrip writes a byte to the pipe and reads it back once Go's network poller reports the pipe as readable.
 func (p *poller) roundTrip() (err error) {
 	if p.r == nil {
 		if p.r, p.w, err = os.Pipe(); err != nil {
@@ -47,7 +47,7 @@ func (p *poller) roundTrip() (err error) {
 			return true
 		}
 		written = true
-		_, err = p.w.Write(one[:]) // only now, because Read forgets what the poller has reported before
+		_, err = p.w.Write(one[:]) // write inside the callback, because raw.Read discards earlier readiness events
 		return err != nil
 	})
 	return errors.Join(pollErr, err)

@@ -8,8 +8,9 @@ import (
 	"testing"
 )
 
-// The pipe stands for a connection of raft. Each login of the crowd sends it a byte.
-func TestNetworkIsReadBetweenTheRoundsOfACrowd(t *testing.T) {
+// A pipe simulates a Raft connection, and each of many logins writes one byte to it. The reader must get to run
+// between rounds.
+func TestNetworkIsPolledBetweenRounds(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	const crowd = 1000
 	r, w, err := os.Pipe()
@@ -19,9 +20,9 @@ func TestNetworkIsReadBetweenTheRoundsOfACrowd(t *testing.T) {
 	defer r.Close()
 	var wakes []func()
 	for range crowd {
-		wakes = append(wakes, func() { _, _ = w.WriteString("x") }) // a failure lowers the count below
+		wakes = append(wakes, func() { _, _ = w.WriteString("x") }) // a failed write shows up as too few reads
 	}
-	New().Wake(Login, Shared, append(wakes, func() { w.Close() })...)
+	New().Wake(Login, SharedQueue, append(wakes, func() { w.Close() })...)
 	reads := 0
 	for buf := make([]byte, crowd); err == nil; reads++ {
 		_, err = r.Read(buf)

@@ -1,18 +1,18 @@
 package scheduler
 
-// queues has the waiting work of one class. The queues take turns, and each keeps its order.
-type queues struct {
+// queueSet holds the pending work of one class in named FIFO queues, which are served round-robin.
+type queueSet struct {
 	byName map[string]*queue
-	order  []*queue // the first has the next turn
+	order  []*queue // the first queue is served next
 }
 
-// queue is never empty.
+// queue is a named FIFO queue of wake functions. It is removed from its queueSet when it becomes empty.
 type queue struct {
 	name  string
 	wakes []func()
 }
 
-func (qs *queues) add(name string, wakes []func()) {
+func (qs *queueSet) add(name string, wakes []func()) {
 	if len(wakes) == 0 {
 		return
 	}
@@ -28,17 +28,18 @@ func (qs *queues) add(name string, wakes []func()) {
 	q.wakes = append(q.wakes, wakes...)
 }
 
-func (qs *queues) isEmpty() bool { return len(qs.order) == 0 }
+func (qs *queueSet) isEmpty() bool { return len(qs.order) == 0 }
 
-// take appends the next n functions to a round, or as many as wait. The turn of a queue ends with the round.
-func (qs *queues) take(round []func(), n int) []func() {
+// dequeue removes up to n pending functions and appends them to the round. A queue that still has work moves to the
+// back of the order.
+func (qs *queueSet) dequeue(round []func(), n int) []func() {
 	for n > 0 && !qs.isEmpty() {
 		q := qs.order[0]
 		share := min(n, len(q.wakes))
 		round = append(round, q.wakes[:share]...)
 		n -= share
 
-		clear(q.wakes[:share]) // so that the queue does not keep a session that has ended
+		clear(q.wakes[:share]) // let ended sessions be garbage collected
 		q.wakes = q.wakes[share:]
 		qs.order = qs.order[1:]
 		if len(q.wakes) > 0 {

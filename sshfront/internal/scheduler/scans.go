@@ -2,13 +2,14 @@ package scheduler
 
 import "time"
 
-// All long searches of a node together take scanRate steps a second, after scanBurst without a pause. A step reads
-// about 10,000 messages.
+// All long scans on a node share a rate limit of scanRate steps per second, with a burst of scanBurst steps. A step
+// reads about 10,000 messages.
 const (
 	scanRate  = 4
 	scanBurst = 10
 )
 
-// NextScan reserves the next step of a search through many messages, and returns its time. A step outlasts many
-// rounds, so a quota would not keep the users who return on one morning from taking all cores.
+// NextScan reserves the next step of a long history scan and returns the time at which it may start. Scans have their
+// own rate limit because one step lasts many rounds, so a per-round quota could not stop many returning users from
+// occupying all cores.
 func (s *Scheduler) NextScan() time.Time { return time.Now().Add(s.scans.Reserve().Delay()) }

@@ -7,40 +7,42 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// Class is a kind of work.
+// Class is a category of work that has its own quota in each round.
 type Class int
 
-// Classes.
+// These are the classes of work.
 const (
-	Events    Class = iota // a session shows what has happened
-	Keepalive              // a connection asks its client for a sign of life
-	Input                  // a session handles what its client has sent
+	Events    Class = iota // a session displays new events
+	Keepalive              // a connection sends a keepalive request
+	Input                  // a session handles input from its client
 	Departure              // a connection has ended, or a session has left the cluster
-	Login                  // a session has the answer to its login, and draws its first screen
+	Login                  // a session has logged in and draws its first screen
 	Handshake              // a connection takes one step of its handshake
-	classes
+	numClasses
 )
 
-// quota is how many goroutines of each class a round wakes for each core. That is one or two milliseconds of work.
-var quota = [classes]int{Events: 64, Keepalive: 8, Input: 4, Departure: 4, Login: 1, Handshake: 2}
+// quota is the number of goroutines of each class that one round wakes per core. It amounts to one or two
+// milliseconds of work.
+var quota = [numClasses]int{Events: 64, Keepalive: 8, Input: 4, Departure: 4, Login: 1, Handshake: 2}
 
-// Shared is the name of the queue for work that belongs to no room.
-const Shared = ""
+// SharedQueue is the name of the queue for work that belongs to no room.
+const SharedQueue = ""
 
-// Scheduler is safe for concurrent use. It has a goroutine only while work waits.
+// Scheduler wakes waiting goroutines in rounds of limited size. It is safe for concurrent use, and runs a goroutine
+// only while work is pending.
 type Scheduler struct {
 	scans *rate.Limiter
 
 	mu      sync.Mutex
-	waiting [classes]queues
+	waiting [numClasses]queueSet
 	running bool
 }
 
 // New returns the scheduler for all sessions of a node.
 func New() *Scheduler { return &Scheduler{scans: rate.NewLimiter(scanRate, scanBurst)} }
 
-// Wake appends functions to a queue, and returns at once. Each is called at its turn. It makes a goroutine
-// runnable, and must not block.
+// Wake appends functions to the named queue and returns immediately. The scheduler calls them in order. Each function
+// should make a goroutine runnable, and must not block.
 func (s *Scheduler) Wake(c Class, queue string, wakes ...func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -51,14 +53,14 @@ func (s *Scheduler) Wake(c Class, queue string, wakes ...func()) {
 	}
 }
 
-// Wait appends the caller to a queue, and returns at its turn.
+// Wait adds the calling goroutine to the named queue and blocks until the scheduler wakes it.
 func (s *Scheduler) Wait(c Class, queue string) {
-	turn := make(chan struct{})
-	s.Wake(c, queue, func() { close(turn) })
-	<-turn
+	ready := make(chan struct{})
+	s.Wake(c, queue, func() { close(ready) })
+	<-ready
 }
 
-// run does rounds until no work waits.
+// run executes rounds until no work is pending.
 func (s *Scheduler) run() {
 	var network poller
 	defer network.close()
@@ -74,18 +76,18 @@ func (s *Scheduler) run() {
 		if more {
 			network.await()
 		} else {
-			runtime.Gosched() // so that the rest of a burst queues up, and does not get a round for each goroutine
+			runtime.Gosched() // let the rest of a burst queue up, instead of running one round per goroutine
 		}
 	}
 }
 
-// nextRound takes the quota of each class from its queues. more reports that work is left.
-// After an empty round, run must return.
+// nextRound dequeues up to the quota of each class, and reports whether more work remains. If the round is empty, the
+// scheduler is marked as stopped and the run method must return.
 func (s *Scheduler) nextRound(cores int) (round []func(), more bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for c := range classes {
-		round = s.waiting[c].take(round, quota[c]*cores)
+	for c := range numClasses {
+		round = s.waiting[c].dequeue(round, quota[c]*cores)
 		if !s.waiting[c].isEmpty() {
 			more = true
 		}

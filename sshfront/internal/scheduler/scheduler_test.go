@@ -12,10 +12,10 @@ import (
 
 func TestEachClassHasItsQuotaInEveryRound(t *testing.T) {
 	const cores = 3
-	s := &Scheduler{running: true} // the test does the rounds
-	var woken [classes]int
-	for c := range classes {
-		s.Wake(c, Shared, slices.Repeat([]func(){func() { woken[c]++ }}, 1000)...)
+	s := &Scheduler{running: true} // the test runs the rounds itself
+	var woken [numClasses]int
+	for c := range numClasses {
+		s.Wake(c, SharedQueue, slices.Repeat([]func(){func() { woken[c]++ }}, 1000)...)
 	}
 	round, _ := s.nextRound(cores)
 	for _, wake := range round {
@@ -28,8 +28,8 @@ func TestEachClassHasItsQuotaInEveryRound(t *testing.T) {
 	}
 }
 
-func TestQueuesTakeTurnsAndKeepTheirOrder(t *testing.T) {
-	var qs queues
+func TestQueuesAreFIFOAndServedRoundRobin(t *testing.T) {
+	var qs queueSet
 	order := ""
 	for _, name := range []string{"abcdefg", "12", "X"} {
 		for _, letter := range name {
@@ -37,7 +37,7 @@ func TestQueuesTakeTurnsAndKeepTheirOrder(t *testing.T) {
 		}
 	}
 	for !qs.isEmpty() {
-		for _, wake := range qs.take(nil, 2) {
+		for _, wake := range qs.dequeue(nil, 2) {
 			wake()
 		}
 		order += " "
@@ -47,8 +47,9 @@ func TestQueuesTakeTurnsAndKeepTheirOrder(t *testing.T) {
 	}
 }
 
-// The goroutines block for good once they have run, as those of stuck clients do.
-func TestCrowdDoesNotPileUpInTheRunQueue(t *testing.T) {
+// Each woken goroutine blocks forever, like the goroutine of a stuck client. All of them must run, but only a few may
+// be runnable at once.
+func TestMassWakeUpKeepsRunQueueShort(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	for _, c := range []Class{Events, Login} {
 		synctest.Test(t, func(t *testing.T) {
@@ -64,7 +65,7 @@ func TestCrowdDoesNotPileUpInTheRunQueue(t *testing.T) {
 				}()
 			}
 			s := New()
-			s.Wake(c, Shared, slices.Repeat([]func(){wake}, crowd)...)
+			s.Wake(c, SharedQueue, slices.Repeat([]func(){wake}, crowd)...)
 			synctest.Wait()
 			if ran.Load() != crowd || longest > crowd/10 || s.running {
 				t.Errorf("class %d: %d have run, %d were runnable at once, and the scheduler runs: %v", c, ran.Load(), longest, s.running)
@@ -73,7 +74,7 @@ func TestCrowdDoesNotPileUpInTheRunQueue(t *testing.T) {
 	}
 }
 
-func TestGoroutineBehindABurstRunsBeforeMostOfIt(t *testing.T) {
+func TestBurstOfWaitersDoesNotStarveLaterGoroutine(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	synctest.Test(t, func(t *testing.T) {
 		const crowd = 200
@@ -84,7 +85,7 @@ func TestGoroutineBehindABurstRunsBeforeMostOfIt(t *testing.T) {
 				if arrived.Add(1) == crowd {
 					early.Store(passed.Load())
 				}
-				s.Wait(Login, Shared)
+				s.Wait(Login, SharedQueue)
 				passed.Add(1)
 			}()
 		}
@@ -95,14 +96,14 @@ func TestGoroutineBehindABurstRunsBeforeMostOfIt(t *testing.T) {
 	})
 }
 
-func TestNoWaiterIsForgottenWhileTheSchedulerStopsAndStarts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // it fails if a goroutine stays blocked
+func TestNoWakeUpIsLostAcrossSchedulerRestarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // synctest fails the test if a goroutine stays blocked
 		s := New()
 		var all sync.WaitGroup
 		for i := range 20 {
 			all.Go(func() {
 				for range 20 * i {
-					s.Wait(Class(i)%classes, Shared)
+					s.Wait(Class(i)%numClasses, SharedQueue)
 				}
 			})
 		}
@@ -110,7 +111,7 @@ func TestNoWaiterIsForgottenWhileTheSchedulerStopsAndStarts(t *testing.T) {
 	})
 }
 
-func TestScansAreSpacedOutAfterABurst(t *testing.T) {
+func TestScansAreRateLimitedAfterBurst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New()
 		for step := 1; step <= 2*scanBurst; step++ {

@@ -2,7 +2,7 @@ package screen
 
 import "moniker/fsm/id"
 
-// Mark records that a place has been shown up to an event.
+// Mark records the last event of a place that has been shown to the user.
 type Mark struct {
 	Place string
 	At    id.Event
@@ -11,7 +11,8 @@ type Mark struct {
 // Marks has one mark for each place.
 type Marks []Mark
 
-// With adds a mark, unless the list has a newer one of the same place.
+// With returns the list with the mark of a place advanced to the given event. A newer existing mark is left
+// unchanged.
 func (list Marks) With(place string, at id.Event) Marks {
 	for i := range list {
 		if list[i].Place == place {
@@ -31,8 +32,8 @@ func (list Marks) merge(more Marks) Marks {
 	return list
 }
 
-// Of returns up to which event a place has been shown, or zero if it is not in the list.
-func (list Marks) Of(place string) id.Event {
+// LastShown returns the last event shown in a place, or zero if the place is not in the list.
+func (list Marks) LastShown(place string) id.Event {
 	for i := range list {
 		if list[i].Place == place {
 			return list[i].At

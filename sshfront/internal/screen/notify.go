@@ -14,121 +14,122 @@ import (
 )
 
 const (
-	program     = "moniker"
-	notifyPause = 5 * time.Second // at least, from one notification to the next
-	maxNotice   = 120             // characters of a notification
-	maxCount    = 999             // in the title
+	programName          = "moniker"
+	minNotifyInterval    = 5 * time.Second // minimum time between two notifications
+	maxNotificationRunes = 120             // maximum length of a notification's text
+	maxTitleCount        = 999             // highest count that the window title shows
 )
 
-// desktop is the state of the notifications of a screen.
-type desktop struct {
-	next time.Time // before which none is sent
-	held int       // messages that have come during the pause
+// notifyThrottle limits the rate of a screen's desktop notifications.
+type notifyThrottle struct {
+	next       time.Time // earliest time for the next notification
+	suppressed int       // number of notifications suppressed since the last one was sent
 }
 
-// Title is the state of the window's title. moniker chat carries it from node to node.
+// Title is the state of the window title. The "moniker chat" client carries it from node to node.
 type Title struct {
-	Saved bool // the terminal has the title from before on its stack
-	Shown int  // messages for the user that were shown in their place since the last key
+	Saved bool // the original title has been pushed on the terminal's title stack
+	Shown int  // number of messages addressed to the user that were shown since the last keystroke
 }
 
-// Notifies reports whether Notify has an effect.
-func (s *Screen) Notifies() bool { return s.Prefs.desktop != "" }
+// NotificationsEnabled reports whether desktop notifications are turned on for this terminal.
+func (s *Screen) NotificationsEnabled() bool { return s.Prefs.desktop != "" }
 
-// Notify asks the terminal to show a text on the desktop, if the user has turned that on. Calls that
-// follow within a pause are counted, and reported together at its end.
+// Notify asks the terminal to show a desktop notification, if the user has enabled them. Further calls within
+// minNotifyInterval are counted and summarized in one notification at the end of the interval.
 func (s *Screen) Notify(text string) {
 	switch now := time.Now(); {
-	case !s.Notifies():
+	case !s.NotificationsEnabled():
 	case now.Before(s.desktop.next):
-		s.desktop.held++
+		s.desktop.suppressed++
 	default:
-		s.desktop.next = now.Add(notifyPause)
+		s.desktop.next = now.Add(minNotifyInterval)
 		s.above = s.term.appendNotification(s.above, s.Prefs.desktop, text)
 	}
 }
 
-// due returns when held messages are reported, or zero.
-func (d *desktop) due() time.Time {
-	if d.held == 0 {
+// summaryDeadline returns when the suppressed notifications must be summarized, or the zero time if there are none.
+func (n *notifyThrottle) summaryDeadline() time.Time {
+	if n.suppressed == 0 {
 		return time.Time{}
 	}
-	return d.next
+	return n.next
 }
 
-func (s *Screen) notifyOfHeld(now time.Time) {
-	if n := s.desktop.held; n > 0 && !now.Before(s.desktop.next) {
-		s.desktop = desktop{}
+func (s *Screen) notifySuppressedCount(now time.Time) {
+	if n := s.desktop.suppressed; n > 0 && !now.Before(s.desktop.next) {
+		s.desktop = notifyThrottle{}
 		s.Notify(s.Text("Also for you: %s", lang.Count(n, "message")))
 	}
 }
 
-// TryDesktop sends a notification in each form, whatever the user has set, and says what to do next.
-func (s *Screen) TryDesktop() {
-	if !s.term.takesCommands() {
-		s.Refuse(s.Text("This terminal cannot show notifications on the desktop."))
+// SendTestNotifications sends a notification in each protocol, regardless of the user's settings, and explains how to
+// select one.
+func (s *Screen) SendTestNotifications() {
+	if !s.term.toleratesOSC() {
+		s.ShowRefusal(s.Text("This terminal cannot show notifications on the desktop."))
 		return
 	}
-	for _, form := range [...]string{profile.OSC9, profile.OSC99, profile.OSC777} {
-		value := form
-		if form == s.term.notificationForm() {
+	for _, protocol := range [...]string{profile.OSC9, profile.OSC99, profile.OSC777} {
+		value := protocol
+		if protocol == s.term.notificationProtocol() {
 			value = profile.On
 		}
-		s.above = s.term.appendNotification(s.above, form, s.Text("This works. To get notifications like it: /set desktop %s", value))
+		s.above = s.term.appendNotification(s.above, protocol, s.Text("This works. To get notifications like it: /set desktop %s", value))
 	}
-	s.Answer(s.Text("Your terminal was sent a notification in three forms. Each says how to choose it. " +
+	s.ShowResponse(s.Text("Your terminal was sent a notification in three forms. Each says how to choose it. " +
 		"Some terminals show none while their window has the focus. tmux needs: set -g allow-passthrough on"))
 }
 
 // KeyPressed records that the user is at the terminal, and has seen what it shows.
-func (s *Screen) KeyPressed() { s.Title.Shown, s.desktop.held = 0, 0 }
+func (s *Screen) KeyPressed() { s.Title.Shown, s.desktop.suppressed = 0, 0 }
 
-// CountInTitle sets how many messages for the user are unread in other places.
-func (s *Screen) CountInTitle(unread int) { s.unread = unread }
+// SetTitleUnreadCount sets the number of unread messages addressed to the user in other places, for the window title.
+func (s *Screen) SetTitleUnreadCount(unread int) { s.unread = unread }
 
-// appendTitle appends what brings the window's title up to date. Titles and their stack are described in
+// appendTitle appends the escape sequences that update the window title. Titles and the title stack are described in
 // "XTerm Control Sequences" (invisible-island.net/xterm/ctlseqs/ctlseqs.html).
 func (s *Screen) appendTitle(dst []byte) []byte {
 	if !s.Prefs.title {
-		return s.appendOldTitle(dst)
+		return s.appendTitleRestore(dst)
 	}
 	if !s.Title.Saved {
 		dst, s.Title.Saved = append(dst, line.SaveTitle...), true
 	}
-	title := program
-	if n := s.unread + s.Title.Shown; n > maxCount {
-		title = "(" + strconv.Itoa(maxCount) + "+) " + program
+	title := programName
+	if n := s.unread + s.Title.Shown; n > maxTitleCount {
+		title = "(" + strconv.Itoa(maxTitleCount) + "+) " + programName
 	} else if n > 0 {
-		title = "(" + strconv.Itoa(n) + ") " + program
+		title = "(" + strconv.Itoa(n) + ") " + programName
 	}
-	if title != s.titled {
-		dst, s.titled = append(dst, "\x1b]0;"+title+"\a"...), title
+	if title != s.lastTitle {
+		dst, s.lastTitle = append(dst, "\x1b]0;"+title+"\a"...), title
 	}
 	return dst
 }
 
-// appendOldTitle appends what gives the window its own title back, if it has another one.
-func (s *Screen) appendOldTitle(dst []byte) []byte {
+// appendTitleRestore appends the escape sequence that restores the original window title, if the title was changed.
+func (s *Screen) appendTitleRestore(dst []byte) []byte {
 	if s.Title.Saved {
 		dst = append(dst, line.RestoreTitle...)
 	}
-	s.Title, s.titled = Title{}, ""
+	s.Title, s.lastTitle = Title{}, ""
 	return dst
 }
 
-// takesCommands reports whether the terminal is of a kind that shows nothing of an operating system
-// command (OSC) that it does not know.
-func (t *Terminal) takesCommands() bool {
-	return !t.Dumb() && (t.reportsBackground() || slices.Contains([]string{"putty", "kitty", "ghostty", "rio"}, t.family()))
+// toleratesOSC reports whether the terminal silently ignores operating system commands (OSC) that it does not
+// support.
+func (t *Terminal) toleratesOSC() bool {
+	return !t.Dumb() && (t.toleratesBackgroundQuery() || slices.Contains([]string{"putty", "kitty", "ghostty", "rio"}, t.family()))
 }
 
-// notificationForm returns the form that the terminal most likely knows. Only one is sent, because
-// WezTerm and foot, among others, know several and would show each.
+// notificationProtocol returns the notification protocol that the terminal most likely supports. Only one protocol is
+// used, because terminals such as WezTerm and foot support several and would show duplicates.
 //
 //	OSC 9    iterm2.com/documentation-escape-codes.html
 //	OSC 99   sw.kovidgoyal.net/kitty/desktop-notifications
 //	OSC 777  wezterm.org/config/lua/config/notification_handling.html, and foot-ctlseqs(7)
-func (t *Terminal) notificationForm() string {
+func (t *Terminal) notificationProtocol() string {
 	switch {
 	case strings.Contains(t.Term, "kitty"):
 		return profile.OSC99
@@ -138,19 +139,19 @@ func (t *Terminal) notificationForm() string {
 	return profile.OSC777
 }
 
-// appendNotification appends a notification in a form. Inside tmux and GNU screen it is wrapped, so that
-// they pass it on to the terminal around them: see allow-passthrough in tmux(1), and ESC P in screen(1).
-func (t *Terminal) appendNotification(dst []byte, form, text string) []byte {
+// appendNotification appends a notification in the given protocol. Inside tmux and GNU screen the sequence is
+// wrapped, so that it is passed to the outer terminal. See allow-passthrough in tmux(1), and ESC P in screen(1).
+func (t *Terminal) appendNotification(dst []byte, protocol, text string) []byte {
 	inScreen := t.family() == "screen"
-	text = noticeText(text, inScreen)
+	text = sanitizeNotification(text, inScreen)
 	var osc string
-	switch form {
-	case profile.OSC9: // the text never begins with a number, which ConEmu and Windows Terminal take for a command
-		osc = "\x1b]9;" + program + ": " + text + "\a"
+	switch protocol {
+	case profile.OSC9: // The text must not begin with a number, which ConEmu and Windows Terminal treat as a command.
+		osc = "\x1b]9;" + programName + ": " + text + "\a"
 	case profile.OSC99:
-		osc = "\x1b]99;;" + program + ": " + text + "\a"
+		osc = "\x1b]99;;" + programName + ": " + text + "\a"
 	default:
-		osc = "\x1b]777;notify;" + program + ";" + text + "\a"
+		osc = "\x1b]777;notify;" + programName + ";" + text + "\a"
 	}
 	switch {
 	case t.family() == "tmux":
@@ -161,15 +162,16 @@ func (t *Terminal) appendNotification(dst []byte, form, text string) []byte {
 	return append(dst, osc...)
 }
 
-// noticeText returns the start of a text as one line without control characters. It has no semicolon, which
-// separates the fields of a command, and no <, which begins markup on some desktops. For GNU screen it is
-// ASCII, because screen passes on only the lowest byte of a character, which may be a control character.
-func noticeText(text string, ascii bool) string {
+// sanitizeNotification truncates text and makes it a single line without control characters. It replaces ";", which
+// separates OSC fields, and "<", which starts markup on some desktops. If ascii is true, it also replaces non-ASCII
+// characters. GNU screen needs this because it forwards only the lowest byte of a character, which may be a control
+// character.
+func sanitizeNotification(text string, ascii bool) string {
 	var b strings.Builder
 	n := 0
 	for _, r := range safe.Line(text) {
 		n++
-		if n > maxNotice {
+		if n > maxNotificationRunes {
 			return b.String() + "..."
 		}
 		switch {

@@ -7,37 +7,37 @@ import (
 	"time"
 )
 
-const writeSize = 32 << 10 // bytes of one write: what the stall is measured on
+const writeSize = 32 << 10 // maximum bytes per write; the stall timeout applies to each write
 
-// Outbox holds what waits to be written to a channel. The session asks Over before it adds more,
-// which keeps the outbox bounded. It has no goroutine of its own: the writer is the goroutine for
-// which Claim has succeeded.
+// Outbox buffers the output for an SSH channel. The session calls Exceeds before it adds output, which bounds the
+// buffer. An Outbox has no goroutine of its own. The goroutine whose call to TryBecomeWriter succeeds does the
+// writing.
 type Outbox struct {
 	shared   *Shared
 	out, err io.Writer
-	poke     func() // called when there is room again; does not block
-	stall    stall
-	batch    batch // of the writer
+	wake     func() // called when the buffer has space again; must not block
+	stall    stallDetector
+	batch    batch // the batch that is being written
 
-	mu      sync.Mutex
-	waiting [2][]byte     // for out and err
-	marks   Marks         // of what waits
-	written Marks         // of what has been written since TakeWritten
-	busy    bool          // there is a writer
-	wanted  bool          // poke is to be called when the writer takes what waits
-	settled chan struct{} // closed when the writer ends; nil unless it is waited for
-	broken  bool
+	mu         sync.Mutex
+	waiting    [2][]byte     // pending bytes for out and err
+	marks      Marks         // marks of the pending bytes
+	written    Marks         // marks of the bytes written since the last TakeWrittenMarks
+	busy       bool          // a goroutine is acting as the writer
+	wakeWanted bool          // call wake when the writer takes the pending bytes
+	drainedCh  chan struct{} // closed when the writer finishes; nil if there is no waiter
+	broken     bool
 }
 
-// newOutbox returns an outbox. evict is called each time that a write has been stuck for
-// too long, and makes the write fail or excuses it.
-func newOutbox(shared *Shared, out, err io.Writer, poke, evict func()) *Outbox {
-	o := &Outbox{shared: shared, out: out, err: err, poke: poke}
-	o.stall.init(shared.stall, evict)
+// newOutbox returns an empty outbox. evict is called whenever a write has been blocked for too long. It may make the
+// write fail or let it continue.
+func newOutbox(shared *Shared, out, err io.Writer, wake, evict func()) *Outbox {
+	o := &Outbox{shared: shared, out: out, err: err, wake: wake}
+	o.stall.init(shared.stallTimeout, evict)
 	return o
 }
 
-// put adds bytes for out and err. The outbox owns these slices from now on, but not marks.
+// put queues bytes for stdout and stderr. The outbox takes ownership of out and err, but not of marks.
 func (o *Outbox) put(out, err []byte, marks Marks) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -49,30 +49,31 @@ func (o *Outbox) put(out, err []byte, marks Marks) {
 			o.waiting[i] = b
 		} else {
 			o.waiting[i] = append(o.waiting[i], b...)
-			o.shared.buffers.give(b)
+			o.shared.buffers.put(b)
 		}
 	}
 	o.marks = o.marks.merge(marks)
 }
 
-// Over reports whether more than limit bytes wait for the writer. If so, poke is called when it
-// has taken them. Otherwise it is not called, because a wake-up costs as much as a line.
-func (o *Outbox) Over(limit int) bool {
+// Exceeds reports whether more than limit bytes are pending. If it returns true, the session is woken when the writer
+// has taken those bytes. The session is not woken otherwise, because a wake-up costs as much as delivering a line.
+func (o *Outbox) Exceeds(limit int) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	over := len(o.waiting[0])+len(o.waiting[1]) > limit
-	o.wanted = o.wanted || over
+	o.wakeWanted = o.wakeWanted || over
 	return over
 }
 
-// HasWritten reports whether TakeWritten would return a mark.
-func (o *Outbox) HasWritten() bool {
+// HasWrittenMarks reports whether TakeWrittenMarks would return a mark.
+func (o *Outbox) HasWrittenMarks() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return len(o.written) > 0
 }
 
-// AddMarks adds marks that have no lines of their own. They count as written after all that waits now.
+// AddMarks adds marks that have no output of their own. They count as written once all currently pending output has
+// been written.
 func (o *Outbox) AddMarks(marks Marks) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -94,8 +95,8 @@ func (o *Outbox) dropMarks() {
 	o.written = nil
 }
 
-// TakeWritten returns the marks that have been written since it was last called.
-func (o *Outbox) TakeWritten() Marks {
+// TakeWrittenMarks returns the marks that have been written since it was last called.
+func (o *Outbox) TakeWrittenMarks() Marks {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	m := o.written
@@ -103,9 +104,9 @@ func (o *Outbox) TakeWritten() Marks {
 	return m
 }
 
-// Claim reports whether the caller has become the writer, which must call Run. That is so if
-// something waits and there is no other writer.
-func (o *Outbox) Claim() bool {
+// TryBecomeWriter makes the caller the writer if output is pending and there is no other writer. If it returns true,
+// the caller must call Run.
+func (o *Outbox) TryBecomeWriter() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.busy || len(o.waiting[0])+len(o.waiting[1]) == 0 {
@@ -115,34 +116,35 @@ func (o *Outbox) Claim() bool {
 	return true
 }
 
-// Start has another goroutine write what waits.
-func (o *Outbox) Start() {
-	if o.Claim() {
+// StartWriter starts a goroutine that writes the pending output, unless there is already a writer.
+func (o *Outbox) StartWriter() {
+	if o.TryBecomeWriter() {
 		go o.Run()
 	}
 }
 
-// drained is Start, and returns a channel that is closed when all is written or a write has failed.
-func (o *Outbox) drained() <-chan struct{} {
-	o.Start()
+// startDrain starts writing the pending output. It returns a channel that is closed when everything is written or a
+// write has failed.
+func (o *Outbox) startDrain() <-chan struct{} {
+	o.StartWriter()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.settled != nil {
-		return o.settled
+	if o.drainedCh != nil {
+		return o.drainedCh
 	}
-	settled := make(chan struct{})
+	done := make(chan struct{})
 	if o.busy {
-		o.settled = settled
+		o.drainedCh = done
 	} else {
-		close(settled)
+		close(done)
 	}
-	return settled
+	return done
 }
 
-// Settle waits until all is written, for limit at most. It reports whether all is.
-func (o *Outbox) Settle(limit time.Duration) (all bool) {
+// WaitDrained waits up to limit for all pending output to be written, and reports whether it was.
+func (o *Outbox) WaitDrained(limit time.Duration) (all bool) {
 	select {
-	case <-o.drained():
+	case <-o.startDrain():
 	case <-time.After(limit):
 		return false
 	}
@@ -151,55 +153,55 @@ func (o *Outbox) Settle(limit time.Duration) (all bool) {
 	return !o.broken
 }
 
-// close waits until all is written or a write has failed. Nothing is added afterwards.
+// close waits until all output is written or a write has failed. No output may be added afterwards.
 func (o *Outbox) close() {
-	<-o.drained()
+	<-o.startDrain()
 	o.stall.timer.Stop()
 }
 
-// Run writes until nothing waits.
+// Run writes batches until no output is pending.
 func (o *Outbox) Run() {
-	for b := &o.batch; o.take(b); {
+	for b := &o.batch; o.nextBatch(b); {
 		if !o.write(o.out, b.bufs[0]) || !o.write(o.err, b.bufs[1]) {
-			o.breaks(b)
+			o.markBroken(b)
 		}
-		o.shared.buffers.give(b.bufs[0])
-		o.shared.buffers.give(b.bufs[1])
+		o.shared.buffers.put(b.bufs[0])
+		o.shared.buffers.put(b.bufs[1])
 	}
 }
 
-// batch is what the writer writes at once.
+// batch is the output that the writer handles in one iteration.
 type batch struct {
 	bufs  [2][]byte
 	marks Marks // guarded by Outbox.mu
 }
 
-// take records that a batch is written, and fills it with what waits. If nothing does, it reports
-// false, and the caller is no longer the writer.
-func (o *Outbox) take(b *batch) bool {
+// nextBatch records that b has been written and refills it with the pending output. If nothing is pending, it returns
+// false and the caller is no longer the writer.
+func (o *Outbox) nextBatch(b *batch) bool {
 	o.mu.Lock()
 	o.written = o.written.merge(b.marks)
 	b.bufs, o.waiting = o.waiting, [2][]byte{}
-	b.marks, o.marks = o.marks, b.marks[:0] // the two slices take turns
+	b.marks, o.marks = o.marks, b.marks[:0] // Swap the two slices to reuse their memory.
 	o.busy = len(b.bufs[0])+len(b.bufs[1]) > 0
-	if !o.busy { // marks of AddMarks, which have no bytes
+	if !o.busy { // Marks added by AddMarks have no bytes to wait for.
 		o.written, b.marks = o.written.merge(b.marks), b.marks[:0]
 	}
-	if !o.busy && o.settled != nil {
-		close(o.settled)
-		o.settled = nil
+	if !o.busy && o.drainedCh != nil {
+		close(o.drainedCh)
+		o.drainedCh = nil
 	}
-	busy, wanted := o.busy, o.wanted
-	o.wanted = false
+	busy, wanted := o.busy, o.wakeWanted
+	o.wakeWanted = false
 	o.mu.Unlock()
 	if wanted {
-		o.poke()
+		o.wake()
 	}
 	return busy
 }
 
-// breaks records that a batch could not be written, and drops what waits.
-func (o *Outbox) breaks(b *batch) {
+// markBroken records that b could not be written, and drops all pending output.
+func (o *Outbox) markBroken(b *batch) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.broken = true
@@ -222,49 +224,49 @@ func (o *Outbox) write(w io.Writer, b []byte) bool {
 	return true
 }
 
-// stall calls evict once a write has been in flight for limit. Setting a timer for each write
-// would cost too much. So the timer is set once, and look sees what is in flight when it fires.
-type stall struct {
-	limit time.Duration
-	evict func()
-	timer *time.Timer
-	born  time.Time
-	since atomic.Int64 // when the write in flight began, counted from born; zero: there is none
-	set   atomic.Bool  // the timer will fire
+// stallDetector calls evict when a write has been in flight for longer than limit. Resetting a timer for each write
+// would be too expensive. Instead the timer is armed once, and onTimer checks the age of the current write.
+type stallDetector struct {
+	limit      time.Duration
+	evict      func()
+	timer      *time.Timer
+	created    time.Time
+	writeStart atomic.Int64 // start of the current write, relative to created; zero if no write is in flight
+	armed      atomic.Bool  // the timer will fire
 }
 
-func (s *stall) init(limit time.Duration, evict func()) {
+func (s *stallDetector) init(limit time.Duration, evict func()) {
 	s.limit = limit
 	s.evict = evict
-	s.born = time.Now()
-	s.timer = time.AfterFunc(time.Hour, s.look)
+	s.created = time.Now()
+	s.timer = time.AfterFunc(time.Hour, s.onTimer)
 	s.timer.Stop()
 }
 
-func (s *stall) begin() {
-	s.since.Store(max(1, int64(time.Since(s.born))))
-	if !s.set.Load() {
-		s.set.Store(true)
+func (s *stallDetector) begin() {
+	s.writeStart.Store(max(1, int64(time.Since(s.created))))
+	if !s.armed.Load() {
+		s.armed.Store(true)
 		s.timer.Reset(s.limit)
 	}
 }
 
-func (s *stall) end() { s.since.Store(0) }
+func (s *stallDetector) end() { s.writeStart.Store(0) }
 
-// look is called when the timer fires. A write that begins meanwhile is seen here, or sets the
-// timer again.
-func (s *stall) look() {
-	s.set.Store(false)
-	since := s.since.Load()
+// onTimer calls evict if the current write has stalled. A write that starts concurrently is either seen here or arms
+// the timer itself.
+func (s *stallDetector) onTimer() {
+	s.armed.Store(false)
+	since := s.writeStart.Load()
 	if since == 0 {
 		return
 	}
-	if left := s.limit - (time.Since(s.born) - time.Duration(since)); left > 0 {
-		s.set.Store(true)
+	if left := s.limit - (time.Since(s.created) - time.Duration(since)); left > 0 {
+		s.armed.Store(true)
 		s.timer.Reset(left)
 		return
 	}
-	s.set.Store(true)
-	s.timer.Reset(s.limit) // in case that the write is excused
+	s.armed.Store(true)
+	s.timer.Reset(s.limit) // Check again later, in case evict lets the write continue.
 	s.evict()
 }

@@ -14,7 +14,7 @@ import (
 	"moniker/test/long"
 )
 
-// What a line costs one session it costs a thousand: no memory is asked for anew.
+// Writing a line must not allocate, because the cost is multiplied by the number of sessions.
 func TestPutAllocatesNothing(t *testing.T) {
 	if long.Race {
 		t.Skip("pools forget at random under the race detector")
@@ -27,58 +27,58 @@ func TestPutAllocatesNothing(t *testing.T) {
 	line := func() {
 		n++
 		marks = marks.With("#lobby", id.Event{Index: n})
-		o.put(append(shared.buffers.take(), "10:33      bob  hello\r\n"...), nil, marks)
+		o.put(append(shared.buffers.get(), "10:33      bob  hello\r\n"...), nil, marks)
 		marks = marks[:0]
-		for o.take(&b) {
+		for o.nextBatch(&b) {
 			o.write(o.out, b.bufs[0])
-			shared.buffers.give(b.bufs[0])
+			shared.buffers.put(b.bufs[0])
 		}
 	}
 	for range 10 {
 		line()
 	}
-	if got := testing.AllocsPerRun(1000, line); got > 0.1 { // a collection empties the pools
+	if got := testing.AllocsPerRun(1000, line); got > 0.1 { // A garbage collection empties the pools, so a few allocations are allowed.
 		t.Errorf("%v allocations", got)
 	}
-	if got, want := o.TakeWritten(), (Marks{{"#lobby", id.Event{Index: n}}}); !slices.Equal(got, want) {
+	if got, want := o.TakeWrittenMarks(), (Marks{{"#lobby", id.Event{Index: n}}}); !slices.Equal(got, want) {
 		t.Errorf("written up to %v, want %v", got, want)
 	}
 }
 
-// A person who is said to have read something has been sent it.
-func TestMarksCountOnceTheirBytesAreWritten(t *testing.T) {
+// A message may count as read only after it has been sent to the user.
+func TestReadMarksTakeEffectAfterOutputIsWritten(t *testing.T) {
 	shared := NewShared(time.Now, time.Minute, time.Minute)
 	o := newOutbox(shared, io.Discard, io.Discard, func() {}, func() {})
 	first, second := Mark{"#a", id.Event{Index: 1}}, Mark{"#a", id.Event{Index: 2}}
 	var b batch
 	o.put([]byte("one"), nil, Marks{first})
-	o.take(&b)
-	o.put([]byte("two"), nil, Marks{second}) // while the first is being written
-	if got := o.TakeWritten(); len(got) != 0 {
+	o.nextBatch(&b)
+	o.put([]byte("two"), nil, Marks{second}) // The first batch is still being written.
+	if got := o.TakeWrittenMarks(); len(got) != 0 {
 		t.Errorf("%v is written while it is being", got)
 	}
-	if !o.take(&b) || string(b.bufs[0]) != "two" {
+	if !o.nextBatch(&b) || string(b.bufs[0]) != "two" {
 		t.Errorf("%q is what comes next", b.bufs[0])
 	}
-	if got := o.TakeWritten(); !slices.Equal(got, Marks{first}) {
+	if got := o.TakeWrittenMarks(); !slices.Equal(got, Marks{first}) {
 		t.Errorf("%v is written, and only the first is", got)
 	}
-	if o.take(&b) {
+	if o.nextBatch(&b) {
 		t.Error("there is more")
 	}
-	if got := o.TakeWritten(); !slices.Equal(got, Marks{second}) {
+	if got := o.TakeWrittenMarks(); !slices.Equal(got, Marks{second}) {
 		t.Errorf("%v is written, and both are", got)
 	}
 }
 
-// However many writes there were before, and however long it is since, one that is stuck
-// is given up when its own time is over, and none before.
-func TestStuckWriteIsFoundInTime(t *testing.T) {
+// A stuck write is detected exactly when its own timeout expires, regardless of the number and timing of earlier
+// writes.
+func TestStuckWriteIsDetectedAtTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const limit = 30 * time.Second
 		began := time.Now()
 		var evicted atomic.Int64
-		var s stall
+		var s stallDetector
 		s.init(limit, func() { evicted.CompareAndSwap(0, int64(time.Since(began))) })
 		write := func(takes time.Duration) {
 			s.begin()
@@ -97,7 +97,7 @@ func TestStuckWriteIsFoundInTime(t *testing.T) {
 		write(0)
 		time.Sleep(limit / 2)
 		want := time.Since(began) + limit
-		write(limit + time.Second) // it ends before it is given up once more
+		write(limit + time.Second) // The write ends before the timeout expires a second time.
 		if got := time.Duration(evicted.Load()); got != want {
 			t.Errorf("given up after %v, want %v", got, want)
 		}
@@ -105,7 +105,7 @@ func TestStuckWriteIsFoundInTime(t *testing.T) {
 	})
 }
 
-func TestOutboxKeepsTheOrderAndIsBounded(t *testing.T) {
+func TestOutboxPreservesOrderAndIsBounded(t *testing.T) {
 	shared := NewShared(time.Now, time.Minute, time.Minute)
 	var out, aside bytes.Buffer
 	poked := 0
@@ -113,10 +113,10 @@ func TestOutboxKeepsTheOrderAndIsBounded(t *testing.T) {
 	mark1, mark2 := Mark{"#a", id.Event{Index: 1}}, Mark{"#a", id.Event{Index: 2}}
 	o.put([]byte("one "), []byte("err"), Marks{mark1})
 	o.put([]byte("two"), nil, Marks{mark2})
-	if o.Over(10) || !o.Over(9) {
+	if o.Exceeds(10) || !o.Exceeds(9) {
 		t.Error("10 bytes wait, and it is not so told")
 	}
-	if got := o.TakeWritten(); len(got) != 0 {
+	if got := o.TakeWrittenMarks(); len(got) != 0 {
 		t.Errorf("%v is written before it is", got)
 	}
 	o.close()
@@ -126,19 +126,19 @@ func TestOutboxKeepsTheOrderAndIsBounded(t *testing.T) {
 	if poked != 1 {
 		t.Errorf("told %d times that they have been taken", poked)
 	}
-	if got := o.TakeWritten(); len(got) != 1 || got[0] != mark2 {
+	if got := o.TakeWrittenMarks(); len(got) != 1 || got[0] != mark2 {
 		t.Errorf("written up to %v", got)
 	}
 }
 
-// The last word is written, whenever the writer looks.
+// The final output is written no matter how it races with the writer goroutine.
 func TestOutboxWritesEverythingBeforeClose(t *testing.T) {
 	shared := NewShared(time.Now, time.Minute, time.Minute)
 	for i := range 2_000 {
 		var out bytes.Buffer
 		o := newOutbox(shared, &out, io.Discard, func() {}, func() {})
 		o.put([]byte("first"), nil, nil)
-		o.Start()
+		o.StartWriter()
 		if i%2 == 0 {
 			runtime.Gosched()
 		}

@@ -11,96 +11,97 @@ import (
 	"moniker/sshfront/render"
 )
 
-const maxZones = 1000 // that are kept
+const maxCachedZones = 1000
 
-// Prefs is what the user has set, except the style of lines.
+// Prefs holds the user's settings, apart from those that are in render.Style.
 type Prefs struct {
-	Lang  lang.Lang
-	Row   profile.Row // all of it, with the users whom they ignore
-	Zoned bool        // the user's time zone is known
+	Lang    lang.Lang
+	Row     profile.Row // the complete profile, including the ignore list
+	HasZone bool        // the user's time zone is known
 
-	bell    string // when it rings: profile.On, Mentions or Off
+	bell    string // when the bell rings: profile.On, Mentions or Off
 	joins   bool   // joins and leaves are shown
-	desktop string // the form of notifications; "" if there are none
-	title   bool   // the window's title counts messages
+	desktop string // the notification protocol; "" if notifications are off
+	title   bool   // the window title shows a message count
 }
 
-// SetPrefs makes the screen draw as the settings of a user say.
+// SetPrefs applies a user's settings to the screen.
 func (s *Screen) SetPrefs(row profile.Row) {
-	s.finishGathered() // in the style that it began with
+	s.flushCoalescedLines() // Pending lines are finished in the old style.
 	p := &s.Prefs
 	style := &s.style
 	term := s.term
 	p.Row = row
 	p.bell = row.Get(profile.Bell)
 	p.joins = row.Get(profile.Joins) != profile.Off
-	p.desktop, p.title = desktopForm(term, row), term.takesCommands() && row.Get(profile.Title) == profile.On
+	p.desktop, p.title = selectNotificationProtocol(term, row), term.toleratesOSC() && row.Get(profile.Title) == profile.On
 	style.Keywords = row.Get(profile.Keywords)
 	style.Color = term.Color() && row.Get(profile.Colour) != profile.Off
 	style.Stamps, _ = render.ClockStyleNamed(row.Get(profile.Clock))
 	style.NoMarkdown = row.Get(profile.Markdown) == profile.Off
 	style.NoEmoji = row.Get(profile.Emoji) == profile.Off
-	style.Theme = term.theme()
+	style.Theme = term.defaultTheme()
 	if name, set := row.Own(profile.Theme); set {
 		if theme, known := render.ThemeNamed(name); known {
 			style.Theme = theme
 		}
 	}
-	if !s.Plain() { // a program reads English
+	if !s.IsPipe() { // Programs always get English.
 		own, _ := row.Own(profile.Lang)
 		p.Lang = lang.Choose(own, term.Env)
-		if own == "" && (term.Term == "linux" || s.Editor.NotUTF8()) { // it cannot draw Chinese
+		if own == "" && (term.Term == "linux" || s.Editor.NotUTF8()) { // The terminal cannot display Chinese.
 			p.Lang = lang.English
 		}
 	}
 	style.Lang = p.Lang
 	s.Editor.SetLang(p.Lang)
-	name := term.Env["TZ"]   // which few clients send
-	if zone.IsOffset(name) { // in TZ, UTC-8 is what people call UTC+8
+	name := term.Env["TZ"]   // Few clients send TZ.
+	if zone.IsOffset(name) { // TZ inverts the sign, so its UTC-8 is commonly called UTC+8.
 		name = ""
 	}
 	if own, set := row.Own(profile.Zone); set {
 		name = own
 	}
-	was := style.Zone
-	style.Zone, p.Zoned = s.shared.zones.named(name)
-	if was != nil && was != style.Zone {
-		s.today() // the days of another zone begin at other times
+	oldZone := style.Zone
+	style.Zone, p.HasZone = s.shared.zones.lookup(name)
+	if oldZone != nil && oldZone != style.Zone {
+		s.resetCurrentDay() // The current date may differ in the new zone.
 	}
 }
 
-// desktopForm returns the form in which a terminal gets notifications, or "" if it gets none.
-func desktopForm(term *Terminal, row profile.Row) string {
+// selectNotificationProtocol returns the protocol for a terminal's desktop notifications, or "" if they are off or
+// unsupported.
+func selectNotificationProtocol(term *Terminal, row profile.Row) string {
 	switch form := row.Get(profile.Desktop); {
-	case form == profile.Off || !term.takesCommands():
+	case form == profile.Off || !term.toleratesOSC():
 		return ""
 	case form == profile.On:
-		return term.notificationForm()
+		return term.notificationProtocol()
 	default:
 		return form
 	}
 }
 
-// rings reports whether the bell rings for a message of another user. mine reports that it
-// mentions the reader or is private. since is how long ago the bell rang last.
-func (p *Prefs) rings(mine bool, since time.Duration) bool {
+// shouldRingBell reports whether a message from another user should ring the bell. addressed is true for a mention or
+// a direct message.
+func (p *Prefs) shouldRingBell(addressed bool, sinceLastBell time.Duration) bool {
 	switch {
-	case since < bellPause, p.bell == profile.Off:
+	case sinceLastBell < minBellInterval, p.bell == profile.Off:
 		return false
 	case p.bell == profile.On:
 		return true
 	}
-	return mine
+	return addressed
 }
 
-// zones caches time zones, because each takes a few KiB.
-type zones struct {
+// zoneCache caches time zones, because each takes a few KiB.
+type zoneCache struct {
 	mu  sync.Mutex
 	all map[string]*time.Location
 }
 
-// named returns a zone. It returns UTC and false if there is none with that name.
-func (z *zones) named(name string) (*time.Location, bool) {
+// lookup returns the time zone with the given name. It returns UTC and false if there is no such zone.
+func (z *zoneCache) lookup(name string) (*time.Location, bool) {
 	if name == "" || name == "Local" || strings.HasPrefix(name, ":") {
 		return time.UTC, false
 	}
@@ -116,7 +117,7 @@ func (z *zones) named(name string) (*time.Location, bool) {
 	if z.all == nil {
 		z.all = map[string]*time.Location{}
 	}
-	if len(z.all) < maxZones { // a client can write the name of a zone in many ways
+	if len(z.all) < maxCachedZones { // The cache needs a limit because a zone name has many spellings.
 		z.all[name] = loc
 	}
 	return loc, true

@@ -8,29 +8,29 @@ import (
 	"moniker/fsm/profile"
 )
 
-func TestBellRingsAsSet(t *testing.T) {
+func TestBellRespectsSettingAndRateLimit(t *testing.T) {
 	for bell, want := range map[string][2]bool{profile.On: {true, true}, profile.Mentions: {false, true}, profile.Off: {false, false}} {
 		for i, mine := range []bool{false, true} {
 			p := Prefs{bell: bell}
-			if got := p.rings(mine, time.Second); got != want[i] {
+			if got := p.shouldRingBell(mine, time.Second); got != want[i] {
 				t.Errorf("%s: a line that is mine, %v: %v", bell, mine, got)
 			}
-			if p.rings(mine, time.Second-1) {
+			if p.shouldRingBell(mine, time.Second-1) {
 				t.Errorf("%s: twice within a second", bell)
 			}
 		}
 	}
 }
 
-func TestZonesAreReadOnceAndBounded(t *testing.T) {
-	var z zones
-	berlin, ok := z.named("Europe/Berlin")
-	again, _ := z.named("Europe/Berlin")
+func TestZoneCacheStoresOnlyValidZones(t *testing.T) {
+	var z zoneCache
+	berlin, ok := z.lookup("Europe/Berlin")
+	again, _ := z.lookup("Europe/Berlin")
 	if !ok || berlin != again || berlin.String() != "Europe/Berlin" {
 		t.Fatalf("%v, %v, %v", berlin, again, ok)
 	}
 	for _, none := range []string{"", "Local", ":Europe/Berlin", "Atlantis", "../etc/passwd", "/etc/localtime"} {
-		if got, ok := z.named(none); ok || got != time.UTC {
+		if got, ok := z.lookup(none); ok || got != time.UTC {
 			t.Errorf("%q is %v", none, got)
 		}
 	}

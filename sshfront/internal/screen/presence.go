@@ -11,55 +11,55 @@ import (
 )
 
 const (
-	maxInLine = 100 // users; the next one begins another line
-	maxNamed  = 8   // of those who did the same
+	maxUsersPerLine = 100 // further users start a new line
+	maxListedNicks  = 8   // nicknames listed per group before the list is cut with "and N more"
 )
 
-// presenceLine lists the users who joined and left within a minute. The line is shown below
-// all others and changes, until another line is shown below it or the minute is over.
+// presenceLine lists the users who joined or left within a minute. It is the last line on the screen and is updated
+// in place, until another line is printed or the minute is over.
 type presenceLine struct {
-	who     []presence // in the order in which they first joined or left
-	clock   string     // when the first did
-	until   time.Time  // zero: there is no line
-	changed bool       // since it was drawn
+	users   []userPresence // in the order in which they first joined or left
+	clock   string         // formatted time of the first join or leave
+	until   time.Time      // when the line becomes final; zero if there is no line
+	changed bool           // the line has changed since it was last drawn
 }
 
-// presence is what a user did first, and last.
-type presence struct {
+// userPresence holds a user's first and last join or leave within a presenceLine.
+type userPresence struct {
 	who         id.Identity
 	nick        string
-	first, last Move
+	first, last PresenceChange
 }
 
-// Move is what a user did.
-type Move byte
+// PresenceChange specifies whether a user joined or left.
+type PresenceChange byte
 
-// Moves.
+// The kinds of presence change.
 const (
-	Joined Move = iota + 1
+	Joined PresenceChange = iota + 1
 	Left
 )
 
-// add records that a user joined or left. It reports false if the line has no room for them.
-func (c *presenceLine) add(who id.Identity, nick string, m Move) bool {
-	i := slices.IndexFunc(c.who, func(o presence) bool { return o.who == who })
+// add records that a user joined or left. It returns false if the line is full.
+func (c *presenceLine) add(who id.Identity, nick string, m PresenceChange) bool {
+	i := slices.IndexFunc(c.users, func(o userPresence) bool { return o.who == who })
 	switch {
 	case i >= 0:
-		c.who[i].nick, c.who[i].last = nick, m
-	case len(c.who) == maxInLine:
+		c.users[i].nick, c.users[i].last = nick, m
+	case len(c.users) == maxUsersPerLine:
 		return false
 	default:
-		c.who = append(c.who, presence{who, nick, m, m})
+		c.users = append(c.users, userPresence{who, nick, m, m})
 	}
 	return true
 }
 
-// text returns "carol left, mallory joined and left". Users who did the same are listed together.
+// text formats the line, for example "carol left, mallory joined and left". Users with the same changes are grouped.
 func (c *presenceLine) text(l lang.Lang) string {
-	var order [][2]Move
-	names := map[[2]Move][]string{}
-	for _, o := range c.who {
-		moves := [2]Move{o.first, o.last}
+	var order [][2]PresenceChange
+	names := map[[2]PresenceChange][]string{}
+	for _, o := range c.users {
+		moves := [2]PresenceChange{o.first, o.last}
 		if names[moves] == nil {
 			order = append(order, moves)
 		}
@@ -67,68 +67,69 @@ func (c *presenceLine) text(l lang.Lang) string {
 	}
 	var all []string
 	for _, moves := range order {
-		all = append(all, did(l, list(l, names[moves]), moves))
+		all = append(all, formatPresenceChanges(l, formatNickList(l, names[moves]), moves))
 	}
 	return strings.Join(all, ", ")
 }
 
-// did says what users did first, and last.
-func did(l lang.Lang, users string, moves [2]Move) string {
+// formatPresenceChanges describes the first and last change of a group of users, for example "bob joined and left".
+func formatPresenceChanges(l lang.Lang, users string, moves [2]PresenceChange) string {
 	switch moves {
-	case [2]Move{Joined, Joined}:
+	case [2]PresenceChange{Joined, Joined}:
 		return l.Text("%s joined", users)
-	case [2]Move{Joined, Left}:
+	case [2]PresenceChange{Joined, Left}:
 		return l.Text("%s joined and left", users)
-	case [2]Move{Left, Joined}:
+	case [2]PresenceChange{Left, Joined}:
 		return l.Text("%s left and came back", users)
 	}
 	return l.Text("%s left", users)
 }
 
-// list returns "a", "a and b", or "a, b and c", and leaves out the end of a long list.
-func list(l lang.Lang, names []string) string {
+// formatNickList returns "a", "a and b", or "a, b and c", and leaves out the end of a long list.
+func formatNickList(l lang.Lang, names []string) string {
 	switch last := len(names) - 1; {
 	case last == 0:
 		return names[0]
-	case last < maxNamed:
+	case last < maxListedNicks:
 		return l.Text("%s and %s", strings.Join(names[:last], ", "), names[last])
 	}
-	return l.Text("%s and %d more", strings.Join(names[:maxNamed-1], ", "), len(names)-maxNamed+1)
+	return l.Text("%s and %d more", strings.Join(names[:maxListedNicks-1], ", "), len(names)-maxListedNicks+1)
 }
 
-// Presence shows that a user joined or left. A terminal that cannot change a line gets it when it
-// is finished, and a program gets one line for each user.
-func (s *Screen) Presence(who id.Identity, nick string, at id.Wall, m Move) {
+// ShowPresence shows that a user joined or left. Joins and leaves are coalesced into one line. A terminal that cannot
+// redraw gets the line once it is final, and a program gets a separate line for each user.
+func (s *Screen) ShowPresence(who id.Identity, nick string, at id.Wall, m PresenceChange) {
 	if !s.Prefs.joins {
 		return
 	}
 	c := &s.presence
 	if !c.add(who, nick, m) {
-		s.finishGathered()
+		s.flushCoalescedLines()
 		c.add(who, nick, m)
 	}
 	if c.until.IsZero() {
-		c.clock, c.until = s.stamp(at), time.Now().Add(s.shared.gather)
+		c.clock, c.until = s.timestampLine(at), time.Now().Add(s.shared.coalescePeriod)
 	}
-	if s.Plain() {
-		s.finishGathered()
+	if s.IsPipe() {
+		s.flushCoalescedLines()
 	}
-	c.changed = true // it is drawn once for all events of a batch
+	c.changed = true // The line is drawn once per batch of events.
 }
 
-// Due returns when Tick must be called, or zero.
-func (s *Screen) Due() time.Time {
-	if at := s.desktop.due(); !at.IsZero() && (s.presence.until.IsZero() || at.Before(s.presence.until)) {
+// NextDeadline returns when Tick must be called, or zero.
+func (s *Screen) NextDeadline() time.Time {
+	if at := s.desktop.summaryDeadline(); !at.IsZero() && (s.presence.until.IsZero() || at.Before(s.presence.until)) {
 		return at
 	}
 	return s.presence.until
 }
 
-// Tick finishes the line of joins and leaves if its time is over, and sends a notification that has waited.
+// Tick finalizes the line of joins and leaves if it has expired, and sends the summary of suppressed notifications if
+// it is due.
 func (s *Screen) Tick(now time.Time) {
-	s.notifyOfHeld(now)
+	s.notifySuppressedCount(now)
 	if at := s.presence.until; !at.IsZero() && !now.Before(at) {
-		s.finishGathered()
+		s.flushCoalescedLines()
 	}
 }
 
@@ -142,10 +143,10 @@ func (s *Screen) showPresenceLine() {
 	}
 }
 
-// finishGathered makes finished lines of the reactions, joins and leaves that have gathered, before
-// anything else is shown.
-func (s *Screen) finishGathered() {
-	s.FinishReactions()
+// flushCoalescedLines prints the coalesced reactions, joins and leaves as final lines. It must be called before any
+// other line is printed.
+func (s *Screen) flushCoalescedLines() {
+	s.FlushReactions()
 	if !s.presence.until.IsZero() {
 		s.above = s.appendPresenceLine(s.above)
 		s.presence = presenceLine{}

@@ -9,7 +9,7 @@ import (
 	"moniker/sshfront/lang"
 )
 
-func TestTextOfJoinsAndLeaves(t *testing.T) {
+func TestPresenceLineFormatsJoinsAndLeaves(t *testing.T) {
 	for moves, want := range map[string]string{
 		"+carol":                      "carol joined",
 		"-carol +mallory -mallory":    "carol left, mallory joined and left",
@@ -34,9 +34,9 @@ func TestTextOfJoinsAndLeaves(t *testing.T) {
 	}
 }
 
-func TestLineOfJoinsIsBounded(t *testing.T) {
+func TestPresenceLineLimitsNumberOfUsers(t *testing.T) {
 	var c presenceLine
-	for i := range maxInLine {
+	for i := range maxUsersPerLine {
 		if !c.add(id.Identity(fmt.Sprint(i)), "x", Joined) {
 			t.Fatalf("no room for number %d", i)
 		}

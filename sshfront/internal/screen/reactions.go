@@ -11,48 +11,49 @@ import (
 	"moniker/sshfront/lang"
 )
 
-const excerptCells = 40 // of the message
+const excerptCells = 40 // maximum display width of the quoted message
 
-// reactions are reactions to one message that came at once. They share a line.
-type reactions struct {
-	place string
-	of    id.Event
-	to    string // the name of its author
-	text  string // of the message
-	wall  id.Wall
-	order []string
-	by    map[string][]string // names of users, by reaction
+// reactionGroup holds reactions to one message that arrived together and are shown on one line.
+type reactionGroup struct {
+	place           string
+	messageID       id.Event
+	author          string // nickname of the message's author
+	text            string // text of the message
+	wall            id.Wall
+	order           []string
+	nicksByReaction map[string][]string
 }
 
-// Reaction shows a reaction to a message with a text, at the latest when FinishReactions is called.
-func (s *Screen) Reaction(e *turn.Event, text string) {
+// AddReaction buffers a reaction, which is shown by the next FlushReactions at the latest. text is the text of the
+// message that was reacted to.
+func (s *Screen) AddReaction(e *turn.Event, text string) {
 	r := &s.reactions
-	if r.by == nil || r.place != e.Place || r.of != e.Of {
-		s.FinishReactions()
-		*r = reactions{place: e.Place, of: e.Of, to: e.ToNick, text: text, wall: e.Wall, by: map[string][]string{}}
+	if r.nicksByReaction == nil || r.place != e.Place || r.messageID != e.Of {
+		s.FlushReactions()
+		*r = reactionGroup{place: e.Place, messageID: e.Of, author: e.ToNick, text: text, wall: e.Wall, nicksByReaction: map[string][]string{}}
 	}
-	if r.by[e.Text] == nil {
+	if r.nicksByReaction[e.Text] == nil {
 		r.order = append(r.order, e.Text)
 	}
-	if !slices.Contains(r.by[e.Text], e.Nick) {
-		r.by[e.Text] = append(r.by[e.Text], e.Nick)
+	if !slices.Contains(r.nicksByReaction[e.Text], e.Nick) {
+		r.nicksByReaction[e.Text] = append(r.nicksByReaction[e.Text], e.Nick)
 	}
 }
 
-// FinishReactions shows the reactions that have gathered.
-func (s *Screen) FinishReactions() {
-	if s.reactions.by != nil {
+// FlushReactions shows the buffered reactions.
+func (s *Screen) FlushReactions() {
+	if s.reactions.nicksByReaction != nil {
 		r := s.reactions
-		s.reactions = reactions{}
-		s.SystemAt(r.wall, r.line(s.Prefs.Lang), false)
+		s.reactions = reactionGroup{}
+		s.ShowSystemAt(r.wall, r.format(s.Prefs.Lang), false)
 	}
 }
 
-// line returns "bob and carol +1, dave tada to alice: the interval is four".
-func (r reactions) line(l lang.Lang) string {
+// format returns a line such as "bob and carol +1, dave tada to alice: the interval is four".
+func (r reactionGroup) format(l lang.Lang) string {
 	var all []string
-	for _, what := range r.order {
-		all = append(all, list(l, r.by[what])+" "+what)
+	for _, reaction := range r.order {
+		all = append(all, formatNickList(l, r.nicksByReaction[reaction])+" "+reaction)
 	}
 	first, _, more := strings.Cut(r.text, "\n")
 	if displaywidth.String(first) > excerptCells {
@@ -61,5 +62,5 @@ func (r reactions) line(l lang.Lang) string {
 	if more {
 		first += " ..."
 	}
-	return l.Text("%s to %s: %s", strings.Join(all, ", "), r.to, first)
+	return l.Text("%s to %s: %s", strings.Join(all, ", "), r.author, first)
 }

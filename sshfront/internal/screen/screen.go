@@ -1,17 +1,19 @@
-// Package screen draws what one session shows, and writes it to the client. It knows nothing of
-// rooms, names, commands or the cluster.
+// Package screen renders the output of one session and writes it to the client. It has no knowledge of rooms,
+// nicknames, commands or the cluster.
 //
-// Finished lines gather in a Screen until Flush hands them to its Outbox, together with the prompt.
-// The outbox is bounded, because the session asks it before it adds more.
+// A Screen buffers finished lines until Flush passes them to its Outbox, together with the prompt. The outbox is
+// bounded, because the session checks its size before adding more.
 //
-//	screen.go     lines, the prompt and the questions to the terminal
-//	presence.go   joins and leaves share a line; reactions.go: so do reactions
-//	scroll.go     which rows are still on the screen
-//	notify.go     notifications on the desktop, and the window's title
+//	screen.go     lines, the prompt and terminal queries
+//	presence.go   coalescing of joins and leaves into one line
+//	reactions.go  coalescing of reactions into one line
+//	scroll.go     tracking of the rows that are still visible
+//	notify.go     desktop notifications and the window title
 //	prefs.go      the user's settings
-//	terminal.go   what a client says about its terminal
-//	outbox.go     what waits to be written; marks.go: what has been read once it is
-//	shared.go     what all screens of a node share
+//	terminal.go   terminal properties reported by the client
+//	outbox.go     output that is waiting to be written
+//	marks.go      read positions that accompany the output
+//	shared.go     resources shared by all screens of a node
 package screen
 
 import (
@@ -28,48 +30,48 @@ import (
 )
 
 const (
-	bellPause = time.Second // at least, from one bell to the next
-	rawCode   = 5           // characters of the code around a raw text
+	minBellInterval  = time.Second // minimum time between two bells
+	rawMarkerCodeLen = 5           // length of the random code in the markers around raw text
 )
 
-// Screen belongs to the goroutine that runs its session.
+// Screen renders the output of one session. Only the goroutine that runs the session may use it.
 type Screen struct {
 	Editor *line.Editor
 	Out    *Outbox
 	Prefs  Prefs
 	Title  Title
 
-	// Frame returns what the client gets instead of what is drawn. It is nil for ordinary clients.
+	// Frame wraps the rendered output before it is sent. It is nil for ordinary SSH clients.
 	Frame func(drawn []byte) []byte
 
-	shared *Shared
-	term   *Terminal
-	style  render.Style
-	size   uint64 // of the terminal, as it was when it was last looked at
-	height int
-	day    int64 // of the last line that has a clock
-	asked  bool  // the terminal, for its background
-	clear  bool  // the screen is to be cleared
+	shared            *Shared
+	term              *Terminal
+	style             render.Style
+	size              uint64 // value of Terminal.size at the last Resize
+	height            int
+	day               int64 // day of the last timestamped line
+	backgroundQueried bool  // the terminal has been asked for its background colour
+	clear             bool  // the next Flush clears the screen
 
-	above []byte // finished lines
-	aside []byte // likewise, for stderr
-	marks Marks  // what has been read once they are written
+	above       []byte // finished lines, to be printed above the prompt
+	stderrLines []byte // finished lines for stderr
+	marks       Marks  // read positions that apply once the lines are written
 
-	scroll    scroll
+	scroll    scrollTracker
 	presence  presenceLine
-	reactions reactions
-	desktop   desktop
-	unread    int       // what the title counts beside Title.Shown
-	titled    string    // the title that this screen has set last
-	rung      time.Time // when the bell last rang
-	refused   bool      // something, to a program
+	reactions reactionGroup
+	desktop   notifyThrottle
+	unread    int       // unread messages in other places; the title adds Title.Shown
+	lastTitle string    // the window title that was set most recently
+	lastBell  time.Time // when the bell last rang
+	refused   bool      // a request from a client without a terminal was refused
 }
 
 // Output is where a screen writes.
 type Output struct {
 	Out, Err io.Writer
-	Drained  func() // is called when the outbox has room again; does not block
-	Stuck    func() // is called each time that a write has been stuck for too long
+	Drained  func() // called when the outbox has space again; must not block
+	Stuck    func() // called whenever a write has been blocked for too long
 }
 
 // New returns the screen of a terminal, with the settings of its user.
@@ -90,118 +92,120 @@ func New(shared *Shared, term *Terminal, to Output, prefs profile.Row) *Screen {
 		}
 		s.above = append(s.above, line.Begin...)
 	}
-	s.style = render.Style{Width: width, Few: term.few(), Wide: term.wide(), Ground: term.ground(), CRLF: term.PTY, Reader: shared.reader}
+	s.style = render.Style{Width: width, Few: term.hasFewColors(), Wide: term.mayDrawAmbiguousWide(), Ground: term.defaultBackground(), CRLF: term.PTY, Reader: shared.reader}
 	s.SetPrefs(prefs)
-	s.today()
+	s.resetCurrentDay()
 	return s
 }
 
-// Plain reports whether there is no terminal, but a program that writes and reads.
-func (s *Screen) Plain() bool { return !s.term.PTY }
+// IsPipe reports whether the client has no terminal, which means that it is a program using stdin and stdout.
+func (s *Screen) IsPipe() bool { return !s.term.PTY }
 
-// Dumb reports whether the cursor cannot be moved.
-func (s *Screen) Dumb() bool { return s.term.Dumb() }
+// IsDumb reports whether the client lacks support for cursor movement.
+func (s *Screen) IsDumb() bool { return s.term.Dumb() }
 
-// Text returns an English sentence in the language of the user. See lang.Lang.Text.
+// Text translates an English format string into the user's language and formats it. See lang.Lang.Text.
 func (s *Screen) Text(english string, args ...any) string { return s.Prefs.Lang.Text(english, args...) }
 
-// Answer shows the answer to a command, unless it is "".
-func (s *Screen) Answer(text string) {
+// ShowResponse shows the response to a command. It does nothing if text is empty.
+func (s *Screen) ShowResponse(text string) {
 	if text != "" {
-		s.finishGathered()
+		s.flushCoalescedLines()
 		s.above = render.Text(s.above, s.style, text)
 	}
 }
 
-// Hint shows what is worth knowing beside an answer. Without a terminal it goes to stderr.
-func (s *Screen) Hint(text string) {
-	if s.Plain() {
-		s.aside = render.Text(s.aside, s.style, text)
+// ShowHint shows supplementary information. If the client has no terminal, the text goes to stderr.
+func (s *Screen) ShowHint(text string) {
+	if s.IsPipe() {
+		s.stderrLines = render.Text(s.stderrLines, s.style, text)
 	} else {
-		s.Answer(text)
+		s.ShowResponse(text)
 	}
 }
 
-// Refuse shows why something is not done.
-func (s *Screen) Refuse(text string) {
-	s.refused = s.Plain()
-	s.Hint(text)
+// ShowRefusal shows why a request was refused. If the client has no terminal, the text goes to stderr and the refusal
+// is recorded for the exit status.
+func (s *Screen) ShowRefusal(text string) {
+	s.refused = s.IsPipe()
+	s.ShowHint(text)
 }
 
-// Refused reports whether a program was refused something. It learns that by the exit status.
-func (s *Screen) Refused() bool { return s.refused }
+// HadRefusal reports whether a request from a client without a terminal was refused. The session reflects this in its
+// exit status.
+func (s *Screen) HadRefusal() bool { return s.refused }
 
-// System shows a message of the server with a clock, unless it is "".
-func (s *Screen) System(text string, trouble bool) {
+// ShowSystem shows a server message with the current time. It does nothing if text is empty.
+func (s *Screen) ShowSystem(text string, isWarning bool) {
 	if text != "" {
-		s.SystemAt(fsmtime.FromTime(s.shared.now()), text, trouble)
+		s.ShowSystemAt(fsmtime.FromTime(s.shared.now()), text, isWarning)
 	}
 }
 
-// SystemAt is System for what happened at another time.
-func (s *Screen) SystemAt(at id.Wall, text string, trouble bool) {
-	s.finishGathered()
-	clock := s.stamp(at)
-	s.above = render.System(s.above, s.style, clock, text, trouble)
+// ShowSystemAt shows a server message with the given time.
+func (s *Screen) ShowSystemAt(at id.Wall, text string, isWarning bool) {
+	s.flushCoalescedLines()
+	clock := s.timestampLine(at)
+	s.above = render.System(s.above, s.style, clock, text, isWarning)
 }
 
-// Marker shows a line across the screen.
-func (s *Screen) Marker(text string) {
-	s.finishGathered()
+// ShowMarker shows a horizontal rule with a label.
+func (s *Screen) ShowMarker(text string) {
+	s.flushCoalescedLines()
 	s.above = render.Marker(s.above, s.style, text)
 }
 
-// Raw shows a message as it was typed. Its text could imitate the marker below it, so both markers have
-// a code that the author cannot know.
-func (s *Screen) Raw(name string, at id.Wall, text string) {
-	code := rand.Text()[:rawCode]
-	s.Marker(s.Text("%s at %s, as typed, up to the mark %s", name, s.Clock(at), code))
+// ShowRaw shows a message exactly as it was typed, between two markers. Both markers contain a random code, so that
+// the message text cannot imitate the closing marker.
+func (s *Screen) ShowRaw(name string, at id.Wall, text string) {
+	code := rand.Text()[:rawMarkerCodeLen]
+	s.ShowMarker(s.Text("%s at %s, as typed, up to the mark %s", name, s.FormatTime(at), code))
 	s.above = render.Raw(s.above, s.style, text)
-	s.Marker(code)
+	s.ShowMarker(code)
 }
 
 // Excerpt returns as much of a message as fits into a number of cells.
 func (s *Screen) Excerpt(text string, cells int) string { return s.style.Excerpt(text, cells) }
 
-// Message is a message as one reader sees it.
+// Message is a chat message prepared for display to one user.
 type Message struct {
 	render.Said
 	At        id.Wall
-	Reader    string   // the reader's name
-	Own       bool     // the reader wrote it
-	Mentioned bool     // it mentions the reader
-	Bold      []string // words that a search has found
+	Reader    string   // nickname of the user who sees the message
+	Own       bool     // the reader is the author
+	Mentioned bool     // the message mentions the reader
+	Bold      []string // search matches to highlight
 }
 
-// Message shows a message.
-func (s *Screen) Message(m *Message) {
-	s.finishGathered()
+// ShowMessage renders a chat message above the prompt.
+func (s *Screen) ShowMessage(m *Message) {
+	s.flushCoalescedLines()
 	if s.above == nil {
-		s.above = s.shared.buffers.take()
+		s.above = s.shared.buffers.get()
 	}
 	sign := byte(' ')
 	if m.Mentioned {
 		sign = '>'
 	}
-	m.Clock = s.stamp(m.At)
+	m.Clock = s.timestampLine(m.At)
 	s.style.Name, s.style.Words = m.Reader, m.Bold
-	s.above = s.shared.drawn.Message(s.above, &s.style, m.Said, sign, m.Own)
+	s.above = s.shared.renderCache.Message(s.above, &s.style, m.Said, sign, m.Own)
 	s.style.Words = nil
 }
 
-// Ring rings the bell for a message of another user, if the settings say so. mine reports that
-// the message mentions the reader or is private.
-func (s *Screen) Ring(mine bool) {
-	if !mine && s.Prefs.bell != profile.On {
-		return // so it is with most messages, and the clock need not be read
+// RingBell rings the bell for a message from another user, if the settings allow it. addressed is true for a mention
+// or a direct message.
+func (s *Screen) RingBell(addressed bool) {
+	if !addressed && s.Prefs.bell != profile.On {
+		return // This is the common case, and it avoids reading the clock.
 	}
-	if !s.Plain() && s.Prefs.rings(mine, time.Since(s.rung)) {
-		s.rung = time.Now()
+	if !s.IsPipe() && s.Prefs.shouldRingBell(addressed, time.Since(s.lastBell)) {
+		s.lastBell = time.Now()
 		s.above = append(s.above, '\a')
 	}
 }
 
-// MarkRead records that a place is read up to an event once the present lines are written.
+// MarkRead records that a place is read up to the given event once the buffered lines have been written.
 func (s *Screen) MarkRead(place string, at id.Event) { s.marks = s.marks.With(place, at) }
 
 // DropMarks forgets the read positions that wait for the client's confirmation.
@@ -210,78 +214,78 @@ func (s *Screen) DropMarks() {
 	s.Out.dropMarks()
 }
 
-// Pending returns how many bytes of finished lines wait for Flush.
-func (s *Screen) Pending() int { return len(s.above) }
+// PendingBytes returns the size of the finished lines that have not been flushed yet.
+func (s *Screen) PendingBytes() int { return len(s.above) }
 
 // Clear makes the next Flush clear the screen.
 func (s *Screen) Clear() { s.clear = true }
 
-// Flush hands to the outbox what has changed.
+// Flush passes the buffered lines and any changes to the prompt to the outbox.
 func (s *Screen) Flush() {
 	if s.presence.changed {
 		s.showPresenceLine()
 	}
 	buffers := &s.shared.buffers
-	buf := buffers.take()
+	buf := buffers.get()
 	if s.clear {
 		s.clear = false
-		s.scroll.loseRows()
+		s.scroll.invalidateDrawnRows()
 		buf = s.Editor.AppendClearScreen(buf)
 	}
 	buf = s.appendTitle(s.Editor.AppendRedraw(buf, s.above))
-	s.scrolled()
-	buffers.give(s.above)
+	s.updateScrollAfterDraw()
+	buffers.put(s.above)
 	s.above = nil
 	if s.Frame != nil {
 		buf = s.Frame(buf)
 	}
-	if len(buf)+len(s.aside) == 0 {
-		buffers.give(buf)
-		s.Out.AddMarks(s.marks) // a key can read messages and draw nothing
+	if len(buf)+len(s.stderrLines) == 0 {
+		buffers.put(buf)
+		s.Out.AddMarks(s.marks) // A keystroke can mark messages as read without producing output.
 		s.marks = s.marks[:0]
 		return
 	}
-	s.Out.put(buf, s.aside, s.marks)
-	s.aside, s.marks = nil, s.marks[:0]
+	s.Out.put(buf, s.stderrLines, s.marks)
+	s.stderrLines, s.marks = nil, s.marks[:0]
 }
 
 // Close removes the prompt, writes the last lines and then trailer, and waits for the writer.
 func (s *Screen) Close(trailer []byte) {
-	s.finishGathered()
-	last := append(s.Editor.AppendClear(s.shared.buffers.take()), s.above...)
-	if !s.Dumb() {
-		last = append(s.appendOldTitle(last), line.End...)
+	s.flushCoalescedLines()
+	last := append(s.Editor.AppendClear(s.shared.buffers.get()), s.above...)
+	if !s.IsDumb() {
+		last = append(s.appendTitleRestore(last), line.End...)
 	}
 	if s.Frame != nil {
 		last = s.Frame(last)
 	}
-	s.Out.put(append(last, trailer...), s.aside, s.marks)
+	s.Out.put(append(last, trailer...), s.stderrLines, s.marks)
 	s.Out.close()
 }
 
-// Abandon is Close without what has changed since the last Flush.
-func (s *Screen) Abandon(trailer []byte) {
+// CloseWithoutFlush writes trailer and waits for the writer. Output buffered since the last Flush is discarded.
+func (s *Screen) CloseWithoutFlush(trailer []byte) {
 	s.Out.put(trailer, nil, nil)
 	s.Out.close()
 }
 
-// stamp returns the clock before a line. The first line of another day than that of the line
-// before is shown below a marker with the date.
-func (s *Screen) stamp(at id.Wall) string {
+// timestampLine returns the timestamp for a new line. If the date differs from that of the previous line, it first
+// shows a date marker.
+func (s *Screen) timestampLine(at id.Wall) string {
 	t := fsmtime.ToTime(at)
-	text, day := s.shared.drawn.Stamp(&s.style, t)
+	text, day := s.shared.renderCache.Stamp(&s.style, t)
 	if day != s.day {
 		s.day = day
-		s.Marker(s.style.DayName(t, s.shared.now()))
+		s.ShowMarker(s.style.DayName(t, s.shared.now()))
 	}
 	return text
 }
 
-// today makes this day the one that needs no marker.
-func (s *Screen) today() { s.day = s.style.Day(s.shared.now()) }
+// resetCurrentDay sets the day of the last line to today, so that today's lines get no date marker.
+func (s *Screen) resetCurrentDay() { s.day = s.style.Day(s.shared.now()) }
 
-// Clock returns a time for use in a sentence.
-func (s *Screen) Clock(at id.Wall) string {
+// FormatTime formats a time for use in a sentence.
+func (s *Screen) FormatTime(at id.Wall) string {
 	return s.style.Clock(fsmtime.ToTime(at), s.shared.now())
 }
 
@@ -296,51 +300,51 @@ func (s *Screen) Zone() string {
 	return "UTC"
 }
 
-// Columns returns how many cells a row of an answer may have, or 0 without a terminal. A dumb
-// terminal wraps text by itself, but a table must not be wrapped.
+// Columns returns the maximum width of a response in cells, or 0 if there is no terminal. It also returns a width for
+// a dumb terminal, which wraps text by itself, because tables must not wrap.
 func (s *Screen) Columns() int {
-	if s.Plain() || !s.Dumb() {
+	if s.IsPipe() || !s.IsDumb() {
 		return s.style.Width
 	}
 	width, _ := s.term.Cells()
-	return max(width-1, 1) // some of them wrap a full row
+	return max(width-1, 1) // Some dumb terminals wrap a row that fills the last column.
 }
 
-// Resize follows the size of the terminal.
+// Resize adapts the screen to the current size of the terminal.
 func (s *Screen) Resize() {
 	size := s.term.size.Load()
-	if size == s.size || s.Dumb() {
+	if size == s.size || s.IsDumb() {
 		return
 	}
 	s.size = size
 	if width, height := s.term.Cells(); width != s.style.Width || height != s.height {
 		s.style.Width, s.height = width, height
-		s.scroll.loseRows()
+		s.scroll.invalidateDrawnRows()
 		s.Editor.Resize(width, height)
 		s.showPresenceLine()
 	}
 }
 
-// AskBackground asks the terminal once for its background. The session must last long enough
-// for the answer, which the user's shell would get otherwise.
-func (s *Screen) AskBackground() {
-	if s.asked || s.style.Ground != render.Unknown || !s.style.Color || !s.term.reportsBackground() {
+// QueryBackground asks the terminal for its background colour, at most once. The session must last long enough to
+// read the response, which would otherwise end up in the user's shell.
+func (s *Screen) QueryBackground() {
+	if s.backgroundQueried || s.style.Ground != render.Unknown || !s.style.Color || !s.term.toleratesBackgroundQuery() {
 		return
 	}
-	s.asked = true
+	s.backgroundQueried = true
 	s.above = append(s.above, line.AskBackground...)
 }
 
-// SetBackground takes the answer. What is on the screen stays, because its colours are readable on
-// any background.
+// SetBackground records the background colour that the terminal reported. Earlier output is not redrawn, because its
+// colours are readable on any background.
 func (s *Screen) SetBackground(color string) {
-	if s.asked {
+	if s.backgroundQueried {
 		s.style.Ground = render.GroundOf(color)
 	}
 }
 
-// Measure asks the terminal how it draws text. The answer arrives after the login has begun.
-func (s *Screen) Measure() { s.above = s.Editor.AppendMeasure(s.above) }
+// ProbeCharWidths asks the terminal how wide it draws characters. The response arrives after the login has begun.
+func (s *Screen) ProbeCharWidths() { s.above = s.Editor.AppendMeasure(s.above) }
 
-// Measured takes the answer. What is on the screen stays.
-func (s *Screen) Measured() { s.style.Wide = s.Editor.Wide() }
+// ApplyCharWidths applies the terminal's response to ProbeCharWidths. Earlier output is not redrawn.
+func (s *Screen) ApplyCharWidths() { s.style.Wide = s.Editor.Wide() }

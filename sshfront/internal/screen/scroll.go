@@ -1,65 +1,69 @@
 package screen
 
-// Row is the number of a row of the terminal. Zero is a row that has scrolled away.
+// Row is the sequence number of a row of terminal output. The zero Row counts as scrolled off the screen.
 type Row int64
 
-// scroll follows which rows are still on the screen. It counts only while a row that a caller has asked for
-// is there, so most lines cost nothing.
-type scroll struct {
-	last    Row // the last row of the finished lines that are counted
-	counted int // how many bytes of Screen.above those are
-	flushed Row // the last row that was handed to the outbox
-	gone    Row // the last row that has left the screen
-	tracked Row // the last row that a caller has got
+// scrollTracker tracks which rows are still on the screen. It counts rows only while a tracked message is visible, so
+// that most lines incur no cost.
+type scrollTracker struct {
+	last        Row // the last row counted so far
+	counted     int // number of bytes of Screen.above that have been counted
+	flushed     Row // the last row that was handed to the outbox
+	scrolledOff Row // the last row that has left the screen
+	tracked     Row // the last row returned by ShowTrackedMessage
 }
 
-// TrackedMessage shows a message, and returns the row that stands for it. That is its first row, unless it takes more
-// than half of the screen: printing such a message again would not show more of it.
-func (s *Screen) TrackedMessage(m *Message) Row {
-	s.finishGathered()
+// ShowTrackedMessage shows a message and returns the row that determines whether the message is visible. This is
+// normally its first row. For a message taller than half the screen it is a later row, because printing such a
+// message again would not show more of it.
+func (s *Screen) ShowTrackedMessage(m *Message) Row {
+	s.flushCoalescedLines()
 	s.countRows()
 	first := s.scroll.last + 1
 	s.scroll.tracked = first
-	s.Message(m)
+	s.ShowMessage(m)
 	s.countRows()
 	_, height := s.term.Cells()
 	s.scroll.tracked = max(first, s.scroll.last-Row(height/2))
 	return s.scroll.tracked
 }
 
-// Flushed reports whether a row was handed to the outbox.
-func (s *Screen) Flushed(r Row) bool { return r <= s.scroll.flushed }
+// IsRowFlushed reports whether a row was handed to the outbox.
+func (s *Screen) IsRowFlushed(r Row) bool { return r <= s.scroll.flushed }
 
-// Shows reports whether a row was surely on the screen after the last Flush. Nothing scrolls without a terminal.
-func (s *Screen) Shows(r Row) bool { return s.Plain() || r > s.scroll.gone }
+// IsRowVisible reports whether a row is known to be on the screen as of the last Flush. It always returns true if
+// there is no terminal.
+func (s *Screen) IsRowVisible(r Row) bool { return s.IsPipe() || r > s.scroll.scrolledOff }
 
-// WillShow reports whether a row will be on the screen after the next Flush, if so many rows are added.
-func (s *Screen) WillShow(r Row, added int) bool {
+// WillRowBeVisible reports whether r will still be on the screen after the next Flush, if the given number of rows is
+// added first.
+func (s *Screen) WillRowBeVisible(r Row, added int) bool {
 	s.countRows()
-	return s.Shows(r) && (s.Plain() || r > s.pushedOut()+Row(added))
+	return s.IsRowVisible(r) && (s.IsPipe() || r > s.lastOffscreenRow()+Row(added))
 }
 
 // countRows counts the finished lines that were added since its last call.
 func (s *Screen) countRows() {
-	if c := &s.scroll; c.tracked > c.gone {
+	if c := &s.scroll; c.tracked > c.scrolledOff {
 		c.last += Row(s.Editor.Rows(s.above[c.counted:]))
 	}
 	s.scroll.counted = len(s.above)
 }
 
-// pushedOut returns the last row that does not fit on the screen above the later rows and the live area.
-func (s *Screen) pushedOut() Row {
+// lastOffscreenRow returns the last row that later output and the editor's live area have pushed off the screen.
+func (s *Screen) lastOffscreenRow() Row {
 	_, height := s.term.Cells()
 	return s.scroll.last + Row(s.Editor.LiveRows()-height)
 }
 
-// scrolled records that the finished lines and the live area are drawn.
-func (s *Screen) scrolled() {
+// updateScrollAfterDraw updates the scroll position after the finished lines and the editor's live area have been
+// drawn.
+func (s *Screen) updateScrollAfterDraw() {
 	s.countRows()
 	c := &s.scroll
 	c.counted, c.flushed = 0, c.last
-	c.gone = max(c.gone, s.pushedOut())
+	c.scrolledOff = max(c.scrolledOff, s.lastOffscreenRow())
 }
 
-// loseRows records that the rows which were drawn may have left the screen.
-func (c *scroll) loseRows() { c.gone = max(c.gone, c.flushed) }
+// invalidateDrawnRows treats all rows drawn so far as no longer visible.
+func (s *scrollTracker) invalidateDrawnRows() { s.scrolledOff = max(s.scrolledOff, s.flushed) }

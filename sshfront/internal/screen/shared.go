@@ -8,46 +8,45 @@ import (
 	"moniker/sshfront/render"
 )
 
-// Shared is what all screens of a node share. It is safe for concurrent use.
+// Shared holds the settings and caches that all screens of a node share. It is safe for concurrent use.
 type Shared struct {
-	now     func() time.Time // the wall clock
-	stall   time.Duration    // after which a write counts as stuck
-	gather  time.Duration    // in which joins and leaves share a line
-	buffers buffers
-	zones   zones
-	reader  *markup.Reader
-	drawn   *render.Cache
+	now            func() time.Time // the wall clock
+	stallTimeout   time.Duration    // how long a write may block before it counts as stuck
+	coalescePeriod time.Duration    // how long joins and leaves are collected in one line
+	buffers        bufferPool
+	zones          zoneCache
+	reader         *markup.Reader
+	renderCache    *render.Cache
 }
 
-// NewShared returns what the screens of a node share. now is the wall clock, stall is after what
-// time a write counts as stuck, and gather for how long joins and leaves share a line.
-func NewShared(now func() time.Time, stall, gather time.Duration) *Shared {
-	return &Shared{now: now, stall: stall, gather: gather, reader: markup.NewReader(time.Now), drawn: render.NewCache()}
+// NewShared returns the shared state for the screens of a node. now is the wall clock. A write counts as stuck after
+// stallTimeout. Joins and leaves within coalescePeriod share a line.
+func NewShared(now func() time.Time, stallTimeout, coalescePeriod time.Duration) *Shared {
+	return &Shared{now: now, stallTimeout: stallTimeout, coalescePeriod: coalescePeriod, reader: markup.NewReader(time.Now), renderCache: render.NewCache()}
 }
 
-const keepBuffer = 64 << 10 // larger ones are left to the garbage collector
+const maxPooledBuffer = 64 << 10 // larger buffers are left to the garbage collector
 
-// buffers are what screens are put together in, so that an idle session keeps none. A pool
-// keeps pointers. Pointers to nothing are kept as well, so that neither taking nor giving
-// allocates.
-type buffers struct{ full, bare sync.Pool } // of *[]byte
+// bufferPool pools output buffers, so that an idle session holds none. A sync.Pool stores pointers, so the emptied
+// pointers are pooled too. As a result, neither get nor put allocates.
+type bufferPool struct{ full, empty sync.Pool } // both pools hold *[]byte
 
-func (p *buffers) take() []byte {
+func (p *bufferPool) get() []byte {
 	box, ok := p.full.Get().(*[]byte)
 	if !ok {
 		return make([]byte, 0, 1<<10)
 	}
 	b := (*box)[:0]
 	*box = nil
-	p.bare.Put(box)
+	p.empty.Put(box)
 	return b
 }
 
-func (p *buffers) give(b []byte) {
-	if cap(b) == 0 || cap(b) > keepBuffer {
+func (p *bufferPool) put(b []byte) {
+	if cap(b) == 0 || cap(b) > maxPooledBuffer {
 		return
 	}
-	box, ok := p.bare.Get().(*[]byte)
+	box, ok := p.empty.Get().(*[]byte)
 	if !ok {
 		box = new([]byte)
 	}

@@ -6,7 +6,7 @@ import (
 	"moniker/sshfront/render"
 )
 
-func TestFeaturesOfATerminalFollowFromItsName(t *testing.T) {
+func TestTerminalFeaturesAreInferredFromTermType(t *testing.T) {
 	for _, c := range []struct {
 		term, colorterm string
 		few             bool
@@ -20,7 +20,7 @@ func TestFeaturesOfATerminalFollowFromItsName(t *testing.T) {
 		{"vt220", "", true, render.Mono, render.Unknown}, {"xterm-mono", "", true, render.Mono, render.Unknown},
 	} {
 		term := Terminal{PTY: true, Term: c.term, Env: map[string]string{"COLORTERM": c.colorterm}}
-		if few, theme, ground := term.few(), term.theme(), term.ground(); few != c.few || theme != c.theme || ground != c.ground {
+		if few, theme, ground := term.hasFewColors(), term.defaultTheme(), term.defaultBackground(); few != c.few || theme != c.theme || ground != c.ground {
 			t.Errorf("%s %s: few %v, theme %v, ground %d", c.term, c.colorterm, few, theme, ground)
 		}
 	}

@@ -12,15 +12,15 @@ import (
 	"moniker/sshfront/render"
 )
 
-// authors are the users that the from: filters of a query stand for.
-type authors struct {
-	owners []id.Identity // who have the names now
-	folded []string      // all names
-	exact  []nick.Name   // names that a user has or had, so that Jose does not stand for José
-	loose  []string      // the other names, folded, which stand for any spelling
+// authorFilter matches messages against the from: filters of a query.
+type authorFilter struct {
+	owners []id.Identity // current owners of the nicknames
+	folded []string      // all nicknames, folded
+	exact  []nick.Name   // nicknames with a current or former owner; here Jose does not match José
+	loose  []string      // the other nicknames, folded so that they match any spelling
 }
 
-func (f Finder) authors(names []nick.Name) (a authors) {
+func (f Finder) newAuthorFilter(names []nick.Name) (a authorFilter) {
 	for _, n := range names {
 		folded := render.Fold(n.Display)
 		a.folded = append(a.folded, folded)
@@ -42,9 +42,9 @@ func (f Finder) authors(names []nick.Name) (a authors) {
 	return a
 }
 
-// wrote reports whether a message is from an owner of the names, or was written under one of them. Without names,
-// every message is.
-func (a *authors) wrote(m *history.Message) bool {
+// matches reports whether m was posted by a current owner of one of the nicknames, or under one of the nicknames. An
+// empty filter matches every message.
+func (a *authorFilter) matches(m *history.Message) bool {
 	if len(a.folded) == 0 || slices.Contains(a.owners, m.From) {
 		return true
 	}

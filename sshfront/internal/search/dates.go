@@ -11,7 +11,7 @@ import (
 	"moniker/sshfront/when"
 )
 
-// Period is the time from Since up to Until, which is not part of it. A zero bound is open.
+// Period is the half-open time range [Since, Until). A zero bound means no limit.
 type Period struct{ Since, Until id.Wall }
 
 func (p Period) end() id.Wall {
@@ -21,10 +21,10 @@ func (p Period) end() id.Wall {
 	return p.Until
 }
 
-func (p Period) empty() bool { return p.Since >= p.end() }
+func (p Period) isEmpty() bool { return p.Since >= p.end() }
 
-// within returns the time that is part of both periods.
-func (p Period) within(other Period) Period {
+// intersect returns the overlap of two periods.
+func (p Period) intersect(other Period) Period {
 	p.Since = max(p.Since, other.Since)
 	if other.end() < p.end() {
 		p.Until = other.Until
@@ -32,9 +32,9 @@ func (p Period) within(other Period) Period {
 	return p
 }
 
-// periodOf returns the period of the filter before:, after: or on:. It reports false if the value is
-// no time and does not begin like one.
-func periodOf(filter, value string, now time.Time) (p Period, is bool, err error) {
+// parseTimeFilter parses the value of a before:, after: or on: filter. It returns false if the value does not even
+// begin like a time.
+func parseTimeFilter(filter, value string, now time.Time) (p Period, is bool, err error) {
 	var t when.Time
 	switch filter {
 	case "before":
@@ -52,23 +52,23 @@ func periodOf(filter, value string, now time.Time) (p Period, is bool, err error
 	return p, !errors.As(err, new(when.NotTimeError)), err
 }
 
-// quoteTimes makes one part of each filter that is refused without its next words, as in after:5 Mar 08:00,
-// and of a bound that was copied from the output of a command.
-// After any other filter those words are text, as in on:today 10:00, and hint says how to make them part of the time.
-func quoteTimes(parts []string, now time.Time) (joined []string, hint *lang.Phrase) {
+// joinMultiWordTimes merges a time filter with the words that follow it if the filter is invalid without them, as in
+// "after:5 Mar 08:00", or if they form a timestamp copied from command output. In other cases, such as "on:today
+// 10:00", the words remain search terms, and the returned hint explains how to make them part of the time.
+func joinMultiWordTimes(parts []string, now time.Time) (joined []string, hint *lang.Phrase) {
 	for len(parts) > 0 && len(joined) <= maxTerms+maxFilters { // a longer query is refused
 		part, n := parts[0], 1
 		if name, first, is := cutFilter(part); is {
 			value := append([]string{first}, parts[1:]...)
 			value = value[:when.Words(value, now.Location())]
 			whole := strings.Join(value, " ")
-			_, firstDated, firstErr := periodOf(name, first, now)
-			switch _, dated, err := periodOf(name, whole, now); {
+			_, firstDated, firstErr := parseTimeFilter(name, first, now)
+			switch _, dated, err := parseTimeFilter(name, whole, now); {
 			case !dated || len(value) == 1:
 			case firstDated && firstErr != nil, name != "on" && when.IsStamp(whole):
 				part, n = name+`:"`+whole+`"`, len(value)
 			case err == nil:
-				hint = lang.New("%.40s was searched as text. If it is part of the time, write %s.", strings.Join(value[1:], " "), name+":"+asOnePart(value, now))
+				hint = lang.New("%.40s was searched as text. If it is part of the time, write %s.", strings.Join(value[1:], " "), name+":"+formatTimeFilterValue(value, now))
 			}
 		}
 		joined, parts = append(joined, part), parts[n:]
@@ -76,8 +76,9 @@ func quoteTimes(parts []string, now time.Time) (joined []string, hint *lang.Phra
 	return append(joined, parts...), hint
 }
 
-// asOnePart returns the words of a time as the value of a filter. It avoids quotes if it can, because a shell drops them.
-func asOnePart(value []string, now time.Time) string {
+// formatTimeFilterValue joins the words of a time into a single filter value. It avoids quotes if possible, because a
+// shell strips them.
+func formatTimeFilterValue(value []string, now time.Time) string {
 	compact := strings.Join(value, "T")
 	if _, err := when.Parse(compact, now); err == nil {
 		return compact

@@ -8,28 +8,29 @@ import (
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
-	"moniker/sshfront/internal/past"
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/internal/words"
 	"moniker/sshfront/render"
 )
 
-// Finder searches for one user. Its methods take the state's lock, so the caller must not hold it.
-type Finder struct{ past.Reader }
+// Finder searches the history on behalf of one user. Its methods take the state's lock, so the caller must not hold
+// it.
+type Finder struct{ chathistory.Reader }
 
-// Find returns up to limit messages that match one of the queries and are older than an event, or the
-// newest ones if that is zero. Its time and work are bounded. The first query decides how far back the page
-// says that it has looked.
+// Find returns up to limit messages that match any of the queries and are older than the given event. A zero event
+// starts at the newest message. The time and work are bounded. The first query determines how far back the page
+// reports having searched.
 func (f Finder) Find(queries []Query, before id.Event, limit int) (page Page) {
-	// Each query is asked alone, because the index can serve only what all hits have in common.
+	// Run each query separately, because the index can only filter on criteria that all hits share.
 	var rows []archival.Row
-	for i, q := range slices.CompactFunc(slices.Clone(queries), Query.same) {
-		ask := f.asking(q)
-		ask.Before = before
+	for i, q := range slices.CompactFunc(slices.Clone(queries), Query.equal) {
+		query := f.historyQuery(q)
+		query.Before = before
 		if page.More() {
-			ask.After = page.Next.Previous()
+			query.After = page.Next.Previous()
 		}
-		cursor := f.Open(ask)
-		found, missing := cursor.Next(past.Budget{Rows: limit + 1, Bytes: PageBytes})
+		cursor := f.Open(query)
+		found, missing := cursor.Next(chathistory.Budget{Rows: limit + 1, Bytes: PageBytes})
 		rows = append(rows, found...)
 		if i > 0 {
 			missing.Gaps = nil
@@ -47,16 +48,16 @@ func (f Finder) Find(queries []Query, before id.Event, limit int) (page Page) {
 			page.Next, page.Reach = rows[i-1].ID, rows[i-1].Wall
 			break
 		}
-		page.Hits = append(page.Hits, past.Ref{Place: rows[i].Place, ID: rows[i].ID})
+		page.Hits = append(page.Hits, chathistory.Ref{Place: rows[i].Place, ID: rows[i].ID})
 	}
 	q := &queries[0]
 	if q.Places != nil {
-		page.Missing = page.Missing.In(past.In(q.Places...)...)
+		page.Missing = page.Missing.In(chathistory.SpansOf(q.Places...)...)
 	}
 	if page.More() {
 		page.Missing = page.Missing.WithoutExpired()
 	} else {
-		page.Reach = f.oldest(q)
+		page.Reach = f.oldestMessageTime(q)
 	}
 	if page.Reach != 0 {
 		page.Reach = max(page.Reach, q.Period.Since)
@@ -64,47 +65,47 @@ func (f Finder) Find(queries []Query, before id.Event, limit int) (page Page) {
 	return page
 }
 
-// asking returns a query for a cursor.
-func (f Finder) asking(q Query) past.Query {
-	ask := q.everything()
-	ask.Since = q.Period.Since
-	ask.Until = q.Period.Until
-	by := f.authors(q.From)
+// historyQuery converts a search query into a query for a history cursor.
+func (f Finder) historyQuery(q Query) chathistory.Query {
+	query := q.unfilteredQuery()
+	query.Since = q.Period.Since
+	query.Until = q.Period.Until
+	by := f.newAuthorFilter(q.From)
 	searchable := render.NewSearchable()
 	for _, n := range q.From {
-		ask.Names = append(ask.Names, searchable(n.Display))
+		query.Names = append(query.Names, searchable(n.Display))
 	}
-	ask.Authors = by.owners
-	ask.Terms = strings.FieldsFunc(strings.Join(q.Terms, " "), words.IsBlank)
-	ask.Match = func(r *archival.Row) bool { return by.wrote(&r.Message) && q.matches(&r.Message, searchable) }
-	return ask
+	query.Authors = by.owners
+	query.Terms = strings.FieldsFunc(strings.Join(q.Terms, " "), words.IsSpace)
+	query.Match = func(r *archival.Row) bool { return by.matches(&r.Message) && q.matches(&r.Message, searchable) }
+	return query
 }
 
-// everything returns the query for all messages of the places of q.
-func (q *Query) everything() past.Query {
-	return past.Query{Places: past.In(q.Places...), Everywhere: q.Places == nil}
+// unfilteredQuery returns a history query for all messages in q.Places.
+func (q *Query) unfilteredQuery() chathistory.Query {
+	return chathistory.Query{Places: chathistory.SpansOf(q.Places...), Everywhere: q.Places == nil}
 }
 
-// oldest returns the time of the oldest message in the places of a query, or zero if there is none.
-func (f Finder) oldest(q *Query) id.Wall {
-	ask := q.everything()
-	ask.Forward, f.Ignored = true, true
-	row, _ := f.First(ask)
+// oldestMessageTime returns the time of the oldest message in the places of a query, or zero if there is none.
+func (f Finder) oldestMessageTime(q *Query) id.Wall {
+	query := q.unfilteredQuery()
+	query.Forward, f.Ignored = true, true
+	row, _ := f.First(query)
 	return row.Wall
 }
 
-// Read returns the messages of hits as they are now, in the same order. It leaves out those that are deleted
-// or expired, of an ignored user, or in a place that the user may not read any more. A hit without a place is
-// looked for in all of the user's.
-func (f Finder) Read(hits []past.Ref) ([]past.Said, past.Missing) {
+// Read returns the current messages for the hits, in the same order. It omits messages that are deleted or expired,
+// are from an ignored user, or are in a place that the user may no longer read. A hit without a place is looked up in
+// all of the user's places.
+func (f Finder) Read(hits []chathistory.Ref) ([]chathistory.Said, chathistory.Missing) {
 	rows, missing := f.Get(hits...)
-	return past.SaidOf(slices.DeleteFunc(rows, archival.Row.Deleted)), missing
+	return chathistory.MessagesWithPlaces(slices.DeleteFunc(rows, archival.Row.Deleted)), missing
 }
 
-// ReadFirst is Read for the first of the hits of q, which are in the order oldest first. done is how many of them it
-// has dealt with. Of many hits it reads a page by asking q again, which is faster than a query for each.
-// A message that was edited and no longer matches is left out then.
-func (f Finder) ReadFirst(q Query, hits []past.Ref) (all []past.Said, done int, missing past.Missing) {
+// ReadBatch returns the current messages for a prefix of the hits, and the number of hits that it consumed. The hits
+// must come from q and be sorted oldest first. If there are many hits, it runs q again, which is faster than looking
+// up each hit. In that case it omits messages that were edited and no longer match.
+func (f Finder) ReadBatch(q Query, hits []chathistory.Ref) (all []chathistory.Said, done int, missing chathistory.Missing) {
 	const fewHits, pageHits, pageBytes = 16, 500, 64 << 10
 	if len(hits) <= PageHits {
 		done = min(len(hits), fewHits)
@@ -113,46 +114,47 @@ func (f Finder) ReadFirst(q Query, hits []past.Ref) (all []past.Said, done int, 
 	}
 	hits = hits[:min(len(hits), pageHits)]
 	find := func(at id.Event) (int, bool) {
-		return slices.BinarySearchFunc(hits, at, func(h past.Ref, at id.Event) int { return h.ID.Compare(at) })
+		return slices.BinarySearchFunc(hits, at, func(h chathistory.Ref, at id.Event) int { return h.ID.Compare(at) })
 	}
-	ask := f.asking(q)
-	ask.After, ask.Before = hits[0].ID.Previous(), hits[len(hits)-1].ID.Next()
-	ask.Forward = true
-	ask.Filter = func(row *archival.Row) bool {
+	query := f.historyQuery(q)
+	query.After, query.Before = hits[0].ID.Previous(), hits[len(hits)-1].ID.Next()
+	query.Forward = true
+	query.Filter = func(row *archival.Row) bool {
 		_, is := find(row.ID)
 		return is
 	}
-	cursor := f.Open(ask)
-	rows, missing := cursor.Next(past.Budget{Rows: len(hits), Bytes: pageBytes, Pages: 1})
+	cursor := f.Open(query)
+	rows, missing := cursor.Next(chathistory.Budget{Rows: len(hits), Bytes: pageBytes, Pages: 1})
 	done = len(hits)
 	if !cursor.Done() {
 		done, _ = find(cursor.Position().Next())
 	}
-	return past.SaidOf(rows), done, past.Missing{Unavailable: missing.Unavailable}
+	return chathistory.MessagesWithPlaces(rows), done, chathistory.Missing{Unavailable: missing.Unavailable}
 }
 
-// Around returns a message with up to n before it and n after it, oldest first. It returns none if Read
-// would leave that message out. missing says why there are fewer before it, or that some among them are lost.
-func (f Finder) Around(at id.Event, n int) (all []past.Said, missing past.Missing) {
-	hit, missing := f.Read([]past.Ref{{ID: at}})
+// Around returns a message with up to n messages before and after it, oldest first. It returns nothing if Read would
+// omit the message itself. The Missing result explains why there are fewer than n earlier messages, or reports lost
+// messages in the range.
+func (f Finder) Around(at id.Event, n int) (all []chathistory.Said, missing chathistory.Missing) {
+	hit, missing := f.Read([]chathistory.Ref{{ID: at}})
 	if len(hit) == 0 {
 		return nil, missing
 	}
-	place := past.In(hit[0].Place)
-	earlier, before := f.Open(past.Query{Places: place, Before: at, Match: past.Undeleted}).Next(past.Budget{Rows: n})
-	later, after := f.Open(past.Query{Places: place, After: at.Previous(), Match: past.Undeleted, Forward: true}).Next(past.Budget{Rows: n + 1})
-	if len(later) == 0 || later[0].ID != at { // it has just gone
-		return nil, past.Missing{Unavailable: after.Unavailable}
+	place := chathistory.SpansOf(hit[0].Place)
+	earlier, before := f.Open(chathistory.Query{Places: place, Before: at, Match: chathistory.IsNotDeleted}).Next(chathistory.Budget{Rows: n})
+	later, after := f.Open(chathistory.Query{Places: place, After: at.Previous(), Match: chathistory.IsNotDeleted, Forward: true}).Next(chathistory.Budget{Rows: n + 1})
+	if len(later) == 0 || later[0].ID != at { // the message disappeared since the first read
+		return nil, chathistory.Missing{Unavailable: after.Unavailable}
 	}
 	if len(earlier) == n {
-		before = past.Missing{Gaps: before.WithoutExpired().Gaps}
+		before = chathistory.Missing{Gaps: before.WithoutExpired().Gaps}
 	}
-	before.Add(past.Missing{Gaps: after.WithoutExpired().Gaps})
+	before.Add(chathistory.Missing{Gaps: after.WithoutExpired().Gaps})
 	slices.Reverse(earlier)
-	return past.SaidOf(append(earlier, later...)), before.In(place...)
+	return chathistory.MessagesWithPlaces(append(earlier, later...)), before.In(place...)
 }
 
-// Title returns a place as the user names it: #ops, or @bob.
+// Title returns the display name of a place, such as "#ops" or "@bob".
 func (f Finder) Title(place string) string {
 	one, other, private := room.Partners(place)
 	if !private {

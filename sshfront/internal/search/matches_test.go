@@ -10,10 +10,10 @@ import (
 	"moniker/sshfront/render"
 )
 
-func TestMarkupIsNotReadForAnAbsentWord(t *testing.T) {
+func TestMarkupIsNotParsedWhenTermIsAbsent(t *testing.T) {
 	alert := history.Message{Text: "**FIRING** :fire: [db2](https://x.example/a) since 10:00:03"}
 	for _, typed := range []string{"db3", "firing db3", "会议", "🎉", "(db3)"} {
-		q, _ := Literal(typed)
+		q, _ := ParseLiteral(typed)
 		q.matches(&alert, func(string) string {
 			t.Errorf("the markup was read for %s", typed)
 			return ""
@@ -27,7 +27,7 @@ func TestEachIndexedWordMatches(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := strings.Join(rapid.SliceOfN(rapid.SampledFrom(strings.Split(parts, "|")), 4, 16).Draw(t, "parts"), "")
 		for word := range strings.FieldsSeq(strings.ReplaceAll(searchable(text), "\x00", "")) {
-			if q, _ := Literal(word); !q.matches(&history.Message{Text: text}, searchable) {
+			if q, _ := ParseLiteral(word); !q.matches(&history.Message{Text: text}, searchable) {
 				t.Fatalf("%q does not find %q", word, text)
 			}
 		}

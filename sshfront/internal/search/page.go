@@ -7,7 +7,7 @@ import (
 
 	"moniker/fsm/id"
 	"moniker/sshfront/fsmtime"
-	"moniker/sshfront/internal/past"
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/when"
 )
@@ -15,80 +15,82 @@ import (
 const (
 	// PageHits is how many messages a user is shown at once.
 	PageHits = 50
-	// PageBytes is the most text that the messages of a page have.
+	// PageBytes is the maximum total text size of the messages in a page.
 	PageBytes = 256 << 10
-	// MaxRecalled is how many hits a Recall keeps.
+	// MaxRecalled is the maximum number of hits that a Recall remembers.
 	MaxRecalled = 4 * PageHits
 
-	maxNamed = 5 // places in a sentence
+	maxListedPlaces = 5 // maximum number of places listed in one sentence
 )
 
-// Page is a part of what a search finds.
+// Page is one page of search results.
 type Page struct {
-	Hits  []past.Ref // newest first
-	Next  id.Event   // the next page is older than this event; zero if this is the last page
-	Reach id.Wall    // how far back the search has looked; zero if the places have no messages
+	Hits  []chathistory.Ref // newest first
+	Next  id.Event          // the next page is older than this event; zero if this is the last page
+	Reach id.Wall           // how far back the search went; zero if the places have no messages
 
-	Missing past.Missing // only the last page has the gaps of expired messages
+	Missing chathistory.Missing // gaps from expired messages are reported only on the last page
 }
 
 // More reports whether there is a next page. That page may have no hits, because the work of a page is
 // bounded.
 func (p Page) More() bool { return !p.Next.IsZero() }
 
-// Reader is the user for whom a page is described.
-type Reader struct {
+// User holds the settings that are needed to describe search results to a user.
+type User struct {
 	Lang  lang.Lang
 	Now   time.Time            // in the user's time zone
 	Clock func(id.Wall) string // formats a recent time
 	Title func(place string) string
 }
 
-// names returns the first few places as a list.
-func (r Reader) names(places []string) string {
+// formatPlaces formats the first few places as a comma-separated list.
+func (u User) formatPlaces(places []string) string {
 	var names []string
-	for _, place := range places[:min(len(places), maxNamed)] {
-		names = append(names, r.Title(place))
+	for _, place := range places[:min(len(places), maxListedPlaces)] {
+		names = append(names, u.Title(place))
 	}
-	if len(places) > maxNamed {
+	if len(places) > maxListedPlaces {
 		names = append(names, "...")
 	}
-	return strings.Join(names, r.Lang.Text(", "))
+	return strings.Join(names, u.Lang.Text(", "))
 }
 
-// Searched returns a sentence about how far back a page of a query has looked, or "" if there was nothing to search.
-func (r Reader) Searched(q Query, p Page) string {
-	reach := r.Clock(p.Reach)
-	if at := fsmtime.ToTime(p.Reach).In(r.Now.Location()); at.Before(r.Now.AddDate(0, -6, 0)) {
+// DescribeSearchedRange returns a sentence that says which places were searched and how far back. It returns "" if
+// there was nothing to search.
+func (u User) DescribeSearchedRange(q Query, p Page) string {
+	reach := u.Clock(p.Reach)
+	if at := fsmtime.ToTime(p.Reach).In(u.Now.Location()); at.Before(u.Now.AddDate(0, -6, 0)) {
 		reach = at.Format(time.DateOnly)
 	}
 	switch {
-	case p.Reach == 0 || q.Period.Since > when.Bound(r.Now):
+	case p.Reach == 0 || q.Period.Since > when.Bound(u.Now):
 		return ""
 	case q.Places == nil:
-		return r.Lang.Text("Searched your rooms and conversations back to %s.", reach)
+		return u.Lang.Text("Searched your rooms and conversations back to %s.", reach)
 	}
-	return r.Lang.Text("Searched %s back to %s.", r.names(q.Places), reach)
+	return u.Lang.Text("Searched %s back to %s.", u.formatPlaces(q.Places), reach)
 }
 
-// Explain returns a sentence about what is missing, or nil if nothing is.
-func (r Reader) Explain(m past.Missing) *lang.Phrase { return m.Explain(r.names) }
+// ExplainMissing returns a sentence that describes the missing messages, or nil if none are missing.
+func (u User) ExplainMissing(m chathistory.Missing) *lang.Phrase { return m.Explain(u.formatPlaces) }
 
-// Recall records a terminal's last search. It has no text of a message, and it grants
-// nothing, so a client may bring it from another node. It never changes.
+// Recall is an immutable cursor into the results of a terminal's last search. It contains no message text and grants
+// no access, so a client may safely carry it over from another node.
 type Recall struct {
-	Typed string  // the query
-	Place string  // where it was typed
-	At    id.Wall // when it was typed
+	Typed string  // the query as it was typed
+	Place string  // place in which the query was typed
+	At    id.Wall // when the query was typed
 	Next  id.Event
 
-	// Hits are numbered from 1 for the newest, through all pages.
-	Hits      []id.Event // the last ones that were shown, newest first
-	Forgotten int        // how many were shown before them
+	// Hits are numbered across all pages, starting with 1 for the newest.
+	Hits      []id.Event // the most recently shown hits, newest first
+	Forgotten int        // number of previously shown hits that were dropped from Hits
 }
 
-// With returns the recall after a page, of which some messages were shown. They are in any order.
-func (r Recall) With(p Page, shown []past.Said) *Recall {
+// With returns a new cursor that continues after p and includes the messages that were shown, which may be in any
+// order.
+func (r Recall) With(p Page, shown []chathistory.Said) *Recall {
 	r.Next, r.Hits = p.Next, slices.Clone(r.Hits)
 	for _, m := range shown {
 		r.Hits = append(r.Hits, m.ID)
@@ -99,7 +101,7 @@ func (r Recall) With(p Page, shown []past.Said) *Recall {
 	return &r
 }
 
-// Number returns the number of a hit, or 0 if the message is none.
+// Number returns the number under which a message was shown, or 0 if it is not a remembered hit.
 func (r *Recall) Number(at id.Event) int {
 	if i := slices.Index(r.Hits, at); i >= 0 {
 		return r.Forgotten + i + 1
@@ -107,7 +109,7 @@ func (r *Recall) Number(at id.Event) int {
 	return 0
 }
 
-// Hit returns the hit with a number, and reports whether it is remembered.
+// Hit returns the ID of the hit with the given number, and reports whether the cursor still remembers it.
 func (r *Recall) Hit(number int64) (id.Event, bool) {
 	if i := number - int64(r.Forgotten) - 1; i >= 0 && i < int64(len(r.Hits)) {
 		return r.Hits[i], true

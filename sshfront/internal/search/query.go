@@ -1,14 +1,14 @@
-// Package search finds old messages, for /search and for `ssh host search`.
+// Package search searches the message history, for /search and for `ssh host search`.
 //
-// A search returns event ids, newest first, a page at a time. Their texts are read again just before
-// they are shown, so deleted text, ignored users and closed rooms never appear. The Finder reads all
-// messages through package past. The archive's index only proposes rows, and Query.matches decides.
+// A search returns pages of event IDs, newest first. The texts are read again just before they are shown, so deleted
+// text, ignored users and closed rooms never appear. The Finder reads all messages through package chathistory. The
+// archive's index only supplies candidates, and Query.matches makes the final decision.
 //
-//	query.go   what a user has typed, and which messages match it
-//	dates.go   the dates of before:, after: and on:
-//	authors.go the users of from:
-//	find.go    the Finder
-//	page.go    what a search has found, and how far back it has looked
+//	query.go    parses queries and matches messages against them
+//	dates.go    the filters before:, after: and on:
+//	authors.go  the filter from:
+//	find.go     the Finder
+//	page.go     search results and their description
 package search
 
 import (
@@ -29,35 +29,36 @@ import (
 	"moniker/sshfront/when"
 )
 
-// Bounds of a query.
+// These constants limit the size of a query.
 const (
-	MaxTyped   = 16 << 10 // bytes, which is also the most that a prompt or a command line holds
-	maxTerms   = 64       // each costs a pass over a message that has those before it
-	maxFilters = 8
+	MaxQueryBytes = 16 << 10 // same as the limit for a prompt or a command line
+	maxTerms      = 64       // each term costs a pass over every message that matches the earlier terms
+	maxFilters    = 8
 )
 
-// Query says which messages are wanted.
+// Query is a parsed search query.
 type Query struct {
-	Terms  []string    // folded words and phrases, which all must be in the text
-	From   []nick.Name // of which the author has or had one; empty: any author
+	Terms  []string    // folded words and phrases, all of which must occur in the text
+	From   []nick.Name // current or former nicknames of the author; empty matches any author
 	Period Period
 
-	// Places are the rooms and conversations to search. Nil means all of the user's.
+	// Places lists the rooms and conversations to search. Nil means all of the user's places.
 	Places []string
-	// Doubt explains text that may be meant as a time, or a period in the future. It may be nil.
-	Doubt *lang.Phrase
+	// Hint warns that a search term may have been intended as part of a time, or that the period is in the future. It
+	// may be nil.
+	Hint *lang.Phrase
 
 	Texts   []string // the terms as they were typed
-	filters []string // as they were typed
+	filters []string // the filters as they were typed
 	longest []string // the longest word of each term
 }
 
-// Split returns the parts of a query as they were typed. Blanks separate them, except in quotes.
+// Split splits a query at whitespace outside of quotes, and returns the parts verbatim.
 func Split(typed string) (parts []string) {
 	for s := words.Trim(typed); s != ""; s = words.Trim(s) {
-		end := strings.IndexFunc(s+" ", words.IsBlank)
+		end := strings.IndexFunc(s+" ", words.IsSpace)
 		value := s
-		if len(parts) <= maxTerms+maxFilters { // else the query is refused, and open quotes would make this slow
+		if len(parts) <= maxTerms+maxFilters { // longer queries are rejected anyway, and unclosed quotes would make this slow
 			if _, after, is := cutFilter(s[:end]); is {
 				value = s[end-len(after):]
 			}
@@ -70,7 +71,7 @@ func Split(typed string) (parts []string) {
 	return parts
 }
 
-// cutFilter splits a part that has the name of a filter, a colon and a value.
+// cutFilter splits "name:value" into its parts, and reports whether it is a known filter with a value.
 func cutFilter(part string) (name, value string, is bool) {
 	i := strings.IndexAny(part, ":：")
 	if i < 0 {
@@ -81,22 +82,22 @@ func cutFilter(part string) (name, value string, is bool) {
 	return name, value, value != "" && slices.Contains([]string{"from", "in", "before", "after", "on"}, name)
 }
 
-// unquoted returns a part without its quotes, and with single blanks.
-func unquoted(part string) string {
+// unquote removes the quotes around a query part and collapses the whitespace inside them.
+func unquote(part string) string {
 	if inner, _, is := words.CutQuoted(part); is {
-		return words.OneLine(inner)
+		return words.CollapseWhitespace(inner)
 	}
 	return part
 }
 
-// Parse reads a query with phrases and filters. now is in the user's time zone. place returns the place
-// that #ROOM or @NAME stands for. The error is a text for the user.
+// Parse parses a query with phrases and filters. The current time must be given in the user's time zone. The place
+// callback resolves #ROOM or @NAME. The error is a user-facing text.
 func Parse(typed string, now time.Time, place func(typed string) (string, error)) (Query, error) {
-	parts, hint := quoteTimes(Split(typed), now)
-	q := Query{Doubt: hint}
+	parts, hint := joinMultiWordTimes(Split(typed), now)
+	q := Query{Hint: hint}
 	for _, part := range parts {
 		if name, value, is := cutFilter(part); is {
-			taken, err := q.filter(name, width.Fold.String(unquoted(value)), now, place)
+			taken, err := q.addFilter(name, width.Fold.String(unquote(value)), now, place)
 			if err != nil {
 				return Query{}, err
 			}
@@ -108,45 +109,48 @@ func Parse(typed string, now time.Time, place func(typed string) (string, error)
 				continue
 			}
 		}
-		q.addText(unquoted(part))
+		q.addText(unquote(part))
 	}
-	if q.Period.empty() {
+	if q.Period.isEmpty() {
 		return Query{}, lang.New("No time fits all those dates. before: and after: leave out the day that they name.")
 	}
-	if q.Doubt == nil && q.Period.Since > when.Bound(now) {
-		q.Doubt = lang.New("That time is still to come. after: leaves out the day that it names, so today is on:today.")
+	if q.Hint == nil && q.Period.Since > when.Bound(now) {
+		q.Hint = lang.New("That time is still to come. after: leaves out the day that it names, so today is on:today.")
 	}
-	return q, q.check()
+	return q, q.validate()
 }
 
-// CutAll returns a query without the word all before it, which asks for all places of the user.
-func CutAll(typed string) (rest string, all bool) {
-	if i := strings.IndexFunc(typed, words.IsBlank); i > 0 && render.Fold(typed[:i]) == "all" {
+// CutAllKeyword removes a leading "all", which requests a search of all the user's places, and reports whether it was
+// present.
+func CutAllKeyword(typed string) (rest string, all bool) {
+	if i := strings.IndexFunc(typed, words.IsSpace); i > 0 && render.Fold(typed[:i]) == "all" {
 		return typed[i:], true
 	}
 	return typed, false
 }
 
-// Literal reads a query in which all is text, also quotes and filters.
-func Literal(typed string) (Query, error) {
+// ParseLiteral parses a query as plain words, without interpreting quotes or filters.
+func ParseLiteral(typed string) (Query, error) {
 	var q Query
-	for word := range strings.FieldsFuncSeq(typed, words.IsBlank) {
+	for word := range strings.FieldsFuncSeq(typed, words.IsSpace) {
 		q.addText(word)
 	}
-	return q, q.check()
+	return q, q.validate()
 }
 
-// addText adds a word or a phrase. One of which folding leaves nothing is no term, because every text has it.
+// addText adds a word or phrase to the query. If it folds to the empty string, it does not become a term, because it
+// would match every text.
 func (q *Query) addText(typed string) {
 	q.Texts = append(q.Texts, typed)
-	if term := words.OneLine(render.Fold(typed)); term != "" {
+	if term := words.CollapseWhitespace(render.Fold(typed)); term != "" {
 		q.Terms = append(q.Terms, term)
 		q.longest = append(q.longest, markup.LongestWord(term))
 	}
 }
 
-// filter adds a filter. It reports false if the value shows that the part is text, as in in:valid.
-func (q *Query) filter(name, value string, now time.Time, place func(string) (string, error)) (taken bool, err error) {
+// addFilter adds a filter to the query. It returns false if the value shows that the part is ordinary text, as in
+// "in:valid".
+func (q *Query) addFilter(name, value string, now time.Time, place func(string) (string, error)) (taken bool, err error) {
 	switch name {
 	case "from":
 		if n, err := nick.Parse(strings.TrimPrefix(value, "@")); err == nil {
@@ -165,23 +169,24 @@ func (q *Query) filter(name, value string, now time.Time, place func(string) (st
 			return true, err
 		}
 	default:
-		if p, is, err := periodOf(name, value, now); is {
-			q.Period = q.Period.within(p)
+		if p, is, err := parseTimeFilter(name, value, now); is {
+			q.Period = q.Period.intersect(p)
 			return true, err
 		}
 	}
 	return false, nil
 }
 
-func (q *Query) check() error {
+func (q *Query) validate() error {
 	if len(q.Texts) > maxTerms {
 		return lang.New("A search can have at most %d words. Yours has %d. Words in quotes count as one.", maxTerms, len(q.Texts))
 	}
 	return nil
 }
 
-// NothingFound returns the answer to a search without hits. It shows which parts were taken as text, and which as filters.
-func (q *Query) NothingFound(l lang.Lang) string {
+// NoResultsText returns the response to a search without hits. It shows which parts were interpreted as text and
+// which as filters.
+func (q *Query) NoResultsText(l lang.Lang) string {
 	var quoted []string
 	for _, text := range q.Texts {
 		quoted = append(quoted, `"`+texts.Shorten(text)+`"`)
@@ -196,12 +201,12 @@ func (q *Query) NothingFound(l lang.Lang) string {
 	return l.Text("Nothing found for %s with the text %s.", filters, text)
 }
 
-// same reports whether two queries ask for the same messages.
-func (q Query) same(o Query) bool {
+// equal reports whether two queries ask for the same messages.
+func (q Query) equal(o Query) bool {
 	return slices.Equal(q.Terms, o.Terms) && slices.Equal(q.From, o.From) && q.Period == o.Period && slices.Equal(q.Places, o.Places)
 }
 
-// matches reports whether a message has all terms, as it was typed or as screens show it.
+// matches reports whether a message contains all terms, either in its source text or in its rendered text.
 func (q *Query) matches(m *history.Message, searchable render.Searchable) bool {
 	if m.Deleted() || len(q.Terms) == 0 {
 		return !m.Deleted()
@@ -214,7 +219,7 @@ func (q *Query) matches(m *history.Message, searchable render.Searchable) bool {
 	if unmarked := markup.Unmarked(text); unmarked != text {
 		folded = render.Fold(unmarked)
 	}
-	for _, word := range q.longest { // reading markup is slow
+	for _, word := range q.longest { // cheap check first, because parsing markup is slow
 		if !strings.Contains(folded, word) {
 			return false
 		}
@@ -222,12 +227,13 @@ func (q *Query) matches(m *history.Message, searchable render.Searchable) bool {
 	return q.hasTerms(searchable(text))
 }
 
-// hasTerms reports whether a folded text has all terms. A blank in a phrase stands for any blanks and line breaks.
+// hasTerms reports whether a folded text contains all terms. A space in a phrase matches any run of whitespace,
+// including line breaks.
 func (q *Query) hasTerms(text string) bool {
 	single := false
 	for _, term := range q.Terms {
 		if first, _, phrase := strings.Cut(term, " "); phrase && !single && strings.Contains(text, first) {
-			text, single = words.OneLine(text), true
+			text, single = words.CollapseWhitespace(text), true
 		}
 		if !strings.Contains(text, term) {
 			return false

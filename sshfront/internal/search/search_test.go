@@ -18,24 +18,24 @@ import (
 	"moniker/sshfront/record"
 )
 
-// A message that was found stands below its day, with its room if that is another one. It does
-// not ring, and its room stays unread.
-func TestSearchShowsWholeMessages(t *testing.T) {
+// Each hit is shown under a date header, with its room name if it is from another room. Hits do not ring the bell,
+// and their rooms stay unread.
+func TestSearchShowsFullMessagesWithDateAndRoom(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	bob := h.Arrive("bob")
-	bob.Types("/join ops\rthe disk, carol\r")
-	bob.Sees("the disk, carol")
-	w.Pass(24 * id.Hour)
-	carol := h.Arrive("carol")
-	carol.Types("/join ops\r/join #lobby\rthe disks are new\r")
-	carol.Sees("carol  the disks are new")
-	bob.Types("not the disk\r")
-	carol.Sees(" #ops 1")
+	bob := h.LogIn("bob")
+	bob.Type("/join ops\rthe disk, carol\r")
+	bob.WaitForText("the disk, carol")
+	w.AdvanceAndRenew(24 * id.Hour)
+	carol := h.LogIn("carol")
+	carol.Type("/join ops\r/join #lobby\rthe disks are new\r")
+	carol.WaitForText("carol  the disks are new")
+	bob.Type("not the disk\r")
+	carol.WaitForText(" #ops 1")
 	before := len(carol.Out.String())
-	carol.Types("/search all DISK\r/search disk\r/search tape\r")
-	carol.Sees("Nothing found")
-	carol.Shows(`
+	carol.Type("/search all DISK\r/search disk\r/search tape\r")
+	carol.WaitForText("Nothing found")
+	carol.WaitForScreen(`
 #ops on n1. Here: bob, carol.
 -- Tue 6 Jan -------------------------------------------------------------------
 10:30>     bob  the disk, carol
@@ -67,31 +67,31 @@ Searched #lobby back to 10:30.
 
 func TestSearchWordsAreBold(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-	p := h.Session(h.Dial("alice", "alice"))
+	p := h.NewSession(h.Dial("alice", "alice"))
 	h.Must(p.Session.RequestPty("xterm-256color", 24, 80, nil))
 	h.Must(p.Session.Shell())
-	p.Types("the disks are new\r/search DISK\r")
-	p.Sees("the \x1b[1mdisk\x1b[ms are new")
-	p.Types("other disks\r")
-	p.Sees("  other disks\r\n")
+	p.Type("the disks are new\r/search DISK\r")
+	p.WaitForText("the \x1b[1mdisk\x1b[ms are new")
+	p.Type("other disks\r")
+	p.WaitForText("  other disks\r\n")
 }
 
-// The terminal has missed the messages of its own room, so only /history may make them read.
-func TestListingReadsNoLineThatItLeavesOut(t *testing.T) {
+// The user has two unread messages in #ops. A listing may mark them as read only if it shows both.
+func TestListingDoesNotMarkOmittedMessagesRead(t *testing.T) {
 	t.Parallel()
 	for lines, want := range map[string]bool{"/search all needle\n": false, "/history #ops 1\n": false, "/history #ops\n": true} {
 		synctest.Test(t, func(t *testing.T) {
-			s := fronttest.NewScene(t, fronttest.WayNamed("terminal"))
-			v := s.Open(s.Way, s.Connection(), "lobby")
-			first := s.Says("bob", "ops", "unseen")
-			s.Says("bob", "ops", "the needle")
-			s.Settle()
+			s := fronttest.NewFixture(t, fronttest.InterfaceByName("terminal"))
+			v := s.Open(s.Interface, s.MustDial(), "lobby")
+			first := s.Post("bob", "ops", "unseen")
+			s.Post("bob", "ops", "the needle")
+			s.WaitIdle()
 			v.Input(lines)
 			s.Wait(10 * time.Second)
 			v.Input("/quit\n")
-			s.Settle()
-			v.Shows("the needle")
-			s.World.N1.View(func(st *fsm.State) {
+			s.WaitIdle()
+			v.AssertShown("the needle")
+			s.Cluster.N1.View(func(st *fsm.State) {
 				if read := !first.After(st.Rooms().ReadAt(room.Participant{Place: "#ops", Who: testkey.ID("alice")})); read != want {
 					t.Errorf("read: %v, after %s", read, v.Text())
 				}
@@ -109,33 +109,33 @@ func TestSearchContinuesOnAnotherNode(t *testing.T) {
 	for n := range 52 {
 		fmt.Fprintf(&lines, "line %d.\n", 52-n)
 	}
-	if status, _, err := n2.Pipes("bob", "send --lines lobby", lines.String()); status != 0 {
+	if status, _, err := n2.ExecWithInput("bob", "send --lines lobby", lines.String()); status != 0 {
 		t.Fatal(err)
 	}
-	alice := fronttest.Carry(t, "alice", n1, n2)
-	alice.Sees("#lobby alice> ")
-	alice.Types("/search line from:bob\r")
-	alice.Sees("line 50. [50]")
+	alice := fronttest.StartChatClient(t, "alice", n1, n2)
+	alice.WaitForText("#lobby alice> ")
+	alice.Type("/search line from:bob\r")
+	alice.WaitForText("line 50. [50]")
 	alice.Kill("n1")
-	alice.Sees("reconnected to n2")
-	alice.Types("/search\r")
-	alice.Sees("line 52. [52]")
+	alice.WaitForText("reconnected to n2")
+	alice.Type("/search\r")
+	alice.WaitForText("line 52. [52]")
 	alice.Out.Clear()
-	alice.Types("/context 30\r")
-	alice.Sees("line 35.")
+	alice.Type("/context 30\r")
+	alice.WaitForText("line 35.")
 }
 
-func TestSearchWithoutATerminal(t *testing.T) {
+func TestSearchExecCommand(t *testing.T) {
 	t.Parallel()
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	alice := h.InLobby("alice")
-	h.InLobby("bob").Types("/set zone Pago_Pago\r/me has a disk\r")
-	alice.Sees("has a disk")
-	alice.Types("the disk is full\r/msg bob use rm -rf on the disk\r")
-	alice.Sees("[to bob]")
-	alice.Types("last\r")
-	alice.Sees("alice  last")
+	alice := h.LogInToLobby("alice")
+	h.LogInToLobby("bob").Type("/set zone Pago_Pago\r/me has a disk\r")
+	alice.WaitForText("has a disk")
+	alice.Type("the disk is full\r/msg bob use rm -rf on the disk\r")
+	alice.WaitForText("[to bob]")
+	alice.Type("last\r")
+	alice.WaitForText("alice  last")
 	const at = "2026-01-06 10:30:00 "
 	const emote, full, private = at + "#lobby * bob has a disk\n", at + "#lobby alice: the disk is full\n", at + "@alice alice: use rm -rf on the disk\n"
 	for _, c := range []struct {
@@ -148,7 +148,7 @@ func TestSearchWithoutATerminal(t *testing.T) {
 		{"disk from:alice in:#lobby", 0, full, "Searched #lobby back to"},
 		{`"rm -rf on"`, 0, private, ""},
 		{"-- -rf", 0, private, ""},
-		{"full on:2026-01-05", 0, full, ""}, // in bob's zone
+		{"full on:2026-01-05", 0, full, ""}, // the date is interpreted in bob's time zone
 		{"full on:2026-01-06", 0, "", "still to come"},
 		{"in:lobby disk", 0, emote + full, "Searched #lobby back to"},
 		{"all full", 0, full, ""},
@@ -159,14 +159,14 @@ func TestSearchWithoutATerminal(t *testing.T) {
 		{"-n 0 disk", 2, "", "-n takes a number"},
 		{"--json", 2, "", "search needs"},
 	} {
-		if status, out, err := h.Runs("bob", "search "+c.args); status != c.status || out != c.out || !strings.Contains(err, c.err) {
+		if status, out, err := h.Exec("bob", "search "+c.args); status != c.status || out != c.out || !strings.Contains(err, c.err) {
 			t.Errorf("%s: %d %q\n%s", c.args, status, err, out)
 		}
 	}
 	var texts []string
 	for before := ""; ; {
-		_, out, _ := h.Runs("bob", "search --json -n 2 disk"+before)
-		page := fronttest.Objects[record.Event](t, out)
+		_, out, _ := h.Exec("bob", "search --json -n 2 disk"+before)
+		page := fronttest.ParseJSONLines[record.Event](t, out)
 		if len(page) == 0 {
 			break
 		}
@@ -183,21 +183,21 @@ func TestSearchWithoutATerminal(t *testing.T) {
 func TestSearchCommandReadsSeveralPagesOfTheArchive(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := fronttest.NewScene(t, fronttest.WayNamed("search"))
+		s := fronttest.NewFixture(t, fronttest.InterfaceByName("search"))
 		for n := range 1010 {
-			s.Says("bob", "ops", fmt.Sprint("line ", n, "."))
+			s.Post("bob", "ops", fmt.Sprint("line ", n, "."))
 		}
-		s.Says("bob", "spare", "line of another room")
-		v := s.Ready(fronttest.CommandWay("search", 0, fronttest.CanRead, "search --json -n 2000 line"), "ops")
+		s.Post("bob", "spare", "line of another room")
+		v := s.PrepareClient(fronttest.CommandInterface("search", 0, fronttest.CanRead, "search --json -n 2000 line"), "ops")
 		v.Do(fronttest.CanRead, "")
-		v.HasEnded(0, `"text":"line 0."`)
+		v.AssertExited(0, `"text":"line 0."`)
 		if n := strings.Count(v.Text(), `"event":"message"`); n != 1011 || strings.Contains(v.Text(), "skipped") {
 			t.Errorf("%d messages are shown", n)
 		}
-		s.World.Log.Archive.Fail(archival.ErrIncomplete)
-		v = s.Ready(fronttest.CommandWay("search", 0, fronttest.CanRead, "search --json -n 2000 line"), "ops")
+		s.Cluster.Log.Archive.Fail(archival.ErrIncomplete)
+		v = s.PrepareClient(fronttest.CommandInterface("search", 0, fronttest.CanRead, "search --json -n 2000 line"), "ops")
 		v.Do(fronttest.CanRead, "")
-		v.HasEnded(0, `"event":"skipped","incomplete":true,"text":"Older messages may be missing for now`)
+		v.AssertExited(0, `"event":"skipped","incomplete":true,"text":"Older messages may be missing for now`)
 		if n := strings.Count(v.Text(), `"event":"message"`); n != 1001 {
 			t.Errorf("%d messages are shown while the archive is filled", n)
 		}

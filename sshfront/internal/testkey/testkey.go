@@ -11,18 +11,18 @@ import (
 )
 
 var (
-	keys       = cached(fake.Key)
-	identities = cached(fake.ID)
+	keys       = memoize(fake.Key)
+	identities = memoize(fake.ID)
 )
 
-// Of returns the key of the user with that name.
-func Of(name string) ssh.Signer { return keys(name) }
+// Signer returns the key of the user with that name.
+func Signer(name string) ssh.Signer { return keys(name) }
 
 // ID returns the identity of the user with that name.
 func ID(name string) id.Identity { return identities(name) }
 
-// cached calls derive once for each name, because deriving a key is slow.
-func cached[T any](derive func(name string) T) func(string) T {
+// memoize wraps derive so that its result is cached per name, because deriving a key is slow.
+func memoize[T any](derive func(name string) T) func(string) T {
 	var values sync.Map
 	return func(name string) T {
 		v, ok := values.Load(name)
@@ -35,8 +35,8 @@ func cached[T any](derive func(name string) T) func(string) T {
 
 // ClientConfig returns the configuration of a client that trusts only the test server's host key.
 func ClientConfig(user string, auth ...ssh.AuthMethod) *ssh.ClientConfig {
-	return &ssh.ClientConfig{User: user, Auth: auth, HostKeyCallback: ssh.FixedHostKey(Of("host").PublicKey()), Timeout: fake.Patience}
+	return &ssh.ClientConfig{User: user, Auth: auth, HostKeyCallback: ssh.FixedHostKey(Signer("host").PublicKey()), Timeout: fake.Patience}
 }
 
-// HostKeys has the key that a test server shows.
-func HostKeys() []ssh.Signer { return []ssh.Signer{Of("host")} }
+// HostKeys returns the host key of a test server.
+func HostKeys() []ssh.Signer { return []ssh.Signer{Signer("host")} }

@@ -14,24 +14,25 @@ import (
 )
 
 var (
-	typed = regexp.MustCompile(`/[a-z]+( add| remove)?|` + MakeKey + `|moniker admin upgrade|ssh -i`)
-	word  = regexp.MustCompile(`[a-z]{2,}|%!`)
+	commandPattern = regexp.MustCompile(`/[a-z]+( add| remove)?|` + MakeKey + `|moniker admin upgrade|ssh -i`)
+	englishPattern = regexp.MustCompile(`[a-z]{2,}|%!`)
 )
 
-// inChinese returns a reader of Chinese, and a function that checks that a text has English only where it is typed.
-func inChinese(t *testing.T) (User, func(string)) {
+// newChineseUser returns a user whose language is Chinese, and a function that checks that a text contains no English
+// apart from commands.
+func newChineseUser(t *testing.T) (User, func(string)) {
 	st := fsm.New()
 	u := User{View: func(f func(*fsm.State)) { f(st) }, Node: "n1", Who: "A", Key: "A", Lang: lang.Chinese}
 	return u, func(text string) {
 		t.Helper()
-		if word.MatchString(typed.ReplaceAllString(text, "")) {
+		if englishPattern.MatchString(commandPattern.ReplaceAllString(text, "")) {
 			t.Errorf("%q is not Chinese", text)
 		}
 	}
 }
 
-func TestEachRefusalIsChinese(t *testing.T) {
-	u, check := inChinese(t)
+func TestAllRefusalsAreTranslatedToChinese(t *testing.T) {
+	u, check := newChineseUser(t)
 	for _, code := range fsm.Codes() {
 		for _, r := range []*fsm.Refusal{
 			nil,
@@ -39,7 +40,7 @@ func TestEachRefusalIsChinese(t *testing.T) {
 			{Ban: ban.Ban{ID: ban.Key{Place: "#运维", Subject: "B"}, Nick: "小明"}, Rival: lease.Status{State: lease.Grace}},
 		} {
 			a := fsm.Answer{Code: code, Refusal: r}
-			if text := u.refusal(a); text != "" { // the others do not reach users
+			if text := u.refusalText(a); text != "" { // Codes without a text never reach users.
 				check(text)
 				check(u.CodeRefused(a))
 				check(u.NameRefused(lease.Nick{Display: "小红"}, a))
@@ -48,8 +49,8 @@ func TestEachRefusalIsChinese(t *testing.T) {
 	}
 }
 
-func TestEachNoticeIsChinese(t *testing.T) {
-	u, check := inChinese(t)
+func TestAllNoticesAreTranslatedToChinese(t *testing.T) {
+	u, check := newChineseUser(t)
 	shown := map[turn.Kind]bool{}
 	for _, kind := range turn.Kinds() {
 		for _, why := range []turn.Why{0, turn.Barred, turn.ByOperator, turn.KeyGone, turn.GaveWay} {

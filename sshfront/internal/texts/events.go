@@ -10,17 +10,17 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// Notice returns the text for a decision about a room or a user, or "" if none is shown. place is
-// the room that the user looks at, and row has the users whom they ignore.
+// Notice returns the text for an operator's action on a room or a user, or "" if the event is not shown. place is the
+// user's current room, and row is their profile with the ignore list.
 func (u User) Notice(e *turn.Event, place string, row profile.Row) string {
 	here, mine := e.Place == place, e.Identity == u.Who
 	switch {
 	case e.Kind == turn.MotdSet && e.Text != "":
-		return MotdIn(u.Lang, e.Nick, e.Text)
+		return FormatMotd(u.Lang, e.Nick, e.Text)
 	case e.Kind == turn.Invited && e.To == u.Who:
-		return InvitedIn(u.Lang, e.Nick, e.Place)
+		return FormatInvitation(u.Lang, e.Nick, e.Place)
 	case e.Kind == turn.Uninvited && e.To == u.Who:
-		return u.Lang.Text("%s withdrew the invitation to %s%s", e.Nick, e.Place, ReasonIn(u.Lang, e.Text))
+		return u.Lang.Text("%s withdrew the invitation to %s%s", e.Nick, e.Place, ReasonSuffix(u.Lang, e.Text))
 	case e.Kind == turn.TopicSet && here && e.Text == "":
 		return u.Lang.Text("%s removed the topic", e.Nick)
 	case e.Kind == turn.TopicSet && here:
@@ -38,23 +38,23 @@ func (u User) Notice(e *turn.Event, place string, row profile.Row) string {
 	case e.Kind == turn.RoomWritable && here:
 		return u.Lang.Text("%s is not read-only any more", e.Place)
 	case e.Kind == turn.RoomSlowed && here && e.For > 0:
-		return u.Lang.Text("%s put %s in slow mode: one message per user every %s", e.Nick, e.Place, Span(e.For))
+		return u.Lang.Text("%s put %s in slow mode: one message per user every %s", e.Nick, e.Place, DurationAsTyped(e.For))
 	case e.Kind == turn.RoomSlowed && here:
 		return u.Lang.Text("%s is not in slow mode any more", e.Place)
 	case e.Kind == turn.RoomRetained && here:
-		return u.retained(e)
+		return u.retentionNotice(e)
 	case e.Kind == turn.RoomGiven && here:
-		return u.Lang.Text("%s is an operator of %s now", u.nameIn(e), e.Place)
+		return u.Lang.Text("%s is an operator of %s now", u.subjectNick(e), e.Place)
 	case e.Kind == turn.RoomTaken && here:
-		return u.Lang.Text("%s is no longer an operator of %s", u.nameIn(e), e.Place)
-	case (e.Kind == turn.Muted || e.Kind == turn.Unmuted) && mine && !u.isIn(e.Place):
+		return u.Lang.Text("%s is no longer an operator of %s", u.subjectNick(e), e.Place)
+	case (e.Kind == turn.Muted || e.Kind == turn.Unmuted) && mine && !u.isInRoom(e.Place):
 		return ""
 	case e.Kind == turn.Muted && mine:
-		return u.Lang.Text("You are muted in %s%s", where(e.Place), u.details(e, row))
+		return u.Lang.Text("You are muted in %s%s", scopeName(e.Place), u.actionDetails(e, row))
 	case e.Kind == turn.Unbanned && mine:
 		return u.Lang.Text("You can join %s again", e.Place)
 	case e.Kind == turn.Unmuted && mine:
-		return u.Lang.Text("You may speak in %s again", where(e.Place))
+		return u.Lang.Text("You may speak in %s again", scopeName(e.Place))
 	case e.Kind == turn.RoomDeleted && here:
 		return u.Lang.Text("An operator has deleted all messages of %s", e.Place)
 	case e.Kind == turn.RoomParted && e.Why == turn.RoomGone:
@@ -66,15 +66,15 @@ func (u User) Notice(e *turn.Event, place string, row profile.Row) string {
 	case e.Kind == turn.RoomParted && here && e.Why == turn.Barred:
 		return u.Lang.Text("%s was banned%s", e.Nick, u.banDetails(e, row))
 	case e.Kind == turn.RoomParted && mine && e.Why != 0:
-		return u.Lang.Text("You were kicked from %s%s", e.Place, u.details(e, row))
+		return u.Lang.Text("You were kicked from %s%s", e.Place, u.actionDetails(e, row))
 	case e.Kind == turn.RoomParted && here && e.Why != 0:
-		return u.Lang.Text("%s was kicked%s", e.Nick, u.details(e, row))
+		return u.Lang.Text("%s was kicked%s", e.Nick, u.actionDetails(e, row))
 	}
 	return ""
 }
 
-// retained says how long a room keeps its messages from now on.
-func (u User) retained(e *turn.Event) string {
+// retentionNotice returns the notice for a change of a room's retention period.
+func (u User) retentionNotice(e *turn.Event) string {
 	var by any = e.Nick
 	if e.Nick == "" {
 		by = lang.New("An operator")
@@ -85,52 +85,52 @@ func (u User) retained(e *turn.Event) string {
 	case room.KeepsNothing:
 		return u.Lang.Text("%s made %s keep no messages", by, e.Place)
 	}
-	return u.Lang.Text("%s made %s keep messages for %s", by, e.Place, Span(e.For))
+	return u.Lang.Text("%s made %s keep messages for %s", by, e.Place, DurationAsTyped(e.For))
 }
 
-// isIn reports whether the user is in a room. It is true for "", which is the whole cluster.
-// Decisions about the user in another room are shown when they join it.
-func (u User) isIn(place string) bool {
+// isInRoom reports whether the user is a member of a room. It returns true for "", which stands for the whole
+// cluster. Actions against the user in other rooms are shown when the user joins them.
+func (u User) isInRoom(place string) bool {
 	return fsm.Query(u.View, func(st *fsm.State) bool { return place == "" || st.Rooms().In(place, u.Who) })
 }
 
-// details says by whom, for how long and why something was done. The reason is left out if
-// the reader ignores the user who gave it.
-func (u User) details(e *turn.Event, row profile.Row) string {
-	return u.detailsWith(e.For, false, e, row)
+// actionDetails formats the operator, duration and reason of a moderation action. The reason is omitted if the user
+// ignores the operator.
+func (u User) actionDetails(e *turn.Event, row profile.Row) string {
+	return u.formatDetails(e.For, false, e, row)
 }
 
-// banDetails is details for a user who leaves a room by a ban. That event has no duration, so it is
-// taken from the ban, unless that has ended meanwhile.
+// banDetails formats the operator, duration and reason of a ban that removed a user from a room. The event has no
+// duration, so the duration is looked up in the ban, if that is still active.
 func (u User) banDetails(e *turn.Event, row profile.Row) string {
 	var b ban.Ban
-	holds := false
+	active := false
 	u.View(func(st *fsm.State) {
-		b, holds = st.Bans().Get(ban.Key{Place: e.Place, Kind: ban.Out, Subject: string(e.Identity)})
+		b, active = st.Bans().Get(ban.Key{Place: e.Place, Kind: ban.Out, Subject: string(e.Identity)})
 	})
 	if b.Until == 0 {
-		return u.detailsWith(0, holds, e, row)
+		return u.formatDetails(0, active, e, row)
 	}
-	return u.detailsWith(b.Until.Sub(e.At), false, e, row)
+	return u.formatDetails(b.Until.Sub(e.At), false, e, row)
 }
 
-func (u User) detailsWith(length id.Duration, endless bool, e *turn.Event, row profile.Row) (text string) {
+func (u User) formatDetails(length id.Duration, endless bool, e *turn.Event, row profile.Row) (text string) {
 	if e.ByNick != "" {
 		text = u.Lang.Text(" by %s", e.ByNick)
 	}
 	if endless {
 		text += u.Lang.Text(" without an end")
 	} else if length > 0 {
-		text += u.Lang.Text(" for %s", Span(length))
+		text += u.Lang.Text(" for %s", DurationAsTyped(length))
 	}
 	if !row.Ignoring(e.By) {
-		text += ReasonIn(u.Lang, e.Text)
+		text += ReasonSuffix(u.Lang, e.Text)
 	}
 	return text
 }
 
-// nameIn returns the name of the user whom an event is about.
-func (u User) nameIn(e *turn.Event) string {
+// subjectNick returns the nickname of the user that an event is about.
+func (u User) subjectNick(e *turn.Event) string {
 	name := e.Nick
 	if name == "" {
 		u.View(func(st *fsm.State) {
@@ -141,8 +141,8 @@ func (u User) nameIn(e *turn.Event) string {
 	return name
 }
 
-// KeyNotice says that another of the user's keys was added or removed, in case they did
-// not do it themselves. It returns "" if the event is not about that, or was done in session.
+// KeyNotice returns a warning that one of the user's other keys was added or removed, in case the user did not do it.
+// It returns "" if the event is about something else or was caused by the given session.
 func (u User) KeyNotice(e *turn.Event, session id.Session) string {
 	if e.Identity != u.Who || e.Session == session || (e.Kind == turn.KeyRemoved && e.Key == string(u.Key)) {
 		return ""

@@ -13,16 +13,16 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// NameRefused says why the user did not get the name n.
+// NameRefused explains why the user's claim of nickname n was refused.
 func (u User) NameRefused(n lease.Nick, a fsm.Answer) string {
 	switch a.Code {
 	case fsm.Taken:
-		return u.nameTaken(n, a.Refusal)
+		return u.explainNickTaken(n, a.Refusal)
 	case fsm.TooMany:
 		if r := a.Refusal; r != nil && r.Setting == setting.LimitSessions {
 			return u.Lang.Text("You have %s, which is the limit.", lang.Count(int(r.Limit), "session"))
 		}
-		return u.tooManyNames(a.Refusal)
+		return u.explainNickLimit(a.Refusal)
 	case fsm.Unwanted:
 		return u.Lang.Text("The operators of this server refuse the name %s. Choose another one.", n.Display)
 	case fsm.Unregistered:
@@ -31,82 +31,82 @@ func (u User) NameRefused(n lease.Nick, a fsm.Answer) string {
 	return u.Refused(a)
 }
 
-// nameTaken says that n belongs to another user, or looks like a name that does. A user
-// without a name also gets the keys and times, to decide what to do.
-func (u User) nameTaken(n lease.Nick, refusal *fsm.Refusal) string {
+// explainNickTaken explains that n, or a look-alike of n, belongs to another user. If the user has no nickname yet,
+// the text also lists the keys and times involved, to help them decide what to do.
+func (u User) explainNickTaken(n lease.Nick, refusal *fsm.Refusal) string {
 	if refusal == nil {
 		return u.Lang.Text("%s belongs to another key.", n.Display)
 	}
-	rival := refusal.Rival
+	conflict := refusal.Rival
 	var now id.Time
-	var grace, kept id.Duration
+	var grace, ttl id.Duration
 	var key id.Fingerprint
 	here, ofTeam := false, false
 	u.View(func(st *fsm.State) {
 		now = st.Time()
 		grace = st.Settings().Span(setting.LeaseGrace)
-		kept = grace
-		if rival.Registered {
-			kept = st.Settings().Span(setting.RegistrationTTL)
+		ttl = grace
+		if conflict.Registered {
+			ttl = st.Settings().Span(setting.RegistrationTTL)
 		}
-		key = lookup.Key(st, rival.Owner)
-		ofTeam = st.Lease().Row(rival.Key).Team
-		here = online.Connected(st, rival.Owner)
+		key = lookup.DisplayKey(st, conflict.Owner)
+		ofTeam = st.Lease().Row(conflict.Key).Team
+		here = online.Connected(st, conflict.Owner)
 	})
-	gone := rival.Until.Add(-grace)
+	gone := conflict.Until.Add(-grace)
 	text := u.Lang.Text("%s belongs to another key, and its owner is here.", n.Display)
-	until := u.Lang.Text("%s after its owner leaves, unless the owner returns", Lasted(kept))
-	switch rival.State {
+	until := u.Lang.Text("%s after its owner leaves, unless the owner returns", RoundedDuration(ttl))
+	switch conflict.State {
 	case lease.Held:
 		if !here {
 			text = u.Lang.Text("%s belongs to another key; a script of its owner keeps it.", n.Display)
 		}
 	case lease.Grace:
-		text = u.Lang.Text("%s belongs to another key; its owner left %s ago.", n.Display, Lasted(now.Sub(gone)))
-		until = u.Lang.Text("%s from now at the earliest", lang.Span(Left(gone.Add(kept).Sub(now))))
+		text = u.Lang.Text("%s belongs to another key; its owner left %s ago.", n.Display, RoundedDuration(now.Sub(gone)))
+		until = u.Lang.Text("%s from now at the earliest", lang.Span(FormatRemaining(gone.Add(ttl).Sub(now))))
 	case lease.Reserved:
 		text = u.Lang.Text("%s belongs to another key; it is registered.", n.Display)
-		until = u.Lang.Text("%s from now, unless the owner returns", lang.Span(Left(rival.Until.Sub(now))))
+		until = u.Lang.Text("%s from now, unless the owner returns", lang.Span(FormatRemaining(conflict.Until.Sub(now))))
 	}
-	if rival.Owner.Guest() {
+	if conflict.Owner.Guest() {
 		until = u.Lang.Text("its guest leaves")
 	}
 	if ofTeam {
 		until = u.Lang.Text("no end, because it is a name of the team")
 	}
-	if rival.Key != n.Key {
-		text = u.Lang.Text("%s looks like %s%s, which belongs to another key.", n.Display, rival.Display, UnlikeIn(u.Lang, n.Display, rival.Display))
+	if conflict.Key != n.Key {
+		text = u.Lang.Text("%s looks like %s%s, which belongs to another key.", n.Display, conflict.Display, LookAlikeHint(u.Lang, n.Display, conflict.Display))
 	}
 	if u.Name.Key != "" {
 		return text
 	}
 	theirs, mine := "\n"+u.Lang.Text("  its key    %s", key), "\n"+u.Lang.Text("  your key   %s", u.Key)
-	if rival.Owner.Guest() {
+	if conflict.Owner.Guest() {
 		theirs = ""
 	}
 	if u.Who.Guest() {
 		mine = ""
 	}
 	return text + theirs + mine +
-		"\n" + u.Lang.Text("  since      %s (%s)", u.clock(rival.Wall), Lasted(now.Sub(rival.Since))) +
+		"\n" + u.Lang.Text("  since      %s (%s)", u.formatTime(conflict.Wall), RoundedDuration(now.Sub(conflict.Since))) +
 		"\n" + u.Lang.Text("  until      %s", until) +
-		u.ifYours(rival)
+		u.ownershipHint(conflict)
 }
 
-// ifYours says how the owner of a name can prove that it is theirs.
-func (u User) ifYours(rival lease.Status) string {
-	if rival.Owner.Guest() {
+// ownershipHint explains how the owner of a nickname can prove that it is theirs.
+func (u User) ownershipHint(conflict lease.Status) string {
+	if conflict.Owner.Guest() {
 		return ""
 	}
-	text := "\n" + u.Lang.Text("If %s is you, connect with that key: ssh -i KEYFILE ...", rival.Display)
+	text := "\n" + u.Lang.Text("If %s is you, connect with that key: ssh -i KEYFILE ...", conflict.Display)
 	if !u.Terminal || u.Who.Guest() {
 		return text
 	}
-	return text + "\n" + u.Lang.Text("If %s is you, type the code that /key add shows on your other device.", rival.Display)
+	return text + "\n" + u.Lang.Text("If %s is you, type the code that /key add shows on your other device.", conflict.Display)
 }
 
-// tooManyNames says that the user, or the cluster, has as many names as it may have.
-func (u User) tooManyNames(r *fsm.Refusal) string {
+// explainNickLimit explains that the user or the cluster has reached the limit on nicknames.
+func (u User) explainNickLimit(r *fsm.Refusal) string {
 	var owned []string
 	u.View(func(st *fsm.State) {
 		for _, key := range st.Lease().Owned(u.Who) {
@@ -122,7 +122,7 @@ func (u User) tooManyNames(r *fsm.Refusal) string {
 	return u.Lang.Text("You have %s already, which is the limit: %s. Log in as one of them. /release gives a name up.", lang.Count(len(owned), "name"), strings.Join(owned, ", "))
 }
 
-// SessionEnded says why the cluster has ended the session.
+// SessionEnded explains why the cluster has ended the session.
 func (u User) SessionEnded(w turn.Why) string {
 	name := u.Name.Display
 	mine := fsm.Query(u.View, func(st *fsm.State) bool { return st.Lease().Name(u.Name.Key).Owner == u.Who })
@@ -131,7 +131,7 @@ func (u User) SessionEnded(w turn.Why) string {
 		return u.Lang.Text("Your key was removed. This session has ended.")
 	case w == turn.Erased:
 		return u.Lang.Text("You were erased from this server, with your names and messages. This session has ended. If you log in again, you are a new user.") +
-			"\n" + OffDisksIn(u.Lang, u.View)
+			"\n" + ErasureDeadlineNotice(u.Lang, u.View)
 	case w == turn.GaveWay:
 		return u.Lang.Text("You have opened one session too many. This one has ended, because it was heard from longest ago.")
 	case u.Who.Guest():
@@ -142,7 +142,7 @@ func (u User) SessionEnded(w turn.Why) string {
 	return u.Lang.Text("An operator has ended this session. %s stays yours, and you can connect again.", name)
 }
 
-// NameKept says for how long the name is sure to stay the user's after the session has ended.
+// NameKept describes how long the user is guaranteed to own their nickname after the session ends.
 func (u User) NameKept() string {
 	name := u.Name.Display
 	if u.Who.Guest() {
@@ -157,11 +157,11 @@ func (u User) NameKept() string {
 	if registered {
 		return u.Lang.Text("%s is registered: it stays yours.", name)
 	}
-	return u.Lang.Text("%s stays yours for at least %s.", name, Lasted(grace))
+	return u.Lang.Text("%s stays yours for at least %s.", name, RoundedDuration(grace))
 }
 
-// NameAfter says what has become of the name after the session has left the cluster. released
-// reports that the user gave the name up, and err is the error of leaving.
+// NameAfter describes the status of the nickname after the session has detached from the cluster. released is true if
+// the user released the nickname. err is the error from detaching.
 func (u User) NameAfter(released bool, err error) string {
 	name := u.Name.Display
 	if err != nil && released {
@@ -171,8 +171,8 @@ func (u User) NameAfter(released bool, err error) string {
 	var node string
 	u.View(func(st *fsm.State) {
 		now = st.Lease().Name(u.Name.Key)
-		if others := Terminals(st, now.Live); len(others) > 0 {
-			node = NodeOf(u.Lang, st, others[0])
+		if others := TerminalSessions(st, now.Live); len(others) > 0 {
+			node = SessionNodeName(u.Lang, st, others[0])
 		}
 	})
 	switch {

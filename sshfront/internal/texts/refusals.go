@@ -9,30 +9,31 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// Refused says why the state machine refused a command.
+// Refused explains why the state machine refused a command.
 func (u User) Refused(a fsm.Answer) string {
-	if text := u.refusal(a); text != "" {
+	if text := u.refusalText(a); text != "" {
 		return text
 	}
 	return u.Lang.Text("%s does not do that: %s.", u.Node, a.Code.String())
 }
 
-// refusal is the table of refusals. It returns "" for those that no command of a user can get.
-func (u User) refusal(a fsm.Answer) string {
+// refusalText returns the explanation for a refusal code. It returns "" for codes that a user's command cannot
+// produce.
+func (u User) refusalText(a fsm.Answer) string {
 	var r fsm.Refusal
 	if a.Refusal != nil {
 		r = *a.Refusal
 	}
-	switch limit := Count(int(r.Limit)); a.Code {
+	switch limit := FormatCount(int(r.Limit)); a.Code {
 	case fsm.Barred:
-		return u.banned(r.Ban)
+		return u.explainBan(r.Ban)
 	case fsm.Silenced:
-		return Muted(u.Lang, r.Ban, u.clusterTime())
+		return ExplainMute(u.Lang, r.Ban, u.clusterTime())
 	case fsm.TooSoon:
 		if r.Why != "" {
-			return u.Lang.Text("Nothing was erased, because the last erasure was too short a time ago. Try again in %s.", lang.Span(Left(r.Wait)))
+			return u.Lang.Text("Nothing was erased, because the last erasure was too short a time ago. Try again in %s.", lang.Span(FormatRemaining(r.Wait)))
 		}
-		return u.Lang.Text("The room is in slow mode. You can send again in %s.", lang.Span(Left(r.Wait)))
+		return u.Lang.Text("The room is in slow mode. You can send again in %s.", lang.Span(FormatRemaining(r.Wait)))
 	case fsm.Uninvited:
 		return u.Lang.Text("That room is private. An operator of the room can /invite you.")
 	case fsm.NotOperator:
@@ -42,7 +43,7 @@ func (u User) refusal(a fsm.Answer) string {
 	case fsm.IsOperator:
 		return u.Lang.Text("That user is an operator of the cluster.")
 	case fsm.Alike:
-		return u.looksLike(r.Room)
+		return u.explainRoomNameConflict(r.Room)
 	case fsm.NotAllowed:
 		return u.NotListed()
 	case fsm.Unregistered:
@@ -50,7 +51,7 @@ func (u User) refusal(a fsm.Answer) string {
 	case fsm.ReadOnly:
 		return u.Lang.Text("That room is read-only. Only its operators can write in it.")
 	case fsm.Unwelcome:
-		return u.unwelcome(r.Why)
+		return u.explainDirectMessagePolicy(r.Why)
 	case fsm.Exists:
 		return u.Lang.Text("That user is in the room, or is already invited.")
 	case fsm.NotInRoom:
@@ -84,7 +85,7 @@ func (u User) refusal(a fsm.Answer) string {
 	case fsm.NoForget:
 		return u.Lang.Text("This server does not let users erase themselves. Ask an operator to do it.")
 	case fsm.NoSuchCode:
-		return u.Lang.Text("This code is not valid. It is mistyped, already used, or older than %s. To get a new one, type /key add on another device of yours.", Lasted(keyring.CodeLife))
+		return u.Lang.Text("This code is not valid. It is mistyped, already used, or older than %s. To get a new one, type /key add on another device of yours.", RoundedDuration(keyring.CodeLife))
 	case fsm.NotAuthor:
 		return u.Lang.Text("You can change only your own messages.")
 	case fsm.NotThere:
@@ -108,9 +109,10 @@ func (u User) refusal(a fsm.Answer) string {
 	return ""
 }
 
-// unwelcome says from whom a user takes private messages. takes is their preference.
-func (u User) unwelcome(takes string) string {
-	if takes == profile.Registered {
+// explainDirectMessagePolicy explains whom a recipient accepts direct messages from. policy is the recipient's
+// setting.
+func (u User) explainDirectMessagePolicy(policy string) string {
+	if policy == profile.Registered {
 		return u.Lang.Text("That user takes private messages and invitations only from registered users. To become one, type /register.")
 	}
 	return u.Lang.Text("That user takes private messages and invitations only from users they know. Ask them in a room to write to you first.")
@@ -122,7 +124,7 @@ func (u User) Renamed(a fsm.Answer) bool {
 	return a.Code == fsm.Fenced && u.Held.Key != "" && u.Held.Key != u.Name.Key
 }
 
-// CodeRefused says why a code did not add the user's key.
+// CodeRefused explains why a code from /key add did not add the user's key.
 func (u User) CodeRefused(a fsm.Answer) string {
 	switch a.Code {
 	case fsm.OfTeam:
@@ -133,7 +135,7 @@ func (u User) CodeRefused(a fsm.Answer) string {
 	return u.Refused(a)
 }
 
-// NotListed says that the allowlist keeps the user out.
+// NotListed explains that the user cannot log in because they are not on the allowlist.
 func (u User) NotListed() string {
 	if u.Key.Own().Guest() {
 		return u.Lang.Text("This server has an allowlist of keys, and you have no key. To make one: %s", MakeKey)
@@ -142,31 +144,31 @@ func (u User) NotListed() string {
 		u.Lang.Text("To get in, send your name and your public key (the .pub file in ~/.ssh) to an operator of this server.")
 }
 
-// NotRegistered says that only registered users may log in.
+// NotRegistered explains that only registered users may log in.
 func (u User) NotRegistered() string {
 	return u.Lang.Text("Only users with a registered name can log in now. An operator can register one for your key: %s", string(u.Key))
 }
 
-// banned says who is banned from where: the user, or a user whom they wanted to invite.
-func (u User) banned(b ban.Ban) string {
-	place, because := where(b.ID.Place), BecauseIn(u.Lang, b, u.clusterTime())
+// explainBan describes a ban on either the user or someone that the user tried to invite.
+func (u User) explainBan(b ban.Ban) string {
+	place, because := scopeName(b.ID.Place), BanSuffix(u.Lang, b, u.clusterTime())
 	if id.Identity(b.ID.Subject) == u.Who {
 		return u.Lang.Text("You are banned from %s%s.", place, because)
 	}
-	runs := fsm.Query(u.View, func(st *fsm.State) bool { return st.Runs(b.ID.Place, u.Who) })
-	if runs {
+	isOperator := fsm.Query(u.View, func(st *fsm.State) bool { return st.Runs(b.ID.Place, u.Who) })
+	if isOperator {
 		return u.Lang.Text("%s is banned from %s%s. /unban %s first.", b.Nick, place, because, b.Nick)
 	}
 	return u.Lang.Text("%s is banned from %s%s.", b.Nick, place, because)
 }
 
-// Muted says where, why and for how long the user is muted.
-func Muted(l lang.Lang, b ban.Ban, now id.Time) string {
-	return l.Text("You are muted in %s%s.", where(b.ID.Place), BecauseIn(l, b, now))
+// ExplainMute explains where, why and for how long the user is muted.
+func ExplainMute(l lang.Lang, b ban.Ban, now id.Time) string {
+	return l.Text("You are muted in %s%s.", scopeName(b.ID.Place), BanSuffix(l, b, now))
 }
 
-// RoomClosed says why the user is not in a room any more. left reports that an event has shown
-// them to leave it by their own wish.
+// RoomClosed explains why the user is no longer in a room. left is true if the user is known to have left
+// voluntarily.
 func (u User) RoomClosed(place string, left bool) string {
 	switch banned := u.BannedFrom(place); {
 	case u.Who.Guest():
@@ -179,7 +181,7 @@ func (u User) RoomClosed(place string, left bool) string {
 	return u.Lang.Text("You are not in %s any more.", place)
 }
 
-// BannedFrom says by whom, for how long and why the user is banned from a room. It is "" if they are not.
+// BannedFrom explains who banned the user from a room, for how long and why. It returns "" if the user is not banned.
 func (u User) BannedFrom(place string) string {
 	var b ban.Ban
 	banned := false
@@ -187,20 +189,20 @@ func (u User) BannedFrom(place string) string {
 	if !banned {
 		return ""
 	}
-	return u.banned(b)
+	return u.explainBan(b)
 }
 
-// looksLike refuses the name of a new room. other is the room that it looks like, or "" if
-// that is private.
-func (u User) looksLike(other string) string {
+// explainRoomNameConflict explains that a new room's name looks like that of an existing room. other is the existing
+// room, or "" if that room is private.
+func (u User) explainRoomNameConflict(other string) string {
 	if other == "" {
 		return u.Lang.Text("That name looks like the name of a private room. Choose another name.")
 	}
-	return LooksLikeIn(u.Lang, "", other)
+	return ExplainLookAlikeRoom(u.Lang, "", other)
 }
 
-// where returns an argument for a text that names a room, or the cluster if place is "".
-func where(place string) any {
+// scopeName returns a format argument that names the room, or "this cluster" if place is "".
+func scopeName(place string) any {
 	if place == "" {
 		return lang.New("this cluster")
 	}

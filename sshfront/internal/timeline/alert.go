@@ -12,30 +12,30 @@ import (
 
 const maxAlerted = 16
 
-// alerter draws the user's attention to messages.
+// alerter rings the bell and sends desktop notifications for messages.
 type alerter struct {
 	host   *host.Host
 	screen *screen.Screen
-	last   []id.Event // shown as meant for the user, so that an edit of one does not ring again
+	recent []id.Event // recent messages addressed to the user, so that editing one does not ring again
 }
 
 // add records a message, and reports whether it is new.
 func (a *alerter) add(m id.Event) bool {
-	if slices.Contains(a.last, m) {
+	if slices.Contains(a.recent, m) {
 		return false
 	}
-	a.last = append(a.last[max(0, len(a.last)+1-maxAlerted):], m)
+	a.recent = append(a.recent[max(0, len(a.recent)+1-maxAlerted):], m)
 	return true
 }
 
-// alert rings, notifies and counts in the title for a message that has just been shown,
-// as far as the level of its room allows. forUser reports that it is private or mentions the user, and
-// counted that the status row counts it.
-func (a *alerter) alert(p *post, forUser, counted bool) {
+// alert rings the bell, sends a notification and updates the window title for a message that was just shown, subject
+// to the room's notification level. forUser is true for a direct message or a mention. counted is true if the status
+// row already counts the message.
+func (a *alerter) alert(p *displayMessage, forUser, counted bool) {
 	prefs := &a.screen.Prefs.Row
 	if !forUser {
 		if p.fresh && prefs.Notify(p.place) == profile.NotifyAll {
-			a.screen.Ring(false)
+			a.screen.RingBell(false)
 		}
 		return
 	}
@@ -43,20 +43,20 @@ func (a *alerter) alert(p *post, forUser, counted bool) {
 	if !isNew || prefs.Notify(p.place) == profile.NotifyNothing {
 		return
 	}
-	a.screen.Ring(true)
+	a.screen.RingBell(true)
 	if !counted {
 		a.screen.Title.Shown++
 	}
-	if a.screen.Notifies() {
-		a.screen.Notify(a.notification(p))
+	if a.screen.NotificationsEnabled() {
+		a.screen.Notify(a.notificationText(p))
 	}
 }
 
-// notification returns what the desktop shows of a message. Others may look at that desktop, so it has
-// neither private text nor the name of a private room, unless the user has asked for that.
-func (a *alerter) notification(p *post) string {
+// notificationText returns the desktop notification for a message. Others may see the desktop, so private text and
+// the names of private rooms are omitted unless the user has enabled previews.
+func (a *alerter) notificationText(p *displayMessage) string {
 	preview := a.screen.Prefs.Row.Get(profile.Preview) == profile.On
-	public, place := false, p.place // the function must not refer to p, or each message is allocated for each reader
+	public, place := false, p.place // The closure must not capture p, which would cause a heap allocation per message and reader.
 	a.host.View(func(st *fsm.State) {
 		r, exists := st.Rooms().Room(place)
 		public = exists && !r.Private

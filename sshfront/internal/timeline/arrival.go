@@ -18,287 +18,288 @@ import (
 )
 
 const (
-	maxHere  = 40  // names listed
-	maxCrowd = 500 // users in a room whose names are looked up
+	maxListedNicks    = 40  // maximum number of nicknames in a room's heading
+	maxListedRoomSize = 500 // for larger rooms the heading shows only the number of members
 )
 
-// Visit is what was known of the user before the session took its name.
-type Visit struct {
+// PreviousLogin holds what the state knew about the user before this session claimed its nickname.
+type PreviousLogin struct {
 	Known bool
-	Left  id.Wall // when they left; zero if they are still connected, as far as is known
-	Lost  bool    // they did not leave, but their node was lost
+	Left  id.Wall // when the user disconnected; zero if they appear to be still connected
+	Lost  bool    // the user was disconnected because their node was lost
 }
 
-// occasion is why a user arrives in a place.
-type occasion byte
+// arrivalKind describes how a user arrives in a place.
+type arrivalKind byte
 
 const (
-	login     occasion = iota // what other places have for the user is shown, too
-	continued                 // likewise, and all since the terminal has last shown something
-	returned                  // likewise, after an absence, so that what was written just before it counts as not seen
-	moved                     // from another place
+	arrivalLogin        arrivalKind = iota // new login; messages addressed to the user in other places are shown too
+	arrivalResume                          // quick reconnect; everything that the terminal missed is shown
+	arrivalAfterAbsence                    // reconnect after an absence; output from just before it counts as unseen
+	arrivalSwitch                          // switch from another place
 )
 
-// continues reports whether the terminal shows its earlier lines.
-func (o occasion) continues() bool { return o == continued || o == returned }
+// isResume reports whether the terminal is reconnecting and still has its earlier output.
+func (k arrivalKind) isResume() bool { return k == arrivalResume || k == arrivalAfterAbsence }
 
-// arrival is what a user is shown who enters a place.
-type arrival struct {
-	here    []string // names of the users who are connected
-	crowd   int      // how many users are in the room, if they are too many to list; else zero
-	about   string   // the topic and the like; may be ""
-	motd    setting.Motd
-	news    []string // what happened to the user meanwhile, and invitations
-	others  []otherTerminal
-	grace   id.Duration
-	kept    id.Duration // for how long the name is kept if it is registered; else zero
-	backlog backlog
-	at      host.Position // that fits all this
+// arrivalInfo holds the information that is shown to a user who enters a place.
+type arrivalInfo struct {
+	onlineNicks     []string // nicknames of the connected users
+	largeRoomSize   int      // number of members if there are too many to list, otherwise zero
+	about           string   // description of the room, including its topic; may be ""
+	motd            setting.Motd
+	notices         []string // invitations, and what happened to the user while they were away
+	others          []otherTerminal
+	grace           id.Duration
+	registrationTTL id.Duration // zero unless the nickname is registered
+	backlog         backlog
+	at              host.Position // the feed position that matches the other fields
 }
 
-// otherTerminal is another session on the same name.
+// otherTerminal is another session that uses the same nickname.
 type otherTerminal struct {
 	node   string
 	since  id.Wall
-	silent id.Duration // for how long its node has not been heard; zero: it is heard
+	silent id.Duration // how long the session's node has been unresponsive; zero if it is responsive
 }
 
-// gather looks at a place as it is now.
-func (t *Timeline) gather(place string, why occasion) (a arrival) {
-	who := t.who()
+// loadArrivalInfo reads the current members, description and backlog of a place.
+func (t *Timeline) loadArrivalInfo(place string, kind arrivalKind) (a arrivalInfo) {
+	who := t.identity()
 	mine := t.user.Seat().Holds().Session
 	l := t.screen.Prefs.Lang
 	t.host.View(func(st *fsm.State) {
 		a.at, a.grace = t.host.PositionOf(st), st.Settings().Span(setting.LeaseGrace)
 		if st.Lease().Row(t.user.Name().Key).Registered {
-			a.kept = st.Settings().Span(setting.RegistrationTTL)
+			a.registrationTTL = st.Settings().Span(setting.RegistrationTTL)
 		}
 		a.motd = st.Settings().Motd()
-		switch why {
-		case login:
-			a.news = slices.Concat(chat.NewsIn(l, st, who), chat.InvitationsIn(l, st, who))
-		case returned:
-			a.news = chat.InvitationsIn(l, st, who)
+		switch kind {
+		case arrivalLogin:
+			a.notices = slices.Concat(chat.NewsIn(l, st, who), chat.InvitationsIn(l, st, who))
+		case arrivalAfterAbsence:
+			a.notices = chat.InvitationsIn(l, st, who)
 		}
 		for _, n := range st.News(who) {
-			t.barred[n.Place] = n.Barred // so that the end of the ban is shown
+			t.bannedRooms[n.Place] = n.Barred // Remember the ban, so that the user is notified when it is lifted.
 		}
-		t.terminals.findPrograms(st, who)
-		for _, sid := range texts.Terminals(st, st.Lease().Name(t.user.Name().Key).Live) {
+		t.terminals.recordProgramSessions(st, who)
+		for _, sid := range texts.TerminalSessions(st, st.Lease().Name(t.user.Name().Key).Live) {
 			if row, _ := st.Lease().Session(sid); sid != mine {
-				a.others = append(a.others, otherTerminal{texts.NodeOf(t.screen.Prefs.Lang, st, sid), row.Wall, chat.Silence(st, sid)})
+				a.others = append(a.others, otherTerminal{texts.SessionNodeName(t.screen.Prefs.Lang, st, sid), row.Wall, chat.Silence(st, sid)})
 			}
 		}
-		if !t.user.Client().Reads(st, place) { // it was closed a moment ago, and the session will move on
-			a.backlog = t.backlogOf(st, "", why)
+		if !t.user.Client().Reads(st, place) { // The user has just lost access, and the session will switch to another place.
+			a.backlog = t.findBacklog(st, "", kind)
 			return
 		}
-		a.backlog = t.backlogOf(st, place, why)
-		if n := st.Rooms().Size(place); n > maxCrowd {
-			a.crowd = n
+		a.backlog = t.findBacklog(st, place, kind)
+		if n := st.Rooms().Size(place); n > maxListedRoomSize {
+			a.largeRoomSize = n
 		} else {
-			a.here = chat.HereIn(l, st, place)
+			a.onlineNicks = chat.HereIn(l, st, place)
 		}
 		if r, is := st.Rooms().Room(place); is {
 			a.about = chat.AboutIn(l, st, r)
 		}
 		if b, muted := st.Barred(place, ban.Mute, who); muted {
-			a.about = below(a.about, texts.Muted(l, b, st.Time()))
+			a.about = joinLines(a.about, texts.ExplainMute(l, b, st.Time()))
 		}
 	})
-	a.backlog.extend(t.user.Client().Past(), a.at.Event)
+	a.backlog.extendFromArchive(t.user.Client().Past(), a.at.Event)
 	return a
 }
 
-// arrive looks at the place of a user who has just got a name, and positions the reader.
-// left is when they left, or zero.
-func (t *Timeline) arrive(why occasion, left id.Wall) (arrival, recap) {
-	t.LoadPrefs() // they may have changed since the session had a name
+// prepareArrival loads the current place and its recap after a nickname claim is granted, and moves the feed reader
+// to the matching position. left is when the user disconnected, or zero.
+func (t *Timeline) prepareArrival(kind arrivalKind, left id.Wall) (arrivalInfo, recap) {
+	t.LoadPrefs() // The settings may have changed while the session had no nickname.
 	t.Stop()
-	a := t.gather(t.Place, why)
+	a := t.loadArrivalInfo(t.Place, kind)
 	t.reader.Seek(a.at)
-	if why == returned && a.motd.Text != "" && a.motd.Wall > left {
-		a.news = append(a.news, texts.MotdIn(t.screen.Prefs.Lang, a.motd.Nick, a.motd.Text))
+	if kind == arrivalAfterAbsence && a.motd.Text != "" && a.motd.Wall > left {
+		a.notices = append(a.notices, texts.FormatMotd(t.screen.Prefs.Lang, a.motd.Nick, a.motd.Text))
 	}
 	if left != 0 {
-		if note := t.user.Client().Past().ExplainAbsence(left, t.screen.Clock); note != nil {
-			a.news = append(a.news, note.In(t.screen.Prefs.Lang))
+		if note := t.user.Client().Past().ExplainAbsence(left, t.screen.FormatTime); note != nil {
+			a.notices = append(a.notices, note.In(t.screen.Prefs.Lang))
 		}
 	}
-	return a, t.recapOf(a.backlog, a.news)
+	return a, t.buildRecap(a.backlog, a.notices)
 }
 
-// goLive shows what happens from now on, to a user who has been shown what was before.
-func (t *Timeline) goLive(r *recap) {
+// startLiveUpdates starts showing new events and counting unread messages. It is called after the recap has been
+// shown.
+func (t *Timeline) startLiveUpdates(r *recap) {
 	t.live = true
-	rule := t.rule()
-	t.countIn(r.unread, append(rule.Find(r.unread[r.inView:]), r.forUser...), t.Past())
-	t.screen.AskBackground()
+	rule := t.mentionRule()
+	t.initUnreadCounts(r.unread, append(rule.Find(r.unread[r.inView:]), r.forUser...), t.LastShownEvent())
+	t.screen.QueryBackground()
 }
 
-// Welcome greets a user who has just logged in, and shows the last messages.
-func (t *Timeline) Welcome(before Visit) {
-	t.terminals.returned(before.Lost)
-	cause := ByKey
-	if !t.Past().IsZero() { // the session has lost its name, and may have got one by itself
-		cause = ByItself
+// ShowWelcome greets a user who has just logged in, and shows the last messages.
+func (t *Timeline) ShowWelcome(before PreviousLogin) {
+	t.terminals.setReconnected(before.Lost)
+	cause := UserRequested
+	if !t.LastShownEvent().IsZero() { // The session lost its nickname and may have claimed a new one without user input.
+		cause = Unsolicited
 	}
-	t.reading = reading{}
-	a, r := t.arrive(login, before.Left)
-	t.screen.Answer(t.greeting(&a, before))
+	t.reading = readTracker{}
+	a, r := t.prepareArrival(arrivalLogin, before.Left)
+	t.screen.ShowResponse(t.greeting(&a, before))
 	if a.motd.Text != "" {
-		t.screen.Answer(texts.MotdIn(t.screen.Prefs.Lang, a.motd.Nick, a.motd.Text))
+		t.screen.ShowResponse(texts.FormatMotd(t.screen.Prefs.Lang, a.motd.Nick, a.motd.Text))
 	}
-	news := lang.New("%s you have not seen", r.count())
+	news := lang.New("%s you have not seen", r.countPhrase())
 	if before.Left != 0 {
-		news = lang.New("%s since you left at %s", r.count(), t.screen.Clock(before.Left))
+		news = lang.New("%s since you left at %s", r.countPhrase(), t.screen.FormatTime(before.Left))
 	}
 	t.showRecap(r, news, false, cause)
-	if cause == ByKey {
-		t.Keyed = t.Past()
+	if cause == UserRequested {
+		t.EventAtLastKey = t.LastShownEvent()
 	}
-	t.goLive(&r)
+	t.startLiveUpdates(&r)
 }
 
-func (t *Timeline) greeting(a *arrival, before Visit) string {
+func (t *Timeline) greeting(a *arrivalInfo, before PreviousLogin) string {
 	s := t.screen
 	name := t.user.Name().Display
-	here := t.heading(a)
+	here := t.placeHeading(a)
 	switch {
 	case len(a.others) == 1 && a.others[0].silent > 0:
 		o := a.others[0]
-		return s.Text("Welcome back, %s. %s Your terminal on %s: last heard %s ago.", name, here, o.node, texts.Lasted(o.silent))
-	case len(a.others) == 1: // its node may have died a moment ago, so only the login is certain
+		return s.Text("Welcome back, %s. %s Your terminal on %s: last heard %s ago.", name, here, o.node, texts.RoundedDuration(o.silent))
+	case len(a.others) == 1: // The other node may have just failed, so the text mentions only the login.
 		o := a.others[0]
-		return s.Text("Welcome back, %s. You also logged in on %s at %s; both are you.", name, o.node, s.Clock(o.since)) + "\n" + here
+		return s.Text("Welcome back, %s. You also logged in on %s at %s; both are you.", name, o.node, s.FormatTime(o.since)) + "\n" + here
 	case len(a.others) > 1:
 		return s.Text("Welcome back, %s. You also logged in at %d other terminals; all are you.", name, len(a.others)) + "\n" + here
-	case t.who().Guest():
+	case t.identity().Guest():
 		return s.Text("Welcome, %s. You are a guest: the name is yours until you leave. With a key it would stay yours: %s", name, texts.MakeKey) + "\n" + here
 	case before.Known:
 		return s.Text("Welcome back, %s. %s", name, here)
 	}
 	zone := s.Zone()
-	if !s.Prefs.Zoned {
+	if !s.Prefs.HasZone {
 		zone += s.Text(" (/set tz)")
 	}
 	if t.user.Actor().HasTeamName() {
 		return s.Text("Welcome, %s. That is your name in the team. Times are %s. /help for more.", name, zone) + "\n" + here
 	}
-	if a.kept > 0 {
+	if a.registrationTTL > 0 {
 		return s.Text("Welcome, %s. The name is registered: it stays yours for %s after each visit, and others can write to you meanwhile. Times are %s. /help for more.",
-			name, texts.Lasted(a.kept), zone) + "\n" + here
+			name, texts.RoundedDuration(a.registrationTTL), zone) + "\n" + here
 	}
 	return s.Text("Welcome, %s. The name is yours while you are here and for %s after; it stays yours longer if you /register. Times are %s. /help for more.",
-		name, texts.Lasted(a.grace), zone) + "\n" + here
+		name, texts.RoundedDuration(a.grace), zone) + "\n" + here
 }
 
-// Continue shows a terminal what it has missed, below what it has shown before. absence is for how long
-// the user was away, and zero if that was too short to mention. fromLostNode reports that the terminal
-// has come from another node.
-func (t *Timeline) Continue(absence time.Duration, fromLostNode bool) {
-	t.terminals.returned(fromLostNode)
-	why := continued
+// Resume shows a reconnected terminal what it has missed, below its earlier output. absence is how long the user was
+// away, or zero if that was too short to mention. fromLostNode is true if the terminal has failed over from another
+// node.
+func (t *Timeline) Resume(absence time.Duration, fromLostNode bool) {
+	t.terminals.setReconnected(fromLostNode)
+	kind := arrivalResume
 	away := ""
 	left := id.Wall(0)
 	if absence > 0 {
-		why = returned
+		kind = arrivalAfterAbsence
 		away = render.Ago(absence)
 		left = fsmtime.FromTime(t.screen.Now().Add(-absence))
 	}
-	t.reading.looked = t.reading.looked.With(t.Place, t.Past())
-	_, r := t.arrive(why, left)
-	for i := range r.lines[:r.old] { // the user's own, from another terminal
-		t.message(&r.lines[i])
+	t.reading.viewed = t.reading.viewed.With(t.Place, t.LastShownEvent())
+	_, r := t.prepareArrival(kind, left)
+	for i := range r.lines[:r.old] { // These are the user's own messages, sent from another terminal.
+		t.showMessage(&r.lines[i])
 	}
 	r.lines, r.old = r.lines[r.old:], 0
-	news := r.count()
+	news := r.countPhrase()
 	if away != "" {
 		news = lang.New("%s in the %s that you were away", news, lang.Span(away))
-		if r.quiet() {
-			t.screen.System(t.screen.Text("Back after %s. Nothing was said.", lang.Span(away)), false)
+		if r.missedNothing() {
+			t.screen.ShowSystem(t.screen.Text("Back after %s. Nothing was said.", lang.Span(away)), false)
 		}
 	}
-	t.showRecap(r, news, away != "", ByItself)
-	t.goLive(&r)
+	t.showRecap(r, news, away != "", Unsolicited)
+	t.startLiveUpdates(&r)
 }
 
-// Enter goes to another room that the user is in, or to the conversation with a name. It reports
-// false if the user may not read that any more. Otherwise it calls leaving first. Going to another
-// place ends the focus.
-func (t *Timeline) Enter(place, with string, cause Cause, leaving func()) bool {
-	a := t.gather(place, moved)
-	t.Look()
+// EnterPlace switches to a room that the user has joined, or to the direct conversation with partner. It returns
+// false if the user can no longer read the place. Otherwise it calls onLeave before switching. Switching turns focus
+// mode off.
+func (t *Timeline) EnterPlace(place, partner string, cause PrintCause, onLeave func()) bool {
+	a := t.loadArrivalInfo(place, arrivalSwitch)
+	t.RefreshAccess()
 	if !t.user.Access.Reads(place) {
 		return false
 	}
-	leaving()
-	t.catchUp(a.at.Cursor) // so that the old place is shown to its end
-	t.reading.looked = t.reading.looked.With(t.Place, t.Past())
+	onLeave()
+	t.catchUp(a.at.Cursor) // Show the remaining events of the old place first.
+	t.reading.viewed = t.reading.viewed.With(t.Place, t.LastShownEvent())
 	t.reading.unlisted.drop(t.Place, place)
 	if a.at.Cursor >= t.reader.Position().Cursor {
 		t.reader.Seek(a.at)
 	}
 	if t.user.Access.Reads(t.Place) {
-		t.unread.places[t.Place] = unreadPlace{stale: true} // messages for the user may have stayed unread
+		t.unread.places[t.Place] = unreadPlace{stale: true} // Messages addressed to the user may still be unread there.
 	}
 	delete(t.unread.places, place)
-	t.unread.update()
-	if with == "" {
-		t.Where = InRoom(place)
+	t.unread.updateSummary()
+	if partner == "" {
+		t.Location = RoomLocation(place)
 	} else {
-		t.Where = Where{Place: place, Room: t.Room, With: with}
+		t.Location = Location{Place: place, Room: t.Room, With: partner}
 	}
-	t.screen.Answer(t.heading(&a))
-	r := t.recapOf(a.backlog, nil)
-	t.showRecap(r, lang.New("%s since you looked here last", r.count()), !t.reading.looked.Of(place).IsZero(), cause)
-	if with == "" && r.news[0].Name == place { // an empty room counts as read, too, so that the next login begins in it
-		t.readHere(a.at.Event)
+	t.screen.ShowResponse(t.placeHeading(&a))
+	r := t.buildRecap(a.backlog, nil)
+	t.showRecap(r, lang.New("%s since you looked here last", r.countPhrase()), !t.reading.viewed.LastShown(place).IsZero(), cause)
+	if partner == "" && r.newMessages[0].Name == place { // Even an empty room is marked as read, so that the next login starts in it.
+		t.markCurrentPlaceRead(a.at.Event)
 	}
-	t.FollowReads()
+	t.RefreshUnread()
 	return true
 }
 
-// Call returns what a slash command may know of the terminal and its place.
-func (t *Timeline) Call() chat.Call {
+// CommandContext returns the information about the terminal and its place that slash commands need.
+func (t *Timeline) CommandContext() chat.Call {
 	c := chat.CallOf(t.user.Actor())
-	if t.user.Access.Reads(t.Place) { // otherwise no command may read anything there
+	if t.user.Access.Reads(t.Place) { // Commands must not read from a place that the user has lost access to.
 		c.Place = t.Place
 	}
 	c.Room = t.Room
 	c.With = t.With
 	c.Focus = t.Focus
 	c.Wrote = t.Wrote
-	c.Seen = t.printedUpTo
-	c.Read = t.ownReadAt
+	c.Seen = t.lastPrintedEvent
+	c.Read = t.localReadPosition
 	c.Now, c.Searched = t.screen.Now(), t.Searched
 	c.Deleted, c.Bookmark = t.Deleted, t.bookmark
 	c.Lang = t.screen.Prefs.Lang
 	c.Width = t.screen.Columns()
-	c.Clock = t.screen.Clock
+	c.Clock = t.screen.FormatTime
 	return c
 }
 
-// heading says who is in the user's place, and what a room is about.
-func (t *Timeline) heading(a *arrival) string {
+// placeHeading returns the text that lists the users in the current place and describes the room.
+func (t *Timeline) placeHeading(a *arrivalInfo) string {
 	s := t.screen
 	place := t.Place
 	node := t.host.NodeName
 	if t.With != "" {
-		return s.Text("%s /query goes back to %s.", chat.Alone(t.Call()), t.Room)
+		return s.Text("%s /query goes back to %s.", chat.Alone(t.CommandContext()), t.Room)
 	}
-	if a.crowd > 0 {
-		return below(s.Text("%s on %s, which %s people are in. /names shows who is here.", place, node, texts.Count(a.crowd)), a.about)
+	if a.largeRoomSize > 0 {
+		return joinLines(s.Text("%s on %s, which %s people are in. /names shows who is here.", place, node, texts.FormatCount(a.largeRoomSize)), a.about)
 	}
-	names := strings.Join(a.here[:min(len(a.here), maxHere)], s.Text(", "))
-	if more := len(a.here) - maxHere; more > 0 {
-		names = s.Text("%s and %s more", names, texts.Count(more))
+	names := strings.Join(a.onlineNicks[:min(len(a.onlineNicks), maxListedNicks)], s.Text(", "))
+	if more := len(a.onlineNicks) - maxListedNicks; more > 0 {
+		names = s.Text("%s and %s more", names, texts.FormatCount(more))
 	}
-	return below(s.Text("%s on %s. Here: %s.", place, node, names), a.about)
+	return joinLines(s.Text("%s on %s. Here: %s.", place, node, names), a.about)
 }
 
-// below joins two texts by a newline, unless one is "".
-func below(text, more string) string {
+// joinLines joins two strings with a newline. The newline is omitted if either string is empty.
+func joinLines(text, more string) string {
 	if text == "" || more == "" {
 		return text + more
 	}

@@ -7,75 +7,75 @@ import (
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/internal/mention"
-	"moniker/sshfront/internal/past"
 )
 
-// backlog holds the messages for a user who arrives in a place. That place is the first in each list.
-// It shares memory with the state.
+// backlog holds the messages to show when a user arrives in a place. That place comes first in each list of places. A
+// backlog shares memory with the state.
 type backlog struct {
-	why     occasion
-	unread  []mention.Place   // all places, unless the user has moved
-	inView  int               // how many of those may show messages
-	news    []mention.Place   // the places in view, with the messages that are new to this terminal
-	before  []history.Message // the last messages of the place before the new ones
-	past    id.Event          // up to which a terminal that continues has followed the events; else zero
-	unkept  bool              // the place is a room that keeps nothing
-	missing past.Missing
+	kind        arrivalKind
+	unread      []mention.Place   // all of the user's places; after a switch, only the new place
+	inView      int               // number of leading places in unread whose messages may be shown
+	newMessages []mention.Place   // the places that may be shown, with the messages that are new to this terminal
+	before      []history.Message // older messages of the place, shown as context
+	resumeAfter id.Event          // the last event that a resuming terminal has processed; otherwise zero
+	noRetention bool              // the place is a room that retains no messages
+	missing     chathistory.Missing
 }
 
-// backlogOf finds where the new messages begin. Its work does not grow with their number. place is ""
-// if the user may not read theirs.
-func (t *Timeline) backlogOf(st *fsm.State, place string, why occasion) backlog {
-	read := t.ownReadAt
-	if why == returned { // only the state knows what the client had confirmed when it went silent
+// findBacklog finds where the new messages begin in each place. Its cost does not depend on the number of messages.
+// place is "" if the user cannot read their current place.
+func (t *Timeline) findBacklog(st *fsm.State, place string, kind arrivalKind) backlog {
+	read := t.localReadPosition
+	if kind == arrivalAfterAbsence { // only the state knows what the client had confirmed when it went silent
 		read = nil
 	}
-	here := mention.UnreadIn(st, t.who(), place, read)
+	here := mention.UnreadIn(st, t.identity(), place, read)
 	if here.Read.IsZero() { // the user has never been there
 		here = mention.Place{Name: place}
 	}
-	b := backlog{why: why, unread: []mention.Place{here}, inView: 1}
-	if why != moved {
+	b := backlog{kind: kind, unread: []mention.Place{here}, inView: 1}
+	if kind != arrivalSwitch {
 		isHere := func(p mention.Place) bool { return p.Name == place }
-		b.unread = append(b.unread, slices.DeleteFunc(mention.Unread(st, t.who(), read), isHere)...)
+		b.unread = append(b.unread, slices.DeleteFunc(mention.UnreadPlaces(st, t.identity(), read), isHere)...)
 	}
 	if !t.Focus {
 		b.inView = len(b.unread)
 	}
-	if why.continues() { // what was read at another terminal is missing at this one
+	if kind.isResume() { // Messages that were read on another terminal must still be shown on this one.
 		r, _ := st.Rooms().Room(place)
-		b.unkept = r.Keeps == room.KeepsNothing
-		b.past = t.Past()
+		b.noRetention = r.Keeps == room.KeepsNothing
+		b.resumeAfter = t.LastShownEvent()
 		for _, p := range b.unread[:b.inView] {
-			b.news = append(b.news, p.From(st, b.past))
+			b.newMessages = append(b.newMessages, p.WithMessagesAfter(st, b.resumeAfter))
 		}
 	}
 	return b
 }
 
-// extend adds what the state does not have, up to the event end. Its work is bounded.
-func (b *backlog) extend(r past.Reader, end id.Event) {
-	b.missing = mention.Extend(r, b.unread)
+// extendFromArchive adds the messages up to end that are no longer in memory. It does a bounded amount of work.
+func (b *backlog) extendFromArchive(r chathistory.Reader, end id.Event) {
+	b.missing = mention.LoadOlder(r, b.unread)
 	r = r.After(b.missing)
 	place := b.unread[0].Name
-	if b.why.continues() {
-		b.missing.Add(mention.Extend(r, b.news))
-		if b.unkept {
-			b.news[0].Missing = unkeptAfter(r, place, b.past)
+	if b.kind.isResume() {
+		b.missing.Add(mention.LoadOlder(r, b.newMessages))
+		if b.noRetention {
+			b.newMessages[0].Missing = findUnretainedGap(r, place, b.resumeAfter)
 		}
 		return
 	}
-	b.news = b.unread[:b.inView]
-	n := len(b.news[0].Messages)
+	b.newMessages = b.unread[:b.inView]
+	n := len(b.newMessages[0].Messages)
 	if n > maxPrinted {
 		return
 	}
-	q := past.Query{Places: past.In(place), Before: end.Next(), Filter: past.Thin()}
+	q := chathistory.Query{Places: chathistory.SpansOf(place), Before: end.Next(), Filter: chathistory.CollapseTombstones()}
 	if n > 0 {
-		q.Before = b.news[0].Messages[0].ID
+		q.Before = b.newMessages[0].Messages[0].ID
 	}
-	last, _ := r.Open(q).Next(past.Budget{Rows: max(minRecap-n, minContext)})
+	last, _ := r.Open(q).Next(chathistory.Budget{Rows: max(minRecap-n, minContext)})
 	slices.Reverse(last)
-	b.before = past.Messages(last)
+	b.before = chathistory.Messages(last)
 }

@@ -13,77 +13,78 @@ import (
 	"moniker/sshfront/internal/texts"
 )
 
-// departure is the last event by which the user left a room.
+// departure records which room the user left and how.
 type departure struct {
 	place  string
-	kicked bool // the event was shown, with who did it
+	kicked bool // the user was removed and has been shown by whom
 }
 
-// join identifies a user who came. One entry can have an event for the login and one for the room.
-type join struct {
+// joinKey identifies a join so that it is shown only once. A single log entry can produce one event for the login and
+// another for the room.
+type joinKey struct {
 	index id.Index
 	who   id.Identity
 }
 
-// show turns events into lines.
-func (t *Timeline) show(events []*turn.Event) {
+// showEvents renders a batch of events on the screen.
+func (t *Timeline) showEvents(events []*turn.Event) {
 	var session id.Session
 	if slices.ContainsFunc(events, func(e *turn.Event) bool { return e.Kind != turn.Said }) {
 		session = t.user.Seat().Holds().Session
-		t.unread.forgetClosed(&t.user.Access)
+		t.unread.dropInaccessible(&t.user.Access)
 	}
 	for i, e := range events {
 		switch e.Kind {
 		case turn.Said:
-			t.said(e)
+			t.handleNewMessage(e)
 		case turn.Amended:
-			t.amended(e)
+			t.handleEditOrDelete(e)
 		case turn.Cleared:
-			t.cleared(e)
+			t.handleBulkDelete(e)
 		case turn.Forgotten, turn.RoomDeleted:
-			t.erased(e)
+			t.handleErasure(e)
 			t.showNotice(e, session)
 		case turn.RoomOpened:
 			t.changes.Opened = t.changes.Opened || e.Place == t.Place
 			t.showNotice(e, session)
 		case turn.Reacted:
-			t.reacted(e)
+			t.handleReaction(e)
 		default:
-			t.followOwn(e)
-			t.showMove(events, i, session)
+			t.applyOwnProfileEvent(e)
+			t.showPresenceOrRename(events, i, session)
 			t.showNotice(e, session)
 		}
 	}
-	t.screen.FinishReactions()
+	t.screen.FlushReactions()
 }
 
-// followOwn follows what the user has done at any of their terminals: their settings, and
-// whether they are away.
-func (t *Timeline) followOwn(e *turn.Event) {
-	switch mine := e.Identity == t.who(); {
+// applyOwnProfileEvent applies changes to the user's settings, nicknames and away status, which may come from any of
+// their terminals.
+func (t *Timeline) applyOwnProfileEvent(e *turn.Event) {
+	switch mine := e.Identity == t.identity(); {
 	case mine && (e.Kind == turn.IgnoresChanged || (e.Kind == turn.ProfileChanged && (e.Key == string(profile.Keywords) || room.Valid(e.Key)))):
 		t.LoadPrefs()
-		t.recount()
-	case mine && (e.Kind == turn.ProfileChanged || e.Kind == turn.RoomParted): // the level of a room ends with the membership
+		t.invalidateUnread()
+	case mine && (e.Kind == turn.ProfileChanged || e.Kind == turn.RoomParted): // Leaving a room resets its notification level.
 		t.LoadPrefs()
 	case mine && (e.Kind == turn.Granted || e.Kind == turn.Freed):
-		t.meantFor = "" // each name that the user owns mentions them
+		t.cachedRuleNick = "" // Rebuild the mention rule, because it covers every nickname that the user owns.
 	case mine && (e.Kind == turn.PresenceChanged || e.Kind == turn.Attached || e.Kind == turn.Detached),
 		e.Kind == turn.NodeDown, e.Kind == turn.SettingSet && e.Key == string(setting.IdleAway):
 		t.changes.Presence = true
 	}
 }
 
-// showMove shows event i if a user came, left or changed their name by it. session is this
-// terminal's. The reader passes such an event of another user only if it is announced in the place.
-func (t *Timeline) showMove(events []*turn.Event, i int, session id.Session) {
+// showPresenceOrRename shows events[i] if it is a join, a leave or a rename. session is this terminal's session. The
+// feed reader delivers such events for other users only if they are announced in the current place.
+func (t *Timeline) showPresenceOrRename(events []*turn.Event, i int, session id.Session) {
 	e := events[i]
-	mine := e.Identity == t.who()
+	mine := e.Identity == t.identity()
 	if mine && (e.Kind == turn.Attached || e.Kind == turn.Granted) {
-		t.host.View(func(st *fsm.State) { t.terminals.findPrograms(st, e.Identity) })
+		t.host.View(func(st *fsm.State) { t.terminals.recordProgramSessions(st, e.Identity) })
 	}
 	if mine && (e.Kind == turn.RoomJoined || e.Kind == turn.RoomParted) {
-		t.unread.follow(e, t.Place)
+		t.unread.applyMembershipChange(e, t.Place)
 	}
 	switch e.Kind {
 	case turn.Granted, turn.RoomJoined:
@@ -91,7 +92,7 @@ func (t *Timeline) showMove(events []*turn.Event, i int, session id.Session) {
 	case turn.Freed, turn.Reserved, turn.Graced:
 		t.showPresence(e, screen.Left)
 	case turn.RoomParted:
-		if e.Why == 0 { // else it has a notice
+		if e.Why == 0 { // A forced removal is shown by showNotice.
 			t.showPresence(e, screen.Left)
 		}
 		if mine {
@@ -100,24 +101,24 @@ func (t *Timeline) showMove(events []*turn.Event, i int, session id.Session) {
 	case turn.Renamed:
 		switch {
 		case e.Why == turn.Moved && mine && e.Session == session:
-			t.screen.System(t.screen.Text("An operator has renamed you: you are %s now.", e.Nick), true)
-		case e.Why == turn.Moved && (mine || renamedBefore(events[:i], e)): // there is one event for each of their sessions
+			t.screen.ShowSystem(t.screen.Text("An operator has renamed you: you are %s now.", e.Nick), true)
+		case e.Why == turn.Moved && (mine || isDuplicateRename(events[:i], e)): // The rename produces one event per session of the user, and is shown only once.
 		case !mine || (e.Session != session && t.With == ""):
-			t.screen.SystemAt(e.Wall, t.renamed(e), false)
+			t.screen.ShowSystemAt(e.Wall, t.renameNotice(e), false)
 		}
 		if e.Key == t.user.Name().Key && e.Session != session {
-			t.user.SetName(t.user.Name()) // it may be spelt another way
+			t.user.SetName(t.user.Name()) // The spelling of the nickname may have changed.
 		}
 	case turn.Attached:
 		switch {
 		case e.Why == turn.ForCommand, t.terminals.programs[e.Session]:
 		case mine && e.Session != session:
-			t.screen.System(t.terminals.found(t.screen.Prefs.Lang, e), false)
-		case !renames(events[i:], e):
+			t.screen.ShowSystem(t.terminals.terminalBackNotice(t.screen.Prefs.Lang, e), false)
+		case !isPartOfRename(events[i:], e):
 			t.showPresence(e, screen.Joined)
 		}
 	case turn.NodeDown:
-		t.terminals.nodeDown(e)
+		t.terminals.recordNodeDown(e)
 	case turn.Detached:
 		switch {
 		case !mine:
@@ -125,81 +126,82 @@ func (t *Timeline) showMove(events []*turn.Event, i int, session id.Session) {
 		case e.Session == session:
 		case t.terminals.programs[e.Session]:
 			delete(t.terminals.programs, e.Session)
-		case slices.Contains(t.Earlier, e.Session):
+		case slices.Contains(t.OwnSessions, e.Session):
 			t.changes.EarlierEnded = true
 		case e.Why == turn.NodeExpired:
-			t.screen.System(t.terminals.lost(t.screen.Prefs.Lang, e, session), false)
+			t.screen.ShowSystem(t.terminals.terminalLostNotice(t.screen.Prefs.Lang, e, session), false)
 		}
 	}
 }
 
-// showNotice shows an event if it is a decision about a room, a user or a key.
+// showNotice shows the notice for an administrative change to a room, a user or a key.
 func (t *Timeline) showNotice(e *turn.Event, session id.Session) {
-	mine := e.Identity == t.who()
+	mine := e.Identity == t.identity()
 	switch {
 	case e.Kind == turn.KeyAdded || e.Kind == turn.KeyRemoved:
-		t.screen.System(t.user.Texts().KeyNotice(e, session), true)
+		t.screen.ShowSystem(t.user.Texts().KeyNotice(e, session), true)
 		return
 	case e.Kind == turn.TopicSet && e.Place == t.Place:
 		t.Printed.setTopic(e.Text)
 	case e.Kind == turn.RoomParted && mine && e.Why != 0:
-		t.barred[e.Place] = e.Why == turn.Barred
+		t.bannedRooms[e.Place] = e.Why == turn.Barred
 	case e.Kind == turn.Unbanned && mine:
-		if !t.barred[e.Place] {
+		if !t.bannedRooms[e.Place] {
 			return // the user did not know of the ban
 		}
-		delete(t.barred, e.Place)
+		delete(t.bannedRooms, e.Place)
 	}
-	t.screen.System(t.user.Texts().Notice(e, t.Place, t.screen.Prefs.Row), mine)
+	t.screen.ShowSystem(t.user.Texts().Notice(e, t.Place, t.screen.Prefs.Row), mine)
 }
 
-func (t *Timeline) showPresence(e *turn.Event, m screen.Move) {
+func (t *Timeline) showPresence(e *turn.Event, m screen.PresenceChange) {
 	if m == screen.Joined {
-		now := join{e.ID.Index, e.Identity}
+		now := joinKey{e.ID.Index, e.Identity}
 		if t.joined == now {
 			return
 		}
 		t.joined = now
 	}
-	if e.Identity != t.who() {
-		t.screen.Presence(e.Identity, e.Nick, e.Wall, m)
+	if e.Identity != t.identity() {
+		t.screen.ShowPresence(e.Identity, e.Nick, e.Wall, m)
 	}
 }
 
-// WhyClosed says why the user is not in a room any more, or "" if an event has shown it.
-func (t *Timeline) WhyClosed(place string) string {
+// ExplainLostAccess explains why the user is no longer in a room. It returns "" if the reason has already been shown.
+func (t *Timeline) ExplainLostAccess(place string) string {
 	if t.left == (departure{place, true}) {
 		return ""
 	}
 	return t.user.Texts().RoomClosed(place, t.left.place == place)
 }
 
-// renames reports whether a session comes to a name by /nick. events begin with e.
-func renames(events []*turn.Event, e *turn.Event) bool {
+// isPartOfRename reports whether the Attached event e was caused by /nick. events must start with e.
+func isPartOfRename(events []*turn.Event, e *turn.Event) bool {
 	return slices.ContainsFunc(events, func(o *turn.Event) bool {
 		return o.Kind == turn.Renamed && o.ID.Index == e.ID.Index && o.Session == e.Session
 	})
 }
 
-// renamedBefore reports whether an event before e is of the same renaming, at another session of
-// the same user.
-func renamedBefore(before []*turn.Event, e *turn.Event) bool {
+// isDuplicateRename reports whether an earlier event describes the same rename as e, for another session of the same
+// user.
+func isDuplicateRename(before []*turn.Event, e *turn.Event) bool {
 	return slices.ContainsFunc(before, func(b *turn.Event) bool {
 		return b.Kind == turn.Renamed && b.ID.Index == e.ID.Index && b.Identity == e.Identity && b.Nick == e.Nick
 	})
 }
 
-// renamed says that a user has changed their name at one terminal. They may keep the old one at another.
-func (t *Timeline) renamed(e *turn.Event) string {
-	keeps := false
+// renameNotice returns the notice that a user has changed their nickname. The wording differs if they still use the
+// old nickname on another terminal.
+func (t *Timeline) renameNotice(e *turn.Event) string {
+	stillUsesOld := false
 	t.host.View(func(st *fsm.State) {
 		for _, key := range st.Lease().Owned(e.Identity) {
-			if n := st.Lease().Name(key); n.Display == e.Old && key != e.Key && len(texts.Terminals(st, n.Live)) > 0 {
-				keeps = true
+			if n := st.Lease().Name(key); n.Display == e.Old && key != e.Key && len(texts.TerminalSessions(st, n.Live)) > 0 {
+				stillUsesOld = true
 			}
 		}
 	})
-	if keeps {
+	if stillUsesOld {
 		return t.screen.Text("%s is now %s too", e.Old, e.Nick)
 	}
 	return t.screen.Text("%s is now %s", e.Old, e.Nick)

@@ -4,49 +4,49 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/internal/mention"
-	"moniker/sshfront/internal/past"
 	"moniker/sshfront/lang"
 )
 
-// gap has the messages that a terminal would have shown after an event, up to Timeline.lost and beyond. It does not
-// matter whether the user has read them at another terminal.
-type gap struct {
-	t      *Timeline
-	after  id.Event
-	places []mention.Place
-	unkept bool // the user looks at a room that keeps nothing
+// feedGap holds the messages that a terminal missed because its feed reader fell behind, even if the user has read
+// them on another terminal. It may also hold messages after Timeline.lost, the end of the gap.
+type feedGap struct {
+	t           *Timeline
+	after       id.Event
+	places      []mention.Place
+	noRetention bool // the current room retains no messages
 }
 
-func (g *gap) find(st *fsm.State) {
+func (g *feedGap) findMessages(st *fsm.State) {
 	t := g.t
-	for _, p := range mention.Since(st, t.who(), g.after, nil) {
-		if p.Name != t.Place && (t.Focus || !p.Private()) {
+	for _, p := range mention.PlacesSince(st, t.identity(), g.after, nil) {
+		if p.Name != t.Place && (t.Focus || !p.IsDirect()) {
 			continue
 		}
-		if shown := t.printedUpTo(p.Name); shown.After(p.After) {
-			p = p.From(st, shown)
+		if shown := t.lastPrintedEvent(p.Name); shown.After(p.After) {
+			p = p.WithMessagesAfter(st, shown)
 		}
-		if p.Rest.After(t.lost) { // the search is bounded, so later messages must not use it up
-			p.Rest = t.lost.Next()
+		if p.Cursor.After(t.lost) { // The search has a limited budget, which must not be spent on messages after the gap.
+			p.Cursor = t.lost.Next()
 		}
 		g.places = append(g.places, p)
 	}
 	r, _ := st.Rooms().Room(t.Place)
-	g.unkept = r.Keeps == room.KeepsNothing
+	g.noRetention = r.Keeps == room.KeepsNothing
 }
 
-// show shows a marker in place of the messages. searched reports that the archive could be read.
-func (g *gap) show(history past.Reader, searched bool) {
+// showMarker shows a marker with the number of skipped messages. searched is true if the archive was readable.
+func (g *feedGap) showMarker(history chathistory.Reader, searched bool) {
 	t := g.t
 	missed := 0
 	open := false
-	var missing past.Missing
-	if g.unkept {
-		missing = unkeptAfter(history, t.Place, g.after)
+	var missing chathistory.Missing
+	if g.noRetention {
+		missing = findUnretainedGap(history, t.Place, g.after)
 	}
 	for _, p := range g.places {
-		open = open || (p.Open() && searched)
+		open = open || (p.HasMore() && searched)
 		missing.Add(p.Missing)
 		for _, m := range p.Messages {
 			if !m.ID.After(t.lost) && !t.screen.Prefs.Row.Ignoring(m.From) {
@@ -59,14 +59,14 @@ func (g *gap) show(history past.Reader, searched bool) {
 		count = lang.New("at least %s", count)
 	}
 	if missed > 0 {
-		t.screen.Marker(t.screen.Text("%s skipped, /history", count))
+		t.screen.ShowMarker(t.screen.Text("%s skipped, /history", count))
 	} else if missing.Expired() {
-		t.screen.Marker(missing.Marker().In(t.screen.Prefs.Lang))
+		t.screen.ShowMarker(missing.Marker().In(t.screen.Prefs.Lang))
 	}
 }
 
-// unkeptAfter returns a gap if something was said after an event in a room that keeps nothing.
-func unkeptAfter(r past.Reader, name string, after id.Event) past.Missing {
-	_, missing := r.Open(past.Query{Places: past.In(name), After: after, Forward: true}).Next(past.Budget{Rows: 1, Pages: 1})
-	return past.Missing{Gaps: missing.Gaps}
+// findUnretainedGap returns a gap if messages were posted after the given event in a room that retains no messages.
+func findUnretainedGap(r chathistory.Reader, name string, after id.Event) chathistory.Missing {
+	_, missing := r.Open(chathistory.Query{Places: chathistory.SpansOf(name), After: after, Forward: true}).Next(chathistory.Budget{Rows: 1, Pages: 1})
+	return chathistory.Missing{Gaps: missing.Gaps}
 }

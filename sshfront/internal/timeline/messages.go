@@ -12,34 +12,34 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/turn"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/mention"
-	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/record"
 )
 
-// post is a message and its place.
-type post struct {
+// displayMessage is a message together with its place and the options for displaying it.
+type displayMessage struct {
 	place string
 	history.Message
-	missed bool         // it came while the terminal had no events, so it may ring if it is for the user
-	listed bool         // it stands in a list of several places, so it names its room
-	fresh  bool         // it has just been said, so the bell may ring
-	edited string       // the time of the message, if this shows that it has just been edited
-	bold   []string     // words that a search has found
-	number int          // of a hit of a search; 0 for other messages
-	quoter *host.Quoter // of its page; may be nil
+	missed bool         // the terminal missed the message, so it may ring if it is addressed to the user
+	listed bool         // the message is in a list that spans places, so its room is shown
+	fresh  bool         // the message was just posted, so the bell may ring
+	edited string       // formatted time of the original message; set only when showing an edit
+	bold   []string     // search matches to highlight
+	number int          // number of the search result; 0 for other messages
+	quoter *host.Quoter // resolves quotes for the page of results; may be nil
 
-	// These are set when it is printed.
+	// The following fields are set when the message is printed.
 	forUser bool
-	row     screen.Row // only if forUser
+	row     screen.Row // valid only if forUser is true
 }
 
-// set makes p the message of an event.
-func (p *post) set(e *turn.Event) {
+// setFromEvent fills p with the message in e.
+func (p *displayMessage) setFromEvent(e *turn.Event) {
 	p.place, p.fresh = e.Place, e.Kind == turn.Said
 	p.ID = e.ID
 	p.Wall = e.Wall
@@ -55,80 +55,80 @@ func (p *post) set(e *turn.Event) {
 	}
 }
 
-// said shows a new message. One in a place that the user does not look at is counted, and shown as
-// well if it is private or mentions the user. With a focus, such messages are only counted.
-func (t *Timeline) said(e *turn.Event) {
-	var p post
-	p.set(e)
-	mine, private := e.Identity == t.who(), e.To != ""
+// handleNewMessage shows a new message in the current place. A message in another place is counted as unread. It is
+// also shown if it is a direct message or a mention, unless focus mode is on.
+func (t *Timeline) handleNewMessage(e *turn.Event) {
+	var p displayMessage
+	p.setFromEvent(e)
+	mine, private := e.Identity == t.identity(), e.To != ""
 	switch {
 	case e.Place == t.Place:
-		t.message(&p)
-		t.awaitKey(&p)
-		t.readHere(p.ID)
+		t.showMessage(&p)
+		t.holdUnreadUntilKeypress(&p)
+		t.markCurrentPlaceRead(p.ID)
 	case private && mine:
-		t.message(&p)
-		t.readElsewhere(e.Place, p.ID, nil)
-	case private || t.unread.counts(e.Place):
-		rule := t.rule()
-		weight := rule.Weigh(e.Place, &p.Message)
+		t.showMessage(&p)
+		t.markOtherPlaceRead(e.Place, p.ID, nil)
+	case private || t.unread.isTracked(e.Place):
+		rule := t.mentionRule()
+		weight := rule.Classify(e.Place, &p.Message)
 		t.unread.add(e.Place, &p.Message, weight)
 		if !t.Focus && weight == mention.ForUser {
-			t.message(&p)
-			t.awaitKey(&p)
+			t.showMessage(&p)
+			t.holdUnreadUntilKeypress(&p)
 		}
 	}
 }
 
-// Found shows the messages that a command has found. At a terminal, the hits of a search have their numbers.
-func (t *Timeline) Found(out chat.Outcome) {
-	before := t.sight
+// ShowResults shows the messages that a command has found. On a terminal, search results are numbered.
+func (t *Timeline) ShowResults(out chat.Outcome) {
+	before := t.target
 	t.bookmark = cmp.Or(out.Bookmark, t.bookmark)
 	t.Searched = cmp.Or(out.Search, t.Searched)
 	quoter := host.Quoter{Client: t.user.Client(), Page: out.Shown}
-	all := make([]post, len(out.Shown))
+	all := make([]displayMessage, len(out.Shown))
 	for i, m := range out.Shown {
-		all[i] = post{place: m.Place, Message: m.Message, bold: out.Bold, quoter: &quoter}
+		all[i] = displayMessage{place: m.Place, Message: m.Message, bold: out.Bold, quoter: &quoter}
 		if out.Search != nil {
 			all[i].number = out.Search.Number(m.ID)
 		}
-		t.message(&all[i])
+		t.showMessage(&all[i])
 	}
-	t.afterListing(before, all)
+	t.restoreLastShown(before, all)
 	if len(all) > 0 && t.live {
 		t.markSeen(all)
-		t.readHere(id.Event{})
-		t.keepFirstRoom()
+		t.markCurrentPlaceRead(id.Event{})
+		t.preserveLoginRoom()
 	}
 	if out.ListUnread {
-		t.startSearch()
+		t.startMentionSearch()
 	}
 }
 
-// message prints a message if the user may read its place. It moves no read position.
-func (t *Timeline) message(p *post) {
-	if !p.fresh && !t.user.Access.Reads(p.place) { // the reader has just checked a fresh one
+// showMessage prints a message if the user may read its place. It does not advance any read position.
+func (t *Timeline) showMessage(p *displayMessage) {
+	if !p.fresh && !t.user.Access.Reads(p.place) { // The feed reader has already checked access for a new message.
 		return
 	}
-	own, private := p.From == t.who(), p.To != ""
-	var m screen.Message // it is filled in place, because this runs for each reader of each message
+	own, private := p.From == t.identity(), p.To != ""
+	var m screen.Message // m is filled in place, because this code runs once per message and reader.
 	m.Name = p.Nick
 	m.By = string(p.From)
 	m.At = p.Wall
 	m.Bold = p.bold
 	m.Reader = t.user.Name().Display
 	m.Own = own
-	m.Mentioned = t.mentioned(p)
+	m.Mentioned = t.mentionsUser(p)
 	if len(p.Reactions) > 0 {
-		p.Reactions = past.HeardReactions(p.Reactions, t.screen.Prefs.Row)
+		p.Reactions = chathistory.VisibleReactions(p.Reactions, t.screen.Prefs.Row)
 	}
 	m.Text, m.Note = p.textAndNote(t.screen.Prefs.Lang)
-	if p.number > 0 && !t.screen.Plain() {
+	if p.number > 0 && !t.screen.IsPipe() {
 		m.Note = strings.TrimSpace(m.Note + " [" + strconv.Itoa(p.number) + "]")
 	}
 	m.Verbatim = p.Verbatim
 	if p.Answers != "" && !p.Deleted() {
-		m.QuoteBy, m.Quote = t.quote(p)
+		m.QuoteBy, m.Quote = t.lookupQuote(p)
 	}
 	switch {
 	case private && own:
@@ -146,57 +146,60 @@ func (t *Timeline) message(p *post) {
 		m.Name = p.place + " " + m.Name
 	}
 	if private && !own && p.ID.After(t.Wrote.At) {
-		t.changes.Writer = t.changes.Writer || p.From != t.Wrote.From
+		t.changes.ReplyTarget = t.changes.ReplyTarget || p.From != t.Wrote.From
 		t.Wrote = chat.Wrote{From: p.From, Nick: p.Nick, At: p.ID}
 	}
 	if m.Mentioned || private {
-		rule := t.rule()
-		p.forUser = rule.WeighAs(p.place, &p.Message, m.Mentioned) == mention.ForUser
+		rule := t.mentionRule()
+		p.forUser = rule.ClassifyWithMention(p.place, &p.Message, m.Mentioned) == mention.ForUser
 	}
 	if p.forUser {
-		p.row = t.screen.TrackedMessage(&m)
-		t.Printed.add(&p.Message)
+		p.row = t.screen.ShowTrackedMessage(&m)
+		t.Printed.recordMention(&p.Message)
 	} else {
-		t.screen.Message(&m)
+		t.screen.ShowMessage(&m)
 	}
-	t.recordLowest(p)
+	t.recordLastShown(p)
 	if !own || m.Mentioned {
 		t.alerter.alert(p, m.Mentioned || private, elsewhere)
 	}
 }
 
-// recordLowest records a message that has just been shown, because a command without a pick may mean it.
-func (t *Timeline) recordLowest(p *post) {
+// recordLastShown records p as the bottommost message on the screen, because a command may refer to it when no
+// message is selected.
+func (t *Timeline) recordLastShown(p *displayMessage) {
 	switch {
 	case p.Deleted():
-	case p.From == t.who():
-		t.sight.Own = p.ID
+	case p.From == t.identity():
+		t.target.Own = p.ID
 	case p.To != "":
-		t.sight.Other = p.ID
-		t.sight.Private = t.sight.Private.Max(p.ID)
+		t.target.Other = p.ID
+		t.target.Private = t.target.Private.Max(p.ID)
 	default:
-		t.sight.Other = p.ID
+		t.target.Other = p.ID
 	}
 }
 
-// afterListing restores the lowest messages from before a listing that has ended in the user's place. So a listing can put
-// the target of a command in doubt, but never ends a doubt.
-func (t *Timeline) afterListing(before chat.Target, listed []post) {
+// restoreLastShown resets the record of the bottommost messages to its earlier value if a listing ended with messages
+// from the current place. A listing can therefore make the target of a command ambiguous, but never resolves an
+// ambiguity.
+func (t *Timeline) restoreLastShown(before chat.Target, listed []displayMessage) {
 	for _, m := range listed {
 		switch {
 		case m.place != t.Place:
-		case m.ID == t.sight.Own:
-			t.sight.Own = before.Own
-		case m.ID == t.sight.Other:
-			t.sight.Other = before.Other
+		case m.ID == t.target.Own:
+			t.target.Own = before.Own
+		case m.ID == t.target.Other:
+			t.target.Other = before.Other
 		}
 	}
 }
 
-// quote returns the author and the text of the message that a reply answers, or why they are not shown.
-func (t *Timeline) quote(p *post) (by, text string) {
+// lookupQuote returns the author and text of the message that p replies to. If that message cannot be shown, the text
+// is a placeholder that gives the reason.
+func (t *Timeline) lookupQuote(p *displayMessage) (by, text string) {
 	quoter := p.quoter
-	if quoter == nil { // a fresh message goes to all readers of its place at once, so they do not ask the archive
+	if quoter == nil { // All readers of a place get a new message at once, so they must not query the archive for it.
 		quoter = &host.Quoter{Client: t.user.Client(), StateOnly: p.fresh}
 	}
 	q := quoter.Quote(p.place, p.ReplyTo)
@@ -214,64 +217,65 @@ func (t *Timeline) quote(p *post) (by, text string) {
 	return q.Nick, q.Text
 }
 
-// mentioned reports whether a message mentions the user.
-func (t *Timeline) mentioned(p *post) bool {
-	rule := t.rule()
+// mentionsUser reports whether a message mentions the user.
+func (t *Timeline) mentionsUser(p *displayMessage) bool {
+	rule := t.mentionRule()
 	return rule.Mentions(p.place, &p.Message)
 }
 
-// original returns the message that an event is about, or zero if it is not kept.
-func (t *Timeline) original(e *turn.Event) (m history.Message) {
+// originalMessage returns the message that an event refers to, or zero if it is no longer in memory.
+func (t *Timeline) originalMessage(e *turn.Event) (m history.Message) {
 	t.host.View(func(st *fsm.State) { m, _ = st.History().Find(e.Place, e.Of) })
 	return m
 }
 
-// amended shows that a message was edited or deleted. The old line stays on the screen, so the
-// new one has the time of the message. An edit that adds a mention is shown as a new mention is.
-func (t *Timeline) amended(e *turn.Event) {
-	var p post
-	p.set(e)
-	m := t.original(e)
+// handleEditOrDelete shows that a message was edited or deleted. The old line stays on the screen, so the new line
+// includes the time of the original message. An edit that adds a mention is shown like a new mention.
+func (t *Timeline) handleEditOrDelete(e *turn.Event) {
+	var p displayMessage
+	p.setFromEvent(e)
+	m := t.originalMessage(e)
 	p.ID = e.Of
 	p.ReplyTo = m.ReplyTo
 	p.Answers = m.Answers
-	rule := t.rule()
-	mentions := t.unread.counts(e.Place) && e.To == "" && rule.Weigh(e.Place, &p.Message) == mention.ForUser
-	t.unread.amended(e, mentions)
-	if !t.follows(e.Place, &p.Message) || !t.admitChange(e) {
-		return // findChanges finds it when the user is back
+	rule := t.mentionRule()
+	mentions := t.unread.isTracked(e.Place) && e.To == "" && rule.Classify(e.Place, &p.Message) == mention.ForUser
+	t.unread.invalidateAfterEdit(e, mentions)
+	if !t.shouldShowChanges(e.Place, &p.Message) || !t.recordChangeVisibility(e) {
+		return // findChanges reports the change when the user returns to the place.
 	}
 	if e.Text == "" && e.Place == t.Place && e.Session != t.user.Seat().Holds().Session {
 		t.Deleted = e.ID
 	}
-	switch at := t.screen.Clock(m.Wall); {
+	switch at := t.screen.FormatTime(m.Wall); {
 	case e.Text != "":
 		p.edited = at
-		t.message(&p)
-		t.awaitKey(&p)
-	case m.Wall == 0 && e.By == "" && e.Identity == t.who(): // the state does not have its time
-		t.screen.Answer(t.screen.Text("An old message of yours is deleted."))
+		t.showMessage(&p)
+		t.holdUnreadUntilKeypress(&p)
+	case m.Wall == 0 && e.By == "" && e.Identity == t.identity(): // The message is no longer in memory, so its time is unknown.
+		t.screen.ShowResponse(t.screen.Text("An old message of yours is deleted."))
 	case m.Wall == 0 && e.By == "":
-		t.screen.SystemAt(e.Wall, t.screen.Text("%s deleted an old message of their own", e.Nick), false)
+		t.screen.ShowSystemAt(e.Wall, t.screen.Text("%s deleted an old message of their own", e.Nick), false)
 	case m.Wall == 0:
-		t.screen.SystemAt(e.Wall, t.screen.Text("%s deleted an old message of %s", e.Old, e.Nick), false)
+		t.screen.ShowSystemAt(e.Wall, t.screen.Text("%s deleted an old message of %s", e.Old, e.Nick), false)
 	case e.Place != t.Place && !isConversation(e.Place):
-		t.showDeleted([]post{{place: e.Place, Message: m}})
+		t.showDeleted([]displayMessage{{place: e.Place, Message: m}})
 	case e.By != "":
-		t.screen.SystemAt(e.Wall, t.screen.Text("%s deleted what %s said at %s", e.Old, e.Nick, at), false)
-	case e.Identity == t.who():
-		t.screen.Answer(t.screen.Text("What you said at %s is deleted.", at))
+		t.screen.ShowSystemAt(e.Wall, t.screen.Text("%s deleted what %s said at %s", e.Old, e.Nick, at), false)
+	case e.Identity == t.identity():
+		t.screen.ShowResponse(t.screen.Text("What you said at %s is deleted.", at))
 	default:
-		t.screen.SystemAt(e.Wall, t.screen.Text("%s deleted what they said at %s", e.Nick, at), false)
+		t.screen.ShowSystemAt(e.Wall, t.screen.Text("%s deleted what they said at %s", e.Nick, at), false)
 	}
-	if e.Identity == t.who() || e.By == t.who() {
-		t.locate(e)
+	if e.Identity == t.identity() || e.By == t.identity() {
+		t.showChangeContext(e)
 	}
 }
 
-// locate shows which message was edited or deleted, because many may have the same time. The old text is
-// gone, so it quotes the message before. An edit of the author's last message needs no such line.
-func (t *Timeline) locate(e *turn.Event) {
+// showChangeContext identifies an edited or deleted message by quoting the message before it. This is needed because
+// the old text is gone and many messages may have the same time. Nothing is shown for an edit of the author's latest
+// message.
+func (t *Timeline) showChangeContext(e *turn.Event) {
 	const cells = 40
 	var all []history.Message
 	t.host.View(func(st *fsm.State) {
@@ -286,49 +290,49 @@ func (t *Timeline) locate(e *turn.Event) {
 	}
 	for _, m := range slices.Backward(all[:at]) {
 		if !m.Deleted() && !t.screen.Prefs.Row.Ignoring(m.From) {
-			t.screen.SystemAt(e.Wall, t.screen.Text("That was the message after %s: %s", m.Nick, t.screen.Excerpt(m.Text, cells)), false)
+			t.screen.ShowSystemAt(e.Wall, t.screen.Text("That was the message after %s: %s", m.Nick, t.screen.Excerpt(m.Text, cells)), false)
 			return
 		}
 	}
-	t.screen.SystemAt(e.Wall, t.screen.Text("That was the oldest message here."), false)
+	t.screen.ShowSystemAt(e.Wall, t.screen.Text("That was the oldest message here."), false)
 }
 
-// cleared shows that an operator deleted many messages of a user at once. In another room, a printed mention must be gone.
-func (t *Timeline) cleared(e *turn.Event) {
-	t.unread.erased(e.Place)
+// handleBulkDelete shows that an operator deleted many messages of a user at once. For another room, the notice is
+// shown only if a mention that this terminal printed no longer exists.
+func (t *Timeline) handleBulkDelete(e *turn.Event) {
+	t.unread.invalidateAfterErasure(e.Place)
 	n, _ := strconv.Atoi(e.Text)
 	text := t.screen.Text("%s deleted %s of %s", cmp.Or(e.ByNick, t.screen.Text("An operator")), lang.Count(n, "message"), e.Nick)
 	switch {
 	case e.Place == t.Place:
 		t.Deleted = e.ID
-		t.screen.SystemAt(e.Wall, text, false)
+		t.screen.ShowSystemAt(e.Wall, text, false)
 	case !t.Focus && t.dropErasedMentions():
-		t.screen.SystemAt(e.Wall, e.Place+": "+text, false)
+		t.screen.ShowSystemAt(e.Wall, e.Place+": "+text, false)
 	}
 }
 
-// erased follows the erasure of a person or a room, which may have taken unread messages and an ignored user.
-func (t *Timeline) erased(e *turn.Event) {
+// handleErasure updates the unread counts and the ignore list after a user or a room was erased.
+func (t *Timeline) handleErasure(e *turn.Event) {
 	t.LoadPrefs()
-	t.unread.erased(e.Place)
+	t.unread.invalidateAfterErasure(e.Place)
 	if e.Place == "" || e.Place == t.Place {
 		t.Deleted = e.ID
 	}
 }
 
-// reacted shows a reaction, unless its message has been deleted.
-func (t *Timeline) reacted(e *turn.Event) {
-	if (e.Place != t.Place && !isConversation(e.Place)) || !t.admitChange(e) || t.screen.Prefs.Row.Ignoring(e.To) {
+// handleReaction shows a reaction, unless its message has been deleted.
+func (t *Timeline) handleReaction(e *turn.Event) {
+	if (e.Place != t.Place && !isConversation(e.Place)) || !t.recordChangeVisibility(e) || t.screen.Prefs.Row.Ignoring(e.To) {
 		return
 	}
-	if m := t.original(e); !m.Deleted() {
-		t.screen.Reaction(e, m.Text)
+	if m := t.originalMessage(e); !m.Deleted() {
+		t.screen.AddReaction(e, m.Text)
 	}
 }
 
-// textAndNote returns the text of a message, and in brackets that it was edited and what others
-// think of it.
-func (p *post) textAndNote(l lang.Lang) (text, note string) {
+// textAndNote returns the text of a message, and a parenthesized note with its edit status and reactions.
+func (p *displayMessage) textAndNote(l lang.Lang) (text, note string) {
 	if p.Deleted() {
 		return l.Text("(deleted)"), ""
 	}
@@ -341,7 +345,7 @@ func (p *post) textAndNote(l lang.Lang) (text, note string) {
 	}
 	for _, r := range p.Reactions {
 		if n := len(r.Who); n > 1 {
-			notes = append(notes, r.Text+" ×"+texts.Count(n))
+			notes = append(notes, r.Text+" ×"+texts.FormatCount(n))
 		} else {
 			notes = append(notes, r.Text)
 		}

@@ -15,47 +15,47 @@ import (
 func TestJoinsAndLeavesShareALine(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	alice := h.InLobby("alice")
+	alice := h.LogInToLobby("alice")
 	head := `
 Welcome, alice. The name is yours while you are here and for 10 min after; it
 stays yours longer if you /register. Times are UTC (/set tz). /help for more.
 #lobby on n1. Here: alice.
 `
-	alice.Types("hm")
-	bob := h.InLobby("bob")
-	carol := h.InLobby("carol")
-	alice.Shows(head + `10:30       --  bob and carol joined
+	alice.Type("hm")
+	bob := h.LogInToLobby("bob")
+	carol := h.LogInToLobby("carol")
+	alice.WaitForScreen(head + `10:30       --  bob and carol joined
 #lobby alice> hm`)
-	bob.Types("/quit\r")
-	bob.Ends()
-	alice.Shows(head + `10:30       --  bob joined and left, carol joined
+	bob.Type("/quit\r")
+	bob.WaitExit()
+	alice.WaitForScreen(head + `10:30       --  bob joined and left, carol joined
 #lobby alice> hm`)
-	carol.Types("only us\r")
-	alice.Shows(head + `10:30       --  bob joined and left, carol joined
+	carol.Type("only us\r")
+	alice.WaitForScreen(head + `10:30       --  bob joined and left, carol joined
 10:30    carol  only us
 #lobby alice> hm`)
-	w.Pass(id.Minute)
-	carol.Types("\x04")
-	carol.Ends() // and may be back at once: that is no leave
-	h.InLobby("dave")
-	alice.Shows(head + `10:30       --  bob joined and left, carol joined
+	w.AdvanceAndRenew(id.Minute)
+	carol.Type("\x04")
+	carol.WaitExit() // No leave is shown yet, because she may reconnect during the grace period.
+	h.LogInToLobby("dave")
+	alice.WaitForScreen(head + `10:30       --  bob joined and left, carol joined
 10:30    carol  only us
 10:31       --  dave joined
 #lobby alice> hm`)
-	w.Pass(11 * id.Minute)
-	alice.Shows(head + `10:30       --  bob joined and left, carol joined
+	w.AdvanceAndRenew(11 * id.Minute)
+	alice.WaitForScreen(head + `10:30       --  bob joined and left, carol joined
 10:30    carol  only us
 10:31       --  dave joined, carol left
 #lobby alice> hm`)
 }
 
-func TestLineOfJoinsIsFinishedAfterAMinute(t *testing.T) {
+func TestJoinLineIsFinalizedAfterCoalescePeriod(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) { c.Limits.Gather = time.Millisecond })
-	alice := h.InLobby("alice")
-	h.InLobby("bob")
-	fakecluster.Until(t, "told of bob", func() bool { return strings.Contains(alice.Out.String(), "bob joined\r\n") })
-	h.InLobby("carol")
-	alice.Shows(`
+	alice := h.LogInToLobby("alice")
+	h.LogInToLobby("bob")
+	fakecluster.WaitUntil(t, "told of bob", func() bool { return strings.Contains(alice.Out.String(), "bob joined\r\n") })
+	h.LogInToLobby("carol")
+	alice.WaitForScreen(`
 Welcome, alice. The name is yours while you are here and for 10 min after; it
 stays yours longer if you /register. Times are UTC (/set tz). /help for more.
 #lobby on n1. Here: alice.
@@ -64,27 +64,27 @@ stays yours longer if you /register. Times are UTC (/set tz). /help for more.
 #lobby alice>`)
 }
 
-func TestProgramGetsALineForEachJoin(t *testing.T) {
+func TestPipeClientGetsOneLinePerJoin(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-	pipe := h.Come("pipe", "pipe", false)
-	pipe.Sees("Here: pipe.\n")
-	bob := h.Arrive("bob")
-	pipe.Sees("10:30       --  bob joined\n")
-	bob.Types("/quit\r")
-	pipe.Sees("10:30       --  bob left\n")
+	pipe := h.LogInWithKey("pipe", "pipe", false)
+	pipe.WaitForText("Here: pipe.\n")
+	bob := h.LogIn("bob")
+	pipe.WaitForText("10:30       --  bob joined\n")
+	bob.Type("/quit\r")
+	pipe.WaitForText("10:30       --  bob left\n")
 }
 
-func TestScreenOfANewDay(t *testing.T) {
+func TestDateMarkerIsShownWhenDayChanges(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
-	alice := h.InLobby("alice")
-	bob := h.Arrive("bob")
-	alice.Sees("bob joined")
-	bob.Types("good night\r")
-	alice.Sees("good night")
-	w.Pass(14 * id.Hour)
-	bob.Types("good morning\r")
-	alice.Shows(`
+	alice := h.LogInToLobby("alice")
+	bob := h.LogIn("bob")
+	alice.WaitForText("bob joined")
+	bob.Type("good night\r")
+	alice.WaitForText("good night")
+	w.AdvanceAndRenew(14 * id.Hour)
+	bob.Type("good morning\r")
+	alice.WaitForScreen(`
 Welcome, alice. The name is yours while you are here and for 10 min after; it
 stays yours longer if you /register. Times are UTC (/set tz). /help for more.
 #lobby on n1. Here: alice.
@@ -93,8 +93,8 @@ stays yours longer if you /register. Times are UTC (/set tz). /help for more.
 -- Wed 7 Jan -------------------------------------------------------------------
 00:30      bob  good morning
 #lobby alice>`)
-	carol := h.Arrive("carol")
-	carol.Shows(`
+	carol := h.LogIn("carol")
+	carol.WaitForScreen(`
 Welcome, carol. The name is yours while you are here and for 10 min after; it
 stays yours longer if you /register. Times are UTC (/set tz). /help for more.
 #lobby on n1. Here: alice, bob, carol.
@@ -103,8 +103,8 @@ stays yours longer if you /register. Times are UTC (/set tz). /help for more.
 -- Wed 7 Jan -------------------------------------------------------------------
 00:30      bob  good morning
 #lobby carol>`)
-	carol.Types("/history 2\r")
-	carol.Shows(`
+	carol.Type("/history 2\r")
+	carol.WaitForScreen(`
 Welcome, carol. The name is yours while you are here and for 10 min after; it
 stays yours longer if you /register. Times are UTC (/set tz). /help for more.
 #lobby on n1. Here: alice, bob, carol.
@@ -120,41 +120,41 @@ stays yours longer if you /register. Times are UTC (/set tz). /help for more.
 #lobby carol>`)
 }
 
-// A user who said goodbye joins again when they come back, but not when they go back to that name.
-func TestReturnAfterQuitIsTold(t *testing.T) {
+// A login after /quit is announced as a join. Claiming the same nickname with /nick is announced only as a rename.
+func TestLoginAfterQuitIsAnnouncedAsJoin(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-	pipe := h.Come("pipe", "pipe", false)
-	pipe.Sees("Here: pipe.\n")
-	bob := h.InLobby("bob")
-	bob.Types("/quit\r")
-	bob.Ends()
-	pipe.Sees("--  bob left\n")
+	pipe := h.LogInWithKey("pipe", "pipe", false)
+	pipe.WaitForText("Here: pipe.\n")
+	bob := h.LogInToLobby("bob")
+	bob.Type("/quit\r")
+	bob.WaitExit()
+	pipe.WaitForText("--  bob left\n")
 	pipe.Out.Clear()
-	bob = h.InLobby("bob")
-	pipe.Sees("--  bob joined\n")
-	bob.Types("/quit\r")
-	bob.Ends()
-	rob := h.Come("rob", "bob", true)
-	rob.Sees("#lobby rob> ")
-	pipe.Sees("--  rob joined\n")
+	bob = h.LogInToLobby("bob")
+	pipe.WaitForText("--  bob joined\n")
+	bob.Type("/quit\r")
+	bob.WaitExit()
+	rob := h.LogInWithKey("rob", "bob", true)
+	rob.WaitForText("#lobby rob> ")
+	pipe.WaitForText("--  rob joined\n")
 	pipe.Out.Clear()
-	rob.Types("/nick bob\rback\r")
-	pipe.Sees("bob  back\n")
+	rob.Type("/nick bob\rback\r")
+	pipe.WaitForText("bob  back\n")
 	if got := pipe.Out.String(); strings.Contains(got, "joined") || !strings.Contains(got, "--  rob is now bob\n") {
 		t.Errorf("/nick is told as\n%s", got)
 	}
 }
 
-func TestRenameIsShownInAConversationWithAUserWhoMayNotWriteYet(t *testing.T) {
+func TestPartnerRenameIsShownWhenDirectMessagesAreRestricted(t *testing.T) {
 	w := fakecluster.New(t)
-	w.OK(0, fsm.RaiseLevel{Level: fsm.Newest})
+	w.MustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	h := fronttest.StartServer(t, w.N1, nil)
-	hana, carl := h.Arrive("hana"), h.Arrive("carl")
-	carl.Sees("#lobby carl> ")
-	hana.Types("/set private known\r")
-	hana.Sees("only users you share")
-	hana.Types("/query carl\r")
-	hana.Sees("@carl hana> ")
-	carl.Types("/nick carlo\r")
-	hana.Sees("carl is now carlo")
+	hana, carl := h.LogIn("hana"), h.LogIn("carl")
+	carl.WaitForText("#lobby carl> ")
+	hana.Type("/set private known\r")
+	hana.WaitForText("only users you share")
+	hana.Type("/query carl\r")
+	hana.WaitForText("@carl hana> ")
+	carl.Type("/nick carlo\r")
+	hana.WaitForText("carl is now carlo")
 }

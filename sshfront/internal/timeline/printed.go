@@ -14,41 +14,43 @@ import (
 	"moniker/sshfront/internal/screen"
 )
 
-// MaxMentions bounds Printed.Mentions.
+// MaxMentions is the maximum length of ScrollbackState.Mentions.
 const MaxMentions = 50
 
-// Printed has the facts about a terminal's earlier lines that the state cannot give.
-type Printed struct {
-	Mentions []id.Event // the last ones in rooms, whatever their texts are now; replaced, never modified
-	Hidden   id.Event   // after which a focus may have hidden changes in other places; zero if it has not
+// ScrollbackState records facts about a terminal's earlier output that cannot be derived from the replicated state.
+type ScrollbackState struct {
+	Mentions []id.Event // the latest room mentions printed, even if since edited; copied on write
+	Hidden   id.Event   // focus mode may have hidden changes after this event; zero if it hid none
 	Topic    uint32     // CRC-32 of the topic of the user's place
 }
 
-// add records a message for the user.
-func (p *Printed) add(m *history.Message) {
-	if m.To == "" && !slices.Contains(p.Mentions, m.ID) {
-		p.Mentions = append(slices.Clip(p.Mentions[max(0, len(p.Mentions)+1-MaxMentions):]), m.ID)
+// recordMention remembers a printed mention. It ignores direct messages.
+func (s *ScrollbackState) recordMention(m *history.Message) {
+	if m.To == "" && !slices.Contains(s.Mentions, m.ID) {
+		s.Mentions = append(slices.Clip(s.Mentions[max(0, len(s.Mentions)+1-MaxMentions):]), m.ID)
 	}
 }
 
-// setTopic records a topic, and reports whether it is another one.
-func (p *Printed) setTopic(text string) bool {
-	was := p.Topic
-	p.Topic = crc32.ChecksumIEEE([]byte(text))
-	return p.Topic != was
+// setTopic records a topic and reports whether it differs from the previous one.
+func (s *ScrollbackState) setTopic(text string) bool {
+	was := s.Topic
+	s.Topic = crc32.ChecksumIEEE([]byte(text))
+	return s.Topic != was
 }
 
-// follows reports whether changes of a message are shown outside a focus. They are if the message is or was shown.
-func (t *Timeline) follows(place string, m *history.Message) bool {
+// shouldShowChanges reports whether changes to m are shown when focus mode is off. That is the case if the message
+// itself was shown or would be shown.
+func (t *Timeline) shouldShowChanges(place string, m *history.Message) bool {
 	if place == t.Place || isConversation(place) || slices.Contains(t.Printed.Mentions, m.ID) {
 		return true
 	}
-	rule := t.rule()
-	return rule.Weigh(place, m) == mention.ForUser
+	rule := t.mentionRule()
+	return rule.Classify(place, m) == mention.ForUser
 }
 
-// admitChange reports whether an event that changes a message is shown now, and records that it is shown or hidden.
-func (t *Timeline) admitChange(e *turn.Event) bool {
+// recordChangeVisibility records whether a change to a message is shown or is hidden by focus mode. It returns true
+// if the change is to be shown.
+func (t *Timeline) recordChangeVisibility(e *turn.Event) bool {
 	if t.Focus && e.Place != t.Place {
 		t.Printed.Hidden = cmp.Or(t.Printed.Hidden, e.ID.Previous())
 		return false
@@ -57,9 +59,10 @@ func (t *Timeline) admitChange(e *turn.Event) bool {
 	return true
 }
 
-// followedElsewhere returns the other places whose changes are due, for a terminal that has missed the events after
-// one. That is zero if it has missed none. A focus puts them off until its end.
-func (t *Timeline) followedElsewhere(after id.Event) (followed screen.Marks) {
+// otherPlacesToCatchUp returns the other places that must be checked for missed changes, each with the event to start
+// from. after is the last event before the terminal missed any, or zero if it missed none. In focus mode the check is
+// deferred and the result is nil.
+func (t *Timeline) otherPlacesToCatchUp(after id.Event) (followed screen.Marks) {
 	after = cmp.Or(t.Printed.Hidden, after)
 	if t.Focus || after.IsZero() {
 		t.Printed.Hidden = after
@@ -67,17 +70,18 @@ func (t *Timeline) followedElsewhere(after id.Event) (followed screen.Marks) {
 	}
 	t.Printed.Hidden = id.Event{}
 	t.host.View(func(st *fsm.State) {
-		for _, place := range st.Rooms().Reads(t.who()) {
+		for _, place := range st.Rooms().Reads(t.identity()) {
 			if place != t.Place {
-				followed = append(followed, screen.Mark{Place: place, At: after.Max(t.reading.looked.Of(place))})
+				followed = append(followed, screen.Mark{Place: place, At: after.Max(t.reading.viewed.LastShown(place))})
 			}
 		}
 	})
 	return followed
 }
 
-// takeTopic records the topic of the user's place as printed. It returns the topic if it is new.
-func (t *Timeline) takeTopic() room.Topic {
+// takeChangedTopic records the topic of the current place as printed. It returns the topic if it has changed, and
+// zero otherwise.
+func (t *Timeline) takeChangedTopic() room.Topic {
 	var r room.Room
 	t.host.View(func(st *fsm.State) {
 		if t.user.Client().Reads(st, t.Place) {
@@ -90,11 +94,12 @@ func (t *Timeline) takeTopic() room.Topic {
 	return r.Topic
 }
 
-// dropErasedMentions forgets the printed mentions whose texts the state does not have, and reports whether there were any.
+// dropErasedMentions forgets the printed mentions whose text is no longer in the state, and reports whether there
+// were any.
 func (t *Timeline) dropErasedMentions() bool {
 	was := t.Printed.Mentions
 	t.host.View(func(st *fsm.State) {
-		rooms := st.Rooms().Of(t.who())
+		rooms := st.Rooms().Of(t.identity())
 		t.Printed.Mentions = slices.DeleteFunc(slices.Clone(was), func(at id.Event) bool {
 			return !slices.ContainsFunc(rooms, func(name string) bool {
 				m, _ := st.History().Find(name, at)

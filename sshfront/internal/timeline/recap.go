@@ -8,99 +8,101 @@ import (
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/internal/mention"
-	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/search"
 	"moniker/sshfront/lang"
 )
 
 const (
-	minRecap   = 20  // messages shown to a user who enters a place, also if fewer are new
-	minContext = 3   // old ones above the new ones, such as a mention that the user has read from another place
-	fewListed  = 5   // messages of a place in a list, above which it counts as busy
-	maxPrinted = 200 // new messages of a place, and messages in a list of those for the user
-	maxNamed   = 5   // rooms in a sentence
+	minRecap           = 20  // messages shown on entering a place, even if fewer are new
+	minContext         = 3   // old messages shown above the new ones, such as a mention already read from another place
+	busyPlaceThreshold = 5   // a place with more messages in the mention list counts as busy
+	maxPrinted         = 200 // limit on the new messages printed for a place, and on the mention list
+	maxListedPlaces    = 5   // limit on the places named in one sentence
 )
 
-// recap holds the printed part of a backlog: the last messages of the place, and then a list of those for the user.
+// recap is the part of a backlog that is printed. It consists of the latest messages of the place, followed by a list
+// of the messages addressed to the user.
 type recap struct {
 	backlog
 
-	lines   []post // old messages, then new ones; each oldest first
-	old     int    // how many of lines are old
-	missed  int    // new messages of other users, also those that are not in lines
-	skipped int    // new messages of the place from before lines
+	lines   []displayMessage // old messages, then new ones; each oldest first
+	old     int              // number of old messages at the start of lines
+	missed  int              // number of new messages from other users, including those not printed
+	skipped int              // number of new messages omitted before the first printed one
 
 	changed missedChanges
-	notes   []string      // shown below lines
-	forUser []mention.Hit // the unread messages for the user in the places in view
+	notes   []string      // notices shown after the messages
+	forUser []mention.Hit // unread mentions and direct messages in the places that may be shown
 }
 
-// count returns how many messages are new.
-func (r *recap) count() *lang.Phrase {
-	if r.news[0].Open() {
+// countPhrase returns the number of new messages as a phrase, such as "3 messages".
+func (r *recap) countPhrase() *lang.Phrase {
+	if r.newMessages[0].HasMore() {
 		return lang.New("at least %s", lang.Count(r.missed, "message"))
 	}
 	return lang.Count(r.missed, "message")
 }
 
-// quiet reports whether it is certain that the user has missed nothing.
-func (r *recap) quiet() bool {
-	unsure := func(p mention.Place) bool { return p.Open() || p.Missing.Any() }
-	return r.missed+len(r.forUser) == 0 && !r.changed.any() && !slices.ContainsFunc(r.news, unsure)
+// missedNothing reports whether it is certain that the user has missed nothing.
+func (r *recap) missedNothing() bool {
+	unsure := func(p mention.Place) bool { return p.HasMore() || p.Missing.Any() }
+	return r.missed+len(r.forUser) == 0 && !r.changed.hasChanges() && !slices.ContainsFunc(r.newMessages, unsure)
 }
 
-// recapOf chooses what to show of a backlog. It leaves out the old messages that are in the terminal's scrollback.
-func (t *Timeline) recapOf(b backlog, notes []string) recap {
-	rule := t.rule()
+// buildRecap selects the part of a backlog to show. It omits old messages that are already in the terminal's
+// scrollback.
+func (t *Timeline) buildRecap(b backlog, notes []string) recap {
+	rule := t.mentionRule()
 	r := recap{backlog: b, notes: notes, forUser: rule.Find(b.unread[:b.inView])}
-	here := b.news[0]
-	news := t.newsOf(here, b.why)
-	r.missed = t.heard(news)
-	if here.Private() && !b.why.continues() { // all are for the user, so none is skipped
+	here := b.newMessages[0]
+	news := t.printableMessages(here, b.kind)
+	r.missed = t.countUnreadCandidates(news)
+	if here.IsDirect() && !b.kind.isResume() { // Direct messages must not be skipped, so the oldest ones are printed.
 		news = news[:min(len(news), maxPrinted)]
 	}
 	r.skipped = max(0, len(news)-maxPrinted)
 	news = news[r.skipped:]
-	if b.why.continues() {
-		others := t.newsElsewhere(&r)
-		r.missed += t.heard(others)
+	if b.kind.isResume() {
+		others := t.missedInOtherPlaces(&r)
+		r.missed += t.countUnreadCandidates(others)
 		news = append(news, others...)
 		slices.SortFunc(news, byID)
 	}
 	for _, m := range b.before {
-		if m.ID.After(t.reading.looked.Of(here.Name)) {
-			r.lines = append(r.lines, post{place: here.Name, Message: m})
+		if m.ID.After(t.reading.viewed.LastShown(here.Name)) {
+			r.lines = append(r.lines, displayMessage{place: here.Name, Message: m})
 		}
 	}
 	r.old = len(r.lines)
 	r.lines = append(r.lines, news...)
-	for r.old < len(r.lines) && !rule.Heard(&r.lines[r.old].Message) { // such as the user's own, which belong above the marker
+	for r.old < len(r.lines) && !rule.CanBeUnread(&r.lines[r.old].Message) { // Messages that never count as unread, such as the user's own, go above the marker.
 		r.old++
 	}
-	r.changed = t.changesOf(&r)
+	r.changed = t.findRecapChanges(&r)
 	return r
 }
 
-func byID(a, b post) int { return a.ID.Compare(b.ID) }
+func byID(a, b displayMessage) int { return a.ID.Compare(b.ID) }
 
-// newsOf returns those messages of a place that a terminal prints.
-func (t *Timeline) newsOf(p mention.Place, why occasion) (all []post) {
+// printableMessages returns the messages of a place, after filtering for ignored users and deletions.
+func (t *Timeline) printableMessages(p mention.Place, kind arrivalKind) (all []displayMessage) {
 	ignored := func(m history.Message) bool { return t.screen.Prefs.Row.Ignoring(m.From) }
 	for _, m := range chat.WithoutDeleted(slices.DeleteFunc(slices.Clone(p.Messages), ignored)) {
-		all = append(all, post{place: p.Name, Message: m, missed: why.continues() && m.ID.After(p.Read)})
+		all = append(all, displayMessage{place: p.Name, Message: m, missed: kind.isResume() && m.ID.After(p.Read)})
 	}
 	return all
 }
 
-// newsElsewhere returns the messages of other places that a terminal would have shown, if it had not lost its session.
-// After an absence, those for the user are left to the list.
-func (t *Timeline) newsElsewhere(r *recap) (all []post) {
-	rule := t.rule()
-	for _, p := range r.news[1:] {
-		for _, m := range t.newsOf(p, r.why) {
-			isHit := m.missed && rule.Weigh(p.Name, &m.Message) == mention.ForUser
-			if (isHit && r.why == continued) || (!isHit && p.Private() && !m.Deleted()) {
+// missedInOtherPlaces returns the messages from other places that the terminal would have shown had it stayed
+// connected. After an absence, it omits messages addressed to the user, because they appear in the mention list.
+func (t *Timeline) missedInOtherPlaces(r *recap) (all []displayMessage) {
+	rule := t.mentionRule()
+	for _, p := range r.newMessages[1:] {
+		for _, m := range t.printableMessages(p, r.kind) {
+			isHit := m.missed && rule.Classify(p.Name, &m.Message) == mention.ForUser
+			if (isHit && r.kind == arrivalResume) || (!isHit && p.IsDirect() && !m.Deleted()) {
 				all = append(all, m)
 			}
 		}
@@ -109,58 +111,58 @@ func (t *Timeline) newsElsewhere(r *recap) (all []post) {
 	return all[:min(len(all), maxPrinted)]
 }
 
-// heard returns how many of some messages can be unread.
-func (t *Timeline) heard(all []post) (n int) {
-	rule := t.rule()
+// countUnreadCandidates returns how many of the messages can count as unread for the user.
+func (t *Timeline) countUnreadCandidates(all []displayMessage) (n int) {
+	rule := t.mentionRule()
 	for i := range all {
-		if rule.Heard(&all[i].Message) {
+		if rule.CanBeUnread(&all[i].Message) {
 			n++
 		}
 	}
 	return n
 }
 
-// showRecap shows a recap, and reads what it may. news says what the new messages are, such as "3 messages since you left".
-// needed reports that this is worth saying even as the first line.
-func (t *Timeline) showRecap(r recap, news *lang.Phrase, needed bool, cause Cause) {
-	here := r.news[0]
+// showRecap prints a recap and advances the read positions as far as allowed. label describes the new messages, for
+// example "3 messages since you left". If forceLabel is true, the label is shown even if no old messages precede it.
+func (t *Timeline) showRecap(r recap, label *lang.Phrase, forceLabel bool, cause PrintCause) {
+	here := r.newMessages[0]
 	if here.Missing.Expired() && r.missed == 0 {
-		t.screen.Marker(here.Missing.Marker().In(t.screen.Prefs.Lang))
+		t.screen.ShowMarker(here.Missing.Marker().In(t.screen.Prefs.Lang))
 	}
 	if r.skipped > 0 {
-		news = lang.New("%s, here the last %d", news, maxPrinted)
+		label = lang.New("%s, here the last %d", label, maxPrinted)
 	}
 	for i := range r.lines {
-		if i == r.old && (needed || i > 0 || r.missed >= minRecap) {
-			t.screen.Marker(news.In(t.screen.Prefs.Lang))
+		if i == r.old && (forceLabel || i > 0 || r.missed >= minRecap) {
+			t.screen.ShowMarker(label.In(t.screen.Prefs.Lang))
 		}
-		t.message(&r.lines[i])
+		t.showMessage(&r.lines[i])
 	}
 	t.showChanges(&r.changed, cause)
 	for _, text := range r.notes {
-		t.screen.Answer(text)
+		t.screen.ShowResponse(text)
 	}
-	hints := t.hints(&r)
-	listed := t.listRecap(&r, len(hints))
+	hints := t.recapHints(&r)
+	listed := t.showRecapMentions(&r, len(hints))
 	for _, hint := range hints {
-		t.screen.Answer(hint.In(t.screen.Prefs.Lang))
+		t.screen.ShowResponse(hint.In(t.screen.Prefs.Lang))
 	}
-	t.searchRest(r.unread[:r.inView], id.Event{})
-	t.afterPrinting(append(listed, r.lines...), cause)
+	t.scheduleMentionSearch(r.unread[:r.inView], id.Event{})
+	t.recordPrinted(append(listed, r.lines...), cause)
 	if all := slices.Concat(r.before, here.Messages[max(0, len(here.Messages)-1):]); len(all) > 0 {
-		t.readHere(all[len(all)-1].ID)
+		t.markCurrentPlaceRead(all[len(all)-1].ID)
 	}
-	if cause == ByKey {
-		t.readChanges()
+	if cause == UserRequested {
+		t.markChangesRead()
 	}
-	t.keepFirstRoom()
+	t.preserveLoginRoom()
 }
 
-// listRecap lists the messages for the user below the lines of a recap, unless all of them are on the screen, and stay
-// there above so many hints. It returns those that it has printed.
-func (t *Timeline) listRecap(r *recap, hints int) []post {
+// showRecapMentions lists the messages addressed to the user below a recap, and returns those that it printed. The
+// list is omitted if all of them are already on the screen and will stay visible after the given number of hints.
+func (t *Timeline) showRecapMentions(r *recap, hints int) []displayMessage {
 	const rowsOfHint, rowsOfPrompt = 4, 2
-	printed := map[id.Event]*post{}
+	printed := map[id.Event]*displayMessage{}
 	for i := range r.lines {
 		printed[r.lines[i].ID] = &r.lines[i]
 	}
@@ -168,111 +170,112 @@ func (t *Timeline) listRecap(r *recap, hints int) []post {
 	needed := false
 	for _, hit := range r.forUser {
 		switch line, private := printed[hit.ID], hit.To != ""; {
-		case r.why == continued && !hit.ID.After(r.past): // another node has printed it
-			if hit.Place == t.Place || hit.ID.After(t.Keyed) {
-				t.awaitKey(&post{place: hit.Place, Message: hit.Message, forUser: true})
+		case r.kind == arrivalResume && !hit.ID.After(r.resumeAfter): // The previous node has already printed the message.
+			if hit.Place == t.Place || hit.ID.After(t.EventAtLastKey) {
+				t.holdUnreadUntilKeypress(&displayMessage{place: hit.Place, Message: hit.Message, forUser: true})
 			}
-		case line != nil && (private || r.why == continued || t.screen.Plain()): // the lines serve as the list
-		case line != nil && slices.Contains(t.reading.seenAhead, past.Ref{Place: hit.Place, ID: hit.ID}): // a third time is too much
-		case private && hit.Place == t.Place && !r.why.continues(): // it is past the limit of the lines
+		case line != nil && (private || r.kind == arrivalResume || t.screen.IsPipe()): // Printing the message in the recap is enough.
+		case line != nil && slices.Contains(t.reading.seenAhead, chathistory.Ref{Place: hit.Place, ID: hit.ID}): // The user has already seen the message twice.
+		case private && hit.Place == t.Place && !r.kind.isResume(): // The message did not fit in the recap.
 			held = append(held, hit)
 		default:
 			list = append(list, hit)
-			needed = needed || line == nil || !t.screen.WillShow(line.row, hints*rowsOfHint+rowsOfPrompt)
+			needed = needed || line == nil || !t.screen.WillRowBeVisible(line.row, hints*rowsOfHint+rowsOfPrompt)
 		}
 	}
 	if !needed {
 		list = nil
 	}
-	list, rest := mention.Oldest(list, maxPrinted)
+	list, rest := mention.SelectOldest(list, maxPrinted)
 	rest = slices.DeleteFunc(append(rest, held...), func(h mention.Hit) bool { return printed[h.ID] != nil })
-	return t.listHits(list, rest, r.past)
+	return t.showMentionHits(list, rest, r.resumeAfter)
 }
 
-// listHits lists some messages for the user, and leaves the rest unread. Those after the event followed may ring,
-// unless it is zero. It returns what it has printed.
-func (t *Timeline) listHits(list, rest []mention.Hit, followed id.Event) (listed []post) {
+// showMentionHits prints the messages in list and leaves those in rest unread. If ringAfter is not zero, later
+// messages may ring the bell. It returns the printed messages.
+func (t *Timeline) showMentionHits(list, rest []mention.Hit, ringAfter id.Event) (listed []displayMessage) {
 	for _, hit := range list {
-		listed = append(listed, post{place: hit.Place, Message: hit.Message, missed: !followed.IsZero() && hit.ID.After(followed)})
+		listed = append(listed, displayMessage{place: hit.Place, Message: hit.Message, missed: !ringAfter.IsZero() && hit.ID.After(ringAfter)})
 	}
 	for _, hit := range rest {
-		t.leaveUnlisted(hit.Place, hit.ID)
+		t.keepUnread(hit.Place, hit.ID)
 	}
-	t.showForUser(listed, len(rest))
+	t.showMentionList(listed, len(rest))
 	return listed
 }
 
-// showForUser lists messages that are meant for the user. more is how many further ones are unread.
-// Those of busy places come first, so that they do not scroll the others away.
-func (t *Timeline) showForUser(list []post, more int) {
+// showMentionList prints a list of messages addressed to the user. more is the number of unread ones that are not in
+// the list. Messages from busy places come first, so that they do not scroll the others off the screen.
+func (t *Timeline) showMentionList(list []displayMessage, more int) {
 	if len(list) > 0 {
-		t.screen.Marker(t.screen.Text("for you"))
+		t.screen.ShowMarker(t.screen.Text("for you"))
 	}
-	before := t.sight
+	before := t.target
 	count := map[string]int{}
 	for i := range list {
 		count[list[i].place]++
 	}
-	slices.SortStableFunc(list, func(a, b post) int {
-		return cmp.Compare(max(count[b.place], fewListed), max(count[a.place], fewListed))
+	slices.SortStableFunc(list, func(a, b displayMessage) int {
+		return cmp.Compare(max(count[b.place], busyPlaceThreshold), max(count[a.place], busyPlaceThreshold))
 	})
 	for i := range list {
 		list[i].listed = true
-		t.message(&list[i])
+		t.showMessage(&list[i])
 	}
-	t.afterListing(before, list)
+	t.restoreLastShown(before, list)
 	switch {
 	case more > 0:
-		t.screen.Marker(t.screen.Text("%s for you not shown; /mentions", lang.Count(more, "message")))
+		t.screen.ShowMarker(t.screen.Text("%s for you not shown; /mentions", lang.Count(more, "message")))
 	case len(list) > 0:
-		t.screen.Marker(t.screen.Text("%s for you; /mentions", lang.Count(len(list), "message")))
+		t.screen.ShowMarker(t.screen.Text("%s for you; /mentions", lang.Count(len(list), "message")))
 	}
 }
 
-// hints returns sentences about what a recap leaves out. They come last, so that nothing scrolls them away.
-func (t *Timeline) hints(r *recap) (all []*lang.Phrase) {
+// recapHints returns notes about the messages that a recap omits. The notes are printed last, so that they stay on
+// the screen.
+func (t *Timeline) recapHints(r *recap) (all []*lang.Phrase) {
 	if r.skipped > 0 {
 		all = append(all, lang.New("Skipped %s before the last %d: /history %s %d",
 			lang.Count(r.skipped, "message"), maxPrinted, t.Title(), r.skipped+maxPrinted))
 	}
-	rule := t.rule()
+	rule := t.mentionRule()
 	var expired, open []string
-	var missing past.Missing
-	for i, p := range r.news {
+	var missing chathistory.Missing
+	for i, p := range r.newMessages {
 		switch {
 		case i == 0 && p.Missing.Expired() && r.missed > 0:
 			expired = append(expired, t.Title())
 			missing.Add(p.Missing)
-		case i > 0 && rule.Missed(p).Expired():
-			expired = append(expired, t.titleOf(p.Name))
-			missing.Add(rule.Missed(p))
+		case i > 0 && rule.MissingUnread(p).Expired():
+			expired = append(expired, t.placeTitle(p.Name))
+			missing.Add(rule.MissingUnread(p))
 		}
-		if r.unread[i].Open() && !p.Private() && rule.Wants(p.Name) {
+		if r.unread[i].HasMore() && !p.IsDirect() && rule.NotificationsEnabled(p.Name) {
 			open = append(open, p.Name)
 		}
 	}
 	if len(expired) > 0 {
-		all = append(all, missing.ExplainUnread(someOf(expired)))
+		all = append(all, missing.ExplainUnread(formatPlaceList(expired)))
 	}
 	if note := r.missing.Note(); note != nil {
 		all = append(all, note)
 	}
 	if len(open) > 0 {
 		all = append(all, lang.New("Older unread messages of %s have not been searched for mentions yet. They are searched once you are there, and stay unread until then.",
-			someOf(open)))
+			formatPlaceList(open)))
 	}
 	return all
 }
 
-// titleOf returns a place as the user names it.
-func (t *Timeline) titleOf(place string) string {
+// placeTitle returns the display name of a place, such as "#ops" or "@bob".
+func (t *Timeline) placeTitle(place string) string {
 	return search.Finder{Reader: t.user.Client().Past()}.Title(place)
 }
 
-// someOf lists the first few places.
-func someOf(places []string) string {
-	if len(places) > maxNamed {
-		return strings.Join(places[:maxNamed], " ") + " ..."
+// formatPlaceList joins the names of the first few places, and appends "..." if there are more.
+func formatPlaceList(places []string) string {
+	if len(places) > maxListedPlaces {
+		return strings.Join(places[:maxListedPlaces], " ") + " ..."
 	}
 	return strings.Join(places, " ")
 }

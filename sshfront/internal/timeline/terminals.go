@@ -14,29 +14,29 @@ import (
 )
 
 const (
-	// maxDown is how many ended incarnations a session remembers.
-	maxDown = 64
+	// maxEndedIncarnations is how many ended incarnations a session remembers.
+	maxEndedIncarnations = 64
 
-	// lateBy is how much later than its lease says the end of a node mostly comes. A leader
-	// that is lost with the node is replaced first, and then the lease begins anew.
-	lateBy = 2 * id.Second
+	// leaseExpirySlack is the typical extra delay before the lease of a failed node expires. If the node was the
+	// leader, a new leader is elected first, and the lease period then restarts.
+	leaseExpirySlack = 2 * id.Second
 )
 
-// terminals follows the user's sessions on other nodes, which can be lost and come back.
-type terminals struct {
-	host *host.Host
-	back time.Time                  // until then the status row says that the user came from a lost node
-	gone map[id.Node]bool           // nodes whose loss was shown
-	down map[id.Incarnation]id.Node // ended lately; the state forgets them before that is shown
+// terminalTracker tracks the user's sessions on other nodes, which can be lost and come back.
+type terminalTracker struct {
+	host             *host.Host
+	reconnectedUntil time.Time                  // the status row shows "reconnected" until this time
+	lostNodes        map[id.Node]bool           // nodes whose loss was shown
+	down             map[id.Incarnation]id.Node // recently ended incarnations, which the state drops before their events are shown
 
-	programs map[id.Session]bool // the user's commands and bots, whose loss is not shown
+	programs map[id.Session]bool // the user's exec commands and bots, whose loss is not shown
 }
 
-// findPrograms records the sessions of a user's programs, because the state forgets an ended one
-// before its event is read.
-func (t *terminals) findPrograms(st *fsm.State, who id.Identity) {
+// recordProgramSessions remembers which of the user's sessions belong to programs, because the state drops an ended
+// session before its event is read.
+func (t *terminalTracker) recordProgramSessions(st *fsm.State, who id.Identity) {
 	all := st.Lease().Of(who)
-	terminals := texts.Terminals(st, all)
+	terminals := texts.TerminalSessions(st, all)
 	for _, sid := range all {
 		if !slices.Contains(terminals, sid) {
 			if t.programs == nil {
@@ -47,26 +47,26 @@ func (t *terminals) findPrograms(st *fsm.State, who id.Identity) {
 	}
 }
 
-// nodeDown records on which node an incarnation ran that has ended.
-func (t *terminals) nodeDown(e *turn.Event) {
-	if len(t.down) >= maxDown || t.down == nil {
+// recordNodeDown remembers which node an ended incarnation ran on.
+func (t *terminalTracker) recordNodeDown(e *turn.Event) {
+	if len(t.down) >= maxEndedIncarnations || t.down == nil {
 		t.down = map[id.Incarnation]id.Node{}
 	}
 	t.down[e.Session.Incarnation] = e.Node
 }
 
-// returned records whether the user came because their node was lost.
-func (t *terminals) returned(lost bool) {
-	t.back = time.Time{}
+// setReconnected sets whether the status row shows that the user has reconnected after losing a node.
+func (t *terminalTracker) setReconnected(lost bool) {
+	t.reconnectedUntil = time.Time{}
 	if lost {
-		t.back = time.Now().Add(t.host.Limits.Return)
+		t.reconnectedUntil = time.Now().Add(t.host.Limits.Return)
 	}
 }
 
-// lost says that a node is lost on which the user had a session, or returns "". mine is the
-// session of this terminal. If it began after the last renewal of that node's lease, the user may
-// have come because of the loss, which was not known then.
-func (t *terminals) lost(l lang.Lang, e *turn.Event, mine id.Session) string {
+// terminalLostNotice records that another node with one of the user's sessions was lost, and returns a notice about
+// it, or "". If ownSession began after that node last renewed its lease, the user probably reconnected because of the
+// failure, so the status row shows "reconnected".
+func (t *terminalTracker) terminalLostNotice(l lang.Lang, e *turn.Event, ownSession id.Session) string {
 	node := l.Text("another node")
 	late := false
 	here := false
@@ -75,36 +75,36 @@ func (t *terminals) lost(l lang.Lang, e *turn.Event, mine id.Session) string {
 		if m, ok := st.Members().Member(at); ok {
 			node = m.Name
 		}
-		inc, _ := st.Lease().Incarnation(mine.Incarnation)
+		inc, _ := st.Lease().Incarnation(ownSession.Incarnation)
 		here = inc.Node == at
-		row, _ := st.Lease().Session(mine)
-		late = st.Time().Sub(row.Since) < st.Settings().Span(setting.LeaseTTL)+lateBy
+		row, _ := st.Lease().Session(ownSession)
+		late = st.Time().Sub(row.Since) < st.Settings().Span(setting.LeaseTTL)+leaseExpirySlack
 	})
 	if here {
-		return "" // this node had lost its lease, and has attached its sessions again
+		return "" // It was this node's lease that expired, and the node has reattached its sessions.
 	}
-	if t.gone == nil {
-		t.gone = map[id.Node]bool{}
+	if t.lostNodes == nil {
+		t.lostNodes = map[id.Node]bool{}
 	}
-	t.gone[at] = true
+	t.lostNodes[at] = true
 	if late {
-		t.returned(true)
+		t.setReconnected(true)
 	}
 	return l.Text("Your terminal on %s is gone: nothing is heard of %s.", node, node)
 }
 
-// found says that a session is back whose loss was shown, or returns "". Its node
-// was only cut off.
-func (t *terminals) found(l lang.Lang, e *turn.Event) string {
+// terminalBackNotice returns a notice if e attaches a session on a node that was reported as lost but was only cut
+// off. Otherwise it returns "".
+func (t *terminalTracker) terminalBackNotice(l lang.Lang, e *turn.Event) string {
 	var at id.Node
 	node := ""
 	t.host.View(func(st *fsm.State) {
 		inc, _ := st.Lease().Incarnation(e.Session.Incarnation)
-		at, node = inc.Node, texts.NodeOf(l, st, e.Session)
+		at, node = inc.Node, texts.SessionNodeName(l, st, e.Session)
 	})
-	if !t.gone[at] {
+	if !t.lostNodes[at] {
 		return ""
 	}
-	delete(t.gone, at)
+	delete(t.lostNodes, at)
 	return l.Text("A terminal of yours on %s is back.", node)
 }

@@ -1,22 +1,27 @@
-// Package timeline shows one terminal what happens in the cluster, in the order that all users see.
-// It knows which place the user looks at, what they have been shown, and what is unread elsewhere.
-// It gets its events from a host.Reader, which decides what the user may read. It knows nothing of
-// what is typed.
+// Package timeline shows cluster events on one terminal, in the same order for all users. It tracks the user's
+// current place, what they have been shown, and what is unread in other places. Events come from a host.Reader, which
+// enforces what the user may read. The package does not handle input.
 //
-// Read means seen. A message for the user is seen if their key has made the terminal print it, or if they press a key
-// while it is on the screen. The read position of their place follows the printed lines, but stays before each such
-// message that is not seen. That of another place moves only over seen messages.
+// A message addressed to the user counts as read only once they have seen it. It is seen if it was printed in
+// response to their input, or if they press a key while it is on the screen. The read position of the current place
+// advances with the printed lines, but stops before any such message that is still unseen. The read positions of
+// other places advance only past seen messages.
 //
-//	timeline.go   follows the events, and reports those that are lost; gap.go counts their messages
-//	events.go     the text of each kind of event
-//	messages.go   how messages, edits and reactions are shown
-//	changed.go    the edits, deletions, reactions and topic that a terminal has missed; printed.go knows which concern it
-//	alert.go      which messages ring, and what the desktop shows of them
-//	arrival.go    what a user is shown on entering a place; backlog.go finds its messages, recap.go shows them
-//	read.go       when a printed message counts as read; reading.go has what holds a position back
-//	unlisted.go   messages for the user that were too many to print
-//	unread.go     counts messages in other places
-//	terminals.go  the user's sessions on other nodes
+//	timeline.go       reads the feed and handles gaps in it
+//	gap.go            counts the messages in a gap
+//	events.go         renders each kind of event
+//	messages.go       renders messages, edits and reactions
+//	missedchanges.go  shows missed edits, deletions, reactions and topics
+//	printed.go        decides which of those changes concern the terminal
+//	alert.go          rings the bell and sends desktop notifications
+//	arrival.go        handles logins, reconnects and switching places
+//	backlog.go        finds the messages to show on arrival
+//	recap.go          prints those messages
+//	read.go           decides when a printed message counts as read
+//	readtracker.go    tracks the messages that hold a read position back
+//	unlisted.go       finds mentions that were too many to print
+//	unread.go         counts unread messages in other places
+//	terminals.go      tracks the user's sessions on other nodes
 package timeline
 
 import (
@@ -36,46 +41,46 @@ import (
 )
 
 const (
-	maxRedraw  = 32 << 10 // bytes of lines in one redraw
-	maxCatchUp = 1 << 20  // before the user leaves a place or the session
+	maxRedraw  = 32 << 10 // maximum bytes of output in one redraw
+	maxCatchUp = 1 << 20  // maximum bytes of output when catching up, such as before leaving a place
 )
 
-// Where is the place that a user looks at.
-type Where struct {
-	Place string // a room, or a conversation of two
-	Room  string // Place, or the room to go back to from a conversation
-	With  string // the other name of a conversation, as the prompt shows it; empty in a room
-	Focus bool   // nothing of other places is shown
+// Location describes the place that a user is viewing.
+type Location struct {
+	Place string // a room or a direct conversation
+	Room  string // equal to Place in a room; in a conversation, the room to return to
+	With  string // the conversation partner's nickname as the prompt shows it; empty in a room
+	Focus bool   // focus mode is on, which hides messages from other places
 }
 
-// InRoom returns where a user is who looks at a room.
-func InRoom(name string) Where { return Where{Place: name, Room: name} }
+// RoomLocation returns the Location of a user who is viewing the given room.
+func RoomLocation(name string) Location { return Location{Place: name, Room: name} }
 
 // Title returns the place as the prompt shows it.
-func (w Where) Title() string {
-	if w.With != "" {
-		return "@" + w.With
+func (l Location) Title() string {
+	if l.With != "" {
+		return "@" + l.With
 	}
-	return w.Place
+	return l.Place
 }
 
-// Changes is what events have changed beyond the screen.
+// Changes lists the effects of recent events that the session must react to.
 type Changes struct {
-	Presence     bool // the user may be away or back, or the setting for that is another
-	EarlierEnded bool // a session has ended that this terminal had on another node
-	Writer       bool // /reply goes to another user than before
-	Opened       bool // the room of the prompt is no longer private
+	Presence     bool // the user's away status or the idle timeout may have changed
+	EarlierEnded bool // a session that this terminal had on another node has ended
+	ReplyTarget  bool // the recipient of /reply has changed
+	Opened       bool // the current room is no longer private
 }
 
-// Timeline belongs to the goroutine that runs its session.
+// Timeline shows cluster events on one terminal. Only the goroutine that runs the session may use it.
 type Timeline struct {
-	Where
-	Read    screen.Marks // how far each place was read at this terminal
-	Keyed   id.Event     // the last event before the user's last key
-	Earlier []id.Session // the sessions that this terminal has had, on any node
-	Deleted id.Event     // the last deletion in the place that another session has made
-	Wrote   chat.Wrote   // who sent the user a private message last
-	Printed Printed
+	Location
+	Read           screen.Marks // how far each place was read at this terminal
+	EventAtLastKey id.Event     // the last event shown before the user's latest keypress
+	OwnSessions    []id.Session // the sessions that this terminal has had, on any node
+	Deleted        id.Event     // the latest deletion in the current place by another session
+	Wrote          chat.Wrote   // the sender of the latest direct message to the user
+	Printed        ScrollbackState
 
 	Searched *search.Recall // the last search; nil if there was none
 
@@ -85,67 +90,68 @@ type Timeline struct {
 	screen *screen.Screen
 	live   bool // events are shown as they come
 
-	reading   reading
-	sight     chat.Target // see Sight
-	meant     mention.Rule
-	meantFor  string // the name that meant was made for; "" if it is out of date
-	unread    unread
-	bookmark  *chat.Bookmark // of the last /history or /mentions; may be nil
-	alerter   alerter
-	terminals terminals
-	changes   Changes
-	lost      id.Event        // the last event that the reader has lost
-	left      departure       // from the last room that the user left
-	joined    join            // the last one that was shown
-	barred    map[string]bool // the rooms whose ban the user was shown
+	reading        readTracker
+	target         chat.Target // see DefaultTarget
+	cachedRule     mention.Rule
+	cachedRuleNick string // the nickname that cachedRule was built for; "" if the rule is stale
+	unread         unreadCounts
+	bookmark       *chat.Bookmark // cursor of the last /history or /mentions; may be nil
+	alerter        alerter
+	terminals      terminalTracker
+	changes        Changes
+	lost           id.Event        // the last event that the feed reader skipped in a gap
+	left           departure       // the room that the user left most recently
+	joined         joinKey         // the join that was shown most recently
+	bannedRooms    map[string]bool // rooms that the user knows they are banned from
 }
 
-// New returns a timeline that shows nothing until the user arrives.
+// New returns a timeline that shows no events until ShowWelcome or Resume is called.
 func New(h *host.Host, user *host.Attachment, s *screen.Screen) *Timeline {
 	return &Timeline{
-		Where: InRoom(room.Lobby), host: h, user: user, reader: user.NewReader(), screen: s, barred: map[string]bool{},
-		terminals: terminals{host: h}, alerter: alerter{host: h, screen: s},
+		Location: RoomLocation(room.Lobby), host: h, user: user, reader: user.NewReader(), screen: s, bannedRooms: map[string]bool{},
+		terminals: terminalTracker{host: h}, alerter: alerter{host: h, screen: s},
 	}
 }
 
-func (t *Timeline) who() id.Identity { return t.user.Client().Identity() }
+func (t *Timeline) identity() id.Identity { return t.user.Client().Identity() }
 
-// Past returns the event up to which the terminal has been shown what happened.
-func (t *Timeline) Past() id.Event { return t.reader.Position().Event }
+// LastShownEvent returns the event up to which the feed has been shown on the terminal.
+func (t *Timeline) LastShownEvent() id.Event { return t.reader.Position().Event }
 
-// SetPast is for a terminal that another node has shown all up to an event.
-func (t *Timeline) SetPast(e id.Event) { t.reader.Seek(host.Position{Event: e}) }
+// SetLastShownEvent sets the feed position of a resumed terminal to the last event that its previous node showed.
+func (t *Timeline) SetLastShownEvent(e id.Event) { t.reader.Seek(host.Position{Event: e}) }
 
-// Sight returns what the terminal has shown, as the target of a line that begins now.
-func (t *Timeline) Sight() chat.Target {
+// DefaultTarget returns the target for a line that the user starts typing now, based on what the terminal has shown
+// so far.
+func (t *Timeline) DefaultTarget() chat.Target {
 	if t.live {
-		t.host.View(func(st *fsm.State) { t.sight.PrivateRoom = ops.PrivateRoom(st, t.Place, t.who()) })
+		t.host.View(func(st *fsm.State) { t.target.PrivateRoom = ops.PrivateRoomJoinEvent(st, t.Place, t.identity()) })
 	}
-	t.sight.Shown = t.Past()
-	return t.sight
+	t.target.Shown = t.LastShownEvent()
+	return t.target
 }
 
-// AwaitOwnMessage records that the user has entered private text. Until a message of theirs is shown, their lowest line is
-// one that cannot be found, because the text may be refused.
-func (t *Timeline) AwaitOwnMessage() {
+// InvalidateLastOwnMessage is called when the user enters a direct message. Until one of their messages is shown,
+// commands cannot refer to their last message implicitly, because the direct message may still be refused.
+func (t *Timeline) InvalidateLastOwnMessage() {
 	unknownMessage := id.Event{Sub: 1} // no log entry has the index 0
-	t.sight.Own = unknownMessage
+	t.target.Own = unknownMessage
 }
 
-// SetSight continues from the Sight of another node.
-func (t *Timeline) SetSight(sight chat.Target) { t.sight = sight }
+// SetDefaultTarget restores the value that DefaultTarget returned on another node.
+func (t *Timeline) SetDefaultTarget(target chat.Target) { t.target = target }
 
-// Stop shows no more events until the user arrives again.
+// Stop stops showing events until the next call to ShowWelcome or Resume.
 func (t *Timeline) Stop() {
 	t.live = false
-	t.reading.unlisted = unlisted{} // the next arrival finds those messages again
+	t.reading.unlisted = unlistedRanges{} // The next login or resume finds these messages again.
 }
 
-// ForgetReads forgets what was read at this terminal, so that it does not count for another user.
-func (t *Timeline) ForgetReads() {
+// ResetReadPositions discards this terminal's read positions, so that they are not applied to a different user.
+func (t *Timeline) ResetReadPositions() {
 	t.Read = nil
-	t.Keyed = id.Event{}
-	t.reading = reading{}
+	t.EventAtLastKey = id.Event{}
+	t.reading = readTracker{}
 	t.screen.DropMarks()
 }
 
@@ -155,123 +161,121 @@ func (t *Timeline) TakeChanges() (c Changes) {
 	return c
 }
 
-// Reconnected reports whether the status row says that the user came from a lost node.
-func (t *Timeline) Reconnected() bool { return !t.terminals.back.IsZero() }
+// RecentlyReconnected reports whether the status row should show that the user has reconnected after losing a node.
+func (t *Timeline) RecentlyReconnected() bool { return !t.terminals.reconnectedUntil.IsZero() }
 
-// Due returns when Tick must be called, or zero.
-func (t *Timeline) Due() time.Time {
-	if at := t.reading.unlisted.due; t.terminals.back.IsZero() || (!at.IsZero() && at.Before(t.terminals.back)) {
+// NextDeadline returns when Tick must be called, or zero.
+func (t *Timeline) NextDeadline() time.Time {
+	if at := t.reading.unlisted.due; t.terminals.reconnectedUntil.IsZero() || (!at.IsZero() && at.Before(t.terminals.reconnectedUntil)) {
 		return at
 	}
-	return t.terminals.back
+	return t.terminals.reconnectedUntil
 }
 
-// Tick does what is due.
+// Tick expires the "reconnected" status and runs the next step of the background mention search when they are due.
 func (t *Timeline) Tick(now time.Time) {
-	if !now.Before(t.terminals.back) {
-		t.terminals.back = time.Time{}
+	if !now.Before(t.terminals.reconnectedUntil) {
+		t.terminals.reconnectedUntil = time.Time{}
 	}
 	if due := t.reading.unlisted.due; !due.IsZero() && !now.Before(due) {
-		t.searchStep()
+		t.stepMentionSearch()
 	}
 }
 
-// Look takes what the user may read from the newest applied state.
-func (t *Timeline) Look() {
-	t.user.Look()
-	t.unread.forgetClosed(&t.user.Access)
+// RefreshAccess reloads the places that the user may read from the latest applied state.
+func (t *Timeline) RefreshAccess() {
+	t.user.RefreshAccess()
+	t.unread.dropInaccessible(&t.user.Access)
 }
 
-// LoadPrefs makes the screen follow what the user has set, at any of their terminals.
+// LoadPrefs loads the user's settings from the state and applies them to the screen.
 func (t *Timeline) LoadPrefs() {
-	row := fsm.Query(t.host.View, func(st *fsm.State) profile.Row { return st.Profiles().Of(t.who()) })
+	row := fsm.Query(t.host.View, func(st *fsm.State) profile.Row { return st.Profiles().Of(t.identity()) })
 	t.screen.SetPrefs(row)
-	t.meantFor = ""
+	t.cachedRuleNick = ""
 	t.user.SetLang(t.screen.Prefs.Lang)
 }
 
-// Drain shows what has happened since the last call, and reports whether more is left. It does
-// nothing while the outbox still has something to write, so that a slow client gets more events in
-// one redraw, later.
-func (t *Timeline) Drain() (more bool) {
-	if !t.live || t.screen.Out.Over(0) {
+// ShowPendingEvents shows new events and reports whether more remain. It does nothing while the outbox has pending
+// output, so that a slow client later gets more events in a single redraw.
+func (t *Timeline) ShowPendingEvents() (more bool) {
+	if !t.live || t.screen.Out.Exceeds(0) {
 		return false
 	}
-	for t.screen.Pending() < maxRedraw {
-		if !t.follow(t.reader.Head()) {
+	for t.screen.PendingBytes() < maxRedraw {
+		if !t.showNextBatch(t.reader.Head()) {
 			return false
 		}
 	}
 	return true
 }
 
-// CatchUp shows all that has happened, so that what is shown next appears below it.
+// CatchUp shows all pending events, so that the caller's next output appears below them.
 func (t *Timeline) CatchUp() { t.catchUp(t.reader.Head()) }
 
 func (t *Timeline) catchUp(head uint64) {
-	for t.live && t.screen.Pending() < maxCatchUp && t.follow(head) {
+	for t.live && t.screen.PendingBytes() < maxCatchUp && t.showNextBatch(head) {
 	}
 }
 
-// follow shows the next events before head. It reports false if there were none.
-func (t *Timeline) follow(head uint64) bool {
+// showNextBatch shows the next events before head. It reports false if there were none.
+func (t *Timeline) showNextBatch(head uint64) bool {
 	t.reader.LookAt(t.Place)
 	b, more := t.reader.Next(head)
 	if b.Lost > 0 {
-		t.fellBehind(b.After, b.Until)
+		t.handleFeedGap(b.After, b.Until)
 	}
-	t.show(b.Events)
-	if t.unread.stale {
-		t.count(t.passed())
-	} else if t.unread.edited {
-		t.FollowReads()
+	t.showEvents(b.Events)
+	if t.unread.allStale {
+		t.recountUnread(t.lastConsumedEvent())
+	} else if t.unread.someStale {
+		t.RefreshUnread()
 	}
 	return more
 }
 
-// fellBehind shows how many messages the user has missed between two events, because events were lost,
-// and lists those that are meant for them. The history knows what was said. The number of lost events
-// says little, because most are no messages.
-func (t *Timeline) fellBehind(after, until id.Event) {
+// handleFeedGap shows how many messages the user missed in a gap in the feed, and lists those addressed to the user.
+// The messages are counted in the history, because most of the lost events are not messages.
+func (t *Timeline) handleFeedGap(after, until id.Event) {
 	var places []mention.Place
-	g := gap{t: t, after: after.Max(t.lost)}
+	g := feedGap{t: t, after: after.Max(t.lost)}
 	t.host.View(func(st *fsm.State) {
 		t.lost = t.host.PositionOf(st).Event
 		if !until.IsZero() {
 			t.lost = id.Event{Index: until.Index, Sub: until.Sub - 1}
 		}
-		places = mention.Unread(st, t.who(), t.ownReadAt)
-		g.find(st)
+		places = mention.UnreadPlaces(st, t.identity(), t.localReadPosition)
+		g.findMessages(st)
 	})
 	t.LoadPrefs()
 	history := t.user.Client().Past()
-	missing := mention.Extend(history, places)
+	missing := mention.LoadOlder(history, places)
 	history = history.After(missing)
-	missing.Add(mention.Extend(history, g.places))
-	rule := t.rule()
+	missing.Add(mention.LoadOlder(history, g.places))
+	rule := t.mentionRule()
 	hits := rule.Find(places)
-	t.countIn(places, hits, t.lost)
+	t.initUnreadCounts(places, hits, t.lost)
 	if t.Focus {
 		places = slices.DeleteFunc(places, func(p mention.Place) bool { return p.Name != t.Place })
 	}
-	t.searchRest(places, g.after)
+	t.scheduleMentionSearch(places, g.after)
 	hits = slices.DeleteFunc(hits, func(h mention.Hit) bool {
 		return !h.ID.After(after) || h.ID.After(t.lost) || (t.Focus && h.Place != t.Place)
 	})
-	g.show(history, missing.Unavailable == nil)
-	t.showLostChanges(history, g.after)
-	list, rest := mention.Oldest(hits, maxPrinted)
-	t.afterPrinting(t.listHits(list, rest, after), ByItself)
-	t.readHere(t.lost)
+	g.showMarker(history, missing.Unavailable == nil)
+	t.showChangesInGap(history, g.after)
+	list, rest := mention.SelectOldest(hits, maxPrinted)
+	t.recordPrinted(t.showMentionHits(list, rest, after), Unsolicited)
+	t.markCurrentPlaceRead(t.lost)
 	if note := missing.Note(); note != nil {
-		t.screen.Answer(note.In(t.screen.Prefs.Lang))
+		t.screen.ShowResponse(note.In(t.screen.Prefs.Lang))
 	}
 }
 
-// passed returns the newest event that the reader has returned or lost.
-func (t *Timeline) passed() id.Event {
-	if t.lost.After(t.Past()) {
+// lastConsumedEvent returns the newest event that the feed reader has either returned or skipped in a gap.
+func (t *Timeline) lastConsumedEvent() id.Event {
+	if t.lost.After(t.LastShownEvent()) {
 		return t.lost
 	}
-	return t.Past()
+	return t.LastShownEvent()
 }

@@ -7,161 +7,166 @@ import (
 	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/internal/mention"
-	"moniker/sshfront/internal/past"
 )
 
-// retrySearch is how long the search waits for an archive that cannot be read.
-const retrySearch = 10 * time.Second
+// searchRetryDelay is how long the mention search waits before it retries an unavailable archive.
+const searchRetryDelay = 10 * time.Second
 
-// span is the messages of a place after one event, up to and including another.
-type span struct {
+// messageRange covers the messages of a place in the interval (after, through].
+type messageRange struct {
 	place          string
 	after, through id.Event
 }
 
-// unlisted has the spans that may hold messages for the user which the terminal has not printed: they were too many, or
-// the archive could not give them. A search lists them while the user chats, oldest first.
-type unlisted struct {
-	spans []span    // at most one for each place
-	due   time.Time // of the next step of the search; zero if there is none
-	quota int       // how many more messages the search may list
+// unlistedRanges holds ranges that may contain mentions or direct messages that the terminal has not printed, because
+// there were too many or the archive was unavailable. A background search lists them, oldest first, while the user
+// chats.
+type unlistedRanges struct {
+	ranges []messageRange // at most one range per place
+	due    time.Time      // time of the next search step; zero if none is scheduled
+	quota  int            // how many more messages the search may list
 }
 
-// of returns the span of a place, or nil.
-func (u *unlisted) of(place string) *span {
-	for i := range u.spans {
-		if u.spans[i].place == place {
-			return &u.spans[i]
+// find returns the range of a place, or nil.
+func (u *unlistedRanges) find(place string) *messageRange {
+	for i := range u.ranges {
+		if u.ranges[i].place == place {
+			return &u.ranges[i]
 		}
 	}
 	return nil
 }
 
-// add adds a span, or widens that of its place.
-func (u *unlisted) add(s span) {
-	was := u.of(s.place)
-	if was == nil {
-		u.spans = append(u.spans, s)
+// add adds a range, or widens the existing range of the same place.
+func (u *unlistedRanges) add(s messageRange) {
+	existing := u.find(s.place)
+	if existing == nil {
+		u.ranges = append(u.ranges, s)
 		return
 	}
-	if was.after.After(s.after) {
-		was.after = s.after
+	if existing.after.After(s.after) {
+		existing.after = s.after
 	}
-	was.through = was.through.Max(s.through)
+	existing.through = existing.through.Max(s.through)
 }
 
-// drop removes the spans of some places, and those that have become empty.
-func (u *unlisted) drop(places ...string) {
-	u.spans = slices.DeleteFunc(u.spans, func(s span) bool { return !s.through.After(s.after) || slices.Contains(places, s.place) })
+// drop removes the ranges of the given places, and all empty ranges.
+func (u *unlistedRanges) drop(places ...string) {
+	u.ranges = slices.DeleteFunc(u.ranges, func(s messageRange) bool { return !s.through.After(s.after) || slices.Contains(places, s.place) })
 }
 
-// leaveUnlisted keeps a message for the user unread that they have not seen. Another place needs no span for that,
-// because its position moves only over seen messages.
-func (t *Timeline) leaveUnlisted(place string, message id.Event) {
+// keepUnread prevents the read position from passing an unseen message addressed to the user. Only the current place
+// needs this, because other read positions advance only past seen messages.
+func (t *Timeline) keepUnread(place string, message id.Event) {
 	if place == t.Place {
-		t.reading.unlisted.add(span{place, message.Previous(), message})
+		t.reading.unlisted.add(messageRange{place, message.Previous(), message})
 	}
 }
 
-// searchRest has those messages after an event searched that mention.Extend has not reached, in the user's place
-// and in conversations. Other rooms wait until the user goes there, because each login would search them again.
-func (t *Timeline) searchRest(places []mention.Place, after id.Event) {
-	rule := t.rule()
+// scheduleMentionSearch starts a background search of the messages after the given event that mention.LoadOlder did
+// not reach. It covers only the current place and direct conversations. Other rooms are searched when the user enters
+// them, because otherwise every login would search them again.
+func (t *Timeline) scheduleMentionSearch(places []mention.Place, after id.Event) {
+	rule := t.mentionRule()
 	for _, p := range places {
-		if p.Open() && p.Rest.After(after.Next()) && rule.Wants(p.Name) && (p.Name == t.Place || p.Private()) {
-			t.reading.unlisted.add(span{p.Name, p.After.Max(after), p.Rest.Previous()})
-			t.startSearch()
+		if p.HasMore() && p.Cursor.After(after.Next()) && rule.NotificationsEnabled(p.Name) && (p.Name == t.Place || p.IsDirect()) {
+			t.reading.unlisted.add(messageRange{p.Name, p.After.Max(after), p.Cursor.Previous()})
+			t.startMentionSearch()
 		}
 	}
 }
 
-// startSearch lets the search list the next messages, if there are spans.
-func (t *Timeline) startSearch() {
+// startMentionSearch resets the quota of the background search and schedules its next step, if there are ranges to
+// search.
+func (t *Timeline) startMentionSearch() {
 	t.reading.unlisted.quota = maxPrinted
-	if len(t.reading.unlisted.spans) > 0 && t.reading.unlisted.due.IsZero() {
+	if len(t.reading.unlisted.ranges) > 0 && t.reading.unlisted.due.IsZero() {
 		t.reading.unlisted.due = t.host.Scheduler.NextScan()
 	}
 }
 
-// searchStep does a bounded part of the search.
-func (t *Timeline) searchStep() {
+// stepMentionSearch runs one bounded step of the background search and prints the messages that it finds.
+func (t *Timeline) stepMentionSearch() {
 	u := &t.reading.unlisted
 	u.due = time.Time{}
-	t.forgetRead()
+	t.prunePendingReads()
 	cursor := t.user.Client().Past().Open(t.unlistedQuery())
-	rows, missing := cursor.Next(past.Budget{Rows: u.quota})
-	var found []post
+	rows, missing := cursor.Next(chathistory.Budget{Rows: u.quota})
+	var found []displayMessage
 	for _, row := range rows {
 		if !row.ID.After(cursor.Reached()) {
-			found = append(found, post{place: row.Place, Message: row.Message, missed: true})
+			found = append(found, displayMessage{place: row.Place, Message: row.Message, missed: true})
 		}
 	}
-	for i := range u.spans {
-		u.spans[i].after = u.spans[i].after.Max(cursor.Reached())
+	for i := range u.ranges {
+		u.ranges[i].after = u.ranges[i].after.Max(cursor.Reached())
 	}
 	u.drop()
 	u.quota -= len(found)
-	t.showForUser(found, 0)
-	t.afterPrinting(found, ByItself)
-	t.readHere(id.Event{})
+	t.showMentionList(found, 0)
+	t.recordPrinted(found, Unsolicited)
+	t.markCurrentPlaceRead(id.Event{})
 	switch {
-	case len(u.spans) == 0:
+	case len(u.ranges) == 0:
 	case u.quota == 0 || t.reading.overflowed:
-		t.hintAtMore()
+		t.showMoreMentionsHint()
 	case missing.Unavailable != nil:
-		u.due = t.host.Scheduler.NextScan().Add(retrySearch)
+		u.due = t.host.Scheduler.NextScan().Add(searchRetryDelay)
 	default:
 		u.due = t.host.Scheduler.NextScan()
 	}
 }
 
-// unlistedQuery returns the query for the unread messages in the spans that are meant for the user.
-func (t *Timeline) unlistedQuery() past.Query {
+// unlistedQuery returns the query for unread messages addressed to the user within the unlisted ranges.
+func (t *Timeline) unlistedQuery() chathistory.Query {
 	var places []mention.Place
 	var end id.Event
 	through := map[string]id.Event{}
-	for _, s := range t.reading.unlisted.spans {
-		places = append(places, mention.Place{Name: s.place, After: s.after.Max(t.readAt(s.place))})
+	for _, s := range t.reading.unlisted.ranges {
+		places = append(places, mention.Place{Name: s.place, After: s.after.Max(t.readPosition(s.place))})
 		through[s.place] = s.through
 		end = end.Max(s.through)
 	}
-	rule := t.rule()
+	rule := t.mentionRule()
 	q := rule.Query(places)
 	q.Before = end.Next()
 	q.Match = func(row *archival.Row) bool { return !row.ID.After(through[row.Place]) }
 	return q
 }
 
-// skipListed moves the start of the span of the user's place over the messages that they have seen.
-func (t *Timeline) skipListed(seen map[id.Event]bool) {
-	s := t.reading.unlisted.of(t.Place)
+// trimSeenFromRange advances the start of the current place's unlisted range past the messages that the user has
+// seen.
+func (t *Timeline) trimSeenFromRange(seen map[id.Event]bool) {
+	s := t.reading.unlisted.find(t.Place)
 	if s == nil {
 		return
 	}
 	for at := range seen {
 		if at.After(s.after) && !at.After(s.through) {
-			rule := t.rule()
-			s.after = t.before(*s, func(m *history.Message) bool { return !seen[m.ID] && rule.Weigh(s.place, m) == mention.ForUser })
+			rule := t.mentionRule()
+			s.after = t.lastEventBeforeMatch(*s, func(m *history.Message) bool { return !seen[m.ID] && rule.Classify(s.place, m) == mention.ForUser })
 			t.reading.unlisted.drop()
 			return
 		}
 	}
 }
 
-// before returns the last event of a span up to which no message stops a reader, as far as bounded work can show that.
-func (t *Timeline) before(s span, stops func(*history.Message) bool) id.Event {
-	cursor := t.user.Client().Past().Open(past.Query{
-		Places: past.In(s.place), After: s.after, Before: s.through.Next(), Forward: true,
-		Filter: func(row *archival.Row) bool { return stops(&row.Message) },
+// lastEventBeforeMatch scans s and returns the event just before the first matching message. The scan is bounded. If
+// it finds no match, it returns the last event that it reached.
+func (t *Timeline) lastEventBeforeMatch(s messageRange, match func(*history.Message) bool) id.Event {
+	cursor := t.user.Client().Past().Open(chathistory.Query{
+		Places: chathistory.SpansOf(s.place), After: s.after, Before: s.through.Next(), Forward: true,
+		Filter: func(row *archival.Row) bool { return match(&row.Message) },
 	})
-	rows, _ := cursor.Next(past.Budget{Rows: 1})
+	rows, _ := cursor.Next(chathistory.Budget{Rows: 1})
 	if len(rows) > 0 && !rows[0].ID.After(cursor.Reached()) {
 		return rows[0].ID.Previous()
 	}
 	return cursor.Reached()
 }
 
-func (t *Timeline) hintAtMore() {
-	t.screen.Marker(t.screen.Text("more for you may be unread; /mentions"))
+func (t *Timeline) showMoreMentionsHint() {
+	t.screen.ShowMarker(t.screen.Text("more for you may be unread; /mentions"))
 }

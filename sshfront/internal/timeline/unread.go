@@ -13,50 +13,50 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
+	"moniker/sshfront/internal/chathistory"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/mention"
 	"moniker/sshfront/internal/ops"
-	"moniker/sshfront/internal/past"
 )
 
-const maxUnread = 999 // counted; the status row shows more as 999+
+const maxUnread = 999 // the status row shows higher counts as 999+
 
-// unread counts what others said in places that the user does not look at: the rooms that
-// they are in, and their conversations.
-type unread struct {
-	places map[string]unreadPlace
-	stale  bool // all places are counted again after the present events
-	edited bool // some are
-	behind bool // this terminal has read messages that may be counted
+// unreadCounts counts the unread messages in the user's rooms and direct conversations, except for the current place.
+type unreadCounts struct {
+	places        map[string]unreadPlace
+	allStale      bool // all places must be recounted after the current batch of events
+	someStale     bool // at least one place must be recounted
+	hasLocalReads bool // this terminal has read messages that may still be in the counts
 
-	// These follow each change of places.
-	text    string // the part of the status row that lists them
-	first   string // the place that it lists first
-	forUser int    // in all places
+	// The following fields are derived from places by updateSummary.
+	text    string // the list of unread places for the status row
+	first   string // the first place in that list
+	forUser int    // total number of unread mentions and direct messages
 }
 
 type unreadPlace struct {
-	n       int
-	forUser int      // how many of the n are private or mention the user
-	cut     bool     // there may be older ones
-	stale   bool     // it is counted again after the present events
-	read    id.Event // the read position that was counted from
-	first   id.Event // the oldest message that is counted
-	last    id.Event // the newest message that is counted
-	with    string   // the name of its author, in a conversation
+	n         int
+	forUser   int      // number of unread mentions and direct messages, included in n
+	truncated bool     // there may be older unread messages that are not counted
+	stale     bool     // the place must be recounted after the current batch of events
+	read      id.Event // the read position where the count starts
+	first     id.Event // the oldest message that is counted
+	last      id.Event // the newest message that is counted
+	with      string   // in a direct conversation, the nickname of the latest sender
 
-	// Up to the message weighed, those for the user are within a span. The others need no second search.
-	weighed, from, to id.Event
+	// classified is the last message that was checked for mentions. All messages up to it that are addressed to the
+	// user lie in the range [from, to], so the others need not be checked again.
+	classified, from, to id.Event
 }
 
-// uncounted returns the start of a count, for a place that mention.Extend has read.
-func uncounted(of mention.Place) unreadPlace {
-	missing := of.Missing.In(archival.Span{Place: of.Name, After: of.Read})
-	return unreadPlace{read: of.Read, cut: of.Rest.After(of.Read.Next()) || missing.Expired()}
+// newUnreadPlace returns an empty count for a place that mention.LoadOlder has loaded.
+func newUnreadPlace(loaded mention.Place) unreadPlace {
+	missing := loaded.Missing.In(archival.Span{Place: loaded.Name, After: loaded.Read})
+	return unreadPlace{read: loaded.Read, truncated: loaded.Cursor.After(loaded.Read.Next()) || missing.Expired()}
 }
 
-// mayBeForUser widens the span of the messages for the user.
-func (p *unreadPlace) mayBeForUser(m id.Event) {
+// extendMentionRange adds m to the range that may contain messages addressed to the user.
+func (p *unreadPlace) extendMentionRange(m id.Event) {
 	if p.from.IsZero() || p.from.After(m) {
 		p.from = m
 	}
@@ -66,9 +66,9 @@ func (p *unreadPlace) mayBeForUser(m id.Event) {
 }
 
 // add counts a message, unless it is silent, counted already, or read at another terminal.
-func (p *unreadPlace) add(m *history.Message, w mention.Weight) {
-	if m.ID.After(p.weighed) {
-		p.weighed = m.ID
+func (p *unreadPlace) add(m *history.Message, w mention.Priority) {
+	if m.ID.After(p.classified) {
+		p.classified = m.ID
 	}
 	if w == mention.Silent || !m.ID.After(p.read) || !m.ID.After(p.last) {
 		return
@@ -79,66 +79,68 @@ func (p *unreadPlace) add(m *history.Message, w mention.Weight) {
 	p.n, p.last = p.n+1, m.ID
 	if w == mention.ForUser {
 		p.forUser++
-		p.mayBeForUser(m.ID)
+		p.extendMentionRange(m.ID)
 	}
 	if m.To != "" {
 		p.with = m.Nick
 	}
 }
 
-// dropped reports whether a message of a place is unread, and older than those that have been looked at.
-func dropped(m id.Event, of mention.Place) bool { return m.After(of.Read) && of.Rest.After(m) }
+// isUnreadAndEvicted reports whether m is unread and older than all messages that were loaded for its place.
+func isUnreadAndEvicted(m id.Event, loaded mention.Place) bool {
+	return m.After(loaded.Read) && loaded.Cursor.After(m)
+}
 
-// keep takes over from the last count that a place has unread messages which the state has dropped, so that
-// counting again needs no archive.
-func (p *unreadPlace) keep(was unreadPlace, of mention.Place) {
-	p.cut = was.cut && was.read == of.Read
-	if !dropped(was.first, of) {
+// carryOverEvicted carries over from the previous count that the place has unread messages that are no longer in
+// memory, so that a recount does not need the archive.
+func (p *unreadPlace) carryOverEvicted(prev unreadPlace, loaded mention.Place) {
+	p.truncated = prev.truncated && prev.read == loaded.Read
+	if !isUnreadAndEvicted(prev.first, loaded) {
 		return
 	}
 	p.n = p.n + 1
-	p.cut = true
-	p.first = was.first
-	p.last = p.last.Max(was.last)
-	p.with = cmp.Or(p.with, was.with)
-	if was.forUser > 0 && dropped(was.from, of) {
+	p.truncated = true
+	p.first = prev.first
+	p.last = p.last.Max(prev.last)
+	p.with = cmp.Or(p.with, prev.with)
+	if prev.forUser > 0 && isUnreadAndEvicted(prev.from, loaded) {
 		p.forUser++
-		p.mayBeForUser(was.from)
+		p.extendMentionRange(prev.from)
 	}
 }
 
-// counts reports whether messages of a place are counted, because the user is in that room.
-func (u *unread) counts(place string) bool {
+// isTracked reports whether unread messages are counted for a place, as they are for the user's other rooms.
+func (u *unreadCounts) isTracked(place string) bool {
 	_, in := u.places[place]
 	return in
 }
 
 // add counts a new message.
-func (u *unread) add(place string, m *history.Message, w mention.Weight) {
+func (u *unreadCounts) add(place string, m *history.Message, w mention.Priority) {
 	p := u.places[place]
 	p.add(m, w)
 	u.places[place] = p
-	u.update()
+	u.updateSummary()
 }
 
-// set counts some places anew, up to an event. Later messages are counted when their events are read.
-func (u *unread) set(places []mention.Place, rule *mention.Rule, upTo id.Event) {
-	for _, of := range places {
-		was, p := u.places[of.Name], unreadPlace{read: of.Read}
-		for i := 0; i < len(of.Messages) && !of.Messages[i].ID.After(upTo); i++ {
-			if m := &of.Messages[i]; m.ID.After(was.weighed) || (!was.from.After(m.ID) && !m.ID.After(was.to)) {
-				p.add(m, rule.Weigh(of.Name, m))
+// recountPlaces recounts the given places up to an event. Later messages are counted when their events are read.
+func (u *unreadCounts) recountPlaces(places []mention.Place, rule *mention.Rule, upTo id.Event) {
+	for _, loaded := range places {
+		prev, p := u.places[loaded.Name], unreadPlace{read: loaded.Read}
+		for i := 0; i < len(loaded.Messages) && !loaded.Messages[i].ID.After(upTo); i++ {
+			if m := &loaded.Messages[i]; m.ID.After(prev.classified) || (!prev.from.After(m.ID) && !m.ID.After(prev.to)) {
+				p.add(m, rule.Classify(loaded.Name, m))
 			} else {
-				p.add(m, rule.WeighAs(of.Name, m, false))
+				p.add(m, rule.ClassifyWithMention(loaded.Name, m, false))
 			}
 		}
-		p.keep(was, of)
-		u.places[of.Name] = p
-		if p.n == 0 && isConversation(of.Name) {
-			delete(u.places, of.Name)
+		p.carryOverEvicted(prev, loaded)
+		u.places[loaded.Name] = p
+		if p.n == 0 && isConversation(loaded.Name) {
+			delete(u.places, loaded.Name)
 		}
 	}
-	u.update()
+	u.updateSummary()
 }
 
 func isConversation(place string) bool {
@@ -146,52 +148,52 @@ func isConversation(place string) bool {
 	return private
 }
 
-// amended marks a place as stale if an edit or a deletion may change its count. mentions reports that
-// the new text mentions the user.
-func (u *unread) amended(e *turn.Event, mentions bool) {
+// invalidateAfterEdit marks a place as stale if an edit or a deletion may change its count. mentions is true if the
+// new text mentions the user.
+func (u *unreadCounts) invalidateAfterEdit(e *turn.Event, mentions bool) {
 	if p := u.places[e.Place]; e.Of.After(p.read) && (mentions || (p.n > 0 && (e.Text == "" || p.forUser > 0))) {
-		p.stale, u.edited = true, true
+		p.stale, u.someStale = true, true
 		if mentions {
-			p.mayBeForUser(e.Of)
+			p.extendMentionRange(e.Of)
 		}
 		u.places[e.Place] = p
 	}
 }
 
-// erased marks a place as stale if messages were erased that may be counted. "" stands for all places.
-func (u *unread) erased(place string) {
+// invalidateAfterErasure marks a place as stale if it has unread messages, because they may have been erased. An
+// empty place means all places.
+func (u *unreadCounts) invalidateAfterErasure(place string) {
 	for name, p := range u.places {
 		if p.n > 0 && (place == "" || place == name) {
-			p.stale, u.edited = true, true
+			p.stale, u.someStale = true, true
 			u.places[name] = p
 		}
 	}
 }
 
-// forgetClosed forgets the places that the user may not read any more.
-func (u *unread) forgetClosed(a *host.Access) {
+// dropInaccessible removes the counts of places that the user can no longer read.
+func (u *unreadCounts) dropInaccessible(a *host.Access) {
 	before := len(u.places)
 	maps.DeleteFunc(u.places, func(place string, _ unreadPlace) bool { return a.Live && !a.Reads(place) })
 	if len(u.places) < before {
-		u.update()
+		u.updateSummary()
 	}
 }
 
-// follow records that the user has joined or left a room from one of their terminals. shown is
-// the place that they look at here.
-func (u *unread) follow(e *turn.Event, shown string) {
+// applyMembershipChange starts or stops counting a room that the user has joined or left on any terminal.
+func (u *unreadCounts) applyMembershipChange(e *turn.Event, currentPlace string) {
 	switch {
 	case e.Kind == turn.RoomParted:
 		delete(u.places, e.Place)
-		u.update()
-	case e.Place != shown:
+		u.updateSummary()
+	case e.Place != currentPlace:
 		u.places[e.Place] = unreadPlace{}
 	}
 }
 
-// update orders the places. Those with messages for the user come first, then those with the newest
-// messages.
-func (u *unread) update() {
+// updateSummary rebuilds the status row's list of unread places. Places with messages addressed to the user come
+// first. Within each group, the place with the newest message comes first.
+func (u *unreadCounts) updateSummary() {
 	var places []string
 	u.first, u.forUser = "", 0
 	for place, p := range u.places {
@@ -208,7 +210,7 @@ func (u *unread) update() {
 		u.first = cmp.Or(u.first, place)
 		p := u.places[place]
 		count := strconv.Itoa(min(p.n, maxUnread))
-		if p.n > maxUnread || p.cut {
+		if p.n > maxUnread || p.truncated {
 			count += "+"
 		}
 		if p.with != "" {
@@ -221,121 +223,126 @@ func (u *unread) update() {
 	u.text = strings.Join(places, "  ")
 }
 
-// Unread returns the part of the status row that lists unread places.
-func (t *Timeline) Unread() string { return t.unread.text }
+// UnreadSummary returns the part of the status row that lists unread places.
+func (t *Timeline) UnreadSummary() string { return t.unread.text }
 
-// ForUser returns how many unread messages of other places are private or mention the user.
-func (t *Timeline) ForUser() int { return t.unread.forUser }
+// UnreadMentionCount returns the number of unread mentions and direct messages in other places.
+func (t *Timeline) UnreadMentionCount() int { return t.unread.forUser }
 
-// NextUnread returns the place that the status row lists first, or "". with is the partner's name if it is a
-// conversation.
+// NextUnread returns the first unread place in the status row, or "". For a direct conversation it also returns the
+// partner's nickname.
 func (t *Timeline) NextUnread() (place, with string) {
 	place = t.unread.first
-	t.host.View(func(st *fsm.State) { with = ops.With(st, place, t.who()) })
+	t.host.View(func(st *fsm.State) { with = ops.PartnerNick(st, place, t.identity()) })
 	return place, cmp.Or(with, t.unread.places[place].with)
 }
 
-// FollowReads counts again the places that the user has read further at another terminal, or in which
-// a message was changed. It costs little if there are none.
-func (t *Timeline) FollowReads() {
-	t.unread.edited, t.unread.behind = false, false
+// RefreshUnread recounts the places whose read position has moved, for example on another terminal, or in which a
+// message has changed. It is cheap if there are no such places.
+func (t *Timeline) RefreshUnread() {
+	t.unread.someStale, t.unread.hasLocalReads = false, false
 	if !t.live {
 		return
 	}
-	if len(t.reading.unseen)+len(t.reading.unlisted.spans) > 0 {
-		t.forgetRead()
-		t.readHere(id.Event{})
+	if len(t.reading.unseen)+len(t.reading.unlisted.ranges) > 0 {
+		t.prunePendingReads()
+		t.markCurrentPlaceRead(id.Event{})
 	}
-	t.readSeenAhead(func(place string) bool { return t.readAt(place) != t.unread.places[place].read })
+	t.advancePastSeenMessages(func(place string) bool { return t.readPosition(place) != t.unread.places[place].read })
 	var moved []mention.Place
 	t.host.View(func(st *fsm.State) {
 		for place, p := range t.unread.places {
 			if !t.user.Client().Reads(st, place) {
 				continue
 			}
-			if now := mention.UnreadIn(st, t.who(), place, t.ownReadAt); p.stale || now.Read != p.read {
+			if now := mention.UnreadIn(st, t.identity(), place, t.localReadPosition); p.stale || now.Read != p.read {
 				moved = append(moved, now)
 			}
 		}
 	})
 	if len(moved) > 0 {
-		rule := t.rule()
-		t.checkDropped(moved, &rule)
-		t.unread.set(moved, &rule, t.passed())
+		rule := t.mentionRule()
+		t.revalidateEvicted(moved, &rule)
+		t.unread.recountPlaces(moved, &rule, t.lastConsumedEvent())
 	}
 }
 
-// FollowOwnReads takes what was read at this terminal out of the counts.
-func (t *Timeline) FollowOwnReads() {
-	if t.unread.behind {
-		t.FollowReads()
+// RefreshUnreadAfterLocalReads removes the messages that were read on this terminal from the unread counts.
+func (t *Timeline) RefreshUnreadAfterLocalReads() {
+	if t.unread.hasLocalReads {
+		t.RefreshUnread()
 	}
 }
 
-// checkDropped looks up the messages that keep would take over for stale places. If one no longer counts, it forgets the
-// last count of the place, and adds the archive's messages to it.
-func (t *Timeline) checkDropped(places []mention.Place, rule *mention.Rule) {
+// revalidateEvicted looks up the evicted messages that carryOverEvicted would retain for stale places. If such a
+// message no longer counts, it discards the previous count of the place and loads its messages from the archive.
+func (t *Timeline) revalidateEvicted(places []mention.Place, rule *mention.Rule) {
 	reader := t.user.Client().Past()
-	for i, of := range places {
-		was := t.unread.places[of.Name]
-		isBelow := func(m id.Event, counted mention.Weight) bool {
-			if !was.stale || !dropped(m, of) {
+	for i, loaded := range places {
+		prev := t.unread.places[loaded.Name]
+		isBelow := func(m id.Event, counted mention.Priority) bool {
+			if !prev.stale || !isUnreadAndEvicted(m, loaded) {
 				return false
 			}
-			rows, missing := reader.Get(past.Ref{Place: of.Name, ID: m})
-			return missing.Unavailable == nil && (len(rows) == 0 || rule.Weigh(of.Name, &rows[0].Message) < counted)
+			rows, missing := reader.Get(chathistory.Ref{Place: loaded.Name, ID: m})
+			return missing.Unavailable == nil && (len(rows) == 0 || rule.Classify(loaded.Name, &rows[0].Message) < counted)
 		}
-		if isBelow(was.first, mention.Counted) || isBelow(was.from, mention.ForUser) {
-			mention.Extend(reader, places[i:i+1])
-			t.unread.places[of.Name] = uncounted(places[i])
+		if isBelow(prev.first, mention.Counted) || isBelow(prev.from, mention.ForUser) {
+			mention.LoadOlder(reader, places[i:i+1])
+			t.unread.places[loaded.Name] = newUnreadPlace(places[i])
 		}
 	}
 }
 
-// recount has all places counted again after the events that are being shown.
-func (t *Timeline) recount() { t.unread.stale = true }
+// invalidateUnread schedules a recount of all places after the current batch of events.
+func (t *Timeline) invalidateUnread() { t.unread.allStale = true }
 
-// count counts the unread messages of all other places again, up to an event.
-func (t *Timeline) count(upTo id.Event) {
-	all := fsm.Query(t.host.View, func(st *fsm.State) []mention.Place { return mention.Unread(st, t.who(), t.ownReadAt) })
-	was := t.unread.places
-	t.unread = unread{places: map[string]unreadPlace{}}
+// recountUnread counts the unread messages of all other places again, up to an event.
+func (t *Timeline) recountUnread(upTo id.Event) {
+	all := fsm.Query(t.host.View, func(st *fsm.State) []mention.Place {
+		return mention.UnreadPlaces(st, t.identity(), t.localReadPosition)
+	})
+	prev := t.unread.places
+	t.unread = unreadCounts{places: map[string]unreadPlace{}}
 	all = slices.DeleteFunc(all, func(p mention.Place) bool { return p.Name == t.Place })
 	for _, p := range all {
-		old := was[p.Name]
-		old.weighed, old.stale = id.Event{}, true // the rule may be another
+		old := prev[p.Name]
+		old.classified, old.stale = id.Event{}, true // The mention rule may have changed.
 		t.unread.places[p.Name] = old
 	}
-	rule := t.rule()
-	t.checkDropped(all, &rule)
-	t.unread.set(all, &rule, upTo)
+	rule := t.mentionRule()
+	t.revalidateEvicted(all, &rule)
+	t.unread.recountPlaces(all, &rule, upTo)
 }
 
-// countIn is count for places that mention.Extend has read. hits are their messages for the user.
-func (t *Timeline) countIn(all []mention.Place, hits []mention.Hit, upTo id.Event) {
+// initUnreadCounts rebuilds all unread counts from places that mention.LoadOlder has loaded. hits are the messages in
+// those places that are addressed to the user.
+func (t *Timeline) initUnreadCounts(all []mention.Place, hits []mention.Hit, upTo id.Event) {
 	all = slices.DeleteFunc(slices.Clone(all), func(p mention.Place) bool { return p.Name == t.Place })
-	t.unread = unread{places: map[string]unreadPlace{}}
+	t.unread = unreadCounts{places: map[string]unreadPlace{}}
 	for i := range all {
 		p := &all[i]
-		p.Read = p.Read.Max(t.ownReadAt(p.Name))
-		count := uncounted(*p)
-		count.weighed = upTo
+		p.Read = p.Read.Max(t.localReadPosition(p.Name))
+		count := newUnreadPlace(*p)
+		count.classified = upTo
 		t.unread.places[p.Name] = count
 	}
 	for _, hit := range hits {
 		if count, counted := t.unread.places[hit.Place]; counted {
-			count.mayBeForUser(hit.ID)
+			count.extendMentionRange(hit.ID)
 			t.unread.places[hit.Place] = count
 		}
 	}
-	rule := t.rule()
-	t.unread.set(all, &rule, upTo)
+	rule := t.mentionRule()
+	t.unread.recountPlaces(all, &rule, upTo)
 }
 
-// rule returns a new rule for what is meant for the user.
-func (t *Timeline) rule() mention.Rule {
-	if name := t.user.Name().Display; name != t.meantFor {
-		t.host.View(func(st *fsm.State) { t.meant, t.meantFor = mention.NewRule(t.host.View, st, t.who(), name), name })
+// mentionRule returns a copy of the rule that decides which messages are addressed to the user.
+func (t *Timeline) mentionRule() mention.Rule {
+	if name := t.user.Name().Display; name != t.cachedRuleNick {
+		t.host.View(func(st *fsm.State) {
+			t.cachedRule, t.cachedRuleNick = mention.NewRule(t.host.View, st, t.identity(), name), name
+		})
 	}
-	return t.meant
+	return t.cachedRule
 }

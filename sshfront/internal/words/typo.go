@@ -2,20 +2,20 @@ package words
 
 import "strings"
 
-// TypoOf returns the first of names that is at most one edit from typed, in upper or lower case.
-func TypoOf(typed string, names []string) (string, bool) {
-	typed = strings.ToLower(typed)
+// CorrectTypo returns the first name that is within one edit of input. The case of input is ignored.
+func CorrectTypo(input string, names []string) (string, bool) {
+	input = strings.ToLower(input)
 	for _, name := range names {
-		if max(len(name)-len(typed), len(typed)-len(name)) <= 1 && Distance(typed, name) <= 1 {
+		if max(len(name)-len(input), len(input)-len(name)) <= 1 && EditDistance(input, name) <= 1 {
 			return name, true
 		}
 	}
 	return "", false
 }
 
-// Distance returns how many insertions, deletions, replacements and swaps of neighbours turn
-// a into b.
-func Distance(a, b string) int {
+// EditDistance returns the number of insertions, deletions, substitutions and transpositions of adjacent bytes that
+// are needed to turn a into b.
+func EditDistance(a, b string) int {
 	rows := make([][]int, len(a)+1)
 	for i := range rows {
 		rows[i] = make([]int, len(b)+1)

@@ -1,10 +1,9 @@
-// Package words splits command lines into words: those of `ssh host COMMAND`, and slash commands.
-// A command takes its words with Cut, up to where its free text begins. That text stays as typed.
+// Package words splits command lines into words, for both `ssh host COMMAND` and slash commands. A command reads its
+// arguments one at a time with Cut, so that any free text after them stays as typed.
 //
-// Every kind of blank separates words. Quotes and \ work as in a shell, and nothing else does. Unlike
-// a shell, the package keeps what people do not mean as quoting: an apostrophe after a letter, as
-// in don't, and a backslash before one, as in C:\Users. It also takes the typographic quotes that
-// phones, editors and input methods put around a word.
+// Any Unicode whitespace separates words. Quotes and backslashes work as in a shell, but no other shell syntax is
+// supported. Unlike in a shell, an apostrophe after a letter (don't) and a backslash before a letter (C:\Users) are
+// literal. The package also accepts the typographic quotes that phones, editors and input methods produce.
 package words
 
 import (
@@ -18,22 +17,23 @@ import (
 // ErrQuote is the error for a quote that is not closed.
 var ErrQuote = lang.New("a quote is not closed")
 
-// IsBlank reports whether r separates words. Invisible blanks count, because they come along when a
-// command is copied from a page or saved by an editor.
-func IsBlank(r rune) bool { return unicode.IsSpace(r) || r == 0x200b || r == 0xfeff || r == 0x2800 }
+// IsSpace reports whether r separates words. Zero-width spaces count too, because they can slip in when a command is
+// copied from a web page or saved by an editor.
+func IsSpace(r rune) bool { return unicode.IsSpace(r) || r == 0x200b || r == 0xfeff || r == 0x2800 }
 
-// Trim returns s without the blanks around it.
-func Trim(s string) string { return strings.TrimFunc(s, IsBlank) }
+// Trim returns s without leading and trailing whitespace.
+func Trim(s string) string { return strings.TrimFunc(s, IsSpace) }
 
-// Cut returns the first word of s, and the rest as it was typed without the blanks before it. If a
-// quote is not closed, the error is ErrQuote and the word is what was typed up to the next blank.
+// Cut returns the first word of s and the unparsed remainder, without its leading whitespace. If a quote is not
+// closed, Cut returns ErrQuote, and the word is the raw input up to the next whitespace.
 func Cut(s string) (word, rest string, err error) { return cut(s, true) }
 
-// CutQuoted returns the text in the quotes with which s begins, as it was typed, and what follows them. A
-// quote closes only before a blank or the end. It reports false if there are no such quotes around a text.
+// CutQuoted splits a quoted string off the start of s. It returns the raw text between the quotes and the remainder.
+// A closing quote counts only before whitespace or at the end of s. ok is false if s does not start with quoted,
+// non-blank text.
 func CutQuoted(s string) (inner, rest string, ok bool) {
 	opener, start := utf8.DecodeRuneInString(s)
-	closers := closersOf(opener)
+	closers := closingQuotes(opener)
 	if opener == '"' || opener == '\'' {
 		closers = string(opener)
 	}
@@ -43,7 +43,7 @@ func CutQuoted(s string) (inner, rest string, ok bool) {
 	for i, r := range s[start:] {
 		if strings.ContainsRune(closers, r) {
 			inner, rest = s[start:start+i], s[start+i+utf8.RuneLen(r):]
-			if next, _ := utf8.DecodeRuneInString(rest); rest == "" || IsBlank(next) {
+			if next, _ := utf8.DecodeRuneInString(rest); rest == "" || IsSpace(next) {
 				return inner, rest, Trim(inner) != ""
 			}
 		}
@@ -54,11 +54,12 @@ func CutQuoted(s string) (inner, rest string, ok bool) {
 // Split returns all words of s.
 func Split(s string) ([]string, error) { return split(s, true) }
 
-// SplitProse is Split for a line whose words may be parts of a text. It keeps typographic quotes.
+// SplitProse splits s into words, treating typographic quotes as ordinary characters. It is for command lines that
+// may contain free text.
 func SplitProse(s string) ([]string, error) { return split(s, false) }
 
 func split(s string, typographic bool) (all []string, err error) {
-	for word := ""; strings.TrimLeftFunc(s, IsBlank) != ""; all = append(all, word) {
+	for word := ""; strings.TrimLeftFunc(s, IsSpace) != ""; all = append(all, word) {
 		if word, s, err = cut(s, typographic); err != nil {
 			return nil, err
 		}
@@ -67,9 +68,9 @@ func split(s string, typographic bool) (all []string, err error) {
 }
 
 func cut(s string, typographic bool) (word, rest string, err error) {
-	s = strings.TrimLeftFunc(s, IsBlank)
+	s = strings.TrimLeftFunc(s, IsSpace)
 	var b strings.Builder
-	closers := ""      // of the open quote
+	closers := ""      // characters that close the currently open quote
 	inLetters := false // the last character was a letter or digit outside of quotes
 	i := 0
 scan:
@@ -77,22 +78,22 @@ scan:
 		r, size := utf8.DecodeRuneInString(s[i:])
 		typed := s[i : i+size]
 		next, nextSize := utf8.DecodeRuneInString(s[i+size:])
-		mayQuote := !inLetters || s[0] == '-' || strings.HasPrefix(s[i:], `"'"`) // -n'5', it"'"s
+		mayQuote := !inLetters || s[0] == '-' || strings.HasPrefix(s[i:], `"'"`) // quotes can open mid-word in -n'5' and it"'"s
 		inLetters = false
 		switch {
 		case closers != "" && strings.ContainsRune(closers, r):
 			closers = ""
-		case r == '\\' && nextSize > 0 && escapes(closers, next):
+		case r == '\\' && nextSize > 0 && isEscapable(closers, next):
 			b.WriteString(s[i+size : i+size+nextSize])
 			size += nextSize
 		case closers != "":
 			b.WriteString(typed)
-		case IsBlank(r):
+		case IsSpace(r):
 			break scan
 		case (r == '\'' || r == '"') && mayQuote:
 			closers = typed
-		case typographic && (i == 0 || s[i-1] == '=') && closersOf(r) != "":
-			closers = closersOf(r)
+		case typographic && (i == 0 || s[i-1] == '=') && closingQuotes(r) != "":
+			closers = closingQuotes(r)
 		default:
 			b.WriteString(typed)
 			inLetters = unicode.In(r, unicode.L, unicode.N)
@@ -101,26 +102,26 @@ scan:
 	}
 	word = b.String()
 	if closers != "" {
-		i = strings.IndexFunc(s, IsBlank)
+		i = strings.IndexFunc(s, IsSpace)
 		if i < 0 {
 			i = len(s)
 		}
 		word, err = s[:i], ErrQuote
 	}
-	return word, strings.TrimLeftFunc(s[i:], IsBlank), err
+	return word, strings.TrimLeftFunc(s[i:], IsSpace), err
 }
 
-// escapes reports whether a backslash takes the special meaning from next, inside the quote that
-// closers end.
-func escapes(closers string, next rune) bool {
+// isEscapable reports whether a backslash escapes the rune that follows it. closers holds the closing characters of
+// the enclosing quote, and is empty outside quotes.
+func isEscapable(closers string, next rune) bool {
 	if closers != "" {
 		return closers == `"` && (next == '"' || next == '\\')
 	}
 	return next >= utf8.RuneSelf || (next != '_' && !unicode.IsLetter(next) && !unicode.IsDigit(next))
 }
 
-// closersOf returns the signs that close a typographic quote, or "" if r opens none.
-func closersOf(r rune) string {
+// closingQuotes returns the characters that can close the typographic quote r, or "" if r is not an opening quote.
+func closingQuotes(r rune) string {
 	switch r {
 	case '“', '”', '„', '＂':
 		return `”“＂"`
@@ -134,5 +135,7 @@ func closersOf(r rune) string {
 	return ""
 }
 
-// OneLine returns text without line breaks and with single blanks.
-func OneLine(text string) string { return strings.Join(strings.FieldsFunc(text, IsBlank), " ") }
+// CollapseWhitespace trims text and replaces each run of whitespace, including line breaks, with a single space.
+func CollapseWhitespace(text string) string {
+	return strings.Join(strings.FieldsFunc(text, IsSpace), " ")
+}

@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestLineIsSplitAsPeopleMeanIt(t *testing.T) {
+func TestSplitHandlesQuotesEscapesAndApostrophes(t *testing.T) {
 	for in, want := range map[string][]string{
 		"":                             nil,
 		"  a  b\tc ":                   {"a", "b", "c"},
@@ -32,27 +32,27 @@ func TestLineIsSplitAsPeopleMeanIt(t *testing.T) {
 	}
 }
 
-func TestOpenQuoteLeavesTheWordAsTyped(t *testing.T) {
+func TestCutReturnsRawWordOnUnclosedQuote(t *testing.T) {
 	if word, rest, err := Cut(` :'( so sad`); word != ":'(" || rest != "so sad" || !errors.Is(err, ErrQuote) {
 		t.Errorf("%q %q %v", word, rest, err)
 	}
 }
 
-func TestProseKeepsTypographicQuotes(t *testing.T) {
+func TestSplitProseKeepsTypographicQuotes(t *testing.T) {
 	if got, err := SplitProse(`read “this” 'a b'`); err != nil || !slices.Equal(got, []string{"read", "“this”", "a b"}) {
 		t.Errorf("%q %v", got, err)
 	}
 }
 
-func TestWordsAreUnchangedByBlanksAndQuotesAndTextStaysAsTyped(t *testing.T) {
-	blanks := rapid.StringOfN(rapid.RuneFrom([]rune(" \t\r\n\u00a0\u2003\u3000\u200b\ufeff")), 1, 3, -1)
+func TestQuotedWordsRoundTripAndTrailingTextIsPreserved(t *testing.T) {
+	spaces := rapid.StringOfN(rapid.RuneFrom([]rune(" \t\r\n\u00a0\u2003\u3000\u200b\ufeff")), 1, 3, -1)
 	quotes := rapid.SampledFrom([][2]string{{"", ""}, {"'", "'"}, {`"`, `"`}, {"“", "”"}, {"「", "」"}})
 	rapid.Check(t, func(t *rapid.T) {
 		want := rapid.SliceOf(rapid.SampledFrom([]string{"send", "#ops", "@小青", "--id=a", "10m"})).Draw(t, "words")
 		line := ""
 		for _, w := range want {
 			q := quotes.Draw(t, "quotes")
-			line += blanks.Draw(t, "blanks") + q[0] + w + q[1]
+			line += spaces.Draw(t, "blanks") + q[0] + w + q[1]
 		}
 		if got, err := Split(line); err != nil || !slices.Equal(got, want) {
 			t.Fatalf("%q: %q %v", line, got, err)

@@ -1,4 +1,4 @@
-// Package zone reads time zones as users type them.
+// Package zone parses time zones entered by users.
 package zone
 
 import (
@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// zoneNames are the zones that completion offers: those in zone.tab of the tz database, which
-// is in the public domain. A line is "region: places". Parse also takes old names and offsets.
+// zoneNames lists the zones that tab completion offers. They come from zone.tab in the tz database, which is in the
+// public domain. Each line has the form "region: cities". Parse also accepts legacy names and UTC offsets.
 const zoneNames = `
 Africa: Abidjan Accra Addis_Ababa Algiers Asmara Bamako Bangui Banjul Bissau Blantyre Brazzaville Bujumbura
 Africa: Cairo Casablanca Ceuta Conakry Dakar Dar_es_Salaam Djibouti Douala El_Aaiun Freetown Gaborone Harare
@@ -60,48 +60,48 @@ Pacific: Wake Wallis
 func Names() []string {
 	var all []string
 	for line := range strings.Lines(strings.TrimSpace(zoneNames)) {
-		region, places, _ := strings.Cut(strings.TrimSpace(line), ": ")
-		for _, place := range strings.Fields(places) {
-			all = append(all, region+"/"+place)
+		region, cities, _ := strings.Cut(strings.TrimSpace(line), ": ")
+		for _, city := range strings.Fields(cities) {
+			all = append(all, region+"/"+city)
 		}
 	}
 	return append(all, "UTC")
 }
 
-// PlaceOf returns the last part of a zone's name.
-func PlaceOf(zone string) string { return zone[strings.LastIndexByte(zone, '/')+1:] }
+// CityName returns the last component of a zone name, such as Berlin for Europe/Berlin.
+func CityName(zone string) string { return zone[strings.LastIndexByte(zone, '/')+1:] }
 
-// Parse returns the name of the zone that a user typed. Case does not matter, and the place is
-// enough if only one zone has it. ok is false if there is no such zone.
-func Parse(typed string) (name string, ok bool) {
-	typed = strings.ReplaceAll(strings.TrimSpace(typed), " ", "_")
-	if strings.EqualFold(PlaceOf(typed), "Beijing") || typed == "北京" { // which tz names after Shanghai
+// Parse resolves user input to a time zone name, ignoring case. A city name alone is enough if it is unique. ok is
+// false if there is no such zone.
+func Parse(input string) (name string, ok bool) {
+	input = strings.ReplaceAll(strings.TrimSpace(input), " ", "_")
+	if strings.EqualFold(CityName(input), "Beijing") || input == "北京" { // the tz database has no entry for Beijing
 		return "Asia/Shanghai", true
 	}
-	if offset, ok := parseOffset(typed); ok {
+	if offset, ok := parseOffset(input); ok {
 		return offsetName(offset), true
 	}
 	var found string
-	several := false
+	ambiguous := false
 	for _, z := range Names() {
-		if strings.EqualFold(z, typed) {
+		if strings.EqualFold(z, input) {
 			return z, true
 		}
-		if strings.EqualFold(PlaceOf(z), typed) {
-			found, several = z, found != ""
+		if strings.EqualFold(CityName(z), input) {
+			found, ambiguous = z, found != ""
 		}
 	}
 	if found != "" {
-		return found, !several
+		return found, !ambiguous
 	}
-	if typed == "" || typed == "Local" {
+	if input == "" || input == "Local" {
 		return "", false
 	}
-	_, err := time.LoadLocation(typed)
-	return typed, err == nil
+	_, err := time.LoadLocation(input)
+	return input, err == nil
 }
 
-// Location returns a zone that Parse has named.
+// Location returns the time.Location for a zone name returned by Parse.
 func Location(name string) (*time.Location, error) {
 	if offset, ok := parseOffset(name); ok {
 		return time.FixedZone(name, offset*60), nil
@@ -115,11 +115,11 @@ func IsOffset(zone string) bool {
 	return ok
 }
 
-// parseOffset reads an offset from UTC, as people write it: UTC+8, GMT-3, UTC+5:30 or +0530. It
-// returns the minutes east of UTC.
-func parseOffset(typed string) (minutes int, ok bool) {
-	const farthest = 14 * 60 // of all zones
-	s := strings.ToUpper(typed)
+// parseOffset parses a UTC offset such as UTC+8, GMT-3, UTC+5:30 or +0530. It returns the offset in minutes east of
+// UTC.
+func parseOffset(input string) (minutes int, ok bool) {
+	const maxOffset = 14 * 60 // largest offset of any zone, in minutes
+	s := strings.ToUpper(input)
 	s = strings.TrimPrefix(strings.TrimPrefix(s, "UTC"), "GMT")
 	if len(s) < 2 || (s[0] != '+' && s[0] != '-') {
 		return 0, false
@@ -134,7 +134,7 @@ func parseOffset(typed string) (minutes int, ok bool) {
 	if colon && err == nil {
 		m, err = strconv.ParseUint(rest, 10, 8)
 	}
-	if err != nil || m > 59 || len(hours) > 2 || (colon && len(rest) != 2) || h*60+m > farthest {
+	if err != nil || m > 59 || len(hours) > 2 || (colon && len(rest) != 2) || h*60+m > maxOffset {
 		return 0, false
 	}
 	minutes = int(h*60 + m)
@@ -144,7 +144,7 @@ func parseOffset(typed string) (minutes int, ok bool) {
 	return minutes, true
 }
 
-// offsetName returns the name of an offset in minutes: UTC+8, UTC+0530.
+// offsetName formats an offset, given in minutes, as a zone name such as UTC+8 or UTC+0530.
 func offsetName(minutes int) string {
 	sign := '+'
 	if minutes < 0 {

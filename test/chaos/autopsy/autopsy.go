@@ -1,6 +1,5 @@
-// Package autopsy reads the data folder of a stopped node. The node program itself calls it, so
-// that the state machine that wrote the data also reads it, whatever its version and even if it
-// has a planted bug.
+// Package autopsy reads the data directory of a stopped node. The node program itself calls this package, so that the
+// state machine that wrote the data also reads it, whatever its version and even if it has a planted bug.
 package autopsy
 
 import (
@@ -21,41 +20,41 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// Body is the state of a stopped node.
-type Body struct {
+// NodeState is the state of a stopped node.
+type NodeState struct {
 	Applied         uint64        `json:"applied"`
 	Digest          string        `json:"digest"`
 	BrokenInvariant string        `json:"unsound,omitempty"` // the first invariant that the state breaks
-	Final           []record.Line `json:"final"`             // the history of every room, in order
+	History         []record.Line `json:"final"`             // the history of every room, in order
 
 	Configurations []record.Configuration `json:"configurations"`
 }
 
-// Open returns the state that the node had at an index of the log. It uses the node's own snapshot
+// ReadState returns the state that the node had at an index of the log. It uses the node's own snapshot
 // and log.
-func Open(dir string, at uint64) (Body, error) {
-	state, err := Replay(dir, at)
+func ReadState(dir string, index uint64) (NodeState, error) {
+	state, err := Replay(dir, index)
 	if err != nil {
-		return Body{}, err
+		return NodeState{}, err
 	}
 	digest := state.Digest()
-	b := Body{Applied: uint64(state.Applied()), Digest: hex.EncodeToString(digest[:]), Final: allHistory(state)}
+	b := NodeState{Applied: uint64(state.Applied()), Digest: hex.EncodeToString(digest[:]), History: historyOfAllRooms(state)}
 	if err := state.Invariants(); err != nil {
 		b.BrokenInvariant = err.Error()
 	}
-	b.Configurations, err = configurations(dir, at)
+	b.Configurations, err = readConfigurations(dir, index)
 	return b, err
 }
 
 // Replay returns the state machine as it was at an index of the log, rebuilt from the snapshot and
 // the log in dir.
-func Replay(dir string, at uint64) (*fsm.State, error) {
+func Replay(dir string, index uint64) (*fsm.State, error) {
 	bolt, err := openLog(dir)
 	if err != nil {
 		return nil, err
 	}
 	defer bolt.Close()
-	state, err := snapshotUpTo(dir, at)
+	state, err := loadNewestSnapshot(dir, index)
 	if err != nil {
 		return nil, err
 	}
@@ -67,10 +66,10 @@ func Replay(dir string, at uint64) (*fsm.State, error) {
 	if first > from {
 		return nil, fmt.Errorf("the log begins at %d, the snapshot ends at %d", first, from-1)
 	}
-	for i := from; i <= at; i++ {
+	for i := from; i <= index; i++ {
 		var l raft.Log
 		if err := bolt.GetLog(i, &l); err != nil {
-			return nil, fmt.Errorf("entry %d of %d: %w", i, at, err)
+			return nil, fmt.Errorf("entry %d of %d: %w", i, index, err)
 		}
 		if l.Type != raft.LogCommand {
 			continue
@@ -88,7 +87,7 @@ func openLog(dir string) (*raftboltdb.BoltStore, error) {
 	})
 }
 
-// listSnapshots returns all snapshots in a folder, the newest first.
+// listSnapshots returns all snapshots in a data directory, newest first.
 func listSnapshots(dir string) (raft.SnapshotStore, []*raft.SnapshotMeta, error) {
 	store, err := raft.NewFileSnapshotStoreWithLogger(dir, math.MaxInt, hclog.NewNullLogger())
 	if err != nil {
@@ -98,20 +97,20 @@ func listSnapshots(dir string) (raft.SnapshotStore, []*raft.SnapshotMeta, error)
 	return store, all, err
 }
 
-// snapshotUpTo returns the state of the newest readable snapshot that is not newer than the index,
+// loadNewestSnapshot returns the state of the newest readable snapshot that is not newer than the index,
 // or an empty state if there is none.
-func snapshotUpTo(dir string, at uint64) (*fsm.State, error) {
+func loadNewestSnapshot(dir string, index uint64) (*fsm.State, error) {
 	snaps, all, err := listSnapshots(dir)
 	if err != nil {
 		return nil, err
 	}
 	for _, meta := range all {
-		if meta.Index > at {
+		if meta.Index > index {
 			continue
 		}
 		_, body, err := snaps.Open(meta.ID)
 		if err != nil {
-			continue // a fault may have damaged it, so try the older one
+			continue // a fault may have damaged this snapshot, so try an older one
 		}
 		state, err := cluster.ReadSnapshot(body)
 		body.Close()
@@ -122,7 +121,7 @@ func snapshotUpTo(dir string, at uint64) (*fsm.State, error) {
 	return fsm.New(), nil
 }
 
-func allHistory(state *fsm.State) []record.Line {
+func historyOfAllRooms(state *fsm.State) []record.Line {
 	lines := []record.Line{}
 	for _, room := range state.Rooms().Rooms() {
 		for _, m := range state.History().Last(room.Name, math.MaxInt) {

@@ -42,17 +42,17 @@ func TestStateIsReadAtTheGivenIndex(t *testing.T) {
 	if err := bolt.Close(); err != nil {
 		t.Fatal(err)
 	}
-	body, err := Open(dir, 4)
+	body, err := ReadState(dir, 4)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if got := hex.EncodeToString(want[:]); body.Applied != 4 || body.Digest != got || body.BrokenInvariant != "" {
 		t.Errorf("%+v, not the digest %s at 4", body, got)
 	}
-	if _, err := Open(dir, 6); err == nil {
+	if _, err := ReadState(dir, 6); err == nil {
 		t.Error("a missing entry is ignored")
 	}
-	if _, err := Open(t.TempDir(), 1); err == nil {
+	if _, err := ReadState(t.TempDir(), 1); err == nil {
 		t.Error("an empty folder gives no error")
 	}
 }
@@ -96,7 +96,7 @@ func TestConfigurationsAreReadFromSnapshotsAndLog(t *testing.T) {
 		return record.Configuration{From: from, To: to, Servers: []record.Server{{ID: "a", Address: addr, Voter: true}, {ID: "b", Address: "b"}}}
 	}
 	want := []record.Configuration{held(1, 6, "first"), held(1, 3, "first"), held(8, 9, "third"), held(5, 7, "second")}
-	if got, err := configurations(dir, 9); err != nil || !reflect.DeepEqual(got, want) {
+	if got, err := readConfigurations(dir, 9); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("%v and %v, not %v", got, err, want)
 	}
 }

@@ -9,10 +9,10 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// configurations returns raft's configurations in the snapshots and the log of a folder, up to an
-// index that is committed. It ignores entries that the oldest snapshot replaces, because those of a
-// node that was sent the snapshot may never have been committed.
-func configurations(dir string, at uint64) ([]record.Configuration, error) {
+// readConfigurations returns the raft configurations in the snapshots and the log of a data directory, up to the
+// given committed index. It ignores log entries that the oldest snapshot covers. If the node received that snapshot
+// from the leader, those entries may never have been committed.
+func readConfigurations(dir string, at uint64) ([]record.Configuration, error) {
 	_, snapshots, err := listSnapshots(dir)
 	if err != nil {
 		return nil, err
@@ -22,7 +22,7 @@ func configurations(dir string, at uint64) ([]record.Configuration, error) {
 	for _, meta := range snapshots { // the newest comes first
 		replaced = meta.Index
 		if meta.ConfigurationIndex <= at {
-			all = append(all, configuration(meta.Configuration, meta.ConfigurationIndex, min(meta.Index, at)))
+			all = append(all, convertConfiguration(meta.Configuration, meta.ConfigurationIndex, min(meta.Index, at)))
 		}
 	}
 	bolt, err := openLog(dir)
@@ -40,14 +40,14 @@ func configurations(dir string, at uint64) ([]record.Configuration, error) {
 			return nil, err
 		}
 		if l.Type == raft.LogConfiguration {
-			all = append(all, configuration(raft.DecodeConfiguration(l.Data), i, to))
+			all = append(all, convertConfiguration(raft.DecodeConfiguration(l.Data), i, to))
 			to = i - 1
 		}
 	}
 	return all, nil
 }
 
-func configuration(c raft.Configuration, from, to uint64) record.Configuration {
+func convertConfiguration(c raft.Configuration, from, to uint64) record.Configuration {
 	out := record.Configuration{From: from, To: to}
 	for _, s := range c.Servers {
 		out.Servers = append(out.Servers, record.Server{ID: string(s.ID), Address: string(s.Address), Voter: s.Suffrage == raft.Voter})

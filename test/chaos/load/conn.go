@@ -13,7 +13,7 @@ const (
 	healthy     connState = iota
 	paused                // reads and writes block
 	unreachable           // writes are dropped and nothing is read, as with a pulled cable
-	slow                  // reads little and rarely
+	slow                  // reads are small and delayed
 )
 
 const (
@@ -37,113 +37,113 @@ func newFaultyConn(nc net.Conn) *faultyConn {
 	return &faultyConn{Conn: nc, changed: make(chan struct{}), closed: make(chan struct{})}
 }
 
-// setState changes the state. A connection that is unreachable stays so.
-func (w *faultyConn) setState(m connState) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.state == unreachable || w.state == m {
+// setState changes the state. It does nothing once the connection is unreachable.
+func (c *faultyConn) setState(m connState) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.state == unreachable || c.state == m {
 		return
 	}
-	w.state, w.since = m, time.Now()
-	close(w.changed)
-	w.changed = make(chan struct{})
+	c.state, c.since = m, time.Now()
+	close(c.changed)
+	c.changed = make(chan struct{})
 	if m == paused || m == unreachable {
-		_ = w.Conn.SetReadDeadline(time.Now()) // interrupts a blocked read
+		_ = c.Conn.SetReadDeadline(time.Now()) // interrupts a blocked read
 	} else {
-		_ = w.Conn.SetReadDeadline(time.Time{})
+		_ = c.Conn.SetReadDeadline(time.Time{})
 	}
 }
 
-func (w *faultyConn) current() (connState, chan struct{}) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.state, w.changed
+func (c *faultyConn) currentState() (connState, chan struct{}) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.state, c.changed
 }
 
-// unreachableSince returns since when the connection is unreachable, if it is.
-func (w *faultyConn) unreachableSince() (time.Time, bool) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.since, w.state == unreachable
+// unreachableSince reports whether the connection is unreachable, and returns the time when it became unreachable.
+func (c *faultyConn) unreachableSince() (time.Time, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.since, c.state == unreachable
 }
 
 // awaitUsable waits until data can be read or written. It returns false if the connection was
 // closed.
-func (w *faultyConn) awaitUsable() (connState, bool) {
+func (c *faultyConn) awaitUsable() (connState, bool) {
 	for {
-		m, turned := w.current()
+		m, changed := c.currentState()
 		if m != paused && m != unreachable {
 			return m, true
 		}
 		select {
-		case <-turned:
-		case <-w.closed:
+		case <-changed:
+		case <-c.closed:
 			return m, false
 		}
 	}
 }
 
 // Read implements net.Conn.
-func (w *faultyConn) Read(p []byte) (int, error) {
+func (c *faultyConn) Read(p []byte) (int, error) {
 	for {
-		m, ok := w.awaitUsable()
+		m, ok := c.awaitUsable()
 		if !ok {
 			return 0, net.ErrClosed
 		}
 		if m == slow {
 			select {
 			case <-time.After(slowPause):
-			case <-w.closed:
+			case <-c.closed:
 				return 0, net.ErrClosed
 			}
 			p = p[:min(len(p), slowBytes)]
 		}
-		n, err := w.Conn.Read(p)
+		n, err := c.Conn.Read(p)
 		if n == 0 && err != nil {
-			if now, _ := w.current(); now == paused || now == unreachable {
+			if now, _ := c.currentState(); now == paused || now == unreachable {
 				if ne, ok := err.(net.Error); ok && ne.Timeout() {
 					continue
 				}
 			}
 		}
 		if n > 0 {
-			w.awaitUsable() // the fault may have begun during the read
+			c.awaitUsable() // the fault may have begun during the read
 		}
 		return n, err
 	}
 }
 
 // Write implements net.Conn.
-func (w *faultyConn) Write(p []byte) (int, error) {
+func (c *faultyConn) Write(p []byte) (int, error) {
 	for {
-		switch m, turned := w.current(); m {
+		switch m, changed := c.currentState(); m {
 		case unreachable:
 			return len(p), nil
 		case paused:
 			select {
-			case <-turned:
-			case <-w.closed:
+			case <-changed:
+			case <-c.closed:
 				return 0, net.ErrClosed
 			}
 		default:
-			return w.Conn.Write(p)
+			return c.Conn.Write(p)
 		}
 	}
 }
 
 // Close implements net.Conn.
-func (w *faultyConn) Close() error {
-	w.once.Do(func() { close(w.closed) })
-	return w.Conn.Close()
+func (c *faultyConn) Close() error {
+	c.once.Do(func() { close(c.closed) })
+	return c.Conn.Close()
 }
 
 // closeWrite closes the sending half of the TCP connection. It does nothing if the connection is
 // unreachable, because a pulled cable transmits no end of stream.
-func (w *faultyConn) closeWrite() {
-	if _, pulled := w.unreachableSince(); pulled {
+func (c *faultyConn) closeWrite() {
+	if _, pulled := c.unreachableSince(); pulled {
 		return
 	}
-	if half, ok := w.Conn.(interface{ CloseWrite() error }); ok {
+	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		_ = half.CloseWrite()
 	}
 }

@@ -64,7 +64,7 @@ func TestPausedConnResumes(t *testing.T) {
 func TestUnreachableConnDropsWritesUntilClosed(t *testing.T) {
 	w, theirs := connPair(t)
 	w.setState(unreachable)
-	w.setState(healthy) // it stays unreachable
+	w.setState(healthy) // has no effect on an unreachable connection
 	if n, err := w.Write([]byte("lost")); n != 4 || err != nil {
 		t.Fatalf("got %d, %v", n, err)
 	}
@@ -101,9 +101,8 @@ func TestBlockedWriteIsDroppedWhenConnBecomesUnreachable(t *testing.T) {
 	}
 }
 
-// TestUnreachableConnSendsNoEOF checks that the server has to detect an unreachable client by its
-// silence. When the server received an end of stream, sessions ended at once, and that was
-// reported as an error of the leases.
+// TestUnreachableConnSendsNoEOF checks that the server can detect an unreachable client only by a timeout. An EOF
+// would end the session immediately, which would be misreported as a lease that expired early.
 func TestUnreachableConnSendsNoEOF(t *testing.T) {
 	for _, cut := range []bool{false, true} {
 		w, theirs := connPair(t)

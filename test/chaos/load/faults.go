@@ -12,24 +12,24 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// Kinds returns the names of the faults by clients.
-func Kinds() []string {
+// FaultKinds returns the names of all client faults.
+func FaultKinds() []string {
 	return []string{"kill", "pause", "cable", "half-open", "flood", "garbage", "many", "slow"}
 }
 
 const (
-	floodBytes = 4 << 20
-	manyConns  = 60
-	garbageOf  = 40 // connections that send garbage
+	floodBytes   = 4 << 20
+	manyConns    = 60
+	garbageConns = 40 // connections that send garbage
 )
 
-// Inject makes some of the connected clients misbehave, or connects unknown clients that do. The
-// kind must be one of Kinds. It returns at once, and the fault ends by itself at To.
-func (c *Crowd) Inject(kind string, seed int64) record.Fault {
+// Inject makes some of the connected clients misbehave, or connects unknown clients that misbehave. The kind must be
+// one of FaultKinds. Inject returns immediately, and the fault ends by itself at the time in the result's To field.
+func (c *Generator) Inject(kind string, seed int64) record.Fault {
 	rng := rand.New(rand.NewPCG(uint64(c.cfg.Seed), uint64(seed)))
-	span := 3*time.Second + time.Duration(rng.Float64()*float64(9*time.Second))
+	duration := 3*time.Second + time.Duration(rng.Float64()*float64(9*time.Second))
 	f := record.Fault{Kind: "client-" + kind, From: c.recorder.now()}
-	f.To = f.From + span
+	f.To = f.From + duration
 	all := c.sessions()
 	rng.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	some := all[:(len(all)+3)/4]
@@ -39,7 +39,7 @@ func (c *Crowd) Inject(kind string, seed int64) record.Fault {
 			s.shell.conn.setState(m)
 		}
 		if back {
-			c.endAfter(span, func() {
+			c.scheduleFaultEnd(duration, func() {
 				for _, s := range some {
 					s.shell.conn.setState(healthy)
 				}
@@ -59,7 +59,7 @@ func (c *Crowd) Inject(kind string, seed int64) record.Fault {
 	case "cable":
 		each("lose their network", unreachable, false)
 		for _, s := range some {
-			c.endAfter(time.Duration(rng.Float64()*float64(6*time.Second)), func() { s.abandonOnce.Do(func() { close(s.abandoned) }) })
+			c.scheduleFaultEnd(time.Duration(rng.Float64()*float64(6*time.Second)), func() { s.abandonOnce.Do(func() { close(s.abandoned) }) })
 		}
 	case "half-open":
 		f.What = fmt.Sprintf("%d sessions close their sending half", len(some))
@@ -68,32 +68,32 @@ func (c *Crowd) Inject(kind string, seed int64) record.Fault {
 		}
 	case "flood":
 		f.What = "an unknown client sends 4 MB of commands and reads nothing"
-		c.connectUnknown(1, func(n Node, rng *rand.Rand) { c.sendFlood(n, rng, span) }, rng)
+		c.startUnknownClients(1, func(n Node, rng *rand.Rand) { c.sendFlood(n, rng, duration) }, rng)
 	case "garbage":
-		f.What = fmt.Sprintf("%d unknown clients send bytes that are not SSH", garbageOf)
-		c.connectUnknown(garbageOf, func(n Node, rng *rand.Rand) { c.sendGarbage(n, rng, span) }, rng)
+		f.What = fmt.Sprintf("%d unknown clients send bytes that are not SSH", garbageConns)
+		c.startUnknownClients(garbageConns, func(n Node, rng *rand.Rand) { c.sendGarbage(n, rng, duration) }, rng)
 	case "many":
 		f.What = fmt.Sprintf("%d unknown clients connect at once and send nothing", manyConns)
-		c.connectUnknown(manyConns, func(n Node, rng *rand.Rand) { c.holdConnection(n, span) }, rng)
+		c.startUnknownClients(manyConns, func(n Node, rng *rand.Rand) { c.holdConnection(n, duration) }, rng)
 	default:
 		f.What = "unknown fault: nothing was done"
 	}
 	return f
 }
 
-// endAfter calls end after a while, or when the crowd is stopped.
-func (c *Crowd) endAfter(span time.Duration, end func()) {
+// scheduleFaultEnd calls end in the background after the duration, or earlier if the generator is stopped.
+func (c *Generator) scheduleFaultEnd(duration time.Duration, end func()) {
 	c.wg.Go(func() {
 		select {
-		case <-time.After(span):
+		case <-time.After(duration):
 		case <-c.ctx.Done():
 		}
 		end()
 	})
 }
 
-// connectUnknown starts unknown clients, each on a random node.
-func (c *Crowd) connectUnknown(count int, do func(Node, *rand.Rand), rng *rand.Rand) {
+// startUnknownClients starts unknown clients, each on a random node.
+func (c *Generator) startUnknownClients(count int, do func(Node, *rand.Rand), rng *rand.Rand) {
 	nodes := c.cfg.Nodes()
 	if len(nodes) == 0 {
 		return
@@ -105,27 +105,27 @@ func (c *Crowd) connectUnknown(count int, do func(Node, *rand.Rand), rng *rand.R
 }
 
 // holdConnection opens a connection and sends nothing.
-func (c *Crowd) holdConnection(n Node, span time.Duration) {
+func (c *Generator) holdConnection(n Node, duration time.Duration) {
 	w, err := dial(c.ctx, n)
 	if err != nil {
 		return
 	}
 	defer w.Close()
 	select {
-	case <-time.After(span):
+	case <-time.After(duration):
 	case <-c.ctx.Done():
 	}
 }
 
 // sendGarbage sends random bytes, in half of the cases after a valid SSH version line.
-func (c *Crowd) sendGarbage(n Node, rng *rand.Rand, span time.Duration) {
+func (c *Generator) sendGarbage(n Node, rng *rand.Rand, duration time.Duration) {
 	w, err := dial(c.ctx, n)
 	if err != nil {
 		return
 	}
 	defer w.Close()
 	defer context.AfterFunc(c.ctx, func() { w.Close() })()
-	_ = w.SetDeadline(time.Now().Add(span))
+	_ = w.SetDeadline(time.Now().Add(duration))
 	if rng.IntN(2) == 0 {
 		_, _ = w.Write([]byte("SSH-2.0-load\r\n"))
 	}
@@ -139,7 +139,7 @@ func (c *Crowd) sendGarbage(n Node, rng *rand.Rand, span time.Duration) {
 
 // sendFlood logs in with a key that is not in the record and sends commands without reading the
 // answers.
-func (c *Crowd) sendFlood(n Node, rng *rand.Rand, span time.Duration) {
+func (c *Generator) sendFlood(n Node, rng *rand.Rand, duration time.Duration) {
 	w, err := dial(c.ctx, n)
 	if err != nil {
 		return
@@ -158,7 +158,7 @@ func (c *Crowd) sendFlood(n Node, rng *rand.Rand, span time.Duration) {
 		return
 	}
 	defer client.Close()
-	guard := time.AfterFunc(span, func() { w.Close() })
+	guard := time.AfterFunc(duration, func() { w.Close() })
 	defer guard.Stop()
 	defer context.AfterFunc(c.ctx, func() { w.Close() })()
 	s, err := client.NewSession()
@@ -166,7 +166,7 @@ func (c *Crowd) sendFlood(n Node, rng *rand.Rand, span time.Duration) {
 		return
 	}
 	in, _ := s.StdinPipe()
-	_, _ = s.StdoutPipe() // never read
+	_, _ = s.StdoutPipe() // the output is deliberately never read
 	_, _ = s.StderrPipe()
 	if s.Shell() != nil {
 		return

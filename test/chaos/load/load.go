@@ -1,6 +1,6 @@
-// Package load simulates the users of a chaos run with real SSH clients. They claim names, post,
-// disconnect and return, and record what they requested and what the server showed them. The
-// package parses the server's output but does not judge it.
+// Package load simulates the users of a chaos run with real SSH clients. The clients claim nicknames, post,
+// disconnect and reconnect, and record what they requested and what the server showed them. The package parses the
+// server's output but does not check it for correctness.
 //
 //	load.go       starts and stops all clients
 //	client.go     one client, and how its sessions begin and end
@@ -8,10 +8,10 @@
 //	screen.go     parses standard output
 //	shell.go      connections with the Go client and with OpenSSH
 //	conn.go       a connection that can be paused, slowed down and cut off
-//	operator.go   an operator who changes settings and reads the owners of names
-//	scribe.go     users and an operator who edit, erase and read the archives
+//	operator.go   an operator who changes settings and reads the owners of nicknames
+//	archive.go    users and an operator who edit, erase and read the archives
 //	faults.go     clients that misbehave
-//	recorder.go   records everything
+//	recorder.go   records operations and screen contents
 package load
 
 import (
@@ -36,22 +36,22 @@ import (
 // Node is a node that clients can connect to.
 type Node struct {
 	Name string
-	SSH  string                                      // its address
-	Dial func(ctx context.Context) (net.Conn, error) // if nil, TCP to SSH is used
+	SSH  string                                      // the node's SSH address
+	Dial func(ctx context.Context) (net.Conn, error) // if nil, clients dial the SSH address over TCP
 }
 
-// Config is the configuration of a Crowd.
+// Config is the configuration of a Generator.
 type Config struct {
-	Nodes    func() []Node // returns the current nodes
-	Clients  int
-	Seed     int64
-	Rooms    []string          // must include the lobby; if empty, the lobby and two more
-	HostKey  ssh.PublicKey     // if nil, any key is accepted
-	Operator ssh.Signer        // if nil, no settings are changed and no owners are read
-	Settings map[string]string // cluster settings to change before the start, besides the limits
-	Scribe   bool              // there is a Scribe; it needs Operator
-	Began    time.Time         // start of the run; all times are relative to it
-	Lasts    time.Duration     // approximate length of the run, which limits the rate of posts
+	Nodes           func() []Node // returns the current nodes
+	Clients         int
+	Seed            int64
+	Rooms           []string          // must include the lobby; defaults to the lobby and two other rooms
+	HostKey         ssh.PublicKey     // if nil, any key is accepted
+	Operator        ssh.Signer        // if nil, no settings are changed and no owners are read
+	Settings        map[string]string // cluster settings to apply before the start, in addition to the raised limits
+	ArchiveWorkload bool              // whether to run an ArchiveWorkload, which requires Operator
+	Began           time.Time         // start of the run; all times are relative to it
+	Lasts           time.Duration     // approximate length of the run, which limits the rate of posts
 }
 
 // Validate returns an error if a required field is missing.
@@ -70,32 +70,32 @@ func (c Config) Validate() error {
 }
 
 const (
-	clientsPerName = 4  // clients for each contested name
-	openSSHOneIn   = 10 // one client in this many uses OpenSSH
-	setWithin      = 60 * time.Second
-	contestedNames = "nova orion lyra vega rigel altair deneb mira atlas electra maia merope"
+	clientsPerName  = 4  // number of clients per contested nickname
+	openSSHOneIn    = 10 // one client in this many uses OpenSSH
+	settingsTimeout = 60 * time.Second
+	contestedNames  = "nova orion lyra vega rigel altair deneb mira atlas electra maia merope"
 )
 
-// Crowd is a set of simulated users.
-type Crowd struct {
-	Scribe *Scribe // nil unless the configuration asks for it
+// Generator puts load on a cluster with a set of simulated users.
+type Generator struct {
+	ArchiveWorkload *ArchiveWorkload // nil unless Config.ArchiveWorkload is set
 
 	cfg       Config
 	recorder  *recorder
 	clients   []*client
 	contested []string
-	rng       *rand.Rand // for Inject
-	keys      string     // folder with keys for OpenSSH; may be empty
+	rng       *rand.Rand // random source for Inject
+	keyDir    string     // directory with key files for OpenSSH, or "" if there are none
 	ctx       context.Context
 	cancel    context.CancelFunc
-	wg        sync.WaitGroup // terminals, the operator and faults
+	wg        sync.WaitGroup // tracks the goroutines of terminals, the operator and faults
 
-	mu          sync.Mutex
-	delayedEnds []*delayedEnd
+	mu            sync.Mutex
+	delayedCloses []*delayedClose
 }
 
-// delayedEnd closes a silent connection after a while.
-type delayedEnd struct {
+// delayedClose closes a silent connection after a while.
+type delayedClose struct {
 	timer *time.Timer
 	end   func()
 	once  sync.Once
@@ -103,14 +103,14 @@ type delayedEnd struct {
 }
 
 // Start raises the limits that the test would exceed, and starts the clients.
-func Start(ctx context.Context, cfg Config) (*Crowd, error) {
+func Start(ctx context.Context, cfg Config) (*Generator, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
 	if len(cfg.Rooms) == 0 {
 		cfg.Rooms = []string{lobby, "#ops", "#dev"}
 	}
-	c := &Crowd{cfg: cfg, recorder: newRecorder(cfg.Began, cfg.Lasts), rng: rand.New(rand.NewPCG(uint64(cfg.Seed), 1))}
+	c := &Generator{cfg: cfg, recorder: newRecorder(cfg.Began, cfg.Lasts), rng: rand.New(rand.NewPCG(uint64(cfg.Seed), 1))}
 	c.ctx, c.cancel = context.WithCancel(ctx)
 	if err := c.prepare(); err != nil {
 		c.cancel()
@@ -123,26 +123,26 @@ func Start(ctx context.Context, cfg Config) (*Crowd, error) {
 		}
 	}
 	if cfg.Operator != nil {
-		c.wg.Go(func() { c.pollNames(c.ctx) })
+		c.wg.Go(func() { c.pollNameOwners(c.ctx) })
 	}
 	return c, nil
 }
 
-// prepare creates keys and names and applies the settings.
-func (c *Crowd) prepare() error {
-	all := words(contestedNames)
+// prepare creates the clients with their keys and nicknames, and applies the cluster settings.
+func (c *Generator) prepare() error {
+	all := splitWords(contestedNames)
 	c.contested = all[:min(len(all), max(2, c.cfg.Clients/clientsPerName))]
-	real := haveOpenSSH()
+	hasOpenSSH := haveOpenSSH()
 	for i := range c.cfg.Clients {
-		one := &client{crowd: c, number: i + 1, ownName: fmt.Sprintf("p%d", i+1), sessions: map[*session]bool{}}
-		secret := ed25519.NewKeyFromSeed(seedBytes(c.cfg.Seed, i))
+		one := &client{generator: c, number: i + 1, ownName: fmt.Sprintf("p%d", i+1), sessions: map[*session]bool{}}
+		secret := ed25519.NewKeyFromSeed(keySeed(c.cfg.Seed, i))
 		signer, err := ssh.NewSignerFromKey(secret)
 		if err != nil {
 			return err
 		}
 		one.key = clientKey{signer: signer, fingerprint: ssh.FingerprintSHA256(signer.PublicKey())}
-		if real && i%openSSHOneIn == openSSHOneIn-1 {
-			if one.key.file, err = c.keep(secret, one.ownName); err != nil {
+		if hasOpenSSH && i%openSSHOneIn == openSSHOneIn-1 {
+			if one.key.file, err = c.writeKeyFile(secret, one.ownName); err != nil {
 				return err
 			}
 			one.openSSH = true
@@ -150,14 +150,14 @@ func (c *Crowd) prepare() error {
 		c.clients = append(c.clients, one)
 	}
 	err := c.applySettings()
-	if err == nil && c.cfg.Scribe {
-		c.Scribe, err = startScribe(c)
+	if err == nil && c.cfg.ArchiveWorkload {
+		c.ArchiveWorkload, err = startArchiveWorkload(c)
 	}
 	return err
 }
 
-// seedBytes returns the seed of a client's key, which depends only on the seed of the run.
-func seedBytes(seed int64, i int) []byte {
+// keySeed returns the Ed25519 seed for the key of client i. It is derived deterministically from the seed of the run.
+func keySeed(seed int64, i int) []byte {
 	rng := rand.New(rand.NewPCG(uint64(seed), uint64(1000+i)))
 	b := make([]byte, ed25519.SeedSize)
 	for j := range b {
@@ -166,25 +166,25 @@ func seedBytes(seed int64, i int) []byte {
 	return b
 }
 
-// keep writes a key to a file for OpenSSH.
-func (c *Crowd) keep(secret ed25519.PrivateKey, name string) (string, error) {
-	if c.keys == "" {
+// writeKeyFile writes a key to a file for OpenSSH.
+func (c *Generator) writeKeyFile(secret ed25519.PrivateKey, name string) (string, error) {
+	if c.keyDir == "" {
 		dir, err := os.MkdirTemp("", "chaos-keys-")
 		if err != nil {
 			return "", err
 		}
-		c.keys = dir
+		c.keyDir = dir
 	}
 	block, err := ssh.MarshalPrivateKey(secret, name)
 	if err != nil {
 		return "", err
 	}
-	file := filepath.Join(c.keys, name)
+	file := filepath.Join(c.keyDir, name)
 	return file, os.WriteFile(file, pem.EncodeToMemory(block), 0o600)
 }
 
-// randomName returns a name that a client may own.
-func (c *Crowd) randomName(rng *rand.Rand) string {
+// randomName returns a random nickname that some client may own.
+func (c *Generator) randomName(rng *rand.Rand) string {
 	if rng.IntN(3) == 0 {
 		return c.contested[rng.IntN(len(c.contested))]
 	}
@@ -192,7 +192,7 @@ func (c *Crowd) randomName(rng *rand.Rand) string {
 }
 
 // sessions returns the active sessions in a fixed order.
-func (c *Crowd) sessions() []*session {
+func (c *Generator) sessions() []*session {
 	var all []*session
 	for _, one := range c.clients {
 		one.mu.Lock()
@@ -207,13 +207,13 @@ func (c *Crowd) sessions() []*session {
 	return all
 }
 
-// endLater calls end after a while, or when the crowd is stopped.
-func (c *Crowd) endLater(after time.Duration, end func()) {
-	g := &delayedEnd{end: end, done: make(chan struct{})}
+// scheduleClose calls end, which closes a silent connection, after a delay or when the generator is stopped.
+func (c *Generator) scheduleClose(after time.Duration, end func()) {
+	g := &delayedClose{end: end, done: make(chan struct{})}
 	run := func() { g.once.Do(func() { g.end(); close(g.done) }) }
 	g.timer = time.AfterFunc(after, run)
 	c.mu.Lock()
-	c.delayedEnds = slices.DeleteFunc(c.delayedEnds, func(g *delayedEnd) bool {
+	c.delayedCloses = slices.DeleteFunc(c.delayedCloses, func(g *delayedClose) bool {
 		select {
 		case <-g.done:
 			return true
@@ -221,21 +221,21 @@ func (c *Crowd) endLater(after time.Duration, end func()) {
 			return false
 		}
 	})
-	c.delayedEnds = append(c.delayedEnds, g)
+	c.delayedCloses = append(c.delayedCloses, g)
 	c.mu.Unlock()
 }
 
 // Stop ends all sessions, waits for them and returns the record. It must be called only once.
-func (c *Crowd) Stop() ([]record.Op, []record.Line, []record.Skip) {
+func (c *Generator) Stop() ([]record.Op, []record.Line, []record.SkipNotice) {
 	c.cancel()
 	c.wg.Wait()
-	if c.Scribe != nil {
-		c.Scribe.Stop()
+	if c.ArchiveWorkload != nil {
+		c.ArchiveWorkload.Stop()
 	}
 	c.mu.Lock()
-	ghosts := c.delayedEnds
+	pending := c.delayedCloses
 	c.mu.Unlock()
-	for _, g := range ghosts {
+	for _, g := range pending {
 		if g.timer.Stop() {
 			g.once.Do(func() { g.end(); close(g.done) })
 		}
@@ -245,15 +245,17 @@ func (c *Crowd) Stop() ([]record.Op, []record.Line, []record.Skip) {
 	return c.recorder.snapshot()
 }
 
-func (c *Crowd) removeKeys() {
-	if c.keys != "" {
-		_ = os.RemoveAll(c.keys)
+func (c *Generator) removeKeys() {
+	if c.keyDir != "" {
+		_ = os.RemoveAll(c.keyDir)
 	}
 }
 
-// SoFar returns what has been recorded so far.
-func (c *Crowd) SoFar() ([]record.Op, []record.Line, []record.Skip) { return c.recorder.snapshot() }
+// Recorded returns the operations, messages and skip notices recorded so far.
+func (c *Generator) Recorded() ([]record.Op, []record.Line, []record.SkipNotice) {
+	return c.recorder.snapshot()
+}
 
-// Sample returns the counts since the last call. The caller adds the leader and the nodes'
-// resources.
-func (c *Crowd) Sample() record.Sample { return c.recorder.sample() }
+// Sample returns the post counts and latency since the last call. The caller adds the leader and the nodes' resource
+// usage.
+func (c *Generator) Sample() record.Sample { return c.recorder.sample() }

@@ -18,14 +18,14 @@ import (
 )
 
 const (
-	readEvery  = 150 * time.Millisecond
-	readWithin = 8 * time.Second
-	operator   = 0 // client number of the operator
+	pollInterval   = 150 * time.Millisecond
+	commandTimeout = 8 * time.Second
+	operatorClient = 0 // client number of the operator
 )
 
-// limits returns settings that allow many clients from one address and keep the whole history
+// raisedLimits returns settings that allow many clients from one address and keep the whole history
 // until the end of the run.
-func limits() map[string]string {
+func raisedLimits() map[string]string {
 	return map[string]string{
 		"rate.lines": "600000", "rate.burst": "10000",
 		"limit.address": "100000", "limit.address.unproven": "1000", "limit.handshakes": "256",
@@ -34,26 +34,26 @@ func limits() map[string]string {
 	}
 }
 
-func words(s string) []string { return strings.Fields(s) }
+func splitWords(s string) []string { return strings.Fields(s) }
 
 // applySettings changes the cluster settings through any node that answers.
-func (c *Crowd) applySettings() error {
+func (c *Generator) applySettings() error {
 	if c.cfg.Operator == nil {
 		return nil
 	}
-	all := limits()
+	all := raisedLimits()
 	maps.Copy(all, c.cfg.Settings)
-	return c.set(all)
+	return c.changeSettings(all)
 }
 
-func (c *Crowd) set(all map[string]string) error {
-	ctx, cancel := context.WithTimeout(c.ctx, setWithin)
+func (c *Generator) changeSettings(all map[string]string) error {
+	ctx, cancel := context.WithTimeout(c.ctx, settingsTimeout)
 	defer cancel()
 	o := c.operatorConn()
 	defer o.close()
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		for try := 0; ; try++ {
-			out, exit, err := o.run(ctx, try, "admin setting set "+name+" "+all[name])
+		for attempt := 0; ; attempt++ {
+			out, exit, err := o.run(ctx, attempt, "admin setting set "+name+" "+all[name])
 			if err == nil && exit == 0 {
 				break
 			}
@@ -61,7 +61,7 @@ func (c *Crowd) set(all map[string]string) error {
 				return fmt.Errorf("load: set %s: exit status %d, %s %w", name, exit, out, errors.Join(err, ctx.Err()))
 			}
 			select {
-			case <-time.After(readEvery):
+			case <-time.After(pollInterval):
 			case <-ctx.Done():
 			}
 		}
@@ -71,55 +71,56 @@ func (c *Crowd) set(all map[string]string) error {
 
 // commandConn is the connection of an operator or a user to one node. It is reused for several commands.
 type commandConn struct {
-	crowd  *Crowd
-	user   string
-	key    ssh.Signer
-	only   string // if set, it connects only to this node
-	node   string
-	conn   *faultyConn
-	client *ssh.Client
+	generator  *Generator
+	user       string
+	key        ssh.Signer
+	pinnedNode string // if set, the only node to connect to
+	node       string
+	conn       *faultyConn
+	client     *ssh.Client
 }
 
-func (c *Crowd) operatorConn() *commandConn {
-	return &commandConn{crowd: c, user: "operator", key: c.cfg.Operator}
+func (c *Generator) operatorConn() *commandConn {
+	return &commandConn{generator: c, user: "operator", key: c.cfg.Operator}
 }
 
 func (d *commandConn) identity() string { return ssh.FingerprintSHA256(d.key.PublicKey()) }
 
-// run is exec for a command without input. The output of a command that fails includes its errors.
-func (d *commandConn) run(ctx context.Context, try int, command string) (out string, exit int, err error) {
-	r, err := d.exec(ctx, try, command, "")
+// run runs a command without input and returns its standard output. If the command fails, its standard error is
+// appended.
+func (d *commandConn) run(ctx context.Context, attempt int, command string) (out string, exit int, err error) {
+	r, err := d.exec(ctx, attempt, command, "")
 	if r.exit != 0 {
 		r.stdout += r.stderr
 	}
 	return r.stdout, r.exit, err
 }
 
-// result is how a command has ended.
-type result struct {
+// commandResult is the output and exit status of a command.
+type commandResult struct {
 	stdout, stderr string
 	exit           int
 }
 
-// exec runs a command on the connected node, or a shell if the command is empty. Without a connection, it
-// connects to a node chosen by try.
-func (d *commandConn) exec(ctx context.Context, try int, command, input string) (r result, err error) {
+// exec runs a command on the connected node, or a shell if the command is empty. If there is no connection, exec
+// first connects to a node, which it selects by the attempt number.
+func (d *commandConn) exec(ctx context.Context, attempt int, command, input string) (r commandResult, err error) {
 	if d.client == nil {
-		nodes := slices.DeleteFunc(d.crowd.cfg.Nodes(), func(n Node) bool { return d.only != "" && n.Name != d.only })
+		nodes := slices.DeleteFunc(d.generator.cfg.Nodes(), func(n Node) bool { return d.pinnedNode != "" && n.Name != d.pinnedNode })
 		if len(nodes) == 0 {
 			return r, errors.New("no node")
 		}
-		n := nodes[try%len(nodes)]
+		n := nodes[attempt%len(nodes)]
 		if d.conn, err = dial(ctx, n); err != nil {
 			return r, err
 		}
-		if d.client, err = handshake(d.conn, d.user, d.key, d.crowd.cfg.HostKey); err != nil {
+		if d.client, err = handshake(d.conn, d.user, d.key, d.generator.cfg.HostKey); err != nil {
 			d.client = nil
 			return r, err
 		}
 		d.node = n.Name
 	}
-	guard := time.AfterFunc(readWithin, func() { d.conn.Close() })
+	guard := time.AfterFunc(commandTimeout, func() { d.conn.Close() })
 	unhook := context.AfterFunc(ctx, func() { d.conn.Close() })
 	defer guard.Stop()
 	defer unhook()
@@ -139,9 +140,9 @@ func (d *commandConn) exec(ctx context.Context, try int, command, input string) 
 	var status *ssh.ExitError
 	switch {
 	case err == nil:
-		return result{stdout.String(), stderr.String(), 0}, nil
+		return commandResult{stdout.String(), stderr.String(), 0}, nil
 	case errors.As(err, &status):
-		return result{stdout.String(), stderr.String(), status.ExitStatus()}, nil
+		return commandResult{stdout.String(), stderr.String(), status.ExitStatus()}, nil
 	}
 	d.close()
 	return r, err
@@ -155,13 +156,13 @@ func (d *commandConn) close() {
 	}
 }
 
-// pollNames reads the owners of names until ctx ends. It prefers names that have just changed
-// hands.
-func (c *Crowd) pollNames(ctx context.Context) {
+// pollNameOwners repeatedly reads the owners of nicknames until ctx is done. It prefers nicknames whose owner has
+// just changed.
+func (c *Generator) pollNameOwners(ctx context.Context) {
 	rng := rand.New(rand.NewPCG(uint64(c.cfg.Seed), 2))
 	d := c.operatorConn()
 	defer func() { d.close() }()
-	for try := rng.IntN(3); ctx.Err() == nil; try++ {
+	for attempt := rng.IntN(3); ctx.Err() == nil; attempt++ {
 		if rng.IntN(8) == 0 {
 			d.close() // the next read uses another node
 		}
@@ -169,21 +170,21 @@ func (c *Crowd) pollNames(ctx context.Context) {
 		if name == "" {
 			name = c.randomName(rng)
 			if rng.IntN(2) == 0 {
-				name = c.contested[rng.IntN(len(c.contested))] // contested names change hands more often
+				name = c.contested[rng.IntN(len(c.contested))] // contested nicknames change owners more often
 			}
 		}
-		c.readName(ctx, d, try, name)
+		c.readNameOwner(ctx, d, attempt, name)
 		select {
-		case <-time.After(readEvery):
+		case <-time.After(pollInterval):
 		case <-ctx.Done():
 		}
 	}
 }
 
-// readName reads the owner of one name and records the answer.
-func (c *Crowd) readName(ctx context.Context, d *commandConn, try int, name string) {
-	op := c.recorder.begin(record.Op{Kind: record.Read, Client: operator, Identity: "operator", Name: name})
-	out, exit, err := d.run(ctx, try, "admin nick show "+name+" -o json")
+// readNameOwner reads the owner of one nickname and records the answer.
+func (c *Generator) readNameOwner(ctx context.Context, d *commandConn, attempt int, name string) {
+	op := c.recorder.begin(record.Op{Kind: record.Read, Client: operatorClient, Identity: "operator", Name: name})
+	out, exit, err := d.run(ctx, attempt, "admin nick show "+name+" -o json")
 	node := d.node
 	if err != nil {
 		c.recorder.complete(op, record.Unknown, func(o *record.Op) { o.Node = node })
@@ -196,7 +197,7 @@ func (c *Crowd) readName(ctx context.Context, d *commandConn, try int, name stri
 	case exit == 1 && strings.Contains(out, "no user has the name"):
 		c.recorder.complete(op, record.OK, func(o *record.Op) { o.Node = node })
 	default:
-		c.recorder.complete(op, record.Unknown, func(o *record.Op) { o.Node, o.Why = node, shorten(out) })
+		c.recorder.complete(op, record.Unknown, func(o *record.Op) { o.Node, o.Reason = node, shortReason(out) })
 		d.close() // a node that is cut off takes seconds to refuse, so use another one
 	}
 }

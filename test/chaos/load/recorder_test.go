@@ -10,7 +10,7 @@ import (
 	"moniker/test/long"
 )
 
-func TestFirstAnswerCounts(t *testing.T) {
+func TestRecorderKeepsOnlyFirstOutcome(t *testing.T) {
 	b := newRecorder(time.Now(), time.Minute)
 	op := b.begin(record.Op{Kind: record.Post, Text: "c1-1-0000"})
 	if op.Outcome != record.Unknown || op.Return != 0 {
@@ -28,7 +28,7 @@ func TestFirstAnswerCounts(t *testing.T) {
 	}
 }
 
-func TestRecordIsBoundedAndKeepsSpaceForTheEnd(t *testing.T) {
+func TestRecorderIsBoundedAndReservesSpaceForEndOfRun(t *testing.T) {
 	long.Only(t, "it records more than a million lines")
 	for _, lasts := range []time.Duration{time.Hour, 30 * time.Minute, time.Minute} {
 		b := newRecorder(time.Now().Add(-30*time.Minute), lasts)
@@ -41,18 +41,18 @@ func TestRecordIsBoundedAndKeepsSpaceForTheEnd(t *testing.T) {
 	}
 }
 
-// TestOutcomeIsReadWhileAnswerArrives checks for a data race between a client that gives up
+// TestReadingOutcomeDoesNotRaceWithCompletion checks for a data race between a client that gives up
 // waiting and the answer that arrives at that moment.
-func TestOutcomeIsReadWhileAnswerArrives(t *testing.T) {
+func TestReadingOutcomeDoesNotRaceWithCompletion(t *testing.T) {
 	b := newRecorder(time.Now(), time.Minute)
 	op := b.begin(record.Op{Kind: record.Claim, Name: "nova"})
-	var settled sync.WaitGroup
-	settled.Go(func() { b.complete(op, record.Refused, nil) })
-	if told := b.outcome(op); told != record.Unknown && told != record.Refused {
-		t.Errorf("told %s", told)
+	var wg sync.WaitGroup
+	wg.Go(func() { b.complete(op, record.Refused, nil) })
+	if got := b.outcome(op); got != record.Unknown && got != record.Refused {
+		t.Errorf("told %s", got)
 	}
-	settled.Wait()
-	if told := b.outcome(op); told != record.Refused {
-		t.Errorf("told %s once it is answered", told)
+	wg.Wait()
+	if got := b.outcome(op); got != record.Refused {
+		t.Errorf("told %s once it is answered", got)
 	}
 }

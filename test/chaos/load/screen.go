@@ -9,43 +9,43 @@ import (
 
 // screenEvent is one row on a client's screen.
 type screenEvent struct {
-	kind   kind
-	place  string // roomEntered: the room; messageShown: "@" and the other user's name, or "" for the current room
-	from   string // messageShown: the author's name
-	text   string // messageShown: the text; otherwise the whole row
-	count  int    // messagesSkipped: how many
-	old    bool   // messageShown: part of the history shown on entering
-	below  bool   // messageShown: old, and below the marker for unread messages
-	listed bool   // messageShown: in the list of messages for the user
-	direct bool   // messageShown: private
-	own    bool   // messageShown: private, sent by this client
+	kind        eventKind
+	place       string // the entered room, "@nickname" for a direct message, or "" for a message in the current room
+	from        string // the nickname of the message's author
+	text        string // the message text for messageShown, otherwise the whole row
+	count       int    // the number of skipped or unread messages
+	old         bool   // the message is part of the history shown on entering a room
+	belowMarker bool   // the message is history and appears below the unread marker
+	listed      bool   // the message appears in the user's list of mentions
+	direct      bool   // the message is a direct message
+	own         bool   // the message is a direct message that this client sent
 }
 
-type kind int
+type eventKind int
 
 const (
-	other kind = iota
+	otherRow eventKind = iota
 	messageShown
 	roomEntered
-	marker          // "since you left" and similar
-	messagesSkipped // the session was too slow
-	system          // notices about users and the server
+	unreadMarker    // a row such as "3 messages since you left"
+	messagesSkipped // a notice that messages were skipped because the session was too slow
+	systemNotice    // notices about users and the server
 )
 
-// screen parses what a client without a terminal gets on standard output.
-type screen struct {
-	rest     []byte
-	fresh    bool // all rows since entering the room arrived together with it
-	below    bool
-	listing  bool // between the markers of the list of messages for the user
-	patterns patterns
+// screenParser parses what a client without a terminal gets on standard output.
+type screenParser struct {
+	partialRow    []byte
+	inReplay      bool // the rows arrived in the same chunk as the room's header, so they are history
+	belowMarker   bool
+	inMentionList bool // the parser is inside the user's list of mentions
+	patterns      rowPatterns
 }
 
-type patterns struct{ message, entered, since, skip, list *regexp.Regexp }
+type rowPatterns struct{ message, entered, since, skip, list *regexp.Regexp }
 
-func newScreen() *screen {
+func newScreenParser() *screenParser {
 	const clock = `(?:\d{1,2} [A-Z][a-z]{2} |[A-Z][a-z]{2} )?\d\d:\d\d`
-	return &screen{patterns: patterns{
+	return &screenParser{patterns: rowPatterns{
 		message: regexp.MustCompile(`^` + clock + `[ >] *(\[to [^\]]+\]|\[[^\]]+\]|\S+)  (.*)$`),
 		entered: regexp.MustCompile(`(?:^|\. )(#\S+) on (\S+?)(?:\. Here: |, which [\d,]+ people are in\.)`),
 		since:   regexp.MustCompile(`^-- ([\d,]+) messages?(?: since you left at| you have not seen)`),
@@ -54,44 +54,44 @@ func newScreen() *screen {
 	}}
 }
 
-// feed parses data that arrived in one piece. Messages in the same piece as the entry to a room
-// are old ones.
-func (s *screen) feed(p []byte) []screenEvent {
-	s.rest = append(s.rest, p...)
+// feed parses one chunk of output and returns an event for each complete row. Messages that follow a room's header in
+// the same chunk are marked as history.
+func (s *screenParser) feed(p []byte) []screenEvent {
+	s.partialRow = append(s.partialRow, p...)
 	var all []screenEvent
 	for {
-		i := bytes.IndexByte(s.rest, '\n')
+		i := bytes.IndexByte(s.partialRow, '\n')
 		if i < 0 {
 			break
 		}
-		row := strings.TrimRight(string(s.rest[:i]), "\r")
-		s.rest = s.rest[i+1:]
-		all = append(all, s.row(row))
+		row := strings.TrimRight(string(s.partialRow[:i]), "\r")
+		s.partialRow = s.partialRow[i+1:]
+		all = append(all, s.parseRow(row))
 	}
-	if len(s.rest) == 0 {
-		s.rest = nil
-		s.fresh, s.below = false, false
+	if len(s.partialRow) == 0 {
+		s.partialRow = nil
+		s.inReplay, s.belowMarker = false, false
 	}
 	return all
 }
 
-func (s *screen) row(row string) screenEvent {
+func (s *screenParser) parseRow(row string) screenEvent {
 	if m := s.patterns.skip.FindStringSubmatch(row); m != nil {
-		return screenEvent{kind: messagesSkipped, count: number(m[1]), text: row}
+		return screenEvent{kind: messagesSkipped, count: parseCount(m[1]), text: row}
 	}
 	if m := s.patterns.list.FindStringSubmatch(row); m != nil {
-		s.listing = m[1] != ""
-		return screenEvent{kind: other, text: row}
+		s.inMentionList = m[1] != ""
+		return screenEvent{kind: otherRow, text: row}
 	}
 	if m := s.patterns.since.FindStringSubmatch(row); m != nil {
-		s.below = true
-		return screenEvent{kind: marker, count: number(m[1]), text: row}
+		s.belowMarker = true
+		return screenEvent{kind: unreadMarker, count: parseCount(m[1]), text: row}
 	}
 	if m := s.patterns.message.FindStringSubmatch(row); m != nil {
-		e := screenEvent{kind: messageShown, from: m[1], text: m[2], old: s.fresh || s.listing, below: s.fresh && s.below, listed: s.listing}
+		e := screenEvent{kind: messageShown, from: m[1], text: m[2], old: s.inReplay || s.inMentionList, belowMarker: s.inReplay && s.belowMarker, listed: s.inMentionList}
 		switch {
 		case e.from == "--":
-			return screenEvent{kind: system, text: row}
+			return screenEvent{kind: systemNotice, text: row}
 		case strings.HasPrefix(e.from, "[to "):
 			e.direct, e.own = true, true
 			e.from, e.place = "", "@"+strings.TrimSuffix(e.from[len("[to "):], "]")
@@ -103,13 +103,13 @@ func (s *screen) row(row string) screenEvent {
 		return e
 	}
 	if m := s.patterns.entered.FindStringSubmatch(row); m != nil {
-		s.fresh, s.below = true, false
+		s.inReplay, s.belowMarker = true, false
 		return screenEvent{kind: roomEntered, place: m[1], text: row}
 	}
-	return screenEvent{kind: other, text: row}
+	return screenEvent{kind: otherRow, text: row}
 }
 
-func number(s string) int {
+func parseCount(s string) int {
 	n, _ := strconv.Atoi(strings.ReplaceAll(s, ",", ""))
 	return n
 }

@@ -8,7 +8,7 @@ import (
 )
 
 func TestScreenRowsAreParsed(t *testing.T) {
-	s := newScreen()
+	s := newScreenParser()
 	got := s.feed([]byte("Welcome back, alice. #lobby on n2. Here: alice, bob.\n" +
 		"10:30    carol  c3-1-0001\n" +
 		"-- 1,212 messages since you left at 10:31, here the last 200 ---\n" +
@@ -23,18 +23,18 @@ func TestScreenRowsAreParsed(t *testing.T) {
 	want := []screenEvent{
 		{kind: roomEntered, place: "#lobby"},
 		{kind: messageShown, from: "carol", text: "c3-1-0001", old: true},
-		{kind: marker, count: 1212},
-		{kind: messageShown, from: "bob", text: "c2-1-0002", old: true, below: true},
-		{kind: messageShown, from: "*", text: "alice pours coffee", old: true, below: true},
-		{kind: system},
+		{kind: unreadMarker, count: 1212},
+		{kind: messageShown, from: "bob", text: "c2-1-0002", old: true, belowMarker: true},
+		{kind: messageShown, from: "*", text: "alice pours coffee", old: true, belowMarker: true},
+		{kind: systemNotice},
 		{kind: messageShown, from: "bob", place: "@bob", text: "c2-2-0003", direct: true},
 		{kind: messageShown, place: "@bob", text: "c1-1-0004", direct: true, own: true},
 		{kind: messagesSkipped, count: 312},
 		{kind: messageShown, from: "averylongname", text: "c9-9-0005"},
 		{kind: roomEntered, place: "#ops"},
-		{kind: other},
+		{kind: otherRow},
 		{kind: messageShown, from: "bob", place: "@bob", text: "c2-2-0003", direct: true, old: true, listed: true},
-		{kind: other},
+		{kind: otherRow},
 		{kind: messageShown, from: "bob", place: "@bob", text: "c2-3-0006", direct: true},
 		{kind: messagesSkipped, count: 7},
 	}
@@ -57,16 +57,16 @@ func TestNameStateIsReadFromRefusals(t *testing.T) {
 		"You have 5 names already, which is the limit: a, b. Log in as one of them.":       "limit",
 		"No more names or users fit into this cluster. Its operators can raise the limit.": "limit",
 	} {
-		if got := nameState(row); got != want {
+		if got := parseNameState(row); got != want {
 			t.Errorf("%q: got %q, want %q", row, got, want)
 		}
 	}
 }
 
-func TestEndOfTheConnectionIsNoRefusal(t *testing.T) {
+func TestOpenSSHDisconnectMessageIsNotTreatedAsRefusal(t *testing.T) {
 	for _, row := range []string{"Connection to 127.0.0.1 closed by remote host.", "client_loop: send disconnect: Broken pipe"} {
 		s := &session{pending: &record.Op{Kind: record.Direct}, marker: "/marker"}
-		s.stderrLine(row)
+		s.handleStderrLine(row)
 		if s.refusal != "" {
 			t.Errorf("%q is taken for a refusal", row)
 		}

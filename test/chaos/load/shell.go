@@ -18,36 +18,36 @@ import (
 )
 
 const (
-	dialWithin      = 8 * time.Second // for connecting and the handshake
-	keepaliveEvery  = 2 * time.Second
-	keepaliveWithin = 8 * time.Second
-	exitWithin      = 15 * time.Second
+	dialTimeout       = 8 * time.Second // applies separately to connecting and to the handshake
+	keepaliveInterval = 2 * time.Second
+	keepaliveTimeout  = 8 * time.Second
+	exitTimeout       = 15 * time.Second
 )
 
-// shell is an SSH connection with a shell and without a terminal, made by either SSH client.
+// shell is an SSH shell session without a terminal, opened by either the Go client or OpenSSH.
 type shell struct {
-	conn  *faultyConn
-	in    io.WriteCloser
-	out   io.Reader
-	err   io.Reader
-	done  chan struct{} // closed when the client has exited; exit is set then
-	exit  int           // -1 if there is none
-	begun time.Duration // when the client began to connect
-	proof atomic.Int64  // when the client sent the last data that the server answered, since the start of the run
-	heard atomic.Int64  // when the last data was received
-	end   func()        // closes the connection and frees its resources
+	conn         *faultyConn
+	in           io.WriteCloser
+	out          io.Reader
+	err          io.Reader
+	done         chan struct{} // closed after the client has exited and the exit field is set
+	exit         int           // exit status, or -1 if there is none
+	begun        time.Duration // when the client began to connect
+	lastAcked    atomic.Int64  // send time of the last data that the server answered, relative to the start of the run
+	lastReceived atomic.Int64  // when the last data was received
+	end          func()        // closes the connection and frees its resources
 }
 
 // clientKey is a client's key in the forms that both SSH clients need.
 type clientKey struct {
 	signer      ssh.Signer
 	fingerprint string
-	file        string // for OpenSSH; empty if not needed
+	file        string // path of the key file for OpenSSH; empty if not needed
 }
 
 // dial connects to a node.
 func dial(ctx context.Context, n Node) (*faultyConn, error) {
-	ctx, cancel := context.WithTimeout(ctx, dialWithin)
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	var nc net.Conn
 	var err error
@@ -64,12 +64,12 @@ func dial(ctx context.Context, n Node) (*faultyConn, error) {
 
 // handshake performs the SSH handshake. It closes the connection if that fails.
 func handshake(w *faultyConn, name string, key ssh.Signer, host ssh.PublicKey) (*ssh.Client, error) {
-	return rig.Login{User: name, Key: key, HostKey: host, Within: dialWithin}.Handshake(w)
+	return rig.Login{User: name, Key: key, HostKey: host, Timeout: dialTimeout}.Handshake(w)
 }
 
-// openNative opens a shell with the Go client.
-func openNative(w *faultyConn, client *ssh.Client, b *recorder, begun time.Duration) (*shell, error) {
-	guard := time.AfterFunc(dialWithin, func() { w.Close() })
+// startGoShell opens a shell with the Go client.
+func startGoShell(w *faultyConn, client *ssh.Client, b *recorder, begun time.Duration) (*shell, error) {
+	guard := time.AfterFunc(dialTimeout, func() { w.Close() })
 	defer guard.Stop()
 	s, err := client.NewSession()
 	if err != nil {
@@ -87,7 +87,7 @@ func openNative(w *faultyConn, client *ssh.Client, b *recorder, begun time.Durat
 	var wg sync.WaitGroup
 	wg.Go(func() { l.keepalive(client, b) })
 	l.end = func() { w.Close(); client.Close(); wg.Wait() }
-	go func() { // returns when end closes the connection
+	go func() { // returns when l.end closes the connection
 		var status *ssh.ExitError
 		switch err := s.Wait(); {
 		case err == nil:
@@ -100,9 +100,9 @@ func openNative(w *faultyConn, client *ssh.Client, b *recorder, begun time.Durat
 	return l, nil
 }
 
-// keepalive detects a dead server.
+// keepalive sends keepalive requests and closes the connection if the server stops answering.
 func (l *shell) keepalive(client *ssh.Client, b *recorder) {
-	tick := time.NewTicker(keepaliveEvery)
+	tick := time.NewTicker(keepaliveInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -111,8 +111,8 @@ func (l *shell) keepalive(client *ssh.Client, b *recorder) {
 		case <-tick.C:
 		}
 		sent := b.now()
-		guard := time.AfterFunc(keepaliveWithin, func() {
-			if m, _ := l.conn.current(); m == healthy || m == slow {
+		guard := time.AfterFunc(keepaliveTimeout, func() {
+			if m, _ := l.conn.currentState(); m == healthy || m == slow {
 				l.conn.Close()
 			}
 		})
@@ -121,13 +121,13 @@ func (l *shell) keepalive(client *ssh.Client, b *recorder) {
 		if err != nil {
 			return
 		}
-		l.proof.Store(int64(sent))
+		l.lastAcked.Store(int64(sent))
 	}
 }
 
-// openSSH opens a shell with the OpenSSH client. A local proxy forwards its connection through
-// conn, so that faults can cut it off like the others.
-func openSSH(w *faultyConn, name string, key clientKey, begun time.Duration) (*shell, error) {
+// startOpenSSHShell opens a shell with the OpenSSH client. A local proxy forwards the client's traffic through w, so
+// that faults apply to it as they do to the Go client.
+func startOpenSSHShell(w *faultyConn, name string, key clientKey, begun time.Duration) (*shell, error) {
 	bridge, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		w.Close()
@@ -168,15 +168,15 @@ func openSSH(w *faultyConn, name string, key clientKey, begun time.Duration) (*s
 	l.end = func() {
 		w.Close()
 		bridge.Close()
-		_ = client.Signal(os.Kill) // its output is read until the pipes are closed
+		_ = client.Signal(os.Kill) // do not wait for the process yet, because its output is copied until the pipes are closed
 		out.Close()
 		errs.Close()
 		<-l.done
 		wg.Wait()
 	}
-	go func() { // returns when end kills the process
+	go func() { // returns when l.end kills the process
 		<-client.Done()
-		if exit := client.Exit(); exit != 255 { // an error of ssh itself
+		if exit := client.ExitCode(); exit != 255 { // 255 means that ssh itself failed
 			l.exit = exit
 		}
 		outW.Close()

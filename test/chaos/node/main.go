@@ -1,14 +1,14 @@
 // Command node is a moniker node for chaos runs. It runs the same code as `moniker serve`, but its
 // wall clock and its connections to other nodes can be manipulated.
 //
-// The file named by MONIKER_CHAOS_CLOCK contains an offset for the wall clock, for example "-30s".
-// It takes effect as soon as it is written. No tool can shift the wall clock of a Go process from
-// outside. MONIKER_CHAOS_WAYS ("ADDR=ADDR,...") makes the node dial another address instead of the
-// given one, so that a proxy can be placed between two nodes. MONIKER_CHAOS_ORDER names the file
-// with the orders of package relay, and MONIKER_CHAOS_ZONE the one with the host names of package resolver.
+// The file named by MONIKER_CHAOS_CLOCK contains an offset for the wall clock, for example "-30s". The offset takes
+// effect as soon as it is written. The file is needed because no tool can shift the wall clock of a Go process from
+// outside. MONIKER_CHAOS_WAYS ("ADDR=ADDR,...") makes the node dial another address instead of the given one, so that
+// a proxy can be placed between two nodes. MONIKER_CHAOS_ORDER names the file with hold requests for package relay,
+// and MONIKER_CHAOS_ZONE names the zone file for package resolver.
 //
-// The node writes its number of goroutines to the file MONIKER_CHAOS_COUNT every second. With
-// --autopsy it does not run as a node, but prints the state in its data folder.
+// The node writes its number of goroutines to the file MONIKER_CHAOS_COUNT every second. With --autopsy it does not
+// run as a node, but prints the state in its data directory.
 //
 // The node ends when its standard input is closed, so that it never outlives the run.
 package main
@@ -62,18 +62,18 @@ func serve(ctx context.Context) int {
 	flag.Uint64Var(&at, "autopsy", 0, "do not run: read the folder, as it was at this index of the log, and print it")
 	flag.Parse()
 	if at > 0 {
-		return look(c.Dir, at)
+		return printStoredState(c.Dir, at)
 	}
 	var err error
 	if c.Token, err = app.Token(token, "", os.ReadFile); err != nil {
 		return cli.Print(os.Stderr, err)
 	}
-	c.Clock = &clock{Clock: cluster.SystemClock(), path: os.Getenv("MONIKER_CHAOS_CLOCK")}
+	c.Clock = &skewedClock{Clock: cluster.SystemClock(), path: os.Getenv("MONIKER_CHAOS_CLOCK")}
 	r := relay.New(os.Getenv("MONIKER_CHAOS_ORDER"), c.Name)
 	go r.Watch(ctx)
-	c.Network = ways{transport.TCP{}, table(os.Getenv("MONIKER_CHAOS_WAYS")), r, os.Getenv("MONIKER_CHAOS_ZONE")}
+	c.Network = redirectingNetwork{transport.TCP{}, parseRedirects(os.Getenv("MONIKER_CHAOS_WAYS")), r, os.Getenv("MONIKER_CHAOS_ZONE")}
 	if path := os.Getenv("MONIKER_CHAOS_COUNT"); path != "" {
-		go count(ctx, path)
+		go reportGoroutineCount(ctx, path)
 	}
 	if err := app.Serve(ctx, c); err != nil {
 		return cli.Print(os.Stderr, err)
@@ -81,9 +81,9 @@ func serve(ctx context.Context) int {
 	return cli.Done
 }
 
-// look prints the state in the data folder of a stopped node.
-func look(dir string, at uint64) int {
-	body, err := autopsy.Open(dir, at)
+// printStoredState prints the state in the data directory of a stopped node.
+func printStoredState(dir string, at uint64) int {
+	body, err := autopsy.ReadState(dir, at)
 	if err == nil {
 		err = json.NewEncoder(os.Stdout).Encode(body)
 	}
@@ -93,8 +93,8 @@ func look(dir string, at uint64) int {
 	return cli.Done
 }
 
-// count writes the number of goroutines to a file every second.
-func count(ctx context.Context, path string) {
+// reportGoroutineCount writes the number of goroutines to a file every second.
+func reportGoroutineCount(ctx context.Context, path string) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for {
@@ -107,49 +107,49 @@ func count(ctx context.Context, path string) {
 	}
 }
 
-const lookEvery = 20 * time.Millisecond
+const offsetReloadInterval = 20 * time.Millisecond
 
-// clock is the system clock with an offset for the wall clock.
-type clock struct {
+// skewedClock is the system clock with an offset for the wall clock.
+type skewedClock struct {
 	cluster.Clock
-	path string // file with the offset
-	off  atomic.Int64
-	look atomic.Int64 // when to read the file again, by Mono
+	path       string // file with the offset
+	offset     atomic.Int64
+	nextReload atomic.Int64 // monotonic time at which to read the file again
 }
 
 // Now returns the wall clock time plus the offset in the file.
-func (c *clock) Now() time.Time {
-	if mono := int64(c.Mono()); c.path != "" && mono >= c.look.Load() {
-		c.look.Store(mono + int64(lookEvery))
+func (c *skewedClock) Now() time.Time {
+	if mono := int64(c.Mono()); c.path != "" && mono >= c.nextReload.Load() {
+		c.nextReload.Store(mono + int64(offsetReloadInterval))
 		data, _ := os.ReadFile(c.path)
 		off, _ := time.ParseDuration(strings.TrimSpace(string(data))) // no file means no offset
-		c.off.Store(int64(off))
+		c.offset.Store(int64(off))
 	}
-	return c.Clock.Now().Add(time.Duration(c.off.Load()))
+	return c.Clock.Now().Add(time.Duration(c.offset.Load()))
 }
 
-// ways is a TCP network that replaces some addresses, and whose connections go through a relay.
-type ways struct {
+// redirectingNetwork is a TCP network that replaces some addresses, and whose connections go through a relay.
+type redirectingNetwork struct {
 	transport.TCP
-	to    map[string]string
-	relay *relay.Relay
-	zone  string // file with the host names
+	redirects map[string]string
+	relay     *relay.Relay
+	zoneFile  string // file with the host names
 }
 
 // Dial connects to addr, or to the address that replaces it.
-func (w ways) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	addr, err := resolver.Resolve(ctx, w.zone, addr)
+func (n redirectingNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	addr, err := resolver.Resolve(ctx, n.zoneFile, addr)
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
 	}
-	conn, err := w.TCP.Dial(ctx, cmp.Or(w.to[addr], addr))
+	conn, err := n.TCP.Dial(ctx, cmp.Or(n.redirects[addr], addr))
 	if err != nil {
 		return nil, err
 	}
-	return w.relay.Wrap(conn, addr), nil
+	return n.relay.Wrap(conn, addr), nil
 }
 
-func table(text string) map[string]string {
+func parseRedirects(text string) map[string]string {
 	to := map[string]string{}
 	for pair := range strings.SplitSeq(text, ",") {
 		if from, at, ok := strings.Cut(pair, "="); ok {

@@ -1,6 +1,5 @@
-// Package record is the record of a chaos run: what clients requested, what answers and messages
-// they saw, and which faults were in effect. It is plain data that can be saved to a file and
-// judged again later.
+// Package record defines the record of a chaos run: what clients requested, what answers and messages they saw, and
+// which faults were in effect. The record is plain data that can be saved to a file and checked again later.
 package record
 
 import (
@@ -18,7 +17,7 @@ type Outcome string
 // Outcomes. OK, Refused and Unsent are definite. After Unknown, the operation may have happened or
 // may still happen.
 const (
-	OK      Outcome = "ok"      // accepted, and the client saw it
+	OK      Outcome = "ok"      // the client saw that the operation was accepted
 	Refused Outcome = "refused" // definitely refused
 	Unsent  Outcome = "unsent"  // not executed and never will be
 	Unknown Outcome = "unknown" // no answer
@@ -26,11 +25,11 @@ const (
 
 // Kinds of operations.
 const (
-	Claim  = "claim"  // take Name, by logging in with it or with /nick
+	Claim  = "claim"  // claim the nickname Name, by logging in with it or with /nick
 	Quit   = "quit"   // release Name with /release
-	Drop   = "drop"   // the connection ended without /quit, so that the grace period of Name begins
+	Drop   = "drop"   // the connection ended without /release, which starts the grace period of Name
 	Post   = "post"   // post Text in Place
-	Direct = "direct" // send Text to Name privately
+	Direct = "direct" // send Text to Name as a direct message
 	Read   = "read"   // a linearizable read of the owner of Name
 )
 
@@ -40,7 +39,7 @@ type Op struct {
 	ID       int           `json:"id"`
 	Client   int           `json:"client"`
 	Identity string        `json:"identity"` // fingerprint of the client's key
-	Session  int           `json:"session"`  // counts the connections of the client
+	Session  int           `json:"session"`  // sequence number of the connection within its client
 	Kind     string        `json:"kind"`
 	Node     string        `json:"node"` // the node that the client was connected to
 	Name     string        `json:"name,omitempty"`
@@ -50,20 +49,20 @@ type Op struct {
 	Return   time.Duration `json:"return"`
 	Outcome  Outcome       `json:"outcome"`
 	Token    string        `json:"token,omitempty"` // fencing token seen by a Read
-	Owner    string        `json:"owner,omitempty"` // Read: the owner's identity, empty if the name is free
-	State    string        `json:"state,omitempty"` // Read: held, grace or reserved, empty if the name is free
+	Owner    string        `json:"owner,omitempty"` // for Read, the owner's identity; empty if the nickname is free
+	State    string        `json:"state,omitempty"` // for Read, "held", "grace" or "reserved"; empty if the nickname is free
 
-	Began time.Duration `json:"began,omitempty"` // Claim by login: when the client began to connect
-	Left  string        `json:"left,omitempty"`  // Claim by /nick: the previous name
-	Why   string        `json:"why,omitempty"`   // Drop: how the connection ended; other operations: the message shown to the client
-	Proof time.Duration `json:"proof,omitempty"` // Drop: when the client sent the last data that the server answered
+	Began        time.Duration `json:"began,omitempty"` // for a Claim by login, when the client began to connect
+	PreviousName string        `json:"left,omitempty"`  // for a Claim by /nick, the previous nickname
+	Reason       string        `json:"why,omitempty"`   // for Drop, how the connection ended; otherwise the error shown to the client
+	LastAcked    time.Duration `json:"proof,omitempty"` // for Drop, the send time of the last data that the server answered
 }
 
-// Values of Why of a Drop.
+// Values of Op.Reason for a Drop operation.
 const (
-	Closed = "closed" // the client closed the connection, and the server was told
-	Silent = "silent" // the client sends nothing from Call on, but does not close the connection
-	Ended  = "ended"  // the server or the network ended it: noticed at Return, last data received at Call, which is zero if none was
+	Closed = "closed" // the client closed the connection, and the server was notified
+	Silent = "silent" // the client stopped sending at Op.Call, but did not close the connection
+	Ended  = "ended"  // the server or network ended the connection; Op.Call is when data last arrived (zero if never), Op.Return is when the client noticed
 )
 
 // Line is a message on a client's screen.
@@ -72,17 +71,17 @@ type Line struct {
 	Session int           `json:"session"`
 	At      time.Duration `json:"at"`
 	Place   string        `json:"place"`
-	From    string        `json:"from"` // the author's name as shown
+	From    string        `json:"from"` // the author's nickname as shown
 	Text    string        `json:"text"`
 	Old     bool          `json:"old"` // part of the history shown when entering a room
-	// Old, and below the marker for unread messages
-	Below   bool `json:"below"`
-	Listed  bool `json:"listed,omitempty"` // Old, and in the list of unread messages for the user, which may repeat it
-	Arrival int  `json:"arrival"`          // counts the times that the session entered a room
+	// BelowMarker is set if the message is history and appears below the unread marker.
+	BelowMarker bool `json:"below"`
+	Listed      bool `json:"listed,omitempty"` // the message appears in the list of unread mentions, which may repeat messages
+	Arrival     int  `json:"arrival"`          // how many times the session had entered a room
 }
 
-// Skip records that a session was told how many messages it skipped because it was too slow.
-type Skip struct {
+// SkipNotice records the server's notice that a session missed messages because it read too slowly.
+type SkipNotice struct {
 	Client  int           `json:"client"`
 	Session int           `json:"session"`
 	At      time.Duration `json:"at"`
@@ -93,33 +92,34 @@ type Skip struct {
 type Fault struct {
 	Kind string        `json:"kind"` // kill, pause, cut, slow, clock, disk, ...
 	What string        `json:"what"` // description, for example "n2 is killed"
-	Node []string      `json:"node"` // the affected nodes; empty for faults by clients
+	Node []string      `json:"node"` // the affected nodes; empty for client faults
 	From time.Duration `json:"from"`
 	To   time.Duration `json:"to"`
 
-	Effect Effect `json:"effect,omitempty"` // empty if only the clients' operations can show an effect
-	Harm   Harm   `json:"harm,omitzero"`    // of a crowd
-	Steady Steady `json:"steady,omitzero"`
+	Effect Effect       `json:"effect,omitempty"` // empty if only the clients' operations can show an effect
+	Impact CrowdImpact  `json:"harm,omitzero"`    // set only for the faults of the "crowd" family
+	Steady SteadyPeriod `json:"steady,omitzero"`
 }
 
-// Steady is a part of a lasting fault in which a majority was healthy and had no reason to change its leader.
-type Steady struct {
+// SteadyPeriod is an interval during a lasting fault in which a majority was healthy and had no reason to change its
+// leader.
+type SteadyPeriod struct {
 	From      time.Duration `json:"from"`
 	To        time.Duration `json:"to"`
-	Elections int           `json:"elections"` // by how much the term rose
+	Elections int           `json:"elections"` // increase of the raft term
 }
 
-// Harm is what happened to the cluster while only a crowd acted.
-type Harm struct {
-	Elections int      `json:"elections"` // by how much the term rose
+// CrowdImpact describes how the cluster was affected by a crowd of clients while no other fault was active.
+type CrowdImpact struct {
+	Elections int      `json:"elections"` // increase of the raft term
 	ReadOnly  []string `json:"read_only"` // the nodes that became read-only
 }
 
-// Effect says whether the stage saw that a fault did what it should, for example that a node which
-// joined became a voter.
+// Effect records whether the harness observed the intended effect of a fault, for example that a joining node became
+// a voter.
 type Effect string
 
-// Effects.
+// Values of Effect.
 const (
 	Confirmed Effect = "confirmed"
 	NoEffect  Effect = "none"
@@ -129,42 +129,44 @@ const (
 // elections among nodes with slow disks.
 const ProgressMax = 30 * time.Second
 
-// Demand is a request for progress while faults last.
-type Demand struct {
-	What    string                   `json:"what"` // what had happened to the cluster
-	From    time.Duration            `json:"from"`
-	Through []string                 `json:"through"` // the nodes that ran and could talk, which are a majority
-	Took    map[string]time.Duration `json:"took"`    // until a node accepted a command; missing if it accepted none
+// ProgressCheck records whether each node of a majority accepted a command while faults were active.
+type ProgressCheck struct {
+	What  string                   `json:"what"` // description of the preceding faults
+	From  time.Duration            `json:"from"`
+	Nodes []string                 `json:"through"` // the running and connected nodes, which form a majority
+	Took  map[string]time.Duration `json:"took"`    // time until each node accepted a command; no entry if it accepted none
 }
 
-// Probe compares `admin status --strict` with what the voters do, while no fault begins or ends.
-type Probe struct {
-	What   string        `json:"what"` // what had happened to the cluster
+// StatusProbe compares the result of `admin status --strict` with whether the voters really accept messages. No fault
+// begins or ends during a probe.
+type StatusProbe struct {
+	What   string        `json:"what"` // description of the preceding faults
 	From   time.Duration `json:"from"`
 	First  ProbeRound    `json:"first"`
-	Second ProbeRound    `json:"second,omitzero"` // only if a voter accepted no line in the first round
+	Second ProbeRound    `json:"second,omitzero"` // set only if a voter accepted no message in the first round
 }
 
-// ProbeRound is a status on each node, and then a line through each voter if any status has passed.
+// ProbeRound is the result of running the status command on each node and then, if it passed on any node, posting a
+// message through each voter.
 type ProbeRound struct {
 	Passed  []string `json:"passed"`  // the nodes on which the status exited with 0
-	Refused []string `json:"refused"` // the voters that accepted no line
+	Refused []string `json:"refused"` // the voters that accepted no message
 }
 
-// Indexes are raft's own indexes on one node.
-type Indexes struct {
+// RaftIndexes are raft's own indexes on one node.
+type RaftIndexes struct {
 	Applied uint64 `json:"applied"`
-	Last    uint64 `json:"last"` // of its log or its snapshot
+	Last    uint64 `json:"last"` // last index in the node's log or snapshot
 }
 
-// View is what the status of a node says about the node itself.
-type View struct {
+// NodeView is a node's applied index and voter list, as reported by its own status.
+type NodeView struct {
 	Applied uint64   `json:"applied"`
-	Voters  []string `json:"voters"` // sorted: their names in a Sample, and their ids in End
+	Voters  []string `json:"voters"` // sorted node names in a Sample, sorted node IDs in FinalState
 }
 
-// Configuration is a configuration of raft in a node's log or snapshot. According to that node, it
-// holds from the entry From to the entry To at least.
+// Configuration is a raft configuration in a node's log or snapshot. According to that node, it is in effect from
+// index From through at least index To.
 type Configuration struct {
 	From    uint64   `json:"from"`
 	To      uint64   `json:"to"`
@@ -178,15 +180,15 @@ type Server struct {
 	Voter   bool   `json:"voter"`
 }
 
-// Life is the lifetime of one node process.
-type Life struct {
+// ProcessLifetime is the lifetime of one node process.
+type ProcessLifetime struct {
 	Node string        `json:"node"`
 	From time.Duration `json:"from"`
-	To   time.Duration `json:"to"` // zero if it had not ended
-	// Asked is when the process was asked to stop, which is up to some seconds before To. It is
-	// zero if the process was not asked or if that was not recorded.
-	Asked time.Duration `json:"asked,omitempty"`
-	End   string        `json:"end"` // "killed", "stopped" (gracefully: clients are told, and grace periods begin at once) or "itself"
+	To   time.Duration `json:"to"` // zero if the process had not exited
+	// StopRequested is when the process was asked to stop, which is up to a few seconds before To. It is zero if no
+	// stop was requested or if the time was not recorded.
+	StopRequested time.Duration `json:"asked,omitempty"`
+	End           string        `json:"end"` // "killed", "stopped" (gracefully, so clients are notified and grace periods begin immediately) or "itself"
 }
 
 // Sample is the state of the cluster at one moment.
@@ -195,60 +197,61 @@ type Sample struct {
 	Leader   string           `json:"leader"`
 	Accepted int              `json:"accepted"` // posts accepted since the last sample
 	Failed   int              `json:"failed"`
-	Latency  time.Duration    `json:"latency"` // of the slowest post accepted since the last sample
+	Latency  time.Duration    `json:"latency"` // latency of the slowest post accepted since the last sample
 	RSS      map[string]int64 `json:"rss"`     // memory in bytes, by node
 	Files    map[string]int   `json:"files"`   // open files, by node
 
-	Goroutines map[string]int     `json:"goroutines,omitempty"`
-	Views      map[string]View    `json:"views,omitempty"`   // of the nodes that answered recently
-	Indexes    map[string]Indexes `json:"indexes,omitempty"` // of the nodes that have just reported them
+	Goroutines map[string]int         `json:"goroutines,omitempty"`
+	Views      map[string]NodeView    `json:"views,omitempty"`   // by node; includes only nodes that answered recently
+	Indexes    map[string]RaftIndexes `json:"indexes,omitempty"` // by node; includes only nodes that reported their indexes recently
 }
 
-// End is what was read from every node at the end, after all faults were repaired.
-type End struct {
+// FinalState is the data read from every node at the end of a run, after all faults were repaired.
+type FinalState struct {
 	Applied map[string]uint64 `json:"applied"`
 	Digest  map[string]string `json:"digest"`
-	Final   []Line            `json:"final"` // the history of every room, in order
+	History []Line            `json:"final"` // the history of every room, in order
 	Logs    []string          `json:"logs"`  // log lines that report a panic, a data race or an unexpected exit
 
 	Sessions     map[string]int `json:"sessions,omitempty"` // sessions that each node still had after all clients were gone
-	Held         []string       `json:"held,omitempty"`     // names that were still held then
+	Held         []string       `json:"held,omitempty"`     // nicknames that were still held after all clients were gone
 	NotRecovered string         `json:"hurt,omitempty"`     // why the cluster did not recover in time; empty if it did
 
-	Views          map[string]View            `json:"views,omitempty"`          // right before the nodes stopped
-	Configurations map[string][]Configuration `json:"configurations,omitempty"` // in each node's folder
+	Views          map[string]NodeView        `json:"views,omitempty"`          // each node's view right before the nodes stopped
+	Configurations map[string][]Configuration `json:"configurations,omitempty"` // the configurations stored in each node's data directory
 }
 
-// Archives is what is known of the nodes' archives. The axis of the ledger is the time since the start of the run.
-type Archives struct {
+// ArchiveResults holds the observations of the nodes' archives. Times in the ledger are relative to the start of the
+// run.
+type ArchiveResults struct {
 	ledger.Ledger
 	ReadAtEnd  bool     `json:"read"`                 // all archives and all files were read after the last repair
 	Incomplete []string `json:"incomplete,omitempty"` // archives that did not become complete in time
-	Traces     []string `json:"traces,omitempty"`     // files that had an erased text in the end
+	Traces     []string `json:"traces,omitempty"`     // files that still contained an erased text at the end
 }
 
 // Run is the record of a whole run.
 type Run struct {
-	Command     string        `json:"command"` // the command that repeats the run
-	Seed        int64         `json:"seed"`
-	Began       time.Time     `json:"began"`
-	Took        time.Duration `json:"took"`
-	Environment string        `json:"where"` // how the nodes were connected
-	TTL         time.Duration `json:"ttl"`
-	Grace       time.Duration `json:"grace"`
-	Unavailable []string      `json:"cannot,omitempty"` // faults that this machine cannot inject, and why
-	Silence     time.Duration `json:"silence"`          // a client that sends nothing for this long is disconnected
-	Ops         []Op          `json:"ops"`
-	Lines       []Line        `json:"lines"`
-	Skips       []Skip        `json:"skips"`
-	Faults      []Fault       `json:"faults"`
-	Nodes       int           `json:"nodes,omitempty"` // size of the cluster, without nodes that join for a while
-	Demands     []Demand      `json:"demands,omitempty"`
-	Probes      []Probe       `json:"probes,omitempty"`
-	Lives       []Life        `json:"lives,omitempty"`
-	Samples     []Sample      `json:"samples"`
-	End         End           `json:"end"`
-	Archives    Archives      `json:"archives,omitzero"`
+	Command          string            `json:"command"` // the command that repeats the run
+	Seed             int64             `json:"seed"`
+	Began            time.Time         `json:"began"`
+	Took             time.Duration     `json:"took"`
+	Environment      string            `json:"where"` // how the nodes were connected
+	TTL              time.Duration     `json:"ttl"`
+	Grace            time.Duration     `json:"grace"`
+	Unavailable      []string          `json:"cannot,omitempty"` // faults that this machine cannot inject, and why
+	KeepaliveTimeout time.Duration     `json:"silence"`          // a client that sends nothing for this long is disconnected
+	Ops              []Op              `json:"ops"`
+	Lines            []Line            `json:"lines"`
+	Skips            []SkipNotice      `json:"skips"`
+	Faults           []Fault           `json:"faults"`
+	Nodes            int               `json:"nodes,omitempty"` // size of the cluster, without nodes that join for a while
+	ProgressChecks   []ProgressCheck   `json:"demands,omitempty"`
+	Probes           []StatusProbe     `json:"probes,omitempty"`
+	Lifetimes        []ProcessLifetime `json:"lives,omitempty"`
+	Samples          []Sample          `json:"samples"`
+	End              FinalState        `json:"end"`
+	Archives         ArchiveResults    `json:"archives,omitzero"`
 }
 
 // Write writes the run as JSON.

@@ -1,9 +1,9 @@
-// Package relay holds back the data of one connection between two nodes, while all other
-// connections flow. It behaves like a tunnel or a proxy that is stuck: the sender's writes succeed,
-// no TCP time-out ends the connection, and the data arrives even if the sender has given up.
+// Package relay holds back the data of one connection between two nodes without affecting other connections. It
+// behaves like a tunnel or a proxy that is stuck: the sender's writes succeed, no TCP timeout ends the connection,
+// and the data arrives even if the sender has given up.
 //
-// The stage writes an Order to a file that all nodes watch. The first node with a matching
-// connection takes the order by renaming the file, and holds the data until that file is removed.
+// Package stage writes a HoldRequest to a file that all nodes watch. The first node with a matching connection claims
+// the request by renaming the file, and holds the data until that file is removed.
 package relay
 
 import (
@@ -20,22 +20,23 @@ import (
 )
 
 const (
-	pollEvery = 20 * time.Millisecond
-	burstTime = 10 * time.Millisecond // writes within this time are one burst
-	takenBy   = ".taken-by-"
+	pollInterval  = 20 * time.Millisecond
+	burstTime     = 10 * time.Millisecond // writes within this time are one burst
+	claimedSuffix = ".taken-by-"
 )
 
-// Order selects the connection that is held. Connections are encrypted, so it goes by size.
-type Order struct {
+// HoldRequest selects the connection whose data is held back. It matches data by size, because connections are
+// encrypted.
+type HoldRequest struct {
 	To      string // the address that the connection was dialled to
 	Bytes   int    // the minimum size of the burst of data that is held
-	Skip    int64  // how many matching bursts each node lets pass before
-	Halfway bool   // the first half of the burst is delivered
+	Skip    int64  // number of matching bursts that each node lets through before it holds one
+	Halfway bool   // deliver the first half of the burst and hold only the rest
 }
 
-// Place gives the order to the nodes that watch the path.
-func (o Order) Place(path string) error {
-	data, err := json.Marshal(o)
+// Publish writes the request to the file that the nodes watch.
+func (r HoldRequest) Publish(path string) error {
+	data, err := json.Marshal(r)
 	if err != nil {
 		return err
 	}
@@ -45,77 +46,79 @@ func (o Order) Place(path string) error {
 	return os.Rename(path+".new", path)
 }
 
-// Holder returns the name of the node that has taken the order, or "" if none has.
+// Holder returns the name of the node that has claimed the hold request, or "" if no node has.
 func Holder(path string) string {
-	found, _ := filepath.Glob(path + takenBy + "*")
+	found, _ := filepath.Glob(path + claimedSuffix + "*")
 	if len(found) == 0 {
 		return ""
 	}
-	return strings.TrimPrefix(found[0], path+takenBy)
+	return strings.TrimPrefix(found[0], path+claimedSuffix)
 }
 
-// Release withdraws the order and lets held data continue. It returns what Holder returned before.
+// Release withdraws the hold request, so that held data is delivered. It returns the name of the node that had
+// claimed the request, or "" if no node had.
 func Release(path string) (holder string) {
-	_ = os.Remove(path) // it is gone if a node has taken it
+	_ = os.Remove(path) // the file no longer exists if a node has claimed the request
 	holder = Holder(path)
 	if holder != "" {
-		_ = os.Remove(path + takenBy + holder)
+		_ = os.Remove(path + claimedSuffix + holder)
 	}
 	return holder
 }
 
-// Relay follows orders for the connections of one node.
+// Relay applies hold requests to the connections of one node.
 type Relay struct {
 	path, node string
-	order      atomic.Pointer[Order] // nil if there is none
-	bursts     atomic.Int64          // that matched the order
+	request    atomic.Pointer[HoldRequest] // the current request, or nil
+	bursts     atomic.Int64                // number of bursts that matched the request
 }
 
-// New returns the relay of a node. It sees no order until Watch runs.
+// New returns the relay of a node. The relay sees no hold request until Watch runs.
 func New(path, node string) *Relay { return &Relay{path: path, node: node} }
 
-// Watch reads orders until ctx ends.
+// Watch polls the file for hold requests until ctx is done.
 func (r *Relay) Watch(ctx context.Context) {
 	for ctx.Err() == nil {
-		r.readOrder()
-		<-time.After(pollEvery)
+		r.readRequest()
+		<-time.After(pollInterval)
 	}
 }
 
-func (r *Relay) readOrder() {
-	var o Order
+func (r *Relay) readRequest() {
+	var o HoldRequest
 	if data, err := os.ReadFile(r.path); err != nil || json.Unmarshal(data, &o) != nil {
-		r.order.Store(nil)
+		r.request.Store(nil)
 		r.bursts.Store(0)
 		return
 	}
-	r.order.Store(&o)
+	r.request.Store(&o)
 }
 
-// orderFor returns the order for connections to an address, or nil.
-func (r *Relay) orderFor(addr string) *Order {
-	if o := r.order.Load(); o != nil && o.To == addr {
+// requestForAddr returns the hold request for connections to an address, or nil.
+func (r *Relay) requestForAddr(addr string) *HoldRequest {
+	if o := r.request.Load(); o != nil && o.To == addr {
 		return o
 	}
 	return nil
 }
 
-// take reports whether this node has taken the order for a burst of that size.
-func (r *Relay) take(o *Order, size int) bool {
-	return size >= o.Bytes && r.bursts.Add(1) > o.Skip && os.Rename(r.path, r.path+takenBy+r.node) == nil
+// tryClaimRequest claims the hold request for this node if a burst of the given size matches it. It reports whether
+// the claim succeeded.
+func (r *Relay) tryClaimRequest(o *HoldRequest, size int) bool {
+	return size >= o.Bytes && r.bursts.Add(1) > o.Skip && os.Rename(r.path, r.path+claimedSuffix+r.node) == nil
 }
 
 func (r *Relay) awaitRelease() {
 	for Holder(r.path) == r.node {
-		<-time.After(pollEvery)
+		<-time.After(pollInterval)
 	}
 }
 
-// Wrap returns a connection that follows the orders for addr.
+// Wrap returns a connection that obeys the hold requests for addr.
 func (r *Relay) Wrap(c net.Conn, addr string) net.Conn { return &conn{Conn: c, relay: r, addr: addr} }
 
-// conn writes directly, unless there is an order for its address. It then queues its writes, and a
-// goroutine forwards them.
+// conn is a connection whose writes can be held back. While there is a hold request for its address, it queues writes
+// for a goroutine to forward. Otherwise it writes directly.
 type conn struct {
 	net.Conn
 	relay *Relay
@@ -123,7 +126,7 @@ type conn struct {
 
 	mu         sync.Mutex
 	queue      [][]byte
-	forwarding bool // the goroutine runs, and closes the connection if closed is set
+	forwarding bool // the forwarding goroutine is running and is responsible for closing the connection
 	closed     bool
 }
 
@@ -134,7 +137,7 @@ func (c *conn) Write(b []byte) (int, error) {
 		c.mu.Unlock()
 		return 0, net.ErrClosed
 	}
-	if !c.forwarding && c.relay.orderFor(c.addr) == nil {
+	if !c.forwarding && c.relay.requestForAddr(c.addr) == nil {
 		c.mu.Unlock()
 		return c.Conn.Write(b)
 	}
@@ -142,7 +145,7 @@ func (c *conn) Write(b []byte) (int, error) {
 	c.queue = append(c.queue, slices.Clone(b))
 	if !c.forwarding {
 		c.forwarding = true
-		_ = c.Conn.SetWriteDeadline(time.Time{}) // a broken connection fails in forward
+		_ = c.Conn.SetWriteDeadline(time.Time{}) // if the connection is broken, the forwarding goroutine's write will fail
 		go c.forward()
 	}
 	return len(b), nil
@@ -150,13 +153,13 @@ func (c *conn) Write(b []byte) (int, error) {
 
 // forward delivers the queue until it is empty.
 func (c *conn) forward() {
-	for c.continues() {
+	for c.continueForwarding() {
 		<-time.After(burstTime)
 		c.mu.Lock()
 		burst := c.queue
 		c.queue = nil
 		c.mu.Unlock()
-		if o := c.relay.orderFor(c.addr); o != nil && c.relay.take(o, len(slices.Concat(burst...))) {
+		if o := c.relay.requestForAddr(c.addr); o != nil && c.relay.tryClaimRequest(o, len(slices.Concat(burst...))) {
 			if o.Halfway {
 				c.deliver(burst[:len(burst)/2])
 				burst = burst[len(burst)/2:]
@@ -167,8 +170,9 @@ func (c *conn) forward() {
 	}
 }
 
-// continues reports whether the queue has data. If not, writes are direct again.
-func (c *conn) continues() bool {
+// continueForwarding reports whether the queue still has data. If the queue is empty, it switches back to direct
+// writes and completes a pending Close.
+func (c *conn) continueForwarding() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.forwarding = len(c.queue) > 0
@@ -178,7 +182,8 @@ func (c *conn) continues() bool {
 	return c.forwarding
 }
 
-// deliver closes the connection if a write fails, so that its owner gets an error.
+// deliver writes data to the underlying connection. It closes the connection if the write fails, so that the
+// connection's user gets an error.
 func (c *conn) deliver(writes [][]byte) {
 	if _, err := c.Conn.Write(slices.Concat(writes...)); err != nil {
 		c.Conn.Close()
@@ -191,7 +196,7 @@ func (c *conn) Close() error {
 	defer c.mu.Unlock()
 	c.closed = true
 	if c.forwarding {
-		return c.Conn.SetReadDeadline(time.Now()) // ends a Read that waits
+		return c.Conn.SetReadDeadline(time.Now()) // interrupts a blocked Read
 	}
 	return c.Conn.Close()
 }

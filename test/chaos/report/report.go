@@ -1,5 +1,5 @@
-// Package report writes a run as one HTML page without external files: the verdict for each law, a
-// timeline of faults and measurements, and links to the logs.
+// Package report writes a run as one self-contained HTML page with the verdict for each invariant, a timeline of
+// faults and measurements, and links to the logs.
 package report
 
 import (
@@ -13,7 +13,7 @@ import (
 	"moniker/test/chaos/verdict"
 )
 
-// Finding is the verdict for one law. Its Picture is a path relative to the page.
+// Finding is the verdict for one invariant. Its Picture is a path relative to the page.
 type Finding = verdict.Finding
 
 // Page is the content of a report.
@@ -34,12 +34,12 @@ func (p Page) Write(w io.Writer) error {
 	}
 	run := p.Run
 	return t.Execute(w, map[string]any{
-		"Page": p, "Run": run, "Class": p.class(), "Verdict": p.verdict(), "Facts": facts(run),
-		"Plot": template.HTML(plot(run)), // plot escapes all text
+		"Page": p, "Run": run, "Class": p.cssClass(), "Verdict": p.headline(), "Facts": summaryStatistics(run),
+		"Plot": template.HTML(renderTimeline(run)), // renderTimeline escapes all text
 	})
 }
 
-func (p Page) broken() (n int) {
+func (p Page) violationCount() (n int) {
 	for _, f := range p.Findings {
 		if f.Broken() {
 			n++
@@ -48,9 +48,9 @@ func (p Page) broken() (n int) {
 	return n
 }
 
-func (p Page) class() string {
+func (p Page) cssClass() string {
 	switch {
-	case p.broken() > 0:
+	case p.violationCount() > 0:
 		return "broken"
 	case p.Inconclusive != nil:
 		return "invalid"
@@ -58,9 +58,9 @@ func (p Page) class() string {
 	return "held"
 }
 
-// verdict returns the headline.
-func (p Page) verdict() string {
-	switch n := p.broken(); {
+// headline returns the overall result of the run, for the page's title.
+func (p Page) headline() string {
+	switch n := p.violationCount(); {
 	case n == 1:
 		return "1 law was broken"
 	case n > 1:
@@ -71,27 +71,27 @@ func (p Page) verdict() string {
 	return "Every law held"
 }
 
-// Fact is a figure at the top of the page.
-type Fact struct{ Name, Value string }
+// Statistic is a named value shown at the top of the page.
+type Statistic struct{ Name, Value string }
 
-// facts returns the figures that show how much was tested.
-func facts(run *record.Run) []Fact {
-	asked, told := map[string]int{}, map[record.Outcome]int{}
+// summaryStatistics returns the figures that show how much was tested.
+func summaryStatistics(run *record.Run) []Statistic {
+	byKind, byOutcome := map[string]int{}, map[record.Outcome]int{}
 	for _, op := range run.Ops {
-		asked[op.Kind]++
-		told[op.Outcome]++
+		byKind[op.Kind]++
+		byOutcome[op.Outcome]++
 	}
 	number := func(n int) string { return fmt.Sprint(n) }
-	return []Fact{
+	return []Statistic{
 		{"duration", run.Took.Round(time.Second).String()},
 		{"faults", number(len(run.Faults))},
-		{"posts", number(asked[record.Post] + asked[record.Direct])},
-		{"claims", number(asked[record.Claim])},
-		{"reads", number(asked[record.Read])},
-		{"disconnects", number(asked[record.Drop])},
-		{"succeeded", number(told[record.OK])},
-		{"refused", number(told[record.Refused])},
-		{"outcome unknown", number(told[record.Unknown])},
+		{"posts", number(byKind[record.Post] + byKind[record.Direct])},
+		{"claims", number(byKind[record.Claim])},
+		{"reads", number(byKind[record.Read])},
+		{"disconnects", number(byKind[record.Drop])},
+		{"succeeded", number(byOutcome[record.OK])},
+		{"refused", number(byOutcome[record.Refused])},
+		{"outcome unknown", number(byOutcome[record.Unknown])},
 		{"messages on screens", number(len(run.Lines))},
 		{"longest without an accepted post", fmt.Sprintf("%.0f s", longestGap(run.Samples).Seconds())},
 		{"lease TTL", run.TTL.String()},
@@ -113,8 +113,8 @@ func longestGap(samples []record.Sample) time.Duration {
 	return longest
 }
 
-// nodesOf returns the names of all nodes in the record, sorted.
-func nodesOf(run *record.Run) []string {
+// nodeNames returns the names of all nodes in the record, sorted.
+func nodeNames(run *record.Run) []string {
 	seen := map[string]bool{}
 	for _, s := range run.Samples {
 		for n := range s.RSS {

@@ -65,7 +65,7 @@ func TestPageShowsFindings(t *testing.T) {
 	}
 }
 
-func TestUncheckedLawIsNotShownAsBroken(t *testing.T) {
+func TestUncheckedInvariantIsNotShownAsViolated(t *testing.T) {
 	var out strings.Builder
 	p := Page{Run: exampleRun(), Findings: []Finding{{Law: "It comes back"}, {Law: "Exactly once", Unchecked: true}}}
 	if err := p.Write(&out); err != nil {
@@ -80,7 +80,7 @@ func TestUncheckedLawIsNotShownAsBroken(t *testing.T) {
 
 func TestPlotIsValidXML(t *testing.T) {
 	for name, run := range map[string]*record.Run{"a run": exampleRun(), "nothing": {}} {
-		d := xml.NewDecoder(strings.NewReader(plot(run)))
+		d := xml.NewDecoder(strings.NewReader(renderTimeline(run)))
 		for {
 			if _, err := d.Token(); errors.Is(err, io.EOF) {
 				break
@@ -91,8 +91,8 @@ func TestPlotIsValidXML(t *testing.T) {
 	}
 }
 
-func TestLongestGap(t *testing.T) {
-	if got, want := longestGap(exampleRun().Samples), 6*time.Second; got != want { // from 8 to 14
+func TestLongestGapBetweenAcceptedPosts(t *testing.T) {
+	if got, want := longestGap(exampleRun().Samples), 6*time.Second; got != want { // no post is accepted between 8 s and 14 s
 		t.Errorf("%s, not %s", got, want)
 	}
 }

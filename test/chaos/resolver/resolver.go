@@ -1,5 +1,5 @@
-// Package resolver stands in for DNS in a chaos run. The stage writes a Zone to a file, and a node reads
-// that file each time it dials a host name. No query leaves the node.
+// Package resolver simulates DNS in a chaos run. Package stage writes a Zone to a file, and a node reads that file
+// each time it dials a host name. No real DNS query is sent.
 package resolver
 
 import (
@@ -13,10 +13,10 @@ import (
 // Zone holds the name server's records and its delay.
 type Zone struct {
 	Hosts map[string]string // IP addresses by host name
-	Delay time.Duration     // before each answer
+	Delay time.Duration     // delay before each answer
 }
 
-// Publish replaces the zone in a file.
+// Publish atomically writes the zone to the file at path.
 func (z Zone) Publish(path string) error {
 	data, err := json.Marshal(z)
 	if err != nil {
@@ -28,7 +28,8 @@ func (z Zone) Publish(path string) error {
 	return os.Rename(path+".new", path)
 }
 
-// Resolve turns HOST:PORT into IP:PORT by the zone in a file. An IP address needs no zone and has no delay.
+// Resolve converts HOST:PORT to IP:PORT using the zone file at path. If the host is already an IP address, Resolve
+// returns addr immediately.
 func Resolve(ctx context.Context, path, addr string) (string, error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil || net.ParseIP(host) != nil {

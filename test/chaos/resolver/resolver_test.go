@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestAnswersFollowTheZone(t *testing.T) {
+func TestResolveAppliesZoneRecordsAndDelay(t *testing.T) {
 	const name, ip, patience = "n1.test:7201", "127.0.0.1:7201", 5 * time.Second
 	hosts := map[string]string{"n1.test": "127.0.0.1"}
 	for _, c := range []struct {

@@ -11,37 +11,37 @@ func All() []Bug {
 	return []Bug{
 		{
 			Name: "two-owners", Summary: "a name is granted to every client that claims it, even if another user owns it",
-			Faults: "client-kill", Duration: 15 * time.Second, Laws: []string{"One owner"},
+			Faults: "client-kill", Duration: 15 * time.Second, Invariants: []string{"One owner"},
 			replacements: []replacement{{file: "fsm/lease/lease.go", old: "ok && r.Owner != who && (", new: "ok && r.Owner != who && n.Key == key+key && ("}},
 		},
 		{
 			Name: "no-grace", Summary: "the grace period ends at once",
-			Faults: "client-kill,client-cable", Duration: 25 * time.Second, Laws: []string{"Never early"},
-			replacements: []replacement{{file: "fsm/lease/names.go", old: "how.from.Add(how.keep.Grace)", new: "how.from"}},
+			Faults: "client-kill,client-cable", Duration: 25 * time.Second, Invariants: []string{"Never early"},
+			replacements: []replacement{{file: "fsm/lease/claim.go", old: "how.from.Add(how.keep.Grace)", new: "how.from"}},
 		},
 		{
 			Name: "long-grace", Summary: "the grace period lasts a hundred times as long as configured",
-			Faults: "client-kill,client-cable", Duration: 50 * time.Second, Laws: []string{"Never late"},
-			replacements: []replacement{{file: "fsm/lease/names.go", old: "how.from.Add(how.keep.Grace)", new: "how.from.Add(100 * how.keep.Grace)"}},
+			Faults: "client-kill,client-cable", Duration: 50 * time.Second, Invariants: []string{"Never late"},
+			replacements: []replacement{{file: "fsm/lease/claim.go", old: "how.from.Add(how.keep.Grace)", new: "how.from.Add(100 * how.keep.Grace)"}},
 		},
 		{
 			Name: "no-dedup", Summary: "a command that is sent twice takes effect twice",
-			Faults: "lead,kill-leader", Duration: 40 * time.Second, Laws: []string{"Exactly once", "No gap, no repeat"},
+			Faults: "lead,kill-leader", Duration: 40 * time.Second, Invariants: []string{"Exactly once", "No gap, no repeat"},
 			replacements: []replacement{{file: "fsm/stream/stream.go", old: "\treturn Repeat, a\n", new: "\treturn Next, a\n"}},
 		},
 		{
 			Name: "no-fencing", Summary: "a node whose lease has expired still posts under names that others own by now",
-			Faults: "cut-leader,cut-halves", Duration: 120 * time.Second, LongFaults: true, TTL: 3 * time.Second, Grace: time.Second, Laws: []string{"Fenced", "One owner"},
+			Faults: "cut-leader,cut-halves", Duration: 120 * time.Second, LongFaults: true, TTL: 3 * time.Second, Grace: time.Second, Invariants: []string{"Fenced", "One owner"},
 			replacements: []replacement{
 				{file: "fsm/lease/node.go", old: "\tif !ok || i.Ended {\n\t\treturn\n\t}\n\tfor", new: "\tif !ok || i.Ended {\n\t\treturn\n\t}\n" + keepSessions + "\tfor"},
-				{file: "fsm/lease/names.go", old: "\tr, _ := t.names.Get(s.Nick)\n\tn := r.Name\n\thow.free", new: "\tr, _ := t.names.Get(s.Nick)\n\tif r.Owner != s.Identity {\n\t\treturn id.Event{}\n\t}\n\tn := r.Name\n\thow.free"},
+				{file: "fsm/lease/claim.go", old: "\tr, _ := t.names.Get(s.Nick)\n\tn := r.Name\n\thow.free", new: "\tr, _ := t.names.Get(s.Nick)\n\tif r.Owner != s.Identity {\n\t\treturn id.Event{}\n\t}\n\tn := r.Name\n\thow.free"},
 				{file: "fsm/sessions.go", old: ".Token != token {", new: ".Token < token {"},
 				{file: "cluster/internal/incarnation/health.go", old: "\tcase e.age > lease+e.grace-e.grace/clockDrift:\n\t\treturn Lost\n", new: ""},
 			},
 		},
 		{
 			Name: "hasty", Summary: "nodes apply and acknowledge entries that they have stored but that are not committed",
-			Faults: "cut-leader,kill-leader", Duration: 40 * time.Second, Laws: []string{"Acknowledged is kept"},
+			Faults: "cut-leader,kill-leader", Duration: 40 * time.Second, Invariants: []string{"Acknowledged is kept"},
 			replacements: []replacement{
 				{file: "cluster/internal/replica/machine.go", old: "\treturn m\n}\n", new: "\thasty = m\n\treturn m\n}\n" + applyStored},
 				{file: "cluster/internal/replica/machine.go", old: "\t\tserversChanged = serversChanged || l.Type == raft.LogConfiguration\n", new: "\t\tserversChanged = serversChanged || l.Type == raft.LogConfiguration\n" + skipApplied},
@@ -53,19 +53,19 @@ func All() []Bug {
 		},
 		{
 			Name: "no-fsync", Summary: "nodes call fsync only every 3 s and acknowledge entries before",
-			Faults: "power-all", Duration: 15 * time.Second, Laws: []string{"Acknowledged is kept", "It comes back"},
+			Faults: "power-all", Duration: 15 * time.Second, Invariants: []string{"Acknowledged is kept", "It comes back"},
 			replacements: []replacement{
 				{file: "cluster/store/file.go", old: "\t\tMsgpackUseNewTimeFormat: true,\n", new: "\t\tMsgpackUseNewTimeFormat: true, NoSync: true,\n"},
 				{file: "cluster/store/store.go", old: "\ts = Store{Log: bolt,", new: "\tgo func() {\n\t\tfor range time.Tick(3 * time.Second) {\n\t\t\tbolt.write(func() error { return bolt.bolt.Sync() })\n\t\t}\n\t}()\n\ts = Store{Log: bolt,"},
 			},
 		},
-		inArchive("drops-rows", "archives lose one message in eight", "DropsRows", "kill-one", ledger.Kept),
-		inArchive("empty-fill", "a node that fills another gives it no rows", "FillsWithNothing", "archive-deleted", ledger.Kept),
-		inArchive("older-wins", "archives keep the first version of a message", "KeepsOlder", "kill-one", ledger.Erased),
-		inArchive("no-erasure", "archives ignore erasures", "IgnoresErasures", "kill-one", ledger.Erased),
+		archiveBug("drops-rows", "archives lose one message in eight", "DropsRows", "kill-one", ledger.Kept),
+		archiveBug("empty-fill", "a node that fills another gives it no rows", "FillsWithNothing", "archive-deleted", ledger.Kept),
+		archiveBug("older-wins", "archives keep the first version of a message", "KeepsOlder", "kill-one", ledger.Erased),
+		archiveBug("no-erasure", "archives ignore erasures", "IgnoresErasures", "kill-one", ledger.Erased),
 		{
 			Name: "dice", Summary: "replicas keep a random part of the history, and do not compare their states",
-			Faults: "kill-one", Duration: 15 * time.Second, Laws: []string{"One log, one state"},
+			Faults: "kill-one", Duration: 15 * time.Second, Invariants: []string{"One log, one state"},
 			replacements: []replacement{
 				{file: "fsm/apply.go", old: "ok && have.Hash != c.Hash {", new: "ok && false {"},
 				{file: "cluster/node.go", old: "func() { n.comparer.Run(ctx, n.retire) },", new: ""},
@@ -74,7 +74,7 @@ func All() []Bug {
 		},
 		{
 			Name: "wall-clock", Summary: "leaders take cluster time from the wall clock",
-			Faults: "clock", Duration: 60 * time.Second, Laws: []string{"Never early", "Never late"},
+			Faults: "clock", Duration: 60 * time.Second, Invariants: []string{"Never early", "Never late"},
 			replacements: []replacement{
 				{file: "cluster/internal/leader/clock.go", old: "min(elapsed, maxStep)", new: "elapsed"},
 				{file: "cluster/internal/leader/batcher.go", old: "last: b.clock.Mono()}", new: "last: time.Duration(b.clock.Now().UnixNano())}"},
@@ -84,32 +84,32 @@ func All() []Bug {
 		},
 		{
 			Name: "ghosts", Summary: "nodes do not report sessions whose connections have ended",
-			Faults: "client-kill,client-cable", Duration: 30 * time.Second, Laws: []string{"Everything is bounded", "Never late"},
+			Faults: "client-kill,client-cable", Duration: 30 * time.Second, Invariants: []string{"Everything is bounded", "Never late"},
 			replacements: []replacement{
 				{file: "cluster/internal/incarnation/seat.go", old: "if again || !proposed {", new: "if again || !proposed || how != fsm.GaveUp {"},
-				{file: "cluster/internal/incarnation/keeper.go", old: "if k.steps%sweepEvery != 0 {", new: "if k.steps > 0 {"},
+				{file: "cluster/internal/incarnation/renewer.go", old: "if k.steps%sweepEvery != 0 {", new: "if k.steps > 0 {"},
 			},
 		},
 	}
 }
 
-// faultyArchives is the package whose stores inArchive plants.
+// faultyArchives is the import path of the faulty archive stores that archiveBug uses.
 const faultyArchives = "moniker/test/ledger/faulty"
 
-// inArchive returns a bug that wraps the archive of each node in a store of package faulty.
-func inArchive(name, summary, store, faults, law string) Bug {
+// archiveBug returns a bug that wraps the archive of each node in a store of package faulty.
+func archiveBug(name, summary, store, faults, invariant string) Bug {
 	const file = "cmd/moniker/app/node.go"
-	return Bug{Name: name, Summary: summary, Faults: faults, Duration: 15 * time.Second, Laws: []string{law}, replacements: []replacement{
+	return Bug{Name: name, Summary: summary, Faults: faults, Duration: 15 * time.Second, Invariants: []string{invariant}, replacements: []replacement{
 		{file: file, old: "package app\n", new: "package app\n\nimport \"" + faultyArchives + "\"\n"},
 		{file: file, old: "Archive: messages,", new: "Archive: faulty." + store + "(messages),"},
 	}}
 }
 
-// keepSessions lets the lease of a node expire without ending its sessions: only the grace periods
-// of their names begin. Removing the checks of the state machine alone would show nothing. An
-// isolated node applies the end of its incarnation before it can reach the leader again, and its
-// old connections have timed out by then. So this bug removes the end of the incarnation itself.
-// It needs short leases and cuts that outlast them.
+// keepSessions is injected source code that lets the lease of a node expire without ending its sessions. Only the
+// grace periods of their nicknames begin. Removing only the state machine's fencing checks would have no visible
+// effect, because an isolated node applies the end of its incarnation before it can reach the leader again, and its
+// old connections have timed out by then. This bug therefore keeps the incarnation from ending. Exposing it requires
+// short leases and partitions that outlast them.
 const keepSessions = `	if why == turn.NodeExpired {
 		for _, s := range t.sessions.Sorted() {
 			if s.ID.Incarnation == inc {
@@ -122,7 +122,7 @@ const keepSessions = `	if why == turn.NodeExpired {
 	}
 `
 
-// applyStored applies every entry as soon as it is stored.
+// applyStored is injected source code that applies every entry as soon as it is stored.
 const applyStored = `
 var hasty *Machine
 
@@ -145,7 +145,7 @@ func hasten(log raft.LogStore, err error) error {
 }
 `
 
-// skipApplied ignores committed entries that applyStored has applied already.
+// skipApplied is injected source code that ignores committed entries that applyStored has already applied.
 const skipApplied = `		if l.Type == raft.LogCommand && id.Index(l.Index) <= m.state.Applied() {
 			results[i] = Result{l.Term}
 			continue

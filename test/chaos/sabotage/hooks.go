@@ -1,14 +1,14 @@
 package sabotage
 
-// hooks returns the two additions that every build of a chaos run has. They are no bugs.
+// hooks returns the source changes that add two test hooks to every build of a chaos run. The hooks are not bugs.
 //
-// A node takes a snapshot when it gets SIGUSR1. It waits for a megabyte of log and for 20 s or more
-// between two snapshots otherwise, so the cluster of a short run would have no past.
+// The first hook makes a node take a snapshot on SIGUSR1. A node normally waits for a megabyte of log and at least 20
+// s between snapshots, so a short run would never compact its log.
 //
-// A node also writes raft's applied index and last index to the file MONIKER_CHAOS_INDEXES, because no
-// command shows the last one. It reads them in that order, so that a growing log never seems too short.
+// The second hook writes raft's applied index and last index to the file MONIKER_CHAOS_INDEXES, because no command
+// shows the last index. It reads the applied index first, so that a growing log never appears too short.
 func hooks() []replacement {
-	const file, begin = "cluster/node.go", "func (n *Node) loops(ctx context.Context) []func() {\n" // few packages import this one, so few are compiled again
+	const file, begin = "cluster/node.go", "func (n *Node) loops(ctx context.Context) []func() {\n" // few packages import package cluster, so few need recompiling
 	return []replacement{
 		{file: file, old: "package cluster\n", new: `package cluster
 

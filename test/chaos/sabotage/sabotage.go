@@ -19,14 +19,14 @@ import (
 
 // Bug is a planted bug and how to detect it.
 type Bug struct {
-	Name     string
-	Summary  string        // what is wrong
-	Faults   string        // the faults that expose it, as an argument of -faults
-	Duration time.Duration // length of a run that detects it
-	Laws     []string      // at least one of these must be found broken
+	Name       string
+	Summary    string        // what is wrong
+	Faults     string        // the faults that expose the bug, as an argument of -faults
+	Duration   time.Duration // length of a run that detects the bug
+	Invariants []string      // at least one of these invariants must be reported as violated
 
-	LongFaults bool          // it needs faults that outlast a lease, so -quick does not expose it
-	TTL, Grace time.Duration // lease settings that expose it; zero for the defaults
+	LongFaults bool          // the bug needs faults that outlast a lease, so -quick does not expose it
+	TTL, Grace time.Duration // lease settings that expose the bug; zero for the defaults
 
 	replacements []replacement
 }
@@ -37,7 +37,7 @@ type replacement struct {
 	old, new string
 }
 
-const product = "moniker"
+const modulePath = "moniker"
 
 // Find returns the bug with that name.
 func Find(name string) (Bug, error) {
@@ -73,14 +73,14 @@ func (s Bug) Overlay(dir string) (string, error) {
 	return path, os.WriteFile(path, data, 0o600)
 }
 
-// apply returns the path and the modified text of the file. replaced has the files that earlier
-// replacements modified.
-func (w replacement) apply(replaced map[string]string) (path, text string, err error) {
-	dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", product).Output()
+// apply returns the path and the modified text of the file. The map gives the modified copies of files that earlier
+// replacements changed, keyed by original path.
+func (r replacement) apply(replaced map[string]string) (path, text string, err error) {
+	dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", modulePath).Output()
 	if err != nil {
-		return "", "", fmt.Errorf("find the source of %s: %w", product, err)
+		return "", "", fmt.Errorf("find the source of %s: %w", modulePath, err)
 	}
-	path = filepath.Join(strings.TrimSpace(string(dir)), w.file)
+	path = filepath.Join(strings.TrimSpace(string(dir)), r.file)
 	from := path
 	if to, ok := replaced[path]; ok {
 		from = to
@@ -89,8 +89,8 @@ func (w replacement) apply(replaced map[string]string) (path, text string, err e
 	if err != nil {
 		return "", "", err
 	}
-	if n := strings.Count(string(data), w.old); n != 1 {
-		return "", "", fmt.Errorf("%s contains %q %d times instead of once: the mechanism has changed, so adapt the planted bug", w.file, w.old, n)
+	if n := strings.Count(string(data), r.old); n != 1 {
+		return "", "", fmt.Errorf("%s contains %q %d times instead of once: the mechanism has changed, so adapt the planted bug", r.file, r.old, n)
 	}
-	return path, strings.Replace(string(data), w.old, w.new, 1), nil
+	return path, strings.Replace(string(data), r.old, r.new, 1), nil
 }

@@ -22,61 +22,61 @@ import (
 
 const nodeProgram = "moniker/test/chaos/node"
 
-// TestEveryBugFitsTheProduct checks that the replaced text still exists and that the modified
+// TestEveryPlantedBugAppliesAndTypeChecks checks that the replaced text still exists and that the modified
 // product has no compile errors. Whether a run detects the bug is tested by go run ./test/chaos -prove.
-func TestEveryBugFitsTheProduct(t *testing.T) {
+func TestEveryPlantedBugAppliesAndTypeChecks(t *testing.T) {
 	long.SkipIfShort(t, "it checks the types of the program once for each bug")
 	sources.Depend(t, nodeProgram)
 	program := listPackages(t)
 	for _, s := range All() {
 		t.Run(s.Name, func(t *testing.T) {
-			for _, err := range program.check(t, s) {
+			for _, err := range program.typeCheck(t, s) {
 				t.Error(err)
 			}
-			if len(s.Laws) == 0 || s.Duration == 0 || len(s.replacements) == 0 {
+			if len(s.Invariants) == 0 || s.Duration == 0 || len(s.replacements) == 0 {
 				t.Error("the bug replaces nothing, or no law must detect it")
 			}
 		})
 	}
 	t.Run("a bug that does not compile is reported", func(t *testing.T) {
 		s := Bug{replacements: []replacement{{file: "fsm/doc.go", old: "\npackage fsm\n", new: "\npackage fsm\nfunc planted() { missing() }\n"}}}
-		if errs := program.check(t, s); len(errs) != 1 || !strings.Contains(errs[0].Error(), "undefined: missing") {
+		if errs := program.typeCheck(t, s); len(errs) != 1 || !strings.Contains(errs[0].Error(), "undefined: missing") {
 			t.Errorf("the errors are %v", errs)
 		}
 	})
 }
 
-// packages checks the types of the node program. That finds the same errors as the compiler, which
-// takes several seconds for each bug.
-type packages struct {
-	own       map[string]listed // of this module, by import path
+// packageSet holds the packages of the node program for type checking. Type checking finds the same errors as
+// compiling, which would take several seconds for each bug.
+type packageSet struct {
+	own       map[string]listedPackage // packages of this module, by import path
 	files     *token.FileSet
-	parsed    map[string]*ast.File // by path
+	parsed    map[string]*ast.File // cache of parsed files, by path
 	libraries types.Importer
 }
 
-// listed is a package as go list describes it.
-type listed struct {
+// listedPackage is a package as go list describes it.
+type listedPackage struct {
 	ImportPath, Dir, Export string
 	GoFiles                 []string
 }
 
-func listPackages(t *testing.T) *packages {
+func listPackages(t *testing.T) *packageSet {
 	cmd := exec.Command("go", "list", "-deps", "-export", "-json=ImportPath,Dir,Export,GoFiles", nodeProgram, faultyArchives)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
-	all := &packages{own: map[string]listed{}, files: token.NewFileSet(), parsed: map[string]*ast.File{}}
+	all := &packageSet{own: map[string]listedPackage{}, files: token.NewFileSet(), parsed: map[string]*ast.File{}}
 	compiled := map[string]string{}
 	for list := json.NewDecoder(bytes.NewReader(out)); list.More(); {
-		var p listed
+		var p listedPackage
 		if err := list.Decode(&p); err != nil {
 			t.Fatal(err)
 		}
 		compiled[p.ImportPath] = p.Export
-		if strings.HasPrefix(p.ImportPath, product+"/") {
+		if strings.HasPrefix(p.ImportPath, modulePath+"/") {
 			all.own[p.ImportPath] = p
 		}
 	}
@@ -84,8 +84,8 @@ func listPackages(t *testing.T) *packages {
 	return all
 }
 
-// parse reads each file only once, because most files are the same for all bugs.
-func (all *packages) parse(path string) (*ast.File, error) {
+// parse parses a file and caches the result, because most files are the same for all bugs.
+func (all *packageSet) parse(path string) (*ast.File, error) {
 	if file, ok := all.parsed[path]; ok {
 		return file, nil
 	}
@@ -97,24 +97,24 @@ func (all *packages) parse(path string) (*ast.File, error) {
 	return file, nil
 }
 
-// check returns the compile errors of the program with a bug.
-func (all *packages) check(t *testing.T, s Bug) []error {
-	c := &checker{packages: all, replaced: readOverlay(t, s), checked: map[string]*types.Package{}}
+// typeCheck returns the compile errors of the program with a bug.
+func (all *packageSet) typeCheck(t *testing.T, s Bug) []error {
+	c := &typeChecker{packageSet: all, replaced: readOverlay(t, s), checked: map[string]*types.Package{}}
 	if _, err := c.Import(nodeProgram); err != nil {
 		return append(c.errs, err)
 	}
 	return c.errs
 }
 
-// checker checks each package of this module when it is first imported, because a bug may add imports.
-type checker struct {
-	*packages
+// typeChecker type-checks each package of this module when it is first imported, because a bug may add imports.
+type typeChecker struct {
+	*packageSet
 	replaced map[string]string
-	checked  map[string]*types.Package // nil while the package is checked
+	checked  map[string]*types.Package // the value is nil while the package is being checked
 	errs     []error
 }
 
-func (c *checker) Import(path string) (*types.Package, error) {
+func (c *typeChecker) Import(path string) (*types.Package, error) {
 	p, own := c.own[path]
 	switch done, begun := c.checked[path]; {
 	case !own:
@@ -142,7 +142,7 @@ func (c *checker) Import(path string) (*types.Package, error) {
 	return c.checked[path], nil
 }
 
-// readOverlay returns the paths of a bug's modified files by the paths of the originals.
+// readOverlay returns the paths of a bug's modified files, keyed by the paths of the originals.
 func readOverlay(t *testing.T, s Bug) map[string]string {
 	path, err := s.Overlay(t.TempDir())
 	if err != nil {

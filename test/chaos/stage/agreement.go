@@ -9,38 +9,38 @@ import (
 	"time"
 )
 
-// AwaitRecovery returns when all repairs are finished and all nodes agree. Its error names the
-// nodes that did not come back.
+// AwaitRecovery waits until all repairs are finished and all nodes have applied the same entries. Its error names the
+// nodes that did not recover.
 func (s *Stage) AwaitRecovery(ctx context.Context) error {
 	var pending []*node
 	if poll(ctx, func(context.Context) bool { pending = s.pendingRepairs(); return len(pending) == 0 }) != nil {
-		return fmt.Errorf("the repair of %s did not succeed", nodeList(pending))
+		return fmt.Errorf("the repair of %s did not succeed", formatNodeList(pending))
 	}
 	_, err := s.awaitAgreement(ctx)
 	return err
 }
 
-// awaitAgreement returns the applied index when every member runs, votes, and has applied the same
-// entries.
+// awaitAgreement waits until every member is running, is a voter, and has applied the same entries. It returns the
+// applied index.
 func (s *Stage) awaitAgreement(ctx context.Context) (uint64, error) {
 	return pollAgreement(ctx, func(ctx context.Context) (uint64, error) {
-		return agreedIndex(names(s.members()), s.statuses(ctx, 5*time.Second))
+		return agreedIndex(nodeNames(s.members()), s.fetchStatuses(ctx, 5*time.Second))
 	})
 }
 
-// pollAgreement calls look until it succeeds or ctx ends. It returns the error of the last look
-// that ctx did not cut short, because no node answers a request that has no time left.
-func pollAgreement(ctx context.Context, look func(context.Context) (uint64, error)) (index uint64, why error) {
-	why = errors.New("there was no time to ask the nodes")
+// pollAgreement calls check until it succeeds or ctx is done. On failure it returns the error of the last call that
+// ctx did not interrupt, because an interrupted call would wrongly report nodes as unresponsive.
+func pollAgreement(ctx context.Context, check func(context.Context) (uint64, error)) (index uint64, lastErr error) {
+	lastErr = errors.New("there was no time to ask the nodes")
 	if poll(ctx, func(ctx context.Context) bool {
 		var err error
-		index, err = look(ctx)
+		index, err = check(ctx)
 		if ctx.Err() == nil {
-			why = err
+			lastErr = err
 		}
 		return err == nil
 	}) != nil {
-		return 0, why
+		return 0, lastErr
 	}
 	return index, nil
 }
@@ -54,32 +54,32 @@ func agreedIndex(members []string, all map[string]status) (uint64, error) {
 			lead = st
 		}
 	}
-	var wrong []string
+	var problems []string
 	for _, name := range members {
 		own, answers := all[name]
 		row, listed := lead.row(name)
 		switch {
 		case !answers:
-			wrong = append(wrong, name+" does not answer")
+			problems = append(problems, name+" does not answer")
 		case own.Leader == "" || !own.Quorum:
-			wrong = append(wrong, name+" reaches no leader")
+			problems = append(problems, name+" reaches no leader")
 		case lead.Leader == "":
 		case !listed:
-			wrong = append(wrong, name+" is not a member")
+			problems = append(problems, name+" is not a member")
 		case !row.Reachable || row.Applied == nil:
-			wrong = append(wrong, name+" is not reachable for the leader")
+			problems = append(problems, name+" is not reachable for the leader")
 		case !row.Voter:
-			wrong = append(wrong, name+" is not a voter")
+			problems = append(problems, name+" is not a voter")
 		}
 	}
 	for _, row := range lead.Nodes {
 		if !slices.Contains(members, row.Name) {
-			wrong = append(wrong, row.Name+" is still a member")
+			problems = append(problems, row.Name+" is still a member")
 		}
 	}
 	switch {
-	case len(wrong) > 0:
-		return 0, errors.New(strings.Join(wrong, ", "))
+	case len(problems) > 0:
+		return 0, errors.New(strings.Join(problems, ", "))
 	case lead.Leader == "":
 		return 0, errors.New("no node leads")
 	}

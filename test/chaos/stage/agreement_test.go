@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestNodeThatDidNotComeBackIsNamed(t *testing.T) {
+func TestAgreedIndexErrorNamesUnrecoveredNode(t *testing.T) {
 	members := []string{"n1", "n2", "n3"}
 	for want, change := range map[string]func(map[string]status){
 		"<nil>":                                        func(map[string]status) {},
@@ -34,13 +34,13 @@ func TestNodeThatDidNotComeBackIsNamed(t *testing.T) {
 	}
 }
 
-func TestLookWithoutTimeBlamesNoNode(t *testing.T) {
+func TestPollAgreementIgnoresErrorOfCanceledCheck(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	looks := 0
+	calls := 0
 	_, err := pollAgreement(ctx, func(context.Context) (uint64, error) {
-		looks++
-		if looks == 1 {
+		calls++
+		if calls == 1 {
 			return 0, errors.New("n2 reaches no leader")
 		}
 		cancel()

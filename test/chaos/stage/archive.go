@@ -12,26 +12,28 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// archiveFaults harm the archive and nothing else. The family "disk" makes its writes fail or slow.
-func archiveFaults() []Kind {
-	kind := func(name, summary string, begin, end func(*node, *random) (string, error)) Kind {
-		return Kind{Name: name, Summary: summary, Shortest: 2 * time.Second, Longest: 6 * time.Second, unavailable: atLeast(3), inject: harmArchive(begin, end)}
+// archiveFaults returns the faults that damage only a node's archive. Failing or slow archive writes are covered by
+// the "disk" family.
+func archiveFaults() []FaultKind {
+	kind := func(name, summary string, begin, end func(*node, *faultRand) (string, error)) FaultKind {
+		return FaultKind{Name: name, Summary: summary, MinDuration: 2 * time.Second, MaxDuration: 6 * time.Second, unavailable: requireNodes(3), inject: archiveFaultInjector(begin, end)}
 	}
-	return []Kind{
+	return []FaultKind{
 		kind("archive-deleted", "one node is killed and restarts without its archive", nil, deleteArchive),
 		kind("archive-damaged", "one node is killed and restarts with an archive that is truncated or partly zeroed", nil, damageArchive),
-		kind("archive-older", "one node is killed and restarts with an older copy of its archive", copyArchive, putArchiveBack),
-		kind("archive-live", "the archive of one node is deleted or damaged while it runs, and later the node restarts", func(n *node, d *random) (string, error) {
-			return []func(*node, *random) (string, error){deleteArchive, damageArchive}[d.IntN(2)](n, d)
+		kind("archive-older", "one node is killed and restarts with an older copy of its archive", copyArchive, restoreArchiveCopy),
+		kind("archive-live", "the archive of one node is deleted or damaged while it runs, and later the node restarts", func(n *node, d *faultRand) (string, error) {
+			return []func(*node, *faultRand) (string, error){deleteArchive, damageArchive}[d.IntN(2)](n, d)
 		}, nil),
 	}
 }
 
-// harmArchive calls begin while a node runs. The repair kills the node, calls end and starts it again. Either
-// may be nil. Only one node at a time may have lost data, so that no message is lost for good.
-func harmArchive(begin, end func(*node, *random) (string, error)) func(context.Context, *Stage, *random) (*ActiveFault, error) {
-	return func(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {
-		if len(s.pendingRepairs()) > 0 || s.damagePending() {
+// archiveFaultInjector returns an inject function that calls begin on a running node. The repair kills the node,
+// calls end and restarts the node. Either callback may be nil. Only one node at a time may have lost data, so that no
+// message is lost permanently.
+func archiveFaultInjector(begin, end func(*node, *faultRand) (string, error)) func(context.Context, *Stage, *faultRand) (*ActiveFault, error) {
+	return func(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
+		if len(s.pendingRepairs()) > 0 || s.hasDamagedNode() {
 			return nil, ErrBusy
 		}
 		nodes, err := s.lockNodes(d, damageLock, 1, nil)
@@ -39,28 +41,28 @@ func harmArchive(begin, end func(*node, *random) (string, error)) func(context.C
 			return nil, err
 		}
 		n := nodes[0]
-		b := &ActiveFault{What: "the archive of " + n.name, Nodes: names(nodes), locked: nodes, effect: record.Confirmed}
-		harm := func(do func(*node, *random) (string, error)) {
+		b := &ActiveFault{Description: "the archive of " + n.name, Nodes: nodeNames(nodes), locked: nodes, effect: record.Confirmed}
+		apply := func(do func(*node, *faultRand) (string, error)) {
 			if do == nil {
 				return
 			}
-			did, err := do(n, d)
-			b.What += ": " + did
+			description, err := do(n, d)
+			b.Description += ": " + description
 			if err != nil {
-				b.What, b.effect = fmt.Sprintf("%s: %v", b.What, err), record.NoEffect
+				b.Description, b.effect = fmt.Sprintf("%s: %v", b.Description, err), record.NoEffect
 			}
 		}
-		harm(begin)
+		apply(begin)
 		b.repair = func(context.Context) error {
 			n.kill()
-			harm(end)
+			apply(end)
 			s.scheduleRepair(n, "archive", "the archive of "+n.name+" is filled", func(ctx context.Context) error {
 				if err := n.start(); err != nil {
 					return err
 				}
 				var last error
 				complete := func(ctx context.Context) bool {
-					_, last = n.admin(ctx, "archive", "check")
+					_, last = n.runAdmin(ctx, "archive", "check")
 					return last == nil
 				}
 				if poll(ctx, complete) != nil {
@@ -74,13 +76,13 @@ func harmArchive(begin, end func(*node, *random) (string, error)) func(context.C
 	}
 }
 
-// archiveFiles returns the file of an archive in a folder, with those that SQLite keeps beside it.
+// archiveFiles returns the paths of the archive database in dir and of SQLite's auxiliary files.
 func archiveFiles(dir string) []string {
 	found, _ := filepath.Glob(filepath.Join(dir, archive.File+"*"))
 	return found
 }
 
-func deleteArchive(n *node, _ *random) (did string, err error) {
+func deleteArchive(n *node, _ *faultRand) (description string, err error) {
 	err = os.Remove(filepath.Join(n.dir, archive.File))
 	for _, path := range archiveFiles(n.dir) {
 		err = errors.Join(err, os.Remove(path))
@@ -88,8 +90,9 @@ func deleteArchive(n *node, _ *random) (did string, err error) {
 	return "it is deleted", err
 }
 
-// damageArchive writes into the file itself, so that a process that has it open meets the damage.
-func damageArchive(n *node, d *random) (string, error) {
+// damageArchive truncates or partly zeroes the archive. It modifies the file in place, so that a process that has the
+// file open sees the damage.
+func damageArchive(n *node, d *faultRand) (string, error) {
 	const page = 4096
 	f, err := os.OpenFile(filepath.Join(n.dir, archive.File), os.O_WRONLY, 0)
 	if err != nil {
@@ -109,19 +112,20 @@ func damageArchive(n *node, d *random) (string, error) {
 	return fmt.Sprintf("%d bytes are zeroed from byte %d on", len(zeros), at), err
 }
 
-// copyArchive suspends the node meanwhile, so that the copy is what a crash would leave.
-func copyArchive(n *node, _ *random) (string, error) {
+// copyArchive saves a copy of the node's archive. It suspends the node while copying, so that the copy is
+// crash-consistent.
+func copyArchive(n *node, _ *faultRand) (string, error) {
 	resume := suspend([]*node{n})
-	err := errors.Join(os.RemoveAll(olderCopy(n)), os.Mkdir(olderCopy(n), 0o700), copyArchiveFiles(n.dir, olderCopy(n)))
+	err := errors.Join(os.RemoveAll(archiveCopyDir(n)), os.Mkdir(archiveCopyDir(n), 0o700), copyArchiveFiles(n.dir, archiveCopyDir(n)))
 	return "it is copied", errors.Join(err, resume(context.Background()))
 }
 
-func putArchiveBack(n *node, d *random) (string, error) {
+func restoreArchiveCopy(n *node, d *faultRand) (string, error) {
 	_, err := deleteArchive(n, d)
-	return "the copy is put back", errors.Join(err, copyArchiveFiles(olderCopy(n), n.dir))
+	return "the copy is put back", errors.Join(err, copyArchiveFiles(archiveCopyDir(n), n.dir))
 }
 
-func olderCopy(n *node) string { return n.dir + ".archive" }
+func archiveCopyDir(n *node) string { return n.dir + ".archive" }
 
 func copyArchiveFiles(from, to string) error {
 	for _, path := range archiveFiles(from) {

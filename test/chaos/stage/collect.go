@@ -19,9 +19,9 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// Remaining returns how many sessions each node still has, and which names are still held. It is
-// called after all clients are gone and their sessions should have ended.
-func (s *Stage) Remaining(ctx context.Context) (sessions map[string]int, held []string, err error) {
+// RemainingSessions returns how many sessions each node still has, and which nicknames are still held. It is called
+// after all clients are gone and their sessions should have ended.
+func (s *Stage) RemainingSessions(ctx context.Context) (sessions map[string]int, held []string, err error) {
 	sessions = map[string]int{}
 	members := s.members()
 	st, err := members[0].status(ctx)
@@ -33,7 +33,7 @@ func (s *Stage) Remaining(ctx context.Context) (sessions map[string]int, held []
 			sessions[n.Name] = *n.Sessions
 		}
 	}
-	data, err := s.adminAny(ctx, nil, "nick", "list", "-o", "json")
+	data, err := s.runAdminOnAnyNode(ctx, nil, "nick", "list", "-o", "json")
 	if err != nil {
 		return nil, nil, err
 	}
@@ -52,20 +52,21 @@ func (s *Stage) Remaining(ctx context.Context) (sessions map[string]int, held []
 	return sessions, held, nil
 }
 
-// StopAndRead stops the cluster and reads the nodes' data folders. Each node's own snapshot and
-// log give its state at the index that all nodes had applied.
+// StopAndRead stops the cluster and reads the nodes' data directories. It rebuilds each node's state from the node's
+// own snapshot and log, at the index that all nodes had applied.
 //
-// It returns an error and reads only the logs if the nodes do not agree before ctx ends.
-func (s *Stage) StopAndRead(ctx context.Context) (record.End, error) {
-	end := record.End{
-		Applied: map[string]uint64{}, Digest: map[string]string{}, Views: map[string]record.View{}, Configurations: map[string][]record.Configuration{},
+// If the nodes do not reach the same applied index before ctx is done, StopAndRead reads only their log output and
+// returns an error.
+func (s *Stage) StopAndRead(ctx context.Context) (record.FinalState, error) {
+	end := record.FinalState{
+		Applied: map[string]uint64{}, Digest: map[string]string{}, Views: map[string]record.NodeView{}, Configurations: map[string][]record.Configuration{},
 	}
 	index, err := s.awaitAgreement(ctx)
 	if err != nil {
 		end.Logs = append(s.unexpectedExits(), s.scanLogs()...)
 		return end, err
 	}
-	for name, st := range s.statuses(ctx, 5*time.Second) {
+	for name, st := range s.fetchStatuses(ctx, 5*time.Second) {
 		end.Views[name] = st.view(name, func(row statusRow) string { return row.ID })
 	}
 	for _, n := range s.members() {
@@ -77,41 +78,41 @@ func (s *Stage) StopAndRead(ctx context.Context) (record.End, error) {
 		end.Logs = append(end.Logs, err.Error())
 	}
 	for _, n := range s.members() {
-		body, err := n.autopsy(ctx, index)
+		state, err := n.readStoredState(ctx, index)
 		if err != nil {
 			end.Logs = append(end.Logs, fmt.Sprintf("the data of %s cannot be read: %v", n.name, err))
 			continue
 		}
-		end.Applied[n.name], end.Digest[n.name], end.Configurations[n.name] = body.Applied, body.Digest, body.Configurations
-		if body.BrokenInvariant != "" {
-			end.Logs = append(end.Logs, fmt.Sprintf("the state of %s breaks an invariant: %s", n.name, body.BrokenInvariant))
+		end.Applied[n.name], end.Digest[n.name], end.Configurations[n.name] = state.Applied, state.Digest, state.Configurations
+		if state.BrokenInvariant != "" {
+			end.Logs = append(end.Logs, fmt.Sprintf("the state of %s breaks an invariant: %s", n.name, state.BrokenInvariant))
 		}
-		if end.Final == nil {
-			end.Final = body.Final
+		if end.History == nil {
+			end.History = state.History
 		}
 	}
 	end.Logs = append(append(end.Logs, s.unexpectedExits()...), s.scanLogs()...)
 	return end, nil
 }
 
-// Traces looks for texts in all bytes of the members' folders, until none has one or ctx ends. It returns the
-// files that had one in the end, and why some could not be read.
-func (s *Stage) Traces(ctx context.Context, texts []string) (traces []string, unread error) {
+// FindErasedTexts repeatedly searches the members' data directories for the texts, until no file contains any of them
+// or ctx is done. It returns the matches and the read errors of the last search.
+func (s *Stage) FindErasedTexts(ctx context.Context, texts []string) (traces []string, readErr error) {
 	_ = poll(ctx, func(context.Context) bool {
-		traces, unread = nil, nil
+		traces, readErr = nil, nil
 		for _, n := range s.members() {
 			found, err := autopsy.FindWords(n.dir, texts...)
-			unread = errors.Join(unread, err)
+			readErr = errors.Join(readErr, err)
 			for _, text := range slices.Sorted(maps.Keys(found)) {
 				traces = append(traces, fmt.Sprintf("the erased text %s is still in %s", text, strings.Join(found[text], ", ")))
 			}
 		}
-		return len(traces) == 0 && unread == nil
+		return len(traces) == 0 && readErr == nil
 	})
-	return traces, unread
+	return traces, readErr
 }
 
-// stopAll stops all nodes at once and gracefully.
+// stopAll gracefully stops all nodes in parallel.
 func (s *Stage) stopAll() []error {
 	var mu sync.Mutex
 	var errs []error
@@ -136,11 +137,11 @@ func (s *Stage) unexpectedExits() []string {
 	return append([]string(nil), s.exits...)
 }
 
-const autopsyWithin = time.Minute // for each node, because the log may be long
+const readStateTimeout = time.Minute // applies per node, because replaying a long log takes time
 
-// autopsy runs the node's own program to read its state at an index.
-func (n *node) autopsy(ctx context.Context, at uint64) (b autopsy.Body, err error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), autopsyWithin)
+// readStoredState runs the node's own program to read its state at an index.
+func (n *node) readStoredState(ctx context.Context, at uint64) (b autopsy.NodeState, err error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readStateTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, n.program, "--dir", n.dir, "--autopsy", strconv.FormatUint(at, 10))
 	out, err := cmd.Output()
@@ -175,9 +176,9 @@ func (s *Stage) scanLogs() []string {
 	return found
 }
 
-// SaveLogs copies the nodes' logs to the report folder. With data it copies their data folders,
-// too.
-func (s *Stage) SaveLogs(data bool) error {
+// SaveLogs copies the nodes' logs to the report directory. If includeData is set, it also copies their data
+// directories.
+func (s *Stage) SaveLogs(includeData bool) error {
 	var err error
 	for _, n := range s.nodes {
 		for _, f := range []string{"log", "log.old"} {
@@ -186,9 +187,9 @@ func (s *Stage) SaveLogs(data bool) error {
 				err = errors.Join(err, os.WriteFile(filepath.Join(s.cfg.Logs, n.name+"."+f), text, 0o600))
 			}
 		}
-		os.Remove(filepath.Join(n.dir, ballast))
-		if entries, _ := os.ReadDir(n.dir); data && len(entries) > 0 {
-			err = errors.Join(err, os.CopyFS(filepath.Join(s.cfg.Logs, n.name), regularFiles{os.DirFS(n.dir)}))
+		os.Remove(filepath.Join(n.dir, ballastFile))
+		if entries, _ := os.ReadDir(n.dir); includeData && len(entries) > 0 {
+			err = errors.Join(err, os.CopyFS(filepath.Join(s.cfg.Logs, n.name), regularFilesFS{os.DirFS(n.dir)}))
 		}
 	}
 	return err

@@ -22,127 +22,128 @@ import (
 
 const (
 	crowdSize = 300
-	// This process is also the network between the nodes. More logins at a time would delay their packets, and
-	// these keep a node busy.
-	crowdLogins = 24
+	// maxConcurrentLogins is high enough to keep a node busy. More concurrent logins would delay packets between the
+	// nodes, because this process also simulates their network.
+	maxConcurrentLogins = 24
 
-	readOnlyEntry = "read-only: the lease of this node may have ended" // in a node's log
+	readOnlyLogMessage = "read-only: the lease of this node may have ended" // what a node logs when it becomes read-only
 )
 
-func crowdFaults() []Kind {
-	return []Kind{
-		crowdKind("crowd-rush", "300 newcomers log in to the leader as fast as it takes them, and quit at once", (*crowd).rush),
-		crowdKind("crowd-graces", "half of 300 users in the lobby lose their links at once, and their graces end together", (*crowd).vanish),
+func crowdFaults() []FaultKind {
+	return []FaultKind{
+		newCrowdKind("crowd-rush", "300 newcomers log in to the leader as fast as it takes them, and quit at once", (*clientCrowd).loginAndQuitAll),
+		newCrowdKind("crowd-graces", "half of 300 users in the lobby lose their links at once, and their graces end together", (*clientCrowd).loginAndDisconnectHalf),
 	}
 }
 
-// crowd is users with terminals in the lobby, all on the leader. They say nothing, and the record does not have them.
-type crowd struct {
-	scene   *scene
-	prefix  string // of their names
-	clients [crowdSize]*ssh.Client
-	inputs  [crowdSize]io.Writer
+// clientCrowd is a large group of terminal users in the lobby, all connected to the leader. They post no messages and
+// do not appear in the record.
+type clientCrowd struct {
+	scenario *scenario
+	prefix   string // common prefix of the users' nicknames
+	clients  [crowdSize]*ssh.Client
+	inputs   [crowdSize]io.Writer
 }
 
-// crowdKind returns a scene in which only a crowd acts. Its fault records the elections meanwhile, and the nodes
-// that have become read-only.
-func crowdKind(name, summary string, play func(*crowd, context.Context, *node) error) Kind {
-	k := sceneKind(name, summary, nil, func(s *scene, ctx context.Context) error {
-		s.fault.Nodes = nil // it is a fault by clients, so no law allows for it
-		leader, _, err := s.roles(ctx)
+// newCrowdKind returns a scenario whose only fault is a large crowd of clients. The scenario records how many
+// elections took place and which nodes became read-only.
+func newCrowdKind(name, summary string, run func(*clientCrowd, context.Context, *node) error) FaultKind {
+	k := newScenarioKind(name, summary, nil, func(s *scenario, ctx context.Context) error {
+		s.fault.Nodes = nil // mark this as a client fault, so that no invariant is relaxed for it
+		leader, _, err := s.leaderAndFollowers(ctx)
 		if err != nil {
 			return err
 		}
-		c := &crowd{scene: s, prefix: fmt.Sprintf("crowd%d-", s.d.IntN(1e6))}
-		defer hangUp(c.clients[:])
-		term, readOnly := c.troubles(ctx)
-		err = play(c, ctx, leader)
-		termAfter, readOnlyAfter := c.troubles(context.WithoutCancel(ctx))
+		c := &clientCrowd{scenario: s, prefix: fmt.Sprintf("crowd%d-", s.rng.IntN(1e6))}
+		defer closeClients(c.clients[:])
+		term, readOnly := c.termAndReadOnlyCounts(ctx)
+		err = run(c, ctx, leader)
+		termAfter, readOnlyAfter := c.termAndReadOnlyCounts(context.WithoutCancel(ctx))
 		if term == 0 || termAfter == 0 {
 			return errors.Join(err, errors.New("no node has reported its term"))
 		}
-		s.fault.harm.Elections = int(termAfter - term)
+		s.fault.impact.Elections = int(termAfter - term)
 		for _, n := range s.members() {
 			if readOnlyAfter[n] > readOnly[n] {
-				s.fault.harm.ReadOnly = append(s.fault.harm.ReadOnly, n.name)
+				s.fault.impact.ReadOnly = append(s.fault.impact.ReadOnly, n.name)
 			}
 		}
 		return err
 	})
-	k.Shortest, k.Longest, k.ByClients = 0, 0, true
+	k.MinDuration, k.MaxDuration, k.ClientsOnly = 0, 0, true
 	return k
 }
 
-// troubles returns the highest term, and how often each node has become read-only.
-func (c *crowd) troubles(ctx context.Context) (term uint64, readOnly map[*node]int) {
-	term = c.scene.highestTerm(ctx)
+// termAndReadOnlyCounts returns the highest term, and how often each node has become read-only.
+func (c *clientCrowd) termAndReadOnlyCounts(ctx context.Context) (term uint64, readOnly map[*node]int) {
+	term = c.scenario.highestTerm(ctx)
 	readOnly = map[*node]int{}
-	for _, n := range c.scene.members() {
+	for _, n := range c.scenario.members() {
 		for _, file := range []string{"log", "log.old"} {
-			text, _ := os.ReadFile(filepath.Join(n.dir, file)) // a short log has no older part
-			readOnly[n] += bytes.Count(text, []byte(readOnlyEntry))
+			text, _ := os.ReadFile(filepath.Join(n.dir, file)) // log.old does not exist until the log is rotated
+			readOnly[n] += bytes.Count(text, []byte(readOnlyLogMessage))
 		}
 	}
 	return term, readOnly
 }
 
-func (c *crowd) rush(ctx context.Context, at *node) error {
-	if err := c.arrive(ctx, at); err != nil {
+func (c *clientCrowd) loginAndQuitAll(ctx context.Context, target *node) error {
+	if err := c.loginAll(ctx, target); err != nil {
 		return err
 	}
 	for _, in := range c.inputs {
-		_, _ = io.WriteString(in, "/quit\r") // the names show whether it has worked
+		_, _ = io.WriteString(in, "/quit\r") // the check of the nicknames below detects a failed write
 	}
-	c.scene.step("they quit at once")
-	return c.awaitNames(ctx, "held", 0)
+	c.scenario.logStep("they quit at once")
+	return c.awaitNameCount(ctx, "held", 0)
 }
 
-func (c *crowd) vanish(ctx context.Context, at *node) error {
+func (c *clientCrowd) loginAndDisconnectHalf(ctx context.Context, target *node) error {
 	const half = crowdSize / 2
-	if err := c.arrive(ctx, at); err != nil {
+	if err := c.loginAll(ctx, target); err != nil {
 		return err
 	}
-	hangUp(c.clients[:half])
-	c.scene.step("%d of them lose their links at once", half)
-	if err := c.awaitNames(ctx, "held", half); err != nil {
+	closeClients(c.clients[:half])
+	c.scenario.logStep("%d of them lose their links at once", half)
+	if err := c.awaitNameCount(ctx, "held", half); err != nil {
 		return err
 	}
-	pause(ctx, c.scene.cfg.Grace)
-	if err := c.awaitNames(ctx, "grace", 0); err != nil {
+	sleep(ctx, c.scenario.cfg.Grace)
+	if err := c.awaitNameCount(ctx, "grace", 0); err != nil {
 		return err
 	}
-	c.scene.step("their graces end")
-	pause(ctx, time.Second) // the others are told
+	c.scenario.logStep("their graces end")
+	sleep(ctx, time.Second) // give the server time to notify the remaining users
 	return nil
 }
 
-// arrive logs all users in, and waits until they have their names.
-func (c *crowd) arrive(ctx context.Context, at *node) error {
-	slots, errs := make(chan struct{}, crowdLogins), make([]error, crowdSize)
+// loginAll logs in all users and waits until they hold their nicknames.
+func (c *clientCrowd) loginAll(ctx context.Context, target *node) error {
+	slots, errs := make(chan struct{}, maxConcurrentLogins), make([]error, crowdSize)
 	var all sync.WaitGroup
 	for i := range crowdSize {
 		slots <- struct{}{}
-		all.Go(func() { errs[i] = c.login(ctx, at, i); <-slots })
+		all.Go(func() { errs[i] = c.login(ctx, target, i); <-slots })
 	}
 	all.Wait()
-	c.scene.step("%d newcomers log in to the leader %s", crowdSize, at.name)
+	c.scenario.logStep("%d newcomers log in to the leader %s", crowdSize, target.name)
 	if err := cmp.Or(errs...); err != nil {
 		return err
 	}
-	return c.awaitNames(ctx, "held", crowdSize)
+	return c.awaitNameCount(ctx, "held", crowdSize)
 }
 
-// login opens the terminal of one user, whose screen is read and dropped until the connection ends.
-func (c *crowd) login(ctx context.Context, at *node, i int) error {
-	ctx, cancel := context.WithTimeout(ctx, stepWithin)
+// login opens a terminal session for one user. The session's output is read and discarded until the connection ends.
+func (c *clientCrowd) login(ctx context.Context, target *node, i int) error {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	conn, err := at.machine.dial(ctx, at.machine.ssh()) // past the switch, whose queues raft shares
+	conn, err := target.machine.dial(ctx, target.machine.sshAddress()) // bypass the simulated switch, whose queues also carry raft traffic
 	if err != nil {
 		return err
 	}
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	name := fmt.Sprint(c.prefix, i)
-	if c.clients[i], err = (rig.Login{User: name, Key: rig.Key(name), HostKey: c.scene.hostKey, Within: stepWithin}).Handshake(conn); err != nil {
+	if c.clients[i], err = (rig.Login{User: name, Key: rig.Key(name), HostKey: c.scenario.hostKey, Timeout: stepTimeout}).Handshake(conn); err != nil {
 		return err
 	}
 	s, err := c.clients[i].NewSession()
@@ -153,12 +154,12 @@ func (c *crowd) login(ctx context.Context, at *node, i int) error {
 	return errors.Join(err, s.RequestPty("xterm-256color", 24, 80, nil), s.Shell())
 }
 
-// awaitNames waits until so many of the crowd's names are in a state.
-func (c *crowd) awaitNames(ctx context.Context, state string, want int) error {
+// awaitNameCount waits until the wanted number of the crowd's nicknames are in the given state.
+func (c *clientCrowd) awaitNameCount(ctx context.Context, state string, want int) error {
 	type name struct{ Nick, State string }
 	var names []name
-	if !await(ctx, func(ctx context.Context) bool {
-		data, err := c.scene.adminAny(ctx, nil, "nick", "list", "-o", "json")
+	if !awaitStep(ctx, func(ctx context.Context) bool {
+		data, err := c.scenario.runAdminOnAnyNode(ctx, nil, "nick", "list", "-o", "json")
 		if err != nil || json.Unmarshal(data, &names) != nil {
 			return false
 		}
@@ -170,7 +171,7 @@ func (c *crowd) awaitNames(ctx context.Context, state string, want int) error {
 	return nil
 }
 
-func hangUp(clients []*ssh.Client) {
+func closeClients(clients []*ssh.Client) {
 	for _, client := range clients {
 		if client != nil {
 			client.Close()

@@ -6,10 +6,11 @@ import (
 	"testing"
 )
 
-// With another text in the product, no crowd would ever be found to make a node read-only.
-func TestNodesLogTheEntryThatCrowdsLookFor(t *testing.T) {
+// Crowd scenarios detect a read-only node by a message in its log. If the server's wording changed, they would
+// silently detect nothing.
+func TestReadOnlyLogMessageMatchesServerSource(t *testing.T) {
 	source, err := os.ReadFile("../../../cluster/internal/incarnation/health.go")
-	if err != nil || !strings.Contains(string(source), `Warn("`+readOnlyEntry) {
-		t.Errorf("no warning begins with %q: %v", readOnlyEntry, err)
+	if err != nil || !strings.Contains(string(source), `Warn("`+readOnlyLogMessage) {
+		t.Errorf("no warning begins with %q: %v", readOnlyLogMessage, err)
 	}
 }

@@ -6,69 +6,69 @@ import (
 	"time"
 )
 
-func cutFaults() []Kind {
-	return []Kind{
-		{Name: "cut-halves", Summary: "the network is partitioned into two groups of nodes", Shortest: 2 * time.Second, Longest: 14 * time.Second, unavailable: atLeast(2), inject: cutHalves},
-		{Name: "cut-leader", Summary: "the leader is cut off from all other nodes", Shortest: 2 * time.Second, Longest: 14 * time.Second, unavailable: atLeast(2), inject: cutLeader},
-		{Name: "cut-oneway", Summary: "one node can only send to the other nodes, or only receive", Shortest: 2 * time.Second, Longest: 10 * time.Second, unavailable: atLeast(2), inject: cutOneWay},
-		{Name: "cut-inbound", Summary: "one node can dial the other nodes, and they cannot dial it", Shortest: 3 * time.Second, Longest: 12 * time.Second, unavailable: firewallUnavailable, inject: cutInbound},
-		{Name: "cut-ring", Summary: "each node reaches only its two neighbours in a ring; of three nodes, two do not reach each other", Shortest: 2 * time.Second, Longest: 12 * time.Second, unavailable: atLeast(3), inject: cutToRing},
-		{Name: "cut-flap", Summary: "one node is cut off and reconnected many times", Shortest: 3 * time.Second, Longest: 10 * time.Second, unavailable: atLeast(2), inject: cutRepeatedly},
-		{Name: "cut-people", Summary: "clients cannot reach one node; the nodes still reach each other", Shortest: 2 * time.Second, Longest: 14 * time.Second, inject: cutClients},
-		{Name: "cut-machine", Summary: "one node is cut off from the other nodes and from all clients", Shortest: 2 * time.Second, Longest: 14 * time.Second, inject: cutMachine},
+func cutFaults() []FaultKind {
+	return []FaultKind{
+		{Name: "cut-halves", Summary: "the network is partitioned into two groups of nodes", MinDuration: 2 * time.Second, MaxDuration: 14 * time.Second, unavailable: requireNodes(2), inject: partitionIntoHalves},
+		{Name: "cut-leader", Summary: "the leader is cut off from all other nodes", MinDuration: 2 * time.Second, MaxDuration: 14 * time.Second, unavailable: requireNodes(2), inject: isolateLeader},
+		{Name: "cut-oneway", Summary: "one node can only send to the other nodes, or only receive", MinDuration: 2 * time.Second, MaxDuration: 10 * time.Second, unavailable: requireNodes(2), inject: partitionOneWay},
+		{Name: "cut-inbound", Summary: "one node can dial the other nodes, and they cannot dial it", MinDuration: 3 * time.Second, MaxDuration: 12 * time.Second, unavailable: firewallUnavailable, inject: blockInboundConnections},
+		{Name: "cut-ring", Summary: "each node reaches only its two neighbours in a ring; of three nodes, two do not reach each other", MinDuration: 2 * time.Second, MaxDuration: 12 * time.Second, unavailable: requireNodes(3), inject: partitionIntoRing},
+		{Name: "cut-flap", Summary: "one node is cut off and reconnected many times", MinDuration: 3 * time.Second, MaxDuration: 10 * time.Second, unavailable: requireNodes(2), inject: isolateNodeRepeatedly},
+		{Name: "cut-people", Summary: "clients cannot reach one node; the nodes still reach each other", MinDuration: 2 * time.Second, MaxDuration: 14 * time.Second, inject: isolateNodeFromClients},
+		{Name: "cut-machine", Summary: "one node is cut off from the other nodes and from all clients", MinDuration: 2 * time.Second, MaxDuration: 14 * time.Second, inject: isolateMachine},
 	}
 }
 
-// linkFault returns a fault that changes the state of links until it is repaired.
-func (s *Stage) linkFault(what string, nodes []*node, layer map[direction]linkState) *ActiveFault {
+// injectLinkFault returns a fault that changes the state of links until it is repaired.
+func (s *Stage) injectLinkFault(what string, nodes []*node, layer map[directedLink]linkState) *ActiveFault {
 	undo := s.links.add(layer)
-	return &ActiveFault{What: what, Nodes: names(nodes), repair: func(context.Context) error { undo(); return nil }}
+	return &ActiveFault{Description: what, Nodes: nodeNames(nodes), repair: func(context.Context) error { undo(); return nil }}
 }
 
 // partition returns the link changes that cut off two groups of nodes from each other.
-func partition(a, b []*node) map[direction]linkState {
-	layer := map[direction]linkState{}
+func partition(a, b []*node) map[directedLink]linkState {
+	layer := map[directedLink]linkState{}
 	for _, x := range a {
 		for _, y := range b {
-			setBoth(layer, x.name, y.name, linkState{cut: true})
+			setBothDirections(layer, x.name, y.name, linkState{cut: true})
 		}
 	}
 	return layer
 }
 
-// others returns the members without the given nodes.
-func (s *Stage) others(of ...*node) []*node {
-	return slices.DeleteFunc(s.members(), func(n *node) bool { return slices.Contains(of, n) })
+// otherMembers returns the members without the given nodes.
+func (s *Stage) otherMembers(excluded ...*node) []*node {
+	return slices.DeleteFunc(s.members(), func(n *node) bool { return slices.Contains(excluded, n) })
 }
 
-func (s *Stage) randomNode(d *random) *node {
+func (s *Stage) randomNode(d *faultRand) *node {
 	all := s.members()
 	return all[d.IntN(len(all))]
 }
 
-func cutHalves(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {
+func partitionIntoHalves(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
 	all := s.members()
 	d.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	a, b := all[:len(all)/2], all[len(all)/2:]
-	return s.linkFault("the network is partitioned: "+nodeList(a)+" | "+nodeList(b), all, partition(a, b)), nil
+	return s.injectLinkFault("the network is partitioned: "+formatNodeList(a)+" | "+formatNodeList(b), all, partition(a, b)), nil
 }
 
-func cutLeader(ctx context.Context, s *Stage, _ *random) (*ActiveFault, error) {
+func isolateLeader(ctx context.Context, s *Stage, _ *faultRand) (*ActiveFault, error) {
 	leader := s.leader()
 	if leader == nil {
 		return nil, ErrBusy
 	}
-	return s.linkFault("the leader "+leader.name+" is cut off from all other nodes", []*node{leader}, partition([]*node{leader}, s.others(leader))), nil
+	return s.injectLinkFault("the leader "+leader.name+" is cut off from all other nodes", []*node{leader}, partition([]*node{leader}, s.otherMembers(leader))), nil
 }
 
-func cutOneWay(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {
+func partitionOneWay(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
 	n := s.randomNode(d)
 	sends := d.IntN(2) == 0
-	layer := map[direction]linkState{}
-	for _, other := range s.others(n) {
-		w := direction{n.name, other.name}
+	layer := map[directedLink]linkState{}
+	for _, other := range s.otherMembers(n) {
+		w := directedLink{n.name, other.name}
 		if !sends {
-			w = direction{other.name, n.name}
+			w = directedLink{other.name, n.name}
 		}
 		layer[w] = linkState{cut: true}
 	}
@@ -76,20 +76,20 @@ func cutOneWay(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {
 	if sends {
 		what = "the other nodes receive nothing from " + n.name
 	}
-	return s.linkFault(what, []*node{n}, layer), nil
+	return s.injectLinkFault(what, []*node{n}, layer), nil
 }
 
-func cutToRing(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {
+func partitionIntoRing(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
 	all := s.members()
 	d.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-	layer := map[direction]linkState{}
+	layer := map[directedLink]linkState{}
 	last := len(all) - 1
 	for i := range all {
 		for j := i + 2; j < len(all); j++ {
 			if i == 0 && j == last && len(all) > 3 {
 				continue // the last node is a neighbour of the first
 			}
-			setBoth(layer, all[i].name, all[j].name, linkState{cut: true})
+			setBothDirections(layer, all[i].name, all[j].name, linkState{cut: true})
 		}
 	}
 	what := ""
@@ -99,38 +99,38 @@ func cutToRing(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {
 		}
 		what += n.name
 	}
-	return s.linkFault("only neighbours reach each other: "+what, all, layer), nil
+	return s.injectLinkFault("only neighbours reach each other: "+what, all, layer), nil
 }
 
-func cutRepeatedly(ctx context.Context, s *Stage, d *random) (*ActiveFault, error) {
+func isolateNodeRepeatedly(ctx context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
 	n := s.randomNode(d)
 	if leader := s.leader(); leader != nil && d.IntN(2) == 0 {
 		n = leader
 	}
-	layer := partition([]*node{n}, s.others(n))
-	most := []time.Duration{200 * time.Millisecond, time.Second, 3 * time.Second}[d.IntN(3)]
-	stop := s.repeat(func(ctx context.Context) time.Duration {
+	layer := partition([]*node{n}, s.otherMembers(n))
+	maxDuration := []time.Duration{200 * time.Millisecond, time.Second, 3 * time.Second}[d.IntN(3)]
+	stop := s.repeatInBackground(func(ctx context.Context) time.Duration {
 		undo := s.links.add(layer)
-		pause(ctx, d.between(most/10, most))
+		sleep(ctx, d.durationBetween(maxDuration/10, maxDuration))
 		undo()
-		return d.between(most/10, most)
+		return d.durationBetween(maxDuration/10, maxDuration)
 	})
 	return &ActiveFault{
-		What: n.name + " is cut off again and again, for up to " + most.String() + " at a time", Nodes: []string{n.name},
+		Description: n.name + " is cut off again and again, for up to " + maxDuration.String() + " at a time", Nodes: []string{n.name},
 		repair: func(context.Context) error { stop(); return nil },
 	}, nil
 }
 
-func cutClients(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {
+func isolateNodeFromClients(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
 	n := s.randomNode(d)
-	layer := map[direction]linkState{}
-	setBoth(layer, n.name, clientMachineName, linkState{cut: true})
-	return s.linkFault("clients cannot reach "+n.name, []*node{n}, layer), nil
+	layer := map[directedLink]linkState{}
+	setBothDirections(layer, n.name, clientMachineName, linkState{cut: true})
+	return s.injectLinkFault("clients cannot reach "+n.name, []*node{n}, layer), nil
 }
 
-func cutMachine(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {
+func isolateMachine(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
 	n := s.randomNode(d)
-	layer := partition([]*node{n}, s.others(n))
-	setBoth(layer, n.name, clientMachineName, linkState{cut: true})
-	return s.linkFault(n.name+" is cut off from all nodes and clients", []*node{n}, layer), nil
+	layer := partition([]*node{n}, s.otherMembers(n))
+	setBothDirections(layer, n.name, clientMachineName, linkState{cut: true})
+	return s.injectLinkFault(n.name+" is cut off from all nodes and clients", []*node{n}, layer), nil
 }

@@ -10,23 +10,23 @@ import (
 	"time"
 )
 
-func damageFaults() []Kind {
-	return []Kind{
-		{Name: "damage-torn", Summary: "one node is killed and restarts with a log that is truncated or partly zeroed", Shortest: time.Second, Longest: 3 * time.Second, unavailable: atLeast(3), inject: damageNode(truncateLog)},
-		{Name: "damage-log", Summary: "one node is killed and restarts with a log that has corrupted bytes", Shortest: time.Second, Longest: 3 * time.Second, unavailable: atLeast(3), inject: damageNode(corruptLog)},
-		{Name: "damage-snapshot", Summary: "one node is killed and restarts with its newest snapshot truncated or corrupted", Shortest: time.Second, Longest: 3 * time.Second, unavailable: atLeast(3), inject: damageNode(corruptSnapshot)},
-		{Name: "damage-meta", Summary: "one node is killed and restarts with a key, certificate or node.json truncated, corrupted or missing", Shortest: time.Second, Longest: 3 * time.Second, unavailable: atLeast(3), inject: damageNode(corruptSmallFile)},
+func damageFaults() []FaultKind {
+	return []FaultKind{
+		{Name: "damage-torn", Summary: "one node is killed and restarts with a log that is truncated or partly zeroed", MinDuration: time.Second, MaxDuration: 3 * time.Second, unavailable: requireNodes(3), inject: damageNode(truncateLog)},
+		{Name: "damage-log", Summary: "one node is killed and restarts with a log that has corrupted bytes", MinDuration: time.Second, MaxDuration: 3 * time.Second, unavailable: requireNodes(3), inject: damageNode(corruptLog)},
+		{Name: "damage-snapshot", Summary: "one node is killed and restarts with its newest snapshot truncated or corrupted", MinDuration: time.Second, MaxDuration: 3 * time.Second, unavailable: requireNodes(3), inject: damageNode(corruptSnapshot)},
+		{Name: "damage-meta", Summary: "one node is killed and restarts with a key, certificate or node.json truncated, corrupted or missing", MinDuration: time.Second, MaxDuration: 3 * time.Second, unavailable: requireNodes(3), inject: damageNode(corruptSmallFile)},
 	}
 }
 
 var errNothingToDamage = errors.New("the file to damage does not exist or is empty")
 
-// damageNode kills a node, damages its files and restarts it on repair. A node that reports the
-// damage is removed and joins again as a new node, as its message tells an operator to do. Only
-// one node at a time may have lost data.
-func damageNode(damageFiles func(*node, *random) (string, error)) func(context.Context, *Stage, *random) (*ActiveFault, error) {
-	return func(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {
-		if len(s.pendingRepairs()) > 0 || s.damagePending() {
+// damageNode returns an inject function that kills a node and damages its files. The repair restarts the node. A node
+// that reports the damage is removed and rejoins as a new node, which is what its error message advises. Only one
+// node at a time may have lost data.
+func damageNode(damageFiles func(*node, *faultRand) (string, error)) func(context.Context, *Stage, *faultRand) (*ActiveFault, error) {
+	return func(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
+		if len(s.pendingRepairs()) > 0 || s.hasDamagedNode() {
 			return nil, ErrBusy
 		}
 		nodes, err := s.lockNodes(d, damageLock, 1, nil)
@@ -35,20 +35,20 @@ func damageNode(damageFiles func(*node, *random) (string, error)) func(context.C
 		}
 		n := nodes[0]
 		n.kill()
-		did, err := damageFiles(n, d)
+		description, err := damageFiles(n, d)
 		if err != nil {
 			err = errors.Join(err, n.start())
 			s.unlockNode(n)
 			return nil, err
 		}
-		b := &ActiveFault{What: n.name + " was killed and its data damaged: " + did, Nodes: names(nodes), locked: nodes}
+		b := &ActiveFault{Description: n.name + " was killed and its data damaged: " + description, Nodes: nodeNames(nodes), locked: nodes}
 		b.repair = func(context.Context) error {
 			if err := n.start(); err != nil {
 				return err
 			}
-			n.expectEnd()
-			n.latest().Wait(2 * time.Second)
-			b.What += s.survival(n)
+			n.expectExit()
+			n.latestProcess().Wait(2 * time.Second)
+			b.Description += s.describeSurvival(n)
 			s.scheduleRepair(n, "damage", n.name+" is brought back, with its data or as a new node", func(ctx context.Context) error { return s.restoreVoter(ctx, n) })
 			return nil
 		}
@@ -58,14 +58,14 @@ func damageNode(damageFiles func(*node, *random) (string, error)) func(context.C
 
 const damageLock = "damage"
 
-// latest returns the newest process, whether it still runs or not.
-func (n *node) latest() *process {
+// latestProcess returns the newest process, whether it still runs or not.
+func (n *node) latestProcess() *process {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.current
 }
 
-func (s *Stage) damagePending() bool {
+func (s *Stage) hasDamagedNode() bool {
 	for _, n := range s.nodes {
 		n.mu.Lock()
 		h := n.lockedBy
@@ -84,52 +84,52 @@ func (s *Stage) restoreVoter(ctx context.Context, n *node) error {
 	if err := s.restoreNode(ctx, n); err != nil {
 		return err
 	}
-	if err := poll(ctx, func(ctx context.Context) bool { return s.leaderRow(ctx, n).Voter }); err != nil {
+	if err := poll(ctx, func(ctx context.Context) bool { return s.statusRowFromLeader(ctx, n).Voter }); err != nil {
 		return fmt.Errorf("%s serves clients after its data was damaged, but is not a voter", n.name)
 	}
 	return nil
 }
 
 func (s *Stage) restoreNode(ctx context.Context, n *node) error {
-	if n.process() != nil {
-		once, cancel := context.WithTimeout(ctx, 10*time.Second)
+	if n.runningProcess() != nil {
+		attemptCtx, cancel := context.WithTimeout(ctx, 10*time.Second)
 		defer cancel()
-		if err := n.ready(once); err != nil {
+		if err := n.awaitReady(attemptCtx); err != nil {
 			return fmt.Errorf("%s runs after its data was damaged, but does not serve clients", n.name)
 		}
-		if n.process() != nil {
+		if n.runningProcess() != nil {
 			return nil
 		}
 	}
 	return s.rejoin(ctx, n)
 }
 
-// rejoin removes a node and lets it join with an empty data folder.
+// rejoin removes a node from the cluster and makes it join again with an empty data directory.
 func (s *Stage) rejoin(ctx context.Context, n *node) error {
-	if err := s.remove(ctx, n); err != nil {
+	if err := s.removeMember(ctx, n); err != nil {
 		return err
 	}
-	if err := n.wipe(); err != nil {
+	if err := n.wipeData(); err != nil {
 		return err
 	}
-	through := s.leader()
-	if through == nil || through == n {
+	leader := s.leader()
+	if leader == nil || leader == n {
 		return errors.New("no leader can admit " + n.name)
 	}
-	if err := s.invite(ctx, through, n); err != nil {
+	if err := s.startJoiningNode(ctx, leader, n); err != nil {
 		return err
 	}
-	n.expectEnd() // it may be refused and end, and is retried then
-	if err := n.ready(ctx); err != nil || n.process() == nil {
-		return fmt.Errorf("%s did not rejoin: %s", n.name, n.lastOutput(n.latest()))
+	n.expectExit() // the node exits if its join is refused, and the repair is then retried
+	if err := n.awaitReady(ctx); err != nil || n.runningProcess() == nil {
+		return fmt.Errorf("%s did not rejoin: %s", n.name, n.lastOutput(n.latestProcess()))
 	}
 	s.cfg.Logf("%s was removed and joined again as a new node", n.name)
 	return nil
 }
 
-// remove removes a node from the cluster. It succeeds if the node is no member any more.
-func (s *Stage) remove(ctx context.Context, n *node) error {
-	_, err := s.adminAny(ctx, n, "node", "remove", n.name)
+// removeMember removes a node from the cluster. It also succeeds if the node is no longer a member.
+func (s *Stage) removeMember(ctx context.Context, n *node) error {
+	_, err := s.runAdminOnAnyNode(ctx, n, "node", "remove", n.name)
 	if err != nil && strings.Contains(err.Error(), "there is no node") {
 		return nil
 	}
@@ -148,7 +148,7 @@ func editFile(path string, edit func([]byte) []byte) error {
 	return os.WriteFile(path, edit(data), 0o600)
 }
 
-func truncateLog(n *node, d *random) (did string, err error) {
+func truncateLog(n *node, d *faultRand) (description string, err error) {
 	err = editFile(filepath.Join(n.dir, "raft.db"), func(b []byte) []byte {
 		at := d.IntN(len(b))
 		if d.IntN(4) == 0 {
@@ -156,31 +156,31 @@ func truncateLog(n *node, d *random) (did string, err error) {
 		}
 		at -= at % 512
 		if d.IntN(2) == 0 {
-			did = fmt.Sprintf("raft.db is truncated to %d of %d bytes", at, len(b))
+			description = fmt.Sprintf("raft.db is truncated to %d of %d bytes", at, len(b))
 			return b[:at]
 		}
 		end := min(at+(1+d.IntN(64))*512, len(b))
 		clear(b[at:end])
-		did = fmt.Sprintf("raft.db is zeroed from byte %d to %d", at, end)
+		description = fmt.Sprintf("raft.db is zeroed from byte %d to %d", at, end)
 		return b
 	})
-	return did, err
+	return description, err
 }
 
-func corruptLog(n *node, d *random) (did string, err error) {
+func corruptLog(n *node, d *faultRand) (description string, err error) {
 	err = editFile(filepath.Join(n.dir, "raft.db"), func(b []byte) []byte {
 		spots := 1 + d.IntN(20)
 		for range spots {
 			flipByte(b, d)
 		}
-		did = fmt.Sprintf("raft.db has %d corrupted bytes", spots)
+		description = fmt.Sprintf("raft.db has %d corrupted bytes", spots)
 		return b
 	})
-	return did, err
+	return description, err
 }
 
 // flipByte changes a random byte, preferably one that is not zero.
-func flipByte(b []byte, d *random) {
+func flipByte(b []byte, d *faultRand) {
 	at := d.IntN(len(b))
 	for range 200 {
 		if b[at] != 0 {
@@ -191,13 +191,13 @@ func flipByte(b []byte, d *random) {
 	b[at] ^= byte(1 + d.IntN(255))
 }
 
-func corruptSnapshot(n *node, d *random) (string, error) {
+func corruptSnapshot(n *node, d *faultRand) (string, error) {
 	found, _ := filepath.Glob(filepath.Join(n.dir, "snapshots", "*-*-*", "state.bin"))
 	if len(found) == 0 {
 		return "", errNothingToDamage
 	}
 	newest := found[0]
-	for _, f := range found { // names consist of term, index and time, so they sort by age
+	for _, f := range found { // directory names consist of term, index and time, so string order approximates age
 		if filepath.Base(filepath.Dir(f)) > filepath.Base(filepath.Dir(newest)) {
 			newest = f
 		}
@@ -208,7 +208,7 @@ func corruptSnapshot(n *node, d *random) (string, error) {
 	return corruptFile(newest, d)
 }
 
-func corruptSmallFile(n *node, d *random) (string, error) {
+func corruptSmallFile(n *node, d *faultRand) (string, error) {
 	files := []string{"node.json", "node.crt", "node.key", "ca.crt", "ssh_host_key"}
 	path := filepath.Join(n.dir, files[d.IntN(len(files))])
 	if d.IntN(4) == 0 {
@@ -217,16 +217,16 @@ func corruptSmallFile(n *node, d *random) (string, error) {
 	return corruptFile(path, d)
 }
 
-func corruptFile(path string, d *random) (did string, err error) {
+func corruptFile(path string, d *faultRand) (description string, err error) {
 	err = editFile(path, func(b []byte) []byte {
 		if d.IntN(2) == 0 {
 			at := d.IntN(len(b))
-			did = fmt.Sprintf("%s is truncated to %d of %d bytes", filepath.Base(path), at, len(b))
+			description = fmt.Sprintf("%s is truncated to %d of %d bytes", filepath.Base(path), at, len(b))
 			return b[:at]
 		}
 		flipByte(b, d)
-		did = filepath.Base(path) + " has a corrupted byte"
+		description = filepath.Base(path) + " has a corrupted byte"
 		return b
 	})
-	return did, err
+	return description, err
 }

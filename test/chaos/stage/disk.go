@@ -11,44 +11,44 @@ import (
 	"time"
 )
 
-func diskFaults() []Kind {
-	return []Kind{
-		{Name: "disk-full", Summary: "one node's disk is full", Shortest: 2 * time.Second, Longest: 8 * time.Second, inject: fillNodeDisk,
+func diskFaults() []FaultKind {
+	return []FaultKind{
+		{Name: "disk-full", Summary: "one node's disk is full", MinDuration: 2 * time.Second, MaxDuration: 8 * time.Second, inject: fillNodeDisk,
 			unavailable: func(s *Stage) string {
 				if !s.cfg.SmallDisks {
 					return "mounting a small file system requires root on Linux"
 				}
 				return ""
 			}},
-		{Name: "disk-error", Summary: "fsync fails on one node", Shortest: 2 * time.Second, Longest: 6 * time.Second, unavailable: straceUnavailable,
-			inject: injectFsync("error=EIO", "fsync fails on %s")},
-		{Name: "disk-slow", Summary: "one node's disk is slow: each fsync takes up to half a second", Shortest: 3 * time.Second, Longest: 9 * time.Second, unavailable: straceUnavailable,
-			inject: injectFsync("delay_enter=", "each fsync on %s takes ")},
-		{Name: "disk-uneven", Summary: "one node's disk is slow now and then", Shortest: 3 * time.Second, Longest: 9 * time.Second, unavailable: straceUnavailable,
-			inject: injectFsync(unevenFsync(), "fsync on %s is slow now and then")},
-		{Name: "disk-hang", Summary: "one node's disk hangs: fsync does not return", Shortest: 7 * time.Second, Longest: 12 * time.Second, unavailable: straceUnavailable,
-			inject: injectFsync("delay_enter=60000000", "fsync hangs on %s")},
+		{Name: "disk-error", Summary: "fsync fails on one node", MinDuration: 2 * time.Second, MaxDuration: 6 * time.Second, unavailable: straceUnavailable,
+			inject: fsyncFaultInjector("error=EIO", "fsync fails on %s")},
+		{Name: "disk-slow", Summary: "one node's disk is slow: each fsync takes up to half a second", MinDuration: 3 * time.Second, MaxDuration: 9 * time.Second, unavailable: straceUnavailable,
+			inject: fsyncFaultInjector("delay_enter=", "each fsync on %s takes ")},
+		{Name: "disk-uneven", Summary: "one node's disk is slow now and then", MinDuration: 3 * time.Second, MaxDuration: 9 * time.Second, unavailable: straceUnavailable,
+			inject: fsyncFaultInjector(fsyncTailLatencySpec(), "fsync on %s is slow now and then")},
+		{Name: "disk-hang", Summary: "one node's disk hangs: fsync does not return", MinDuration: 7 * time.Second, MaxDuration: 12 * time.Second, unavailable: straceUnavailable,
+			inject: fsyncFaultInjector("delay_enter=60000000", "fsync hangs on %s")},
 	}
 }
 
-const ballast = "ballast"
+const ballastFile = "ballast"
 
-func fillNodeDisk(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {
+func fillNodeDisk(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
 	nodes, err := s.lockNodes(d, "disk-full", 1, nil)
 	if err != nil {
 		return nil, err
 	}
 	n := nodes[0]
-	n.expectEnd()
-	path := filepath.Join(n.dir, ballast)
+	n.expectExit()
+	path := filepath.Join(n.dir, ballastFile)
 	if err := fillDisk(path); err != nil {
 		os.Remove(path)
 		s.unlockNode(n)
 		return nil, err
 	}
-	b := &ActiveFault{What: "the disk of " + n.name + " is full", Nodes: names(nodes), locked: nodes}
+	b := &ActiveFault{Description: "the disk of " + n.name + " is full", Nodes: nodeNames(nodes), locked: nodes}
 	b.repair = func(context.Context) error {
-		b.What += s.survival(n)
+		b.Description += s.describeSurvival(n)
 		if err := os.Remove(path); err != nil {
 			return err
 		}
@@ -57,16 +57,16 @@ func fillNodeDisk(_ context.Context, s *Stage, d *random) (*ActiveFault, error) 
 	return b, nil
 }
 
-// survival describes whether the node kept running during a fault.
-func (s *Stage) survival(n *node) string {
+// describeSurvival describes whether the node kept running during a fault.
+func (s *Stage) describeSurvival(n *node) string {
 	n.mu.Lock()
 	p := n.current
 	n.mu.Unlock()
 	if p == nil || !p.Ended() {
 		return "; the node kept running"
 	}
-	words, _, _ := strings.Cut(n.lastOutput(p), "\n")
-	return "; the node exited: " + words
+	firstLine, _, _ := strings.Cut(n.lastOutput(p), "\n")
+	return "; the node exited: " + firstLine
 }
 
 func straceUnavailable(s *Stage) string {
@@ -79,27 +79,27 @@ func straceUnavailable(s *Stage) string {
 	return ""
 }
 
-// injectFsync uses strace to delay or fail a node's fsync calls.
-func injectFsync(inject, what string) func(context.Context, *Stage, *random) (*ActiveFault, error) {
-	return func(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {
+// fsyncFaultInjector returns an inject function that uses strace to delay or fail the fsync calls of a random node.
+func fsyncFaultInjector(inject, what string) func(context.Context, *Stage, *faultRand) (*ActiveFault, error) {
+	return func(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
 		nodes, err := s.lockNodes(d, "disk", 1, nil)
 		if err != nil {
 			return nil, err
 		}
 		n := nodes[0]
-		how, said := inject, strings.Replace(what, "%s", n.name, 1)
-		if strings.HasSuffix(how, "=") {
-			by := d.between(20*time.Millisecond, 500*time.Millisecond)
-			how, said = how+strconv.FormatInt(by.Microseconds(), 10), said+by.Round(time.Millisecond).String()
+		spec, description := inject, strings.Replace(what, "%s", n.name, 1)
+		if strings.HasSuffix(spec, "=") {
+			delay := d.durationBetween(20*time.Millisecond, 500*time.Millisecond)
+			spec, description = spec+strconv.FormatInt(delay.Microseconds(), 10), description+delay.Round(time.Millisecond).String()
 		}
-		stop, err := s.traceFsync(n, how)
+		stop, err := s.injectFsyncFault(n, spec)
 		if err != nil {
 			s.unlockNode(n)
 			return nil, err
 		}
-		b := &ActiveFault{What: said, Nodes: names(nodes), locked: nodes}
+		b := &ActiveFault{Description: description, Nodes: nodeNames(nodes), locked: nodes}
 		b.repair = func(context.Context) error {
-			b.What += s.survival(n)
+			b.Description += s.describeSurvival(n)
 			stop()
 			return n.start()
 		}
@@ -107,16 +107,17 @@ func injectFsync(inject, what string) func(context.Context, *Stage, *random) (*A
 	}
 }
 
-// traceFsync applies an injection of strace to a node's fsync calls, until stop is called.
-func (s *Stage) traceFsync(n *node, how string) (stop func(), err error) {
-	n.expectEnd()
-	cmd := exec.Command("strace", "-f", "-qq", "-e", "trace=fdatasync,fsync", "-e", "inject=fdatasync,fsync:"+how, "-o", "/dev/null", "-p", strconv.Itoa(n.pid()))
+// injectFsyncFault attaches strace to a node and tampers with its fsync calls until stop is called. spec uses the
+// syntax of strace's inject option.
+func (s *Stage) injectFsyncFault(n *node, spec string) (stop func(), err error) {
+	n.expectExit()
+	cmd := exec.Command("strace", "-f", "-qq", "-e", "trace=fdatasync,fsync", "-e", "inject=fdatasync,fsync:"+spec, "-o", "/dev/null", "-p", strconv.Itoa(n.pid()))
 	strace, err := n.startOnMachine(cmd)
 	if err != nil {
 		return nil, err
 	}
 	return func() {
-		strace.Stop(syscall.SIGINT, 3*time.Second) // if it is killed, delayed calls continue
+		strace.Stop(syscall.SIGINT, 3*time.Second) // delayed calls resume even if strace has to be killed
 		if printed := strace.Err.String(); printed != "" {
 			s.cfg.Logf("strace: %s", printed)
 		}

@@ -11,57 +11,59 @@ import (
 	"moniker/test/chaos/resolver"
 )
 
-func dnsFaults() []Kind {
-	return []Kind{
-		dnsKind("dns-late", "host names resolve after seconds, and a node restarts", (*Stage).lateZone),
-		dnsKind("dns-wrong", "each host name resolves to another node, and a node restarts", (*Stage).wrongZone),
-		dnsKind("dns-down", "no host name resolves, and a node restarts", (*Stage).emptyZone),
+func dnsFaults() []FaultKind {
+	return []FaultKind{
+		newDNSKind("dns-late", "host names resolve after seconds, and a node restarts", (*Stage).delayedZone),
+		newDNSKind("dns-wrong", "each host name resolves to another node, and a node restarts", (*Stage).wrongZone),
+		newDNSKind("dns-down", "no host name resolves, and a node restarts", (*Stage).emptyZone),
 	}
 }
 
-// faultyZone returns the answers of a faulty name server, and their description.
-type faultyZone func(*Stage, *random) (resolver.Zone, string)
+// faultyZoneFunc returns the zone of a faulty name server and a description of the fault.
+type faultyZoneFunc func(*Stage, *faultRand) (resolver.Zone, string)
 
-// dnsKind returns a fault of the name server. It restarts a node, because only new connections need names.
-func dnsKind(name, summary string, faulty faultyZone) Kind {
-	return Kind{
-		Name: name, Summary: summary, Shortest: 3 * time.Second, Longest: 10 * time.Second, unavailable: namespacesUnavailable,
-		inject: func(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {
+// newDNSKind returns a name server fault. The fault also restarts a node, because only new connections resolve host
+// names.
+func newDNSKind(name, summary string, faulty faultyZoneFunc) FaultKind {
+	return FaultKind{
+		Name: name, Summary: summary, MinDuration: 3 * time.Second, MaxDuration: 10 * time.Second, unavailable: namespacesUnavailable,
+		inject: func(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
 			nodes, err := s.lockNodes(d, name, 1, nil)
 			if err != nil {
 				return nil, err
 			}
 			n := nodes[0]
-			defer s.unlockNode(n) // the supervisor then starts it
+			defer s.unlockNode(n) // the supervisor restarts the node once it is unlocked
 			zone, what := faulty(s, d)
 			repair, err := s.breakDNS(zone)
 			if err != nil {
 				return nil, err
 			}
 			n.kill()
-			return &ActiveFault{What: what + ", and " + n.name + " restarts", Nodes: names(s.members()), repair: repair}, nil
+			return &ActiveFault{Description: what + ", and " + n.name + " restarts", Nodes: nodeNames(s.members()), repair: repair}, nil
 		},
 	}
 }
 
-func (c *scene) loseLeaderAndDNS(ctx context.Context) error {
-	leader, _, err := c.roles(ctx)
+func (s *scenario) breakDNSAndKillLeader(ctx context.Context) error {
+	leader, _, err := s.leaderAndFollowers(ctx)
 	if err != nil {
 		return err
 	}
-	zones := []faultyZone{(*Stage).lateZone, (*Stage).wrongZone, (*Stage).emptyZone}
-	zone, what := zones[c.d.IntN(len(zones))](c.Stage, c.d)
-	repair, err := c.breakDNS(zone)
+	zones := []faultyZoneFunc{(*Stage).delayedZone, (*Stage).wrongZone, (*Stage).emptyZone}
+	zone, what := zones[s.rng.IntN(len(zones))](s.Stage, s.rng)
+	repair, err := s.breakDNS(zone)
 	if err != nil {
 		return err
 	}
-	c.undo = append(c.undo, repair)
-	c.step("%s", what)
-	c.kill(leader)
-	return c.demandAndProbe(ctx)
+	s.undo = append(s.undo, repair)
+	s.logStep("%s", what)
+	s.kill(leader)
+	return s.checkProgressAndStatus(ctx)
 }
 
-// breakDNS publishes a zone until the repair. It returns ErrBusy if another fault has published one.
+// breakDNS publishes a faulty zone and returns a function that restores the correct one. It returns ErrBusy if
+// another DNS fault is active.
 func (s *Stage) breakDNS(zone resolver.Zone) (repair func(context.Context) error, err error) {
 	if !s.dnsBroken.CompareAndSwap(false, true) {
 		return nil, ErrBusy
@@ -84,13 +86,13 @@ func (s *Stage) correctZone() resolver.Zone {
 	return zone
 }
 
-func (s *Stage) lateZone(d *random) (resolver.Zone, string) {
+func (s *Stage) delayedZone(d *faultRand) (resolver.Zone, string) {
 	zone := s.correctZone()
-	zone.Delay = d.between(time.Second, 8*time.Second).Round(time.Millisecond)
+	zone.Delay = d.durationBetween(time.Second, 8*time.Second).Round(time.Millisecond)
 	return zone, fmt.Sprint("host names resolve after ", zone.Delay)
 }
 
-func (s *Stage) wrongZone(*random) (resolver.Zone, string) {
+func (s *Stage) wrongZone(*faultRand) (resolver.Zone, string) {
 	zone := s.correctZone()
 	all := s.members()
 	for i, n := range all {
@@ -99,7 +101,7 @@ func (s *Stage) wrongZone(*random) (resolver.Zone, string) {
 	return zone, "each host name resolves to the next node"
 }
 
-func (s *Stage) emptyZone(d *random) (resolver.Zone, string) {
+func (s *Stage) emptyZone(d *faultRand) (resolver.Zone, string) {
 	if d.IntN(2) == 0 {
 		return resolver.Zone{Delay: 10 * time.Second}, "the name server does not answer"
 	}
@@ -109,12 +111,12 @@ func (s *Stage) emptyZone(d *random) (resolver.Zone, string) {
 func (s *Stage) zoneFile() string { return filepath.Join(s.cfg.Dir, "zone") }
 
 func (n *node) ip() string {
-	ip, _, _ := net.SplitHostPort(n.machine.peer()) // the stage has made this address
+	ip, _, _ := net.SplitHostPort(n.machine.peerAddress()) // cannot fail, because this package generated the address
 	return ip
 }
 
-// advertised returns the address under which the other nodes know the node.
-func (n *node) advertised() string {
-	_, port, _ := net.SplitHostPort(n.machine.peer())
+// advertisedAddr returns the address under which the other nodes know the node.
+func (n *node) advertisedAddr() string {
+	_, port, _ := net.SplitHostPort(n.machine.peerAddress())
 	return net.JoinHostPort(n.host, port)
 }

@@ -1,5 +1,5 @@
-// Package stage runs the node processes of a chaos run, each on a machine of its own, and injects
-// faults into the nodes and into the network between them.
+// Package stage runs the node processes of a chaos run, each on its own simulated machine, and injects faults into
+// the nodes and into the network between them.
 //
 // A machine is a network namespace. This process is the switch that connects the machines: it
 // reads every packet, and drops, delays or throttles it as the active faults demand. Dropped
@@ -14,8 +14,8 @@
 // Stage.RepairAll undoes all. Some repairs need a majority, for example replacing a node that lost
 // its data. They are retried until they succeed.
 //
-// A scene (scene.go) is a fault of several steps that has the cluster to itself. It may demand
-// progress from the nodes that it has left running, and records how long they took.
+// A scenario (scenario.go) is a multi-step fault that runs with no other fault active. It may check that the nodes it
+// left running still accept commands, and records how long they took.
 //
-// This package knows nothing about laws or about the messages of clients.
+// This package knows nothing about invariants or about the messages of clients.
 package stage

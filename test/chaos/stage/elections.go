@@ -8,25 +8,25 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// countElections waits, and records by how much the term rises meanwhile. The nodes that are up must be a
-// healthy majority with a leader.
-func (c *scene) countElections(ctx context.Context, span time.Duration) error {
-	from := c.elapsed()
-	before := c.highestTerm(ctx)
-	pause(ctx, span)
-	after := c.highestTerm(ctx)
+// countElections waits for the duration and records how much the raft term increased. The nodes that are up must form
+// a healthy majority with a leader.
+func (s *scenario) countElections(ctx context.Context, duration time.Duration) error {
+	from := s.elapsed()
+	before := s.highestTerm(ctx)
+	sleep(ctx, duration)
+	after := s.highestTerm(ctx)
 	if before == 0 || after == 0 {
 		return errors.New("no node has reported its term")
 	}
-	c.fault.steady = record.Steady{From: from, To: c.elapsed(), Elections: int(after - before)}
-	c.cfg.Logf("the term rose by %d in %s", after-before, span)
+	s.fault.steady = record.SteadyPeriod{From: from, To: s.elapsed(), Elections: int(after - before)}
+	s.cfg.Logf("the term rose by %d in %s", after-before, duration)
 	return nil
 }
 
 // highestTerm returns the highest term of the nodes that are up, or 0 if none answers.
-func (c *scene) highestTerm(ctx context.Context) (term uint64) {
-	all := c.statuses(ctx, stepWithin)
-	for _, n := range c.up() {
+func (s *scenario) highestTerm(ctx context.Context) (term uint64) {
+	all := s.fetchStatuses(ctx, stepTimeout)
+	for _, n := range s.liveNodes() {
 		term = max(term, all[n.name].Term)
 	}
 	return term

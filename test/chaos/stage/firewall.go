@@ -17,7 +17,7 @@ func firewallUnavailable(s *Stage) string {
 	return namespacesUnavailable(s)
 }
 
-func cutInbound(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {
+func blockInboundConnections(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
 	nodes, err := s.lockNodes(d, "cut-inbound", 1, nil)
 	if err != nil {
 		return nil, err
@@ -27,46 +27,49 @@ func cutInbound(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {
 		s.unlockNode(nodes[0])
 		return nil, err
 	}
-	return &ActiveFault{What: what, Nodes: names(nodes), locked: nodes, repair: repair, effect: record.Confirmed}, nil
+	return &ActiveFault{Description: what, Nodes: nodeNames(nodes), locked: nodes, repair: repair, effect: record.Confirmed}, nil
 }
 
-// blockLeader also counts the elections after the handover, because the blocked node can still ask for votes.
-func (c *scene) blockLeader(ctx context.Context) error {
-	leader, _, err := c.roles(ctx)
+// blockLeaderInbound blocks inbound peer connections to the leader and checks that the other nodes make progress. It
+// also counts the elections after the leader change, because the blocked node can still request votes.
+func (s *scenario) blockLeaderInbound(ctx context.Context) error {
+	leader, _, err := s.leaderAndFollowers(ctx)
 	if err != nil {
 		return err
 	}
-	what, repair, err := leader.blockPeerPort(c.d)
+	what, repair, err := leader.blockPeerPort(s.rng)
 	if err != nil {
 		return err
 	}
-	c.undo = append(c.undo, repair)
-	c.down = append(c.down, leader)
-	c.step("%s leads, and %s", leader.name, what)
-	if err := c.demandAndProbe(ctx); err != nil {
+	s.undo = append(s.undo, repair)
+	s.down = append(s.down, leader)
+	s.logStep("%s leads, and %s", leader.name, what)
+	if err := s.checkProgressAndStatus(ctx); err != nil {
 		return err
 	}
-	if err := c.countElections(ctx, 10*time.Second); err != nil {
+	if err := s.countElections(ctx, 10*time.Second); err != nil {
 		return err
 	}
-	return c.demandAndProbe(ctx)
+	return s.checkProgressAndStatus(ctx)
 }
 
-// blockPeerPort keeps all packets from the node's port for other nodes. Connections that the node dials continue.
-func (n *node) blockPeerPort(d *random) (what string, repair func(context.Context) error, err error) {
+// blockPeerPort drops or rejects all packets sent to the node's peer port. The node's outbound connections keep
+// working.
+func (n *node) blockPeerPort(d *faultRand) (what string, repair func(context.Context) error, err error) {
 	verb, action := "drops", "drop"
 	if d.IntN(2) == 0 {
 		verb, action = "refuses", "reject with tcp reset"
 	}
-	_, port, _ := net.SplitHostPort(n.machine.peer())
-	err = n.nft("add table ip chaos; add chain ip chaos input { type filter hook input priority 0; }; " +
+	_, port, _ := net.SplitHostPort(n.machine.peerAddress())
+	err = n.runNft("add table ip chaos; add chain ip chaos input { type filter hook input priority 0; }; " +
 		"add rule ip chaos input tcp dport " + port + " " + action)
 	what = fmt.Sprintf("a firewall %s the connections of other nodes to %s", verb, n.name)
-	return what, func(context.Context) error { return n.nft("delete table ip chaos") }, err
+	return what, func(context.Context) error { return n.runNft("delete table ip chaos") }, err
 }
 
-// nft changes the firewall in the node's network namespace. It refuses a node that shares the host's.
-func (n *node) nft(commands string) error {
+// runNft runs nft commands in the node's network namespace. It returns an error if the node shares the host's
+// namespace.
+func (n *node) runNft(commands string) error {
 	if _, shared := n.machine.(*loopbackMachine); shared {
 		return fmt.Errorf("%s has no firewall of its own", n.name)
 	}
@@ -75,7 +78,7 @@ func (n *node) nft(commands string) error {
 		return err
 	}
 	defer p.Kill()
-	if exit, ok := p.Wait(stepWithin); !ok || exit != 0 {
+	if exit, ok := p.Wait(stepTimeout); !ok || exit != 0 {
 		return fmt.Errorf("nft failed on %s: %s", n.name, p.Err.String())
 	}
 	return nil

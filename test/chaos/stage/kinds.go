@@ -12,35 +12,35 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// Kind is a fault that can be injected.
-type Kind struct {
-	Name      string // as in -faults; the part before the first - is its family
-	Summary   string // one line for the list of faults
-	Shortest  time.Duration
-	Longest   time.Duration // a fault lasts between Shortest and Longest, and in long runs up to ten times Longest
-	Alone     bool          // no other fault may be in effect beside it, and Inject takes as long as its steps
-	ByClients bool          // it leaves the nodes alone, and asks for no snapshot
+// FaultKind is a kind of fault that can be injected.
+type FaultKind struct {
+	Name        string // the name used in -faults; the part before the first "-" is the fault's family
+	Summary     string // one line for the list of faults
+	MinDuration time.Duration
+	MaxDuration time.Duration // a fault lasts between MinDuration and MaxDuration, and in long runs up to ten times MaxDuration
+	Exclusive   bool          // no other fault may be active at the same time, and Inject blocks until all steps are done
+	ClientsOnly bool          // the fault does not manipulate nodes and requests no snapshot
 
-	unavailable func(*Stage) string // returns why this machine cannot inject it; nil: every machine can
-	inject      func(context.Context, *Stage, *random) (*ActiveFault, error)
+	unavailable func(*Stage) string // returns why this machine cannot inject the fault; nil if every machine can
+	inject      func(context.Context, *Stage, *faultRand) (*ActiveFault, error)
 }
 
-// Kinds returns all faults.
-func Kinds() []Kind {
+// FaultKinds returns all faults.
+func FaultKinds() []FaultKind {
 	return slices.Concat(killFaults(), powerFaults(), pauseFaults(), cutFaults(), slowLinkFaults(), clockFaults(), diskFaults(), damageFaults(), archiveFaults(), maintenanceFaults(),
-		dnsFaults(), snapshotFaults(), lateFaults(), lastingFaults(), crowdFaults())
+		dnsFaults(), snapshotFaults(), delayFaults(), lastingFaults(), crowdFaults())
 }
 
-// Unavailable returns why the fault cannot be injected on this stage, or "" if it can.
-func (s *Stage) Unavailable(k Kind) string {
+// UnavailableReason returns why the fault cannot be injected on this stage, or "" if it can.
+func (s *Stage) UnavailableReason(k FaultKind) string {
 	if k.unavailable == nil {
 		return ""
 	}
 	return k.unavailable(s)
 }
 
-// atLeast returns a check for faults that require a number of nodes.
-func atLeast(nodes int) func(*Stage) string {
+// requireNodes returns a check for faults that require a number of nodes.
+func requireNodes(nodes int) func(*Stage) string {
 	return func(s *Stage) string {
 		if s.cfg.Nodes < nodes {
 			return fmt.Sprintf("this fault requires %d nodes", nodes)
@@ -54,23 +54,23 @@ var ErrBusy = errors.New("another fault already affects these nodes")
 
 // ActiveFault is a fault that is in effect.
 type ActiveFault struct {
-	What  string
-	Nodes []string
+	Description string
+	Nodes       []string
 
 	kind   string
 	from   time.Duration
 	locked []*node
 	repair func(context.Context) error // nil if there is nothing to repair
-	effect record.Effect               // final after the repair
-	harm   record.Harm
-	steady record.Steady
+	effect record.Effect               // may change until the repair has finished
+	impact record.CrowdImpact
+	steady record.SteadyPeriod
 	id     int
 }
 
 // Inject injects a fault. The seed determines its random choices. The fault is in effect until
 // Repair is called.
-func (s *Stage) Inject(ctx context.Context, k Kind, seed int64) (*ActiveFault, error) {
-	d := &random{rand.New(rand.NewPCG(uint64(seed), 0x6d6f6e696b6572))}
+func (s *Stage) Inject(ctx context.Context, k FaultKind, seed int64) (*ActiveFault, error) {
+	d := &faultRand{rand.New(rand.NewPCG(uint64(seed), 0x6d6f6e696b6572))}
 	from := s.elapsed()
 	b, err := k.inject(ctx, s, d)
 	if err != nil {
@@ -83,28 +83,28 @@ func (s *Stage) Inject(ctx context.Context, k Kind, seed int64) (*ActiveFault, e
 	b.id = s.lastID
 	s.active[b.id] = b
 	s.mu.Unlock()
-	s.cfg.Logf("%s: %s", b.kind, b.What)
+	s.cfg.Logf("%s: %s", b.kind, b.Description)
 	return b, nil
 }
 
 // Repair undoes a fault. Some repairs continue in the background; see AwaitRecovery.
 func (s *Stage) Repair(ctx context.Context, b *ActiveFault) (record.Fault, error) {
 	s.mu.Lock()
-	_, there := s.active[b.id]
+	_, active := s.active[b.id]
 	delete(s.active, b.id)
 	s.mu.Unlock()
 	var err error
-	if there && b.repair != nil {
+	if active && b.repair != nil {
 		err = b.repair(ctx)
 	}
 	for _, n := range b.locked {
 		s.unlockNode(n)
 	}
-	s.cfg.Logf("%s ended: %s", b.kind, b.What)
+	s.cfg.Logf("%s ended: %s", b.kind, b.Description)
 	if err != nil {
-		err = fmt.Errorf("repair %s (%s): %w", b.kind, b.What, err)
+		err = fmt.Errorf("repair %s (%s): %w", b.kind, b.Description, err)
 	}
-	return record.Fault{Kind: b.kind, What: b.What, Node: b.Nodes, From: b.from, To: s.elapsed(), Effect: b.effect, Harm: b.harm, Steady: b.steady}, err
+	return record.Fault{Kind: b.kind, What: b.Description, Node: b.Nodes, From: b.from, To: s.elapsed(), Effect: b.effect, Impact: b.impact, Steady: b.steady}, err
 }
 
 // RepairAll undoes all active faults and returns them.
@@ -125,17 +125,17 @@ func (s *Stage) RepairAll(ctx context.Context) (faults []record.Fault, err error
 
 func (s *Stage) elapsed() time.Duration { return time.Since(s.cfg.Began) }
 
-// random makes the random choices of one fault.
-type random struct{ *rand.Rand }
+// faultRand makes the random choices of one fault.
+type faultRand struct{ *rand.Rand }
 
-// between returns a duration in [low, high).
-func (d *random) between(low, high time.Duration) time.Duration {
-	return low + time.Duration(d.Int64N(int64(high-low)))
+// durationBetween returns a duration in [low, high).
+func (r *faultRand) durationBetween(low, high time.Duration) time.Duration {
+	return low + time.Duration(r.Int64N(int64(high-low)))
 }
 
-// lockNodes chooses random nodes that run and are not locked, and locks them for a fault. If first
-// is not nil, it must be one of them. It returns ErrBusy if there are not enough.
-func (s *Stage) lockNodes(d *random, why string, count int, first *node) ([]*node, error) {
+// lockNodes selects random nodes that are running and unlocked, and locks them for a fault. If first is not nil, the
+// selection must include that node. lockNodes returns ErrBusy if too few nodes are available.
+func (s *Stage) lockNodes(d *faultRand, faultName string, count int, first *node) ([]*node, error) {
 	all := s.members()
 	d.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	if first != nil {
@@ -145,7 +145,7 @@ func (s *Stage) lockNodes(d *random, why string, count int, first *node) ([]*nod
 	for _, n := range all {
 		n.mu.Lock()
 		if len(taken) < count && n.lockedBy == "" && n.current != nil && !n.current.Ended() {
-			n.lockedBy = why
+			n.lockedBy = faultName
 			taken = append(taken, n)
 		}
 		n.mu.Unlock()
@@ -162,9 +162,9 @@ func (s *Stage) lockNodes(d *random, why string, count int, first *node) ([]*nod
 // unlockNode unlocks a node, unless a repair is pending for it.
 func (s *Stage) unlockNode(n *node) {
 	s.mu.Lock()
-	_, owed := s.repairs[n]
+	_, pending := s.repairs[n]
 	s.mu.Unlock()
-	if owed {
+	if pending {
 		return
 	}
 	n.mu.Lock()
@@ -172,10 +172,10 @@ func (s *Stage) unlockNode(n *node) {
 	n.mu.Unlock()
 }
 
-// minority returns how many nodes may fail without losing the majority, and at least 1.
-func (s *Stage) minority() int { return max((len(s.members())-1)/2, 1) }
+// minoritySize returns how many nodes may fail without losing the majority, and at least 1.
+func (s *Stage) minoritySize() int { return max((len(s.members())-1)/2, 1) }
 
-func names(nodes []*node) []string {
+func nodeNames(nodes []*node) []string {
 	var all []string
 	for _, n := range nodes {
 		all = append(all, n.name)
@@ -184,16 +184,16 @@ func names(nodes []*node) []string {
 	return all
 }
 
-// nodeList returns the names as text, for example "n1, n2 and n3".
-func nodeList(nodes []*node) string {
-	all := names(nodes)
+// formatNodeList returns the names as text, for example "n1, n2 and n3".
+func formatNodeList(nodes []*node) string {
+	all := nodeNames(nodes)
 	if len(all) < 2 {
 		return strings.Join(all, "")
 	}
 	return strings.Join(all[:len(all)-1], ", ") + " and " + all[len(all)-1]
 }
 
-// isOrAre returns the verb that follows nodeList.
+// isOrAre returns " is " for one node and " are " otherwise.
 func isOrAre(nodes []*node) string {
 	if len(nodes) == 1 {
 		return " is "
@@ -201,15 +201,15 @@ func isOrAre(nodes []*node) string {
 	return " are "
 }
 
-// repeat calls do again and again in the background, with the pause that it returns. stop ends
-// that and waits for the last call.
-func (s *Stage) repeat(do func(ctx context.Context) (next time.Duration)) (stop func()) {
+// repeatInBackground calls the function in a loop, and sleeps for the returned duration after each call. Calling stop
+// ends the loop and waits for the last call to return.
+func (s *Stage) repeatInBackground(do func(ctx context.Context) (next time.Duration)) (stop func()) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		for ctx.Err() == nil {
-			pause(ctx, do(ctx))
+			sleep(ctx, do(ctx))
 		}
 	}()
 	return func() {
@@ -218,8 +218,8 @@ func (s *Stage) repeat(do func(ctx context.Context) (next time.Duration)) (stop 
 	}
 }
 
-// pause waits for d or until ctx ends.
-func pause(ctx context.Context, d time.Duration) {
+// sleep waits for d or until ctx ends.
+func sleep(ctx context.Context, d time.Duration) {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {

@@ -9,186 +9,188 @@ import (
 	"time"
 )
 
-// lastingFaults leave a majority that can talk, and are not repaired until it has made progress.
-func lastingFaults() []Kind {
+// lastingFaults returns the faults that leave a connected majority and are not repaired until that majority has made
+// progress.
+func lastingFaults() []FaultKind {
 	needs := func(more func(*Stage) string) func(*Stage) string {
-		return func(s *Stage) string { return cmp.Or(atLeast(3)(s), more(s)) }
+		return func(s *Stage) string { return cmp.Or(requireNodes(3)(s), more(s)) }
 	}
-	return []Kind{
-		sceneKind("lasting-minority", "the largest minority, with the leader, stays dead or suspended", atLeast(3), (*scene).loseMinority),
-		sceneKind("lasting-stream", "the leader is suspended halfway through sending a snapshot, and stays so", atLeast(3), (*scene).stallSnapshot),
-		sceneKind("lasting-slow-follower", "the leader dies while a follower that the majority needs has a slow disk", needs(straceUnavailable), (*scene).slowFollower),
-		sceneKind("lasting-slow-leader", "the leader's disk stays slow", needs(straceUnavailable), (*scene).slowLeader),
-		sceneKind("lasting-moves", "all nodes move after their last snapshot, one after the other, and then all restart", needs(namespacesUnavailable), (*scene).moveAllAndRestart),
-		sceneKind("lasting-return", "a node moves, moves back while another one is cut off, and then leads", needs(namespacesUnavailable), (*scene).moveAndReturn),
-		sceneKind("lasting-replacement", "the leader dies, and the majority needs a voter that has missed the replacement of a node", atLeast(3), (*scene).missReplacement),
-		sceneKind("lasting-inbound", "the leader can dial the other nodes, and they cannot dial it", needs(firewallUnavailable), (*scene).blockLeader),
-		sceneKind("lasting-uneven-disks", "the disks of a bare majority are slow now and then", needs(straceUnavailable), (*scene).unevenDisks),
-		sceneKind("lasting-uneven-links", "the links of a bare majority stall now and then", atLeast(3), (*scene).unevenLinks),
-		sceneKind("lasting-dns", "the leader dies while host names resolve late, wrongly or not at all", needs(namespacesUnavailable), (*scene).loseLeaderAndDNS),
-		sceneKind("lasting-burst-faults", "kills, pauses, cuts and handovers come 0 to 700 ms apart, and then the leader stays dead", atLeast(3), (*scene).burstAndLoseLeader),
-		sceneKind("lasting-burst-roles", "kills, pauses, cuts, handovers, demotions and promotions come 0 to 700 ms apart", atLeast(3), (*scene).burstOfRoles),
+	return []FaultKind{
+		newScenarioKind("lasting-minority", "the largest minority, with the leader, stays dead or suspended", requireNodes(3), (*scenario).killOrSuspendMinority),
+		newScenarioKind("lasting-stream", "the leader is suspended halfway through sending a snapshot, and stays so", requireNodes(3), (*scenario).stallSnapshot),
+		newScenarioKind("lasting-slow-follower", "the leader dies while a follower that the majority needs has a slow disk", needs(straceUnavailable), (*scenario).killLeaderWithSlowFollower),
+		newScenarioKind("lasting-slow-leader", "the leader's disk stays slow", needs(straceUnavailable), (*scenario).slowDownLeaderDisk),
+		newScenarioKind("lasting-moves", "all nodes move after their last snapshot, one after the other, and then all restart", needs(namespacesUnavailable), (*scenario).moveAllAndRestart),
+		newScenarioKind("lasting-return", "a node moves, moves back while another one is cut off, and then leads", needs(namespacesUnavailable), (*scenario).moveNodeAndMoveBack),
+		newScenarioKind("lasting-replacement", "the leader dies, and the majority needs a voter that has missed the replacement of a node", requireNodes(3), (*scenario).replaceMemberWhileVoterIsDown),
+		newScenarioKind("lasting-inbound", "the leader can dial the other nodes, and they cannot dial it", needs(firewallUnavailable), (*scenario).blockLeaderInbound),
+		newScenarioKind("lasting-uneven-disks", "the disks of a bare majority are slow now and then", needs(straceUnavailable), (*scenario).addDiskTailLatency),
+		newScenarioKind("lasting-uneven-links", "the links of a bare majority stall now and then", requireNodes(3), (*scenario).addLinkTailLatency),
+		newScenarioKind("lasting-dns", "the leader dies while host names resolve late, wrongly or not at all", needs(namespacesUnavailable), (*scenario).breakDNSAndKillLeader),
+		newScenarioKind("lasting-burst-faults", "kills, pauses, cuts and handovers come 0 to 700 ms apart, and then the leader stays dead", requireNodes(3), (*scenario).runBurstAndKillLeader),
+		newScenarioKind("lasting-burst-roles", "kills, pauses, cuts, handovers, demotions and promotions come 0 to 700 ms apart", requireNodes(3), (*scenario).runRoleChangeBurst),
 	}
 }
 
-func (c *scene) loseMinority(ctx context.Context) error {
-	leader, followers, err := c.roles(ctx)
+func (s *scenario) killOrSuspendMinority(ctx context.Context) error {
+	leader, followers, err := s.leaderAndFollowers(ctx)
 	if err != nil {
 		return err
 	}
-	for _, n := range append(followers[:c.minority()-1], leader) {
-		if c.d.IntN(2) == 0 {
-			c.kill(n)
+	for _, n := range append(followers[:s.minoritySize()-1], leader) {
+		if s.rng.IntN(2) == 0 {
+			s.kill(n)
 		} else {
-			c.freeze(n)
+			s.suspendNodes(n)
 		}
 	}
-	return c.demand(ctx)
+	return s.checkProgress(ctx)
 }
 
-func (c *scene) stallSnapshot(ctx context.Context) error {
-	behind, err := c.leaveBehind(ctx)
+func (s *scenario) stallSnapshot(ctx context.Context) error {
+	lagging, err := s.makeFollowerNeedSnapshot(ctx)
 	if err != nil {
 		return err
 	}
-	sender, err := c.holdSnapshot(ctx, behind, true)
+	sender, err := s.holdSnapshot(ctx, lagging, true)
 	if err != nil {
 		return err
 	}
-	c.step("%s has sent half of a snapshot to %s", sender.name, behind.name)
-	c.freeze(sender)
-	c.killToMajority(behind)
-	return c.demand(ctx)
+	s.logStep("%s has sent half of a snapshot to %s", sender.name, lagging.name)
+	s.suspendNodes(sender)
+	s.killUntilBareMajority(lagging)
+	return s.checkProgress(ctx)
 }
 
-// slowDisk delays each fsync of a node, and gives the cluster some seconds to measure that. A write
-// to the log takes two.
-func (c *scene) slowDisk(ctx context.Context, n *node, by time.Duration) error {
-	stop, err := c.traceFsync(n, fmt.Sprint("delay_enter=", by.Microseconds()))
+// slowDownDisk delays each fsync of a node, and waits a few seconds so that the cluster can measure the latency. Each
+// write to the raft log needs two fsync calls.
+func (s *scenario) slowDownDisk(ctx context.Context, n *node, delay time.Duration) error {
+	stop, err := s.injectFsyncFault(n, fmt.Sprint("delay_enter=", delay.Microseconds()))
 	if err != nil {
 		return err
 	}
-	c.atRepair(stop)
-	c.step("each fsync on %s takes %s", n.name, by.Round(time.Millisecond))
-	pause(ctx, c.d.between(4*time.Second, 10*time.Second))
+	s.addUndo(stop)
+	s.logStep("each fsync on %s takes %s", n.name, delay.Round(time.Millisecond))
+	sleep(ctx, s.rng.durationBetween(4*time.Second, 10*time.Second))
 	return nil
 }
 
-func (c *scene) slowFollower(ctx context.Context) error {
-	leader, followers, err := c.roles(ctx)
+func (s *scenario) killLeaderWithSlowFollower(ctx context.Context) error {
+	leader, followers, err := s.leaderAndFollowers(ctx)
 	if err != nil {
 		return err
 	}
-	if err := c.slowDisk(ctx, followers[0], c.d.between(100*time.Millisecond, 250*time.Millisecond)); err != nil {
+	if err := s.slowDownDisk(ctx, followers[0], s.rng.durationBetween(100*time.Millisecond, 250*time.Millisecond)); err != nil {
 		return err
 	}
-	if c.d.IntN(3) > 0 { // the slow node gets the newest log, so that only it can win the election
-		defer c.links.add(partition([]*node{leader}, followers[1:]))()
-		c.step("%s reaches only %s", leader.name, followers[0].name)
-		pause(ctx, 2*time.Second)
+	if s.rng.IntN(3) > 0 { // the slow node gets the newest log, so that only it can win the election
+		defer s.links.add(partition([]*node{leader}, followers[1:]))()
+		s.logStep("%s reaches only %s", leader.name, followers[0].name)
+		sleep(ctx, 2*time.Second)
 	}
-	c.kill(leader)
-	c.killToMajority(followers[0])
-	return c.demand(ctx)
+	s.kill(leader)
+	s.killUntilBareMajority(followers[0])
+	return s.checkProgress(ctx)
 }
 
-func (c *scene) slowLeader(ctx context.Context) error {
-	leader, _, err := c.roles(ctx)
+func (s *scenario) slowDownLeaderDisk(ctx context.Context) error {
+	leader, _, err := s.leaderAndFollowers(ctx)
 	if err != nil {
 		return err
 	}
-	if err := c.slowDisk(ctx, leader, c.d.between(500*time.Millisecond, 2*time.Second)); err != nil {
+	if err := s.slowDownDisk(ctx, leader, s.rng.durationBetween(500*time.Millisecond, 2*time.Second)); err != nil {
 		return err
 	}
-	c.down = append(c.down, leader) // the others are a majority, and the slow node need not serve
-	return c.demand(ctx)
+	s.down = append(s.down, leader) // the others are a majority, and the slow node need not serve
+	return s.checkProgress(ctx)
 }
 
-// move restarts a node at another address, and waits until the cluster has registered that.
-func (c *scene) move(ctx context.Context, n *node, by int) error {
-	if err := n.move(by); err != nil {
+// moveNode restarts a node at another address, and waits until the cluster has registered the new address.
+func (s *scenario) moveNode(ctx context.Context, n *node, portOffset int) error {
+	if err := n.restartOnOtherPort(portOffset); err != nil {
 		return err
 	}
-	c.step("%s moves to %s", n.name, n.machine.peer())
-	if err := c.demand(ctx); err != nil {
+	s.logStep("%s moves to %s", n.name, n.machine.peerAddress())
+	if err := s.checkProgress(ctx); err != nil {
 		return err
 	}
-	if !await(ctx, func(ctx context.Context) bool { return c.knowsAddress(ctx, n) }) {
+	if !awaitStep(ctx, func(ctx context.Context) bool { return s.isAddressRegistered(ctx, n) }) {
 		return fmt.Errorf("the address of %s was not registered", n.name)
 	}
 	return nil
 }
 
-func (c *scene) moveAllAndRestart(ctx context.Context) error {
-	if err := c.compact(ctx); err != nil {
+func (s *scenario) moveAllAndRestart(ctx context.Context) error {
+	if err := s.compactLogs(ctx); err != nil {
 		return err
 	}
-	all := slices.Clone(c.fault.locked) // in random order
+	all := slices.Clone(s.fault.locked) // the locked nodes are in random order
 	for _, n := range all {
-		if err := c.move(ctx, n, 1); err != nil {
+		if err := s.moveNode(ctx, n, 1); err != nil {
 			return err
 		}
 	}
-	c.kill(all...)
+	s.kill(all...)
 	for _, n := range all {
-		if err := c.restart(n); err != nil {
+		if err := s.restart(n); err != nil {
 			return err
 		}
 	}
-	return c.demand(ctx)
+	return s.checkProgress(ctx)
 }
 
-func (c *scene) moveAndReturn(ctx context.Context) error {
-	_, followers, err := c.roles(ctx)
+func (s *scenario) moveNodeAndMoveBack(ctx context.Context) error {
+	_, followers, err := s.leaderAndFollowers(ctx)
 	if err != nil {
 		return err
 	}
 	mover, absent := followers[0], followers[1]
-	if err := c.move(ctx, mover, 1); err != nil {
+	if err := s.moveNode(ctx, mover, 1); err != nil {
 		return err
 	}
-	reconnect := c.links.add(partition([]*node{absent}, c.others(absent)))
-	c.down = append(c.down, absent)
-	c.step("%s is cut off", absent.name)
-	err = c.move(ctx, mover, -1)
+	reconnect := s.links.add(partition([]*node{absent}, s.otherMembers(absent)))
+	s.down = append(s.down, absent)
+	s.logStep("%s is cut off", absent.name)
+	err = s.moveNode(ctx, mover, -1)
 	reconnect()
-	c.markUp(absent)
+	s.markUp(absent)
 	if err != nil {
 		return err
 	}
-	c.step("%s is reconnected, and %s leads", absent.name, mover.name)
-	if !await(ctx, func(ctx context.Context) bool {
-		_, err := mover.admin(ctx, "node", "lead", mover.name)
+	s.logStep("%s is reconnected, and %s leads", absent.name, mover.name)
+	if !awaitStep(ctx, func(ctx context.Context) bool {
+		_, err := mover.runAdmin(ctx, "node", "lead", mover.name)
 		return err == nil
 	}) {
 		return fmt.Errorf("%s did not become the leader", mover.name)
 	}
-	return c.demand(ctx)
+	return s.checkProgress(ctx)
 }
 
-// missReplacement replaces a member by a spare node for good, and the old member becomes a spare.
-func (c *scene) missReplacement(ctx context.Context) error {
-	_, followers, err := c.roles(ctx)
+// replaceMemberWhileVoterIsDown permanently replaces a member with a spare node while another voter is down. It then
+// checks progress with a majority that needs that voter. The old member becomes a spare.
+func (s *scenario) replaceMemberWhileVoterIsDown(ctx context.Context) error {
+	_, followers, err := s.leaderAndFollowers(ctx)
 	if err != nil {
 		return err
 	}
 	absent, old := followers[0], followers[1]
-	c.kill(absent)
-	successor, err := c.join(ctx)
+	s.kill(absent)
+	successor, err := s.joinSpareNode(ctx)
 	if err != nil {
 		return err
 	}
 	old.spare, successor.spare = true, false
-	c.fault.locked = slices.DeleteFunc(c.fault.locked, func(n *node) bool { return n == old }) // the removal unlocks it
-	c.scheduleRemoval(old)
-	c.step("%s is removed", old.name)
-	if !await(ctx, func(context.Context) bool { return len(c.pendingRepairs()) == 0 }) {
+	s.fault.locked = slices.DeleteFunc(s.fault.locked, func(n *node) bool { return n == old }) // the removal unlocks the old node
+	s.scheduleRemoval(old)
+	s.logStep("%s is removed", old.name)
+	if !awaitStep(ctx, func(context.Context) bool { return len(s.pendingRepairs()) == 0 }) {
 		return errors.New("the removal did not succeed")
 	}
-	c.down = nil // the absent node is about to start
-	c.killToMajority(absent, successor)
-	if err := c.restart(absent, "--join", successor.machine.peer()); err != nil {
+	s.down = nil // the absent node is about to start
+	s.killUntilBareMajority(absent, successor)
+	if err := s.restart(absent, "--join", successor.machine.peerAddress()); err != nil {
 		return err
 	}
-	return c.demand(ctx)
+	return s.checkProgress(ctx)
 }

@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// direction is the direction from one machine to another.
-type direction struct{ from, to string }
+// directedLink identifies the one-way link from one machine to another.
+type directedLink struct{ from, to string }
 
 // linkState is what happens to data in one direction. The zero value is a link without faults.
 type linkState struct {
 	cut           bool
 	delay, jitter time.Duration
-	tail          time.Duration // further delay of one packet in tailPackets
-	loss          int           // percentage of lost packets; proxies lose none
+	tail          time.Duration // extra delay for one in tailPackets packets
+	loss          int           // percentage of lost packets; ignored by the loopback proxies
 	rate          int           // bytes per second; 0 means unlimited
 }
 
@@ -33,14 +33,14 @@ func (l linkState) combine(m linkState) linkState {
 // linkTable is the state of all links. Each active fault adds a layer.
 type linkTable struct {
 	mu     sync.RWMutex
-	layers map[int]map[direction]linkState
+	layers map[int]map[directedLink]linkState
 	next   int
 }
 
-func newLinkTable() *linkTable { return &linkTable{layers: map[int]map[direction]linkState{}} }
+func newLinkTable() *linkTable { return &linkTable{layers: map[int]map[directedLink]linkState{}} }
 
-// add adds a layer, which undo removes.
-func (w *linkTable) add(layer map[direction]linkState) (undo func()) {
+// add adds a layer of link faults and returns a function that removes it.
+func (w *linkTable) add(layer map[directedLink]linkState) (undo func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	n := w.next
@@ -58,22 +58,22 @@ func (w *linkTable) state(from, to string) (l linkState) {
 	w.mu.RLock()
 	defer w.mu.RUnlock()
 	for _, layer := range w.layers {
-		l = l.combine(layer[direction{from, to}])
+		l = l.combine(layer[directedLink{from, to}])
 	}
 	return l
 }
 
-// schedule computes when delayed data is delivered. It keeps the order of the data.
-type schedule struct{ lineFree, last time.Time }
+// deliverySchedule computes when delayed data is delivered. It keeps the order of the data.
+type deliverySchedule struct{ lineFree, last time.Time }
 
-func (p *schedule) due(now time.Time, l linkState, size int) time.Time {
+func (s *deliverySchedule) deliveryTime(now time.Time, l linkState, size int) time.Time {
 	at := now
 	if l.rate > 0 {
-		if p.lineFree.Before(now) {
-			p.lineFree = now
+		if s.lineFree.Before(now) {
+			s.lineFree = now
 		}
-		p.lineFree = p.lineFree.Add(time.Duration(size) * time.Second / time.Duration(l.rate))
-		at = p.lineFree
+		s.lineFree = s.lineFree.Add(time.Duration(size) * time.Second / time.Duration(l.rate))
+		at = s.lineFree
 	}
 	at = at.Add(l.delay)
 	if l.jitter > 0 {
@@ -82,10 +82,10 @@ func (p *schedule) due(now time.Time, l linkState, size int) time.Time {
 	if l.tail > 0 && rand.IntN(tailPackets) == 0 {
 		at = at.Add(l.tail)
 	}
-	if at.Before(p.last) {
-		at = p.last
+	if at.Before(s.last) {
+		at = s.last
 	}
-	p.last = at
+	s.last = at
 	return at
 }
 
@@ -95,7 +95,7 @@ type delayedData struct {
 	due  time.Time
 }
 
-// setBoth sets the state of both directions between two machines.
-func setBoth(layer map[direction]linkState, a, b string, l linkState) {
-	layer[direction{a, b}], layer[direction{b, a}] = l, l
+// setBothDirections sets the state of both directions between two machines.
+func setBothDirections(layer map[directedLink]linkState, a, b string, l linkState) {
+	layer[directedLink{a, b}], layer[directedLink{b, a}] = l, l
 }

@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	chunkSize    = 16 << 10
-	chunksQueued = 256 // per connection and direction; further data waits, as in TCP
-	cutPollEvery = 20 * time.Millisecond
+	chunkSize       = 16 << 10
+	chunksQueued    = 256 // queue length per connection and direction; a full queue blocks the sender, as in TCP
+	cutPollInterval = 20 * time.Millisecond
 )
 
-// loopback is a network of machines that share the loopback device. Every connection between two
+// loopbackNetwork is a network of machines that share the loopback device. Every connection between two
 // machines goes through a proxy.
-type loopback struct {
+type loopbackNetwork struct {
 	links    *linkTable
 	mu       sync.Mutex
 	machines []*loopbackMachine
@@ -30,28 +30,28 @@ type loopback struct {
 // loopbackMachine has the addresses of one node, and the proxies through which it reaches the
 // others.
 type loopbackMachine struct {
-	network           *loopback
+	network           *loopbackNetwork
 	name              string
 	sshAddr, peerAddr string
 	proxies           map[string]string // address of a node -> address of the proxy
 }
 
-func newLoopback(w *linkTable) *loopback {
-	l := &loopback{links: w}
+func newLoopbackNetwork(w *linkTable) *loopbackNetwork {
+	l := &loopbackNetwork{links: w}
 	l.ctx, l.stop = context.WithCancel(context.Background())
 	return l
 }
 
-func (l *loopback) describe() string {
+func (l *loopbackNetwork) describe() string {
 	return "nodes on loopback, connected by proxies; a cut stalls connections but loses no data"
 }
 
-func (l *loopback) addMachine(name string) (machine, error) {
+func (l *loopbackNetwork) addMachine(name string) (machine, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := &loopbackMachine{network: l, name: name, proxies: map[string]string{}}
 	for _, addr := range []*string{&s.sshAddr, &s.peerAddr} {
-		found, free, err := reserve()
+		found, free, err := reservePort()
 		if err != nil {
 			return nil, err
 		}
@@ -68,7 +68,7 @@ func (l *loopback) addMachine(name string) (machine, error) {
 }
 
 // connect starts the proxies between two machines.
-func (l *loopback) connect(a, b *loopbackMachine) error {
+func (l *loopbackNetwork) connect(a, b *loopbackMachine) error {
 	for _, w := range []struct {
 		from, to *loopbackMachine
 		addr     string
@@ -76,27 +76,27 @@ func (l *loopback) connect(a, b *loopbackMachine) error {
 		if (w.from.name == clientMachineName) != (w.addr == w.to.sshAddr) {
 			continue
 		}
-		door, err := net.Listen("tcp", "127.0.0.1:0")
+		listener, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			return err
 		}
-		w.from.proxies[w.addr] = door.Addr().String()
-		l.wg.Go(func() { l.serve(door, direction{w.from.name, w.to.name}, w.addr) })
+		w.from.proxies[w.addr] = listener.Addr().String()
+		l.wg.Go(func() { l.serve(listener, directedLink{w.from.name, w.to.name}, w.addr) })
 	}
 	return nil
 }
 
-// serve forwards connections in one direction until the loopback is closed.
-func (l *loopback) serve(door net.Listener, w direction, addr string) {
-	defer context.AfterFunc(l.ctx, func() { door.Close() })()
+// serve proxies the connections that one machine opens to another, until the network is closed.
+func (l *loopbackNetwork) serve(listener net.Listener, w directedLink, addr string) {
+	defer context.AfterFunc(l.ctx, func() { listener.Close() })()
 	for {
-		near, err := door.Accept()
+		near, err := listener.Accept()
 		if err != nil {
 			return
 		}
 		l.wg.Go(func() {
 			defer near.Close()
-			if !l.awaitOpen(w) {
+			if !l.awaitLinkUp(w) {
 				return
 			}
 			far, err := net.Dial("tcp", addr)
@@ -106,40 +106,40 @@ func (l *loopback) serve(door net.Listener, w direction, addr string) {
 			}
 			defer far.Close()
 			defer context.AfterFunc(l.ctx, func() { near.Close(); far.Close() })()
-			var ways sync.WaitGroup
-			ways.Go(func() { l.forward(far, near, w) })
-			ways.Go(func() { l.forward(near, far, direction{w.to, w.from}) })
-			ways.Wait()
+			var wg sync.WaitGroup
+			wg.Go(func() { l.forward(far, near, w) })
+			wg.Go(func() { l.forward(near, far, directedLink{w.to, w.from}) })
+			wg.Wait()
 		})
 	}
 }
 
-// awaitOpen waits while the link is cut. It returns false if the loopback was closed.
-func (l *loopback) awaitOpen(w direction) bool {
-	look := time.NewTicker(cutPollEvery)
-	defer look.Stop()
+// awaitLinkUp waits while the link is cut. It returns false if the network was closed.
+func (l *loopbackNetwork) awaitLinkUp(w directedLink) bool {
+	ticker := time.NewTicker(cutPollInterval)
+	defer ticker.Stop()
 	for l.links.state(w.from, w.to).cut {
 		select {
 		case <-l.ctx.Done():
 			return false
-		case <-look.C:
+		case <-ticker.C:
 		}
 	}
 	return l.ctx.Err() == nil
 }
 
 // forward copies one direction of a connection with the delay of the link.
-func (l *loopback) forward(to, from net.Conn, w direction) {
+func (l *loopbackNetwork) forward(to, from net.Conn, w directedLink) {
 	queue := make(chan delayedData, chunksQueued)
 	var reader sync.WaitGroup
 	reader.Go(func() {
 		defer close(queue)
-		var p schedule
+		var p deliverySchedule
 		for {
 			buf := make([]byte, chunkSize)
 			n, err := from.Read(buf)
 			if n > 0 {
-				queue <- delayedData{buf[:n], p.due(time.Now(), l.links.state(w.from, w.to), n)}
+				queue <- delayedData{buf[:n], p.deliveryTime(time.Now(), l.links.state(w.from, w.to), n)}
 			}
 			if err != nil {
 				return
@@ -154,7 +154,7 @@ func (l *loopback) forward(to, from net.Conn, w direction) {
 			case <-l.ctx.Done():
 			}
 		}
-		if broken || !l.awaitOpen(w) {
+		if broken || !l.awaitLinkUp(w) {
 			continue
 		}
 		if _, err := to.Write(x.data); err != nil {
@@ -163,18 +163,18 @@ func (l *loopback) forward(to, from net.Conn, w direction) {
 		}
 	}
 	reader.Wait()
-	if l.awaitOpen(w) {
+	if l.awaitLinkUp(w) {
 		to.Close()
 	}
 }
 
-func (l *loopback) close() {
+func (l *loopbackNetwork) close() {
 	l.stop()
 	l.wg.Wait()
 }
 
-func (s *loopbackMachine) ssh() string  { return s.sshAddr }
-func (s *loopbackMachine) peer() string { return s.peerAddr }
+func (s *loopbackMachine) sshAddress() string  { return s.sshAddr }
+func (s *loopbackMachine) peerAddress() string { return s.peerAddr }
 
 func (s *loopbackMachine) env() []string {
 	s.network.mu.Lock()

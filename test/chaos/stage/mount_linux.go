@@ -28,8 +28,8 @@ func makeDisk(dir string) error {
 	if err := errors.Join(f.Truncate(diskSize), f.Close()); err != nil {
 		return err
 	}
-	if said, err := exec.Command("mkfs.ext4", "-q", "-F", image).CombinedOutput(); err != nil {
-		return fmt.Errorf("mkfs.ext4: %w %s", err, strings.TrimSpace(string(said)))
+	if output, err := exec.Command("mkfs.ext4", "-q", "-F", image).CombinedOutput(); err != nil {
+		return fmt.Errorf("mkfs.ext4: %w %s", err, strings.TrimSpace(string(output)))
 	}
 	if err := mountDisk(image, dir); err != nil {
 		return err
@@ -37,14 +37,14 @@ func makeDisk(dir string) error {
 	return errors.Join(os.Remove(filepath.Join(dir, "lost+found")), os.Chmod(dir, 0o700))
 }
 
-// mountDisk mounts the file system that makeDisk created. The loop device ends with the mount.
+// mountDisk mounts the file system that makeDisk created. The loop device is released on unmount.
 func mountDisk(image, dir string) error {
 	file, err := os.OpenFile(image, os.O_RDWR, 0)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	device, err := loop(file)
+	device, err := attachLoopDevice(file)
 	if err != nil {
 		return fmt.Errorf("a loop device: %w", err)
 	}
@@ -52,8 +52,8 @@ func mountDisk(image, dir string) error {
 	return os.NewSyscallError("mount", unix.Mount(device.Name(), dir, "ext4", unix.MS_NOATIME, ""))
 }
 
-// loop returns a block device for the file. The device exists as long as it is open or mounted.
-func loop(file *os.File) (*os.File, error) {
+// attachLoopDevice returns a block device for the file. The device exists as long as it is open or mounted.
+func attachLoopDevice(file *os.File) (*os.File, error) {
 	control, err := os.OpenFile("/dev/loop-control", os.O_RDWR, 0)
 	if err != nil {
 		return nil, err
@@ -74,14 +74,14 @@ func loop(file *os.File) (*os.File, error) {
 			return device, nil
 		}
 		device.Close()
-		if !errors.Is(err, unix.EBUSY) { // another process took the device first
+		if !errors.Is(err, unix.EBUSY) { // EBUSY means that another process took the device first
 			return nil, err
 		}
 	}
 }
 
-// cutPower stops a file system of makeDisk as a power failure does. Everything that is only in
-// memory is lost, including the end of the journal.
+// cutPower simulates a power failure on a file system created by makeDisk. All data that is only in memory is lost,
+// including the end of the journal.
 func cutPower(dir string) error {
 	const shutdown, noFlush = 0x8004587d, uint32(2) // EXT4_IOC_SHUTDOWN, EXT4_GOING_FLAGS_NOLOGFLUSH
 	f, err := os.Open(dir)
@@ -90,14 +90,14 @@ func cutPower(dir string) error {
 	}
 	defer f.Close()
 	how := noFlush
-	if _, _, no := unix.Syscall(unix.SYS_IOCTL, f.Fd(), shutdown, uintptr(unsafe.Pointer(&how))); no != 0 {
-		return os.NewSyscallError("cut the power of "+dir, no)
+	if _, _, errno := unix.Syscall(unix.SYS_IOCTL, f.Fd(), shutdown, uintptr(unsafe.Pointer(&how))); errno != 0 {
+		return os.NewSyscallError("cut the power of "+dir, errno)
 	}
 	return nil
 }
 
-// unmount unmounts dir if anything is mounted there. With lazily, the mount disappears at once and
-// ends when no process uses it.
+// unmount unmounts dir if anything is mounted there. A lazy unmount detaches the file system immediately and releases
+// it once no process uses it.
 func unmount(dir string, lazily bool) error {
 	how := 0
 	if lazily {

@@ -24,13 +24,12 @@ const (
 	packetMax = 65536
 )
 
-// switchedNetwork connects network namespaces through a simulated switch. One dedicated thread
-// does everything that needs a namespace, because processes that it started are killed when it
-// ends.
+// switchedNetwork connects network namespaces through a simulated switch. One dedicated, long-lived thread performs
+// all namespace operations, because a child process is killed when the thread that started it exits.
 type switchedNetwork struct {
 	links  *linkTable
 	homeNS int // the namespace of this process
-	// functions for the dedicated thread
+	// nsCalls carries the functions to run on the dedicated thread.
 	nsCalls chan func()
 
 	mu       sync.RWMutex
@@ -40,24 +39,25 @@ type switchedNetwork struct {
 
 // nsMachine is a network namespace. The switch reads and writes its packets through a TUN device.
 type nsMachine struct {
-	network *switchedNetwork
-	name    string
-	addr    [4]byte
-	ns      int
-	tun     *os.File
-	moves   atomic.Int64 // how far the port of its node has moved
+	network    *switchedNetwork
+	name       string
+	addr       [4]byte
+	ns         int
+	tun        *os.File
+	portOffset atomic.Int64 // offset of the node's peer port from peerPort
 
 	mu        sync.Mutex
-	slowLinks map[string]*slowLink // by name of the destination
+	slowLinks map[string]*slowLink // keyed by the name of the destination machine
 }
 
 // slowLink delivers delayed packets to one machine.
 type slowLink struct {
-	schedule schedule
+	schedule deliverySchedule
 	queue    chan delayedData
 }
 
-// newSwitchedNetwork returns an error if network namespaces or TUN devices are not available.
+// newSwitchedNetwork returns an empty network and starts its dedicated thread. It returns an error if it cannot open
+// the current network namespace.
 func newSwitchedNetwork(w *linkTable) (network, error) {
 	l := &switchedNetwork{links: w, nsCalls: make(chan func()), machines: map[[4]byte]*nsMachine{}}
 	started := make(chan error)
@@ -134,10 +134,10 @@ func (p *nsMachine) open(home int) (err error) {
 		return fmt.Errorf("create a network device: %w", err)
 	}
 	p.tun = os.NewFile(uintptr(fd), "tun")
-	return configure(p.addr)
+	return configureInterfaces(p.addr)
 }
 
-func configure(addr [4]byte) error {
+func configureInterfaces(addr [4]byte) error {
 	s, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return err
@@ -196,20 +196,20 @@ func (p *nsMachine) forward() {
 func (p *nsMachine) send(to *nsMachine, l linkState, data []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	way := p.slowLinks[to.name]
-	if l.delay == 0 && l.jitter == 0 && l.tail == 0 && l.rate == 0 && (way == nil || len(way.queue) == 0) {
+	link := p.slowLinks[to.name]
+	if l.delay == 0 && l.jitter == 0 && l.tail == 0 && l.rate == 0 && (link == nil || len(link.queue) == 0) {
 		to.tun.Write(data)
 		return
 	}
-	if way == nil {
-		way = &slowLink{queue: make(chan delayedData, queueMax)}
-		p.slowLinks[to.name] = way
-		go p.deliver(to, way.queue)
+	if link == nil {
+		link = &slowLink{queue: make(chan delayedData, queueMax)}
+		p.slowLinks[to.name] = link
+		go p.deliver(to, link.queue)
 	}
-	if len(way.queue) == cap(way.queue) {
+	if len(link.queue) == cap(link.queue) {
 		return
 	}
-	way.queue <- delayedData{append([]byte(nil), data...), way.schedule.due(time.Now(), l, len(data))}
+	link.queue <- delayedData{append([]byte(nil), data...), link.schedule.deliveryTime(time.Now(), l, len(data))}
 }
 
 // deliver sends delayed packets when they are due. Packets are lost if the link is cut by then.
@@ -231,8 +231,8 @@ func (l *switchedNetwork) close() {
 		p.tun.Close()
 		unix.Close(p.ns)
 		p.mu.Lock()
-		for _, way := range p.slowLinks {
-			close(way.queue)
+		for _, link := range p.slowLinks {
+			close(link.queue)
 		}
 		p.slowLinks = map[string]*slowLink{}
 		p.mu.Unlock()
@@ -241,21 +241,20 @@ func (l *switchedNetwork) close() {
 	close(l.nsCalls)
 }
 
-func (p *nsMachine) ip() string  { return net.IP(p.addr[:]).String() }
-func (p *nsMachine) ssh() string { return net.JoinHostPort(p.ip(), sshPort) }
-func (p *nsMachine) peer() string {
-	return net.JoinHostPort(p.ip(), strconv.Itoa(peerPort+int(p.moves.Load())))
+func (p *nsMachine) ip() string         { return net.IP(p.addr[:]).String() }
+func (p *nsMachine) sshAddress() string { return net.JoinHostPort(p.ip(), sshPort) }
+func (p *nsMachine) peerAddress() string {
+	return net.JoinHostPort(p.ip(), strconv.Itoa(peerPort+int(p.portOffset.Load())))
 }
-func (p *nsMachine) move(by int)   { p.moves.Add(int64(by)) }
-func (p *nsMachine) env() []string { return nil }
+func (p *nsMachine) shiftPeerPort(offset int) { p.portOffset.Add(int64(offset)) }
+func (p *nsMachine) env() []string            { return nil }
 
 func (p *nsMachine) start(cmd *exec.Cmd) error {
 	return p.network.inNamespace(p.ns, cmd.Start)
 }
 
-// dial connects from inside the namespace. Package net creates a socket outside of it, and dial
-// replaces that with one created inside, so that no thread stays in the namespace while
-// connecting.
+// dial connects from inside the namespace. It replaces the socket that package net created with a socket created
+// inside the namespace, so that no thread stays in the namespace while connecting.
 func (p *nsMachine) dial(ctx context.Context, addr string) (net.Conn, error) {
 	d := net.Dialer{Control: func(_, _ string, raw syscall.RawConn) (err error) {
 		outer := raw.Control(func(fd uintptr) {

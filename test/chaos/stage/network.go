@@ -12,7 +12,7 @@ const clientMachineName = "people"
 // Ports of nodes that have a machine of their own.
 const (
 	sshPort  = "2022"
-	peerPort = 7201 // the first one; see movable
+	peerPort = 7201 // the initial peer port, which a movableMachine can change
 )
 
 // network connects the machines of the nodes.
@@ -24,16 +24,16 @@ type network interface {
 	close()
 }
 
-// movable is a machine whose node can get another address for the other nodes.
-type movable interface {
-	move(by int) // adds to the port of the next process of the node
+// movableMachine is a machine whose peer address can be changed.
+type movableMachine interface {
+	shiftPeerPort(offset int) // takes effect when the node next starts
 }
 
-// machine is where one node runs.
+// machine is the simulated host on which one node runs.
 type machine interface {
-	ssh() string  // address for clients
-	peer() string // address for other nodes
-	// start starts a process on the machine. It ends when this process does.
+	sshAddress() string  // address for clients
+	peerAddress() string // address for other nodes
+	// start starts a child process on the machine. The child ends when this process does.
 	start(cmd *exec.Cmd) error
 	// dial connects from the machine to addr.
 	dial(ctx context.Context, addr string) (net.Conn, error)

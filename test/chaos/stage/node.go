@@ -17,37 +17,38 @@ import (
 
 // node is a node of the cluster, whether its process runs or not.
 type node struct {
-	name          string
-	dir           string // data folder
-	outputFile    string // output of all its processes
-	clockFile     string // offset of its wall clock
-	goroutineFile string // number of its goroutines
-	orderFile     string // orders for its relay
-	indexFile     string // raft's indexes
-	zoneFile      string // answers of its name server
-	host          string // the name or IP address that other nodes dial
-	machine       machine
-	program       string
+	name            string
+	dir             string // data directory
+	outputFile      string // receives the output of all processes of the node
+	clockFile       string // contains the offset of the node's wall clock
+	goroutineFile   string // contains the node's goroutine count
+	holdRequestFile string // contains the hold request for the node's relay
+	indexFile       string // contains raft's applied index and last index
+	zoneFile        string // contains the simulated DNS zone
+	host            string // the name or IP address that other nodes dial
+	machine         machine
+	program         string
 
 	mu        sync.Mutex
 	current   *process
 	processes []*process
-	lockedBy  string // the fault that affects it; if empty, a process that ends is restarted
-	member    bool   // it belongs to the cluster
-	spare     bool   // it joins and leaves during the run; only the goroutine that injects faults changes that
+	lockedBy  string // the fault that affects the node; if empty, the node is restarted when it exits
+	member    bool   // the node belongs to the cluster
+	spare     bool   // the node joins and leaves during the run; written only by the goroutine that injects faults
 }
 
 // process is a running or ended process of a node.
 type process struct {
 	*rig.Process
 	began        time.Time
-	outputOffset int64     // where its output begins in node.outputFile
-	expected     bool      // it may end without being reported; guarded by the node's lock, as the fields below
-	endedBy      string    // killed or stopped; empty if it ended by itself
-	termSent     time.Time // when it was first asked to stop
+	outputOffset int64     // where the process's output begins in node.outputFile
+	exitExpected bool      // an exit is not reported as an error; node.mu guards this field and those below
+	endedBy      string    // "killed" or "stopped"; empty if the process exited by itself
+	termSent     time.Time // when SIGTERM was first sent
 }
 
-// start starts the node's process unless it runs. args are needed for a new data folder only.
+// start starts the node's process unless it is already running. args are extra flags, such as those for a new data
+// directory.
 func (n *node) start(args ...string) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -63,14 +64,14 @@ func (n *node) start(args ...string) error {
 	if err != nil {
 		return err
 	}
-	cmd := exec.Command(n.program, append([]string{"--dir", n.dir, "--name", n.name, "--ssh", n.machine.ssh(), "--peer", n.machine.peer()}, args...)...)
+	cmd := exec.Command(n.program, append([]string{"--dir", n.dir, "--name", n.name, "--ssh", n.machine.sshAddress(), "--peer", n.machine.peerAddress()}, args...)...)
 	if n.host != n.ip() {
-		cmd.Args = append(cmd.Args, "--advertise-peer", n.advertised())
+		cmd.Args = append(cmd.Args, "--advertise-peer", n.advertisedAddr())
 	}
 	cmd.Stdout, cmd.Stderr = out, out
-	cmd.Env = append(os.Environ(), append(n.machine.env(), "MONIKER_CHAOS_CLOCK="+n.clockFile, "MONIKER_CHAOS_COUNT="+n.goroutineFile, "MONIKER_CHAOS_ORDER="+n.orderFile, "GORACE=atexit_sleep_ms=20")...)
+	cmd.Env = append(os.Environ(), append(n.machine.env(), "MONIKER_CHAOS_CLOCK="+n.clockFile, "MONIKER_CHAOS_COUNT="+n.goroutineFile, "MONIKER_CHAOS_ORDER="+n.holdRequestFile, "GORACE=atexit_sleep_ms=20")...)
 	cmd.Env = append(cmd.Env, "MONIKER_CHAOS_INDEXES="+n.indexFile, "MONIKER_CHAOS_ZONE="+n.zoneFile)
-	if _, err := cmd.StdinPipe(); err != nil { // the node ends with its input, which cmd keeps open
+	if _, err := cmd.StdinPipe(); err != nil { // the node exits when its standard input closes, and cmd keeps this pipe open
 		return err
 	}
 	started, err := n.startOnMachine(cmd)
@@ -86,11 +87,11 @@ func (n *node) start(args ...string) error {
 // Ctrl-C reaches only the harness.
 func (n *node) startOnMachine(cmd *exec.Cmd) (*rig.Process, error) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	return rig.StartWith(cmd, n.machine.start)
+	return rig.StartWithFunc(cmd, n.machine.start)
 }
 
-// process returns the running process, or nil.
-func (n *node) process() *process {
+// runningProcess returns the running process, or nil.
+func (n *node) runningProcess() *process {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.current == nil || n.current.Ended() {
@@ -101,14 +102,13 @@ func (n *node) process() *process {
 
 // pid returns the id of the running process, or 0.
 func (n *node) pid() int {
-	if p := n.process(); p != nil {
+	if p := n.runningProcess(); p != nil {
 		return p.Pid()
 	}
 	return 0
 }
 
-// signal sends a signal to the running process. It records that SIGKILL and SIGTERM end the
-// process on purpose.
+// signal sends a signal to the running process. For SIGKILL and SIGTERM, it marks the exit as expected.
 func (n *node) signal(sig syscall.Signal) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -117,9 +117,9 @@ func (n *node) signal(sig syscall.Signal) {
 	}
 	switch sig {
 	case syscall.SIGKILL:
-		n.current.expected, n.current.endedBy = true, "killed"
+		n.current.exitExpected, n.current.endedBy = true, "killed"
 	case syscall.SIGTERM:
-		n.current.expected, n.current.endedBy = true, "stopped"
+		n.current.exitExpected, n.current.endedBy = true, "stopped"
 		if n.current.termSent.IsZero() {
 			n.current.termSent = time.Now()
 		}
@@ -127,12 +127,12 @@ func (n *node) signal(sig syscall.Signal) {
 	n.current.Signal(sig)
 }
 
-// expectEnd marks that the process may end by itself because of a fault.
-func (n *node) expectEnd() {
+// expectExit marks that the process may end by itself because of a fault.
+func (n *node) expectExit() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.current != nil {
-		n.current.expected = true
+		n.current.exitExpected = true
 	}
 }
 
@@ -141,14 +141,14 @@ func (n *node) expectKill() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.current != nil && !n.current.Ended() {
-		n.current.expected, n.current.endedBy = true, "killed"
+		n.current.exitExpected, n.current.endedBy = true, "killed"
 	}
 }
 
-// kill kills the process and waits for its end. Data that it has written stays in the kernel's
-// cache. Losing that, too, is the job of the power faults.
+// kill kills the process and waits for it to exit. Unsynced writes survive in the kernel's page cache. Only the power
+// faults discard them.
 func (n *node) kill() {
-	p := n.process()
+	p := n.runningProcess()
 	if p == nil {
 		return
 	}
@@ -156,27 +156,27 @@ func (n *node) kill() {
 	<-p.Done()
 }
 
-const stopWithin = 20 * time.Second
+const stopTimeout = 20 * time.Second
 
-// stop stops the process gracefully. It kills the process after stopWithin.
+// stop stops the process gracefully. It kills the process after stopTimeout.
 func (n *node) stop() error {
-	p := n.process()
+	p := n.runningProcess()
 	if p == nil {
 		return nil
 	}
 	n.signal(syscall.SIGTERM)
 	n.signal(syscall.SIGCONT)
-	if _, ok := p.Wait(stopWithin); ok {
+	if _, ok := p.Wait(stopTimeout); ok {
 		return nil
 	}
 	n.signal(syscall.SIGQUIT) // prints the stacks of all goroutines
 	p.Wait(time.Second)
 	n.kill()
-	return fmt.Errorf("%s did not exit within %s of SIGTERM", n.name, stopWithin)
+	return fmt.Errorf("%s did not exit within %s of SIGTERM", n.name, stopTimeout)
 }
 
-// wipe deletes the node's data.
-func (n *node) wipe() error {
+// wipeData deletes the node's data.
+func (n *node) wipeData() error {
 	entries, err := os.ReadDir(n.dir)
 	for _, e := range entries {
 		err = errors.Join(err, os.RemoveAll(filepath.Join(n.dir, e.Name())))
@@ -205,19 +205,19 @@ func (n *node) lastOutput(p *process) string {
 }
 
 // raftIndexes returns the indexes that the running process has written within the last second.
-func (n *node) raftIndexes() (at record.Indexes, ok bool) {
-	p := n.process()
+func (n *node) raftIndexes() (at record.RaftIndexes, ok bool) {
+	p := n.runningProcess()
 	info, err := os.Stat(n.indexFile)
 	if p == nil || err != nil || info.ModTime().Before(p.began) || time.Since(info.ModTime()) > time.Second {
 		return at, false
 	}
-	data, _ := os.ReadFile(n.indexFile) // without data, the scan fails
+	data, _ := os.ReadFile(n.indexFile) // a read error makes Sscan fail below
 	_, err = fmt.Sscan(string(data), &at.Applied, &at.Last)
 	return at, err == nil
 }
 
-// usage returns the memory and the number of open files of the running process.
-func (n *node) usage() (rss int64, files int, ok bool) {
+// resourceUsage returns the memory and the number of open files of the running process.
+func (n *node) resourceUsage() (rss int64, files int, ok bool) {
 	pid := n.pid()
 	if pid == 0 {
 		return 0, 0, false

@@ -8,10 +8,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// reserve finds a free port on loopback and reserves it until free is called. The system gives it
-// to no other program, but a node can listen on it, and again after a restart. This works because
-// the reserving socket is bound with SO_REUSEADDR and does not listen.
-func reserve() (addr string, free func(), err error) {
+// reservePort finds a free port on loopback and reserves it until free is called. The kernel assigns the port to no
+// other program, but a node can listen on it, even after a restart. This works because the reserving socket is bound
+// with SO_REUSEADDR and does not listen.
+func reservePort() (addr string, free func(), err error) {
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return "", nil, err

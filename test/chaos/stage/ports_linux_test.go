@@ -8,10 +8,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestReservedPortIsKeptForItsNode checks the time before a node listens and between two of its
-// processes.
-func TestReservedPortIsKeptForItsNode(t *testing.T) {
-	addr, free, err := reserve()
+// TestPortStaysReservedAcrossNodeRestarts checks that no other socket can bind the port before the node listens or
+// while it restarts.
+func TestPortStaysReservedAcrossNodeRestarts(t *testing.T) {
+	addr, free, err := reservePort()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,9 +4,9 @@ package stage
 
 import "net"
 
-// reserve finds a port on loopback that is free now. Only Linux can reserve it, so another program
+// reservePort finds a port on loopback that is free now. Only Linux can reserve it, so another program
 // may take it before the node listens.
-func reserve() (addr string, free func(), err error) {
+func reservePort() (addr string, free func(), err error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return "", nil, err

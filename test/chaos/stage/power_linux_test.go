@@ -21,8 +21,8 @@ func TestPowerCutLosesDataWithoutFsync(t *testing.T) {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(privateMounts(), makeDisk(dir)); err != nil {
-		rig.Unavailable(t, "power failures cannot be simulated: "+err.Error())
+	if err := errors.Join(enterPrivateMountNamespace(), makeDisk(dir)); err != nil {
+		rig.SkipUnavailable(t, "power failures cannot be simulated: "+err.Error())
 	}
 	t.Cleanup(func() {
 		if err := unmount(dir, true); err != nil {
@@ -30,13 +30,13 @@ func TestPowerCutLosesDataWithoutFsync(t *testing.T) {
 		}
 	})
 	kept, lost := filepath.Join(dir, "kept"), filepath.Join(dir, "lost")
-	write := func(path, text string, last bool) error {
+	write := func(path, text string, sync bool) error {
 		f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY, 0o600)
 		if err != nil {
 			return err
 		}
 		defer f.Close()
-		if _, err := f.WriteString(text); err != nil || !last {
+		if _, err := f.WriteString(text); err != nil || !sync {
 			return err
 		}
 		return f.Sync()
@@ -61,9 +61,9 @@ func TestPowerCutLosesDataWithoutFsync(t *testing.T) {
 	}
 }
 
-// privateMounts moves this goroutine's thread to a mount namespace of its own, so that its mounts
+// enterPrivateMountNamespace moves this goroutine's thread to a mount namespace of its own, so that its mounts
 // are invisible elsewhere and end with it.
-func privateMounts() error {
+func enterPrivateMountNamespace() error {
 	runtime.LockOSThread() // never unlocked, because other goroutines must not run in the namespace
 	if err := unix.Unshare(unix.CLONE_FS | unix.CLONE_NEWNS); err != nil {
 		return err

@@ -12,25 +12,25 @@ import (
 )
 
 const (
-	prober = "probe" // the user who sends the lines
+	probeUser = "probe" // the user who posts the probe messages
 
-	// ProbeRoom has the lines of probes, which are not among the operations of a record.
-	ProbeRoom = "#" + prober
+	// ProbeRoom is the room for probe messages, which are not recorded as client operations.
+	ProbeRoom = "#" + probeUser
 
-	probeWithin = 6 * time.Second // for a status, and for a line
+	probeTimeout = 6 * time.Second // applies separately to the status command and to the probe message
 )
 
-// ProbeStatus runs `admin status --strict` on every node, and sends a line through each voter of a status that
-// passes. No fault may begin or end meanwhile. A status needs time to notice a fault, so ProbeStatus
-// does it all again if a voter accepts no line.
+// ProbeStatus runs `admin status --strict` on every node, and posts a message through each voter that a passing
+// status lists. No fault may begin or end during the probe. The status needs time to reflect a fault, so ProbeStatus
+// runs a second round if a voter accepts no message.
 func (s *Stage) ProbeStatus(ctx context.Context, what string) {
-	p := record.Probe{What: what, From: s.elapsed()}
-	p.First = s.probeRound(ctx)
+	p := record.StatusProbe{What: what, From: s.elapsed()}
+	p.First = s.runProbeRound(ctx)
 	if len(p.First.Refused) > 0 {
-		p.Second = s.probeRound(ctx)
+		p.Second = s.runProbeRound(ctx)
 	}
 	if ctx.Err() != nil {
-		return // the nodes did not get their time
+		return // an interrupted probe is not recorded, because the nodes had too little time
 	}
 	s.cfg.Logf("status --strict and lines: %+v, then %+v", p.First, p.Second)
 	s.mu.Lock()
@@ -39,24 +39,25 @@ func (s *Stage) ProbeStatus(ctx context.Context, what string) {
 }
 
 // Probes returns the results of ProbeStatus so far.
-func (s *Stage) Probes() []record.Probe {
+func (s *Stage) Probes() []record.StatusProbe {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.probes)
 }
 
-// demandAndProbe demands progress, and then probes the status even if there was none.
-func (c *scene) demandAndProbe(ctx context.Context) error {
-	err := c.demand(ctx)
-	c.ProbeStatus(ctx, c.story())
+// checkProgressAndStatus checks that the live nodes accept commands, and then probes their status even if they did
+// not.
+func (s *scenario) checkProgressAndStatus(ctx context.Context) error {
+	err := s.checkProgress(ctx)
+	s.ProbeStatus(ctx, s.describeSteps())
 	return err
 }
 
-func (s *Stage) probeRound(ctx context.Context) record.ProbeRound {
+func (s *Stage) runProbeRound(ctx context.Context) record.ProbeRound {
 	var voters sync.Map
-	passed := s.membersThat(ctx, func(ctx context.Context, n *node) bool {
+	passed := s.matchingMemberNames(ctx, func(ctx context.Context, n *node) bool {
 		var st status
-		data, err := n.admin(ctx, "status", "--strict", "-o", "json")
+		data, err := n.runAdmin(ctx, "status", "--strict", "-o", "json")
 		if err != nil || json.Unmarshal(data, &st) != nil {
 			return false
 		}
@@ -67,16 +68,17 @@ func (s *Stage) probeRound(ctx context.Context) record.ProbeRound {
 		}
 		return true
 	})
-	refused := s.membersThat(ctx, func(ctx context.Context, n *node) bool {
+	refused := s.matchingMemberNames(ctx, func(ctx context.Context, n *node) bool {
 		_, votes := voters.Load(n.name)
-		return votes && poll(ctx, func(ctx context.Context) bool { return s.sendLine(ctx, n) == nil }) != nil
+		return votes && poll(ctx, func(ctx context.Context) bool { return s.postProbeMessage(ctx, n) == nil }) != nil
 	})
 	return record.ProbeRound{Passed: passed, Refused: refused}
 }
 
-// membersThat tests all members at once, and returns the names of those for which the test is true.
-func (s *Stage) membersThat(ctx context.Context, test func(context.Context, *node) bool) []string {
-	ctx, cancel := context.WithTimeout(ctx, probeWithin)
+// matchingMemberNames evaluates a predicate on all members concurrently, and returns the names of the members that
+// satisfy it.
+func (s *Stage) matchingMemberNames(ctx context.Context, test func(context.Context, *node) bool) []string {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	nodes := s.members()
 	var all sync.WaitGroup
@@ -88,22 +90,22 @@ func (s *Stage) membersThat(ctx context.Context, test func(context.Context, *nod
 		})
 	}
 	all.Wait()
-	return names(slices.DeleteFunc(nodes, func(n *node) bool { return n == nil }))
+	return nodeNames(slices.DeleteFunc(nodes, func(n *node) bool { return n == nil }))
 }
 
-// sendLine posts a line through a node, by SSH. It returns nil if the line was acknowledged.
-func (s *Stage) sendLine(ctx context.Context, n *node) error {
-	conn, err := s.clientMachine.dial(ctx, n.machine.ssh())
+// postProbeMessage posts a message through a node over SSH. It returns nil if the message was acknowledged.
+func (s *Stage) postProbeMessage(ctx context.Context, n *node) error {
+	conn, err := s.clientMachine.dial(ctx, n.machine.sshAddress())
 	if err != nil {
 		return err
 	}
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	client, err := rig.Login{User: prober, Key: rig.Key(prober), HostKey: s.hostKey, Within: probeWithin}.Handshake(conn)
+	client, err := rig.Login{User: probeUser, Key: rig.Key(probeUser), HostKey: s.hostKey, Timeout: probeTimeout}.Handshake(conn)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	for _, command := range []string{"join " + prober, "send " + prober + " hello"} {
+	for _, command := range []string{"join " + probeUser, "send " + probeUser + " hello"} {
 		session, err := client.NewSession()
 		if err != nil {
 			return err

@@ -2,11 +2,11 @@ package stage
 
 import "io/fs"
 
-// regularFiles hides everything but files and folders, because sockets cannot be copied.
-type regularFiles struct{ fs.FS }
+// regularFilesFS hides everything except regular files and directories, because sockets cannot be copied.
+type regularFilesFS struct{ fs.FS }
 
-// ReadDir lists only files and folders.
-func (s regularFiles) ReadDir(name string) ([]fs.DirEntry, error) {
+// ReadDir lists only regular files and directories.
+func (s regularFilesFS) ReadDir(name string) ([]fs.DirEntry, error) {
 	entries, err := fs.ReadDir(s.FS, name)
 	var kept []fs.DirEntry
 	for _, e := range entries {

@@ -22,32 +22,32 @@ import (
 )
 
 const (
-	startWithin = 60 * time.Second
-	spares      = 2 // extra nodes that may join during a run
+	startTimeout = 60 * time.Second
+	spareNodes   = 2 // extra nodes that may join during a run
 )
 
 // Config is the configuration of a Stage.
 type Config struct {
-	Dir         string // for the nodes' data; only the stage writes there
-	Logs        string // for the nodes' output; it is kept
-	Program     string // path of the node program
-	Nodes       int
-	Loopback    bool                 // use loopback even if network namespaces are available
-	SmallDisks  bool                 // put the data on small file systems that can be filled
-	PowerFaults bool                 // put the data on disks with simulated power failures, if available
-	HostNames   bool                 // the nodes know each other by host names, which the faults of DNS need
-	Past        bool                 // the first node compacts its log before the others join, so that they need its snapshot
-	Settings    [][2]string          // cluster settings, set in this order
-	Grace       time.Duration        // lease.grace, as Settings has it
-	Began       time.Time            // start of the run; all times are relative to it
-	Logf        func(string, ...any) // logs what happens
+	Dir               string // directory for the nodes' data; only the Stage writes there
+	Logs              string // directory for the nodes' output, which is retained after the run
+	Program           string // path of the node program
+	Nodes             int
+	Loopback          bool                 // use loopback even if network namespaces are available
+	SmallDisks        bool                 // put the data on small file systems that can be filled
+	PowerFaults       bool                 // put the data on disks with simulated power failures, if available
+	HostNames         bool                 // the nodes address each other by host name, which the DNS faults require
+	CompactBeforeJoin bool                 // the first node compacts its log before the others join, so that they need its snapshot
+	Settings          [][2]string          // cluster settings, set in this order
+	Grace             time.Duration        // must equal the value of lease.grace in Settings
+	Began             time.Time            // start of the run; all times are relative to it
+	Logf              func(string, ...any) // logs what happens
 }
 
 // Stage is a cluster of node processes with faults that can be injected.
 type Stage struct {
 	cfg              Config
 	links            *linkTable
-	ground           network
+	network          network
 	clientMachine    machine
 	environment      string
 	operator         ssh.Signer
@@ -57,18 +57,18 @@ type Stage struct {
 	stop             context.CancelFunc
 	wg               sync.WaitGroup
 	powerUnavailable error       // why power failures cannot be simulated; nil if they can
-	holding          atomic.Bool // a connection is late, so the relays take no second order
-	dnsBroken        atomic.Bool // a fault has replaced the zone
+	relayBusy        atomic.Bool // a connection is being delayed, so no second hold request may be published
+	dnsBroken        atomic.Bool // a fault has replaced the DNS zone
 
-	mu       sync.Mutex
-	active   map[int]*ActiveFault
-	lastID   int
-	repairs  map[*node]pendingRepair // repairs that are retried until they succeed
-	repaired []record.Fault
-	demands  []record.Demand
-	probes   []record.Probe
-	exits    []string
-	reports  map[string]statusReport
+	mu             sync.Mutex
+	active         map[int]*ActiveFault
+	lastID         int
+	repairs        map[*node]pendingRepair // repairs that are retried until they succeed
+	repaired       []record.Fault
+	progressChecks []record.ProgressCheck
+	probes         []record.StatusProbe
+	exits          []string
+	reports        map[string]statusReport
 }
 
 // Endpoint is the address of a node for clients.
@@ -85,10 +85,10 @@ func Open(ctx context.Context, c Config) (*Stage, error) {
 		s.powerUnavailable = errors.New("simulating a power failure requires root on Linux")
 	}
 	s.ctx, s.stop = context.WithCancel(context.Background())
-	if err := s.build(); err != nil {
+	if err := s.createMachines(); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	starting, cancel := context.WithTimeout(ctx, startWithin)
+	starting, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	if err := s.bootstrap(starting); err != nil {
 		return nil, errors.Join(err, s.exitMessages(), s.Close())
@@ -101,30 +101,30 @@ func Open(ctx context.Context, c Config) (*Stage, error) {
 	return s, nil
 }
 
-// build creates the machines and a data folder for each node.
-func (s *Stage) build() error {
-	land, err := error(nil), error(nil)
+// createMachines creates the network, and a machine and a data directory for each node.
+func (s *Stage) createMachines() error {
+	netnsErr, err := error(nil), error(nil)
 	if !s.cfg.Loopback {
-		s.ground, land = newSwitchedNetwork(s.links)
+		s.network, netnsErr = newSwitchedNetwork(s.links)
 	}
-	if s.ground != nil {
-		s.clientMachine, land = s.ground.addMachine(clientMachineName)
+	if s.network != nil {
+		s.clientMachine, netnsErr = s.network.addMachine(clientMachineName)
 	}
 	if s.clientMachine == nil {
-		s.ground = newLoopback(s.links)
-		if s.clientMachine, err = s.ground.addMachine(clientMachineName); err != nil {
+		s.network = newLoopbackNetwork(s.links)
+		if s.clientMachine, err = s.network.addMachine(clientMachineName); err != nil {
 			return err
 		}
 	}
-	s.environment = s.ground.describe()
-	if land != nil {
-		s.environment += " (" + land.Error() + ")"
+	s.environment = s.network.describe()
+	if netnsErr != nil {
+		s.environment += " (" + netnsErr.Error() + ")"
 	}
-	for i := range s.cfg.Nodes + spares {
+	for i := range s.cfg.Nodes + spareNodes {
 		name := fmt.Sprintf("n%d", i+1)
 		n := &node{
 			name: name, dir: filepath.Join(s.cfg.Dir, name), outputFile: filepath.Join(s.cfg.Logs, name+".out"),
-			clockFile: filepath.Join(s.cfg.Dir, name+".clock"), goroutineFile: filepath.Join(s.cfg.Dir, name+".count"), orderFile: s.orderFile(),
+			clockFile: filepath.Join(s.cfg.Dir, name+".clock"), goroutineFile: filepath.Join(s.cfg.Dir, name+".count"), holdRequestFile: s.holdRequestFile(),
 			indexFile: filepath.Join(s.cfg.Dir, name+".indexes"), zoneFile: s.zoneFile(),
 			program: s.cfg.Program, spare: i >= s.cfg.Nodes,
 		}
@@ -134,7 +134,7 @@ func (s *Stage) build() error {
 		if err := s.mountDataDir(n); err != nil {
 			return err
 		}
-		if n.machine, err = s.ground.addMachine(name); err != nil {
+		if n.machine, err = s.network.addMachine(name); err != nil {
 			return err
 		}
 		n.host = n.ip()
@@ -146,8 +146,8 @@ func (s *Stage) build() error {
 	return s.correctZone().Publish(s.zoneFile())
 }
 
-// mountDataDir mounts a file system for the node's data, if the configuration asks for one. It
-// records why if power failures cannot be simulated.
+// mountDataDir mounts a file system for the node's data, if the configuration asks for one. If power failures cannot
+// be simulated, it records the reason.
 func (s *Stage) mountDataDir(n *node) error {
 	if s.powerUnavailable == nil {
 		s.powerUnavailable = makeDisk(n.dir)
@@ -177,36 +177,36 @@ func (s *Stage) bootstrap(ctx context.Context) error {
 	if err := first.start("--init"); err != nil {
 		return err
 	}
-	if err := first.ready(ctx); err != nil {
+	if err := first.awaitReady(ctx); err != nil {
 		return err
 	}
 	first.member = true
 	if err := s.readHostKey(); err != nil {
 		return err
 	}
-	if _, err := first.admin(ctx, "operator", "add", ssh.FingerprintSHA256(s.operator.PublicKey())); err != nil {
+	if _, err := first.runAdmin(ctx, "operator", "add", ssh.FingerprintSHA256(s.operator.PublicKey())); err != nil {
 		return err
 	}
 	for _, set := range s.cfg.Settings {
-		if _, err := first.admin(ctx, "setting", "set", set[0], set[1]); err != nil {
+		if _, err := first.runAdmin(ctx, "setting", "set", set[0], set[1]); err != nil {
 			return err
 		}
 	}
 	if err := enlargeState(ctx, first); err != nil {
 		return err
 	}
-	if s.cfg.Past {
-		if err := compact(ctx, first); err != nil {
+	if s.cfg.CompactBeforeJoin {
+		if err := compactLogs(ctx, first); err != nil {
 			return err
 		}
 	}
 	for _, n := range s.nodes[1:s.cfg.Nodes] {
-		if err := s.invite(ctx, first, n); err != nil {
+		if err := s.startJoiningNode(ctx, first, n); err != nil {
 			return err
 		}
 	}
 	for _, n := range s.members() {
-		if err := n.ready(ctx); err != nil {
+		if err := n.awaitReady(ctx); err != nil {
 			return err
 		}
 	}
@@ -227,9 +227,9 @@ func (s *Stage) readHostKey() error {
 	return nil
 }
 
-// invite starts a node with an empty data folder and lets it join through another node.
-func (s *Stage) invite(ctx context.Context, through, n *node) error {
-	token, err := through.admin(ctx, "token", "create", "--ttl", "10m")
+// startJoiningNode starts n, whose data directory must be empty, and makes it join through an existing member.
+func (s *Stage) startJoiningNode(ctx context.Context, member, n *node) error {
+	token, err := member.runAdmin(ctx, "token", "create", "--ttl", "10m")
 	if err != nil {
 		return err
 	}
@@ -237,7 +237,7 @@ func (s *Stage) invite(ctx context.Context, through, n *node) error {
 	if err := os.WriteFile(path, token, 0o600); err != nil {
 		return err
 	}
-	if err := n.start("--join", through.machine.peer(), "--token", "@"+path); err != nil {
+	if err := n.start("--join", member.machine.peerAddress(), "--token", "@"+path); err != nil {
 		return err
 	}
 	n.mu.Lock()
@@ -246,16 +246,16 @@ func (s *Stage) invite(ctx context.Context, through, n *node) error {
 	return nil
 }
 
-// ready returns when the node serves clients or its process has ended.
-func (n *node) ready(ctx context.Context) error {
+// awaitReady waits until the node serves clients or its process has exited.
+func (n *node) awaitReady(ctx context.Context) error {
 	return poll(ctx, func(ctx context.Context) bool {
-		if n.process() == nil {
+		if n.runningProcess() == nil {
 			return true
 		}
-		once, cancel := context.WithTimeout(ctx, 2*time.Second)
+		attemptCtx, cancel := context.WithTimeout(ctx, 2*time.Second)
 		defer cancel()
 		conn, ok := socket.Dial(n.dir)
-		return ok && socket.AwaitReady(once, conn) == nil
+		return ok && socket.AwaitReady(attemptCtx, conn) == nil
 	})
 }
 
@@ -293,32 +293,32 @@ func (s *Stage) Operator() ssh.Signer { return s.operator }
 
 // Endpoints returns the addresses of the current members.
 func (s *Stage) Endpoints() []Endpoint {
-	var doors []Endpoint
+	var endpoints []Endpoint
 	for _, n := range s.members() {
-		addr := n.machine.ssh()
-		doors = append(doors, Endpoint{Name: n.name, SSH: addr, Dial: func(ctx context.Context) (net.Conn, error) {
+		addr := n.machine.sshAddress()
+		endpoints = append(endpoints, Endpoint{Name: n.name, SSH: addr, Dial: func(ctx context.Context) (net.Conn, error) {
 			return s.clientMachine.dial(ctx, addr)
 		}})
 	}
-	return doors
+	return endpoints
 }
 
 // exitMessages returns the last output of the nodes that have ended, to explain why the cluster
 // did not start.
 func (s *Stage) exitMessages() error {
-	var said []string
+	var messages []string
 	for _, n := range s.nodes {
 		n.mu.Lock()
 		p := n.current
 		n.mu.Unlock()
 		if p != nil && p.Ended() {
-			said = append(said, n.name+": "+n.lastOutput(p))
+			messages = append(messages, n.name+": "+n.lastOutput(p))
 		}
 	}
-	if len(said) == 0 {
+	if len(messages) == 0 {
 		return nil
 	}
-	return errors.New(strings.Join(said, "\n"))
+	return errors.New(strings.Join(messages, "\n"))
 }
 
 // Close kills all nodes and unmounts their file systems.
@@ -331,8 +331,8 @@ func (s *Stage) Close() error {
 		n.kill()
 	}
 	s.wg.Wait()
-	if s.ground != nil {
-		s.ground.close()
+	if s.network != nil {
+		s.network.close()
 	}
 	var err error
 	if s.cfg.SmallDisks || s.cfg.PowerFaults {

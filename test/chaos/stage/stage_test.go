@@ -11,10 +11,10 @@ import (
 
 func TestFaultsOnTheSameLinkAddUp(t *testing.T) {
 	w := newLinkTable()
-	ab := direction{"a", "b"}
-	undoCut := w.add(map[direction]linkState{ab: {cut: true}})
-	undoSlow := w.add(map[direction]linkState{ab: {delay: time.Second, rate: 100}})
-	w.add(map[direction]linkState{ab: {delay: time.Second, rate: 50, loss: 3}})
+	ab := directedLink{"a", "b"}
+	undoCut := w.add(map[directedLink]linkState{ab: {cut: true}})
+	undoSlow := w.add(map[directedLink]linkState{ab: {delay: time.Second, rate: 100}})
+	w.add(map[directedLink]linkState{ab: {delay: time.Second, rate: 50, loss: 3}})
 	if got, want := w.state("a", "b"), (linkState{cut: true, delay: 2 * time.Second, rate: 50, loss: 3}); got != want {
 		t.Errorf("%+v, not %+v", got, want)
 	}
@@ -29,12 +29,12 @@ func TestFaultsOnTheSameLinkAddUp(t *testing.T) {
 }
 
 func TestDelayedDataKeepsOrderAndRate(t *testing.T) {
-	var p schedule
+	var p deliverySchedule
 	now := time.Unix(100, 0)
 	slow := linkState{rate: 1000, jitter: time.Second}
 	last := now
 	for range 20 {
-		due := p.due(now, slow, 500)
+		due := p.deliveryTime(now, slow, 500)
 		if due.Before(last) {
 			t.Fatalf("due at %s, after one due at %s", due, last)
 		}
@@ -43,17 +43,17 @@ func TestDelayedDataKeepsOrderAndRate(t *testing.T) {
 	if least := now.Add(10 * time.Second); last.Before(least) {
 		t.Errorf("10,000 bytes at 1,000 bytes per second took only %s", last.Sub(now))
 	}
-	if due := p.due(now, linkState{}, 500); due.Before(last) {
+	if due := p.deliveryTime(now, linkState{}, 500); due.Before(last) {
 		t.Errorf("after the repair, new data overtakes older data by %s", last.Sub(due))
 	}
 }
 
-func TestLongTailDelaysFewPackets(t *testing.T) {
+func TestTailLatencyDelaysSmallFractionOfPackets(t *testing.T) {
 	now := time.Unix(100, 0)
 	uneven := linkState{}.combine(linkState{tail: time.Second})
 	late := 0
 	for range 1000 * tailPackets {
-		if new(schedule).due(now, uneven, 1).After(now) {
+		if new(deliverySchedule).deliveryTime(now, uneven, 1).After(now) {
 			late++
 		}
 	}
@@ -62,11 +62,11 @@ func TestLongTailDelaysFewPackets(t *testing.T) {
 	}
 }
 
-// TestCutProxyStallsAndResumes checks that a cut stalls connections instead of closing them where
-// no network namespaces are available.
-func TestCutProxyStallsAndResumes(t *testing.T) {
+// TestLoopbackProxyStallsDuringPartitionAndResumes checks that a partition on the loopback network stalls connections
+// instead of closing them.
+func TestLoopbackProxyStallsDuringPartitionAndResumes(t *testing.T) {
 	wires := newLinkTable()
-	l := newLoopback(wires)
+	l := newLoopbackNetwork(wires)
 	defer l.close()
 	a, err := l.addMachine("a")
 	if err != nil {
@@ -76,7 +76,7 @@ func TestCutProxyStallsAndResumes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	echo, err := net.Listen("tcp", b.peer())
+	echo, err := net.Listen("tcp", b.peerAddress())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,7 +90,7 @@ func TestCutProxyStallsAndResumes(t *testing.T) {
 			go io.Copy(c, c)
 		}
 	}()
-	conn, err := a.dial(t.Context(), b.peer())
+	conn, err := a.dial(t.Context(), b.peerAddress())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,7 +105,7 @@ func TestCutProxyStallsAndResumes(t *testing.T) {
 	if !answers(10 * time.Second) {
 		t.Fatal("no answer through a link without faults")
 	}
-	undo := wires.add(map[direction]linkState{{"b", "a"}: {cut: true}})
+	undo := wires.add(map[directedLink]linkState{{"b", "a"}: {cut: true}})
 	conn.Write([]byte("hi"))
 	if answers(300 * time.Millisecond) {
 		t.Fatal("an answer arrived through a cut link")
@@ -116,13 +116,13 @@ func TestCutProxyStallsAndResumes(t *testing.T) {
 	}
 }
 
-func TestEveryKindIsComplete(t *testing.T) {
+func TestEveryFaultKindHasValidDefinition(t *testing.T) {
 	seen := map[string]bool{}
-	for _, k := range Kinds() {
+	for _, k := range FaultKinds() {
 		family, rest, ok := strings.Cut(k.Name, "-")
 		alone := k.Name == "roll" || k.Name == "join" || k.Name == "lead" || k.Name == "move" || k.Name == "replace" || k.Name == "rotate"
-		lasts := k.Shortest > 0 && k.Longest > k.Shortest // a crowd ends by itself, and has no duration
-		if (!ok || family == "" || rest == "") != alone || k.Summary == "" || k.inject == nil || seen[k.Name] || lasts == k.ByClients {
+		lasts := k.MinDuration > 0 && k.MaxDuration > k.MinDuration // crowd faults end by themselves and have no duration
+		if (!ok || family == "" || rest == "") != alone || k.Summary == "" || k.inject == nil || seen[k.Name] || lasts == k.ClientsOnly {
 			t.Errorf("%+v", k)
 		}
 		seen[k.Name] = true
@@ -130,7 +130,7 @@ func TestEveryKindIsComplete(t *testing.T) {
 }
 
 func TestFlipByteChangesAByte(t *testing.T) {
-	d := &random{rand.New(rand.NewPCG(1, 1))}
+	d := &faultRand{rand.New(rand.NewPCG(1, 1))}
 	for range 100 {
 		b := make([]byte, 1000)
 		b[500] = 7

@@ -43,8 +43,9 @@ func (st status) row(name string) (statusRow, bool) {
 	return statusRow{}, false
 }
 
-// view returns what the status of the node self says about it. label returns how to list a voter.
-func (st status) view(self string, label func(statusRow) string) (v record.View) {
+// view extracts the applied index of the named node and the sorted voters from a status. The label function returns
+// the string that identifies a voter.
+func (st status) view(self string, label func(statusRow) string) (v record.NodeView) {
 	for _, row := range st.Nodes {
 		if row.Name == self && row.Applied != nil {
 			v.Applied = *row.Applied
@@ -57,48 +58,48 @@ func (st status) view(self string, label func(statusRow) string) (v record.View)
 	return v
 }
 
-// admin runs an admin command on a node through its socket.
-func (n *node) admin(ctx context.Context, words ...string) ([]byte, error) {
+// runAdmin runs an admin command on a node through its socket.
+func (n *node) runAdmin(ctx context.Context, args ...string) ([]byte, error) {
 	conn, ok := socket.Dial(n.dir)
 	if !ok {
 		return nil, fmt.Errorf("%s does not answer", n.name)
 	}
 	var out, errs bytes.Buffer
-	exit, err := socket.Do(ctx, conn, socket.Call{Args: words}, socket.Streams{Out: &out, Err: &errs})
+	exit, err := socket.Do(ctx, conn, socket.Call{Args: args}, socket.Streams{Out: &out, Err: &errs})
 	if err != nil {
 		return nil, err
 	}
 	if exit != 0 {
-		return nil, fmt.Errorf("%s: admin %s: %s", n.name, strings.Join(words, " "), strings.TrimSpace(errs.String()))
+		return nil, fmt.Errorf("%s: admin %s: %s", n.name, strings.Join(args, " "), strings.TrimSpace(errs.String()))
 	}
 	return out.Bytes(), nil
 }
 
 func (n *node) status(ctx context.Context) (s status, err error) {
-	data, err := n.admin(ctx, "status", "-o", "json")
+	data, err := n.runAdmin(ctx, "status", "-o", "json")
 	if err != nil {
 		return s, err
 	}
 	return s, json.Unmarshal(data, &s)
 }
 
-// Set changes a setting of the cluster.
-func (s *Stage) Set(ctx context.Context, name, value string) error {
-	_, err := s.adminAny(ctx, nil, "setting", "set", name, value)
+// ChangeSetting changes a setting of the cluster.
+func (s *Stage) ChangeSetting(ctx context.Context, name, value string) error {
+	_, err := s.runAdminOnAnyNode(ctx, nil, "setting", "set", name, value)
 	return err
 }
 
-// adminAny runs an admin command on one running node after the other until one succeeds. Nodes
+// runAdminOnAnyNode runs an admin command on one running node after the other until one succeeds. Nodes
 // that are cut off refuse commands that other nodes accept.
-func (s *Stage) adminAny(ctx context.Context, but *node, words ...string) ([]byte, error) {
+func (s *Stage) runAdminOnAnyNode(ctx context.Context, excluded *node, args ...string) ([]byte, error) {
 	err := errors.New("no node runs")
 	for _, n := range s.members() {
-		if n == but || n.process() == nil {
+		if n == excluded || n.runningProcess() == nil {
 			continue
 		}
 		var out []byte
-		once, cancel := context.WithTimeout(ctx, 8*time.Second)
-		out, err = n.admin(once, words...)
+		attemptCtx, cancel := context.WithTimeout(ctx, 8*time.Second)
+		out, err = n.runAdmin(attemptCtx, args...)
 		cancel()
 		if err == nil {
 			return out, nil
@@ -107,9 +108,9 @@ func (s *Stage) adminAny(ctx context.Context, but *node, words ...string) ([]byt
 	return nil, err
 }
 
-// statuses asks all nodes at once for their status. Nodes that do not answer in time are missing.
-func (s *Stage) statuses(ctx context.Context, within time.Duration) map[string]status {
-	ctx, cancel := context.WithTimeout(ctx, within)
+// fetchStatuses asks all nodes at once for their status. Nodes that do not answer in time are missing.
+func (s *Stage) fetchStatuses(ctx context.Context, timeout time.Duration) map[string]status {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	type answer struct {
 		name string
@@ -144,24 +145,24 @@ type statusReport struct {
 	at time.Time
 }
 
-const reportMaxAge = 2500 * time.Millisecond // a node needs a second to answer while another node is silent
+const reportMaxAge = 2500 * time.Millisecond // a node takes a second to answer while another node is unresponsive
 
-// pollStatus keeps the newest status of a node. Callers that need the leader use it, because a
-// direct answer can take too long.
+// pollStatus periodically fetches and caches the status of a node. The leader is looked up in this cache, because
+// querying a node directly can take too long.
 func (s *Stage) pollStatus(n *node) {
-	look := time.NewTicker(250 * time.Millisecond)
-	defer look.Stop()
+	ticker := time.NewTicker(250 * time.Millisecond)
+	defer ticker.Stop()
 	for {
 		select {
 		case <-s.ctx.Done():
 			return
-		case <-look.C:
+		case <-ticker.C:
 		}
-		if n.process() == nil {
+		if n.runningProcess() == nil {
 			continue
 		}
-		once, cancel := context.WithTimeout(s.ctx, 3*time.Second)
-		st, err := n.status(once)
+		attemptCtx, cancel := context.WithTimeout(s.ctx, 3*time.Second)
+		st, err := n.status(attemptCtx)
 		cancel()
 		if err == nil {
 			s.mu.Lock()
@@ -187,11 +188,11 @@ func (s *Stage) leaderName() (name string) {
 // leader returns the node that leads, or nil if none is known.
 func (s *Stage) leader() *node { return s.member(s.leaderName()) }
 
-// views returns the views in recent reports.
-func (s *Stage) views() map[string]record.View {
+// recentViews returns the applied index and voters of each node that reported its status recently.
+func (s *Stage) recentViews() map[string]record.NodeView {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	all := map[string]record.View{}
+	all := map[string]record.NodeView{}
 	for name, r := range s.reports {
 		if time.Since(r.at) < reportMaxAge {
 			all[name] = r.view(name, func(row statusRow) string { return row.Name })
@@ -200,9 +201,9 @@ func (s *Stage) views() map[string]record.View {
 	return all
 }
 
-// leaderRow returns what the leader's status says about a node. It is empty if no leader with a
-// majority answers.
-func (s *Stage) leaderRow(ctx context.Context, n *node) statusRow {
+// statusRowFromLeader returns a node's row in the leader's status. The row is empty if no leader with a quorum
+// answers.
+func (s *Stage) statusRowFromLeader(ctx context.Context, n *node) statusRow {
 	leader := s.leader()
 	if leader == nil {
 		return statusRow{}
@@ -217,7 +218,7 @@ func (s *Stage) leaderRow(ctx context.Context, n *node) statusRow {
 	return row
 }
 
-// poll calls try until it returns true or ctx ends.
-func poll(ctx context.Context, try func(context.Context) bool) error {
-	return rig.Poll(ctx, 50*time.Millisecond, func() bool { return try(ctx) })
+// poll calls cond until it returns true or ctx is done.
+func poll(ctx context.Context, cond func(context.Context) bool) error {
+	return rig.Poll(ctx, 50*time.Millisecond, func() bool { return cond(ctx) })
 }

@@ -14,18 +14,18 @@ import (
 	"moniker/test/chaos/record"
 )
 
-const superviseEvery = 200 * time.Millisecond
+const superviseInterval = 200 * time.Millisecond
 
 // supervise restarts nodes that ended unexpectedly, as a service manager would, and records their
 // exits.
 func (s *Stage) supervise() {
-	look := time.NewTicker(superviseEvery)
-	defer look.Stop()
+	ticker := time.NewTicker(superviseInterval)
+	defer ticker.Stop()
 	for {
 		select {
 		case <-s.ctx.Done():
 			return
-		case <-look.C:
+		case <-ticker.C:
 		}
 		for _, n := range s.members() {
 			s.superviseNode(n)
@@ -37,13 +37,13 @@ func (s *Stage) superviseNode(n *node) {
 	n.mu.Lock()
 	p := n.current
 	dead := p != nil && p.Ended()
-	surprise := dead && !p.expected
+	unexpected := dead && !p.exitExpected
 	free := dead && n.lockedBy == ""
-	if surprise {
-		p.expected = true
+	if unexpected {
+		p.exitExpected = true
 	}
 	n.mu.Unlock()
-	if surprise {
+	if unexpected {
 		what := fmt.Sprintf("%s exited unexpectedly after %.1f s, %.1f s into the run: %s",
 			n.name, time.Since(p.began).Seconds(), time.Since(s.cfg.Began).Seconds(), n.lastOutput(p))
 		s.mu.Lock()
@@ -60,13 +60,13 @@ func (s *Stage) superviseNode(n *node) {
 
 // runRepairs retries pending repairs until they succeed.
 func (s *Stage) runRepairs() {
-	look := time.NewTicker(time.Second)
-	defer look.Stop()
+	ticker := time.NewTicker(time.Second)
+	defer ticker.Stop()
 	for {
 		select {
 		case <-s.ctx.Done():
 			return
-		case <-look.C:
+		case <-ticker.C:
 		}
 		s.mu.Lock()
 		var n *node
@@ -93,7 +93,7 @@ func (s *Stage) runRepairs() {
 	}
 }
 
-// pendingRepair is a repair that has not succeeded yet. Its node stays locked until then.
+// pendingRepair is a repair that has not succeeded yet. Its node stays locked until the repair succeeds.
 type pendingRepair struct {
 	faultKind, what string
 	from            time.Duration
@@ -101,10 +101,10 @@ type pendingRepair struct {
 }
 
 // scheduleRepair adds a repair that is retried until it succeeds.
-func (s *Stage) scheduleRepair(n *node, after, what string, pay func(context.Context) error) {
+func (s *Stage) scheduleRepair(n *node, faultKind, what string, repair func(context.Context) error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.repairs[n] = pendingRepair{after, what, s.elapsed(), pay}
+	s.repairs[n] = pendingRepair{faultKind, what, s.elapsed(), repair}
 }
 
 // Repairs returns the finished and the pending repairs that took place in the background.
@@ -128,13 +128,13 @@ func (s *Stage) pendingRepairs() []*node {
 
 // Sample returns the current leader, the views and indexes of the nodes, and the resources that they use.
 func (s *Stage) Sample() record.Sample {
-	sample := record.Sample{Leader: s.leaderName(), Views: s.views(), RSS: map[string]int64{}, Files: map[string]int{}, Goroutines: map[string]int{}}
-	sample.Indexes = map[string]record.Indexes{}
+	sample := record.Sample{Leader: s.leaderName(), Views: s.recentViews(), RSS: map[string]int64{}, Files: map[string]int{}, Goroutines: map[string]int{}}
+	sample.Indexes = map[string]record.RaftIndexes{}
 	for _, n := range s.members() {
 		if at, ok := n.raftIndexes(); ok {
 			sample.Indexes[n.name] = at
 		}
-		if rss, files, ok := n.usage(); ok {
+		if rss, files, ok := n.resourceUsage(); ok {
 			sample.RSS[n.name], sample.Files[n.name] = rss, files
 			if data, err := os.ReadFile(n.goroutineFile); err == nil {
 				count, _ := strconv.Atoi(strings.TrimSpace(string(data)))
@@ -145,18 +145,18 @@ func (s *Stage) Sample() record.Sample {
 	return sample
 }
 
-// Lives returns the lifetimes of all node processes.
-func (s *Stage) Lives() []record.Life {
-	var all []record.Life
+// ProcessLifetimes returns the lifetimes of all node processes.
+func (s *Stage) ProcessLifetimes() []record.ProcessLifetime {
+	var all []record.ProcessLifetime
 	for _, n := range s.nodes {
 		n.mu.Lock()
 		for _, p := range n.processes {
-			life := record.Life{Node: n.name, From: p.began.Sub(s.cfg.Began)}
+			life := record.ProcessLifetime{Node: n.name, From: p.began.Sub(s.cfg.Began)}
 			if p.Ended() {
 				life.To, life.End = p.EndedAt().Sub(s.cfg.Began), cmp.Or(p.endedBy, "itself")
 			}
 			if !p.termSent.IsZero() {
-				life.Asked = p.termSent.Sub(s.cfg.Began)
+				life.StopRequested = p.termSent.Sub(s.cfg.Began)
 			}
 			all = append(all, life)
 		}

@@ -9,46 +9,47 @@ import (
 	"moniker/test/ledger"
 )
 
-// minKept is how many messages the archives of a conclusive run had to keep.
-const minKept = 50
+// minRetainedMessages is the minimum number of archived messages that a run must verify to be conclusive.
+const minRetainedMessages = 50
 
-// archives judges the two laws of the archive by the acts of the scribe and the posts of all other clients.
-func archives(run *record.Run) (kept, erased Finding) {
+// checkArchives checks that the archives retained all accepted messages and exposed no erased ones. It uses the
+// actions of the archive workload and the posts of all other clients.
+func checkArchives(run *record.Run) (kept, erased Finding) {
 	l := ledger.Ledger{Acts: slices.Concat(run.Archives.Acts, postsInRooms(run)), Looks: run.Archives.Looks}
-	if len(run.End.Final) == 0 { // the room of a post is not known
-		l.Looks = slices.DeleteFunc(slices.Clone(l.Looks), func(l ledger.Look) bool { return l.Place == "#lobby" })
+	if len(run.End.History) == 0 { // without the final history, the room of each post is unknown
+		l.Looks = slices.DeleteFunc(slices.Clone(l.Looks), func(l ledger.Observation) bool { return l.Place == "#lobby" })
 	}
-	v := l.Judge()
-	kept = lawHeld(ledger.Kept, "every accepted message was in every complete archive with its newest text, and all archives became complete")
+	v := l.Check()
+	kept = passingFinding(ledger.Kept, "every accepted message was in every complete archive with its newest text, and all archives became complete")
 	kept.Numbers = fmt.Sprintf("%d messages in %d whole answers", v.Kept, v.Whole)
-	erased = lawHeld(ledger.Erased, "no history, search or export showed an erased text, and no file had one at the end")
+	erased = passingFinding(ledger.Erased, "no history, search or export showed an erased text, and no file had one at the end")
 	erased.Numbers = fmt.Sprintf("%d erased texts, %d answers", v.Gone, len(l.Looks))
-	kept = withBreaches(kept, slices.Concat(v.Breaches[ledger.Kept], run.Archives.Incomplete))
-	erased = withBreaches(erased, slices.Concat(v.Breaches[ledger.Erased], run.Archives.Traces))
+	kept = withViolations(kept, slices.Concat(v.Breaches[ledger.Kept], run.Archives.Incomplete))
+	erased = withViolations(erased, slices.Concat(v.Breaches[ledger.Erased], run.Archives.Traces))
 
-	why := ""
+	reason := ""
 	if !run.Archives.ReadAtEnd {
-		why = "the archives were not read at the end"
-	} else if err := v.Enough(minKept, ledger.Kinds()...); err != nil {
-		why = strings.ReplaceAll(err.Error(), "\n", "; ")
+		reason = "the archives were not read at the end"
+	} else if err := v.RequireCoverage(minRetainedMessages, ledger.Kinds()...); err != nil {
+		reason = strings.ReplaceAll(err.Error(), "\n", "; ")
 	}
 	for _, f := range []*Finding{&kept, &erased} {
-		if f.Held && why != "" {
-			*f = unchecked(*f, why)
+		if f.Held && reason != "" {
+			*f = markUnchecked(*f, reason)
 		}
 	}
 	return kept, erased
 }
 
-// postsInRooms returns the posts of the clients. The final history says in which room each was posted, because
-// another terminal of its author may just have left the room that it was typed for.
-func postsInRooms(run *record.Run) (acts []ledger.Act) {
+// postsInRooms returns the clients' posts as ledger entries. It takes the room of each post from the final history,
+// because another terminal of the author may just have left the intended room.
+func postsInRooms(run *record.Run) (acts []ledger.Op) {
 	places := map[string]string{}
-	for _, l := range run.End.Final {
+	for _, l := range run.End.History {
 		places[l.Text] = l.Place
 	}
 	for _, op := range run.Ops {
-		a := ledger.Act{Span: ledger.Span{From: int64(op.Call), To: ledger.Never}, Kind: ledger.Post, Who: op.Identity, Place: places[op.Text], Text: op.Text}
+		a := ledger.Op{Span: ledger.Span{From: int64(op.Call), To: ledger.Never}, Kind: ledger.Post, Who: op.Identity, Place: places[op.Text], Text: op.Text}
 		if op.Outcome == record.OK {
 			a.To, a.Outcome = int64(op.Return), ledger.Done
 		}

@@ -11,33 +11,32 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// recoveryLimit returns how long no command may be accepted after a fault of that kind.
+// recoveryLimit returns the maximum time for which the cluster may be unavailable after a fault of the given kind.
 func recoveryLimit(kind string) time.Duration {
 	switch {
 	case strings.HasPrefix(kind, "disk"), strings.HasPrefix(kind, "lasting-slow"):
-		return 12 * time.Second // the watchdog's 5 s and an election
+		return 12 * time.Second // allows for the disk watchdog's 5 s timeout plus an election
 	case strings.HasPrefix(kind, "slow"):
 		return 2 * recoveryMax
 	}
 	return recoveryMax
 }
 
-// available checks that commands are accepted again soon after faults begin or end, while a
-// majority of nodes is unaffected. It judges each period between two changes separately, and only
-// if the period is long enough. If the leader is killed every two seconds, the cluster need not
-// accept anything in between.
-func available(run *record.Run) Finding {
-	f := lawHeld("Available", "commands were accepted again soon after every fault")
+// checkAvailability checks that commands are accepted again soon after faults begin or end, while a majority of nodes
+// is unaffected. It checks each period between two such changes separately, and only if the period is long enough. If
+// the leader is killed every two seconds, the cluster need not accept anything in between.
+func checkAvailability(run *record.Run) Finding {
+	f := passingFinding("Available", "commands were accepted again soon after every fault")
 	var done []record.Op
 	for _, op := range run.Ops {
-		if commits(op) && op.Outcome == record.OK {
+		if needsLogEntry(op) && op.Outcome == record.OK {
 			done = append(done, op)
 		}
 	}
 	slices.SortFunc(done, func(a, b record.Op) int { return cmp.Compare(a.Return, b.Return) })
 	var all []string
 	out := map[string][]time.Duration{}
-	judged, nodes := 0, cmp.Or(run.Nodes, len(allNodes(run)))
+	checked, nodes := 0, cmp.Or(run.Nodes, len(allNodes(run)))
 	for _, s := range quietPeriods(run) {
 		if 2*len(s.nodes) >= nodes {
 			continue
@@ -50,44 +49,45 @@ func available(run *record.Run) Finding {
 			out[s.kind] = append(out[s.kind], gap)
 		}
 		if s.to-s.from > s.limit {
-			judged++
+			checked++
 		}
 		if gap > s.limit {
-			all = append(all, fmt.Sprintf("no command was accepted for %s, from %s on (%s); the limit is %s", roundMS(gap), roundMS(s.from), s.what, s.limit))
+			all = append(all, fmt.Sprintf("no command was accepted for %s, from %s on (%s); the limit is %s", formatDuration(gap), formatDuration(s.from), s.what, s.limit))
 		}
 	}
-	said := []string{fmt.Sprintf("%d periods were long enough to judge", judged)}
+	summary := []string{fmt.Sprintf("%d periods were long enough to judge", checked)}
 	for _, kind := range slices.Sorted(maps.Keys(out)) {
-		said = append(said, percentiles(kind, out[kind]))
+		summary = append(summary, formatPercentiles(kind, out[kind]))
 	}
-	f.Numbers = strings.Join(said, "; ")
-	return withBreaches(f, all)
+	f.Numbers = strings.Join(summary, "; ")
+	return withViolations(f, all)
 }
 
-// quietPeriod is a time in which no node fault begins or ends.
+// quietPeriod is an interval in which no node fault begins or ends.
 type quietPeriod struct {
 	from, to   time.Duration
 	nodes      map[string]bool // nodes affected by a fault
-	kind, what string          // kind and description of the fault that began or ended at its start
-	limit      time.Duration   // how long no command may be accepted at its start
+	kind, what string          // kind and description of the fault that began or ended at the start of the period
+	limit      time.Duration   // maximum allowed unavailability at the start of the period
 }
 
-// quietPeriods returns the periods of a run from its first fault on, in order.
+// quietPeriods splits a run at every start and end of a node fault. It returns the periods from the first fault on,
+// in order.
 func quietPeriods(run *record.Run) []quietPeriod {
 	var edges []time.Duration
 	for _, f := range run.Faults {
-		if !byClients(f) {
-			edges = append(edges, f.From, repairedAt(run, f))
+		if !isClientFault(f) {
+			edges = append(edges, f.From, faultEndTime(run, f))
 		}
 	}
 	slices.Sort(edges)
-	edges = append(slices.Compact(edges), lastCommand(run)) // clients leave before the run ends
+	edges = append(slices.Compact(edges), lastCommandTime(run)) // clients leave before the run ends
 	var all []quietPeriod
 	for i, from := range edges[:len(edges)-1] {
 		s := quietPeriod{from: from, to: edges[i+1], nodes: map[string]bool{}}
 		for _, f := range run.Faults {
-			began, over := f.From == from, repairedAt(run, f) == from
-			if byClients(f) || f.From > from || repairedAt(run, f) < from {
+			began, over := f.From == from, faultEndTime(run, f) == from
+			if isClientFault(f) || f.From > from || faultEndTime(run, f) < from {
 				continue
 			}
 			s.limit = max(s.limit, recoveryLimit(f.Kind))
@@ -104,8 +104,8 @@ func quietPeriods(run *record.Run) []quietPeriod {
 	return all
 }
 
-// commits reports whether an operation needs an entry in the log.
-func commits(op record.Op) bool {
+// needsLogEntry reports whether an operation needs an entry in the log.
+func needsLogEntry(op record.Op) bool {
 	switch op.Kind {
 	case record.Post, record.Direct, record.Claim:
 		return true
@@ -113,10 +113,10 @@ func commits(op record.Op) bool {
 	return false
 }
 
-// lastCommand returns when a client last requested something that needs an entry in the log.
-func lastCommand(run *record.Run) (at time.Duration) {
+// lastCommandTime returns when a client last requested something that needs an entry in the log.
+func lastCommandTime(run *record.Run) (at time.Duration) {
 	for _, op := range run.Ops {
-		if commits(op) {
+		if needsLogEntry(op) {
 			at = max(at, op.Call)
 		}
 	}
@@ -142,41 +142,41 @@ func allNodes(run *record.Run) map[string]bool {
 	return nodes
 }
 
-// nobodyWaits checks that posts are not delayed while only other clients misbehave.
-func nobodyWaits(run *record.Run) Finding {
-	f := lawHeld("Nobody waits for anybody", "no post took longer than "+postMax.String()+" while only clients misbehaved")
-	c := newClock(run)
+// checkClientIsolation checks that posts are not delayed while only other clients misbehave.
+func checkClientIsolation(run *record.Run) Finding {
+	f := passingFinding("Nobody waits for anybody", "no post took longer than "+postMax.String()+" while only clients misbehaved")
+	c := newClusterClock(run)
 	bad := func(op record.Op) bool { // the client itself may have misbehaved
 		return slices.ContainsFunc(run.Ops, func(o record.Op) bool {
-			return o.Kind == record.Drop && o.Client == op.Client && o.Session == op.Session && o.Why != record.Closed
+			return o.Kind == record.Drop && o.Client == op.Client && o.Session == op.Session && o.Reason != record.Closed
 		})
 	}
 	var all []string
-	var calm, rough []time.Duration
+	var withoutFaults, duringFaults []time.Duration
 	for _, op := range run.Ops {
 		if op.Kind != record.Post || op.Outcome != record.OK {
 			continue
 		}
 		took := op.Return - op.Call
 		switch {
-		case c.nodeFault(op.Call, op.Return):
-			rough = append(rough, took)
-		case c.stalled(op):
+		case c.overlapsNodeFault(op.Call, op.Return):
+			duringFaults = append(duringFaults, took)
+		case c.overlapsClientStall(op):
 		default:
-			calm = append(calm, took)
+			withoutFaults = append(withoutFaults, took)
 			if took > postMax && !bad(op) {
-				all = append(all, fmt.Sprintf("the post %s took %s, at %s", op.Text, roundMS(took), roundMS(op.Call)))
+				all = append(all, fmt.Sprintf("the post %s took %s, at %s", op.Text, formatDuration(took), formatDuration(op.Call)))
 			}
 		}
 	}
-	f.Numbers = percentiles("post", calm) + "; " + percentiles("during node faults", rough)
-	return withBreaches(f, all)
+	f.Numbers = formatPercentiles("post", withoutFaults) + "; " + formatPercentiles("during node faults", duringFaults)
+	return withViolations(f, all)
 }
 
-// stalled reports whether clients were suspended or slow during the operation. Its own client may
-// be one of them.
-func (c clock) stalled(op record.Op) bool {
+// overlapsClientStall reports whether a fault suspended or slowed down some clients during the operation. The
+// operation's own client may have been affected.
+func (c clusterClock) overlapsClientStall(op record.Op) bool {
 	return slices.ContainsFunc(c.run.Faults, func(f record.Fault) bool {
-		return (f.Kind == "client-pause" || f.Kind == "client-slow") && f.From <= op.Return && repairedAt(c.run, f)+clockError >= op.Call
+		return (f.Kind == "client-pause" || f.Kind == "client-slow") && f.From <= op.Return && faultEndTime(c.run, f)+clockTolerance >= op.Call
 	})
 }

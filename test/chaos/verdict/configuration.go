@@ -8,23 +8,23 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// inFlightMax is more than the number of entries that a log can have beyond the applied ones.
+// inFlightMax is an upper bound on the number of unapplied entries in a log.
 const inFlightMax = 16
 
-// oneConfiguration checks that the nodes agree on raft's configuration at each committed index, and
+// checkConfigurationsAgree checks that the nodes agree on raft's configuration at each committed index, and
 // that each node uses the newest configuration in its own log or snapshot.
-func oneConfiguration(run *record.Run) Finding {
-	f := lawHeld("One configuration", "nodes with the same entries counted the same voters, and their logs and snapshots agree")
-	all := slices.Concat(differentViews(run.Samples), differentFolders(run.End.Configurations), viewsAgainstFolders(run.End))
+func checkConfigurationsAgree(run *record.Run) Finding {
+	f := passingFinding("One configuration", "nodes with the same entries counted the same voters, and their logs and snapshots agree")
+	all := slices.Concat(findVoterDisagreements(run.Samples), findStoredConfigConflicts(run.End.Configurations), findStoredVoterMismatches(run.End))
 	if len(all) == 0 && len(run.End.Configurations) == 0 {
-		return unchecked(f, "the configurations in the nodes' folders were not read")
+		return markUnchecked(f, "the configurations in the nodes' folders were not read")
 	}
-	return withBreaches(f, all)
+	return withViolations(f, all)
 }
 
-// differentViews returns the first difference between the voters of each pair of nodes that no
-// change in flight explains.
-func differentViews(samples []record.Sample) (breaches []string) {
+// findVoterDisagreements returns, for each pair of nodes, the first disagreement about the voters that an in-flight
+// membership change cannot explain.
+func findVoterDisagreements(samples []record.Sample) (violations []string) {
 	reported := map[[2]string]bool{}
 	for i, s := range samples {
 		names := slices.Sorted(maps.Keys(s.Views))
@@ -33,24 +33,25 @@ func differentViews(samples []record.Sample) (breaches []string) {
 				if slices.Equal(s.Views[a].Voters, s.Views[b].Voters) || reported[[2]string{a, b}] {
 					continue
 				}
-				if index, ok := outlastsChange(samples[i:], a, b); ok {
+				if index, ok := isPersistentDisagreement(samples[i:], a, b); ok {
 					reported[[2]string{a, b}] = true
-					breaches = append(breaches, fmt.Sprintf("from %s on, %s counted the voters %v and %s counted %v, and still did after both had applied entry %d",
-						roundMS(s.At), a, s.Views[a].Voters, b, s.Views[b].Voters, index))
+					violations = append(violations, fmt.Sprintf("from %s on, %s counted the voters %v and %s counted %v, and still did after both had applied entry %d",
+						formatDuration(s.At), a, s.Views[a].Voters, b, s.Views[b].Voters, index))
 				}
 			}
 		}
 	}
-	return breaches
+	return violations
 }
 
-// outlastsChange reports whether two nodes kept the voters of the first sample after both had applied
-// every entry that any log could have had then. The second sample gives that index, because a view
-// is older than its sample. A later sample must confirm the voters, because status reads them before
-// the applied index. By then the slower node must have reached the faster one, which may have applied
-// a change and its reversal between two samples.
-func outlastsChange(samples []record.Sample, a, b string) (index uint64, ok bool) {
-	var faster uint64 // the higher applied index when both had reached index
+// isPersistentDisagreement reports whether two nodes kept their voter lists of the first sample even after both had
+// applied all entries that were then in flight. It returns an upper bound on the index of those entries. The bound
+// comes from the second sample, because a view is older than its sample. A later sample must confirm the voter lists,
+// because the status command reads the voters before the applied index. In that sample the slower node must have
+// reached the faster node's earlier index, because the faster node may have applied a change and its reversal between
+// two samples.
+func isPersistentDisagreement(samples []record.Sample, a, b string) (index uint64, ok bool) {
+	var faster uint64 // the higher of the two applied indexes when both nodes first reached the bound
 	for i, s := range samples {
 		for _, n := range []string{a, b} {
 			if v, seen := s.Views[n]; !seen || !slices.Equal(v.Voters, samples[0].Views[n].Voters) {
@@ -73,26 +74,27 @@ func outlastsChange(samples []record.Sample, a, b string) (index uint64, ok bool
 	return 0, false
 }
 
-// differentFolders returns the stored configurations that contradict each other. Two contradict each
-// other if they differ and hold at the same index.
-func differentFolders(stored map[string][]record.Configuration) (breaches []string) {
+// findStoredConfigConflicts returns the conflicts between the configurations in the data directories. Two
+// configurations conflict if they differ but are in effect at the same index.
+func findStoredConfigConflicts(stored map[string][]record.Configuration) (violations []string) {
 	names := slices.Sorted(maps.Keys(stored))
 	for k, a := range names {
 		for _, b := range names[k:] {
 			for _, x := range stored[a] {
 				for _, y := range stored[b] {
 					if at := max(x.From, y.From); at <= min(x.To, y.To) && !slices.Equal(x.Servers, y.Servers) {
-						breaches = append(breaches, fmt.Sprintf("at entry %d, the folder of %s has the configuration %v and that of %s has %v", at, a, x.Servers, b, y.Servers))
+						violations = append(violations, fmt.Sprintf("at entry %d, the folder of %s has the configuration %v and that of %s has %v", at, a, x.Servers, b, y.Servers))
 					}
 				}
 			}
 		}
 	}
-	return breaches
+	return violations
 }
 
-// viewsAgainstFolders returns the nodes whose voters at the end were not the newest in their folder.
-func viewsAgainstFolders(end record.End) (breaches []string) {
+// findStoredVoterMismatches returns a violation for each node whose final voter list differs from the newest
+// configuration in its data directory.
+func findStoredVoterMismatches(end record.FinalState) (violations []string) {
 	for _, n := range slices.Sorted(maps.Keys(end.Views)) {
 		var newest record.Configuration
 		for _, c := range end.Configurations[n] {
@@ -107,8 +109,8 @@ func viewsAgainstFolders(end record.End) (breaches []string) {
 			}
 		}
 		if used := end.Views[n].Voters; newest.From > 0 && !slices.Equal(used, voters) {
-			breaches = append(breaches, fmt.Sprintf("%s ended with the voters %v, but entry %d in its folder has %v", n, used, newest.From, voters))
+			violations = append(violations, fmt.Sprintf("%s ended with the voters %v, but entry %d in its folder has %v", n, used, newest.From, voters))
 		}
 	}
-	return breaches
+	return violations
 }

@@ -7,12 +7,13 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// electionsMax allows for one stall of a busy machine, with a split vote.
+// electionsMax is the allowed term increase while a majority is healthy. It tolerates one stall of a busy machine
+// followed by a split vote.
 const electionsMax = 2
 
-// electionsAreBounded checks that the term hardly rose while a majority was healthy.
-func electionsAreBounded(run *record.Run) Finding {
-	f := lawHeld("Elections are bounded", "this run had no fault that counts elections")
+// checkElectionCount checks that the term increased by at most electionsMax while a majority was healthy.
+func checkElectionCount(run *record.Run) Finding {
+	f := passingFinding("Elections are bounded", "this run had no fault that counts elections")
 	var all []string
 	var elections int
 	var watched time.Duration
@@ -22,12 +23,12 @@ func electionsAreBounded(run *record.Run) Finding {
 		watched += s.To - s.From
 		if s.Elections > electionsMax {
 			all = append(all, fmt.Sprintf("the term rose by %d in %s, from %s on, although a majority was healthy (%s)",
-				s.Elections, roundMS(s.To-s.From), roundMS(s.From), fault.What))
+				s.Elections, formatDuration(s.To-s.From), formatDuration(s.From), fault.What))
 		}
 	}
 	if watched > 0 {
 		f.What = fmt.Sprintf("no fault that left a healthy majority raised the term by more than %d", electionsMax)
-		f.Numbers = fmt.Sprintf("%d new terms in %s", elections, roundMS(watched))
+		f.Numbers = fmt.Sprintf("%d new terms in %s", elections, formatDuration(watched))
 	}
-	return withBreaches(f, all)
+	return withViolations(f, all)
 }

@@ -10,42 +10,42 @@ import (
 	"moniker/test/ledger"
 )
 
-// The users of exampleRun. alice owns nova, and bob claims it.
+// The users of exampleRun. alice owns the nickname nova, and bob tries to claim it.
 const (
 	alice = "SHA256:alice"
 	bob   = "SHA256:bob"
 )
 
-func at(seconds float64) time.Duration { return time.Duration(seconds * float64(time.Second)) }
+func secs(seconds float64) time.Duration { return time.Duration(seconds * float64(time.Second)) }
 
-// exampleRun is a small run in which every law holds. The tests change it to break laws.
+// exampleRun returns a small run in which every invariant holds. The tests modify it to violate invariants.
 //
 //	 1 s  alice logs in as nova through n1, with token 5
 //	 2 s  bob is refused nova and logs in as bob
-//	 5 s  alice loses her network (silence 9 s, so her session ends by 17 s; grace 5 s)
-//	 8 s  bob is refused nova, which is held; at 15 s it is in grace
-//	20 s  alice logs in as alice, leaves and returns at once
-//	21 s  bob gets nova, with token 9
+//	 5 s  alice loses her network (keepalive timeout 9 s, so her session ends by 17 s; grace 5 s)
+//	 8 s  bob is refused nova, which is held; at 15 s it is in its grace period
+//	20 s  alice logs in as alice, disconnects and reconnects immediately
+//	21 s  bob is granted nova, with token 9
 //	30 s  the leader n1 is killed; it is restarted at 40 s
 //	45 s  the clients leave
 func exampleRun() *record.Run {
 	r := &record.Run{
-		Seed: 1, TTL: at(10), Grace: at(5), Silence: at(9), Took: at(70),
-		End: record.End{
+		Seed: 1, TTL: secs(10), Grace: secs(5), KeepaliveTimeout: secs(9), Took: secs(70),
+		End: record.FinalState{
 			Applied: map[string]uint64{"n1": 900, "n2": 900, "n3": 900}, Digest: map[string]string{"n1": "d", "n2": "d", "n3": "d"},
 			Sessions: map[string]int{"n1": 0, "n2": 0, "n3": 0},
-			Views:    map[string]record.View{}, Configurations: map[string][]record.Configuration{},
+			Views:    map[string]record.NodeView{}, Configurations: map[string][]record.Configuration{},
 		},
 	}
 	for i := range 70 {
 		s := record.Sample{
-			At: at(float64(i)), Leader: "n1", Accepted: 1,
+			At: secs(float64(i)), Leader: "n1", Accepted: 1,
 			Files: map[string]int{"n1": 40, "n2": 40, "n3": 40}, Goroutines: map[string]int{"n1": 90, "n2": 90, "n3": 90},
 		}
-		s.Views = map[string]record.View{}
-		s.Indexes = map[string]record.Indexes{"n2": {Applied: uint64(10 * i), Last: uint64(10 * i)}}
+		s.Views = map[string]record.NodeView{}
+		s.Indexes = map[string]record.RaftIndexes{"n2": {Applied: uint64(10 * i), Last: uint64(10 * i)}}
 		for _, n := range []string{"n1", "n2", "n3"} {
-			s.Views[n] = record.View{Applied: uint64(10 * i), Voters: []string{"n1", "n2", "n3"}}
+			s.Views[n] = record.NodeView{Applied: uint64(10 * i), Voters: []string{"n1", "n2", "n3"}}
 		}
 		if i >= 30 {
 			s.Leader = "n2"
@@ -53,22 +53,22 @@ func exampleRun() *record.Run {
 		r.Samples = append(r.Samples, s)
 	}
 	for _, n := range []string{"n1", "n2", "n3"} {
-		r.End.Views[n] = record.View{Applied: 900, Voters: []string{"n1", "n2", "n3"}}
-		r.End.Configurations[n] = []record.Configuration{stored(1, 4, "n1", "n2"), stored(5, 900, "n1", "n2", "n3")}
+		r.End.Views[n] = record.NodeView{Applied: 900, Voters: []string{"n1", "n2", "n3"}}
+		r.End.Configurations[n] = []record.Configuration{voterConfiguration(1, 4, "n1", "n2"), voterConfiguration(5, 900, "n1", "n2", "n3")}
 	}
-	r.Probes = []record.Probe{{From: at(50), First: record.ProbeRound{Passed: []string{"n1", "n2", "n3"}}}}
-	r.Demands = []record.Demand{{What: "n1 is killed", From: at(30), Through: []string{"n2", "n3"}, Took: map[string]time.Duration{"n2": at(1), "n3": at(1.1)}}}
+	r.Probes = []record.StatusProbe{{From: secs(50), First: record.ProbeRound{Passed: []string{"n1", "n2", "n3"}}}}
+	r.ProgressChecks = []record.ProgressCheck{{What: "n1 is killed", From: secs(30), Nodes: []string{"n2", "n3"}, Took: map[string]time.Duration{"n2": secs(1), "n3": secs(1.1)}}}
 	op := func(client, session int, kind, name string, call, ret float64, outcome record.Outcome, more ...func(*record.Op)) {
 		who := map[int]string{0: "operator", 1: alice, 2: bob}[client]
 		o := record.Op{
 			ID: len(r.Ops) + 1, Client: client, Session: session, Identity: who, Kind: kind, Name: name, Node: "n1",
-			Call: at(call), Return: at(ret), Outcome: outcome,
+			Call: secs(call), Return: secs(ret), Outcome: outcome,
 		}
 		if client == 2 {
 			o.Node = "n2"
 		}
 		if kind == record.Claim {
-			o.Began = at(call - 0.1)
+			o.Began = secs(call - 0.1)
 		}
 		for _, m := range more {
 			m(&o)
@@ -81,8 +81,8 @@ func exampleRun() *record.Run {
 	text := func(t string) func(*record.Op) {
 		return func(o *record.Op) { o.Text, o.Place = t, "#lobby" }
 	}
-	why := func(w string, proof float64) func(*record.Op) {
-		return func(o *record.Op) { o.Why, o.Proof = w, at(proof) }
+	reason := func(w string, proof float64) func(*record.Op) {
+		return func(o *record.Op) { o.Reason, o.LastAcked = w, secs(proof) }
 	}
 	op(1, 1, record.Claim, "nova", 1, 1.1, record.OK)
 	op(0, 0, record.Read, "nova", 1.2, 1.3, record.OK, owner(alice, "held", "5"))
@@ -91,20 +91,20 @@ func exampleRun() *record.Run {
 	op(0, 0, record.Read, "bob", 2.7, 2.8, record.OK, owner(bob, "held", "6"))
 	op(1, 1, record.Post, "nova", 3, 3.1, record.OK, text("a1"))
 	op(2, 2, record.Post, "bob", 4, 4.1, record.OK, text("b1"))
-	op(1, 1, record.Drop, "nova", 5, 32, record.OK, why(record.Silent, 4.5))
+	op(1, 1, record.Drop, "nova", 5, 32, record.OK, reason(record.Silent, 4.5))
 	op(2, 3, record.Claim, "nova", 8, 8.1, record.Refused, owner(alice, "held", ""))
 	op(2, 2, record.Direct, "nova", 9, 9.1, record.OK, text("b2"))
 	op(2, 4, record.Claim, "nova", 15, 15.1, record.Refused, owner(alice, "grace", ""))
 	op(2, 2, record.Post, "bob", 16, 16.1, record.OK, text("b3"))
 	op(1, 2, record.Claim, "alice", 20, 20.1, record.OK)
 	op(0, 0, record.Read, "alice", 20.2, 20.3, record.OK, owner(alice, "held", "8"))
-	op(1, 2, record.Drop, "alice", 20.5, 20.6, record.OK, why(record.Closed, 20.4))
+	op(1, 2, record.Drop, "alice", 20.5, 20.6, record.OK, reason(record.Closed, 20.4))
 	op(1, 3, record.Claim, "alice", 20.8, 20.9, record.OK)
 	op(2, 5, record.Claim, "nova", 21, 21.1, record.OK)
 	op(0, 0, record.Read, "nova", 22, 22.1, record.OK, owner(bob, "held", "9"))
 	op(2, 5, record.Post, "nova", 23, 23.1, record.OK, text("b4"))
 	op(1, 3, record.Post, "alice", 29, 29.1, record.OK, text("a2"))
-	op(1, 3, record.Drop, "alice", 30, 30.1, record.OK, why(record.Ended, 29))
+	op(1, 3, record.Drop, "alice", 30, 30.1, record.OK, reason(record.Ended, 29))
 	op(1, 4, record.Claim, "alice", 30.5, 31.2, record.OK)
 	op(1, 4, record.Post, "alice", 31.3, 31.4, record.OK, text("a3"))
 	op(2, 5, record.Post, "nova", 44, 44.1, record.OK, text("b5"))
@@ -123,7 +123,7 @@ func exampleRun() *record.Run {
 			place = "@nova"
 		}
 		r.Lines = append(r.Lines, record.Line{
-			Client: client, Session: session, At: at(seconds), Place: place, From: from, Text: text, Old: old, Below: below, Arrival: 1,
+			Client: client, Session: session, At: secs(seconds), Place: place, From: from, Text: text, Old: old, BelowMarker: below, Arrival: 1,
 		})
 	}
 	line(1, 1, 3.1, "a1", false, false)
@@ -158,39 +158,40 @@ func exampleRun() *record.Run {
 		line(2, 5, when, t, false, false)
 	}
 	for _, t := range []string{"a1", "b1", "b3", "b4", "a2", "a3", "b5"} {
-		r.End.Final = append(r.End.Final, record.Line{Place: "#lobby", Text: t})
+		r.End.History = append(r.End.History, record.Line{Place: "#lobby", Text: t})
 	}
 	r.Archives = exampleArchives()
 	r.Faults = []record.Fault{
-		{Kind: "client-cable", What: "alice's cable", From: at(5), To: at(32)},
-		{Kind: "kill", What: "n1 is killed", Node: []string{"n1"}, From: at(30), To: at(40)},
+		{Kind: "client-cable", What: "alice's cable", From: secs(5), To: secs(32)},
+		{Kind: "kill", What: "n1 is killed", Node: []string{"n1"}, From: secs(30), To: secs(40)},
 	}
 	return r
 }
 
-// exampleArchives has an act of each kind, and then one export. It has the texts from "k0" on, and "new".
-func exampleArchives() record.Archives {
-	var acts []ledger.Act
+// exampleArchives returns a ledger with every kind of action, followed by one export. The export contains the texts
+// "new", "k0", "k1" and so on.
+func exampleArchives() record.ArchiveResults {
+	var acts []ledger.Op
 	for _, text := range []string{"old", "deleted", "cleared", "forgotten", "roomless", "expired", "expired too"} {
-		acts = append(acts, ledger.Act{Kind: ledger.Post, Who: text, Place: "#" + text[:3], Text: text})
+		acts = append(acts, ledger.Op{Kind: ledger.Post, Who: text, Place: "#" + text[:3], Text: text})
 	}
-	look := ledger.Look{Span: ledger.Span{From: 1000, To: 1001}, Whole: true, Texts: []string{"new"}}
-	for i := range minKept {
-		look.Texts = append(look.Texts, fmt.Sprint("k", i))
-		acts = append(acts, ledger.Act{Kind: ledger.Post, Who: alice, Place: "#kept", Text: look.Texts[i+1]})
+	export := ledger.Observation{Span: ledger.Span{From: 1000, To: 1001}, Whole: true, Texts: []string{"new"}}
+	for i := range minRetainedMessages {
+		export.Texts = append(export.Texts, fmt.Sprint("k", i))
+		acts = append(acts, ledger.Op{Kind: ledger.Post, Who: alice, Place: "#kept", Text: export.Texts[i+1]})
 	}
 	acts = append(acts,
-		ledger.Act{Kind: ledger.Edit, Of: "old", Text: "new"}, ledger.Act{Kind: ledger.Delete, Of: "deleted"},
-		ledger.Act{Kind: ledger.Clear, Who: "cleared", Place: "#cle"}, ledger.Act{Kind: ledger.Forget, Who: "forgotten"},
-		ledger.Act{Kind: ledger.DeleteRoom, Place: "#roo"}, ledger.Act{Kind: ledger.Expire, Place: "#exp", Through: 10})
+		ledger.Op{Kind: ledger.Edit, Of: "old", Text: "new"}, ledger.Op{Kind: ledger.Delete, Of: "deleted"},
+		ledger.Op{Kind: ledger.Clear, Who: "cleared", Place: "#cle"}, ledger.Op{Kind: ledger.Forget, Who: "forgotten"},
+		ledger.Op{Kind: ledger.DeleteRoom, Place: "#roo"}, ledger.Op{Kind: ledger.Expire, Place: "#exp", Through: 10})
 	for i := range acts {
 		acts[i].From, acts[i].To, acts[i].Outcome = int64(i+1), int64(i+1), ledger.Done
 	}
-	return record.Archives{Ledger: ledger.Ledger{Acts: acts, Looks: []ledger.Look{look}}, ReadAtEnd: true}
+	return record.ArchiveResults{Ledger: ledger.Ledger{Acts: acts, Looks: []ledger.Observation{export}}, ReadAtEnd: true}
 }
 
-// stored returns a configuration of voters.
-func stored(from, to uint64, voters ...string) record.Configuration {
+// voterConfiguration returns a raft configuration in which all given nodes are voters.
+func voterConfiguration(from, to uint64, voters ...string) record.Configuration {
 	c := record.Configuration{From: from, To: to}
 	for _, n := range voters {
 		c.Servers = append(c.Servers, record.Server{ID: n, Address: n + ":7201", Voter: true})
@@ -198,8 +199,8 @@ func stored(from, to uint64, voters ...string) record.Configuration {
 	return c
 }
 
-// changeViews changes the views of a node in the samples from one second to before another.
-func changeViews(r *record.Run, node string, from, to int, change func(*record.View)) {
+// changeViews modifies a node's view in each sample in the range [from, to). There is one sample per second.
+func changeViews(r *record.Run, node string, from, to int, change func(*record.NodeView)) {
 	for _, s := range r.Samples[from:to] {
 		v := s.Views[node]
 		change(&v)
@@ -210,76 +211,77 @@ func changeViews(r *record.Run, node string, from, to int, change func(*record.V
 // shortenLog puts the end of n2's log below its applied index in some samples.
 func shortenLog(r *record.Run, samples ...int) {
 	for _, i := range samples {
-		r.Samples[i].Indexes["n2"] = record.Indexes{Applied: 32, Last: 18}
+		r.Samples[i].Indexes["n2"] = record.RaftIndexes{Applied: 32, Last: 18}
 	}
 }
 
-// wrongStatus returns a round in which the status of n1 passes and n2 accepts no line.
-func wrongStatus() record.ProbeRound {
+// misleadingStatusRound returns a probe round in which the status of n1 passes although n2 accepts no message.
+func misleadingStatusRound() record.ProbeRound {
 	return record.ProbeRound{Passed: []string{"n1"}, Refused: []string{"n2"}}
 }
 
-func twoVoters(v *record.View) { v.Voters = []string{"n1", "n2"} }
+func setTwoVoters(v *record.NodeView) { v.Voters = []string{"n1", "n2"} }
 
-// find returns the first operation of a client with that kind, name and outcome.
-func find(r *record.Run, client int, kind, name string, outcome record.Outcome) *record.Op {
+// findOp returns the first operation of a client with that kind, name and outcome.
+func findOp(r *record.Run, client int, kind, name string, outcome record.Outcome) *record.Op {
 	i := slices.IndexFunc(r.Ops, func(o record.Op) bool {
 		return o.Client == client && o.Kind == kind && o.Name == name && o.Outcome == outcome
 	})
 	return &r.Ops[i]
 }
 
-// returnOfAlice returns alice's login through another node after hers was killed.
-func returnOfAlice(r *record.Run) *record.Op {
+// findAliceReconnect returns the login with which alice reconnects after her node is killed.
+func findAliceReconnect(r *record.Run) *record.Op {
 	return &r.Ops[slices.IndexFunc(r.Ops, func(o record.Op) bool { return o.Kind == record.Claim && o.Client == 1 && o.Session == 4 })]
 }
 
-func postOf(r *record.Run, text string) *record.Op {
+func findPost(r *record.Run, text string) *record.Op {
 	return &r.Ops[slices.IndexFunc(r.Ops, func(o record.Op) bool { return o.Text == text })]
 }
 
-// lineOf returns the index of the first line with that text in a session.
-func lineOf(r *record.Run, client, session int, text string) int {
+// findLineIndex returns the index of the first line with that text in a session.
+func findLineIndex(r *record.Run, client, session int, text string) int {
 	return slices.IndexFunc(r.Lines, func(l record.Line) bool {
 		return l.Client == client && l.Session == session && l.Text == text
 	})
 }
 
-func move(o *record.Op, call, ret float64) { o.Call, o.Return = at(call), at(ret) }
+func setOpTimes(o *record.Op, call, ret float64) { o.Call, o.Return = secs(call), secs(ret) }
 
-func TestCorrectRunHoldsEveryLaw(t *testing.T) {
-	for _, f := range Judge(exampleRun(), "") {
+func TestCorrectRunSatisfiesEveryInvariant(t *testing.T) {
+	for _, f := range CheckInvariants(exampleRun(), "") {
 		if !f.Held {
 			t.Errorf("%s: %s", f.Law, f.What)
 		}
 	}
 }
 
-// TestEveryBrokenRunIsDetected breaks a law in the record and checks that it is found.
-func TestEveryBrokenRunIsDetected(t *testing.T) {
-	for _, s := range brokenRuns() {
-		t.Run(s.law+"/"+s.name, func(t *testing.T) {
+// TestEveryInjectedViolationIsDetected modifies a correct record to violate an invariant and checks that the
+// violation is reported.
+func TestEveryInjectedViolationIsDetected(t *testing.T) {
+	for _, s := range violatingMutations() {
+		t.Run(s.invariant+"/"+s.name, func(t *testing.T) {
 			r := exampleRun()
 			s.change(r)
-			for _, f := range Judge(r, t.TempDir()) {
-				if f.Law == s.law {
+			for _, f := range CheckInvariants(r, t.TempDir()) {
+				if f.Law == s.invariant {
 					if !f.Broken() {
 						t.Errorf("%s was not detected", s.name)
 					}
 					return
 				}
 			}
-			t.Fatalf("there is no law %q", s.law)
+			t.Fatalf("there is no law %q", s.invariant)
 		})
 	}
 }
 
-func TestUnusualButCorrectRunsHold(t *testing.T) {
-	for _, s := range unusualRuns() {
-		t.Run(s.law+"/"+s.name, func(t *testing.T) {
+func TestUnusualButCorrectRunsSatisfyEveryInvariant(t *testing.T) {
+	for _, s := range legalMutations() {
+		t.Run(s.invariant+"/"+s.name, func(t *testing.T) {
 			r := exampleRun()
 			s.change(r)
-			for _, f := range Judge(r, "") {
+			for _, f := range CheckInvariants(r, "") {
 				if !f.Held {
 					t.Errorf("%s: %s", f.Law, f.What)
 				}
@@ -288,7 +290,7 @@ func TestUnusualButCorrectRunsHold(t *testing.T) {
 	}
 }
 
-type mutation struct {
-	law, name string
-	change    func(*record.Run)
+type runMutation struct {
+	invariant, name string
+	change          func(*record.Run)
 }

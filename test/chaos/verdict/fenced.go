@@ -10,10 +10,10 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// fenced checks that no message was posted for a session that had ended, or under a name that
-// another user owned by then.
-func fenced(w *runView) Finding {
-	f := lawHeld("Fenced", "no message was posted for a session that had ended, or under a name that another user owned by then")
+// checkFencing checks that no message was posted for a session that had ended, or under a nickname that another user
+// owned by then.
+func checkFencing(w *messageIndex) Finding {
+	f := passingFinding("Fenced", "no message was posted for a session that had ended, or under a name that another user owned by then")
 	run, c := w.run, w.clock
 	ends := map[sessionID]time.Duration{} // when the session had certainly ended
 	for _, list := range holdsByName(run, c) {
@@ -27,7 +27,7 @@ func fenced(w *runView) Finding {
 	}
 	type showing struct {
 		at     time.Duration
-		second bool // at least two sessions saw it live
+		second bool // at least two sessions saw the message live
 		seat   sessionID
 	}
 	live := map[string]showing{}
@@ -51,78 +51,77 @@ func fenced(w *runView) Finding {
 		op := &run.Ops[i]
 		s, ok := live[op.Text]
 		if op.Text == "" || !ok || !s.second {
-			continue // a single client may have been slow to read it
+			continue // a single client may just have been slow to read the message
 		}
 		end, ok := ends[sessionID{op.Client, op.Session}]
 		if !ok || end == forever {
 			continue
 		}
 		for _, fault := range run.Faults {
-			if fault.From <= s.at && repairedAt(run, fault)+aftermath >= end {
-				end = max(end, repairedAt(run, fault)+aftermath)
+			if fault.From <= s.at && faultEndTime(run, fault)+faultAftermath >= end {
+				end = max(end, faultEndTime(run, fault)+faultAftermath)
 			}
 		}
 		if s.at > end {
-			all = append(all, fmt.Sprintf("the message %s appeared at %s, but its session had ended by %s", op.Text, roundMS(s.at), roundMS(end)))
+			all = append(all, fmt.Sprintf("the message %s appeared at %s, but its session had ended by %s", op.Text, formatDuration(s.at), formatDuration(end)))
 		}
 	}
-	return withBreaches(f, append(w.postsUnderForeignNames(), all...))
+	return withViolations(f, append(w.findPostsByNonOwners(), all...))
 }
 
-// ownedSpan is a time in which a name certainly had one owner: two reads and all reads between
-// them saw the same owner and token.
-type ownedSpan struct {
+// ownershipInterval is an interval in which a nickname certainly had one owner, because all reads from its start to
+// its end saw the same owner and token.
+type ownershipInterval struct {
 	owner, token string
 	from, to     time.Duration
 }
 
-// ownedSpans returns the spans of every name, in order.
-func ownedSpans(run *record.Run) map[string][]ownedSpan {
-	var looks []record.Op
+// ownershipIntervals returns the ownership intervals of every nickname, in chronological order.
+func ownershipIntervals(run *record.Run) map[string][]ownershipInterval {
+	var reads []record.Op
 	for _, op := range run.Ops {
 		if op.Kind == record.Read && op.Outcome == record.OK {
-			looks = append(looks, op)
+			reads = append(reads, op)
 		}
 	}
-	slices.SortStableFunc(looks, func(a, b record.Op) int { return cmp.Compare(a.Call, b.Call) })
-	all := map[string][]ownedSpan{}
-	for _, op := range looks {
+	slices.SortStableFunc(reads, func(a, b record.Op) int { return cmp.Compare(a.Call, b.Call) })
+	all := map[string][]ownershipInterval{}
+	for _, op := range reads {
 		list := all[op.Name]
 		if n := len(list); n > 0 && list[n-1].owner == op.Owner && list[n-1].token == op.Token {
 			list[n-1].to = op.Call
 			continue
 		}
-		all[op.Name] = append(list, ownedSpan{op.Owner, op.Token, op.Return, op.Call})
+		all[op.Name] = append(list, ownershipInterval{op.Owner, op.Token, op.Return, op.Call})
 	}
 	return all
 }
 
-// postsUnderForeignNames returns the messages that were posted under a name while another user
-// owned it. No time is allowed for slow screens, because none is needed: a message that follows
-// one typed after a read was posted after that read, and a message on a screen was posted before
-// it appeared.
-func (w *runView) postsUnderForeignNames() []string {
+// findPostsByNonOwners returns the messages that were posted under a nickname while another user owned it. It needs
+// no tolerance for slow clients, because both bounds on the commit time are certain. A message was committed after
+// all earlier messages in its room were sent, and before it appeared on any screen.
+func (w *messageIndex) findPostsByNonOwners() []string {
 	if w.cycle {
 		return nil // the order of the messages is not known
 	}
-	asked := map[string]time.Duration{} // by text: when the newest message up to it in its room was typed
+	sentAt := map[string]time.Duration{} // for each text, the latest send time of that message and all earlier ones in its room
 	for _, texts := range w.places {
 		var last time.Duration
 		for _, t := range texts {
 			if op := w.posts[t]; op != nil {
 				last = max(last, op.Call)
 			}
-			asked[t] = last
+			sentAt[t] = last
 		}
 	}
-	seen := map[string]record.Line{} // by text: the first time on another client's screen
+	seen := map[string]record.Line{} // for each text, its first appearance on another client's screen
 	for _, l := range w.run.Lines {
 		op := w.posts[l.Text]
 		if s, ok := seen[l.Text]; op != nil && op.Client != l.Client && (!ok || l.At < s.At) {
 			seen[l.Text] = l
 		}
 	}
-	names := ownedSpans(w.run)
+	names := ownershipIntervals(w.run)
 	var all []string
 	for i := range w.run.Ops {
 		op := &w.run.Ops[i]
@@ -130,11 +129,11 @@ func (w *runView) postsUnderForeignNames() []string {
 		if op.Text == "" || !ok {
 			continue
 		}
-		after := max(op.Call, asked[op.Text])
+		after := max(op.Call, sentAt[op.Text])
 		for _, r := range names[l.From] {
 			if r.owner != "" && r.owner != op.Identity && after > r.from && l.At < r.to {
 				all = append(all, fmt.Sprintf("the message %s was posted by %s as %s between %s and %s, but the name belonged to %s from %s to %s, with token %s",
-					op.Text, shortKey(op.Identity), l.From, roundMS(after), roundMS(l.At), shortKey(r.owner), roundMS(r.from), roundMS(r.to), r.token))
+					op.Text, shortFingerprint(op.Identity), l.From, formatDuration(after), formatDuration(l.At), shortFingerprint(r.owner), formatDuration(r.from), formatDuration(r.to), r.token))
 				break
 			}
 		}
@@ -142,33 +141,33 @@ func (w *runView) postsUnderForeignNames() []string {
 	return all
 }
 
-// tokenSeen is a token that a read returned.
-type tokenSeen struct {
+// observedToken is a token that a read returned.
+type observedToken struct {
 	op    record.Op
 	token uint64
-	since time.Duration // it was granted after this time; zero if not known
+	since time.Duration // the token was granted after this time; zero if unknown
 }
 
-// tokensGrow checks that a token belongs to one grant and is larger than all tokens granted
+// checkTokensIncrease checks that a token belongs to one grant and is larger than all tokens granted
 // before.
-func tokensGrow(run *record.Run) Finding {
-	f := lawHeld("Tokens only grow", "every grant had a larger token than all earlier grants")
-	var seen []tokenSeen
+func checkTokensIncrease(run *record.Run) Finding {
+	f := passingFinding("Tokens only grow", "every grant had a larger token than all earlier grants")
+	var seen []observedToken
 	for _, op := range run.Ops {
 		if op.Kind != record.Read || op.Outcome != record.OK {
 			continue
 		}
 		token, _ := strconv.ParseUint(op.Token, 10, 64)
-		seen = append(seen, tokenSeen{op: op, token: token})
+		seen = append(seen, observedToken{op: op, token: token})
 	}
-	slices.SortStableFunc(seen, func(a, b tokenSeen) int { return cmp.Compare(a.op.Return, b.op.Return) })
+	slices.SortStableFunc(seen, func(a, b observedToken) int { return cmp.Compare(a.op.Return, b.op.Return) })
 	var all []string
 	type grant struct{ name, owner string }
 	grants := map[uint64]grant{}
-	last := map[string]tokenSeen{}
-	var top []tokenSeen // ordered by return time, each with the largest token so far
+	last := map[string]observedToken{}
+	var top []observedToken // ordered by return time, each with the largest token so far
 	for _, s := range seen {
-		was, before := last[s.op.Name]
+		prev, before := last[s.op.Name]
 		if s.token == 0 {
 			last[s.op.Name] = s
 			continue
@@ -176,23 +175,23 @@ func tokensGrow(run *record.Run) Finding {
 		g := grant{s.op.Name, s.op.Owner}
 		if have, ok := grants[s.token]; ok && have != g {
 			all = append(all, fmt.Sprintf("token %d was granted for %s to %s, and for %s to %s",
-				s.token, have.name, shortKey(have.owner), g.name, shortKey(g.owner)))
+				s.token, have.name, shortFingerprint(have.owner), g.name, shortFingerprint(g.owner)))
 		}
 		grants[s.token] = g
-		if before && was.op.Return < s.op.Call && s.token < was.token {
-			all = append(all, fmt.Sprintf("%s had token %d at %s, and the smaller token %d later", s.op.Name, was.token, roundMS(was.op.Return), s.token))
+		if before && prev.op.Return < s.op.Call && s.token < prev.token {
+			all = append(all, fmt.Sprintf("%s had token %d at %s, and the smaller token %d later", s.op.Name, prev.token, formatDuration(prev.op.Return), s.token))
 		}
 		switch {
-		case before && was.token == s.token:
-			s.since = was.since
+		case before && prev.token == s.token:
+			s.since = prev.since
 		case before:
-			s.since = was.op.Call
+			s.since = prev.op.Call
 		}
 		// Compare with the largest token seen before the grant.
-		if i, _ := slices.BinarySearchFunc(top, s.since, func(t tokenSeen, at time.Duration) int { return cmp.Compare(t.op.Return, at) }); i > 0 && s.since > 0 {
+		if i, _ := slices.BinarySearchFunc(top, s.since, func(t observedToken, at time.Duration) int { return cmp.Compare(t.op.Return, at) }); i > 0 && s.since > 0 {
 			if t := top[i-1]; t.token >= s.token && !(t.token == s.token && t.op.Name == s.op.Name) {
 				all = append(all, fmt.Sprintf("%s was granted token %d after %s, but the larger token %d had been seen on %s at %s",
-					s.op.Name, s.token, roundMS(s.since), t.token, t.op.Name, roundMS(t.op.Return)))
+					s.op.Name, s.token, formatDuration(s.since), t.token, t.op.Name, formatDuration(t.op.Return)))
 			}
 		}
 		last[s.op.Name] = s
@@ -204,5 +203,5 @@ func tokensGrow(run *record.Run) Finding {
 		top = append(top, largest)
 	}
 	f.Numbers = fmt.Sprintf("%d grants seen in %d reads", len(grants), len(seen))
-	return withBreaches(f, all)
+	return withViolations(f, all)
 }

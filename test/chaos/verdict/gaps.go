@@ -9,25 +9,25 @@ import (
 	"moniker/test/chaos/record"
 )
 
-const recapMax = 20 // old messages that a session is shown when it enters a room
+const recapMax = 20 // number of history messages that a session is shown when it enters a room
 
-// noGaps checks that every session was shown each message of its room exactly once from entering
-// it, and that messages above the marker for unread ones had been shown before.
-func noGaps(w *runView) Finding {
-	f := lawHeld("No gap, no repeat", "every session was shown every message of its room, once")
+// checkNoGapsOrRepeats checks that every session was shown each message of its room exactly once after entering the
+// room. It also checks that messages above the unread marker had been shown before.
+func checkNoGapsOrRepeats(w *messageIndex) Finding {
+	f := passingFinding("No gap, no repeat", "every session was shown every message of its room, once")
 	var all []string
 	for _, s := range w.visits {
-		all = append(all, w.gaps(s)...)
+		all = append(all, w.findGaps(s)...)
 	}
-	all = append(all, w.repeats()...)
-	all = append(all, w.wronglyRead()...)
+	all = append(all, w.findRepeats()...)
+	all = append(all, w.findUnseenMarkedRead()...)
 	f.Numbers = fmt.Sprintf("%d messages on screens; %d sessions were told that they skipped messages", len(w.run.Lines), len(w.skips))
-	return withBreaches(f, all)
+	return withViolations(f, all)
 }
 
-// gaps returns the messages that are missing between two that a session was shown, or before the
-// first if it was shown fewer old messages than it should.
-func (w *runView) gaps(s visit) []string {
+// findGaps returns a violation for each gap between two messages that a session was shown. It also reports if the
+// session was shown too little history on entering the lobby.
+func (w *messageIndex) findGaps(s roomVisit) []string {
 	var all []string
 	var last *record.Line
 	old := 0
@@ -47,32 +47,32 @@ func (w *runView) gaps(s visit) []string {
 			continue
 		}
 		switch {
-		case last == nil && at > 0 && old < recapMax && l.Place == "#lobby" && !w.skipped(s.session, 0, l.At) && !w.shownBefore(s, w.places[l.Place][at-1]):
+		case last == nil && at > 0 && old < recapMax && l.Place == "#lobby" && !w.hasSkipNotice(s.session, 0, l.At) && !w.wasShownEarlier(s, w.places[l.Place][at-1]):
 			all = append(all, fmt.Sprintf("%s entered %s and was shown %d old messages, starting with %s, although %d messages precede it",
 				s.session, l.Place, old, l.Text, at))
 		case last == nil || last.Place != l.Place:
-		case at > w.index[last.Text]+1 && !w.skipped(s.session, last.At, l.At):
+		case at > w.index[last.Text]+1 && !w.hasSkipNotice(s.session, last.At, l.At):
 			all = append(all, fmt.Sprintf("%s was shown %s and then %s, but not %s between them, at %s",
-				s.session, last.Text, l.Text, w.places[l.Place][w.index[last.Text]+1], roundMS(l.At)))
+				s.session, last.Text, l.Text, w.places[l.Place][w.index[last.Text]+1], formatDuration(l.At)))
 		}
 		last = l
 	}
 	return all
 }
 
-// skipped reports whether the session was told about skipped messages in that time.
-func (w *runView) skipped(at sessionID, from, to time.Duration) bool {
+// hasSkipNotice reports whether the session was notified of skipped messages in the given interval.
+func (w *messageIndex) hasSkipNotice(at sessionID, from, to time.Duration) bool {
 	for _, s := range w.skips[at] {
-		if s.At >= from-clockError && s.At <= to+clockError {
+		if s.At >= from-clockTolerance && s.At <= to+clockTolerance {
 			return true
 		}
 	}
 	return false
 }
 
-// repeats returns the messages that a session was shown twice in one visit to a room, or twice as
+// findRepeats returns the messages that a session was shown twice in one visit to a room, or twice as
 // new.
-func (w *runView) repeats() []string {
+func (w *messageIndex) findRepeats() []string {
 	var all []string
 	live := map[sessionID]map[string]bool{}
 	for _, s := range w.visits {
@@ -82,7 +82,7 @@ func (w *runView) repeats() []string {
 		shown := map[string]bool{}
 		for _, l := range s.lines {
 			if shown[l.Text] || (!l.Old && live[s.session][l.Text]) {
-				all = append(all, fmt.Sprintf("%s was shown %s twice, at %s", s.session, l.Text, roundMS(l.At)))
+				all = append(all, fmt.Sprintf("%s was shown %s twice, at %s", s.session, l.Text, formatDuration(l.At)))
 			}
 			shown[l.Text] = true
 			if !l.Old {
@@ -93,23 +93,22 @@ func (w *runView) repeats() []string {
 	return all
 }
 
-// wronglyRead returns the messages above the marker that the user had never been shown, although
-// they count as read. Three kinds are excluded: messages from before the user's first login,
-// messages of rooms other than the lobby, because the record lacks when the user joined them, and
-// the user's own messages.
-func (w *runView) wronglyRead() []string {
+// findUnseenMarkedRead returns the messages that appeared above the unread marker although the user had never been
+// shown them. It ignores the user's own messages and messages from before the user's first login. It also ignores
+// rooms other than the lobby, because the record lacks when the user joined them.
+func (w *messageIndex) findUnseenMarkedRead() []string {
 	var all []string
-	came := map[string]time.Duration{} // by identity: the first login
+	firstLogin := map[string]time.Duration{} // time of each identity's first login
 	for _, op := range w.run.Ops {
-		if at, ok := came[op.Identity]; op.Kind == record.Claim && op.Outcome == record.OK && (!ok || op.Return < at) {
-			came[op.Identity] = op.Return
+		if at, ok := firstLogin[op.Identity]; op.Kind == record.Claim && op.Outcome == record.OK && (!ok || op.Return < at) {
+			firstLogin[op.Identity] = op.Return
 		}
 	}
-	missed := func(l record.Line, who string) bool {
-		op, at := w.posts[l.Text], came[who]
-		return op != nil && op.Identity != who && at > 0 && op.Call > at && l.Place == "#lobby"
+	missed := func(l record.Line, identity string) bool {
+		op, at := w.posts[l.Text], firstLogin[identity]
+		return op != nil && op.Identity != identity && at > 0 && op.Call > at && l.Place == "#lobby"
 	}
-	seen := map[string]map[string]bool{} // by identity
+	seen := map[string]map[string]bool{} // the texts shown to each identity
 	skips := map[string]bool{}
 	for at := range w.skips {
 		skips[w.identities[at.client]] = true
@@ -117,7 +116,7 @@ func (w *runView) wronglyRead() []string {
 	marked := map[sessionID]map[int]bool{}
 	for _, s := range w.visits {
 		for _, l := range s.lines {
-			if l.Below {
+			if l.BelowMarker {
 				if marked[s.session] == nil {
 					marked[s.session] = map[int]bool{}
 				}
@@ -126,24 +125,24 @@ func (w *runView) wronglyRead() []string {
 		}
 	}
 	for _, l := range w.run.Lines {
-		who := w.identities[l.Client]
-		if seen[who] == nil {
-			seen[who] = map[string]bool{}
+		identity := w.identities[l.Client]
+		if seen[identity] == nil {
+			seen[identity] = map[string]bool{}
 		}
-		above := l.Old && !l.Below && marked[sessionID{l.Client, l.Session}][l.Arrival]
-		if above && !seen[who][l.Text] && !skips[who] && missed(l, who) {
+		above := l.Old && !l.BelowMarker && marked[sessionID{l.Client, l.Session}][l.Arrival]
+		if above && !seen[identity][l.Text] && !skips[identity] && missed(l, identity) {
 			all = append(all, fmt.Sprintf("%s was shown %s above the marker for unread messages, but no session with that key had shown it before (at %s)",
-				sessionID{l.Client, l.Session}, l.Text, roundMS(l.At)))
+				sessionID{l.Client, l.Session}, l.Text, formatDuration(l.At)))
 		}
-		seen[who][l.Text] = true
+		seen[identity][l.Text] = true
 	}
 	return all
 }
 
-// shownBefore reports whether the session was shown a text in an earlier visit. A terminal that returns to a
+// wasShownEarlier reports whether the session was shown a text in an earlier visit. A terminal that returns to a
 // room is not shown those messages again.
-func (w *runView) shownBefore(s visit, text string) bool {
-	return slices.ContainsFunc(w.visits, func(v visit) bool {
+func (w *messageIndex) wasShownEarlier(s roomVisit, text string) bool {
+	return slices.ContainsFunc(w.visits, func(v roomVisit) bool {
 		return v.session == s.session && v.arrival < s.arrival && slices.ContainsFunc(v.lines, func(l record.Line) bool { return l.Text == text })
 	})
 }

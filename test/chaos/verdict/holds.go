@@ -11,8 +11,8 @@ import (
 
 const forever = time.Duration(1<<62 - 1)
 
-// hold is the time in which one session holds a name, within the bounds that the record gives.
-type hold struct {
+// nameHold is the interval in which one session holds a nickname. The record gives only bounds for its end.
+type nameHold struct {
 	id        int
 	identity  string
 	name      string
@@ -20,26 +20,27 @@ type hold struct {
 	claim     record.Op
 	confirmed bool            // the claim was answered
 	posts     []time.Duration // pairs (call, return) of accepted posts, in order
-	end       record.Op       // the operation that ended it; zero if there is none
-	// The session loses the name between endEarliest and endLatest. It may lose it earlier if its
-	// node is cut off; see mayEndFrom.
+	end       record.Op       // the operation that ended the hold; zero if there is none
+	// The session loses the nickname between endEarliest and endLatest. It may lose the nickname earlier if its node
+	// is partitioned (see earliestLoss).
 	endEarliest, endLatest time.Duration
-	freeLatest             time.Duration // when the grace period after endLatest is over
-	minLife                time.Duration // how long the session lives at least after a sign of life
-	lifeSigns              []lifeSign    // in the order in which they were answered
+	freeLatest             time.Duration   // when the grace period after endLatest is over
+	minLife                time.Duration   // minimum time that the session survives after it was last known to be alive
+	livenessProofs         []livenessProof // sorted by knownBy
 }
 
-// lifeSign means that at time knownBy, the session was known to have been alive at time at.
-type lifeSign struct{ knownBy, at time.Duration }
+// livenessProof is evidence from an accepted post that a session was alive. It holds the time when the answer arrived
+// (knownBy) and the time when the session was alive (at).
+type livenessProof struct{ knownBy, at time.Duration }
 
 type sessionID struct{ client, session int }
 
-// holdsByName returns the holds of every name in the record.
-func holdsByName(run *record.Run, c clock) map[string][]*hold {
-	all := map[string][]*hold{}
-	on := map[sessionID][]*hold{} // open holds; a session has two while a /nick is unanswered
+// holdsByName returns, for each nickname in the record, the intervals in which sessions held it.
+func holdsByName(run *record.Run, c clusterClock) map[string][]*nameHold {
+	all := map[string][]*nameHold{}
+	openHolds := map[sessionID][]*nameHold{} // open holds; a session has two while a /nick is unanswered
 	n := 0
-	for _, op := range inOrder(run.Ops) {
+	for _, op := range sortedOps(run.Ops) {
 		at := sessionID{op.Client, op.Session}
 		switch op.Kind {
 		case record.Claim:
@@ -47,53 +48,53 @@ func holdsByName(run *record.Run, c clock) map[string][]*hold {
 				continue
 			}
 			n++
-			s := &hold{
+			s := &nameHold{
 				id: n, identity: op.Identity, name: op.Name, session: at, claim: op, confirmed: op.Outcome == record.OK,
-				endEarliest: forever, endLatest: forever, minLife: min(run.TTL, run.Silence),
+				endEarliest: forever, endLatest: forever, minLife: min(run.TTL, run.KeepaliveTimeout),
 			}
-			if op.Left != "" && s.confirmed {
-				for _, old := range on[at] {
+			if op.PreviousName != "" && s.confirmed {
+				for _, old := range openHolds[at] {
 					old.end, old.endEarliest, old.endLatest = op, op.Call, op.Return
 				}
-				on[at] = nil
+				openHolds[at] = nil
 			} else {
-				for _, old := range on[at] { // the session may have left it since then
+				for _, old := range openHolds[at] { // the unanswered rename may have released the old nickname
 					old.endEarliest = min(old.endEarliest, op.Call)
 				}
 			}
-			on[at] = append(on[at], s)
+			openHolds[at] = append(openHolds[at], s)
 			all[op.Name] = append(all[op.Name], s)
 		case record.Post:
 			if op.Outcome == record.OK {
-				for _, s := range on[at] {
+				for _, s := range openHolds[at] {
 					if s.name == op.Name {
 						s.posts = append(s.posts, op.Call, op.Return)
 					}
 				}
 			}
 		case record.Drop, record.Quit:
-			for _, s := range on[at] {
-				s.endWith(run, c, op)
+			for _, s := range openHolds[at] {
+				s.setEndBounds(run, c, op)
 			}
-			delete(on, at)
+			delete(openHolds, at)
 		}
 	}
-	for _, open := range on {
+	for _, open := range openHolds {
 		for _, s := range open {
-			s.limitByNode(run, false)
+			s.limitToNodeLifetime(run, false)
 		}
 	}
 	for _, list := range all {
 		for _, s := range list {
-			s.prepare(run, c)
+			s.precompute(run, c)
 		}
 	}
 	return all
 }
 
-// inOrder sorts operations by call time, but the end of a session after everything else in that
-// session. A connection may have been lost before its last use.
-func inOrder(all []record.Op) []record.Op {
+// sortedOps returns the operations sorted by call time, except that the end of a session follows all other operations
+// of that session. The exception is needed because a connection may have been lost before its last use.
+func sortedOps(all []record.Op) []record.Op {
 	last := map[sessionID]time.Duration{}
 	ends := func(op record.Op) bool { return op.Kind == record.Drop || op.Kind == record.Quit }
 	for _, op := range all {
@@ -120,94 +121,93 @@ func inOrder(all []record.Op) []record.Op {
 	return ops
 }
 
-// endWith sets the bounds of the end from the operation that ended the session.
-func (s *hold) endWith(run *record.Run, c clock, op record.Op) {
-	s.end = op
+// setEndBounds computes endEarliest and endLatest from the operation that ended the session.
+func (h *nameHold) setEndBounds(run *record.Run, c clusterClock, op record.Op) {
+	h.end = op
 	returned := op.Return
 	if returned == 0 {
 		returned = run.Took
 	}
 	from, seen, need := op.Call, returned, visibleMax
-	switch op.Why {
+	switch op.Reason {
 	case record.Silent:
-		from, seen, need = s.claim.Call+s.minLife, op.Call, run.Silence+visibleMax
-		from = max(from, op.Proof+s.minLife)
+		from, seen, need = h.claim.Call+h.minLife, op.Call, run.KeepaliveTimeout+visibleMax
+		from = max(from, op.LastAcked+h.minLife)
 	case record.Ended:
-		from = max(op.Proof, s.claim.Call)
+		from = max(op.LastAcked, h.claim.Call)
 	}
-	for i := 0; i < len(s.posts); i += 2 {
-		if op.Why == record.Silent {
-			from = max(from, s.posts[i]+s.minLife)
+	for i := 0; i < len(h.posts); i += 2 {
+		if op.Reason == record.Silent {
+			from = max(from, h.posts[i]+h.minLife)
 		} else {
-			from = max(from, s.posts[i])
+			from = max(from, h.posts[i])
 		}
 	}
-	s.endEarliest = min(s.endEarliest, from)
-	s.limitByNode(run, op.Why == record.Silent)
-	if c.nodeFault(seen-2*run.TTL, seen+need) {
-		need = max(run.Silence, 2*run.TTL+nodeLeaseExtra) + run.TTL + visibleMax
+	h.endEarliest = min(h.endEarliest, from)
+	h.limitToNodeLifetime(run, op.Reason == record.Silent)
+	if c.overlapsNodeFault(seen-2*run.TTL, seen+need) {
+		need = max(run.KeepaliveTimeout, 2*run.TTL+nodeLeaseExtra) + run.TTL + visibleMax
 	}
-	s.endLatest = c.passedAt(seen, need)
+	h.endLatest = c.latestExpiry(seen, need)
 }
 
-// prepare computes values that the search needs often.
-func (s *hold) prepare(run *record.Run, c clock) {
-	if s.endLatest != forever {
-		s.freeLatest = c.passedAt(s.endLatest, run.Grace+visibleMax)
+// precompute computes values that the search needs often.
+func (h *nameHold) precompute(run *record.Run, c clusterClock) {
+	if h.endLatest != forever {
+		h.freeLatest = c.latestExpiry(h.endLatest, run.Grace+visibleMax)
 	}
-	for i := 0; i < len(s.posts); i += 2 {
-		s.lifeSigns = append(s.lifeSigns, lifeSign{s.posts[i+1], s.posts[i]})
+	for i := 0; i < len(h.posts); i += 2 {
+		h.livenessProofs = append(h.livenessProofs, livenessProof{h.posts[i+1], h.posts[i]})
 	}
-	slices.SortFunc(s.lifeSigns, func(a, b lifeSign) int { return cmp.Compare(a.knownBy, b.knownBy) })
-	for i := range s.lifeSigns {
-		s.lifeSigns[i].at = max(s.lifeSigns[i].at, s.claim.Call)
+	slices.SortFunc(h.livenessProofs, func(a, b livenessProof) int { return cmp.Compare(a.knownBy, b.knownBy) })
+	for i := range h.livenessProofs {
+		h.livenessProofs[i].at = max(h.livenessProofs[i].at, h.claim.Call)
 		if i > 0 {
-			s.lifeSigns[i].at = max(s.lifeSigns[i].at, s.lifeSigns[i-1].at)
+			h.livenessProofs[i].at = max(h.livenessProofs[i].at, h.livenessProofs[i-1].at)
 		}
 	}
 }
 
-// mayEndFrom returns the earliest time at which the session may have lost the name, given what was
-// known before a time: either because the session ended, or because its node may have lost its
-// lease.
-func (s *hold) mayEndFrom(before, life time.Duration) time.Duration {
-	proof := s.claim.Call
-	if i, _ := slices.BinarySearchFunc(s.lifeSigns, before, func(p lifeSign, t time.Duration) int { return cmp.Compare(p.knownBy, t) }); i > 0 {
-		proof = s.lifeSigns[i-1].at
+// earliestLoss returns the earliest time at which the session may have lost the nickname, either because the session
+// ended or because its node lost its lease. It uses only the liveness proofs known before the given time.
+func (h *nameHold) earliestLoss(before, life time.Duration) time.Duration {
+	proof := h.claim.Call
+	if i, _ := slices.BinarySearchFunc(h.livenessProofs, before, func(p livenessProof, t time.Duration) int { return cmp.Compare(p.knownBy, t) }); i > 0 {
+		proof = h.livenessProofs[i-1].at
 	}
-	return min(s.endEarliest, proof+life)
+	return min(h.endEarliest, proof+life)
 }
 
-// limitByNode limits the hold by the end of its node, which ends the session too. An accepted post
-// proves that the session was still alive.
-func (s *hold) limitByNode(run *record.Run, silent bool) {
-	last := s.claim.Call
-	for i := 0; i < len(s.posts); i += 2 {
-		last = max(last, s.posts[i])
+// limitToNodeLifetime lowers endEarliest if the session's node exited, because that also ends the session. An
+// accepted post proves that the session was still alive.
+func (h *nameHold) limitToNodeLifetime(run *record.Run, silent bool) {
+	last := h.claim.Call
+	for i := 0; i < len(h.posts); i += 2 {
+		last = max(last, h.posts[i])
 	}
 	switch {
-	case len(run.Lives) > 0:
-		s.endEarliest = min(s.endEarliest, max(nodeEndFrom(run, s.claim.Node, last), last))
+	case len(run.Lifetimes) > 0:
+		h.endEarliest = min(h.endEarliest, max(earliestGraceStart(run, h.claim.Node, last), last))
 	case silent: // older records contain no lifetimes, only faults
 		for _, f := range run.Faults {
-			if slices.Contains(f.Node, s.claim.Node) && repairedAt(run, f) > s.claim.Call {
-				s.endEarliest = min(s.endEarliest, max(f.From, s.claim.Call))
+			if slices.Contains(f.Node, h.claim.Node) && faultEndTime(run, f) > h.claim.Call {
+				h.endEarliest = min(h.endEarliest, max(f.From, h.claim.Call))
 			}
 		}
 	}
 }
 
-// nodeEndFrom returns the earliest time at which the grace periods may begin for the clients of a
-// node whose process ran at the given time. It returns forever if the process did not end.
+// earliestGraceStart returns the earliest time at which a node's exit may start the grace periods of its clients. It
+// considers the process that was running at the given time, and returns the constant forever if that process did not
+// exit.
 //
-// The record has when the process ended. A killed node tells nobody, so its names wait until its
-// lease expires or its next process replaces it. A node that stops gracefully releases its
-// sessions, at the earliest when it was asked to stop. That time is not known if the process ended
-// by itself.
-func nodeEndFrom(run *record.Run, node string, at time.Duration) time.Duration {
-	var life record.Life
+// A killed node cannot notify the cluster, so its nicknames stay held until its lease expires or its next process
+// replaces it. A node that stops gracefully releases its sessions no earlier than the stop request. If the process
+// exited by itself, the record has only the exit time, so the start of the shutdown is estimated.
+func earliestGraceStart(run *record.Run, node string, at time.Duration) time.Duration {
+	var life record.ProcessLifetime
 	next := forever
-	for _, l := range run.Lives {
+	for _, l := range run.Lifetimes {
 		if l.Node == node && l.To > at && (life.To == 0 || l.To < life.To) {
 			life = l
 		}
@@ -215,20 +215,20 @@ func nodeEndFrom(run *record.Run, node string, at time.Duration) time.Duration {
 	if life.To == 0 {
 		return forever
 	}
-	for _, l := range run.Lives {
+	for _, l := range run.Lifetimes {
 		if l.Node == node && l.From >= life.To {
 			next = min(next, l.From)
 		}
 	}
 	off := next
 	switch {
-	case life.Asked > 0:
-		off = life.Asked
+	case life.StopRequested > 0:
+		off = life.StopRequested
 	case life.End != "killed":
 		off = max(life.To-stopMax, life.From)
 	}
 	for _, f := range run.Faults { // removing a node, as some repairs do, ends its sessions at once
-		if strings.HasPrefix(f.Kind, "repair-") && slices.Contains(f.Node, node) && f.From < next && repairedAt(run, f) > at {
+		if strings.HasPrefix(f.Kind, "repair-") && slices.Contains(f.Node, node) && f.From < next && faultEndTime(run, f) > at {
 			off = min(off, max(f.From, at))
 		}
 	}

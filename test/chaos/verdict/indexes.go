@@ -8,14 +8,15 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// shortLogSamples is the number of successive samples that prove a short log. One proves nothing, because raft
-// raises its applied index first when it installs a snapshot.
+// shortLogSamples is the number of consecutive samples in which the last index must be below the applied index to
+// count as a violation. One sample is not enough, because raft raises its applied index first when it installs a
+// snapshot.
 const shortLogSamples = 3
 
-// logCoversApplied checks that raft's last index did not stay below its applied index. Such a follower
-// refuses all entries, and such a leader overwrites committed ones.
-func logCoversApplied(run *record.Run) Finding {
-	f := lawHeld("The log covers what is applied", "raft's last index stayed below its applied index on no node")
+// checkLogCoversAppliedIndex checks that raft's last index did not stay below its applied index. In that state, a
+// follower rejects all entries and a leader overwrites committed entries.
+func checkLogCoversAppliedIndex(run *record.Run) Finding {
+	f := passingFinding("The log covers what is applied", "raft's last index stayed below its applied index on no node")
 	var all []string
 	readings := 0
 	short := map[string]int{}
@@ -29,13 +30,13 @@ func logCoversApplied(run *record.Run) Finding {
 			}
 			short[n]++
 			if short[n] == shortLogSamples {
-				all = append(all, fmt.Sprintf("at %s, raft on %s had applied entry %d, and its log still ended at %d", roundMS(s.At), n, at.Applied, at.Last))
+				all = append(all, fmt.Sprintf("at %s, raft on %s had applied entry %d, and its log still ended at %d", formatDuration(s.At), n, at.Applied, at.Last))
 			}
 		}
 	}
 	if readings == 0 {
-		return unchecked(f, "raft's indexes were not read")
+		return markUnchecked(f, "raft's indexes were not read")
 	}
 	f.Numbers = fmt.Sprintf("%d readings", readings)
-	return withBreaches(f, all)
+	return withViolations(f, all)
 }

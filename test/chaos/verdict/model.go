@@ -12,55 +12,55 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// The model of one name, for porcupine. A name is free or owned. It stays owned until its owner's
-// last session leaves it on purpose, or until the grace period has passed since that session was
-// lost. The record does not tell exactly when a session was lost, only within which bounds (see
-// hold). So a step may find the name free if the session may have been lost by the end of the
-// step. It must find it free if the session was certainly lost before the step began.
+// This file models one nickname for the linearizability check. A nickname is free or owned. It stays owned until its
+// owner's last session releases it, or until the grace period has passed since that session was lost. The record
+// gives only bounds on when a session was lost (see nameHold). A step may therefore find the nickname free if the
+// session may have been lost by the end of the step. The step must find it free if the session was certainly lost
+// before the step began.
 //
-// An operation without an answer may have happened or not. It can only add a session to those that
-// hold the name, so it never makes a name free earlier.
+// An unanswered operation may or may not have happened. It can only add a session to those that hold the nickname, so
+// it never frees a nickname earlier.
 
-// rules are the laws that the model checks in addition to "One owner". A history that satisfies
-// all rules satisfies each subset of them.
-type rules byte
+// ruleSet selects the invariants that the model checks in addition to "One owner". A history that satisfies all rules
+// satisfies each subset of them.
+type ruleSet byte
 
 const (
-	noEarly   rules = 1 << iota // a name is granted to another user only after its grace period
-	noLate                      // and then to any user who claims it
-	ownerOnly rules = 0
-	allRules        = noEarly | noLate
+	noEarlyExpiry ruleSet = 1 << iota // a nickname is granted to another user only after its grace period
+	noLateExpiry                      // after its grace period, a nickname is granted to any user who claims it
+	ownerOnly     ruleSet = 0
+	allRules              = noEarlyExpiry | noLateExpiry
 )
 
-func (r rules) checksEarly() bool { return r&noEarly != 0 }
-func (r rules) checksLate() bool  { return r&noLate != 0 }
+func (r ruleSet) checksEarlyExpiry() bool { return r&noEarlyExpiry != 0 }
+func (r ruleSet) checksLateExpiry() bool  { return r&noLateExpiry != 0 }
 
-// step is one operation on the name.
+// step is one operation on the nickname.
 type step struct {
 	kind          stepKind
 	op            record.Op
-	hold          *hold // for claimed, posted and left
-	from, by      time.Duration
-	mayActAsDrop  bool    // left: the session may have ended like a lost connection
-	possibleHolds []*hold // sessions that may have taken the name again before the step
+	hold          *nameHold // set for stepClaim, stepPost and stepRelease
+	start, end    time.Duration
+	mayActAsDrop  bool        // for stepRelease, the server may have seen a lost connection instead of the release
+	possibleHolds []*nameHold // sessions that may have reclaimed the nickname before the step
 }
 
 type stepKind int
 
 const (
-	claimed stepKind = iota + 1 // a session got the name
-	refused                     // a session was refused the name, because another user owns it
-	posted                      // a session posted under the name
-	left                        // a session left the name on purpose
-	read                        // the operator read the owner of the name
+	stepClaim   stepKind = iota + 1 // a session was granted the nickname
+	stepRefusal                     // a session was refused the nickname, because another user owns it
+	stepPost                        // a session posted under the nickname
+	stepRelease                     // a session released the nickname
+	stepRead                        // the operator read the owner of the nickname
 )
 
-// nameState is the state of a name. Its holds are ordered by id.
+// nameState is the state of a nickname in the model. Its holds are ordered by id.
 type nameState struct {
-	owner     string // empty if the name is free
-	token     uint64 // zero if not known
+	owner     string // empty if the nickname is free
+	token     uint64 // the current fencing token; zero if unknown
 	lastToken uint64 // the largest known token of earlier grants
-	holds     []*hold
+	holds     []*nameHold
 }
 
 func (h nameState) equal(o nameState) bool {
@@ -84,25 +84,25 @@ func (h nameState) String() string {
 	if h.owner == "" {
 		return "free"
 	}
-	return "owned by " + shortKey(h.owner) + ", sessions: " + strconv.Itoa(len(h.holds))
+	return "owned by " + shortFingerprint(h.owner) + ", sessions: " + strconv.Itoa(len(h.holds))
 }
 
-// model is the model of one name.
-type model struct {
-	rules rules
+// nameModel is the specification that the history of one nickname is checked against.
+type nameModel struct {
+	rules ruleSet
 	run   *record.Run
-	now   time.Duration // the time by which steps are taken; zero if not known
+	now   time.Duration // the time by which steps take effect; zero if unknown
 }
 
-// porcupine returns the model in porcupine's form. The name starts in one of the given states, or
+// porcupineModel converts the model for the porcupine checker. The nickname starts in one of the given states, or
 // free if there are none.
-func (m model) porcupine(first ...nameState) porcupine.Model {
+func (m nameModel) porcupineModel(first ...nameState) porcupine.Model {
 	if len(first) == 0 {
 		first = []nameState{{}}
 	}
 	n := porcupine.NondeterministicModel{
 		Init: func() (states []any) {
-			for _, h := range unique(first) {
+			for _, h := range uniqueStates(first) {
 				states = append(states, h)
 			}
 			return states
@@ -122,122 +122,125 @@ func (m model) porcupine(first ...nameState) porcupine.Model {
 	return n.ToModel()
 }
 
-// grace returns how long a name is kept at least.
-func (m model) grace() time.Duration {
-	if !m.rules.checksEarly() {
+// minGracePeriod returns the minimum time that a nickname stays owned after its session is lost.
+func (m nameModel) minGracePeriod() time.Duration {
+	if !m.rules.checksEarlyExpiry() {
 		return 0
 	}
-	return max(m.run.Grace-clockError, 0)
+	return max(m.run.Grace-clockTolerance, 0)
 }
 
-// minLife returns how long a session lives at least after a sign of life. Even without the rules
-// about time, a name is not lost while its session is alive.
-func minLife(s *hold) time.Duration { return max(s.minLife-clockError, 0) }
+// minSessionLifetime returns the minimum time that a session survives after it was last known to be alive. It applies
+// under every rule set, because a live session never loses its nickname.
+func minSessionLifetime(s *nameHold) time.Duration { return max(s.minLife-clockTolerance, 0) }
 
-// mayHaveEnded and mustHaveEnded report whether a session may have lost the name, or must have
-// lost it, when a step is taken.
-func (m model) mayHaveEnded(s *hold, t *step) bool { return t.by >= s.mayEndFrom(t.from, minLife(s)) }
-
-func (m model) mustHaveEnded(s *hold, t *step) bool {
-	return m.rules.checksLate() && t.from > s.endLatest
+// mayHaveEnded reports whether the session may have lost the nickname by the end of the step.
+func (m nameModel) mayHaveEnded(s *nameHold, t *step) bool {
+	return t.end >= s.earliestLoss(t.start, minSessionLifetime(s))
 }
 
-func (m model) mayBeFree(h nameState, t *step) bool {
-	return !slices.ContainsFunc(h.holds, func(s *hold) bool {
-		return t.by < s.mayEndFrom(t.from, minLife(s))+m.grace()
+// mustHaveEnded reports whether the session must have lost the nickname before the step began.
+func (m nameModel) mustHaveEnded(s *nameHold, t *step) bool {
+	return m.rules.checksLateExpiry() && t.start > s.endLatest
+}
+
+func (m nameModel) mayBeFree(h nameState, t *step) bool {
+	return !slices.ContainsFunc(h.holds, func(s *nameHold) bool {
+		return t.end < s.earliestLoss(t.start, minSessionLifetime(s))+m.minGracePeriod()
 	})
 }
 
-func (m model) mustBeFree(h nameState, t *step) bool {
-	return m.rules.checksLate() && !slices.ContainsFunc(h.holds, func(s *hold) bool { return !m.graceIsOver(s, t) })
+func (m nameModel) mustBeFree(h nameState, t *step) bool {
+	return m.rules.checksLateExpiry() && !slices.ContainsFunc(h.holds, func(s *nameHold) bool { return !m.isGraceOver(s, t) })
 }
 
-// graceIsOver reports whether a session can no longer keep the name, not even by its grace period.
-func (m model) graceIsOver(s *hold, t *step) bool {
-	return s.endLatest != forever && t.from > s.freeLatest
+// isGraceOver reports whether both the session and its grace period had certainly ended before the step began.
+func (m nameModel) isGraceOver(s *nameHold, t *step) bool {
+	return s.endLatest != forever && t.start > s.freeLatest
 }
 
-func (h nameState) free() nameState { return nameState{lastToken: max(h.lastToken, h.token)} }
+func (h nameState) released() nameState { return nameState{lastToken: max(h.lastToken, h.token)} }
 
-// possibleBefore returns the states in which a step may find the name.
-func (m model) possibleBefore(h nameState, t *step) []nameState {
+// statesBeforeStep returns the states that the nickname may be in just before a step.
+func (m nameModel) statesBeforeStep(h nameState, t *step) []nameState {
 	var views []nameState
 	switch {
 	case h.owner == "":
 		views = []nameState{h}
 	case m.mustBeFree(h, t):
-		views = []nameState{h.free()}
+		views = []nameState{h.released()}
 	case m.mayBeFree(h, t):
-		views = []nameState{h, h.free()}
+		views = []nameState{h, h.released()}
 	default:
 		return []nameState{h}
 	}
-	free := h.free()
+	free := h.released()
 	for _, s := range t.possibleHolds {
 		if m.now > 0 && s.claim.Call > m.now {
-			continue // it had not claimed the name yet
+			continue // the session had not claimed the nickname yet
 		}
-		views = append(views, nameState{owner: s.identity, lastToken: free.lastToken, holds: []*hold{s}})
+		views = append(views, nameState{owner: s.identity, lastToken: free.lastToken, holds: []*nameHold{s}})
 	}
 	return views
 }
 
-func (m model) step(h nameState, t *step) []nameState {
+func (m nameModel) step(h nameState, t *step) []nameState {
 	var next []nameState
-	for _, v := range m.possibleBefore(h, t) {
+	for _, v := range m.statesBeforeStep(h, t) {
 		next = append(next, m.apply(v, t)...)
 	}
 	if t.mayNotHaveHappened() {
 		next = append(next, h)
 	}
-	over := func(s *hold) bool { return m.graceIsOver(s, t) }
+	over := func(s *nameHold) bool { return m.isGraceOver(s, t) }
 	for i := range next {
 		if slices.ContainsFunc(next[i].holds, over) {
 			next[i].holds = slices.DeleteFunc(slices.Clone(next[i].holds), over)
 		}
 	}
-	return unique(next)
+	return uniqueStates(next)
 }
 
-func (m model) apply(h nameState, t *step) []nameState {
+func (m nameModel) apply(h nameState, t *step) []nameState {
 	switch t.kind {
-	case claimed:
+	case stepClaim:
 		switch h.owner {
 		case "":
-			return []nameState{{owner: t.hold.identity, lastToken: h.lastToken, holds: []*hold{t.hold}}}
+			return []nameState{{owner: t.hold.identity, lastToken: h.lastToken, holds: []*nameHold{t.hold}}}
 		case t.hold.identity:
 			return []nameState{h.withHold(t.hold)}
 		}
-	case refused:
-		if h.owner != "" && h.owner != t.op.Identity && (t.op.Owner == "" || t.op.Owner == h.owner) && m.stateMatches(h, t) {
+	case stepRefusal:
+		if h.owner != "" && h.owner != t.op.Identity && (t.op.Owner == "" || t.op.Owner == h.owner) && m.isReportedStatePossible(h, t) {
 			return []nameState{h}
 		}
-	case posted:
+	case stepPost:
 		if h.owner == t.hold.identity {
 			return []nameState{h.withHold(t.hold)}
 		}
-	case left:
-		return m.applyLeave(h, t)
-	case read:
+	case stepRelease:
+		return m.applyRelease(h, t)
+	case stepRead:
 		return m.applyRead(h, t)
 	}
 	return nil
 }
 
-// applyLeave ends a session on purpose. The name becomes free if no other session holds it.
-func (m model) applyLeave(h nameState, t *step) []nameState {
+// applyRelease returns the possible states after a session releases the nickname. The nickname becomes free if no
+// other session holds it.
+func (m nameModel) applyRelease(h nameState, t *step) []nameState {
 	if h.owner != t.hold.identity {
 		if t.mayActAsDrop || m.mayHaveEnded(t.hold, t) {
 			return []nameState{h}
 		}
 		return nil
 	}
-	others := slices.DeleteFunc(slices.Clone(h.holds), func(s *hold) bool { return s == t.hold })
+	others := slices.DeleteFunc(slices.Clone(h.holds), func(s *nameHold) bool { return s == t.hold })
 	var next []nameState
-	if !slices.ContainsFunc(others, func(s *hold) bool { return !m.mayHaveEnded(s, t) }) {
-		next = append(next, h.free())
+	if !slices.ContainsFunc(others, func(s *nameHold) bool { return !m.mayHaveEnded(s, t) }) {
+		next = append(next, h.released())
 	}
-	if slices.ContainsFunc(others, func(s *hold) bool { return !m.mustHaveEnded(s, t) }) {
+	if slices.ContainsFunc(others, func(s *nameHold) bool { return !m.mustHaveEnded(s, t) }) {
 		left := h
 		left.holds = others
 		next = append(next, left)
@@ -248,7 +251,7 @@ func (m model) applyLeave(h nameState, t *step) []nameState {
 	return next
 }
 
-func (m model) applyRead(h nameState, t *step) []nameState {
+func (m nameModel) applyRead(h nameState, t *step) []nameState {
 	if h.owner != t.op.Owner {
 		return nil
 	}
@@ -257,7 +260,7 @@ func (m model) applyRead(h nameState, t *step) []nameState {
 	}
 	token, err := strconv.ParseUint(t.op.Token, 10, 64)
 	switch {
-	case !m.stateMatches(h, t):
+	case !m.isReportedStatePossible(h, t):
 		return nil
 	case t.op.Token == "":
 		return []nameState{h}
@@ -268,26 +271,27 @@ func (m model) applyRead(h nameState, t *step) []nameState {
 	return []nameState{h}
 }
 
-// stateMatches reports whether the state told to a client, held or grace, is possible.
-func (m model) stateMatches(h nameState, t *step) bool {
+// isReportedStatePossible reports whether the state shown to the client, "held" or "grace", is consistent with the
+// model's state.
+func (m nameModel) isReportedStatePossible(h nameState, t *step) bool {
 	switch t.op.State {
 	case "held":
-		return (len(h.holds) == 0 && !m.rules.checksLate()) || slices.ContainsFunc(h.holds, func(s *hold) bool { return !m.mustHaveEnded(s, t) })
+		return (len(h.holds) == 0 && !m.rules.checksLateExpiry()) || slices.ContainsFunc(h.holds, func(s *nameHold) bool { return !m.mustHaveEnded(s, t) })
 	case "grace":
-		return !slices.ContainsFunc(h.holds, func(s *hold) bool { return !m.mayHaveEnded(s, t) })
+		return !slices.ContainsFunc(h.holds, func(s *nameHold) bool { return !m.mayHaveEnded(s, t) })
 	}
 	return true
 }
 
-func (h nameState) withHold(s *hold) nameState {
+func (h nameState) withHold(s *nameHold) nameState {
 	if !slices.Contains(h.holds, s) {
 		h.holds = append(slices.Clone(h.holds), s)
-		slices.SortFunc(h.holds, func(a, b *hold) int { return cmp.Compare(a.id, b.id) })
+		slices.SortFunc(h.holds, func(a, b *nameHold) int { return cmp.Compare(a.id, b.id) })
 	}
 	return h
 }
 
-func unique(all []nameState) []nameState {
+func uniqueStates(all []nameState) []nameState {
 	var out []nameState
 	for _, h := range all {
 		if !slices.ContainsFunc(out, h.equal) {
@@ -298,19 +302,19 @@ func unique(all []nameState) []nameState {
 }
 
 func (t *step) String() string {
-	who := shortKey(t.op.Identity)
+	who := shortFingerprint(t.op.Identity)
 	switch t.kind {
-	case claimed:
+	case stepClaim:
 		return fmt.Sprintf("%s claims the name: %s", who, t.op.Outcome)
-	case refused:
-		return fmt.Sprintf("%s is refused the name: owned by %s, %s", who, shortKey(t.op.Owner), t.op.State)
-	case posted:
+	case stepRefusal:
+		return fmt.Sprintf("%s is refused the name: owned by %s, %s", who, shortFingerprint(t.op.Owner), t.op.State)
+	case stepPost:
 		return who + " posts " + t.op.Text
-	case left:
+	case stepRelease:
 		return fmt.Sprintf("%s leaves the name: %s", who, t.op.Outcome)
 	}
 	if t.op.Owner == "" {
 		return "free"
 	}
-	return fmt.Sprintf("owned by %s, %s, token %s", shortKey(t.op.Owner), t.op.State, t.op.Token)
+	return fmt.Sprintf("owned by %s, %s, token %s", shortFingerprint(t.op.Owner), t.op.State, t.op.Token)
 }

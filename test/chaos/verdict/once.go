@@ -6,13 +6,12 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// exactlyOnce checks that accepted messages were posted once, and refused or unsent messages
-// never.
-func exactlyOnce(w *runView) Finding {
-	f := lawHeld("Exactly once", "no message was posted twice, and no refused message was posted")
+// checkExactlyOnce checks that no message was posted twice, and that no refused or unsent message was posted.
+func checkExactlyOnce(w *messageIndex) Finding {
+	f := passingFinding("Exactly once", "no message was posted twice, and no refused message was posted")
 	var all []string
 	kept := map[string]bool{}
-	for _, l := range w.run.End.Final {
+	for _, l := range w.run.End.History {
 		if kept[l.Text] {
 			all = append(all, fmt.Sprintf("the final history of %s contains %s twice", l.Place, l.Text))
 		}
@@ -28,11 +27,11 @@ func exactlyOnce(w *runView) Finding {
 			continue
 		}
 		if kept[op.Text] || shown[op.Text] {
-			all = append(all, fmt.Sprintf("the author of %s was told %q, but the message was posted: %s", op.Text, op.Outcome, op.Why))
+			all = append(all, fmt.Sprintf("the author of %s was told %q, but the message was posted: %s", op.Text, op.Outcome, op.Reason))
 		}
 	}
-	if len(w.run.End.Final) == 0 && len(all) == 0 {
-		return unchecked(f, noHistory)
+	if len(w.run.End.History) == 0 && len(all) == 0 {
+		return markUnchecked(f, noHistory)
 	}
-	return withBreaches(f, all)
+	return withViolations(f, all)
 }

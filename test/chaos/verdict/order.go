@@ -2,9 +2,9 @@ package verdict
 
 import "fmt"
 
-// oneOrder checks that all screens show the messages in the same order.
-func oneOrder(w *runView) Finding {
-	f := lawHeld("One order", "all screens and the final history show the messages in the same order")
+// checkTotalOrder checks that all screens show the messages in the same order.
+func checkTotalOrder(w *messageIndex) Finding {
+	f := passingFinding("One order", "all screens and the final history show the messages in the same order")
 	f.Numbers = fmt.Sprintf("%d messages on %d screens", len(w.rank), len(w.visits))
 	var all []string
 	for _, s := range w.visits {
@@ -20,7 +20,7 @@ func oneOrder(w *runView) Finding {
 		}
 	}
 	last := map[string]string{}
-	for _, l := range w.run.End.Final {
+	for _, l := range w.run.End.History {
 		if a := last[l.Place]; a != "" && w.rank[a] > w.rank[l.Text] {
 			all = append(all, fmt.Sprintf("the final history of %s has %s before %s, but screens show the opposite order", l.Place, a, l.Text))
 		}
@@ -29,7 +29,7 @@ func oneOrder(w *runView) Finding {
 	if w.cycle && len(all) == 0 {
 		all = append(all, "the orders on the screens contradict each other: they form a cycle")
 	}
-	return withBreaches(f, all)
+	return withViolations(f, all)
 }
 
 func (s sessionID) String() string {

@@ -6,30 +6,30 @@ import (
 	"time"
 )
 
-// oneOwner checks that every name had one owner at a time.
-func (o ownership) oneOwner() Finding {
+// checkOneOwner checks that every nickname had one owner at a time.
+func (o ownershipResults) checkOneOwner() Finding {
 	return o.finding("One owner", "every name had one owner at a time", ownerOnly)
 }
 
-// neverEarly checks that no name was lost too early.
-func (o ownership) neverEarly() Finding {
-	return o.finding("Never early", "no name was granted to another user before its lease and grace period had ended", noEarly)
+// checkNoEarlyExpiry checks that no nickname expired before its lease and grace period had ended.
+func (o ownershipResults) checkNoEarlyExpiry() Finding {
+	return o.finding("Never early", "no name was granted to another user before its lease and grace period had ended", noEarlyExpiry)
 }
 
-// neverLate checks that no name was kept too long.
-func (o ownership) neverLate() Finding {
-	return o.finding("Never late", "no name was kept after its lease and grace period had ended", noLate)
+// checkNoLateExpiry checks that no nickname stayed owned after its lease and grace period had ended.
+func (o ownershipResults) checkNoLateExpiry() Finding {
+	return o.finding("Never late", "no name was kept after its lease and grace period had ended", noLateExpiry)
 }
 
-func (o ownership) finding(law, good string, r rules) Finding {
-	f := Finding{Law: law, Held: true, What: good, Numbers: fmt.Sprintf("%d operations on %d names", o.operations(), len(o.names))}
-	broken, undecided := o.broken(r), o.undecided(r)
+func (o ownershipResults) finding(invariant, successText string, r ruleSet) Finding {
+	f := Finding{Law: invariant, Held: true, What: successText, Numbers: fmt.Sprintf("%d operations on %d names", o.operationCount(), len(o.names))}
+	broken, undecided := o.violatingNames(r), o.undecidedNames(r)
 	switch {
 	case len(broken) > 0:
 		b := o.results[r][broken[0]]
 		f.Held, f.Picture = false, b.picture
 		f.What = fmt.Sprintf("%s: no correct order of operations explains %q between %s and %s (operation %d)",
-			broken[0], b.first, roundMS(b.first.from), roundMS(b.first.by), b.first.op.ID)
+			broken[0], b.failedStep, formatDuration(b.failedStep.start), formatDuration(b.failedStep.end), b.failedStep.op.ID)
 		if len(broken) > 1 {
 			f.What += fmt.Sprintf("; the same is true of %d other names", len(broken)-1)
 		}
@@ -40,9 +40,9 @@ func (o ownership) finding(law, good string, r rules) Finding {
 	return f
 }
 
-func roundMS(d time.Duration) string { return d.Round(time.Millisecond).String() }
+func formatDuration(d time.Duration) string { return d.Round(time.Millisecond).String() }
 
-func shortKey(who string) string {
-	who = strings.TrimPrefix(who, "SHA256:")
-	return who[:min(len(who), 8)]
+func shortFingerprint(fingerprint string) string {
+	fingerprint = strings.TrimPrefix(fingerprint, "SHA256:")
+	return fingerprint[:min(len(fingerprint), 8)]
 }

@@ -13,45 +13,44 @@ import (
 )
 
 const (
-	decideWithin = time.Minute      // for all names, for each set of rules
-	drawWithin   = 10 * time.Second // for each picture
-	picturesMax  = 4
+	searchTimeout    = time.Minute      // time limit for checking all nicknames against one rule set
+	visualizeTimeout = 10 * time.Second // time limit for each visualization
+	picturesMax      = 4
 )
 
-// ownership is the verdict on every name for each set of rules.
-type ownership struct {
+// ownershipResults holds the result for every nickname under each rule set.
+type ownershipResults struct {
 	names   map[string][]*step
 	run     *record.Run
-	results map[rules]map[string]result
+	results map[ruleSet]map[string]searchResult
 }
 
-// result is the verdict on the history of one name.
-type result struct {
-	outcome outcome
-	first   *step // the step that broke it or could not be decided
-	picture string
+// searchResult is the result of checking the history of one nickname.
+type searchResult struct {
+	outcome    searchOutcome
+	failedStep *step // the step at which the history became illegal or the search gave up
+	picture    string
 }
 
-// judgeOwnership checks every name against all rules at once. Names that break them are checked
-// against each rule alone, to find out which one is broken. Pictures are written to the folder
-// artifacts.
-func judgeOwnership(run *record.Run, artifacts string) ownership {
-	c := newClock(run)
-	o := ownership{names: steps(run, c, holdsByName(run, c)), run: run, results: map[rules]map[string]result{}}
+// checkOwnership checks every nickname against all rules at once. A nickname that fails is then checked against each
+// rule alone, to find out which rule it violates. Visualizations are written to artifactDir.
+func checkOwnership(run *record.Run, artifactDir string) ownershipResults {
+	c := newClusterClock(run)
+	o := ownershipResults{names: stepsByName(run, c, holdsByName(run, c)), run: run, results: map[ruleSet]map[string]searchResult{}}
 	names := make([]string, 0, len(o.names))
 	for name := range o.names {
 		names = append(names, name)
 	}
 	slices.Sort(names)
-	for _, r := range []rules{allRules, noEarly, noLate, ownerOnly} {
-		left := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return o.settled(name, r) })
-		o.results[r] = o.decide(left, r, artifacts)
+	for _, r := range []ruleSet{allRules, noEarlyExpiry, noLateExpiry, ownerOnly} {
+		left := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return o.satisfiesStricterRules(name, r) })
+		o.results[r] = o.checkNames(left, r, artifactDir)
 	}
 	return o
 }
 
-// settled reports whether the name satisfies stricter rules.
-func (o ownership) settled(name string, r rules) bool {
+// satisfiesStricterRules reports whether the nickname has already passed a rule set that includes r.
+func (o ownershipResults) satisfiesStricterRules(name string, r ruleSet) bool {
 	for stricter, results := range o.results {
 		if stricter&r == r && results[name].outcome == legal {
 			return true
@@ -60,10 +59,10 @@ func (o ownership) settled(name string, r rules) bool {
 	return false
 }
 
-// decide checks the names in parallel.
-func (o ownership) decide(names []string, r rules, artifacts string) map[string]result {
-	until := time.Now().Add(decideWithin)
-	results := map[string]result{}
+// checkNames checks the histories of the nicknames against a rule set, in parallel.
+func (o ownershipResults) checkNames(names []string, r ruleSet, artifactDir string) map[string]searchResult {
+	until := time.Now().Add(searchTimeout)
+	results := map[string]searchResult{}
 	pictures := 0
 	var mu sync.Mutex
 	var all sync.WaitGroup
@@ -71,19 +70,19 @@ func (o ownership) decide(names []string, r rules, artifacts string) map[string]
 	for range min(runtime.GOMAXPROCS(0), len(names)) {
 		all.Go(func() {
 			for name := range next {
-				s := search{model: model{rules: r, run: o.run}, until: until, steps: o.names[name]}
-				was := s.run()
+				s := linearizationSearch{model: nameModel{rules: r, run: o.run}, deadline: until, steps: o.names[name]}
+				res := s.run()
 				mu.Lock()
-				draw := was.outcome == illegal && r != allRules && artifacts != "" && pictures < picturesMax
+				draw := res.outcome == illegal && r != allRules && artifactDir != "" && pictures < picturesMax
 				if draw {
 					pictures++
 				}
 				mu.Unlock()
 				if draw {
-					was.picture = s.draw(filepath.Join(artifacts, "ownership-"+name+"-"+r.String()+".html"))
+					res.picture = s.visualizeViolation(filepath.Join(artifactDir, "ownership-"+name+"-"+r.String()+".html"))
 				}
 				mu.Lock()
-				results[name] = was
+				results[name] = res
 				mu.Unlock()
 			}
 		})
@@ -96,14 +95,14 @@ func (o ownership) decide(names []string, r rules, artifacts string) map[string]
 	return results
 }
 
-// broken and undecided return sorted names.
-func (o ownership) broken(r rules) []string    { return o.with(r, illegal) }
-func (o ownership) undecided(r rules) []string { return o.with(r, undecided) }
+// violatingNames returns the sorted nicknames whose history violates the rule set.
+func (o ownershipResults) violatingNames(r ruleSet) []string { return o.namesWithOutcome(r, illegal) }
+func (o ownershipResults) undecidedNames(r ruleSet) []string { return o.namesWithOutcome(r, undecided) }
 
-func (o ownership) with(r rules, what outcome) []string {
+func (o ownershipResults) namesWithOutcome(r ruleSet, what searchOutcome) []string {
 	var names []string
-	for name, was := range o.results[r] {
-		if was.outcome == what {
+	for name, res := range o.results[r] {
+		if res.outcome == what {
 			names = append(names, name)
 		}
 	}
@@ -111,18 +110,18 @@ func (o ownership) with(r rules, what outcome) []string {
 	return names
 }
 
-func (o ownership) operations() (n int) {
+func (o ownershipResults) operationCount() (n int) {
 	for _, list := range o.names {
 		n += len(list)
 	}
 	return n
 }
 
-func (r rules) String() string {
+func (r ruleSet) String() string {
 	switch r {
-	case noEarly:
+	case noEarlyExpiry:
 		return "early"
-	case noLate:
+	case noLateExpiry:
 		return "late"
 	case allRules:
 		return "all"
@@ -130,37 +129,37 @@ func (r rules) String() string {
 	return "one"
 }
 
-// draw lets porcupine draw the part of the history that broke. It returns the name of the
-// picture's file, or "" if there is none.
-func (s *search) draw(path string) string {
-	m := s.model.porcupine(s.partStates...)
-	_, info := porcupine.CheckOperationsVerbose(m, operations(s.brokenPart()), drawWithin)
+// visualizeViolation writes porcupine's visualization of the illegal part of the history. It returns the file's base
+// name, or "" on failure.
+func (s *linearizationSearch) visualizeViolation(path string) string {
+	m := s.model.porcupineModel(s.partStates...)
+	_, info := porcupine.CheckOperationsVerbose(m, porcupineOperations(s.violatingSteps()), visualizeTimeout)
 	if porcupine.VisualizePath(m, info, path) != nil {
 		return ""
 	}
 	return filepath.Base(path)
 }
 
-// brokenPart returns the steps from the last moment without open operations to the one where the
-// history broke.
-func (s *search) brokenPart() []*step {
+// violatingSteps returns the steps that lead up to the violation, starting from the last moment when no operation was
+// in flight.
+func (s *linearizationSearch) violatingSteps() []*step {
 	var from time.Duration
 	if s.partStart > 0 {
 		from = s.stepEnds[s.partStart-1].at + 1
 	}
 	var part []*step
 	for _, t := range s.steps {
-		if t.from >= from && t.from <= s.stepEnds[s.brokenAt].at {
+		if t.start >= from && t.start <= s.stepEnds[s.brokenAt].at {
 			part = append(part, t)
 		}
 	}
 	return part
 }
 
-func operations(steps []*step) []porcupine.Operation {
+func porcupineOperations(steps []*step) []porcupine.Operation {
 	history := make([]porcupine.Operation, 0, len(steps))
 	for _, t := range steps {
-		history = append(history, porcupine.Operation{ClientId: t.op.Client, Input: t, Call: int64(t.from), Return: int64(t.by)})
+		history = append(history, porcupine.Operation{ClientId: t.op.Client, Input: t, Call: int64(t.start), Return: int64(t.end)})
 	}
 	return history
 }

@@ -8,18 +8,18 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// majorityProgresses checks that every node of a majority accepted a command in time, while the
+// checkMajorityProgress checks that every node of a majority accepted a command in time, while the
 // faults of the other nodes lasted.
-func majorityProgresses(run *record.Run) Finding {
-	f := lawHeld("A majority makes progress", "while faults lasted, every node of the majority accepted a command within "+record.ProgressMax.String())
-	if len(run.Demands) == 0 {
+func checkMajorityProgress(run *record.Run) Finding {
+	f := passingFinding("A majority makes progress", "while faults lasted, every node of the majority accepted a command within "+record.ProgressMax.String())
+	if len(run.ProgressChecks) == 0 {
 		f.What = "this run had no fault that demands progress"
 	}
 	var all []string
 	var waits []time.Duration
-	for _, d := range run.Demands {
+	for _, d := range run.ProgressChecks {
 		var stuck []string
-		for _, n := range d.Through {
+		for _, n := range d.Nodes {
 			if took, ok := d.Took[n]; ok && took <= record.ProgressMax {
 				waits = append(waits, took)
 			} else {
@@ -28,18 +28,18 @@ func majorityProgresses(run *record.Run) Finding {
 		}
 		if len(stuck) > 0 {
 			all = append(all, fmt.Sprintf("%s accepted no command for %s, from %s on, although %s ran and could talk (%s)",
-				strings.Join(stuck, ", "), record.ProgressMax, roundMS(d.From), strings.Join(d.Through, ", "), d.What))
+				strings.Join(stuck, ", "), record.ProgressMax, formatDuration(d.From), strings.Join(d.Nodes, ", "), d.What))
 		}
 	}
-	f.Numbers = percentiles("until a node accepted a command", waits)
-	return withBreaches(f, all)
+	f.Numbers = formatPercentiles("until a node accepted a command", waits)
+	return withViolations(f, all)
 }
 
-// comesBack checks that the cluster recovered after the last repair.
-func comesBack(run *record.Run) Finding {
-	f := lawHeld("It comes back", "after the last repair, every node served clients, voted, and had applied the same entries")
+// checkRecovery checks that the cluster recovered after the last repair.
+func checkRecovery(run *record.Run) Finding {
+	f := passingFinding("It comes back", "after the last repair, every node served clients, voted, and had applied the same entries")
 	if run.End.NotRecovered == "" {
 		return f
 	}
-	return withBreaches(f, []string{"the cluster did not recover after the last repair: " + run.End.NotRecovered})
+	return withViolations(f, []string{"the cluster did not recover after the last repair: " + run.End.NotRecovered})
 }

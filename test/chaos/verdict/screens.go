@@ -9,37 +9,37 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// runView is a run's messages, arranged by session, room and order.
-type runView struct {
+// messageIndex holds the messages of a run, indexed by session, room and order.
+type messageIndex struct {
 	run        *record.Run
-	clock      clock
-	posts      map[string]*record.Op // by text
-	visits     []visit
-	rank       map[string]int      // position of each text in the common order
-	places     map[string][]string // texts of each room in the common order
+	clock      clusterClock
+	posts      map[string]*record.Op // the operation that posted each text
+	visits     []roomVisit
+	rank       map[string]int      // position of each text in the total order
+	places     map[string][]string // texts of each room in the total order
 	index      map[string]int      // position of a text in its room
-	cycle      bool                // there is no common order
-	skips      map[sessionID][]record.Skip
+	cycle      bool                // the screens contradict each other, so no total order exists
+	skips      map[sessionID][]record.SkipNotice
 	identities map[int]string // identity of each client
 }
 
-// visit is what one session was shown between entering a room and entering another one, in the
-// order of its screen. It leaves out the list of messages for the user. That has its own order, and repeats what a
-// client had not confirmed when it went silent.
-type visit struct {
+// roomVisit holds the messages that one session was shown between entering a room and entering the next, in screen
+// order. It omits the user's list of mentions, because that list has its own order and repeats messages that the
+// client had not acknowledged when it went silent.
+type roomVisit struct {
 	session sessionID
 	arrival int
 	lines   []record.Line
 }
 
-// sequences returns the parts of a visit whose order must match other screens. Private messages
-// that arrived while the user was away are shown below the messages already read, however old they
-// are. So each private conversation is a sequence of its own.
-func (s visit) sequences() [][]record.Line {
+// sequences splits a visit into the message sequences whose order must match other screens. Direct messages that
+// arrived while the user was away are shown below the messages already read, however old they are. The history of
+// each direct conversation is therefore a separate sequence.
+func (v roomVisit) sequences() [][]record.Line {
 	var all [][]record.Line
 	at := map[string]int{"": 0}
 	all = append(all, nil)
-	for _, l := range s.lines {
+	for _, l := range v.lines {
 		key := ""
 		if l.Old && !strings.HasPrefix(l.Place, "#") {
 			key = l.Place
@@ -55,9 +55,9 @@ func (s visit) sequences() [][]record.Line {
 	return all
 }
 
-func newRunView(run *record.Run) *runView {
-	w := &runView{
-		run: run, clock: newClock(run), posts: map[string]*record.Op{}, skips: map[sessionID][]record.Skip{}, identities: map[int]string{},
+func newMessageIndex(run *record.Run) *messageIndex {
+	w := &messageIndex{
+		run: run, clock: newClusterClock(run), posts: map[string]*record.Op{}, skips: map[sessionID][]record.SkipNotice{}, identities: map[int]string{},
 	}
 	for i := range run.Ops {
 		op := &run.Ops[i]
@@ -86,18 +86,18 @@ func newRunView(run *record.Run) *runView {
 		if !ok {
 			i = len(w.visits)
 			at[k] = i
-			w.visits = append(w.visits, visit{session: k.sessionID, arrival: k.arrival})
+			w.visits = append(w.visits, roomVisit{session: k.sessionID, arrival: k.arrival})
 		}
 		w.visits[i].lines = append(w.visits[i].lines, l)
 	}
-	w.order()
+	w.computeTotalOrder()
 	return w
 }
 
-// order computes the common order of all messages. A message that precedes another on any screen
-// or in the final history precedes it in the common order. Otherwise, the message that was seen
-// first comes first. If the screens contradict each other, cycle is set.
-func (w *runView) order() {
+// computeTotalOrder computes a total order of all messages. A message that precedes another on any screen or in the
+// final history precedes it in the total order. Otherwise, the message that was seen first comes first. If the
+// screens contradict each other, w.cycle is set.
+func (w *messageIndex) computeTotalOrder() {
 	first := map[string]time.Duration{}
 	after := map[string]map[string]bool{}
 	before := map[string]int{}
@@ -122,12 +122,12 @@ func (w *runView) order() {
 	}
 	for _, s := range w.visits {
 		shown := map[string]bool{}
-		for _, strand := range s.sequences() {
+		for _, sequence := range s.sequences() {
 			last := ""
-			for _, l := range strand {
+			for _, l := range sequence {
 				see(l)
 				if shown[l.Text] {
-					continue // noGaps reports repeats
+					continue // checkNoGapsOrRepeats reports repeats
 				}
 				shown[l.Text] = true
 				if last != "" {
@@ -139,7 +139,7 @@ func (w *runView) order() {
 	}
 	last := map[string]string{}
 	kept := map[string]bool{}
-	for _, l := range w.run.End.Final {
+	for _, l := range w.run.End.History {
 		if kept[l.Text] {
 			continue
 		}
@@ -158,7 +158,7 @@ func (w *runView) order() {
 		}
 		last[l.Place] = l.Text
 	}
-	w.sort(first, after, before)
+	w.sortTopologically(first, after, before)
 	texts := make([]string, 0, len(w.rank))
 	for t := range w.rank {
 		texts = append(texts, t)
@@ -173,10 +173,10 @@ func (w *runView) order() {
 	}
 }
 
-func (w *runView) sort(first map[string]time.Duration, after map[string]map[string]bool, before map[string]int) {
+func (w *messageIndex) sortTopologically(first map[string]time.Duration, after map[string]map[string]bool, before map[string]int) {
 	w.rank = map[string]int{}
-	var ready queue
-	left := queue{}
+	var ready timedTextHeap
+	left := timedTextHeap{}
 	for t, at := range first {
 		left = append(left, timedText{at, t})
 		if before[t] == 0 {
@@ -222,14 +222,14 @@ func (d timedText) compare(o timedText) int {
 	return strings.Compare(d.text, o.text)
 }
 
-type queue []timedText
+type timedTextHeap []timedText
 
-func (q queue) Len() int           { return len(q) }
-func (q queue) Less(i, j int) bool { return q[i].compare(q[j]) < 0 }
-func (q queue) Swap(i, j int)      { q[i], q[j] = q[j], q[i] }
-func (q *queue) Push(x any)        { *q = append(*q, x.(timedText)) }
-func (q *queue) Pop() any {
-	last := (*q)[len(*q)-1]
-	*q = (*q)[:len(*q)-1]
+func (h timedTextHeap) Len() int           { return len(h) }
+func (h timedTextHeap) Less(i, j int) bool { return h[i].compare(h[j]) < 0 }
+func (h timedTextHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
+func (h *timedTextHeap) Push(x any)        { *h = append(*h, x.(timedText)) }
+func (h *timedTextHeap) Pop() any {
+	last := (*h)[len(*h)-1]
+	*h = (*h)[:len(*h)-1]
 	return last
 }

@@ -9,41 +9,40 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// The search replays the history of a name from start to end. At each point the name may be in
-// several states, each with a set of open operations that have already taken effect. An operation
-// takes effect only when its own end or another operation requires it (Lowe's just-in-time
-// linearization). The search follows the most likely state to the end first, and returns to other
-// possibilities later. It skips states that were visited before, and states that allow no more
-// than a visited one. It guesses nothing and omits nothing, so the result is the same as that of a
-// full search. Most correct histories are decided without going back.
+// The search replays the history of a nickname from start to end. At each point the nickname may be in several
+// states, each with a set of in-flight operations that have already taken effect. An operation takes effect only when
+// its own end or another operation requires it (Lowe's just-in-time linearization). The search is depth-first and
+// tries the most likely state first. It skips states that were visited before, and states that a visited state
+// subsumes. This pruning is exact, so the result is the same as that of an exhaustive search. Most correct histories
+// are decided without backtracking.
 
-// openMax limits the operations that are open at the same time on one name, and visitedMax the
-// number of visited states. A history that exceeds them is undecided.
+// openMax limits the number of concurrent operations on one nickname, and visitedMax limits the number of visited
+// states. A history that exceeds either limit is undecided.
 const (
 	openMax    = 256
 	visitedMax = 1_000_000
 )
 
-// outcome is what became of a history.
-type outcome int
+// searchOutcome states whether a history is legal, illegal or undecided.
+type searchOutcome int
 
 const (
-	legal outcome = iota + 1
+	legal searchOutcome = iota + 1
 	illegal
 	undecided
 )
 
-// search checks one history against a model.
-type search struct {
-	model     model
-	until     time.Time
-	steps     []*step
-	stepEnds  []stepEnd
-	lastLeave map[*hold]int // the last stepEnd at which the session leaves on purpose
-	visited   int
+// linearizationSearch checks one history against a model.
+type linearizationSearch struct {
+	model       nameModel
+	deadline    time.Time
+	steps       []*step
+	stepEnds    []stepEnd
+	lastRelease map[*nameHold]int // index of the last stepEnd at which each session releases the nickname
+	visited     int
 
-	// States and position where the last part began, and where the history broke. They are needed
-	// to draw it.
+	// These fields describe the illegal part of the history for the visualization. partStates holds its initial
+	// states, and partStart and brokenAt are its first and last index in stepEnds.
 	partStates []nameState
 	partStart  int
 	brokenAt   int
@@ -51,86 +50,86 @@ type search struct {
 
 // stepEnd is the end of a step. The step must have taken effect by then.
 type stepEnd struct {
-	number   int
-	at       time.Duration
-	step     int
-	slot     int        // of the step
-	open     []openStep // steps open at this time, including this one, earliest end first
-	optional slots      // slots of operations that may never have happened
-	token    uint64     // the token that the next read returns; zero if there is none
-	visited  *candidates
-	outlasts map[[2]int]bool // cache of outlives, by the ids of two holds
+	number        int
+	at            time.Duration
+	step          int
+	slot          int        // the step's position in a slotSet
+	open          []openStep // steps open at this time, including this one, earliest end first
+	optional      slotSet    // slots of operations that may never have happened
+	token         uint64     // the token that the next read returns; zero if there is none
+	visited       *candidateSet
+	outlivesCache map[[2]int]bool // caches the results of outlives, keyed by the ids of the two holds
 }
 
-// openStep is an open step and its slot.
+// openStep is an in-flight step and its position in a slotSet.
 type openStep struct{ step, slot int }
 
-// branch is a candidate before a stepEnd. The step of that stepEnd is taken first. With
-// othersFirst, the other open steps are tried instead.
-type branch struct {
+// searchBranch is a candidate state to explore just before a step ends. By default the ending step is applied first.
+// If othersFirst is set, the other in-flight steps are tried instead.
+type searchBranch struct {
 	stepEnd int
 	candidate
 	othersFirst bool
 }
 
-// run returns the verdict and the step at which the history broke.
-func (s *search) run() result {
+// run performs the search. Unless the history is legal, the result includes the step at which the search failed.
+func (s *linearizationSearch) run() searchResult {
 	if t := s.prepare(); t != nil {
-		return result{outcome: undecided, first: t}
+		return searchResult{outcome: undecided, failedStep: t}
 	}
 	if len(s.stepEnds) == 0 {
-		return result{outcome: legal}
+		return searchResult{outcome: legal}
 	}
 	furthest := 0
 	s.stepEnds[0].visited.add(candidate{})
-	for stack := []branch{{}}; len(stack) > 0; {
+	for stack := []searchBranch{{}}; len(stack) > 0; {
 		f := stack[len(stack)-1]
 		stack = stack[:len(stack)-1]
 		furthest = max(furthest, f.stepEnd)
 		s.visited++
-		if (s.visited%256 == 0 && time.Now().After(s.until)) || s.visited > visitedMax {
-			return result{outcome: undecided, first: s.steps[s.stepEnds[furthest].step]}
+		if (s.visited%256 == 0 && time.Now().After(s.deadline)) || s.visited > visitedMax {
+			return searchResult{outcome: undecided, failedStep: s.steps[s.stepEnds[furthest].step]}
 		}
-		next, done := s.next(f)
+		next, done := s.expandBranch(f)
 		if done {
-			return result{outcome: legal}
+			return searchResult{outcome: legal}
 		}
 		stack = append(stack, next...)
 	}
 	s.brokenAt = furthest
-	for s.partStart = furthest; s.partStart > 0 && len(s.stepEnds[s.partStart-1].open) > 1; s.partStart-- { // back to where no other step was open
+	for s.partStart = furthest; s.partStart > 0 && len(s.stepEnds[s.partStart-1].open) > 1; s.partStart-- { // rewind to the last point at which no other step was in flight
 	}
 	for _, p := range s.stepEnds[s.partStart].visited.all {
-		if p.taken == (slots{}) {
+		if p.taken == (slotSet{}) {
 			s.partStates = append(s.partStates, p.state)
 		}
 	}
-	return result{outcome: illegal, first: s.steps[s.stepEnds[furthest].step]}
+	return searchResult{outcome: illegal, failedStep: s.steps[s.stepEnds[furthest].step]}
 }
 
 // prepare computes everything that depends only on the steps. It returns the step that exceeds
 // openMax, or nil.
-func (s *search) prepare() *step {
-	place := make([]int, len(s.steps))
+func (s *linearizationSearch) prepare() *step {
+	slotOfStep := make([]int, len(s.steps))
 	var taken [openMax]bool
 	var open []openStep
-	s.lastLeave = map[*hold]int{}
-	for _, e := range events(s.steps) {
+	s.lastRelease = map[*nameHold]int{}
+	for _, e := range sortedStepEvents(s.steps) {
 		t := s.steps[e.step]
 		if !e.ends {
 			p := slices.Index(taken[:], false)
 			if p < 0 {
 				return t
 			}
-			taken[p], place[e.step] = true, p
+			taken[p], slotOfStep[e.step] = true, p
 			open = append(open, openStep{e.step, p})
 			continue
 		}
 		m := stepEnd{
-			number: len(s.stepEnds), at: e.at, step: e.step, slot: place[e.step], open: slices.Clone(open),
-			visited: newCandidates(), outlasts: map[[2]int]bool{},
+			number: len(s.stepEnds), at: e.at, step: e.step, slot: slotOfStep[e.step], open: slices.Clone(open),
+			visited: newCandidateSet(), outlivesCache: map[[2]int]bool{},
 		}
-		slices.SortStableFunc(m.open, func(a, b openStep) int { return cmp.Compare(s.steps[a.step].by, s.steps[b.step].by) })
+		slices.SortStableFunc(m.open, func(a, b openStep) int { return cmp.Compare(s.steps[a.step].end, s.steps[b.step].end) })
 		for _, o := range open {
 			if s.steps[o.step].mayNotHaveHappened() {
 				m.optional.set(o.slot)
@@ -139,79 +138,80 @@ func (s *search) prepare() *step {
 		s.stepEnds = append(s.stepEnds, m)
 		taken[m.slot] = false
 		open = slices.DeleteFunc(open, func(o openStep) bool { return o.slot == m.slot })
-		if t.kind == left {
-			s.lastLeave[t.hold] = m.number
+		if t.kind == stepRelease {
+			s.lastRelease[t.hold] = m.number
 		}
 	}
-	var told uint64
+	var nextToken uint64
 	for i := range slices.Backward(s.stepEnds) {
-		if t := s.steps[s.stepEnds[i].step]; t.kind == read && t.op.Token != "" {
-			told, _ = strconv.ParseUint(t.op.Token, 10, 64)
+		if t := s.steps[s.stepEnds[i].step]; t.kind == stepRead && t.op.Token != "" {
+			nextToken, _ = strconv.ParseUint(t.op.Token, 10, 64)
 		}
-		s.stepEnds[i].token = told
+		s.stepEnds[i].token = nextToken
 	}
 	return nil
 }
 
-// next returns the candidates that follow a branch, the most likely one last. done reports that
-// the end of the history was reached.
-func (s *search) next(f branch) (next []branch, done bool) {
+// expandBranch returns the successors of a branch, the most likely one last. done is true if the end of the history
+// was reached.
+func (s *linearizationSearch) expandBranch(f searchBranch) (next []searchBranch, done bool) {
 	m := &s.stepEnds[f.stepEnd]
-	past := func(p candidate) {
+	advance := func(p candidate) {
 		p.taken.clear(m.slot)
 		if f.stepEnd+1 == len(s.stepEnds) {
 			done = true
-		} else if o := &s.stepEnds[f.stepEnd+1]; o.visited.addUnless(p, o.optional) {
-			next = append(next, branch{f.stepEnd + 1, p, false})
+		} else if o := &s.stepEnds[f.stepEnd+1]; o.visited.addUnlessSubsumed(p, o.optional) {
+			next = append(next, searchBranch{f.stepEnd + 1, p, false})
 		}
 	}
 	if f.taken.has(m.slot) {
-		past(f.candidate)
+		advance(f.candidate)
 		return next, done
 	}
 	if f.othersFirst {
-		return s.takeOthers(m, f), false
+		return s.applyOtherOpenSteps(m, f), false
 	}
-	next = append(next, branch{f.stepEnd, f.candidate, true})
-	for _, h := range slices.Backward(m.sortByLikelihood(s.modelAt(m).step(f.state, s.steps[m.step]))) {
-		p := candidate{s.simplify(m, h), f.taken}
+	next = append(next, searchBranch{f.stepEnd, f.candidate, true})
+	for _, h := range slices.Backward(m.sortByLikelihood(s.modelAtStepEnd(m).step(f.state, s.steps[m.step]))) {
+		p := candidate{s.dropRedundantHolds(m, h), f.taken}
 		p.taken.set(m.slot)
-		past(p)
+		advance(p)
 	}
 	return next, done
 }
 
-// modelAt returns the model for steps that take effect by a stepEnd.
-func (s *search) modelAt(m *stepEnd) model {
+// modelAtStepEnd returns a copy of the model whose current time is the time of m.
+func (s *linearizationSearch) modelAtStepEnd(m *stepEnd) nameModel {
 	by := s.model
 	by.now = m.at
 	return by
 }
 
-// takeOthers returns the candidates after another open step has taken effect.
-func (s *search) takeOthers(m *stepEnd, f branch) (next []branch) {
+// applyOtherOpenSteps returns the branches in which some other in-flight step takes effect before the step that ends
+// at m.
+func (s *linearizationSearch) applyOtherOpenSteps(m *stepEnd, f searchBranch) (next []searchBranch) {
 	for _, o := range slices.Backward(m.open) {
 		if f.taken.has(o.slot) || o.slot == m.slot {
 			continue
 		}
 		t := s.steps[o.step]
-		for _, h := range slices.Backward(m.sortByLikelihood(s.modelAt(m).step(f.state, t))) {
-			p := candidate{s.simplify(m, h), f.taken}
+		for _, h := range slices.Backward(m.sortByLikelihood(s.modelAtStepEnd(m).step(f.state, t))) {
+			p := candidate{s.dropRedundantHolds(m, h), f.taken}
 			p.taken.set(o.slot)
 			if t.mayNotHaveHappened() && p.state.equal(f.state) {
-				continue // it changes nothing, so it need not have happened
+				continue // an optional step that changes nothing need not be explored
 			}
-			if m.visited.addUnless(p, m.optional) {
-				next = append(next, branch{f.stepEnd, p, false})
+			if m.visited.addUnlessSubsumed(p, m.optional) {
+				next = append(next, searchBranch{f.stepEnd, p, false})
 			}
 		}
 	}
 	return next
 }
 
-// sortByLikelihood puts states first that agree with the token of the next read.
+// sortByLikelihood sorts the states so that those consistent with the token of the next read come first.
 func (m *stepEnd) sortByLikelihood(all []nameState) []nameState {
-	against := func(h nameState) int {
+	penalty := func(h nameState) int {
 		switch {
 		case m.token == 0 || h.token == m.token:
 			return 0
@@ -220,25 +220,25 @@ func (m *stepEnd) sortByLikelihood(all []nameState) []nameState {
 		}
 		return 2
 	}
-	slices.SortStableFunc(all, func(a, b nameState) int { return cmp.Compare(against(a), against(b)) })
+	slices.SortStableFunc(all, func(a, b nameState) int { return cmp.Compare(penalty(a), penalty(b)) })
 	return all
 }
 
-// event is the start or the end of a step.
-type event struct {
+// stepEvent is the start or the end of a step.
+type stepEvent struct {
 	at   time.Duration
 	ends bool
 	step int
 }
 
-// events returns the starts and ends of all steps in order of time. At equal times, starts come
+// sortedStepEvents returns the starts and ends of all steps in order of time. At equal times, starts come
 // first, because the order of the two steps is unknown then.
-func events(steps []*step) []event {
-	var all []event
+func sortedStepEvents(steps []*step) []stepEvent {
+	var all []stepEvent
 	for i, t := range steps {
-		all = append(all, event{t.from, false, i}, event{t.by, true, i})
+		all = append(all, stepEvent{t.start, false, i}, stepEvent{t.end, true, i})
 	}
-	slices.SortStableFunc(all, func(a, b event) int {
+	slices.SortStableFunc(all, func(a, b stepEvent) int {
 		switch {
 		case a.at != b.at:
 			return cmp.Compare(a.at, b.at)
@@ -252,19 +252,19 @@ func events(steps []*step) []event {
 	return all
 }
 
-// simplify removes sessions that make no difference from a state. Only the session that may lose
-// the name last and the one that must lose it last matter, unless those leave on purpose.
-func (s *search) simplify(m *stepEnd, h nameState) nameState {
-	leaves := func(a *hold) bool { by, ok := s.lastLeave[a]; return ok && by >= m.number }
-	makesNone := func(a *hold) bool {
-		return !leaves(a) && slices.ContainsFunc(h.holds, func(b *hold) bool {
+// dropRedundantHolds removes from a state the sessions that cannot affect the result. A session is redundant if
+// another session outlives it and neither of them releases the nickname later.
+func (s *linearizationSearch) dropRedundantHolds(m *stepEnd, h nameState) nameState {
+	leaves := func(a *nameHold) bool { by, ok := s.lastRelease[a]; return ok && by >= m.number }
+	isRedundant := func(a *nameHold) bool {
+		return !leaves(a) && slices.ContainsFunc(h.holds, func(b *nameHold) bool {
 			return a != b && !leaves(b) && s.outlives(m, b, a) && (a.id > b.id || !s.outlives(m, a, b))
 		})
 	}
-	if slices.ContainsFunc(h.holds, makesNone) {
-		var stays []*hold
+	if slices.ContainsFunc(h.holds, isRedundant) {
+		var stays []*nameHold
 		for _, a := range h.holds {
-			if !makesNone(a) {
+			if !isRedundant(a) {
 				stays = append(stays, a)
 			}
 		}
@@ -273,27 +273,27 @@ func (s *search) simplify(m *stepEnd, h nameState) nameState {
 	return h
 }
 
-// outlives reports whether b can lose the name no earlier than a, for every operation that is
-// still to take effect.
-func (s *search) outlives(m *stepEnd, b, a *hold) (does bool) {
+// outlives reports whether b loses the nickname no earlier than a, from the viewpoint of every operation that has yet
+// to take effect.
+func (s *linearizationSearch) outlives(m *stepEnd, b, a *nameHold) (does bool) {
 	if a.endLatest > b.endLatest {
 		return false
 	}
 	key := [2]int{b.id, a.id}
-	if does, ok := m.outlasts[key]; ok {
+	if does, ok := m.outlivesCache[key]; ok {
 		return does
 	}
-	defer func() { m.outlasts[key] = does }()
+	defer func() { m.outlivesCache[key] = does }()
 	sooner := func(before time.Duration) bool {
-		return b.mayEndFrom(before, minLife(b)) < a.mayEndFrom(before, minLife(a))
+		return b.earliestLoss(before, minSessionLifetime(b)) < a.earliestLoss(before, minSessionLifetime(a))
 	}
 	for _, o := range m.open {
-		if sooner(s.steps[o.step].from) {
+		if sooner(s.steps[o.step].start) {
 			return false
 		}
 	}
-	for i := len(a.lifeSigns) - 1; i >= 0 && a.lifeSigns[i].knownBy >= m.at; i-- {
-		if sooner(a.lifeSigns[i].knownBy + 1) {
+	for i := len(a.livenessProofs) - 1; i >= 0 && a.livenessProofs[i].knownBy >= m.at; i-- {
+		if sooner(a.livenessProofs[i].knownBy + 1) {
 			return false
 		}
 	}
@@ -303,58 +303,58 @@ func (s *search) outlives(m *stepEnd, b, a *hold) (does bool) {
 // mayNotHaveHappened reports whether the operation had no answer, so that it may never have taken
 // effect.
 func (t *step) mayNotHaveHappened() bool {
-	return t.op.Outcome == record.Unknown && (t.kind == claimed || t.kind == left)
+	return t.op.Outcome == record.Unknown && (t.kind == stepClaim || t.kind == stepRelease)
 }
 
-// slots is a set of slots for open operations.
-type slots [openMax / 64]uint64
+// slotSet is a bit set in which each in-flight operation has one position, called its slot.
+type slotSet [openMax / 64]uint64
 
-func (p *slots) set(i int)     { p[i/64] |= 1 << (i % 64) }
-func (p *slots) clear(i int)   { p[i/64] &^= 1 << (i % 64) }
-func (p slots) has(i int) bool { return p[i/64]&(1<<(i%64)) != 0 }
+func (p *slotSet) set(i int)     { p[i/64] |= 1 << (i % 64) }
+func (p *slotSet) clear(i int)   { p[i/64] &^= 1 << (i % 64) }
+func (p slotSet) has(i int) bool { return p[i/64]&(1<<(i%64)) != 0 }
 
-func (p slots) without(o slots) slots {
+func (p slotSet) without(o slotSet) slotSet {
 	for i := range p {
 		p[i] &^= o[i]
 	}
 	return p
 }
 
-// in reports whether o contains all of p.
-func (p slots) in(o slots) bool { return p.without(o) == slots{} }
+// isSubsetOf reports whether o contains all of p.
+func (p slotSet) isSubsetOf(o slotSet) bool { return p.without(o) == slotSet{} }
 
-// candidate is a possible state of the name, with the open operations that have taken effect.
+// candidate is a possible state of the nickname, with the in-flight operations that have already taken effect.
 type candidate struct {
 	state nameState
-	taken slots
+	taken slotSet
 }
 
-// candidates is a set of candidates.
-type candidates struct {
-	all []candidate
-	by  map[uint64][]int
+// candidateSet is a set of candidates.
+type candidateSet struct {
+	all    []candidate
+	byHash map[uint64][]int
 }
 
-func newCandidates() *candidates { return &candidates{by: map[uint64][]int{}} }
+func newCandidateSet() *candidateSet { return &candidateSet{byHash: map[uint64][]int{}} }
 
-func (k *candidates) add(p candidate) bool { return k.addUnless(p, slots{}) }
+func (s *candidateSet) add(p candidate) bool { return s.addUnlessSubsumed(p, slotSet{}) }
 
-// addUnless adds a candidate and reports whether it did. It does not if the set has one with the
-// same state in which the same operations took effect, or fewer of the optional ones, because that
-// one allows everything that p allows.
-func (k *candidates) addUnless(p candidate, may slots) bool {
-	must := p.taken.without(may)
+// addUnlessSubsumed adds p unless an existing candidate subsumes it, and reports whether p was added. A candidate
+// subsumes p if it has the same state, and has applied the same required operations and a subset of p's optional
+// ones.
+func (s *candidateSet) addUnlessSubsumed(p candidate, optional slotSet) bool {
+	required := p.taken.without(optional)
 	h := p.state.hash()
-	for _, m := range must {
+	for _, m := range required {
 		h = h*1_000_003 ^ m
 	}
-	for _, i := range k.by[h] {
-		o := k.all[i]
-		if o.taken.without(may) == must && o.taken.in(p.taken) && o.state.equal(p.state) {
+	for _, i := range s.byHash[h] {
+		o := s.all[i]
+		if o.taken.without(optional) == required && o.taken.isSubsetOf(p.taken) && o.state.equal(p.state) {
 			return false
 		}
 	}
-	k.by[h] = append(k.by[h], len(k.all))
-	k.all = append(k.all, p)
+	s.byHash[h] = append(s.byHash[h], len(s.all))
+	s.all = append(s.all, p)
 	return true
 }

@@ -8,28 +8,28 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// statusIsTrue checks that no node passed `admin status --strict` in both rounds of a probe while the same voter
-// accepted no line in either.
-func statusIsTrue(run *record.Run) Finding {
-	f := lawHeld("Status is true", "status --strict exited with 0 only while every voter accepted a line")
+// checkStatusAccuracy checks that `admin status --strict` did not pass while a voter was unable to accept messages. A
+// violation requires the same passing node and the same failing voter in both rounds of a probe.
+func checkStatusAccuracy(run *record.Run) Finding {
+	f := passingFinding("Status is true", "status --strict exited with 0 only while every voter accepted a line")
 	if len(run.Probes) == 0 {
-		return unchecked(f, "the status was not probed")
+		return markUnchecked(f, "the status was not probed")
 	}
 	var all []string
 	passes := 0
 	for _, p := range run.Probes {
 		passes += len(p.First.Passed)
-		passed := inBoth(p.First.Passed, p.Second.Passed)
-		refused := inBoth(p.First.Refused, p.Second.Refused)
+		passed := intersect(p.First.Passed, p.Second.Passed)
+		refused := intersect(p.First.Refused, p.Second.Refused)
 		if len(passed) > 0 && len(refused) > 0 {
 			all = append(all, fmt.Sprintf("status --strict exited with 0 on %s while %s accepted no line, from %s on (%s)",
-				strings.Join(passed, ", "), strings.Join(refused, ", "), roundMS(p.From), p.What))
+				strings.Join(passed, ", "), strings.Join(refused, ", "), formatDuration(p.From), p.What))
 		}
 	}
 	f.Numbers = fmt.Sprintf("%d probes, in which a status passed %d times", len(run.Probes), passes)
-	return withBreaches(f, all)
+	return withViolations(f, all)
 }
 
-func inBoth(a, b []string) []string {
+func intersect(a, b []string) []string {
 	return slices.DeleteFunc(slices.Clone(a), func(name string) bool { return !slices.Contains(b, name) })
 }

@@ -2,55 +2,57 @@ package verdict
 
 import "moniker/test/chaos/record"
 
-// steps returns the operations on each name.
-func steps(run *record.Run, c clock, all map[string][]*hold) map[string][]*step {
+// stepsByName returns the operations on each nickname, as steps of the model.
+func stepsByName(run *record.Run, c clusterClock, all map[string][]*nameHold) map[string][]*step {
 	by := map[string][]*step{}
-	bySeat := map[string]map[sessionID]*hold{}
-	claims := map[int]*hold{}
+	bySession := map[string]map[sessionID]*nameHold{}
+	claims := map[int]*nameHold{}
 	for name, list := range all {
-		bySeat[name] = map[sessionID]*hold{}
+		bySession[name] = map[sessionID]*nameHold{}
 		for _, s := range list {
 			claims[s.claim.ID] = s
 		}
 	}
 	add := func(name string, t step) {
-		t.from, t.by = t.op.Call, t.op.Return
-		if t.by == 0 || t.op.Outcome == record.Unknown {
-			t.by = forever
+		t.start, t.end = t.op.Call, t.op.Return
+		if t.end == 0 || t.op.Outcome == record.Unknown {
+			t.end = forever
 			if t.hold != nil {
-				t.by = max(t.hold.endLatest, t.from)
+				t.end = max(t.hold.endLatest, t.start)
 			}
 		}
 		for _, s := range all[name] {
-			if t.from <= s.endLatest && s.claim.Call <= t.by && s.mayEndFrom(t.from, minLife(s)) <= t.by {
+			if t.start <= s.endLatest && s.claim.Call <= t.end && s.earliestLoss(t.start, minSessionLifetime(s)) <= t.end {
 				t.possibleHolds = append(t.possibleHolds, s)
 			}
 		}
 		by[name] = append(by[name], &t)
 	}
-	linger := func(op record.Op) bool { return c.nodeFault(op.Call-run.TTL-run.Silence, max(op.Return, op.Call)) }
-	for _, op := range inOrder(run.Ops) {
+	nearNodeFault := func(op record.Op) bool {
+		return c.overlapsNodeFault(op.Call-run.TTL-run.KeepaliveTimeout, max(op.Return, op.Call))
+	}
+	for _, op := range sortedOps(run.Ops) {
 		at := sessionID{op.Client, op.Session}
 		switch op.Kind {
 		case record.Claim:
 			switch {
 			case claims[op.ID] != nil:
-				bySeat[op.Name][at] = claims[op.ID]
-				add(op.Name, step{kind: claimed, op: op, hold: claims[op.ID]})
+				bySession[op.Name][at] = claims[op.ID]
+				add(op.Name, step{kind: stepClaim, op: op, hold: claims[op.ID]})
 			case op.Outcome == record.Refused && op.State != "limit":
-				add(op.Name, step{kind: refused, op: op})
+				add(op.Name, step{kind: stepRefusal, op: op})
 			}
 		case record.Post:
-			if s := bySeat[op.Name][at]; s != nil && op.Outcome == record.OK {
-				add(op.Name, step{kind: posted, op: op, hold: s})
+			if s := bySession[op.Name][at]; s != nil && op.Outcome == record.OK {
+				add(op.Name, step{kind: stepPost, op: op, hold: s})
 			}
 		case record.Quit:
-			if s := bySeat[op.Name][at]; s != nil {
-				add(op.Name, step{kind: left, op: op, hold: s, mayActAsDrop: linger(op)})
+			if s := bySession[op.Name][at]; s != nil {
+				add(op.Name, step{kind: stepRelease, op: op, hold: s, mayActAsDrop: nearNodeFault(op)})
 			}
 		case record.Read:
 			if op.Outcome == record.OK {
-				add(op.Name, step{kind: read, op: op})
+				add(op.Name, step{kind: stepRead, op: op})
 			}
 		}
 	}

@@ -1,18 +1,18 @@
-// Package verdict decides which laws held in a chaos run. It uses only the record of the run. Each
-// law has a file. The other files are
+// Package verdict decides which invariants held in a chaos run. It uses only the record of the run. Most files check
+// one invariant or a few related ones. The supporting files are:
 //
 //	bounds.go     limits and cluster time
-//	holds.go      which session held which name, and within which bounds
-//	steps.go      the operations on each name
-//	model.go      the possible states of a name
-//	search.go     whether the history of a name is possible
-//	ownership.go  the search for all names and sets of rules
-//	screens.go    the messages on screens and their common order
+//	holds.go      which session held which nickname, and within which time bounds
+//	steps.go      the operations on each nickname
+//	model.go      the possible states of a nickname
+//	search.go     whether the history of a nickname is linearizable
+//	ownership.go  runs the search for all nicknames and rule sets
+//	screens.go    the messages on screens and their total order
 //
-// Package test/linear also judges who owned a name and which posts were accepted, but with another
-// model. Its clients run inside the simulation and know the incarnation, token and cluster time of
-// every operation, so its model is exact. This package sees only what SSH clients saw, so its
-// model works with bounds on when a session ended. The two share too little to be one package.
+// Package test/linear also checks who owned a nickname and which posts were accepted, but with a different model. Its
+// clients run inside the simulation and know the incarnation, token and cluster time of every operation, so its model
+// is exact. This package sees only what SSH clients saw, so its model works with bounds on when a session ended. The
+// two share too little to be one package.
 package verdict
 
 import (
@@ -25,49 +25,49 @@ import (
 	"moniker/test/chaos/record"
 )
 
-// Finding is the verdict on one law.
+// Finding is the result of checking one invariant.
 type Finding struct {
-	Law     string // the law's name
+	Law     string // the name of the invariant
 	Held    bool
-	What    string // one sentence: what held, or the first breach
-	Picture string // file in the folder of artifacts; empty if there is none
+	What    string // one sentence that describes what held, or the first violation
+	Picture string // name of a visualization file in the artifact directory; empty if there is none
 	Numbers string // measurements; may be empty
 
-	Undecided bool // neither held nor broken, because the time limit was reached
-	Unchecked bool // neither held nor broken, because data is missing
+	Undecided bool // there is no result, because the time limit was reached
+	Unchecked bool // there is no result, because data is missing
 }
 
-// Broken reports whether the law was checked and did not hold.
+// Broken reports whether the invariant was checked and found violated.
 func (f Finding) Broken() bool { return !f.Held && !f.Undecided && !f.Unchecked }
 
-// Judge checks the run against every law. Pictures are written to the folder artifacts, or not at
-// all if it is empty.
-func Judge(run *record.Run, artifacts string) []Finding {
+// CheckInvariants checks the run against every invariant. It writes visualizations of violations to artifactDir,
+// unless artifactDir is "".
+func CheckInvariants(run *record.Run, artifactDir string) []Finding {
 	run = withDefaults(run)
-	w := newRunView(run)
-	o := judgeOwnership(run, artifacts)
-	kept, erased := archives(run)
+	w := newMessageIndex(run)
+	o := checkOwnership(run, artifactDir)
+	kept, erased := checkArchives(run)
 	return []Finding{
-		o.oneOwner(), o.neverEarly(), o.neverLate(),
-		ownerReturns(run), fenced(w), tokensGrow(run),
-		oneOrder(w), noGaps(w), exactlyOnce(w), acknowledgedIsKept(w), private(w), kept, erased,
-		comesBack(run), available(run), majorityProgresses(run), nobodyWaits(run), crowdsDoNoHarm(run),
-		electionsAreBounded(run), statusIsTrue(run), logCoversApplied(run),
-		oneState(run), oneConfiguration(run), nothingLeaks(run), logsAreClean(run),
+		o.checkOneOwner(), o.checkNoEarlyExpiry(), o.checkNoLateExpiry(),
+		checkOwnerReclaims(run), checkFencing(w), checkTokensIncrease(run),
+		checkTotalOrder(w), checkNoGapsOrRepeats(w), checkExactlyOnce(w), checkDurability(w), checkPrivacyAndAttribution(w), kept, erased,
+		checkRecovery(run), checkAvailability(run), checkMajorityProgress(run), checkClientIsolation(run), checkCrowdImpact(run),
+		checkElectionCount(run), checkStatusAccuracy(run), checkLogCoversAppliedIndex(run),
+		checkReplicasAgree(run), checkConfigurationsAgree(run), checkNoLeaks(run), checkNoPanicsOrRaces(run),
 	}
 }
 
 // withDefaults returns the run with the product's defaults for missing settings.
 func withDefaults(run *record.Run) *record.Run {
 	r := *run
-	usual := func(d *time.Duration, v time.Duration) {
+	setDefault := func(d *time.Duration, v time.Duration) {
 		if *d == 0 {
 			*d = v
 		}
 	}
-	usual(&r.TTL, 10*time.Second)
-	usual(&r.Grace, 10*time.Minute)
-	usual(&r.Silence, 9*time.Second)
+	setDefault(&r.TTL, 10*time.Second)
+	setDefault(&r.Grace, 10*time.Minute)
+	setDefault(&r.KeepaliveTimeout, 9*time.Second)
 	for _, op := range r.Ops {
 		r.Took = max(r.Took, op.Call, op.Return)
 	}
@@ -82,13 +82,13 @@ const (
 	minPosts    = 40
 	minClaims   = 15
 	minRefusals = 2
-	minReturns  = 3
+	minReclaims = 3
 	minReads    = 15
 )
 
-// Enough returns an error if the run is inconclusive, because it had too little traffic or faults
+// CheckConclusive returns an error if the run is inconclusive, because it had too little traffic or faults
 // without any effect.
-func Enough(run *record.Run) error {
+func CheckConclusive(run *record.Run) error {
 	run = withDefaults(run)
 	var posts, claims, denials, reads int
 	for _, op := range run.Ops {
@@ -112,48 +112,48 @@ func Enough(run *record.Run) error {
 	want("posts accepted", posts, minPosts)
 	want("names claimed", claims, minClaims)
 	want("names refused", denials, minRefusals)
-	want("returning owners", len(nameReturns(run)), minReturns)
+	want("returning owners", len(findNameReclaims(run)), minReclaims)
 	want("reads of names", reads, minReads)
 	for _, f := range run.Faults {
 		if !hadEffect(run, f) {
-			errs = append(errs, fmt.Errorf("the fault %s (%s) at %s had no visible effect", f.Kind, f.What, roundMS(f.From)))
+			errs = append(errs, fmt.Errorf("the fault %s (%s) at %s had no visible effect", f.Kind, f.What, formatDuration(f.From)))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// hadEffect reports whether the record shows an effect of the fault. Clients should not notice
-// maintenance, so the stage confirms its effect. Other faults may prevent that, so one confirmed
-// fault counts for all of its kind.
+// hadEffect reports whether the record shows an effect of the fault. Clients should not notice maintenance faults, so
+// package stage confirms their effect instead. Concurrent faults may prevent a confirmation, so one confirmed fault
+// counts for all faults of its kind.
 func hadEffect(run *record.Run, f record.Fault) bool {
 	if f.Effect != "" {
 		return slices.ContainsFunc(run.Faults, func(g record.Fault) bool { return g.Kind == f.Kind && g.Effect == record.Confirmed })
 	}
-	end := repairedAt(run, f) + aftermath
+	end := faultEndTime(run, f) + faultAftermath
 	within := func(at time.Duration) bool { return at >= f.From && at <= end }
-	if byClients(f) {
+	if isClientFault(f) {
 		if !slices.Contains([]string{"kill", "cable"}, strings.TrimPrefix(f.Kind, "client-")) {
 			return true
 		}
-		end = max(end, f.From+45*time.Second) // until the clients notice
+		end = max(end, f.From+45*time.Second) // allow time for the clients to notice
 		return slices.ContainsFunc(run.Ops, func(op record.Op) bool {
-			return op.Kind == record.Drop && op.Why != record.Closed && (within(op.Call) || within(op.Return))
+			return op.Kind == record.Drop && op.Reason != record.Closed && (within(op.Call) || within(op.Return))
 		}) || f.From+45*time.Second > run.Took
 	}
-	var usual []time.Duration
+	var baseline []time.Duration
 	for _, op := range run.Ops {
 		if op.Kind == record.Post && op.Outcome == record.OK && op.Return < f.From {
-			usual = append(usual, op.Return-op.Call)
+			baseline = append(baseline, op.Return-op.Call)
 		}
 	}
-	slow := 3*quantile(usual, 0.5) + 20*time.Millisecond
+	slow := 3*quantile(baseline, 0.5) + 20*time.Millisecond
 	if slices.ContainsFunc(run.Ops, func(op record.Op) bool {
 		switch {
 		case !within(op.Call) && !within(op.Return):
 			return false
 		case op.Outcome == record.Unknown, op.Outcome == record.Unsent:
 			return true
-		case op.Kind == record.Drop && op.Why == record.Ended:
+		case op.Kind == record.Drop && op.Reason == record.Ended:
 			return slices.Contains(f.Node, op.Node)
 		}
 		return op.Kind == record.Post && op.Return-op.Call > slow
@@ -181,31 +181,33 @@ func quantile(all []time.Duration, q float64) time.Duration {
 	return sorted[min(int(q*float64(len(sorted))), len(sorted)-1)]
 }
 
-// percentiles describes the measured durations.
-func percentiles(what string, all []time.Duration) string {
+// formatPercentiles formats the median, 99th percentile and maximum of the durations.
+func formatPercentiles(what string, all []time.Duration) string {
 	if len(all) == 0 {
 		return what + ": none"
 	}
 	return fmt.Sprintf("%s: p50 %s, p99 %s, max %s of %d", what,
-		roundMS(quantile(all, 0.5)), roundMS(quantile(all, 0.99)), roundMS(quantile(all, 1)), len(all))
+		formatDuration(quantile(all, 0.5)), formatDuration(quantile(all, 0.99)), formatDuration(quantile(all, 1)), len(all))
 }
 
-// unchecked returns the finding for a law whose data is missing.
-func unchecked(f Finding, what string) Finding {
+// markUnchecked returns f marked as unchecked because the data for its invariant is missing.
+func markUnchecked(f Finding, what string) Finding {
 	f.Held, f.Unchecked, f.What = false, true, what+", so this law was not checked"
 	return f
 }
 
-func lawHeld(law, what string) Finding { return Finding{Law: law, Held: true, What: what} }
+func passingFinding(invariant, what string) Finding {
+	return Finding{Law: invariant, Held: true, What: what}
+}
 
-// withBreaches returns the finding with the first breach and the number of others. Without
-// breaches, the law held.
-func withBreaches(f Finding, breaches []string) Finding {
-	if len(breaches) == 0 {
+// withViolations returns f marked as violated, with the first violation and the number of others as its text. It
+// returns f unchanged if there are no violations.
+func withViolations(f Finding, violations []string) Finding {
+	if len(violations) == 0 {
 		return f
 	}
-	f.Held, f.What = false, breaches[0]
-	if n := len(breaches) - 1; n > 0 {
+	f.Held, f.What = false, violations[0]
+	if n := len(violations) - 1; n > 0 {
 		f.What += fmt.Sprintf("; and %d more", n)
 	}
 	return f

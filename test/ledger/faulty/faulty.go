@@ -1,5 +1,5 @@
-// Package faulty has stores of archives with a planted fault each. The laws of package ledger must catch
-// them in test/linear, test/year and test/chaos.
+// Package faulty provides archive store wrappers that each inject one bug. The invariant checks of package ledger
+// must catch these bugs in test/linear, test/year and test/chaos.
 package faulty
 
 import (
@@ -12,44 +12,46 @@ import (
 	"moniker/fsm/id"
 )
 
-// DropsRows loses one message in eight.
+// DropsRows returns a store that silently drops one message in eight.
 func DropsRows(s cluster.ArchiveStore) cluster.ArchiveStore {
-	return store{s, withoutRows(func(r archival.Row) bool { return crc32.ChecksumIEEE([]byte(r.Text))%8 == 0 }), unchanged}
+	return filteringStore{s, withoutRows(func(r archival.Row) bool { return crc32.ChecksumIEEE([]byte(r.Text))%8 == 0 }), unchanged}
 }
 
-// KeepsOlder lets the first version of a message win.
-func KeepsOlder(s cluster.ArchiveStore) cluster.ArchiveStore {
-	return store{s, withoutRows(func(r archival.Row) bool { return r.Version != r.ID }), unchanged}
+// IgnoresRevisions returns a store that keeps only the first version of each message.
+func IgnoresRevisions(s cluster.ArchiveStore) cluster.ArchiveStore {
+	return filteringStore{s, withoutRows(func(r archival.Row) bool { return r.Version != r.ID }), unchanged}
 }
 
-// IgnoresErasures stores no erasure.
+// IgnoresErasures returns a store that silently drops all erasures.
 func IgnoresErasures(s cluster.ArchiveStore) cluster.ArchiveStore {
-	return store{s, withoutErasures, unchanged}
+	return filteringStore{s, withoutErasures, unchanged}
 }
 
-// FillsWithNothing gives another node no rows, so that this one claims coverage that it lacks.
-func FillsWithNothing(s cluster.ArchiveStore) cluster.ArchiveStore {
-	return store{s, unchanged, withoutRows(func(archival.Row) bool { return true })}
+// BackfillsWithoutRows returns a store that sends no rows to a backfilling peer, so that the peer claims coverage
+// that it does not have.
+func BackfillsWithoutRows(s cluster.ArchiveStore) cluster.ArchiveStore {
+	return filteringStore{s, unchanged, withoutRows(func(archival.Row) bool { return true })}
 }
 
-// FillsWithoutErasures gives another node no erasures, so that a node that returns keeps what they removed.
-func FillsWithoutErasures(s cluster.ArchiveStore) cluster.ArchiveStore {
-	return store{s, unchanged, withoutErasures}
+// BackfillsWithoutErasures returns a store that sends no erasures to a backfilling peer, so that the peer keeps
+// messages that were erased while it was down.
+func BackfillsWithoutErasures(s cluster.ArchiveStore) cluster.ArchiveStore {
+	return filteringStore{s, unchanged, withoutErasures}
 }
 
-// store changes the batches that go in and out.
-type store struct {
+// filteringStore alters the batches passed to Write and returned by Changes.
+type filteringStore struct {
 	cluster.ArchiveStore
 	in, out func(archival.Batch) archival.Batch
 }
 
 // Write implements cluster.ArchiveStore.
-func (s store) Write(b archival.Batch, c archival.Coverage) error {
+func (s filteringStore) Write(b archival.Batch, c archival.Coverage) error {
 	return s.ArchiveStore.Write(s.in(b), c)
 }
 
 // Changes implements cluster.ArchiveStore.
-func (s store) Changes(ctx context.Context, after, through id.Event, bytes int) (archival.Batch, id.Event, error) {
+func (s filteringStore) Changes(ctx context.Context, after, through id.Event, bytes int) (archival.Batch, id.Event, error) {
 	b, reached, err := s.ArchiveStore.Changes(ctx, after, through, bytes)
 	return s.out(b), reached, err
 }

@@ -1,6 +1,6 @@
-// Package bridgetest runs the IRC bridge and the webhook on connections that a test provides, also in virtual time.
-// The front end's tests need it, because the bridges and the fake cluster are internal to different folders.
-// Only tests may import it.
+// Package bridgetest runs the IRC bridge and the webhook on connections that a test provides. It also works in
+// virtual time. The front end's tests need it, because the bridges and the fake cluster are in different internal
+// directories. Only tests may import it.
 package bridgetest
 
 import (
@@ -14,15 +14,16 @@ import (
 	"moniker/sshfront/bot/client"
 )
 
-// ServeIRC serves one IRC client without a password, until conn or ctx ends. It closes conn. The error says why
-// the cluster has ended or refused the session.
+// ServeIRC serves one IRC client, without requiring a password, until conn ends or ctx is done. It closes conn. It
+// returns the reason why the cluster ended or refused the session.
 func ServeIRC(ctx context.Context, cluster client.Config, conn io.ReadWriteCloser) error {
 	srv := &irc.Server{Cluster: cluster}
 	return srv.ServeConn(ctx, conn)
 }
 
-// ServeWebhook answers posts to the path /secret, until ctx or the bot's session ends. It closes l. rooms are names
-// with "#", and the first is the default. The bot joins none of them, so that the test decides where it is a member.
+// ServeWebhook handles HTTP posts to the path /<secret> until ctx is done or the bot's session ends. It closes l.
+// Room names must include the "#", and the first room is the default. The bot joins none of the rooms, so that the
+// test controls its memberships.
 func ServeWebhook(ctx context.Context, cluster client.Config, l net.Listener, secret string, rooms ...string) error {
 	defer l.Close()
 	var running sync.WaitGroup
@@ -44,7 +45,7 @@ func ServeWebhook(ctx context.Context, cluster client.Config, l net.Listener, se
 		if handler == nil {
 			handler = webhook.New(c, e, secret, rooms, io.Discard)
 			running.Go(func() {
-				_ = handler.Serve(ctx, l) // it fails if the test closes l
+				_ = handler.Serve(ctx, l) // Serve fails if the test closes l
 				stop()
 			})
 		}

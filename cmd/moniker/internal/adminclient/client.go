@@ -24,87 +24,88 @@ import (
 	"moniker/cmd/moniker/socket"
 )
 
-// Command passes its arguments to a running node, which parses them. Only --dir is
-// parsed here.
+// Command returns the `moniker admin` command. It forwards its arguments to a running node, which parses them. Only
+// --dir and the arguments that name local files are handled by the client.
 func Command(s stdio.Streams, exit *int) *cobra.Command {
 	return &cobra.Command{
 		Use: "admin [--dir DIR] COMMAND", Short: "inspect and change the cluster", DisableFlagParsing: true,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if err := cli.CheckOptions(admin.Tree(), args); err != nil { // the node does not see --dir
+			if err := cli.CheckOptions(admin.Tree(), args); err != nil { // checked here because --dir is not forwarded to the node
 				return err
 			}
-			typed := args
-			dir, args, err := takeDir(args)
+			rawArgs := args
+			dir, args, err := extractDirOption(args)
 			if err != nil {
 				return err
 			}
 			if wantsHelp(args) {
-				*exit = admin.Help(cmd.Context(), admin.Request{Args: typed, Stdout: cmd.OutOrStdout(), Stderr: s.Err})
+				*exit = admin.Help(cmd.Context(), admin.Request{Args: rawArgs, Stdout: cmd.OutOrStdout(), Stderr: s.Err})
 				return nil
 			}
-			warnOfLocalOptions(typed, s)
+			warnOfRepeatedClientOptions(rawArgs, s)
 			if dir == "" {
-				dir = dirToAsk(s.Err)
+				dir = defaultTargetDir(s.Err)
 			}
-			s, question := s, questioner(s)
+			s, question := s, newPrompter(s)
 			if args, s.In, err = readOperand(cmd.Context(), args, s); err != nil {
 				return err
 			}
-			width, color := terminal(s.Out, os.Getenv)
+			width, color := terminalCapabilities(s.Out, os.Getenv)
 			call := socket.Call{Args: args, Width: width, Color: color, Ask: question}
 			switch {
 			case admin.Endless(args):
-				*exit, err = watch(cmd.Context(), dir, call, s)
+				*exit, err = runWatch(cmd.Context(), dir, call, s)
 			case admin.WritesFile(args):
-				*exit, err = save(cmd.Context(), dir, call, s)
+				*exit, err = saveBackup(cmd.Context(), dir, call, s)
 			case admin.IsSlow(args):
-				*exit, err = askSlow(cmd.Context(), dir, call, s)
+				*exit, err = callNodeWithProgress(cmd.Context(), dir, call, s)
 			default:
-				*exit, err = ask(cmd.Context(), dir, call, s)
-				explainUnread(s, *exit)
+				*exit, err = callNode(cmd.Context(), dir, call, s)
+				printHintIfKeysUnread(s, *exit)
 			}
-			return certainIfQuery(args, err)
+			return resolveUnknownIfReadOnly(args, err)
 		},
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 			if n := len(args); n > 0 && args[n-1] == "--dir" {
 				return nil, cobra.ShellCompDirectiveFilterDirs
 			}
-			dir, args, err := takeDir(args)
+			dir, args, err := extractDirOption(args)
 			if err != nil {
 				return nil, cobra.ShellCompDirectiveNoFileComp
 			}
 			if dir == "" {
-				dir = dirToAsk(io.Discard)
+				dir = defaultTargetDir(io.Discard)
 			}
-			return append(admin.Complete(args, prefix), completions(cmd.Context(), dir, args, prefix)...), cobra.ShellCompDirectiveNoFileComp
+			return append(admin.Complete(args, prefix), fetchCompletions(cmd.Context(), dir, args, prefix)...), cobra.ShellCompDirectiveNoFileComp
 		},
 	}
 }
 
-// warnOfLocalOptions warns of the repeated options that the node does not see. It is silent if a backup
-// goes where the warning would go, as after 2>&1.
-func warnOfLocalOptions(args []string, s stdio.Streams) {
-	_, rest, _ := takeDir(args)
-	if !admin.WritesFile(rest) || stdio.IsTerminal(s.Err) || !os.SameFile(infoOf(s.Out), infoOf(s.Err)) {
+// warnOfRepeatedClientOptions warns if --dir, --to or --from is repeated, because the node never sees these options.
+// It prints nothing if the warning could end up inside a backup, as with 2>&1.
+func warnOfRepeatedClientOptions(args []string, s stdio.Streams) {
+	_, rest, _ := extractDirOption(args)
+	if !admin.WritesFile(rest) || stdio.IsTerminal(s.Err) || !os.SameFile(statWriter(s.Out), statWriter(s.Err)) {
 		cli.Warn(s.Err, cli.Overridden(admin.Tree(), args, "dir", "to", "from")...)
 	}
 }
 
-// questioner returns the function that asks a node's question. It is nil unless a user sees standard
-// error and types standard input. A terminal without a size is a script's, as sshd makes one for `ssh -tt`.
-func questioner(s stdio.Streams) func(context.Context, string) string {
-	if width, _ := terminal(s.Err, os.Getenv); width == 0 || !stdio.IsTerminal(s.In) {
+// newPrompter returns a function that shows a node's question to the user and reads the answer. It returns nil unless
+// standard input and standard error are both terminals. A terminal of width zero counts as non-interactive, because
+// sshd allocates one when a script runs `ssh -tt`.
+func newPrompter(s stdio.Streams) func(context.Context, string) string {
+	if width, _ := terminalCapabilities(s.Err, os.Getenv); width == 0 || !stdio.IsTerminal(s.In) {
 		return nil
 	}
 	return func(ctx context.Context, question string) string { return cli.Ask(ctx, s.In, s.Err, question) }
 }
 
-// completeWithin is how long Tab may wait for a node.
-const completeWithin = time.Second
+// completionTimeout is how long shell completion waits for a node.
+const completionTimeout = time.Second
 
-// completions returns the names of nodes, users, rooms and the like that the next argument can be, as the
-// node of a folder knows them. Without a node there are none.
-func completions(ctx context.Context, dir string, args []string, prefix string) (all []string) {
+// fetchCompletions asks the node in dir for possible values of the next argument, such as node names, nicknames or
+// rooms. It returns nil if no node answers.
+func fetchCompletions(ctx context.Context, dir string, args []string, prefix string) (all []string) {
 	list, ok := admin.Known(args)
 	if !ok || strings.HasPrefix(prefix, "-") {
 		return nil
@@ -113,7 +114,7 @@ func completions(ctx context.Context, dir string, args []string, prefix string) 
 	if err != nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, completeWithin)
+	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 	defer cancel()
 	var out bytes.Buffer
 	var items []map[string]any
@@ -129,8 +130,9 @@ func completions(ctx context.Context, dir string, args []string, prefix string) 
 	return all
 }
 
-// certainIfQuery replaces the exit status Unknown by Failed if the command changes nothing.
-func certainIfQuery(args []string, err error) error {
+// resolveUnknownIfReadOnly changes the exit status of err from cli.Unknown to cli.Failed if the command is read-only,
+// because such a command cannot have taken effect.
+func resolveUnknownIfReadOnly(args []string, err error) error {
 	var e *cli.Error
 	if errors.As(err, &e) && e.Exit == cli.Unknown && !admin.Changes(args) {
 		return cli.Failf("", "%s", e.What)
@@ -138,10 +140,9 @@ func certainIfQuery(args []string, err error) error {
 	return err
 }
 
-// ask passes a call to the node of a folder. For a demo's folder it asks one node after the
-// other until one has a leader. Only the last error is shown, because a node without a
-// leader changes nothing.
-func ask(ctx context.Context, dir string, call socket.Call, s stdio.Streams) (exit int, err error) {
+// callNode sends a call to the node in dir. If dir is a demo directory, it tries each node until one has a leader.
+// Only the last error is shown, because a node without a leader changes nothing.
+func callNode(ctx context.Context, dir string, call socket.Call, s stdio.Streams) (exit int, err error) {
 	asked := map[string]bool{}
 	conn, name, demo := socket.Other(dir, asked)
 	if !demo {
@@ -168,10 +169,9 @@ func ask(ctx context.Context, dir string, call socket.Call, s stdio.Streams) (ex
 	}
 }
 
-// watch runs a call that ends when ctx does. If the node stops or dies and dir is a demo's
-// folder, the call continues through another node, once through each. Events in between are
-// not shown.
-func watch(ctx context.Context, dir string, call socket.Call, s stdio.Streams) (exit int, err error) {
+// runWatch runs a streaming call until ctx is done. If the node stops or crashes and dir is a demo directory, the
+// call fails over to another node, trying each node once. Events that occur during a failover are missed.
+func runWatch(ctx context.Context, dir string, call socket.Call, s stdio.Streams) (exit int, err error) {
 	conn, err := socket.Any(dir)
 	if err != nil {
 		return 0, err
@@ -181,14 +181,14 @@ func watch(ctx context.Context, dir string, call socket.Call, s stdio.Streams) (
 		exit, err = socket.Do(ctx, conn, call, socket.Streams{In: s.In, Out: s.Out, Err: s.Err})
 		var stopping *socket.StoppingError
 		var output *socket.OutputError
-		what := "the node ended"
+		reason := "the node ended"
 		switch {
 		case ctx.Err() != nil:
 			return cli.Done, nil
 		case err == nil || errors.As(err, &output):
 			return exit, err
 		case errors.As(err, &stopping):
-			what, ended[stopping.Node] = stopping.Error(), true
+			reason, ended[stopping.Node] = stopping.Error(), true
 		}
 		next, name, ok := socket.Other(dir, ended)
 		switch {
@@ -196,22 +196,23 @@ func watch(ctx context.Context, dir string, call socket.Call, s stdio.Streams) (
 			s.Err.Write(stopping.Said)
 			return exit, nil
 		case !ok:
-			return 0, cli.Failf("Watch through another node.", "%s.", what)
+			return 0, cli.Failf("Watch through another node.", "%s.", reason)
 		}
-		fmt.Fprintf(s.Err, "%s; watching through %s\n", what, name)
+		fmt.Fprintf(s.Err, "%s; watching through %s\n", reason, name)
 		conn, ended[name] = next, true
 	}
 }
 
-// takeDir removes the option --dir from args. Without it, the folder is MONIKER_DIR, which may be empty.
-func takeDir(args []string) (dir string, rest []string, err error) {
-	dir, rest, err = takePath(args, "--dir", "The folder of a node or a demo: --dir DIR")
+// extractDirOption removes --dir from args and returns its value. The value defaults to MONIKER_DIR, which may be
+// empty.
+func extractDirOption(args []string) (dir string, rest []string, err error) {
+	dir, rest, err = extractPathOption(args, "--dir", "The folder of a node or a demo: --dir DIR")
 	return cmp.Or(dir, cli.ExpandPath(config.Getenv("MONIKER_DIR"))), rest, err
 }
 
-// takePath removes an option for this process from args, wherever it is before "--", and returns its value
-// or "". hint is for the error if the value is missing.
-func takePath(args []string, option, hint string) (path string, rest []string, err error) {
+// extractPathOption removes a client-side option from args, anywhere before "--". It returns the option's value as an
+// expanded path, or "" if the option is absent. If the option has no value, the error includes the given hint.
+func extractPathOption(args []string, option, hint string) (path string, rest []string, err error) {
 	rest = []string{}
 	for i := 0; i < len(args); i++ {
 		value, has := strings.CutPrefix(args[i], option+"=")
@@ -241,9 +242,9 @@ func wantsHelp(args []string) bool {
 	return len(args) == 0 || args[0] == "help" || slices.Contains(args, "--help") || slices.Contains(args, "-h")
 }
 
-// terminal returns the width of the terminal that out is, and whether to use colour. If out
-// is not a terminal, the width is 0.
-func terminal(out any, env func(string) string) (width int, color bool) {
+// terminalCapabilities returns the terminal width of out and whether to use color. The width is 0 if out is not a
+// terminal.
+func terminalCapabilities(out any, env func(string) string) (width int, color bool) {
 	file, ok := out.(*os.File)
 	if !ok {
 		return 0, false

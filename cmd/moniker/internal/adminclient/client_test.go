@@ -17,22 +17,21 @@ import (
 	"moniker/cmd/moniker/internal/stdio"
 )
 
-// A call is repeated through another node only if it has read no input, because the input
-// cannot be read twice.
-func TestCallThatReadInputIsNotRepeated(t *testing.T) {
+// A call is retried on another node only if it has read no input, because the input cannot be read twice.
+func TestCallIsNotRetriedAfterReadingStdin(t *testing.T) {
 	for _, c := range []struct {
 		reads bool
 		exit  int
 		out   string
 	}{{false, cli.Done, "n2"}, {true, cli.NoLeader, ""}} {
 		dir := t.TempDir()
-		cmdtest.FakeNode(t, dir, "n1", func(_ context.Context, r admin.Request, _ func(string)) int {
+		cmdtest.StartFakeNode(t, dir, "n1", func(_ context.Context, r admin.Request, _ func(string)) int {
 			if c.reads {
 				io.ReadFull(r.Stdin, make([]byte, 2))
 			}
 			return cli.NoLeader
 		})
-		cmdtest.FakeNode(t, dir, "n2", func(_ context.Context, r admin.Request, _ func(string)) int {
+		cmdtest.StartFakeNode(t, dir, "n2", func(_ context.Context, r admin.Request, _ func(string)) int {
 			io.WriteString(r.Stdout, "n2")
 			return cli.Done
 		})
@@ -44,7 +43,7 @@ func TestCallThatReadInputIsNotRepeated(t *testing.T) {
 	}
 }
 
-func TestTerminalWithoutASizeIsNotAsked(t *testing.T) {
+func TestNoPromptOnZeroWidthTerminal(t *testing.T) {
 	keyboard, tty, err := pty.Open()
 	if err != nil {
 		t.Fatal(err)
@@ -55,27 +54,27 @@ func TestTerminalWithoutASizeIsNotAsked(t *testing.T) {
 		if err := pty.Setsize(tty, &pty.Winsize{Cols: width}); err != nil {
 			t.Fatal(err)
 		}
-		if asks := questioner(stdio.Streams{In: tty, Err: tty}) != nil; asks != want {
+		if asks := newPrompter(stdio.Streams{In: tty, Err: tty}) != nil; asks != want {
 			t.Errorf("with %d columns it asks: %v", width, asks)
 		}
 	}
 }
 
-func TestDirOptionIsFoundAnywhere(t *testing.T) {
+func TestDirOptionIsAcceptedAtAnyPosition(t *testing.T) {
 	for _, c := range []struct{ line, dir, words string }{
 		{"nick list", "", "nick list"},
 		{"--dir x nick list", "x", "nick list"},
 		{"nick list --dir=x --json", "x", "nick list --json"},
 		{"setting set -- --dir x", "", "setting set -- --dir x"},
 	} {
-		dir, words, err := takeDir(strings.Fields(c.line))
+		dir, words, err := extractDirOption(strings.Fields(c.line))
 		if err != nil || dir != c.dir || !slices.Equal(words, strings.Fields(c.words)) {
 			t.Errorf("%s: %s %q %v", c.line, dir, words, err)
 		}
 	}
 }
 
-func TestWithoutTerminalNoWidthAndNoColor(t *testing.T) {
+func TestWithoutTerminalWidthIsZeroAndColorIsOff(t *testing.T) {
 	file, err := os.Open(os.DevNull)
 	if err != nil {
 		t.Fatal(err)
@@ -83,7 +82,7 @@ func TestWithoutTerminalNoWidthAndNoColor(t *testing.T) {
 	defer file.Close()
 	env := func(name string) string { return map[string]string{"TERM": "xterm"}[name] }
 	for _, out := range []any{file, &strings.Builder{}} {
-		if width, color := terminal(out, env); width != 0 || color {
+		if width, color := terminalCapabilities(out, env); width != 0 || color {
 			t.Errorf("%T: %d, %v", out, width, color)
 		}
 	}

@@ -12,17 +12,18 @@ import (
 	"moniker/cmd/moniker/socket"
 )
 
-// packagedDir is the folder of the systemd service.
-const packagedDir = "/var/lib/moniker"
+// serviceDataDir is the data directory of the systemd service.
+const serviceDataDir = "/var/lib/moniker"
 
-// dirToAsk returns the folder for an admin command that names none. Notices go to w.
-func dirToAsk(w io.Writer) string {
-	return firstRunning(w, config.DemoDir, packagedDir, config.DefaultDir())
+// defaultTargetDir returns the data directory to use when an admin command does not specify one. It writes notices to
+// w.
+func defaultTargetDir(w io.Writer) string {
+	return selectDataDir(w, config.DemoDir, serviceDataDir, config.DefaultDir())
 }
 
-// firstRunning returns the first of dirs in which a node runs, or else the first that exists, or else the first.
-// If several exist, it reports its choice to w.
-func firstRunning(w io.Writer, dirs ...string) string {
+// selectDataDir returns the first directory that has a running node. It falls back to the first directory that
+// exists, and then to dirs[0]. If several directories exist, it reports its choice to w.
+func selectDataDir(w io.Writer, dirs ...string) string {
 	existing := slices.DeleteFunc(slices.Clone(dirs), func(dir string) bool {
 		info, err := os.Stat(dir)
 		return err != nil || !info.IsDir()

@@ -10,7 +10,7 @@ import (
 	"moniker/cmd/moniker/internal/cmdtest"
 )
 
-func TestAdminTakesTheFirstFolderInWhichANodeRuns(t *testing.T) {
+func TestAdminSelectsFirstDirWithRunningNode(t *testing.T) {
 	t.Chdir(t.TempDir())
 	if err := os.Mkdir("stopped", 0o700); err != nil {
 		t.Fatal(err)
@@ -18,8 +18,8 @@ func TestAdminTakesTheFirstFolderInWhichANodeRuns(t *testing.T) {
 	if err := os.Mkdir("old", 0o700); err != nil {
 		t.Fatal(err)
 	}
-	cmdtest.FakeNode(t, "demo", "n1", nil)
-	cmdtest.FakeNode(t, ".", "server", nil)
+	cmdtest.StartFakeNode(t, "demo", "n1", nil)
+	cmdtest.StartFakeNode(t, ".", "server", nil)
 	for dirs, want := range map[string][2]string{
 		"none,":              {"none", ""},
 		"none,stopped,":      {"stopped", ""},
@@ -28,23 +28,23 @@ func TestAdminTakesTheFirstFolderInWhichANodeRuns(t *testing.T) {
 		"demo,none,server":   {"demo", "Using demo. For another folder: --dir server\n"},
 	} {
 		var notice strings.Builder
-		if got := firstRunning(&notice, strings.Split(dirs, ",")...); got != want[0] || notice.String() != want[1] {
+		if got := selectDataDir(&notice, strings.Split(dirs, ",")...); got != want[0] || notice.String() != want[1] {
 			t.Errorf("of %s it takes %s, and says %q", dirs, got, &notice)
 		}
 	}
 }
 
-func TestEmptyDirVariableDoesNotSelectTheUserDir(t *testing.T) {
+func TestEmptyDirEnvVarDoesNotSelectUserDataDir(t *testing.T) {
 	data := t.TempDir()
 	t.Setenv("XDG_DATA_HOME", data)
 	dir := filepath.Join(data, "moniker", "node")
 	if err := os.Mkdir(filepath.Dir(dir), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	cmdtest.FakeNode(t, filepath.Dir(dir), "node", nil)
+	cmdtest.StartFakeNode(t, filepath.Dir(dir), "node", nil)
 	for _, empty := range []string{"", `""`, "\r"} {
 		t.Setenv("MONIKER_DIR", empty)
-		if dirToAsk(io.Discard) == dir {
+		if defaultTargetDir(io.Discard) == dir {
 			t.Errorf("with MONIKER_DIR=%q, admin asks the user's server", empty)
 		}
 	}

@@ -16,9 +16,9 @@ import (
 	"moniker/sshfront/pubkey"
 )
 
-// readOperand reads the files or the standard input that the last argument of an admin command
-// stands for, because a node opens no files. It returns the arguments and the input for the node.
-// Free text becomes an argument, because a node of 0.2.0 would take "-" for the text.
+// readOperand reads the files or standard input that the last argument of an admin command refers to, because a node
+// does not open files for clients. It returns the arguments and the input to send to the node. Free text is sent as
+// an argument, because a 0.2.0 node would treat "-" as the text itself.
 func readOperand(ctx context.Context, args []string, s stdio.Streams) ([]string, io.Reader, error) {
 	kind, rest, words := admin.SplitOperand(args)
 	if s.In == nil {
@@ -27,10 +27,10 @@ func readOperand(ctx context.Context, args []string, s stdio.Streams) ([]string,
 	if len(words) == 0 && kind != "" && kind != admin.Person && !stdio.IsTerminal(s.In) {
 		words = []string{"-"}
 	}
-	if !slices.Equal(words, []string{"-"}) && !areFiles(kind, words) {
+	if !slices.Equal(words, []string{"-"}) && !isFileOperand(kind, words) {
 		return args, s.In, nil
 	}
-	if kind == admin.Team && len(words) > 1 { // the node's errors name lines, and no files
+	if kind == admin.Team && len(words) > 1 { // the node's errors give line numbers but no file names
 		return nil, nil, &cli.Error{Exit: cli.Usage, What: "this command takes one file.", Do: "To use several: cat FILE... | moniker admin team sync -"}
 	}
 	s.In = admin.Announce(s.In, s.Err)
@@ -39,7 +39,7 @@ func readOperand(ctx context.Context, args []string, s stdio.Streams) ([]string,
 		err  error
 	}
 	read := make(chan result, 1)
-	go func() { // nothing can interrupt a read of a terminal or a pipe, so this may end only with the process
+	go func() { // reads from a terminal or pipe cannot be interrupted, so this goroutine may run until the process exits
 		var r result
 		if kind == admin.Text {
 			r.text, r.err = admin.ReadText(s.In)
@@ -58,23 +58,23 @@ func readOperand(ctx context.Context, args []string, s stdio.Streams) ([]string,
 		case admin.Team:
 			return append(rest, "-"), strings.NewReader(r.text), r.err
 		}
-		return append(rest, "-"), keyFiles{strings.NewReader(r.text)}, r.err
+		return append(rest, "-"), keyFilesReader{strings.NewReader(r.text)}, r.err
 	}
 }
 
-// keyFiles is the text of files of keys, on its way to a node.
-type keyFiles struct{ *strings.Reader }
+// keyFilesReader holds the contents of public key files that are sent to a node as standard input.
+type keyFilesReader struct{ *strings.Reader }
 
-// explainUnread adds a hint to the error of a node that has not read the keys. A node of 0.2.0 takes
-// "-" for the key itself.
-func explainUnread(s stdio.Streams, exit int) {
-	if in, is := s.In.(keyFiles); is && int64(in.Len()) == in.Size() && (exit == cli.Failed || exit == cli.Usage) {
+// printHintIfKeysUnread prints a hint if a command failed before the node read any of the keys sent to it. This
+// happens with a 0.2.0 node, which treats "-" as the key itself.
+func printHintIfKeysUnread(s stdio.Streams, exit int) {
+	if in, is := s.In.(keyFilesReader); is && int64(in.Len()) == in.Size() && (exit == cli.Failed || exit == cli.Usage) {
 		fmt.Fprintln(s.Err, "  The node has not read the keys. If it runs 0.2.0 or older, give it one fingerprint as an argument.")
 	}
 }
 
-// areFiles reports whether the words of an operand are meant as files.
-func areFiles(kind admin.Operand, words []string) bool {
+// isFileOperand reports whether the words of an operand should be interpreted as file names.
+func isFileOperand(kind admin.Operand, words []string) bool {
 	if (kind == admin.Person && len(words) > 1) || pubkey.Resembles(strings.Join(words, " ")) {
 		return false
 	}
@@ -85,8 +85,8 @@ func areFiles(kind admin.Operand, words []string) bool {
 	})
 }
 
-// readKeyFiles returns the text of files of keys, of which "-" is in. It checks each, so that an
-// error names its file, and so that a private key stays in this process.
+// readKeyFiles returns the concatenated contents of public key files. The file name "-" selects the given reader.
+// Each file is validated locally, so that errors can name the file and a private key never leaves this process.
 func readKeyFiles(kind admin.Operand, words []string, in io.Reader) (string, error) {
 	var all strings.Builder
 	for _, word := range words {
@@ -108,9 +108,9 @@ func readKeyFile(kind admin.Operand, word string, in io.Reader) (string, error) 
 		name, _ = admin.FileIn(kind, word)
 		file, err := os.Open(cli.ExpandPath(name))
 		if err != nil {
-			var why *fs.PathError
-			if errors.As(err, &why) {
-				err = why.Err
+			var pathErr *fs.PathError
+			if errors.As(err, &pathErr) {
+				err = pathErr.Err
 			}
 			return "", &cli.Error{Exit: cli.Usage, What: fmt.Sprintf("cannot read %s: %s.", name, err)}
 		}

@@ -12,7 +12,7 @@ import (
 	"moniker/cmd/moniker/internal/stdio"
 )
 
-func TestClientReadsFilesForTheNode(t *testing.T) {
+func TestClientReadsFileOperandsLocally(t *testing.T) {
 	a, b := "SHA256:"+strings.Repeat("a", 43), "SHA256:"+strings.Repeat("b", 43)
 	t.Chdir(t.TempDir())
 	for name, text := range map[string]string{"a.pub": a, "ben": "\ufeff" + b + "\r\n", "empty": "", "secret": "-----BEGIN RSA PRIVATE KEY-----"} {
@@ -20,7 +20,7 @@ func TestClientReadsFilesForTheNode(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, c := range []struct{ line, want string }{ // the arguments, then what is left of the input or replaces it
+	for _, c := range []struct{ line, want string }{ // want is "ARGS < STDIN" as sent to the node, an error, or "" for unchanged
 		{"allow add a.pub --note x @ben", "allow add --note=x -- - < " + a + " " + b},
 		{"--json key add ben ben", "key add --json=true -- ben - < " + b},
 		{"allow sync --dry-run", "allow sync --dry-run=true -- - < " + b},
@@ -52,28 +52,28 @@ func TestClientReadsFilesForTheNode(t *testing.T) {
 	}
 }
 
-func TestClientThatWaitsForInputSaysSoAndCanBeInterrupted(t *testing.T) {
+func TestWaitingForStdinPrintsNoticeAndIsInterruptible(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		in, out := io.Pipe()
 		defer out.Close()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		var said strings.Builder
-		_, _, err := readOperand(ctx, []string{"allow", "sync"}, stdio.Streams{In: in, Err: &said})
+		var stderr strings.Builder
+		_, _, err := readOperand(ctx, []string{"allow", "sync"}, stdio.Streams{In: in, Err: &stderr})
 		synctest.Wait()
-		if err == nil || !strings.HasPrefix(said.String(), "Reading standard input.") {
-			t.Errorf("%v, after %q", err, said.String())
+		if err == nil || !strings.HasPrefix(stderr.String(), "Reading standard input.") {
+			t.Errorf("%v, after %q", err, stderr.String())
 		}
 	})
 }
 
-func TestNodeThatTakesNoFilesIsExplained(t *testing.T) {
-	var said strings.Builder
-	s := stdio.Streams{In: keyFiles{strings.NewReader("keys")}, Err: &said}
-	explainUnread(s, 2)
+func TestHintIsPrintedWhenOldNodeIgnoresKeyFiles(t *testing.T) {
+	var stderr strings.Builder
+	s := stdio.Streams{In: keyFilesReader{strings.NewReader("keys")}, Err: &stderr}
+	printHintIfKeysUnread(s, 2)
 	io.ReadAll(s.In)
-	explainUnread(s, 2)
-	if strings.Count(said.String(), "0.2.0") != 1 {
-		t.Errorf("%q", said.String())
+	printHintIfKeysUnread(s, 2)
+	if strings.Count(stderr.String(), "0.2.0") != 1 {
+		t.Errorf("%q", stderr.String())
 	}
 }

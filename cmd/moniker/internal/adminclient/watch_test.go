@@ -19,8 +19,8 @@ import (
 	"moniker/transport"
 )
 
-// stops returns the answer of a node that is about to stop.
-func stops(name string) func(context.Context, admin.Request, func(string)) int {
+// stoppingNodeHandler returns an admin handler that responds like a node that is shutting down.
+func stoppingNodeHandler(name string) func(context.Context, admin.Request, func(string)) int {
 	return func(_ context.Context, r admin.Request, stopping func(string)) int {
 		fmt.Fprintf(r.Stderr, "1 event skipped\n")
 		fmt.Fprintf(r.Stdout, "from %s: %s\n", name, strings.Join(r.Args, " "))
@@ -29,14 +29,14 @@ func stops(name string) func(context.Context, admin.Request, func(string)) int {
 	}
 }
 
-func TestWatchContinuesThroughAnotherNode(t *testing.T) {
+func TestWatchFailsOverToAnotherNode(t *testing.T) {
 	dir := t.TempDir()
-	cmdtest.FakeNode(t, dir, "n1", stops("n1"))
+	cmdtest.StartFakeNode(t, dir, "n1", stoppingNodeHandler("n1"))
 	exit, out, errs := adminOutput(t, "--dir", dir, "watch", "bob")
 	if exit != 1 || out != "from n1: watch bob\n" || errs != "1 event skipped\nmoniker: n1 is stopping.\n  Watch through another node.\n" {
 		t.Errorf("alone: exit %d\n%s%s", exit, out, errs)
 	}
-	cmdtest.FakeNode(t, dir, "n2", func(_ context.Context, r admin.Request, _ func(string)) int {
+	cmdtest.StartFakeNode(t, dir, "n2", func(_ context.Context, r admin.Request, _ func(string)) int {
 		fmt.Fprintln(r.Stdout, "from n2")
 		return cli.Print(r.Stderr, cli.Failf("End one of them.", "16 watches run on n2."))
 	})
@@ -54,7 +54,7 @@ func TestWatchContinuesThroughAnotherNode(t *testing.T) {
 func TestWatchContinuesWhenSeveralNodesStop(t *testing.T) {
 	dir := t.TempDir()
 	for _, n := range []string{"n1", "n2", "n3"} {
-		cmdtest.FakeNode(t, dir, n, stops(n))
+		cmdtest.StartFakeNode(t, dir, n, stoppingNodeHandler(n))
 	}
 	exit, out, errs := adminOutput(t, "--dir", dir, "watch")
 	const skipped = "1 event skipped\n"
@@ -65,7 +65,7 @@ func TestWatchContinuesWhenSeveralNodesStop(t *testing.T) {
 	}
 }
 
-// A node that is killed sends no message.
+// A killed node drops the connection without a shutdown notice. The watch must still fail over.
 func TestWatchContinuesWhenNodeDies(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "n1", folder.SocketName)
@@ -85,13 +85,13 @@ func TestWatchContinuesWhenNodeDies(t *testing.T) {
 			transport.WriteFrame(conn, here, nil)
 			transport.ReadFrame(conn, 1<<10, nil)
 		}
-		l.Close() // before the connection, so that the client cannot connect again
+		l.Close() // close the listener first, so that the client cannot reconnect
 		conn.Close()
 	}()
 	ctx, cancel := context.WithCancel(t.Context())
-	cmdtest.FakeNode(t, dir, "n2", func(ctx context.Context, r admin.Request, _ func(string)) int {
+	cmdtest.StartFakeNode(t, dir, "n2", func(ctx context.Context, r admin.Request, _ func(string)) int {
 		fmt.Fprintln(r.Stdout, "from n2")
-		cancel() // as Ctrl-C does
+		cancel() // simulates Ctrl-C
 		<-ctx.Done()
 		return 0
 	})

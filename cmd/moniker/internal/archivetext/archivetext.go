@@ -1,4 +1,4 @@
-// Package archivetext describes an archive to operators.
+// Package archivetext formats the state of the message archive for display to operators.
 package archivetext
 
 import (
@@ -12,25 +12,27 @@ import (
 	"moniker/sshfront/fsmtime"
 )
 
-// Size returns a number of bytes as "1.2 MB" or "35.0 GB".
-func Size(n int64) string {
+// FormatSize formats a byte count, for example as "1.2 MB" or "35.0 GB".
+func FormatSize(n int64) string {
 	if n >= 1e9 {
 		return fmt.Sprintf("%.1f GB", float64(n)/1e9)
 	}
 	return fmt.Sprintf("%.1f MB", float64(n)/1e6)
 }
 
-// Archive answers queries.
+// Archive is the query interface of the message archive.
 type Archive interface {
 	Select(context.Context, archival.Query) (archival.Page, error)
 }
 
-// WaysOut names the commands for messages that no member has.
-const WaysOut = "To take the messages from a backup: moniker admin archive fill --from FILE\n" +
+// MissingMessagesHint lists the commands that an operator can run when messages are missing from every member's
+// archive.
+const MissingMessagesHint = "To take the messages from a backup: moniker admin archive fill --from FILE\n" +
 	"To go on without them: moniker admin archive accept-loss"
 
-// Condition returns the worst that holds for an archive that is not complete, as the predicate of a sentence.
-func Condition(a cluster.ArchiveReport) string {
+// DescribeProblem describes the most severe problem of an incomplete archive. The result is a verb phrase, such as
+// "has a gap that no member can fill".
+func DescribeProblem(a cluster.ArchiveReport) string {
 	switch {
 	case len(a.Gaps.Within(a.Unfillable)) > 0:
 		return "has a gap that no member can fill"
@@ -44,10 +46,11 @@ func Condition(a cluster.ArchiveReport) string {
 	return "lacks damaged messages"
 }
 
-// maxListed is how many ranges get a text each. More are described as one.
+// maxListed is the maximum number of ranges that are listed individually. A longer list is summarized as a single
+// range.
 const maxListed = 4
 
-func list(ranges archival.Ranges, describe func(archival.Range) string) string {
+func joinRanges(ranges archival.Ranges, describe func(archival.Range) string) string {
 	if len(ranges) > maxListed {
 		return fmt.Sprintf("%s, in %d ranges", describe(archival.Range{After: ranges[0].After, Through: ranges[len(ranges)-1].Through}), len(ranges))
 	}
@@ -58,18 +61,19 @@ func list(ranges archival.Ranges, describe func(archival.Range) string) string {
 	return strings.Join(slices.Compact(all), ", and ")
 }
 
-// Entries returns ranges as "entries 1 to 500".
-func Entries(ranges archival.Ranges) string {
-	return "entries " + list(ranges, func(r archival.Range) string { return fmt.Sprintf("%d to %d", r.After+1, r.Through) })
+// FormatEntries formats ranges of log entries, for example as "entries 1 to 500".
+func FormatEntries(ranges archival.Ranges) string {
+	return "entries " + joinRanges(ranges, func(r archival.Range) string { return fmt.Sprintf("%d to %d", r.After+1, r.Through) })
 }
 
-// When returns the times in which some entries lie, such as "from before 2 Jan 2026 15:04 UTC". Entries have no
-// dates, so it takes those of the messages around them. a may be nil, and ranges must not be empty.
-func When(ctx context.Context, a Archive, ranges archival.Ranges) string {
-	return list(ranges, func(r archival.Range) string { return when(ctx, a, r) })
+// FormatPeriods describes the time periods that ranges of log entries cover, such as "from before 2 Jan 2026 15:04
+// UTC". A range carries no dates, so FormatPeriods uses the dates of the adjacent messages. The archive may be nil,
+// and ranges must not be empty.
+func FormatPeriods(ctx context.Context, a Archive, ranges archival.Ranges) string {
+	return joinRanges(ranges, func(r archival.Range) string { return formatPeriod(ctx, a, r) })
 }
 
-func when(ctx context.Context, a Archive, r archival.Range) string {
+func formatPeriod(ctx context.Context, a Archive, r archival.Range) string {
 	answered := a != nil
 	date := func(q archival.Query) string {
 		if a == nil {
@@ -94,7 +98,7 @@ func when(ctx context.Context, a Archive, r archival.Range) string {
 	case until != "":
 		return "from before " + until
 	case answered: // the archive has no message outside the range
-		return "of any date (" + Entries(archival.Ranges{r}) + ")"
+		return "of any date (" + FormatEntries(archival.Ranges{r}) + ")"
 	}
-	return "of the " + Entries(archival.Ranges{r})
+	return "of the " + FormatEntries(archival.Ranges{r})
 }

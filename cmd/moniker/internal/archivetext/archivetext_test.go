@@ -10,7 +10,7 @@ import (
 	"moniker/test/memarchive"
 )
 
-func TestEntriesGetTheDatesOfTheMessagesAroundThem(t *testing.T) {
+func TestFormatPeriodsUsesDatesOfAdjacentMessages(t *testing.T) {
 	var a memarchive.Archive
 	for day := 1; day <= 4; day++ {
 		at := id.Event{Index: id.Index(10 * day)}
@@ -23,7 +23,7 @@ func TestEntriesGetTheDatesOfTheMessagesAroundThem(t *testing.T) {
 		{After: 35, Through: 50}: "from after 3 Jan 2026 09:00 UTC",
 		{After: 0, Through: 50}:  "of any date (entries 1 to 50)",
 	} {
-		if got := When(t.Context(), &a, archival.Ranges{r}); got != want {
+		if got := FormatPeriods(t.Context(), &a, archival.Ranges{r}); got != want {
 			t.Errorf("%v: %q, want %q", r, got, want)
 		}
 	}

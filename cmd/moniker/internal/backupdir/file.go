@@ -1,5 +1,5 @@
-// Package backupdir puts backups on a disk. File writes one, whole or not at all. Schedule keeps a
-// folder of them up to date, and Tally remembers the results for the metrics.
+// Package backupdir stores backups on disk. File writes a single backup atomically. Schedule writes periodic backups
+// to a directory, and Stats records the results for the metrics.
 package backupdir
 
 import (
@@ -12,25 +12,25 @@ import (
 	"path/filepath"
 )
 
-// unfinished is between the name of a file and a random number while the file is written. A dot before
-// the name hides it from the patterns of a shell.
-const unfinished = ".new-"
+// tempInfix separates the final name from the random suffix in the name of a temporary file. The name also starts
+// with a dot, which hides the file from shell globs.
+const tempInfix = ".new-"
 
-// File is a file with mode 0600 that gets its name when it is whole. A file that has the name already stays
-// until then.
+// File writes a file with mode 0600 atomically, using a temporary name until Commit. An existing file at the target
+// path is untouched until then.
 type File struct {
 	path string
 	temp *os.File
 	sum  hash.Hash
 }
 
-// Create begins a file. The caller must call Discard. A symbolic link is refused, because another user
-// could make root replace any file with one.
+// Create starts writing a file that Commit will move to path. The caller must call Discard. Create rejects a symbolic
+// link, because another user could use a link to make root replace an arbitrary file.
 func Create(path string) (*File, error) {
 	if info, err := os.Lstat(path); err == nil && !info.Mode().IsRegular() {
 		return nil, errors.New("it is a symbolic link, a folder, a device or a pipe")
 	}
-	temp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+unfinished+"*")
+	temp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+tempInfix+"*")
 	if err != nil {
 		return nil, err
 	}
@@ -43,25 +43,25 @@ func (f *File) Write(p []byte) (int, error) {
 	return f.temp.Write(p)
 }
 
-// Commit syncs the file, reads it back and gives it its name.
+// Commit syncs the file, verifies it by reading it back, and renames it to its final path.
 func (f *File) Commit() error {
 	if err := errors.Join(f.temp.Sync(), f.temp.Close()); err != nil {
 		return err
 	}
-	if err := f.readBack(); err != nil {
+	if err := f.verifyContent(); err != nil {
 		return err
 	}
 	if err := os.Rename(f.temp.Name(), f.path); err != nil {
 		return err
 	}
 	if dir, err := os.Open(filepath.Dir(f.path)); err == nil {
-		dir.Sync() // Windows and some network file systems cannot, and the file is whole under either name
+		dir.Sync() // best effort: Windows and some network file systems cannot sync a directory, and the file is complete under either name
 		dir.Close()
 	}
 	return nil
 }
 
-func (f *File) readBack() error {
+func (f *File) verifyContent() error {
 	back, err := os.Open(f.temp.Name())
 	if err != nil {
 		return err
@@ -77,7 +77,7 @@ func (f *File) readBack() error {
 	return nil
 }
 
-// Discard deletes the file, unless Commit has given it its name.
+// Discard deletes the temporary file. It has no effect after a successful Commit.
 func (f *File) Discard() {
 	f.temp.Close()
 	os.Remove(f.temp.Name())

@@ -15,7 +15,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func names(t *testing.T, dir string) (all []string) {
+func fileNames(t *testing.T, dir string) (all []string) {
 	t.Helper()
 	files, err := os.ReadDir(dir)
 	must(t, err)
@@ -25,7 +25,7 @@ func names(t *testing.T, dir string) (all []string) {
 	return all
 }
 
-func TestFileReplacesAnEarlierOneOnlyWhenItIsWhole(t *testing.T) {
+func TestExistingFileIsReplacedOnlyBySuccessfulCommit(t *testing.T) {
 	for name, c := range map[string]struct {
 		end  func(*File) error
 		fail bool
@@ -46,8 +46,8 @@ func TestFileReplacesAnEarlierOneOnlyWhenItIsWhole(t *testing.T) {
 		io.WriteString(f, "new")
 		err = c.end(f)
 		f.Discard()
-		if got, _ := os.ReadFile(path); string(got) != c.want || (err != nil) != c.fail || !slices.Equal(names(t, dir), []string{"backup"}) {
-			t.Errorf("%s: the file has %q, the folder has %v, and the error is %v", name, got, names(t, dir), err)
+		if got, _ := os.ReadFile(path); string(got) != c.want || (err != nil) != c.fail || !slices.Equal(fileNames(t, dir), []string{"backup"}) {
+			t.Errorf("%s: the file has %q, the folder has %v, and the error is %v", name, got, fileNames(t, dir), err)
 		}
 		if info, _ := os.Stat(path); c.want == "new" && info.Mode().Perm() != 0o600 {
 			t.Errorf("%s: the mode is %v", name, info.Mode())

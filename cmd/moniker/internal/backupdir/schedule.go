@@ -20,42 +20,43 @@ import (
 )
 
 const (
-	lookEvery    = time.Minute            // at the folder, and so at the clock, which may have jumped
-	maxRetry     = 15 * time.Minute       // between two failures
-	fillRetry    = 30 * time.Second       // while the archive is being filled
-	abandonAfter = 5 * time.Minute        // an unfinished file that does not grow for so long has lost its writer
-	maxJitter    = 5 * time.Second        // before a node that has given way looks again
-	stopWithin   = 500 * time.Millisecond // for a backup in flight to delete its file
+	pollInterval       = time.Minute            // max time between checks of the directory and of the wall clock, which may jump
+	maxRetryDelay      = 15 * time.Minute       // max backoff after a failed backup
+	backfillRetryDelay = 30 * time.Second       // retry delay while the archive is backfilling
+	abandonAfter       = 5 * time.Minute        // a temporary file that does not grow for this long is considered abandoned
+	maxJitter          = 5 * time.Second        // max random delay before a node that yielded to another writer checks again
+	stopTimeout        = 500 * time.Millisecond // how long Run waits for an in-flight backup to delete its temporary file
 )
 
-// Schedule makes a backup whenever the newest one of the cluster in a folder is older than the interval. It
-// keeps no plan of its own, so a restart only delays a backup, and the folder may be local or shared.
+// Schedule writes a backup whenever the cluster's newest backup in Dir is older than the interval. The timing is
+// derived from the directory listing alone, so a restart only delays a backup, and the directory may be local or
+// shared.
 //
-// In a shared folder, an unfinished file is the claim of its writer. A node creates its own, and gives way if it
-// then sees another. That needs no locks of the file system, and a node that hangs delays the others only by
-// abandonAfter.
+// In a shared directory, a temporary file signals that a node is writing a backup. A node creates its own temporary
+// file first, and yields if it then sees another node's. This needs no file system locks, and a hung node delays the
+// others by at most abandonAfter.
 type Schedule struct {
 	Dir           string
-	Every         time.Duration
-	Keep          int // at least 1
+	Interval      time.Duration
+	Keep          int // number of backups to retain; at least 1
 	Cluster, Node string
-	Spread        time.Duration // no backup begins for a random time below this, so that nodes that start together do not stay in step
+	StartJitter   time.Duration // max random delay before the first backup, so that nodes that start together do not back up in lockstep
 
-	Sync  func(context.Context) error                                 // returns nil once the node has all that a majority has accepted
-	Write func(context.Context, io.Writer) (archival.Coverage, error) // writes a backup
-	Read  func(context.Context, io.Reader) (archival.Coverage, error) // reads a whole backup
-	Room  func() error                                                // returns an error if no more may be written to Dir
-	Now   func() time.Time                                            // the wall clock
-	Tally *Tally
-	Log   hclog.Logger
+	Sync       func(context.Context) error                                 // waits until the node has applied all committed entries
+	Write      func(context.Context, io.Writer) (archival.Coverage, error) // writes a backup and returns its coverage
+	Read       func(context.Context, io.Reader) (archival.Coverage, error) // reads an entire backup and returns its coverage
+	CheckSpace func() error                                                // returns an error if no more may be written to Dir
+	Now        func() time.Time                                            // the wall clock
+	Stats      *Stats
+	Log        hclog.Logger
 
-	earliest  time.Time                   // of a backup
-	grown     map[entry]time.Time         // when each unfinished file was first seen with its size
-	coverages map[entry]archival.Coverage // of the backups that were read
+	notBefore  time.Time                        // no backup starts before this time
+	lastGrowth map[backupFile]time.Time         // when each temporary file was first seen at its current size
+	coverages  map[backupFile]archival.Coverage // cached coverage of the backups that were read
 }
 
-// Run makes backups until ctx ends. It leaves its goroutine behind if that hangs in the file system, as on a
-// mount whose server is gone, so that the node can stop.
+// Run writes backups until ctx is done. If the worker goroutine is stuck in the file system, such as on a dead
+// network mount, Run abandons it so that the node can stop.
 func (s *Schedule) Run(ctx context.Context) {
 	ended := make(chan struct{})
 	go func() {
@@ -65,30 +66,30 @@ func (s *Schedule) Run(ctx context.Context) {
 	<-ctx.Done()
 	select {
 	case <-ended:
-	case <-time.After(stopWithin):
+	case <-time.After(stopTimeout):
 	}
 }
 
 func (s *Schedule) loop(ctx context.Context) {
-	s.coverages = map[entry]archival.Coverage{}
-	s.earliest = time.Now().Add(s.firstPause())
-	retry, filling := time.Duration(0), false
+	s.coverages = map[backupFile]archival.Coverage{}
+	s.notBefore = time.Now().Add(s.startupDelay())
+	retry, backfilling := time.Duration(0), false
 	for ctx.Err() == nil {
-		wait, err := s.look(ctx)
+		wait, err := s.backUpIfDue(ctx)
 		switch {
 		case err == nil:
-			retry, filling = 0, false
-		case errors.Is(err, archival.ErrIncomplete): // no failure, because it ends by itself
-			wait = min(fillRetry, s.Every)
-			if !filling {
+			retry, backfilling = 0, false
+		case errors.Is(err, archival.ErrIncomplete): // not counted as a failure, because the backfill finishes on its own
+			wait = min(backfillRetryDelay, s.Interval)
+			if !backfilling {
 				s.Log.Warn("a backup is due, and waits until the archive of this node is filled")
 			}
-			filling = true
+			backfilling = true
 		case ctx.Err() == nil:
-			retry = min(max(2*retry, 10*time.Second), maxRetry, s.Every)
+			retry = min(max(2*retry, 10*time.Second), maxRetryDelay, s.Interval)
 			wait = retry
-			s.Tally.Failed()
-			s.Log.Error("the backup failed"+advice(err), "folder", s.Dir, "error", err, "retry_in", retry.String())
+			s.Stats.RecordFailure()
+			s.Log.Error("the backup failed"+failureHint(err), "folder", s.Dir, "error", err, "retry_in", retry.String())
 		}
 		select {
 		case <-time.After(wait):
@@ -97,21 +98,21 @@ func (s *Schedule) loop(ctx context.Context) {
 	}
 }
 
-// firstPause returns how long the node makes no backup after its start. If it has died in a backup, that counts as
-// a failure and the pause is long, because the backup may have taken all memory.
-func (s *Schedule) firstPause() time.Duration {
-	pause := rand.N(s.Spread + 1)
-	l, _ := list(s.Dir, s.Cluster, s.Now().Add(maxAhead)) // look reports the error
-	if slices.ContainsFunc(l.unfinished, func(e entry) bool { return e.node == s.Node }) {
-		pause += min(maxRetry, s.Every)
-		s.Tally.Failed()
+// startupDelay returns how long the node waits after startup before it writes a backup. If the node crashed during a
+// backup, startupDelay records a failure and extends the delay, because the backup may have exhausted memory.
+func (s *Schedule) startupDelay() time.Duration {
+	pause := rand.N(s.StartJitter + 1)
+	l, _ := listBackups(s.Dir, s.Cluster, s.Now().Add(maxClockSkew)) // backUpIfDue reports listing errors
+	if slices.ContainsFunc(l.unfinished, func(e backupFile) bool { return e.node == s.Node }) {
+		pause += min(maxRetryDelay, s.Interval)
+		s.Stats.RecordFailure()
 		s.Log.Error("the backup failed: the node ended in the middle of it. Check that it has enough memory", "folder", s.Dir)
 	}
 	return pause
 }
 
-// advice returns the end of the log's line about a failure.
-func advice(err error) string {
+// failureHint returns advice to append to the log message for a failed backup, or "".
+func failureHint(err error) string {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return ": create or mount the folder of --backup-dir"
@@ -123,12 +124,13 @@ func advice(err error) string {
 	return ""
 }
 
-// look makes a backup if it is this node's turn, and returns when to look again.
-func (s *Schedule) look(ctx context.Context) (wait time.Duration, err error) {
-	if _, wait, err = s.turn(ctx, ""); wait > 0 || err != nil {
+// backUpIfDue writes a backup if one is due and no other node is writing it. It returns the time to wait before the
+// next check.
+func (s *Schedule) backUpIfDue(ctx context.Context) (wait time.Duration, err error) {
+	if _, wait, err = s.checkDue(ctx, ""); wait > 0 || err != nil {
 		return wait, err
 	}
-	wait = time.Until(s.earliest)
+	wait = time.Until(s.notBefore)
 	if wait > 0 {
 		s.Log.Info("a backup is due", "begins_in", wait.Round(time.Second).String())
 		return wait, nil
@@ -142,12 +144,12 @@ func (s *Schedule) look(ctx context.Context) (wait time.Duration, err error) {
 		return 0, err
 	}
 	defer file.Discard()
-	before, wait, err := s.turn(ctx, filepath.Base(file.temp.Name()))
+	before, wait, err := s.checkDue(ctx, filepath.Base(file.temp.Name()))
 	if wait > 0 || err != nil {
 		return wait, err
 	}
-	out := &guarded{to: file, check: func() error { return errors.Join(ctx.Err(), s.Room()) }}
-	has, err := s.Write(ctx, out)
+	out := &checkedWriter{to: file, check: func() error { return errors.Join(ctx.Err(), s.CheckSpace()) }}
+	coverage, err := s.Write(ctx, out)
 	if err != nil {
 		return 0, err
 	}
@@ -155,79 +157,80 @@ func (s *Schedule) look(ctx context.Context) (wait time.Duration, err error) {
 		return 0, err
 	}
 	s.Log.Info("made a backup", "file", path, "bytes", out.written)
-	if len(has.Lacks()) > 0 {
+	if len(coverage.Lacks()) > 0 {
 		s.Log.Warn("the backup lacks messages, as the archive does: see moniker admin status", "file", path)
 	}
-	s.prune(ctx, before, has)
-	_, wait, err = s.turn(ctx, "")
-	return max(wait, min(s.Every, lookEvery)/2), err // a pause, in case the backup took longer than the interval
+	s.prune(ctx, before, coverage)
+	_, wait, err = s.checkDue(ctx, "")
+	return max(wait, min(s.Interval, pollInterval)/2), err // always pause, even if the backup took longer than the interval
 }
 
-// turn lists the folder, and returns a wait of 0 if a backup is due and no other node is making it. It deletes
-// the unfinished files of this node, except claim, because a crash has left them.
-func (s *Schedule) turn(ctx context.Context, claim string) (l listing, wait time.Duration, err error) {
+// checkDue lists the directory, and returns a zero wait if a backup is due and no other node is writing one. It also
+// deletes this node's temporary files other than ownTempFile, because they are left over from a crash.
+func (s *Schedule) checkDue(ctx context.Context, ownTempFile string) (l listing, wait time.Duration, err error) {
 	now := s.Now()
-	if l, err = list(s.Dir, s.Cluster, now.Add(min(maxAhead, s.Every))); err != nil || ctx.Err() != nil {
+	if l, err = listBackups(s.Dir, s.Cluster, now.Add(min(maxClockSkew, s.Interval))); err != nil || ctx.Err() != nil {
 		return l, 0, errors.Join(err, ctx.Err())
 	}
-	s.Tally.Good(l.newest())
-	busy, grown := false, map[entry]time.Time{}
+	s.Stats.RecordSuccess(l.newestTime())
+	busy, grown := false, map[backupFile]time.Time{}
 	for _, e := range l.unfinished {
 		if e.node == s.Node {
-			if e.name != claim {
+			if e.name != ownTempFile {
 				s.remove(e)
 			}
 			continue
 		}
-		grown[e] = s.grown[e]
+		grown[e] = s.lastGrowth[e]
 		if grown[e].IsZero() {
 			grown[e] = time.Now()
 		}
 		busy = busy || time.Since(grown[e]) < abandonAfter
 	}
-	s.grown = grown
-	switch age := now.Sub(l.newest()); {
-	case age < s.Every:
-		return l, min(s.Every-max(age, 0), lookEvery), nil
-	case busy: // two nodes may both give way, so they return at different times
-		return l, 1 + rand.N(min(maxJitter, s.Every)), nil
+	s.lastGrowth = grown
+	switch age := now.Sub(l.newestTime()); {
+	case age < s.Interval:
+		return l, min(s.Interval-max(age, 0), pollInterval), nil
+	case busy: // two nodes may yield to each other, so retry after a random delay
+		return l, 1 + rand.N(min(maxJitter, s.Interval)), nil
 	}
 	return l, 0, nil
 }
 
-// prune deletes what a new backup has made needless. before is the folder without that backup.
+// prune deletes the old backups and temporary files that a new backup has made obsolete. The listing must predate the
+// new backup, and newest is that backup's coverage.
 func (s *Schedule) prune(ctx context.Context, before listing, newest archival.Coverage) {
-	maps.DeleteFunc(s.coverages, func(e entry, _ archival.Coverage) bool { return !slices.Contains(before.whole, e) })
-	for _, e := range slices.Concat(s.needless(ctx, before.whole, newest), before.unfinished) {
+	maps.DeleteFunc(s.coverages, func(e backupFile, _ archival.Coverage) bool { return !slices.Contains(before.complete, e) })
+	for _, e := range slices.Concat(s.obsoleteBackups(ctx, before.complete, newest), before.unfinished) {
 		s.remove(e)
 	}
-	if before.foreign > 0 {
-		s.Log.Info("backups of other clusters are never deleted: delete those that you do not need", "folder", s.Dir, "count", before.foreign)
+	if before.otherClusters > 0 {
+		s.Log.Info("backups of other clusters are never deleted: delete those that you do not need", "folder", s.Dir, "count", before.otherClusters)
 	}
-	if before.ahead > 0 {
-		s.Log.Warn("backups that are dated in the future are neither counted nor deleted: check the clocks", "folder", s.Dir, "count", before.ahead)
+	if before.futureDated > 0 {
+		s.Log.Warn("backups that are dated in the future are neither counted nor deleted: check the clocks", "folder", s.Dir, "count", before.futureDated)
 	}
 }
 
-func (s *Schedule) remove(e entry) {
+func (s *Schedule) remove(e backupFile) {
 	if err := os.Remove(filepath.Join(s.Dir, e.name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.Log.Warn("cannot delete an old backup", "error", err)
 	}
 }
 
-// guarded is a writer that fails when check does.
-type guarded struct {
+// checkedWriter calls check before each write and fails if check returns an error. It also counts the bytes written.
+type checkedWriter struct {
 	to      io.Writer
 	check   func() error
 	written int64
 }
 
 // Write implements io.Writer.
-func (g *guarded) Write(p []byte) (int, error) {
-	if err := g.check(); err != nil {
-		return 0, fmt.Errorf("stopped after %d bytes: %w", g.written, err)
+func (w *checkedWriter) Write(p []byte) (int, error) {
+	if err := w.check(); err != nil {
+		return 0, fmt.Errorf("stopped after %d bytes: %w", w.written, err)
 	}
-	n, err := g.to.Write(p)
-	g.written += int64(n)
+	n, err := w.to.Write(p)
+	w.written += int64(n)
 	return n, err
 }

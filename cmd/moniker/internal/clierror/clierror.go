@@ -9,25 +9,26 @@ import (
 	"moniker/cmd/moniker/cli"
 )
 
-// Usage returns an error with exit status cli.Usage. what is its message, and do is its hint.
-func Usage(what, do string) error { return &cli.Error{Exit: cli.Usage, What: what, Do: do} }
+// Usage returns an error with exit status cli.Usage and the given message and hint.
+func Usage(message, hint string) error { return &cli.Error{Exit: cli.Usage, What: message, Do: hint} }
 
-// JoinUsage joins errors of Usage into one. It returns nil if all are nil.
+// JoinUsage combines several usage errors into one. It returns nil if all are nil.
 func JoinUsage(all ...error) error {
-	var faults, hints []string
+	var messages, hints []string
 	for _, err := range all {
 		if e, ok := errors.AsType[*cli.Error](err); ok {
-			faults = append(faults, strings.TrimSuffix(e.What, "."))
+			messages = append(messages, strings.TrimSuffix(e.What, "."))
 			hints = append(hints, e.Do)
 		}
 	}
-	if len(faults) == 0 {
+	if len(messages) == 0 {
 		return nil
 	}
-	return Usage(strings.Join(faults, "; ")+".", strings.Join(hints, "\n"))
+	return Usage(strings.Join(messages, "; ")+".", strings.Join(hints, "\n"))
 }
 
-// WithExitStatus turns every other error into a cli.Error with exit status Failed.
+// WithExitStatus converts err to a *cli.Error, and adds a hint for known causes. The exit status is cli.Removed for
+// cluster.ErrRemoved and cli.Failed otherwise. If err is nil or already wraps a *cli.Error, it is returned unchanged.
 func WithExitStatus(err error) error {
 	var known *cli.Error
 	if err == nil || errors.As(err, &known) {

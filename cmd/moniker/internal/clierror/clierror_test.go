@@ -8,7 +8,7 @@ import (
 	"moniker/cmd/moniker/cli"
 )
 
-func TestDamagedStoreHasHint(t *testing.T) {
+func TestCorruptStoreErrorKeepsHint(t *testing.T) {
 	err := WithExitStatus(errors.Join(&store.Error{What: "n1/raft.db is damaged", Do: "do this"}))
 	var e *cli.Error
 	if !errors.As(err, &e) || e.What != "n1/raft.db is damaged." || e.Do != "do this" || e.Exit != cli.Failed {

@@ -1,2 +1,2 @@
-// Package clierror builds usage errors, and gives the errors of a node their exit status and hint.
+// Package clierror builds usage errors, and attaches an exit status and a hint to the errors that a node returns.
 package clierror

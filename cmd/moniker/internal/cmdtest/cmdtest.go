@@ -23,15 +23,16 @@ const Secret = "dGhpcyBpcyBvbmx5IGEgdGVzdCwgbm8gc2VjcmV0IQ=="
 const PlaceholderSecret = "vault:secret/data/moniker/cluster#value"
 
 // WantError checks that err is a cli.Error with this exit status and message.
-func WantError(t *testing.T, err error, exit int, what string) {
+func WantError(t *testing.T, err error, exit int, message string) {
 	t.Helper()
 	var e *cli.Error
-	if !errors.As(err, &e) || e.Exit != exit || e.What != what {
-		t.Errorf("got %v\nwant %d: %s", fmt.Sprintf("%+v", err), exit, what)
+	if !errors.As(err, &e) || e.Exit != exit || e.What != message {
+		t.Errorf("got %v\nwant %d: %s", fmt.Sprintf("%+v", err), exit, message)
 	}
 }
 
-// WantJSONLog checks that each line of text is a line of the log in JSON, and that it has the messages.
+// WantJSONLog checks that every line of text is a JSON log entry, and that each of the given messages appears in the
+// log.
 func WantJSONLog(t *testing.T, text string, messages ...string) {
 	t.Helper()
 	var all string
@@ -52,8 +53,9 @@ func WantJSONLog(t *testing.T, text string, messages ...string) {
 	}
 }
 
-// FakeNode runs a node of a demo that answers calls with run, until the test ends.
-func FakeNode(t *testing.T, dir, name string, run func(context.Context, admin.Request, func(string)) int) {
+// StartFakeNode creates the data directory dir/name and serves its admin socket with the given handler until the test
+// ends.
+func StartFakeNode(t *testing.T, dir, name string, run func(context.Context, admin.Request, func(string)) int) {
 	t.Helper()
 	f, err := folder.Open(filepath.Join(dir, name), folder.Node)
 	if err != nil {

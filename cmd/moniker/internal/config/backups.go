@@ -18,22 +18,22 @@ const (
 	defaultBackupKeep  = "7"
 )
 
-func checkBackupEvery(flag, typed string) error {
-	if every, err := amount.Span(typed); err != nil || every < time.Second || every == amount.Forever {
-		return clierror.Usage(fmt.Sprintf("invalid value for %s: %s.", flag, shown(typed)), "It is a time such as 24h or 30m. To make no backups: --backup-dir off")
+func checkBackupEvery(flag, value string) error {
+	if every, err := amount.Span(value); err != nil || every < time.Second || every == amount.Forever {
+		return clierror.Usage(fmt.Sprintf("invalid value for %s: %s.", flag, formatInvalidValue(value)), "It is a time such as 24h or 30m. To make no backups: --backup-dir off")
 	}
 	return nil
 }
 
-func checkBackupKeep(flag, typed string) error {
-	if keep, err := amount.Number(typed); err != nil || keep < 1 || int64(int(keep)) != keep {
-		return clierror.Usage(fmt.Sprintf("invalid value for %s: %s.", flag, shown(typed)), "It is a number of backups, and at least 1.")
+func checkBackupKeep(flag, value string) error {
+	if keep, err := amount.Number(value); err != nil || keep < 1 || int64(int(keep)) != keep {
+		return clierror.Usage(fmt.Sprintf("invalid value for %s: %s.", flag, formatInvalidValue(value)), "It is a number of backups, and at least 1.")
 	}
 	return nil
 }
 
-// isInside reports whether an absolute path is dir or is below it. Neither has to exist.
-func isInside(path, dir string) bool {
+// isInsideDir reports whether an absolute path is dir or is below it. Neither has to exist.
+func isInsideDir(path, dir string) bool {
 	dir, _ = filepath.Abs(dir)
 	outer, _ := os.Stat(dir)
 	if target, err := filepath.EvalSymlinks(path); err == nil {
@@ -50,11 +50,11 @@ func isInside(path, dir string) bool {
 // BackupSchedule returns the interval between scheduled backups and the number to keep. It validates both,
 // because they may come from the data directory instead of the command line.
 func BackupSchedule(r folder.Record) (every time.Duration, keep int, err error) {
-	typedEvery, typedKeep := cmp.Or(r.BackupEvery, defaultBackupEvery), cmp.Or(r.BackupKeep, defaultBackupKeep)
-	if err := errors.Join(checkBackupEvery("--backup-every", typedEvery), checkBackupKeep("--backup-keep", typedKeep)); err != nil {
+	everyText, keepText := cmp.Or(r.BackupEvery, defaultBackupEvery), cmp.Or(r.BackupKeep, defaultBackupKeep)
+	if err := errors.Join(checkBackupEvery("--backup-every", everyText), checkBackupKeep("--backup-keep", keepText)); err != nil {
 		return 0, 0, err
 	}
-	every, _ = amount.Span(typedEvery)
-	count, _ := amount.Number(typedKeep)
+	every, _ = amount.Span(everyText)
+	count, _ := amount.Number(keepText)
 	return every, int(count), nil
 }

@@ -9,14 +9,14 @@ import (
 	"moniker/cmd/moniker/folder"
 )
 
-func TestFolderOfBackupsIsRememberedAsAnAbsolutePath(t *testing.T) {
+func TestBackupDirIsSavedAsAbsolutePath(t *testing.T) {
 	r := Config{BackupDir: "backups"}.ApplyOptions(folder.Record{})
-	if off := (Config{BackupDir: unset}).ApplyOptions(r); !filepath.IsAbs(r.BackupDir) || off.BackupDir != "" {
+	if off := (Config{BackupDir: offValue}).ApplyOptions(r); !filepath.IsAbs(r.BackupDir) || off.BackupDir != "" {
 		t.Errorf("it is %q, and %q after off", r.BackupDir, off.BackupDir)
 	}
 }
 
-func TestBackupsAreNotKeptInTheFolderOfTheNode(t *testing.T) {
+func TestBackupDirInsideDataDirIsRejected(t *testing.T) {
 	top := t.TempDir()
 	if err := errors.Join(os.Mkdir(top+"/n1", 0o700), os.Symlink(top+"/n1", top+"/link")); err != nil {
 		t.Fatal(err)

@@ -8,28 +8,29 @@ import (
 	"moniker/cmd/moniker/internal/clierror"
 )
 
-const balancerForms = "It takes IP addresses and networks, without names and ports: 10.0.0.9, 10.0.1.0/24, 2001:db8::/64"
+const proxyFromHint = "It takes IP addresses and networks, without names and ports: 10.0.0.9, 10.0.1.0/24, 2001:db8::/64"
 
-func checkBalancers(flag, list string) error {
-	all, err := ParseBalancers(list)
+func checkProxyFrom(flag, list string) error {
+	all, err := ParseProxyFrom(list)
 	if err == nil && len(all) == 0 {
-		return clierror.Usage(flag+" has no address.", balancerForms)
+		return clierror.Usage(flag+" has no address.", proxyFromHint)
 	}
 	return err
 }
 
-// ParseBalancers returns the networks of --proxy-from. An address stands only for itself.
-func ParseBalancers(list string) (all []netip.Prefix, err error) {
-	for _, typed := range splitList(list) {
-		p, err := netip.ParsePrefix(typed)
-		if a, notAddr := netip.ParseAddr(typed); notAddr == nil && !strings.Contains(typed, "%") {
+// ParseProxyFrom parses the load balancer networks listed in --proxy-from. A bare IP address becomes a single-host
+// prefix.
+func ParseProxyFrom(list string) (all []netip.Prefix, err error) {
+	for _, entry := range splitList(list) {
+		p, err := netip.ParsePrefix(entry)
+		if a, addrErr := netip.ParseAddr(entry); addrErr == nil && !strings.Contains(entry, "%") {
 			p, err = a.Prefix(a.BitLen())
 		}
 		switch {
 		case err != nil:
-			return nil, clierror.Usage("invalid address for --proxy-from: "+shown(typed)+".", balancerForms)
-		case p != p.Masked(): // as `ip address` shows one machine
-			return nil, clierror.Usage(typed+" in --proxy-from can mean an address or its network.", fmt.Sprintf("Write %s or %s.", p.Addr(), p.Masked()))
+			return nil, clierror.Usage("invalid address for --proxy-from: "+formatInvalidValue(entry)+".", proxyFromHint)
+		case p != p.Masked(): // ambiguous, because `ip address` prints a single host in this form
+			return nil, clierror.Usage(entry+" in --proxy-from can mean an address or its network.", fmt.Sprintf("Write %s or %s.", p.Addr(), p.Masked()))
 		case p.Addr().Is4In6():
 			p = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-96)
 		}

@@ -9,7 +9,7 @@ import (
 	"moniker/cmd/moniker/folder"
 )
 
-func TestNodeKeepsWhatItHasUnderAnOddName(t *testing.T) {
+func TestPlaceholderInExistingDirOrSavedOptionIsAllowed(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "$STATE_DIRECTORY")
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
@@ -27,15 +27,15 @@ func TestNodeKeepsWhatItHasUnderAnOddName(t *testing.T) {
 	}
 }
 
-func TestCommandLineWithPeersIsComplete(t *testing.T) {
+func TestPeersOptionDiscardsSavedOptions(t *testing.T) {
 	was := folder.Record{Name: "n1", Node: "x", Cluster: "c", SSH: "a:22", Peer: "a:1", Metrics: "a:3"}
 	c := Config{Dir: "x", Peers: "a:1,b:1", Secret: "@/secret"}
 	r, err := c.Merge(was, true)
 	if line := CommandLine("x", r); err != nil || line != "moniker serve --dir x --name n1 --ssh :2222 --peer :1 --peers a:1,b:1 --secret @/secret" {
 		t.Errorf("%s: %v", line, err)
 	}
-	if lacks := strings.Join(c.DroppedOptions(was, r), " "); lacks != "--ssh a:22 --peer a:1 --metrics a:3" {
-		t.Errorf("it warns of %s", lacks)
+	if dropped := strings.Join(c.DroppedOptions(was, r), " "); dropped != "--ssh a:22 --peer a:1 --metrics a:3" {
+		t.Errorf("it warns of %s", dropped)
 	}
 	if again, err := (Config{Dir: "x"}).Merge(r, true); again != r || err != nil {
 		t.Errorf("--dir alone: %+v, %v", again, err)
@@ -54,8 +54,8 @@ func TestConfigIsMergedWithRecord(t *testing.T) {
 	behindNAT.AdvertiseSSH = "chat.example:22"
 	structured := was
 	structured.LogFormat = "json"
-	counted := was
-	counted.Metrics = "127.0.0.1:8"
+	withMetrics := was
+	withMetrics.Metrics = "127.0.0.1:8"
 	for _, c := range []struct {
 		config Config
 		was    folder.Record
@@ -65,9 +65,9 @@ func TestConfigIsMergedWithRecord(t *testing.T) {
 	}{
 		{Config{Dir: "x"}, was, true, was, ""},
 		{Config{Dir: "x", SSH: "127.0.0.1:9"}, was, true, moved, ""},
-		{Config{Dir: "x", Metrics: "127.0.0.1:8"}, was, true, counted, ""},
-		{Config{Dir: "x"}, counted, true, counted, ""},
-		{Config{Dir: "x", Metrics: "off"}, counted, true, was, ""},
+		{Config{Dir: "x", Metrics: "127.0.0.1:8"}, was, true, withMetrics, ""},
+		{Config{Dir: "x"}, withMetrics, true, withMetrics, ""},
+		{Config{Dir: "x", Metrics: "off"}, withMetrics, true, was, ""},
 		{Config{Dir: "x", LogFormat: "json"}, was, true, structured, ""},
 		{Config{Dir: "x"}, structured, true, structured, ""},
 		{Config{Dir: "x", LogFormat: "text"}, structured, true, was, ""},
@@ -78,7 +78,7 @@ func TestConfigIsMergedWithRecord(t *testing.T) {
 		{Config{Dir: "x"}, folder.Record{}, false, folder.Record{}, "the node of ./x is not in a cluster yet."},
 		{Config{Dir: "x", Name: "n1", SSH: "a:1", Peer: "a:2"}, folder.Record{}, false, folder.Record{}, "n1 is not in a cluster yet."},
 		{Config{Dir: "x", Name: "n1", SSH: "a:1", Peer: "a:2", Join: "b:2"}, folder.Record{}, false, folder.Record{}, "--join requires a token."},
-		{Config{Dir: "x", Join: "b:2"}, was, true, was, ""}, // the token is not needed any more
+		{Config{Dir: "x", Join: "b:2"}, was, true, was, ""}, // an existing member needs no token
 		{Config{Dir: "x", Name: "n1", SSH: "a:1", Peer: ":2", Init: true}, folder.Record{}, false, folder.Record{}, "other nodes cannot connect to :2."},
 	} {
 		got, err := c.config.Merge(c.was, c.known)
@@ -95,13 +95,13 @@ func TestReachableAddresses(t *testing.T) {
 		{"[::]:22", "10.9.9.9:7201", "10.9.9.9:22"},
 		{"0.0.0.0:22", "[fd00::1]:7201", "[fd00::1]:22"},
 	} {
-		if got := reach(c[0], c[1]); got != c[2] {
+		if got := reachableAddress(c[0], c[1]); got != c[2] {
 			t.Errorf("reach(%s, %s) is %s", c[0], c[1], got)
 		}
 	}
 }
 
-func TestInitWorksOnEveryHost(t *testing.T) {
+func TestInitDefaultsHandleUnusualHostnames(t *testing.T) {
 	for host, want := range map[string][2]string{
 		"Anns-MacBook.local":    {"Anns-MacBook", "Anns-MacBook.local"},
 		"localhost.localdomain": {"localhost", "HOST"},
@@ -112,12 +112,12 @@ func TestInitWorksOnEveryHost(t *testing.T) {
 		strings.Repeat("a", 65): {"n1", "HOST"},
 	} {
 		r := withInitDefaults(folder.Record{}, host)
-		if login := RemoteLogin(r, host); r.Name != want[0] || r.Peer != "127.0.0.1:7201" || login != "ssh -p 2222 NAME@"+want[1] {
+		if login := RemoteLoginCommand(r, host); r.Name != want[0] || r.Peer != "127.0.0.1:7201" || login != "ssh -p 2222 NAME@"+want[1] {
 			t.Errorf("on %q: %+v, %s", host, r, login)
 		}
 	}
 	own := folder.Record{Name: "old", SSH: "127.0.0.1:1", Peer: "127.0.0.1:2"}
-	if r := withInitDefaults(own, "new"); r != own || RemoteLogin(r, "new") != "" {
-		t.Errorf("a node with options of its own: %+v, %q", r, RemoteLogin(r, "new"))
+	if r := withInitDefaults(own, "new"); r != own || RemoteLoginCommand(r, "new") != "" {
+		t.Errorf("a node with options of its own: %+v, %q", r, RemoteLoginCommand(r, "new"))
 	}
 }

@@ -11,42 +11,45 @@ import (
 // DemoDir is the default directory of `moniker demo`.
 const DemoDir = "./moniker-demo"
 
-// userDir returns the folder for a node in the user's place for data, or "" if the environment names no such
-// place. It is a subfolder, because on macOS the clients keep their files in the folder above it.
-func userDir(system string, env func(string) string) string {
-	base, below := env("HOME"), ".local/share"
+// userDataDir returns a node's data directory under the per-user data location, such as ~/.local/share. It returns ""
+// if the environment defines no such location. The node uses the subdirectory moniker/node, because on macOS the
+// clients store their files in moniker itself.
+func userDataDir(goos string, env func(string) string) string {
+	base, subdir := env("HOME"), ".local/share"
 	switch xdg := env("XDG_DATA_HOME"); {
 	case filepath.IsAbs(xdg):
-		base, below = xdg, ""
-	case system == "windows":
-		base, below = env("LocalAppData"), ""
-	case system == "darwin":
-		below = "Library/Application Support"
+		base, subdir = xdg, ""
+	case goos == "windows":
+		base, subdir = env("LocalAppData"), ""
+	case goos == "darwin":
+		subdir = "Library/Application Support"
 	}
 	if !filepath.IsAbs(base) {
 		return ""
 	}
-	return filepath.Join(base, below, "moniker", "node")
+	return filepath.Join(base, subdir, "moniker", "node")
 }
 
-// HasDirVariable reports whether MONIKER_DIR is set, even if it is empty.
-func HasDirVariable() bool {
+// IsDirEnvSet reports whether MONIKER_DIR is set, even if it is empty.
+func IsDirEnvSet() bool {
 	_, set := os.LookupEnv("MONIKER_DIR")
 	return set
 }
 
-// DefaultDir returns this user's folder for a node. It returns "" if MONIKER_DIR is set, because a script that
-// leaves the variable empty means another folder, and so another cluster.
+// DefaultDir returns the current user's default data directory. It returns "" if MONIKER_DIR is set, even to an empty
+// value. A script that leaves the variable empty by mistake must not operate on the default directory, which holds a
+// different cluster.
 func DefaultDir() string {
-	if HasDirVariable() {
+	if IsDirEnvSet() {
 		return ""
 	}
-	return userDir(runtime.GOOS, os.Getenv)
+	return userDataDir(runtime.GOOS, os.Getenv)
 }
 
-// DirToServe returns Dir, or else the user's folder, or "". Only --init puts a new node there, because a member
-// whose --dir was left out by mistake would take its disk for lost and replace itself.
-func (c Config) DirToServe() string {
+// ResolveDataDir returns c.Dir if it is set. Otherwise it returns the default directory if that already holds a node
+// or --init is given, and "" if not. Only --init may create a node there, because a member started without --dir by
+// mistake would assume that its disk was lost and replace itself.
+func (c Config) ResolveDataDir() string {
 	dir := DefaultDir()
 	if c.Dir != "" || dir == "" {
 		return c.Dir

@@ -8,7 +8,7 @@ import (
 	"moniker/cmd/moniker/folder"
 )
 
-func TestUserDirFollowsTheSystem(t *testing.T) {
+func TestUserDataDirFollowsOSConventions(t *testing.T) {
 	for _, c := range []struct{ system, home, xdg, want string }{
 		{"linux", "/h", "", "/h/.local/share/moniker/node"},
 		{"linux", "/h", "relative", "/h/.local/share/moniker/node"},
@@ -20,23 +20,23 @@ func TestUserDirFollowsTheSystem(t *testing.T) {
 		{"windows", "/h", "", "/local/moniker/node"},
 	} {
 		env := map[string]string{"HOME": c.home, "XDG_DATA_HOME": c.xdg, "LocalAppData": "/local"}
-		if got := userDir(c.system, func(name string) string { return env[name] }); got != c.want {
+		if got := userDataDir(c.system, func(name string) string { return env[name] }); got != c.want {
 			t.Errorf("%+v: %q", c, got)
 		}
 	}
 }
 
-func TestOnlyInitPutsANodeIntoTheUserDir(t *testing.T) {
+func TestOnlyInitCreatesNodeInDefaultDir(t *testing.T) {
 	data := t.TempDir()
 	t.Setenv("XDG_DATA_HOME", data)
 	dir := filepath.Join(data, "moniker", "node")
 	want := func(c Config, want string) {
 		t.Helper()
-		if got := c.DirToServe(); got != want {
+		if got := c.ResolveDataDir(); got != want {
 			t.Errorf("%+v: %q, want %q", c, got, want)
 		}
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil { // as a start on a taken port leaves it
+	if err := os.MkdirAll(dir, 0o700); err != nil { // a start that fails on a busy port leaves a directory without a record
 		t.Fatal(err)
 	}
 	want(Config{Init: true}, dir)

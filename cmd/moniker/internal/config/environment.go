@@ -17,26 +17,27 @@ import (
 	"moniker/sshfront/amount"
 )
 
-// Getenv returns an environment variable without the line end, blanks and quotes that an environment
-// file may leave around its value.
+// Getenv returns the value of an environment variable, trimmed of the whitespace and quotes that an environment file
+// may leave around it.
 func Getenv(name string) string { return strings.Trim(os.Getenv(name), " \t\r\n\"'") }
 
-// variableOf returns the name of an option's environment variable.
-func variableOf(flag string) string {
+// envVarName returns the name of an option's environment variable.
+func envVarName(flag string) string {
 	return "MONIKER_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
-// ReadEnvironment gives each option that the command line lacks, or has empty, the value of its variable.
-// It leaves out the options in except, the token and the secret, whose variables may have what a command line must not.
+// ReadEnvironment sets each flag that is absent or empty on the command line from its environment variable. It skips
+// the flags listed in except. It also skips --token and --secret, because their variables may hold the secret itself,
+// which the flags do not accept.
 func ReadEnvironment(flags *pflag.FlagSet, except ...string) (err error) {
 	except = append(except, "help", "token", "secret")
 	flags.VisitAll(func(f *pflag.Flag) {
-		value := Getenv(variableOf(f.Name))
+		value := Getenv(envVarName(f.Name))
 		if err != nil || value == "" || f.Hidden || (f.Changed && f.Value.String() != "") || slices.Contains(except, f.Name) {
 			return
 		}
-		if wrong := setOption(f, value); wrong != nil {
-			err = clierror.Usage(fmt.Sprintf("invalid %s: %s.", variableOf(f.Name), shown(value)), fmt.Sprintf("It is the value of --%s: %s.", f.Name, cli.Redact(strings.TrimRight(wrong.Error(), "."))))
+		if setErr := setOption(f, value); setErr != nil {
+			err = clierror.Usage(fmt.Sprintf("invalid %s: %s.", envVarName(f.Name), formatInvalidValue(value)), fmt.Sprintf("It is the value of --%s: %s.", f.Name, cli.Redact(strings.TrimRight(setErr.Error(), "."))))
 		}
 	})
 	return err
@@ -53,9 +54,9 @@ func setOption(f *pflag.Flag, value string) error {
 	return f.Value.Set(strconv.FormatBool(on))
 }
 
-// EmptyOptions returns warnings of options of serve that have no value. An empty option is no error,
-// because scripts use it for one that only some nodes have.
-func EmptyOptions(flags *pflag.FlagSet) (warnings []string) {
+// EmptyOptionWarnings returns a warning for each option that was given an empty value. An empty value is not an
+// error, because scripts pass one for options that apply to only some nodes.
+func EmptyOptionWarnings(flags *pflag.FlagSet) (warnings []string) {
 	flags.Visit(func(f *pflag.Flag) {
 		if f.Value.String() == "" {
 			warnings = append(warnings, fmt.Sprintf("--%s is empty, so it counts as not given.", f.Name))
@@ -65,36 +66,37 @@ func EmptyOptions(flags *pflag.FlagSet) (warnings []string) {
 }
 
 var (
-	// ourVariable matches the name of a variable. It ends at any sign, because a line such as "NAME: VALUE"
-	// makes the value a part of the name.
-	ourVariable = regexp.MustCompile(`(?i)^MONIKER_[\w-]*`)
-	// foreignVariable matches the variable of the systemd unit, and those that Kubernetes sets for a service.
-	foreignVariable = regexp.MustCompile(`^MONIKER_OPTIONS=|^\w+_(SERVICE_(HOST|PORT)|PORT_\d+_(TCP|UDP|SCTP)|PORT=\w+://)`)
+	// monikerEnvPattern matches the name of a MONIKER_ variable. The match stops at punctuation, because a malformed
+	// line such as "NAME: VALUE" makes the value part of the name.
+	monikerEnvPattern = regexp.MustCompile(`(?i)^MONIKER_[\w-]*`)
+	// ignoredEnvPattern matches variables that are not options but need no warning. These are the systemd unit's
+	// MONIKER_OPTIONS and the variables that Kubernetes sets for a service.
+	ignoredEnvPattern = regexp.MustCompile(`^MONIKER_OPTIONS=|^\w+_(SERVICE_(HOST|PORT)|PORT_\d+_(TCP|UDP|SCTP)|PORT=\w+://)`)
 )
 
-// UnknownVariables returns a warning for each variable that begins with MONIKER_ and is no option's. A
-// warning has no value, because that may be a secret.
-func UnknownVariables(flags *pflag.FlagSet, environment []string) (warnings []string) {
+// UnknownEnvWarnings returns a warning for each MONIKER_ variable that matches no option. The warnings omit the
+// values, which may be secrets.
+func UnknownEnvWarnings(flags *pflag.FlagSet, environment []string) (warnings []string) {
 	var known []string
 	flags.VisitAll(func(f *pflag.Flag) {
 		if !f.Hidden {
-			known = append(known, variableOf(f.Name))
+			known = append(known, envVarName(f.Name))
 		}
 	})
 	for _, entry := range environment {
-		switch name := ourVariable.FindString(entry); {
-		case name == "" || foreignVariable.MatchString(entry):
+		switch name := monikerEnvPattern.FindString(entry); {
+		case name == "" || ignoredEnvPattern.MatchString(entry):
 		case !strings.HasPrefix(entry, name+"="):
 			warnings = append(warnings, name+" has no = right after its name, so it is ignored.")
 		case !slices.Contains(known, name):
-			warnings = append(warnings, name+" is no option, so it is ignored. "+variableHint(name, known))
+			warnings = append(warnings, name+" is no option, so it is ignored. "+unknownEnvHint(name, known))
 		}
 	}
 	return warnings
 }
 
-// variableHint says what to write in the place of an unknown variable.
-func variableHint(name string, known []string) string {
+// unknownEnvHint suggests a replacement for an unknown environment variable.
+func unknownEnvHint(name string, known []string) string {
 	for _, secret := range []string{"MONIKER_SECRET", "MONIKER_TOKEN"} {
 		if strings.HasPrefix(name, secret+"_") {
 			return "To name a file: " + secret + "=@FILE"
@@ -110,9 +112,9 @@ func variableHint(name string, known []string) string {
 	return "See 'moniker serve --help' for options, and 'moniker admin setting list' for settings."
 }
 
-// WithServiceHint adds where the options come from to an error about them, if systemd has started this
-// process. systemd passes over a line of that file that it cannot read.
-func WithServiceHint(err error) error {
+// WithSystemdHint adds a hint about /etc/default/moniker to a usage error if systemd started this process. The hint
+// describes the file's syntax, because systemd skips lines that it cannot parse.
+func WithSystemdHint(err error) error {
 	var e *cli.Error
 	if os.Getenv("NOTIFY_SOCKET") == "" || !errors.As(err, &e) || e.Exit != cli.Usage {
 		return err

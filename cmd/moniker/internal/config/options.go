@@ -19,62 +19,62 @@ import (
 	"moniker/fsm/member"
 )
 
-// option is an option of serve that the folder remembers.
-type option struct {
+// persistentOption describes an option of `moniker serve` that is saved in the data directory.
+type persistentOption struct {
 	flag     string
-	given    *string // in the Config; empty: as at the last start
-	kept     *string // in the record
+	given    *string // points to the Config field; an empty value keeps the saved one
+	saved    *string // points to the field in the saved record
 	usage    string
-	check    func(flag, value string) error // nil: any value
-	optional bool                           // the value "off" unsets it
-	path     bool                           // a file or a folder
-	list     bool                           // it may be repeated, and has commas between its values
+	check    func(flag, value string) error // nil accepts any value
+	optional bool                           // the value "off" clears the option
+	path     bool                           // the value is a file or directory path
+	list     bool                           // the option is repeatable and takes comma-separated values
 	hidden   bool
 }
 
-// options returns all options that the folder remembers. A new one needs a field in Config, a field in
-// folder.Further and a row here.
-func options(c *Config, r *folder.Record) []option {
-	return []option{
-		{flag: "name", given: &c.Name, kept: &r.Name, check: checkName,
+// persistentOptions returns all options that are saved in the data directory, bound to the fields of c and r. A new
+// option needs a field in Config, a field in folder.Further and a row here.
+func persistentOptions(c *Config, r *folder.Record) []persistentOption {
+	return []persistentOption{
+		{flag: "name", given: &c.Name, saved: &r.Name, check: checkNodeName,
 			usage: "name of the node, such as n1; with --init or --peers, the host's name by default"},
-		{flag: "ssh", given: &c.SSH, kept: &r.SSH, check: checkAddress,
+		{flag: "ssh", given: &c.SSH, saved: &r.SSH, check: checkAddress,
 			usage: "HOST:PORT to listen on for users; with --init or --peers, :2222 by default"},
-		{flag: "peer", given: &c.Peer, kept: &r.Peer, check: checkAddress,
+		{flag: "peer", given: &c.Peer, saved: &r.Peer, check: checkAddress,
 			usage: "HOST:PORT to listen on for other nodes; by default " + loopbackPeer + " with --init, and with --peers the port that all of them have"},
-		{flag: "advertise-peer", given: &c.AdvertisePeer, kept: &r.Advertise, check: checkAddress, optional: true,
+		{flag: "advertise-peer", given: &c.AdvertisePeer, saved: &r.Advertise, check: checkAddress, optional: true,
 			usage: "HOST:PORT that other nodes connect to, if it differs from --peer; off: --peer"},
-		{flag: "advertise-ssh", given: &c.AdvertiseSSH, kept: &r.AdvertiseSSH, check: checkUsersAddress, optional: true,
+		{flag: "advertise-ssh", given: &c.AdvertiseSSH, saved: &r.AdvertiseSSH, check: checkAdvertisedSSHAddress, optional: true,
 			usage: "HOST:PORT that users connect to, if it differs from --ssh, such as behind NAT; off: --ssh"},
-		{flag: "peers", given: &c.Peers, kept: &r.Peers, check: checkPeers, optional: true, list: true,
+		{flag: "peers", given: &c.Peers, saved: &r.Peers, check: checkPeers, optional: true, list: true,
 			usage: "HOST:PORT of all voters, this node included, with commas between them: join their cluster, or found it with them; off: none"},
-		{flag: "secret", given: &c.Secret, kept: &r.Secret, check: checkSecretOption, optional: true,
+		{flag: "secret", given: &c.Secret, saved: &r.Secret, check: checkSecretOption, optional: true,
 			usage: "@FILE with the secret that the nodes of --peers share; MONIKER_SECRET may have the secret itself; off: none"},
-		{flag: "proxy-from", given: &c.ProxyFrom, kept: &r.ProxyFrom, check: checkBalancers, optional: true, list: true,
+		{flag: "proxy-from", given: &c.ProxyFrom, saved: &r.ProxyFrom, check: checkProxyFrom, optional: true, list: true,
 			usage: "addresses or networks of load balancers, which must send a PROXY header (v1 or v2); off: none"},
-		{flag: "metrics", given: &c.Metrics, kept: &r.Metrics, check: checkAddress, optional: true,
+		{flag: "metrics", given: &c.Metrics, saved: &r.Metrics, check: checkAddress, optional: true,
 			usage: "HOST:PORT to serve /metrics, /healthz, /readyz and a status page on; off: none"},
-		{flag: "log-format", given: &c.LogFormat, kept: &r.LogFormat, check: checkLogFormat,
+		{flag: "log-format", given: &c.LogFormat, saved: &r.LogFormat, check: checkLogFormat,
 			usage: "format of the log: text or json"},
-		{flag: "log-level", given: &c.LogLevel, kept: &r.LogLevel, check: checkLogLevel,
+		{flag: "log-level", given: &c.LogLevel, saved: &r.LogLevel, check: checkLogLevel,
 			usage: "least important lines that the log has: debug, info (the default), warn or error"},
-		{flag: "backup-dir", given: &c.BackupDir, kept: &r.BackupDir, optional: true, path: true,
+		{flag: "backup-dir", given: &c.BackupDir, saved: &r.BackupDir, optional: true, path: true,
 			usage: "existing folder for scheduled backups, local or shared by the nodes; off: make none"},
-		{flag: "backup-every", given: &c.BackupEvery, kept: &r.BackupEvery, check: checkBackupEvery,
+		{flag: "backup-every", given: &c.BackupEvery, saved: &r.BackupEvery, check: checkBackupEvery,
 			usage: "make a backup when the newest in --backup-dir is so old (default " + defaultBackupEvery + ")"},
-		{flag: "backup-keep", given: &c.BackupKeep, kept: &r.BackupKeep, check: checkBackupKeep,
+		{flag: "backup-keep", given: &c.BackupKeep, saved: &r.BackupKeep, check: checkBackupKeep,
 			usage: "how many backups of this cluster stay in --backup-dir (default " + defaultBackupKeep + ")"},
-		{flag: "ssh-config", given: &c.SSHConfig, kept: &r.SSHConfig, optional: true, hidden: true,
+		{flag: "ssh-config", given: &c.SSHConfig, saved: &r.SSHConfig, optional: true, hidden: true,
 			usage: "ssh_config that a demo's users need; off: none"},
 	}
 }
 
-// unset as a value removes the value that the folder remembers.
-const unset = "off"
+// offValue is the option value that clears a saved option.
+const offValue = "off"
 
-// DefineOptions adds the options with these names to flags, or all if there are no names.
+// DefineOptions registers the named options in flags. If no names are given, it registers all persistent options.
 func (c *Config) DefineOptions(flags *pflag.FlagSet, names ...string) {
-	for _, o := range options(c, new(folder.Record)) {
+	for _, o := range persistentOptions(c, new(folder.Record)) {
 		switch {
 		case len(names) > 0 && !slices.Contains(names, o.flag):
 			continue
@@ -89,10 +89,10 @@ func (c *Config) DefineOptions(flags *pflag.FlagSet, names ...string) {
 	}
 }
 
-// checkOptions returns an error for the first option that has an impossible value.
+// checkOptions returns an error for the first option that has an invalid value.
 func (c Config) checkOptions() error {
-	for _, o := range options(&c, new(folder.Record)) {
-		if *o.given == "" || o.check == nil || (o.optional && *o.given == unset) {
+	for _, o := range persistentOptions(&c, new(folder.Record)) {
+		if *o.given == "" || o.check == nil || (o.optional && *o.given == offValue) {
 			continue
 		}
 		if err := o.check("--"+o.flag, *o.given); err != nil {
@@ -102,14 +102,14 @@ func (c Config) checkOptions() error {
 	return nil
 }
 
-// CheckPlaceholders refuses an option of r with a placeholder that no tool has replaced. If the last start, was,
-// had the same value, it only returns a warning.
-func CheckPlaceholders(was, r folder.Record) (warnings []string, err error) {
-	before := options(new(Config), &was)
-	for i, o := range options(new(Config), &r) {
-		switch err := cli.CheckPlaceholder("--"+o.flag, *o.kept); {
-		case err == nil || o.flag == "secret": // its file is read at once
-		case *o.kept == *before[i].kept:
+// CheckPlaceholders returns an error if an option in r contains an unexpanded placeholder, such as ${HOST}. If the
+// option had the same value at the previous start, it only returns a warning.
+func CheckPlaceholders(prev, r folder.Record) (warnings []string, err error) {
+	before := persistentOptions(new(Config), &prev)
+	for i, o := range persistentOptions(new(Config), &r) {
+		switch err := cli.CheckPlaceholder("--"+o.flag, *o.saved); {
+		case err == nil || o.flag == "secret": // a wrong --secret path is detected anyway, because the file is read at startup
+		case *o.saved == *before[i].saved:
 			warnings = append(warnings, err.Error())
 		default:
 			return nil, err
@@ -118,16 +118,16 @@ func CheckPlaceholders(was, r folder.Record) (warnings []string, err error) {
 	return warnings, nil
 }
 
-// ApplyOptions returns r with the options that c has.
+// ApplyOptions returns a copy of r, overridden by the options that are set in c.
 func (c Config) ApplyOptions(r folder.Record) folder.Record {
-	c.Secret = c.secretOption()
-	for _, o := range options(&c, &r) {
-		*o.kept = cmp.Or(*o.given, *o.kept)
-		if o.optional && *o.kept == unset {
-			*o.kept = ""
+	c.Secret = c.savedSecretOption()
+	for _, o := range persistentOptions(&c, &r) {
+		*o.saved = cmp.Or(*o.given, *o.saved)
+		if o.optional && *o.saved == offValue {
+			*o.saved = ""
 		}
-		if abs, err := filepath.Abs(*o.kept); o.path && *o.kept != "" && err == nil { // the next start may be in another folder
-			*o.kept = abs
+		if abs, err := filepath.Abs(*o.saved); o.path && *o.saved != "" && err == nil { // the next start may have a different working directory
+			*o.saved = abs
 		}
 	}
 	if r.LogFormat == "text" {
@@ -139,16 +139,16 @@ func (c Config) ApplyOptions(r folder.Record) folder.Record {
 // CommandLine returns a command that starts the node with all its options.
 func CommandLine(dir string, r folder.Record) string {
 	line := "moniker serve --dir " + cli.QuoteArg(dir)
-	for _, o := range options(new(Config), &r) {
-		if *o.kept != "" && !o.hidden {
-			line += " --" + o.flag + " " + cli.QuoteArg(*o.kept)
+	for _, o := range persistentOptions(new(Config), &r) {
+		if *o.saved != "" && !o.hidden {
+			line += " --" + o.flag + " " + cli.QuoteArg(*o.saved)
 		}
 	}
 	return line
 }
 
-// AsCommand returns the arguments that have the effect of c. They have @FILE in the place of a secret or a token.
-func (c Config) AsCommand() string {
+// RedactedArgs returns command-line arguments that are equivalent to c. A secret or token is replaced with @FILE.
+func (c Config) RedactedArgs() string {
 	r := c.ApplyOptions(folder.Record{})
 	if c.SecretText != "" {
 		r.Secret = "@FILE"
@@ -192,37 +192,37 @@ func (l *ListValue) Append(value string) error {
 	return nil
 }
 
-// splitList returns the values of a list, which has commas or blanks between them.
+// splitList splits a list at commas and whitespace.
 func splitList(list string) []string {
 	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 }
 
-func checkName(_, name string) error {
-	if len(name) > member.MaxName || strings.ContainsFunc(name, notInName) {
-		return clierror.Usage(fmt.Sprintf("invalid node name: %s.", shown(name)), "A node name has up to 64 of the characters a-z, A-Z, 0-9, - _ .")
+func checkNodeName(_, name string) error {
+	if len(name) > member.MaxName || strings.ContainsFunc(name, isInvalidNameRune) {
+		return clierror.Usage(fmt.Sprintf("invalid node name: %s.", formatInvalidValue(name)), "A node name has up to 64 of the characters a-z, A-Z, 0-9, - _ .")
 	}
 	return nil
 }
 
-func notInName(r rune) bool {
+func isInvalidNameRune(r rune) bool {
 	return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("-_.", r)
 }
 
 func checkLogFormat(_, format string) error {
 	if format != "text" && format != "json" {
-		return clierror.Usage("invalid log format: "+shown(format)+".", "A log format is text or json.")
+		return clierror.Usage("invalid log format: "+formatInvalidValue(format)+".", "A log format is text or json.")
 	}
 	return nil
 }
 
 func checkAddress(flag, addr string) error {
-	if !address(addr) {
-		return clierror.Usage(fmt.Sprintf("invalid address for %s: %s.", flag, shown(addr)), addressHint(addr))
+	if !isValidAddress(addr) {
+		return clierror.Usage(fmt.Sprintf("invalid address for %s: %s.", flag, formatInvalidValue(addr)), addressHint(addr))
 	}
 	return nil
 }
 
-// checkAddresses checks a list that must have an address.
+// checkAddresses returns an error if the list is empty or contains an invalid address.
 func checkAddresses(flag, list string) error {
 	all := splitList(list)
 	if len(all) == 0 {
@@ -236,23 +236,23 @@ func checkAddresses(flag, list string) error {
 	return nil
 }
 
-func checkUsersAddress(flag, addr string) error {
-	if host, _, _ := net.SplitHostPort(addr); address(addr) && IsWildcard(host) {
+func checkAdvertisedSSHAddress(flag, addr string) error {
+	if host, _, _ := net.SplitHostPort(addr); isValidAddress(addr) && IsWildcard(host) {
 		return clierror.Usage("users cannot connect to "+addr+".", flag+" is the address that they can use: HOST:PORT")
 	}
 	return checkAddress(flag, addr)
 }
 
-func address(s string) bool {
+func isValidAddress(s string) bool {
 	host, port, err := net.SplitHostPort(s)
-	if err != nil || len(s) > member.MaxAddr || strings.ContainsAny(host, `/@,"'$`) || strings.ContainsFunc(host, unseen) {
+	if err != nil || len(s) > member.MaxAddr || strings.ContainsAny(host, `/@,"'$`) || strings.ContainsFunc(host, isInvisible) {
 		return false
 	}
 	n, err := strconv.ParseUint(port, 10, 16)
 	return err == nil && n > 0
 }
 
-// addressHint says what an invalid address should be.
+// addressHint returns advice on how to correct an invalid address.
 func addressHint(s string) string {
 	const form = "An address is HOST:PORT"
 	_, err := strconv.Atoi(s)
@@ -269,19 +269,20 @@ func addressHint(s string) string {
 	return form + "."
 }
 
-// unseen reports whether r cannot be seen in a message.
-func unseen(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }
+// isInvisible reports whether r is a space or a non-printable character.
+func isInvisible(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }
 
-// shown returns a wrong value for a message, without secrets, and in quotes if a character of it could not be seen.
-func shown(value string) string {
-	if strings.ContainsFunc(value, unseen) {
+// formatInvalidValue formats a value for an error message. It redacts secrets, and quotes the value if it contains
+// invisible characters.
+func formatInvalidValue(value string) string {
+	if strings.ContainsFunc(value, isInvisible) {
 		return strconv.Quote(cli.Redact(value))
 	}
 	return cli.Redact(value)
 }
 
-// LogLevel returns the level with a name, or hclog.NoLevel.
-func LogLevel(name string) hclog.Level {
+// ParseLogLevel returns the named log level, or hclog.NoLevel if the name is unknown.
+func ParseLogLevel(name string) hclog.Level {
 	switch strings.ToLower(strings.TrimSpace(name)) {
 	case "debug", "trace", "verbose":
 		return hclog.Debug
@@ -296,8 +297,8 @@ func LogLevel(name string) hclog.Level {
 }
 
 func checkLogLevel(_, name string) error {
-	if LogLevel(name) == hclog.NoLevel {
-		return clierror.Usage("invalid log level: "+shown(name)+".", "A log level is debug, info, warn or error.")
+	if ParseLogLevel(name) == hclog.NoLevel {
+		return clierror.Usage("invalid log level: "+formatInvalidValue(name)+".", "A log level is debug, info, warn or error.")
 	}
 	return nil
 }

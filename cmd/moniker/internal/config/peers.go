@@ -17,14 +17,14 @@ const (
 	maxPeers   = 15
 )
 
-// PeersOf returns the list of --peers.
-func PeersOf(r folder.Record) []string { return peers.Sorted(splitList(r.Peers)) }
+// PeerList returns the addresses in --peers, sorted.
+func PeerList(r folder.Record) []string { return peers.Normalize(splitList(r.Peers)) }
 
 func checkPeers(flag, list string) error {
 	if err := checkAddresses(flag, list); err != nil {
 		return err
 	}
-	all := peers.Sorted(splitList(list))
+	all := peers.Normalize(splitList(list))
 	for i, addr := range all {
 		if host, _, _ := net.SplitHostPort(addr); IsWildcard(host) {
 			return clierror.Usage("other nodes cannot connect to "+addr+".", flag+" has the addresses at which the nodes reach each other.")
@@ -39,24 +39,25 @@ func checkPeers(flag, list string) error {
 	return nil
 }
 
-// HasPeers reports whether c has --peers. Such a configuration is the same for all nodes and is kept
-// outside of them, so the folder adds nothing to it but the node's name.
-func (c Config) HasPeers() bool { return c.Peers != "" && c.Peers != unset }
+// HasPeers reports whether --peers is set. Such a configuration is shared by all nodes and managed externally, so all
+// saved options except the node's name are ignored.
+func (c Config) HasPeers() bool { return c.Peers != "" && c.Peers != offValue }
 
-// withDefaults returns the record of a complete configuration. An option without a default stays empty.
-func (c Config) withDefaults(was folder.Record) folder.Record {
-	r := was
-	for _, o := range options(new(Config), &r) {
-		*o.kept = ""
+// recordWithPeersDefaults builds the record for a start with --peers. It discards all saved options except the node's
+// name, applies c, and fills in defaults. An option without a default stays empty.
+func (c Config) recordWithPeersDefaults(prev folder.Record) folder.Record {
+	r := prev
+	for _, o := range persistentOptions(new(Config), &r) {
+		*o.saved = ""
 	}
 	r = c.ApplyOptions(r)
-	r.Name = cmp.Or(r.Name, was.Name, NodeName(HostName()))
+	r.Name = cmp.Or(r.Name, prev.Name, NodeNameFromHost(HostName()))
 	r.SSH = cmp.Or(r.SSH, defaultSSH)
 	r.Peer = cmp.Or(r.Peer, commonPort(cmp.Or(r.Advertise, r.Peers)))
 	return r
 }
 
-// commonPort returns :PORT if all addresses of a list have that port, or else "".
+// commonPort returns ":PORT" if all addresses in the list use the same port, and "" otherwise.
 func commonPort(list string) (common string) {
 	for _, addr := range splitList(list) {
 		_, port, _ := net.SplitHostPort(addr)
@@ -68,23 +69,24 @@ func commonPort(list string) (common string) {
 	return common
 }
 
-// DroppedOptions returns the options of the last start that a complete configuration lacks.
-func (c Config) DroppedOptions(was, r folder.Record) (all []string) {
-	if was.Peer == loopbackPeer { // a single server must give it up to grow
-		was.Peer = ""
+// DroppedOptions returns the options from the previous start that no longer apply, because c uses --peers and does
+// not repeat them.
+func (c Config) DroppedOptions(prev, r folder.Record) (all []string) {
+	if prev.Peer == loopbackPeer { // not worth a warning, because a standalone server must drop its loopback address to add nodes
+		prev.Peer = ""
 	}
-	now := options(&c, &r)
-	for i, o := range options(new(Config), &was) {
-		if c.HasPeers() && *o.kept != "" && *now[i].given == "" && *now[i].kept != *o.kept && o.flag != "advertise-peer" && o.flag != "secret" {
-			all = append(all, "--"+o.flag+" "+cli.QuoteArg(*o.kept))
+	current := persistentOptions(&c, &r)
+	for i, o := range persistentOptions(new(Config), &prev) {
+		if c.HasPeers() && *o.saved != "" && *current[i].given == "" && *current[i].saved != *o.saved && o.flag != "advertise-peer" && o.flag != "secret" {
+			all = append(all, "--"+o.flag+" "+cli.QuoteArg(*o.saved))
 		}
 	}
 	return all
 }
 
-// OwnEntry returns the node's entry in --peers if its options name it, or nothing.
-func OwnEntry(r folder.Record) string {
-	if addr := strings.ToLower(PeerAddress(r)); slices.Contains(PeersOf(r), addr) {
+// OwnPeerEntry returns the entry in --peers that equals the node's configured peer address, or "" if there is none.
+func OwnPeerEntry(r folder.Record) string {
+	if addr := strings.ToLower(PeerAddress(r)); slices.Contains(PeerList(r), addr) {
 		return addr
 	}
 	return ""

@@ -11,13 +11,13 @@ import (
 )
 
 func TestSecretMayBeginWithASlash(t *testing.T) {
-	if secret, err := parseSecret("/"+cmdtest.Secret[1:], "a file"); err != nil || secret.Flaw != nil {
-		t.Errorf("base64 that begins with a slash: %v, %v", err, secret.Flaw)
+	if secret, err := parseSecret("/"+cmdtest.Secret[1:], "a file"); err != nil || secret.BootstrapErr != nil {
+		t.Errorf("base64 that begins with a slash: %v, %v", err, secret.BootstrapErr)
 	}
 }
 
-func TestSecretIsTheSameHoweverItWasSaved(t *testing.T) {
-	want, err := Config{SecretText: cmdtest.Secret}.secret(folder.Record{})
+func TestSecretParsingIgnoresEncodingWhitespaceAndQuotes(t *testing.T) {
+	want, err := Config{SecretText: cmdtest.Secret}.readSecret(folder.Record{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,14 +27,14 @@ func TestSecretIsTheSameHoweverItWasSaved(t *testing.T) {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := (Config{}).secret(folder.Record{Further: folder.Further{Secret: "@" + path}}); got != want || err != nil {
+		if got, err := (Config{}).readSecret(folder.Record{Further: folder.Further{Secret: "@" + path}}); got != want || err != nil {
 			t.Errorf("%q is another secret: %v", text, err)
 		}
 	}
 }
 
-func TestPlaceholderIsAnOddSecret(t *testing.T) {
-	for text, odd := range map[string]bool{
+func TestPlaceholderSecretIsDetected(t *testing.T) {
+	for text, isPlaceholder := range map[string]bool{
 		cmdtest.PlaceholderSecret:                         true,
 		"$CREDENTIALS_DIRECTORY/moniker-secret":           true,
 		"{{ vault_moniker_cluster_shared_secret }}":       true,
@@ -45,8 +45,8 @@ func TestPlaceholderIsAnOddSecret(t *testing.T) {
 		"5f1c0e7a-9b3d-42c8-a6e4-f0b1d7c39e25":            false,
 		"größere Pferde, kleinere Batterien und Klammern": false,
 	} {
-		if secret, err := parseSecret(text, "a file"); err != nil || secret.Token.ID == "" || (secret.Flaw != nil) != odd {
-			t.Errorf("%s: %v, %v", text, secret.Flaw, err)
+		if secret, err := parseSecret(text, "a file"); err != nil || secret.Token.ID == "" || (secret.BootstrapErr != nil) != isPlaceholder {
+			t.Errorf("%s: %v, %v", text, secret.BootstrapErr, err)
 		}
 	}
 }

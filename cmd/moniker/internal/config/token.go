@@ -15,12 +15,13 @@ import (
 	"moniker/transport"
 )
 
-// maxTokenFile limits what is searched for a token, in bytes.
-const maxTokenFile = 64 << 10
+// maxTokenFileSize is the maximum size in bytes of the input that is searched for a token.
+const maxTokenFileSize = 64 << 10
 
-// Token returns a function that reads the join token. value is that of --token: @FILE, or - for
-// standard input. Without it, environment has the token or @FILE. Token returns nil if there is neither.
-func Token(value, environment string, read func(path string) ([]byte, error)) (func() (transport.JoinToken, error), error) {
+// NewTokenLoader returns a function that reads the join token. The value argument comes from --token and is @FILE, or
+// - for standard input. If it is empty, the environment argument is used, which is the token itself or @FILE.
+// NewTokenLoader returns nil if both are empty.
+func NewTokenLoader(value, environment string, read func(path string) ([]byte, error)) (func() (transport.JoinToken, error), error) {
 	if value == stdio.StdinPath {
 		value = "@" + stdio.StdinPath
 	}
@@ -45,18 +46,19 @@ func Token(value, environment string, read func(path string) ([]byte, error)) (f
 	return func() (transport.JoinToken, error) { return findToken([]byte(environment), "MONIKER_TOKEN") }, nil
 }
 
-var tokenWord = regexp.MustCompile(`monik1\.[\w-]*\.?[\w-]*`)
+var tokenPattern = regexp.MustCompile(`monik1\.[\w-]*\.?[\w-]*`)
 
-// findToken returns the one token in a text, which may have the hint of `token create`, a comment or JSON
-// around it. Errors name the text as source, and never repeat it, because it may be a secret.
+// findToken extracts the single join token from data. The token may be surrounded by other text, such as the output
+// of `token create`, a comment or JSON. Errors mention the source of the data but never quote the data, which may be
+// secret.
 func findToken(data []byte, source string) (token transport.JoinToken, err error) {
-	const makeOne = "To make a token, on a node of the cluster: moniker admin token create > FILE"
-	if len(data) > maxTokenFile {
-		return token, cli.Failf(makeOne, "%s is too large for a join token.", source)
+	const createHint = "To make a token, on a node of the cluster: moniker admin token create > FILE"
+	if len(data) > maxTokenFileSize {
+		return token, cli.Failf(createHint, "%s is too large for a join token.", source)
 	}
 	var d plain.Decoder
 	text := append(d.Decode(data), d.End()...)
-	words := tokenWord.FindAll(text, -1)
+	words := tokenPattern.FindAll(text, -1)
 	for _, word := range words {
 		t, err := transport.ParseJoinToken(string(word))
 		switch {
@@ -71,21 +73,22 @@ func findToken(data []byte, source string) (token transport.JoinToken, err error
 	case token.ID != "":
 		return token, nil
 	case len(words) > 0:
-		return token, cli.Failf("Copy all of it, on one line.\n"+makeOne, "the join token in %s is mistyped or incomplete.", source)
+		return token, cli.Failf("Copy all of it, on one line.\n"+createHint, "the join token in %s is mistyped or incomplete.", source)
 	case len(bytes.TrimSpace(text)) == 0:
-		return token, cli.Failf(makeOne, "%s is empty: the command that was to write the join token has failed.", source)
+		return token, cli.Failf(createHint, "%s is empty: the command that was to write the join token has failed.", source)
 	case bytes.HasPrefix(text, []byte("moniker: ")):
-		return token, cli.Failf(makeOne, "%s has an error message in place of a join token.", source)
+		return token, cli.Failf(createHint, "%s has an error message in place of a join token.", source)
 	}
-	return token, cli.Failf("A token begins with monik1, and @FILE names a file with one.\n"+makeOne, "%s has no join token.", source)
+	return token, cli.Failf("A token begins with monik1, and @FILE names a file with one.\n"+createHint, "%s has no join token.", source)
 }
 
-// ReadTokenFile reads enough of a file for findToken.
+// ReadTokenFile reads a token file, or standard input if path is "-". It stops one byte past maxTokenFileSize, so
+// that findToken can detect oversized input.
 func ReadTokenFile(ctx context.Context, s stdio.Streams, path string) ([]byte, error) {
 	file, err := stdio.Open(ctx, s, cli.ExpandPath(path))
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
-	return io.ReadAll(io.LimitReader(file, maxTokenFile+1))
+	return io.ReadAll(io.LimitReader(file, maxTokenFileSize+1))
 }

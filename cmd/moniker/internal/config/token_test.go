@@ -17,14 +17,14 @@ import (
 	"moniker/transport"
 )
 
-func tokenOf(seed string) transport.JoinToken {
+func tokenFromSeed(seed string) transport.JoinToken {
 	token, _ := transport.NewJoinToken(strings.NewReader(strings.Repeat(seed, 40)))
 	return token
 }
 
-func TestTokenIsFoundInWhatSurroundsIt(t *testing.T) {
+func TestTokenIsExtractedFromSurroundingText(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		token := tokenOf(string(rapid.SliceOfN(rapid.Byte(), 1, 40).Draw(t, "seed")))
+		token := tokenFromSeed(string(rapid.SliceOfN(rapid.Byte(), 1, 40).Draw(t, "seed")))
 		text := rapid.SampledFrom([]string{
 			"T", "T\n", " \tT \n\n", "T # from n1", "'T'", "Here it is: T.\n", "\x1b[1mT\x1b[0m\n", "T\nT\n",
 			"T\nOne node can join with this token within 1h: moniker serve ... --join ADDR --token @FILE\nConnection to n1 closed.\n",
@@ -41,23 +41,23 @@ func TestTokenIsFoundInWhatSurroundsIt(t *testing.T) {
 	})
 }
 
-func TestTextWithoutAUsableTokenIsNamed(t *testing.T) {
-	whole := tokenOf("x").Text()
+func TestInvalidTokenInputGetsSpecificError(t *testing.T) {
+	valid := tokenFromSeed("x").Text()
 	for text, want := range map[string]string{
 		"\n":                             "FILE is empty: the command that was to write the join token has failed.",
 		"moniker: there is no leader.\n": "FILE has an error message in place of a join token.",
 		"hello\n":                        "FILE has no join token.",
-		whole[:40] + "\n" + whole[40:]:   "the join token in FILE is mistyped or incomplete.",
-		strings.Replace(whole, "eHh4", "eHhX", 1): "the join token in FILE is mistyped or incomplete.",
-		whole + "\n" + tokenOf("y").Text():        "FILE has more than one join token.",
-		strings.Repeat("x", maxTokenFile+1):       "FILE is too large for a join token.",
+		valid[:40] + "\n" + valid[40:]:   "the join token in FILE is mistyped or incomplete.",
+		strings.Replace(valid, "eHh4", "eHhX", 1): "the join token in FILE is mistyped or incomplete.",
+		valid + "\n" + tokenFromSeed("y").Text():  "FILE has more than one join token.",
+		strings.Repeat("x", maxTokenFileSize+1):   "FILE is too large for a join token.",
 	} {
 		_, err := findToken([]byte(text), "FILE")
 		cmdtest.WantError(t, err, cli.Failed, want)
 	}
 }
 
-func TestWaitForStandardInputEndsWithTheCommand(t *testing.T) {
+func TestReadingTokenFromStdinStopsOnCancel(t *testing.T) {
 	in, silent := io.Pipe()
 	defer silent.Close()
 	ctx, interrupt := context.WithCancel(t.Context())
@@ -87,7 +87,7 @@ func TestTokenFromFileOrEnvironment(t *testing.T) {
 		{"", "nonsense", "MONIKER_TOKEN has no join token."},
 		{"", "@f", ""},
 	} {
-		get, err := Token(c.named, c.env, read)
+		get, err := NewTokenLoader(c.named, c.env, read)
 		if err == nil {
 			var got transport.JoinToken
 			if got, err = get(); err == nil && got != token {
@@ -98,7 +98,7 @@ func TestTokenFromFileOrEnvironment(t *testing.T) {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}
-	if get, err := Token("", "", read); get != nil || err != nil {
+	if get, err := NewTokenLoader("", "", read); get != nil || err != nil {
 		t.Errorf("a token out of nothing: %v", err)
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"moniker/cluster/store"
 )
 
-// Free returns the bytes that can still be written to a folder, or -1 if that is not known.
-func Free(dir string) int64 {
+// FreeBytes returns the space available on the disk that holds dir, or -1 if it is unknown.
+func FreeBytes(dir string) int64 {
 	size, free := diskBytes(dir)
 	if size <= 0 {
 		return -1
@@ -16,7 +16,7 @@ func Free(dir string) int64 {
 	return free
 }
 
-// Measure measures the disk of a folder.
+// Measure returns the size and free space of the disk that holds dir, or the zero value if they are unknown.
 func Measure(dir string) store.Space {
 	size, free := diskBytes(dir)
 	if size <= 0 {
@@ -25,8 +25,9 @@ func Measure(dir string) store.Space {
 	return store.Space{Size: size, Free: free, Copies: store.Copies(dir)}
 }
 
-// OfNode measures the disk of a data directory. If the archive is a link to a fuller disk, it returns that disk.
-func OfNode(dir string, measure func(dir string) store.Space) store.Space {
+// MeasureNode measures the disk that holds a data directory. If the archive is a symlink to another disk, it reports
+// the archive's disk instead when that disk is full or is the only one low on space.
+func MeasureNode(dir string, measure func(dir string) store.Space) store.Space {
 	own := measure(dir)
 	target, err := filepath.EvalSymlinks(filepath.Join(dir, archive.File))
 	if err != nil || filepath.Dir(target) == dir {

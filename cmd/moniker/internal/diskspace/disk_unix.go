@@ -4,7 +4,7 @@ package diskspace
 
 import "golang.org/x/sys/unix"
 
-// diskBytes returns the size of a folder's disk and what can still be written to it, or zeros if that is not known.
+// diskBytes returns the total and available bytes of the disk that holds dir, or zeros if they are unknown.
 func diskBytes(dir string) (size, free int64) {
 	var s unix.Statfs_t
 	if unix.Statfs(dir, &s) != nil {

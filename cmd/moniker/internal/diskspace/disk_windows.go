@@ -2,7 +2,7 @@ package diskspace
 
 import "golang.org/x/sys/windows"
 
-// diskBytes returns the size of a folder's disk and what can still be written to it, or zeros if that is not known.
+// diskBytes returns the total and available bytes of the disk that holds dir, or zeros if they are unknown.
 func diskBytes(dir string) (size, free int64) {
 	path, err := windows.UTF16PtrFromString(dir)
 	var available, total uint64

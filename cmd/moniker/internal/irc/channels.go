@@ -12,8 +12,8 @@ import (
 	"moniker/sshfront/chat"
 )
 
-// placeOf returns a room. Its Room is "" if the user knows of no such room.
-func (s *session) placeOf(room string) client.Place {
+// lookUpRoom fetches a room's details from the cluster. It returns the zero Place if the user can see no such room.
+func (s *session) lookUpRoom(room string) client.Place {
 	if !isChannel(room) {
 		return client.Place{}
 	}
@@ -23,46 +23,47 @@ func (s *session) placeOf(room string) client.Place {
 	return client.Place{}
 }
 
-func (s *session) exists(room string) bool { return s.placeOf(room).Room != "" }
+func (s *session) roomExists(room string) bool { return s.lookUpRoom(room).Room != "" }
 
-// matchChannels puts the client into exactly the user's rooms, with fresh lists. It returns all rooms.
-func (s *session) matchChannels() []client.Place {
+// syncChannels makes the client's channels, member lists and topics match the user's rooms in the cluster. It returns
+// all rooms that the user can see.
+func (s *session) syncChannels() []client.Place {
 	found, err := s.cluster.All(s.ctx, client.Request{Do: "rooms"})
 	if err != nil {
 		return nil
 	}
 	for _, channel := range slices.Sorted(maps.Keys(s.roster.channels)) {
 		if !slices.ContainsFunc(found.Places, func(p client.Place) bool { return p.Joined && p.Room == channel }) {
-			s.send(from(s.self(), "PART", channel))
-			s.roster.drop(channel)
+			s.send(makeLine(s.ownSource(), "PART", channel))
+			s.roster.removeChannel(channel)
 		}
 	}
 	for _, p := range found.Places {
 		if p.Joined && s.roster.channels[p.Room] == nil {
-			s.enter(from(s.self(), "JOIN", p.Room), p)
+			s.showOwnJoin(makeLine(s.ownSource(), "JOIN", p.Room), p)
 		} else if p.Joined {
-			s.matchMembers(p.Room)
+			s.syncMembers(p.Room)
 		} else if p.Invited {
-			s.notice("", "You are invited to "+p.Room+".")
+			s.sendNotice("", "You are invited to "+p.Room+".")
 		}
 		if p.Joined && p.Topic != s.roster.topics[p.Room] {
 			s.roster.topics[p.Room] = p.Topic
-			s.send(fromServer("TOPIC", p.Room, p.Topic))
+			s.send(serverLine("TOPIC", p.Room, p.Topic))
 		}
 	}
 	return found.Places
 }
 
-// matchMembers sends the lines that make the client's list of a channel right.
-func (s *session) matchMembers(channel string) {
+// syncMembers sends the lines that bring the client's member list for a channel up to date.
+func (s *session) syncMembers(channel string) {
 	found, err := s.cluster.All(s.ctx, client.Request{Do: "members", Room: channel})
 	gone := maps.Clone(s.roster.channels[channel])
-	s.matchNames(found.Users)
+	s.syncNicks(found.Users)
 	for _, u := range found.Users {
 		delete(gone, u.Owner)
 		e := client.Event{Event: "connected", Nick: u.Nick, Owner: u.Owner, Online: true, Rooms: []string{channel}}
 		s.showArrival(e)
-		s.showOperator(client.Event{Room: channel, Owner: u.Owner}, u.Operator)
+		s.showOperatorChange(client.Event{Room: channel, Owner: u.Owner}, u.Operator)
 	}
 	for _, owner := range slices.Sorted(maps.Keys(gone)) {
 		if err == nil && owner != s.owner {
@@ -71,22 +72,22 @@ func (s *session) matchMembers(channel string) {
 	}
 }
 
-// matchNames renames the users of a fresh list whom the client knows by a name that they do not use any more.
-func (s *session) matchNames(users []client.User) {
-	right := map[string]bool{}
+// syncNicks sends a NICK line for each of the given users whom the client knows by an outdated nickname.
+func (s *session) syncNicks(users []client.User) {
+	isCurrent := map[string]bool{}
 	for _, u := range users {
-		right[u.Owner] = right[u.Owner] || u.Nick == s.roster.names[u.Owner]
+		isCurrent[u.Owner] = isCurrent[u.Owner] || u.Nick == s.roster.names[u.Owner]
 	}
 	for _, u := range users {
-		if old := s.roster.names[u.Owner]; old != "" && !right[u.Owner] {
+		if old := s.roster.names[u.Owner]; old != "" && !isCurrent[u.Owner] {
 			s.showRename(client.Event{Owner: u.Owner, Old: old, Nick: u.Nick}, true)
-			right[u.Owner] = true
+			isCurrent[u.Owner] = true
 		}
 	}
 }
 
-// enter shows the client that it is in a channel.
-func (s *session) enter(joined ircmsg.Message, p client.Place) {
+// showOwnJoin sends the user's own JOIN line, followed by the channel's topic, read marker and member list.
+func (s *session) showOwnJoin(joined ircmsg.Message, p client.Place) {
 	channel := joined.Params[0]
 	s.send(joined)
 	s.roster.channels[channel], s.roster.topics[channel] = map[string]bool{}, p.Topic
@@ -94,19 +95,19 @@ func (s *session) enter(joined ircmsg.Message, p client.Place) {
 		s.showTopic(p)
 	}
 	if s.caps[capMarker] {
-		s.markers.show(s, channel)
+		s.markers.fetchAndSend(s, channel)
 	}
 	s.listNames(channel, p.Private)
 	s.reply("366", channel, "End of /NAMES list")
 }
 
-// listNames sends the connected members of a channel, which replace those that the client knows.
+// listNames sends a channel's connected members as a NAMES reply, and replaces the roster's member list with them.
 func (s *session) listNames(channel string, private bool) {
 	if s.roster.channels[channel] == nil {
 		return
 	}
 	found, _ := s.cluster.All(s.ctx, client.Request{Do: "members", Room: channel})
-	s.matchNames(found.Users)
+	s.syncNicks(found.Users)
 	users := append(found.Users, client.User{Nick: s.name, Owner: s.owner})
 	listed := map[string]bool{}
 	kind := "="
@@ -119,11 +120,11 @@ func (s *session) listNames(channel string, private bool) {
 			continue
 		}
 		listed[u.Owner] = true
-		s.evict(client.Event{}, u.Nick, u.Owner)
+		s.evictPreviousOwner(client.Event{}, u.Nick, u.Owner)
 		s.roster.add(channel, u.Owner, u.Nick, u.Operator)
-		entry := s.listedAs(u.Owner)
+		entry := s.rosterSource(u.Owner)
 		if !s.caps[capHosts] {
-			entry = nickIn(entry)
+			entry = nickFromSource(entry)
 		}
 		if u.Operator {
 			entry = "@" + entry
@@ -144,11 +145,12 @@ func (s *session) listNames(channel string, private bool) {
 
 func (s *session) showTopic(p client.Place) {
 	s.reply("332", p.Room, p.Topic)
-	s.reply("333", p.Room, cmp.Or(toNick(p.TopicNick), serverName), number(p.TopicTime.Unix()))
+	s.reply("333", p.Room, cmp.Or(toIRCNick(p.TopicNick), serverName), formatInt(p.TopicTime.Unix()))
 }
 
-// eachChannel calls f for the channels of a list, and answers for other words.
-func (s *session) eachChannel(list string, f func(channel string)) {
+// forEachChannel calls f for each channel in a comma-separated list. It replies with an error to entries that are not
+// channel names.
+func (s *session) forEachChannel(list string, f func(channel string)) {
 	for channel := range strings.SplitSeq(list, ",") {
 		if isChannel(channel) {
 			f(channel)
@@ -158,54 +160,56 @@ func (s *session) eachChannel(list string, f func(channel string)) {
 	}
 }
 
-func (s *session) join(l line) {
+func (s *session) handleJoin(l line) {
 	if l.param(0) == "0" {
 		for _, channel := range slices.Sorted(maps.Keys(s.roster.channels)) {
-			s.leave(l, channel)
+			s.leaveChannel(l, channel)
 		}
 		return
 	}
 	keys := strings.Split(l.param(1), ",")
 	for i, word := range strings.Split(l.param(0), ",") {
-		s.eachChannel(word, func(channel string) { s.joinChannel(l, channel, i < len(keys) && keys[i] != "") })
+		s.forEachChannel(word, func(channel string) { s.joinChannel(l, channel, i < len(keys) && keys[i] != "") })
 	}
 }
 
-// joinChannel joins a room. A user who gives a key believes that the room is locked, so a key creates none.
+// joinChannel joins a room. It refuses to create the room if a channel key was given, because the user would wrongly
+// believe that the key protects the room.
 func (s *session) joinChannel(l line, channel string, hasKey bool) {
-	delete(s.consent.bounced, fold(channel))
-	if s.roster.channels[fold(channel)] != nil { // a client joins all its channels again at each start
+	delete(s.consent.bounced, foldName(channel))
+	if s.roster.channels[foldName(channel)] != nil { // clients rejoin all their channels on every start
 		return
 	}
-	if hasKey && !s.exists(channel) {
+	if hasKey && !s.roomExists(channel) {
 		s.reply("475", channel, "Not joined, because moniker has no channel keys. A private room needs an invitation, and a new room is open to every user. "+
 			"To make a private room: /join "+channel+" without a key, then /mode "+channel+" +i")
 		return
 	}
-	_, joined := s.change(l, client.Request{Do: "join", Room: channel})
-	if joined && hasKey && !s.placeOf(channel).Private {
-		s.notice(fold(channel), "Every user can join and read "+channel+", because moniker has no channel keys.")
+	_, joined := s.requestAndCatchUp(l, client.Request{Do: "join", Room: channel})
+	if joined && hasKey && !s.lookUpRoom(channel).Private {
+		s.sendNotice(foldName(channel), "Every user can join and read "+channel+", because moniker has no channel keys.")
 	}
 }
 
-// noPartingWords begins the text about the words of a PART or a QUIT.
-const noPartingWords = "Your parting words were not sent, because moniker shows none: "
+// partReasonNotSent is the prefix of the notice that a PART or QUIT reason was dropped.
+const partReasonNotSent = "Your parting words were not sent, because moniker shows none: "
 
-// part reports the same parting words only once, because many clients add their own to each PART.
-func (s *session) part(l line) {
+// handlePart handles PART. It warns only once per distinct reason that the reason was dropped, because many clients
+// add a default reason to every PART.
+func (s *session) handlePart(l line) {
 	before := len(s.roster.channels)
-	s.eachChannel(l.param(0), func(channel string) { s.leave(l, channel) })
+	s.forEachChannel(l.param(0), func(channel string) { s.leaveChannel(l, channel) })
 	hasLeft := len(s.roster.channels) < before
 	words := l.param(1)
-	if hasLeft && words != "" && !slices.Contains(s.partings, words) {
-		s.partings = append(s.partings, words)
-		s.notice("", noPartingWords+words)
+	if hasLeft && words != "" && !slices.Contains(s.partReasons, words) {
+		s.partReasons = append(s.partReasons, words)
+		s.sendNotice("", partReasonNotSent+words)
 	}
 }
 
-// leave leaves a room. If that is refused, it puts the client into the channel again, because a client may have
-// closed the window without waiting for the answer.
-func (s *session) leave(l line, channel string) {
+// leaveChannel leaves a room. If a PART is refused, it rejoins the client to the channel, because the client may have
+// closed the window without waiting for the reply.
+func (s *session) leaveChannel(l line, channel string) {
 	if room, err := chat.Room(channel); err == nil {
 		channel = room
 	}
@@ -214,34 +218,35 @@ func (s *session) leave(l line, channel string) {
 	if err == nil {
 		s.catchUp(answer.ID)
 		if answer.ID == "" {
-			s.refused(l, r, &client.Error{Code: "not in room"})
+			s.reportRefusal(l, r, &client.Error{Code: "not in room"})
 		}
 		return
 	}
-	if p := s.placeOf(channel); p.Joined && !typed {
-		s.enterAgain(p)
+	if p := s.lookUpRoom(channel); p.Joined && !typed {
+		s.rejoinAfterRefusedPart(p)
 	}
-	s.refused(l, r, err)
+	s.reportRefusal(l, r, err)
 }
 
-// enterAgain answers a refused PART. It completes the PART first, because weechat would otherwise finish a /cycle after
-// the user has really left. It does not do that twice in a row, because a client may answer a PART with a PART.
-func (s *session) enterAgain(p client.Place) {
+// rejoinAfterRefusedPart puts the client back into a channel. It echoes the PART before the JOIN, because weechat
+// would otherwise complete a pending /cycle when the user really leaves later. It never echoes the PART twice in a
+// row, because a client may respond to a PART with another PART.
+func (s *session) rejoinAfterRefusedPart(p client.Place) {
 	s.consent.bounced[p.Room] = !s.consent.bounced[p.Room]
 	if s.consent.bounced[p.Room] {
-		s.send(from(s.self(), "PART", p.Room))
+		s.send(makeLine(s.ownSource(), "PART", p.Room))
 	}
-	s.roster.drop(p.Room)
-	s.enter(from(s.self(), "JOIN", p.Room), p)
+	s.roster.removeChannel(p.Room)
+	s.showOwnJoin(makeLine(s.ownSource(), "JOIN", p.Room), p)
 }
 
-func (s *session) topic(l line) {
+func (s *session) handleTopic(l line) {
 	if len(l.Params) > 1 {
-		text, _, _ := toText(l.param(1))
-		s.eachChannel(l.param(0), func(channel string) { s.change(l, client.Request{Do: "topic", Room: channel, Text: text}) })
+		text, _, _ := parseMessageBody(l.param(1))
+		s.forEachChannel(l.param(0), func(channel string) { s.requestAndCatchUp(l, client.Request{Do: "topic", Room: channel, Text: text}) })
 		return
 	}
-	switch p := s.placeOf(l.param(0)); {
+	switch p := s.lookUpRoom(l.param(0)); {
 	case p.Room == "":
 		s.reply("403", l.param(0), "No such channel")
 	case p.Topic == "":
@@ -251,59 +256,60 @@ func (s *session) topic(l line) {
 	}
 }
 
-func (s *session) names(l line) {
+func (s *session) handleNames(l line) {
 	for channel := range strings.SplitSeq(l.param(0), ",") {
-		p := s.placeOf(channel)
+		p := s.lookUpRoom(channel)
 		s.listNames(p.Room, p.Private)
 		if p.Room != "" && !p.Joined {
-			s.notice("", "Only members see who is in "+p.Room+".")
+			s.sendNotice("", "Only members see who is in "+p.Room+".")
 		}
 	}
 	s.reply("366", l.param(0), "End of /NAMES list")
 }
 
-func (s *session) list(l line) {
+func (s *session) handleList(l line) {
 	found, _ := s.cluster.All(s.ctx, client.Request{Do: "rooms"})
 	wanted := strings.Split(cmp.Or(l.param(0), "*"), ",")
 	if len(l.Params) > 1 || strings.ContainsAny(l.param(0), "<>!") {
-		s.notice("", "LIST has no filters here, only names and masks such as #dev*.")
+		s.sendNotice("", "LIST has no filters here, only names and masks such as #dev*.")
 	}
 	s.reply("321", "Channel", "Users  Name")
 	for _, p := range found.Places {
-		if slices.ContainsFunc(wanted, func(mask string) bool { return matches(mask, p.Room) }) {
-			s.reply("322", p.Room, number(p.Connected), p.Topic)
+		if slices.ContainsFunc(wanted, func(mask string) bool { return matchesMask(mask, p.Room) }) {
+			s.reply("322", p.Room, formatInt(p.Connected), p.Topic)
 		}
 	}
 	s.reply("323", "End of /LIST")
 }
 
-func (s *session) invite(l line) {
-	s.eachChannel(l.param(1), func(channel string) { s.inviteTo(l, channel, l.param(0)) })
+func (s *session) handleInvite(l line) {
+	s.forEachChannel(l.param(1), func(channel string) { s.inviteUser(l, channel, l.param(0)) })
 }
 
-// inviteTo invites the user who would get a private message to the nick, because an invitation opens a room's messages.
-func (s *session) inviteTo(l line, channel, nick string) {
-	meant := s.requestIn("invite", nick)
-	byName := client.Request{Do: "invite", Room: channel, Nick: nameIn(nick)}
+// inviteUser invites a user to a room. It resolves the nick to the same identity that a direct message would go to,
+// because an invitation grants access to the room's messages.
+func (s *session) inviteUser(l line, channel, nick string) {
+	recipient := s.requestForTarget("invite", nick)
+	byName := client.Request{Do: "invite", Room: channel, Nick: nameFromTarget(nick)}
 	r := byName
-	if meant.ToOwner != "" {
-		r.Nick, r.Owner = "", meant.ToOwner
+	if recipient.ToOwner != "" {
+		r.Nick, r.Owner = "", recipient.ToOwner
 	}
-	if meant.ToOwner != "" && meant.To != "" {
-		found, ok := s.ask(l, client.Request{Do: "whois", Nick: meant.To})
+	if recipient.ToOwner != "" && recipient.To != "" {
+		found, ok := s.tryRequest(l, client.Request{Do: "whois", Nick: recipient.To})
 		if !ok {
 			return
 		}
-		if len(found.Users) == 0 || found.Users[0].Owner != meant.ToOwner {
-			s.refused(l, meant, &client.Error{Code: "other owner"})
+		if len(found.Users) == 0 || found.Users[0].Owner != recipient.ToOwner {
+			s.reportRefusal(l, recipient, &client.Error{Code: "other owner"})
 			return
 		}
 	}
 	answer, err := s.cluster.Do(s.ctx, r)
 	if err != nil {
-		s.refused(l, byName, err)
+		s.reportRefusal(l, byName, err)
 		return
 	}
 	s.reply("341", nick, channel)
-	s.showAnswer(fold(channel), answer)
+	s.showCommandOutput(foldName(channel), answer)
 }

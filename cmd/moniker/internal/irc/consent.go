@@ -7,33 +7,38 @@ import (
 	"moniker/sshfront/bot/client"
 )
 
-// codeConfirm is the error of a request that is done if the user repeats it.
+// codeConfirm is the error code for a request that the user must repeat in order to confirm it.
 const codeConfirm = "confirm"
 
-// act identifies a request that may need consent.
-type act struct{ do, room, nick, owner, text string }
+// action identifies a request that may need the user's confirmation.
+type action struct{ do, room, nick, owner, text string }
 
-func actOf(r client.Request) act { return act{r.Do, fold(r.Room), fold(r.Nick), r.Owner, r.Text} }
-
-func (a act) removes() bool { return a.do == "kick" || a.do == "ban" }
-
-// consent remembers the questions that the user was asked.
-type consent struct {
-	now, before act             // what the present and the previous act of the user were asked about
-	closing     map[string]bool // the rooms with a question about leaving, which the node may still hold open
-	bounced     map[string]bool // the channels whose last PART was answered with PART and JOIN
+func actionOf(r client.Request) action {
+	return action{r.Do, foldName(r.Room), foldName(r.Nick), r.Owner, r.Text}
 }
 
-func newConsent() consent { return consent{closing: map[string]bool{}, bounced: map[string]bool{}} }
+func (a action) isKickOrBan() bool { return a.do == "kick" || a.do == "ban" }
 
-// isAct reports whether a line may change something. Clients send the other lines by themselves at any time.
-func isAct(l line) bool {
+// consentState tracks the confirmation prompts that were shown to the user.
+type consentState struct {
+	current, previous action          // the requests that caused a prompt during the user's current and previous action
+	leavePrompted     map[string]bool // rooms for which a prompt to confirm leaving may still be pending at the node
+	bounced           map[string]bool // the channels whose last PART was answered with PART and JOIN
+}
+
+func newConsentState() consentState {
+	return consentState{leavePrompted: map[string]bool{}, bounced: map[string]bool{}}
+}
+
+// isUserAction reports whether a line may change state in the cluster. Clients may send all other lines automatically
+// at any time.
+func isUserAction(l line) bool {
 	switch l.Command {
 	case "PRIVMSG", "NOTICE", "REDACT", "JOIN", "PART", "INVITE", "KICK", "NICK", "MONIKER":
 		return true
 	case "TOPIC":
 		return len(l.Params) > 1
-	case "MODE": // but not a request for the modes or a list
+	case "MODE": // queries for the modes or for a list do not count
 		return len(l.Params) > 2 || strings.Trim(l.param(1), "+bqeI") != ""
 	case "TAGMSG":
 		return l.HasTag("+draft/react") || l.HasTag("+draft/unreact")
@@ -41,73 +46,75 @@ func isAct(l line) bool {
 	return false
 }
 
-// begin is called for each line. Only the next act can answer a question.
-func (c *consent) begin(l line) {
-	if isAct(l) || l.Command == "BATCH" {
-		c.before, c.now = c.now, act{}
+// beginLine must be called for each line. A user action expires older prompts, because only the action directly after
+// a prompt can confirm it.
+func (c *consentState) beginLine(l line) {
+	if isUserAction(l) || l.Command == "BATCH" {
+		c.previous, c.current = c.current, action{}
 	}
 }
 
-func (c *consent) hasAsked() bool { return c.now != act{} }
+func (c *consentState) hasPrompted() bool { return c.current != action{} }
 
-// repeats reports whether the user was asked about a request at their previous act.
-func (c *consent) repeats(r client.Request) bool { return c.before == actOf(r) }
+// isConfirmation reports whether r repeats the request that caused a prompt during the user's previous action.
+func (c *consentState) isConfirmation(r client.Request) bool { return c.previous == actionOf(r) }
 
-// followsRemoval reports whether a kick or a ban comes after a question about another one in its room, as in /kickban.
-// A node would take it for the answer.
-func (c *consent) followsRemoval(r client.Request) bool {
-	a := actOf(r)
-	near := func(asked act) bool { return asked.removes() && asked.room == a.room }
-	return a.removes() && (near(c.now) || (near(c.before) && c.before != a))
+// followsRemovalPrompt reports whether r is a kick or ban that follows a prompt about another kick or ban in the same
+// room, as happens with /kickban. A node would mistake r for the confirmation.
+func (c *consentState) followsRemovalPrompt(r client.Request) bool {
+	a := actionOf(r)
+	isRemovalInRoom := func(asked action) bool { return asked.isKickOrBan() && asked.room == a.room }
+	return a.isKickOrBan() && (isRemovalInRoom(c.current) || (isRemovalInRoom(c.previous) && c.previous != a))
 }
 
-func question(text string) error { return &client.Error{Code: codeConfirm, Text: text} }
+func newPromptError(text string) error { return &client.Error{Code: codeConfirm, Text: text} }
 
-// do makes a request. If that may need consent and the node cannot ask, the bridge asks.
-func (s *session) do(r client.Request) (client.Event, error) {
+// doRequest sends a request to the cluster. If the request may need confirmation and the node does not support
+// prompts, the bridge prompts the user itself.
+func (s *session) doRequest(r client.Request) (client.Event, error) {
 	sent := r
-	if owner := s.roster.ownerApart(r.Nick); owner != "" {
+	if owner := s.roster.aliasOwner(r.Nick); owner != "" {
 		sent.Nick, sent.Owner = "", owner
 	}
 	switch {
-	case r.Do != "leave" && r.Do != "command" && !actOf(r).removes():
+	case r.Do != "leave" && r.Do != "command" && !actionOf(r).isKickOrBan():
 		return s.cluster.Do(s.ctx, sent)
-	case s.consent.followsRemoval(r):
-		return client.Event{}, removalQuestion(r.Room)
+	case s.consent.followsRemovalPrompt(r):
+		return client.Event{}, removalPrompt(r.Room)
 	}
 	answer, err := s.cluster.DoAsking(s.ctx, sent)
 	if err != client.ErrNodeCannotAsk {
 		return answer, err
 	}
-	if !s.consent.repeats(r) {
-		if err := s.ownQuestion(r); err != nil {
+	if !s.consent.isConfirmation(r) {
+		if err := s.localPrompt(r); err != nil {
 			return client.Event{}, err
 		}
 	}
 	return s.cluster.Do(s.ctx, sent)
 }
 
-// doLeave makes the request leave. Only a typed MONIKER command confirms it, because clients send PART for /cycle and
-// for a closed window, and some send it twice.
+// doLeave sends a "leave" request. Only a MONIKER command typed by the user can confirm it, because clients send PART
+// for /cycle and when a window is closed, and some send it twice.
 func (s *session) doLeave(r client.Request, typed bool) (client.Event, error) {
-	if !typed && s.consent.closing[r.Room] {
-		if err := s.ownQuestion(r); err != nil {
+	if !typed && s.consent.leavePrompted[r.Room] {
+		if err := s.localPrompt(r); err != nil {
 			return client.Event{}, err
 		}
 	}
-	answer, err := s.do(r)
-	if code, _ := codeOf(err); code == codeConfirm && typed && s.consent.repeats(r) { // the bridge or another node has asked
-		answer, err = s.do(r)
+	answer, err := s.doRequest(r)
+	if code, _ := refusalCodeAndText(err); code == codeConfirm && typed && s.consent.isConfirmation(r) { // the user has already confirmed a prompt from the bridge or another node
+		answer, err = s.doRequest(r)
 	}
 	if err == nil {
-		delete(s.consent.closing, r.Room)
+		delete(s.consent.leavePrompted, r.Room)
 	}
 	return answer, err
 }
 
-// ownQuestion returns the bridge's question about a request, or nil. Unlike a node, it does not look whether there
-// are messages to lose.
-func (s *session) ownQuestion(r client.Request) error {
+// localPrompt returns the bridge's own confirmation prompt for r as an error, or nil if r needs none. Unlike a node,
+// it does not check whether any messages would be lost.
+func (s *session) localPrompt(r client.Request) error {
 	name, args := r.Do, ""
 	if r.Do == "command" {
 		name, args = cutWord(r.Text[1:])
@@ -117,40 +124,41 @@ func (s *session) ownQuestion(r client.Request) error {
 	case name == "leave" && r.Room != room.Lobby:
 		found, err := s.cluster.Do(s.ctx, client.Request{Do: "rooms", Room: r.Room})
 		if len(found.Places) > 0 && found.Places[0].Joined && found.Places[0].Members == 1 {
-			return question("") // showQuestion has the text
+			return newPromptError("") // showPrompt supplies the text
 		}
 		return err
-	case (name == "kick" || name == "ban") && !s.placeOf(r.Room).Joined:
-		return removalQuestion(r.Room)
+	case (name == "kick" || name == "ban") && !s.lookUpRoom(r.Room).Joined:
+		return removalPrompt(r.Room)
 	case name == "keep" && args != "":
-		return question("This may erase messages of " + r.Room + ", for good." + repeatIt)
+		return newPromptError("This may erase messages of " + r.Room + ", for good." + repeatToConfirm)
 	case name == "open":
-		return question("This lets everybody enter " + r.Room + " and read all that was said while it was private." + repeatIt)
+		return newPromptError("This lets everybody enter " + r.Room + " and read all that was said while it was private." + repeatToConfirm)
 	case name == "delete" && len(strings.Fields(args)) > 1:
-		return question("This deletes messages of a user in " + r.Room + ", for good." + repeatIt)
+		return newPromptError("This deletes messages of a user in " + r.Room + ", for good." + repeatToConfirm)
 	}
 	return nil
 }
 
-const repeatIt = " To do that, repeat the command."
+const repeatToConfirm = " To do that, repeat the command."
 
-func removalQuestion(room string) error {
-	return question("If this removes the last member of " + room + ", no user can read its messages again." + repeatIt)
+func removalPrompt(room string) error {
+	return newPromptError("If this removes the last member of " + room + ", no user can read its messages again." + repeatToConfirm)
 }
 
-// showQuestion shows a question with the way to confirm it in IRC, and records it.
-func (s *session) showQuestion(l line, r client.Request, text string) {
-	const again = "type again: " // a node continues with the line for a terminal
-	s.consent.now = actOf(r)
+// showPrompt shows a confirmation prompt with instructions for confirming it from IRC, and records the prompt as
+// pending.
+func (s *session) showPrompt(l line, r client.Request, text string) {
+	const again = "type again: " // in a node's prompt, the command in terminal syntax follows this text
+	s.consent.current = actionOf(r)
 	switch start, _, hasLine := strings.Cut(text, again); {
 	case r.Do == "leave":
-		s.consent.closing[r.Room] = true
+		s.consent.leavePrompted[r.Room] = true
 		text = "You are still in " + r.Room + ". You are its last member, so leaving closes it, and no user can read its messages again. " +
 			"To leave: /quote MONIKER " + r.Room + " part"
 	case hasLine && l.Command == "MONIKER":
-		text = start + again + "/quote MONIKER " + l.rest
-	case hasLine && r.Text == slashFor("-i"):
+		text = start + again + "/quote MONIKER " + l.rawParams
+	case hasLine && r.Text == slashCommandForMode("-i"):
 		text = start + again + "/mode " + r.Room + " -i"
 	}
-	s.notice(fold(r.Room), text)
+	s.sendNotice(foldName(r.Room), text)
 }

@@ -12,41 +12,42 @@ import (
 	"moniker/sshfront/bot/client"
 )
 
-// The bounds of the bridge's memory. A message for the user that it forgets stays unread.
+// These limits bound the bridge's memory use. A mention or direct message whose delivery record is evicted stays
+// unread.
 const (
-	keptDeliveries = 5000   // of each place
-	maxUnconfirmed = 20_000 // functions that wait for a PONG
+	maxDeliveries  = 5000   // delivery records retained per place
+	maxUnconfirmed = 20_000 // callbacks waiting for a PONG
 )
 
-// place is a room, or the conversation with an owner.
+// place identifies a room by its name, or a direct conversation by the partner's identity.
 type place struct{ room, partner string }
 
-func (p place) request(do string) client.Request {
+func (p place) newRequest(do string) client.Request {
 	return client.Request{Do: do, Room: p.room, ToOwner: p.partner}
 }
 
-// placeOfMessage returns the place of a message, or of an event about one.
+// placeOfMessage returns the room or conversation that a message, or an event about a message, belongs to.
 func (s *session) placeOfMessage(e client.Event) place {
 	if !e.Private {
 		return place{room: e.Room}
 	}
-	_, owner := s.partnerIn(e)
+	_, owner := s.conversationPartner(e)
 	return place{partner: owner}
 }
 
-// delivery is a message that was sent to a client.
+// delivery records that a message was sent to a client.
 type delivery struct {
 	id           id.Event
-	text         digest // of the text that was sent last, which is "" after a deletion
+	text         digest // digest of the text last sent, or of "" after a deletion
 	forUser, own bool
-	ping         int // the number of the PING that follows it
+	ping         int // sequence number of the PING that follows the message
 }
 
 type digest [sha256.Size]byte
 
 func digestOf(text string) digest { return sha256.Sum256([]byte(text)) }
 
-// deliveries has the messages that were sent of each place, oldest first.
+// deliveries maps each place to the messages that were sent to the client, oldest first.
 type deliveries map[place][]delivery
 
 func (all deliveries) search(p place, at id.Event) (int, bool) {
@@ -60,48 +61,49 @@ func (all deliveries) find(p place, at id.Event) (delivery, bool) {
 	return delivery{}, false
 }
 
-// last returns the newest message of a place, or zero.
-func (all deliveries) last(p place) id.Event {
+// lastID returns the ID of the newest delivered message in a place, or the zero ID.
+func (all deliveries) lastID(p place) id.Event {
 	if len(all[p]) == 0 {
 		return id.Event{}
 	}
 	return all[p][len(all[p])-1].id
 }
 
-// add records a delivery. A full place keeps its last page, and the newer ones of the messages for the user.
+// add records a delivery. When a place exceeds its limit, add retains only the last page of messages and the most
+// recent messages addressed to the user.
 func (all deliveries) add(p place, d delivery) {
 	if i, found := all.search(p, d.id); !found {
 		all[p] = slices.Insert(all[p], i, d)
 	} else if old := &all[p][i]; old.text != d.text {
 		*old = d
 	}
-	if list := all[p]; len(list) > keptDeliveries+pageSize {
+	if list := all[p]; len(list) > maxDeliveries+pageSize {
 		recent := list[len(list)-pageSize].id
 		list = slices.DeleteFunc(list, func(d delivery) bool { return !d.forUser && recent.After(d.id) })
-		all[p] = list[max(0, len(list)-keptDeliveries):]
+		all[p] = list[max(0, len(list)-maxDeliveries):]
 	}
 }
 
-// ledger has the deliveries to all connections of a bridge. Its methods are safe for concurrent use.
-type ledger struct {
+// sharedDeliveries records the deliveries to all connections of a bridge. Its methods are safe for concurrent use.
+type sharedDeliveries struct {
 	mu  sync.Mutex
 	all deliveries
 }
 
-func (l *ledger) add(p place, d delivery) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.all == nil {
-		l.all = deliveries{}
+func (s *sharedDeliveries) add(p place, d delivery) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.all == nil {
+		s.all = deliveries{}
 	}
-	l.all.add(p, d)
+	s.all.add(p, d)
 }
 
-func (l *ledger) snapshot() deliveries {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (s *sharedDeliveries) snapshot() deliveries {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	all := deliveries{}
-	for p, list := range l.all {
+	for p, list := range s.all {
 		all[p] = slices.Clone(list)
 	}
 	return all
@@ -110,80 +112,83 @@ func (l *ledger) snapshot() deliveries {
 // recordDelivery records that a message, its edit or its deletion was sent to the client.
 func (s *session) recordDelivery(e client.Event) {
 	p := s.placeOfMessage(e)
-	d := delivery{id: eventID(cmp.Or(e.Of, e.ID)), text: digestOf(e.Text), forUser: e.Mention, own: e.Owner == s.owner}
-	d.ping = s.receipts.request(e.Mention && !s.bot)
+	d := delivery{id: parseEventID(cmp.Or(e.Of, e.ID)), text: digestOf(e.Text), forUser: e.Mention, own: e.Owner == s.owner}
+	d.ping = s.receipts.schedulePing(e.Mention && !s.bot)
 	s.shown.add(p, d)
-	s.receipts.then(func() { s.server.delivered.add(p, d) })
+	s.receipts.runAfterAck(func() { s.server.delivered.add(p, d) })
 }
 
-// askForReceipt sends a PING if one is due. It waits while a labeled response holds back lines.
-func (s *session) askForReceipt() {
+// sendReceiptPing sends a PING if one is needed to confirm delivery. It does nothing while lines are buffered for a
+// labeled response.
+func (s *session) sendReceiptPing() {
 	if len(s.out.lines) > 0 {
 		return
 	}
-	if token := s.receipts.next(); token != "" {
-		s.wire.write(from("", "PING", token))
+	if token := s.receipts.nextPingToken(); token != "" {
+		s.wire.write(makeLine("", "PING", token))
 	}
 }
 
 const receiptPrefix = "received-"
 
-// receipts finds out by numbered PINGs which lines a client has received, because a write also succeeds if the client is
-// gone. A line that follows a PONG was sent by a client that had all lines before that PING.
-type receipts struct {
-	needed, sent, answered int // numbers of PINGs
+// receiptTracker uses numbered PINGs to determine which lines a client has received, because a write can succeed even
+// if the client is gone. A PONG proves that the client has received every line before the matching PING.
+type receiptTracker struct {
+	needed, sent, answered int // PING sequence numbers
 	urgent                 bool
-	waiting                []afterPong
+	waiting                []pongCallback
 }
 
-type afterPong struct {
+type pongCallback struct {
 	ping int
 	run  func()
 }
 
-// request asks for a PING, and returns its number. Only an urgent PING is sent while another has no answer.
-func (r *receipts) request(urgent bool) int {
+// schedulePing schedules a PING and returns its sequence number. Only an urgent PING is sent while an earlier PING is
+// unanswered.
+func (r *receiptTracker) schedulePing(urgent bool) int {
 	r.needed = r.sent + 1
 	r.urgent = r.urgent || urgent
 	return r.needed
 }
 
-// next returns the token of a PING that is to be sent now, or "".
-func (r *receipts) next() string {
+// nextPingToken returns the token of the PING that is due and marks that PING as sent. It returns "" if none is due.
+func (r *receiptTracker) nextPingToken() string {
 	if r.needed == r.sent || (r.answered < r.sent && !r.urgent) {
 		return ""
 	}
 	r.sent, r.urgent = r.needed, false
-	return receiptPrefix + number(r.sent)
+	return receiptPrefix + formatInt(r.sent)
 }
 
-// settled reports whether the client has confirmed all messages that were sent so far.
-func (r *receipts) settled() bool { return r.answered == r.needed }
+// isAllAcked reports whether the client has acknowledged all messages sent so far.
+func (r *receiptTracker) isAllAcked() bool { return r.answered == r.needed }
 
-// then calls f when the client has confirmed all messages that were sent so far, or at flush.
-func (r *receipts) then(f func()) {
-	if r.settled() {
+// runAfterAck calls f once the client has acknowledged all messages sent so far, or when flush is called. It drops f
+// if maxUnconfirmed callbacks are already waiting.
+func (r *receiptTracker) runAfterAck(f func()) {
+	if r.isAllAcked() {
 		f()
 	} else if len(r.waiting) < maxUnconfirmed {
-		r.waiting = append(r.waiting, afterPong{r.needed, f})
+		r.waiting = append(r.waiting, pongCallback{r.needed, f})
 	}
 }
 
-// confirm takes the parameters of a PONG.
-func (r *receipts) confirm(params []string) {
+// recordPong records the acknowledgement in the parameters of a PONG and runs the callbacks that were waiting for it.
+func (r *receiptTracker) recordPong(params []string) {
 	for _, token := range params {
 		digits, ours := strings.CutPrefix(token, receiptPrefix)
 		if n, err := strconv.Atoi(digits); ours && err == nil && n <= r.sent {
 			r.answered = max(r.answered, n)
 		}
 	}
-	r.runUpTo(r.answered)
+	r.runCallbacks(r.answered)
 }
 
-// flush calls all waiting functions, and confirms nothing.
-func (r *receipts) flush() { r.runUpTo(r.needed) }
+// flush runs all waiting callbacks without marking any message as acknowledged.
+func (r *receiptTracker) flush() { r.runCallbacks(r.needed) }
 
-func (r *receipts) runUpTo(ping int) {
+func (r *receiptTracker) runCallbacks(ping int) {
 	for len(r.waiting) > 0 && r.waiting[0].ping <= ping {
 		first := r.waiting[0]
 		r.waiting = r.waiting[1:]
@@ -191,4 +196,4 @@ func (r *receipts) runUpTo(ping int) {
 	}
 }
 
-func (r *receipts) confirmed(d delivery) bool { return d.ping <= r.answered }
+func (r *receiptTracker) isAcked(d delivery) bool { return d.ping <= r.answered }

@@ -6,10 +6,10 @@ import (
 	"moniker/fsm/id"
 )
 
-func TestDeliveriesForgetOrdinaryLinesFirst(t *testing.T) {
+func TestDeliveriesEvictOrdinaryMessagesBeforeMentions(t *testing.T) {
 	all := deliveries{}
 	room, conversation := place{room: "#ops"}, place{partner: "bob"}
-	const n = 3 * keptDeliveries
+	const n = 3 * maxDeliveries
 	for i := range id.Index(n) {
 		all.add(room, delivery{id: id.Event{Index: i}, forUser: i == 1})
 		all.add(conversation, delivery{id: id.Event{Index: i}, forUser: true})
@@ -18,8 +18,8 @@ func TestDeliveriesForgetOrdinaryLinesFirst(t *testing.T) {
 		t.Error("the mention is forgotten")
 	}
 	for p, list := range all {
-		if len(list) > keptDeliveries+pageSize || all.last(p).Index != n-1 {
-			t.Errorf("%v has %d deliveries up to %v", p, len(list), all.last(p))
+		if len(list) > maxDeliveries+pageSize || all.lastID(p).Index != n-1 {
+			t.Errorf("%v has %d deliveries up to %v", p, len(list), all.lastID(p))
 		}
 	}
 }

@@ -22,41 +22,42 @@ import (
 	"moniker/test/rig"
 )
 
-const patience = time.Minute
+const testTimeout = time.Minute
 
-// node is a cluster of one real node.
-type node struct {
+// testNode is a real single-node cluster.
+type testNode struct {
 	*testing.T
 	dir, address string
 
 	mu   sync.Mutex
-	open map[string][]io.Closer // the connections of bridges, by user
+	open map[string][]io.Closer // the bridges' SSH connections, by user
 }
 
-func startNode(t *testing.T) *node {
+func startNode(t *testing.T) *testNode {
 	long.SkipIfShort(t, "it waits for a real node")
 	t.Parallel()
-	n := &node{T: t, dir: t.TempDir(), address: ports.FreeAddr(t), open: map[string][]io.Closer{}}
+	n := &testNode{T: t, dir: t.TempDir(), address: ports.FreeAddr(t), open: map[string][]io.Closer{}}
 	args := []string{"serve", "--dir", n.dir, "--name", "n1", "--init", "--init-wait", "0", "--ssh", n.address, "--peer", ports.FreeAddr(t)}
-	n.background(func(ctx context.Context) { app.Main(ctx, args, app.Streams{Out: io.Discard, Err: io.Discard}) })
-	n.admin("setting", "set", "rate.burst", "5000")
-	n.admin("setting", "set", "lease.grace", "0s", "--yes")
+	n.runInBackground(func(ctx context.Context) { app.Main(ctx, args, app.Streams{Out: io.Discard, Err: io.Discard}) })
+	n.runAdmin("setting", "set", "rate.burst", "5000")
+	n.runAdmin("setting", "set", "lease.grace", "0s", "--yes")
 	return n
 }
 
-// background runs f until the test ends. The last one ends first.
-func (n *node) background(f func(context.Context)) {
+// runInBackground runs f in a goroutine until the test ends. The goroutines are stopped in reverse order of their
+// start.
+func (n *testNode) runInBackground(f func(context.Context)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { f(ctx) })
 	n.Cleanup(func() { cancel(); running.Wait() })
 }
 
-func (n *node) admin(args ...string) {
+func (n *testNode) runAdmin(args ...string) {
 	n.Helper()
 	var out rig.Output
 	exit, args := 0, slices.Concat([]string{"admin", "--dir", n.dir}, args)
-	rig.Holds(patience, func() bool {
+	rig.WaitUntil(testTimeout, func() bool {
 		exit = app.Main(n.Context(), args, app.Streams{Out: &out, Err: &out})
 		return exit == cli.Done || exit == cli.Usage // the node may still be starting
 	})
@@ -65,91 +66,93 @@ func (n *node) admin(args ...string) {
 	}
 }
 
-// cluster returns how the key of a user reaches the node.
-func (n *node) cluster(who string) client.Config {
+// clientConfig returns a client configuration that dials the node with the given user's key.
+func (n *testNode) clientConfig(keyOwner string) client.Config {
 	return client.Config{
 		Nodes: func() []string { return []string{"n1"} },
 		Dial: func(context.Context, string) (io.ReadWriteCloser, error) {
-			conn, err := rig.Dial(n.address, who, patience)
+			conn, err := rig.Dial(n.address, keyOwner, testTimeout)
 			if err != nil {
 				return nil, err
 			}
 			n.mu.Lock()
-			n.open[who] = append(n.open[who], conn)
+			n.open[keyOwner] = append(n.open[keyOwner], conn)
 			n.mu.Unlock()
 			return client.Open(conn)
 		},
 	}
 }
 
-// cut closes the SSH connections of a user's bridges. Bridges that are cut together reconnect in any order.
-func (n *node) cut(who string) {
+// dropConnections closes the SSH connections of a user's bridges. Bridges that are disconnected together may
+// reconnect in any order.
+func (n *testNode) dropConnections(keyOwner string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, conn := range n.open[who] {
+	for _, conn := range n.open[keyOwner] {
 		conn.Close()
 	}
 }
 
-func (n *node) listen(srv *irc.Server) string {
+func (n *testNode) startBridge(srv *irc.Server) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		n.Fatal(err)
 	}
-	n.background(func(ctx context.Context) { srv.Serve(ctx, l) })
+	n.runInBackground(func(ctx context.Context) { srv.Serve(ctx, l) })
 	return l.Addr().String()
 }
 
-// user is an IRC client.
-type user struct {
+// ircClient is an IRC client that a test controls.
+type ircClient struct {
 	*testing.T
-	conn  net.Conn
-	lines *bufio.Scanner
-	deaf  bool // it answers no PING, like a client that is gone
+	conn         net.Conn
+	lines        *bufio.Scanner
+	ignoresPings bool // if set, the client answers no PING, as if it were gone
 }
 
-func (n *node) dial(address string) *user {
+func (n *testNode) dial(address string) *ircClient {
 	conn, err := net.Dial("tcp", address)
 	if err != nil {
 		n.Fatal(err)
 	}
 	n.Cleanup(func() { conn.Close() })
-	_ = conn.SetDeadline(time.Now().Add(2 * patience))
-	return &user{T: n.T, conn: conn, lines: bufio.NewScanner(conn)}
+	_ = conn.SetDeadline(time.Now().Add(2 * testTimeout))
+	return &ircClient{T: n.T, conn: conn, lines: bufio.NewScanner(conn)}
 }
 
-// connect sends a registration under the key of who.
-func (n *node) connect(who, nick string, caps ...string) *user {
-	u := n.dial(n.listen(&irc.Server{Cluster: n.cluster(who)}))
-	u.sends("CAP REQ :"+strings.Join(caps, " "), "NICK "+nick, "USER u 0 * :u", "CAP END")
+// connect starts a bridge with keyOwner's SSH key, connects to it, and sends the IRC registration commands.
+func (n *testNode) connect(keyOwner, nick string, caps ...string) *ircClient {
+	u := n.dial(n.startBridge(&irc.Server{Cluster: n.clientConfig(keyOwner)}))
+	u.send("CAP REQ :"+strings.Join(caps, " "), "NICK "+nick, "USER u 0 * :u", "CAP END")
 	return u
 }
 
-// logIn returns users who have seen all that there is so far.
-func (n *node) logIn(nick string, caps ...string) *user {
+// logIn connects a client and consumes all lines that the bridge sends at login.
+func (n *testNode) logIn(nick string, caps ...string) *ircClient {
 	u := n.connect(nick, nick, caps...)
 	u.sync()
 	return u
 }
 
-func (u *user) sends(lines ...string) {
-	u.Helper()
-	if _, err := io.WriteString(u.conn, strings.Join(lines, "\r\n")+"\r\n"); err != nil {
-		u.Fatal(err)
+func (c *ircClient) send(lines ...string) {
+	c.Helper()
+	if _, err := io.WriteString(c.conn, strings.Join(lines, "\r\n")+"\r\n"); err != nil {
+		c.Fatal(err)
 	}
 }
 
-// until returns the lines up to one that has a text, or up to the end.
-func (u *user) until(text string) (all []string) {
-	u.Helper()
-	for u.lines.Scan() {
-		l := u.lines.Text()
+// readUntil returns the lines up to and including the first one that contains text. It fails the test if the
+// connection ends first.
+func (c *ircClient) readUntil(text string) (all []string) {
+	c.Helper()
+	for c.lines.Scan() {
+		l := c.lines.Text()
 		if body := tags.ReplaceAllString(l, ""); len(body) > 510 {
-			u.Errorf("a line has %d bytes: %s", len(body), l)
+			c.Errorf("a line has %d bytes: %s", len(body), l)
 		}
 		token, ping := strings.CutPrefix(tags.ReplaceAllString(l, ""), "PING ")
-		if ping && !u.deaf {
-			u.sends("PONG " + token)
+		if ping && !c.ignoresPings {
+			c.send("PONG " + token)
 		} else if !ping {
 			all = append(all, l)
 		}
@@ -157,16 +160,16 @@ func (u *user) until(text string) (all []string) {
 			return all
 		}
 	}
-	u.Fatalf("no line has %q (%v):\n%s", text, u.lines.Err(), strings.Join(all, "\n"))
+	c.Fatalf("no line has %q (%v):\n%s", text, c.lines.Err(), strings.Join(all, "\n"))
 	return nil
 }
 
-// sync sends lines, and returns all that comes until a PING after them is handled. It waits for the refusal of a
-// further line, because a slow bridge answers a PING out of turn.
-func (u *user) sync(lines ...string) []string {
-	u.Helper()
-	u.sends(append(lines, "PING synced", "CAP synced")...)
-	return slices.DeleteFunc(u.until(" synced :Invalid CAP"), func(l string) bool { return strings.Contains(l, "synced") })
+// sync sends lines followed by a PING, and returns everything received until the PING has been handled. It detects
+// that point by the error reply to an extra invalid command, because a slow bridge answers a PING out of order.
+func (c *ircClient) sync(lines ...string) []string {
+	c.Helper()
+	c.send(append(lines, "PING synced", "CAP synced")...)
+	return slices.DeleteFunc(c.readUntil(" synced :Invalid CAP"), func(l string) bool { return strings.Contains(l, "synced") })
 }
 
 var (
@@ -174,34 +177,35 @@ var (
 	tags  = regexp.MustCompile(`^@\S+ `)
 )
 
-// does sends a line unless it is "", and checks all lines that come, without tags and hosts. In want, ... is any text.
-func (u *user) does(line string, want ...string) []string {
-	u.Helper()
-	all := u.sync(line)
+// sendAndExpect sends a line, which may be empty, and checks that the received lines match want, ignoring tags and
+// hosts. In want, "..." matches any text.
+func (c *ircClient) sendAndExpect(line string, want ...string) []string {
+	c.Helper()
+	all := c.sync(line)
 	var got []string
 	for _, l := range all {
 		got = append(got, strings.TrimPrefix(hosts.ReplaceAllString(tags.ReplaceAllString(l, ""), ""), ":moniker.local "))
 	}
 	pattern := strings.ReplaceAll(regexp.QuoteMeta(strings.Join(want, "\n")), `\.\.\.`, ".*")
 	if !regexp.MustCompile("^" + pattern + "$").MatchString(strings.Join(got, "\n")) {
-		u.Fatalf("%q is followed by\n%s\nwant\n%s", line, strings.Join(got, "\n"), strings.Join(want, "\n"))
+		c.Fatalf("%q is followed by\n%s\nwant\n%s", line, strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 	return all
 }
 
-func (u *user) gets(want ...string) []string {
-	u.Helper()
-	return u.does("", want...)
+func (c *ircClient) expect(want ...string) []string {
+	c.Helper()
+	return c.sendAndExpect("", want...)
 }
 
-func (u *user) quits() {
-	u.Helper()
-	u.sends("QUIT")
-	u.until("ERROR")
+func (c *ircClient) quit() {
+	c.Helper()
+	c.send("QUIT")
+	c.readUntil("ERROR")
 }
 
-// tag returns a tag of a line.
-func tag(line, name string) string {
+// tagValue returns the value of the named tag in a raw IRC line, or "".
+func tagValue(line, name string) string {
 	for pair := range strings.SplitSeq(strings.Fields(line)[0][1:], ";") {
 		if value, is := strings.CutPrefix(pair, name+"="); is {
 			return value
@@ -210,8 +214,8 @@ func tag(line, name string) string {
 	return ""
 }
 
-// inRoom returns alice, who runs #ops, and bob, who is in it.
-func (n *node) inRoom(caps ...string) (alice, bob *user) {
+// setUpOpsRoom logs in alice and bob and joins both to #ops, with alice as the room operator.
+func (n *testNode) setUpOpsRoom(caps ...string) (alice, bob *ircClient) {
 	alice, bob = n.logIn("alice", caps...), n.logIn("bob", caps...)
 	alice.sync("JOIN #ops")
 	bob.sync("JOIN #ops")
@@ -219,7 +223,7 @@ func (n *node) inRoom(caps ...string) (alice, bob *user) {
 	return alice, bob
 }
 
-func numbered(format string, from, to int) (all []string) {
+func numberedLines(format string, from, to int) (all []string) {
 	for i := from; i < to; i++ {
 		all = append(all, fmt.Sprintf(format, i))
 	}

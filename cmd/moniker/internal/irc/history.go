@@ -12,14 +12,15 @@ import (
 )
 
 const (
-	maxHistory = 1000 // messages for one CHATHISTORY
-	pageSize   = 200  // messages in one answer of a node
-	maxPages   = 20   // of one list, because nothing else is shown meanwhile
+	maxHistory = 1000 // max messages per CHATHISTORY command
+	pageSize   = 200  // max messages per response from a node
+	maxPages   = 20   // max pages per query, because the session shows nothing else while it fetches them
 )
 
-// messages returns up to limit messages of a request, oldest first, and the answer for its last page. A client takes
-// a short answer for the end of the history, so it follows pages that are short because of long texts.
-func (s *session) messages(r client.Request, limit int) (all []client.Event, last client.Event, err error) {
+// fetchMessages returns up to limit messages matching r, oldest first, and the response for the last page. It
+// continues after pages that long texts have shortened, because a client treats a short reply as the end of the
+// history.
+func (s *session) fetchMessages(r client.Request, limit int) (all []client.Event, last client.Event, err error) {
 	for pages := 0; len(all) < limit && pages < maxPages; pages++ {
 		r.Limit = min(limit-len(all), pageSize)
 		if last, err = s.cluster.Do(s.ctx, r); err != nil {
@@ -31,31 +32,33 @@ func (s *session) messages(r client.Request, limit int) (all []client.Event, las
 			break
 		}
 	}
-	return inOrder(all), last, err
+	return sortAndDedup(all), last, err
 }
 
-// inOrder sorts messages, and drops those that are there twice.
-func inOrder(all []client.Event) []client.Event {
-	slices.SortFunc(all, func(a, b client.Event) int { return eventID(a.ID).Compare(eventID(b.ID)) })
+// sortAndDedup sorts messages by ID and removes duplicates.
+func sortAndDedup(all []client.Event) []client.Event {
+	slices.SortFunc(all, func(a, b client.Event) int { return parseEventID(a.ID).Compare(parseEventID(b.ID)) })
 	return slices.CompactFunc(all, func(a, b client.Event) bool { return a.ID == b.ID })
 }
 
-// The bounds of recallPartners. Each conversation costs a read of the rate limit.
+// These limits bound how much history pinPartnersFromHistory reads. Each conversation counts as one read against the
+// rate limit.
 const (
-	recalledConversations = 20
-	recalledMessages      = 50
+	maxScannedConversations = 20
+	maxScannedMessages      = 50
 )
 
-// recallPartners pins each name to the owner to whom the user has last written under it, or else to the first who has
-// written under it, because the windows of a client outlive its connection.
-func (s *session) recallPartners(conversations []client.Place) {
+// pinPartnersFromHistory restores which identity each nickname in recent conversations refers to, because a client's
+// query windows outlive its connection. A nickname is pinned to the identity that the user last messaged under that
+// nickname. If there is none, it is pinned to the first sender who used the nickname.
+func (s *session) pinPartnersFromHistory(conversations []client.Place) {
 	newest := slices.SortedFunc(slices.Values(conversations), func(a, b client.Place) int { return cmp.Compare(b.LastUS, a.LastUS) })
 	var all []client.Event
-	for _, p := range newest[:min(len(newest), recalledConversations)] {
-		found, _ := s.cluster.Do(s.ctx, client.Request{Do: "history", ToOwner: p.ToOwner, Limit: recalledMessages})
+	for _, p := range newest[:min(len(newest), maxScannedConversations)] {
+		found, _ := s.cluster.Do(s.ctx, client.Request{Do: "history", ToOwner: p.ToOwner, Limit: maxScannedMessages})
 		all = append(all, found.Messages...)
 	}
-	all = inOrder(all)
+	all = sortAndDedup(all)
 	for _, m := range slices.Backward(all) {
 		if m.Owner == s.owner && m.ToOwner != s.owner && m.To != "" {
 			s.roster.pin(m.To, m.ToOwner)
@@ -68,23 +71,24 @@ func (s *session) recallPartners(conversations []client.Place) {
 	}
 }
 
-// bound is a point in a history: a message or a time.
-type bound struct {
+// historyBound is one end of a history range, given as a message ID or a time.
+type historyBound struct {
 	id string
 	at time.Time
 }
 
-func parseBound(param string) (b bound, ok bool) {
+func parseBound(param string) (b historyBound, ok bool) {
 	if text, is := strings.CutPrefix(param, "msgid="); is {
-		b.id = eventOf(text)
+		b.id = eventIDFromMsgid(text)
 		return b, b.id != ""
 	}
-	b.at, ok = parseStamp(param)
+	b.at, ok = parseTimestamp(param)
 	return b, ok
 }
 
-// after returns a request for the messages after a bound. A time stands for its whole millisecond, as in server-time.
-func after(r client.Request, b bound) client.Request {
+// withLowerBound restricts r to the messages after b. A time bound excludes its entire millisecond, because
+// server-time has millisecond precision.
+func withLowerBound(r client.Request, b historyBound) client.Request {
 	r.After = b.id
 	if !b.at.IsZero() {
 		r.Since = b.at.Add(time.Millisecond)
@@ -92,55 +96,55 @@ func after(r client.Request, b bound) client.Request {
 	return r
 }
 
-func before(r client.Request, b bound) client.Request {
+func withUpperBound(r client.Request, b historyBound) client.Request {
 	r.Before, r.Until = b.id, b.at
 	return r
 }
 
-func oldest(r client.Request) client.Request {
+func oldestFirst(r client.Request) client.Request {
 	r.First = true
 	return r
 }
 
-func (s *session) chatHistory(l line) {
+func (s *session) handleChatHistory(l line) {
 	subcommand, target := strings.ToUpper(l.param(0)), l.param(1)
-	words := map[string]int{"LATEST": 4, "BEFORE": 4, "AFTER": 4, "AROUND": 4, "TARGETS": 4, "BETWEEN": 5}[subcommand]
-	limit, err := strconv.Atoi(l.param(max(words, 1) - 1))
+	wantParams := map[string]int{"LATEST": 4, "BEFORE": 4, "AFTER": 4, "AROUND": 4, "TARGETS": 4, "BETWEEN": 5}[subcommand]
+	limit, err := strconv.Atoi(l.param(max(wantParams, 1) - 1))
 	first, ok := parseBound(l.param(2))
-	second, also := parseBound(l.param(3))
+	second, secondOK := parseBound(l.param(3))
 	if subcommand == "TARGETS" {
-		second, also = parseBound(target)
+		second, secondOK = parseBound(target)
 	}
 	switch {
-	case words == 0:
-		s.fail("CHATHISTORY", "INVALID_PARAMS", l.param(0), "There are LATEST, BEFORE, AFTER, AROUND, BETWEEN and TARGETS.")
-	case len(l.Params) != words, err != nil, limit < 0, !ok && (subcommand != "LATEST" || l.param(2) != "*"), !also && (words == 5 || subcommand == "TARGETS"):
-		s.fail("CHATHISTORY", "INVALID_PARAMS", subcommand, "The bounds are msgid=ID or timestamp=TIME, and the limit is a number.")
+	case wantParams == 0:
+		s.sendFail("CHATHISTORY", "INVALID_PARAMS", l.param(0), "There are LATEST, BEFORE, AFTER, AROUND, BETWEEN and TARGETS.")
+	case len(l.Params) != wantParams, err != nil, limit < 0, !ok && (subcommand != "LATEST" || l.param(2) != "*"), !secondOK && (wantParams == 5 || subcommand == "TARGETS"):
+		s.sendFail("CHATHISTORY", "INVALID_PARAMS", subcommand, "The bounds are msgid=ID or timestamp=TIME, and the limit is a number.")
 	case subcommand == "TARGETS" && first.id+second.id != "":
-		s.fail("CHATHISTORY", "INVALID_PARAMS", subcommand, "The bounds of TARGETS are timestamp=TIME.")
+		s.sendFail("CHATHISTORY", "INVALID_PARAMS", subcommand, "The bounds of TARGETS are timestamp=TIME.")
 	case subcommand == "TARGETS":
 		s.showTargets(second.at, first.at, limit)
 	default:
 		limit = min(cmp.Or(limit, maxHistory), maxHistory)
-		found := s.selectMessages(subcommand, s.requestIn("history", target), first, second, limit)
+		found := s.selectMessages(subcommand, s.requestForTarget("history", target), first, second, limit)
 		s.showHistory(subcommand, target, found)
-		if subcommand == "AFTER" && found.more && limit == maxHistory { // some clients ask once, for as many as they may
-			s.notice(fold(target), "Later messages of "+target+" are missing here, unless your client asks for them. For those for you: /quote MONIKER mentions")
+		if subcommand == "AFTER" && found.more && limit == maxHistory { // some clients request the maximum once and never fetch another page
+			s.sendNotice(foldName(target), "Later messages of "+target+" are missing here, unless your client asks for them. For those for you: /quote MONIKER mentions")
 		}
 	}
 }
 
-// selection is the result of a CHATHISTORY.
-type selection struct {
+// historyResult is the result of a CHATHISTORY query.
+type historyResult struct {
 	messages   []client.Event
-	more       bool // the limit has cut it
+	more       bool // the result was truncated at the limit
 	incomplete bool // the node cannot read all messages
 	err        error
 }
 
-// restOfMillisecond returns a request for the messages beyond a page that have the same server-time as its edge. A
-// client that pages by time would skip them.
-func restOfMillisecond(r client.Request, page []client.Event) client.Request {
+// sameMillisecondRequest returns a request for the messages just outside a page that have the same server-time as the
+// message at the page boundary. A client that pages by time would otherwise skip them.
+func sameMillisecondRequest(r client.Request, page []client.Event) client.Request {
 	edge := page[0]
 	if r.First {
 		edge = page[len(page)-1]
@@ -153,10 +157,10 @@ func restOfMillisecond(r client.Request, page []client.Event) client.Request {
 	return r
 }
 
-func (s *session) selectMessages(subcommand string, r client.Request, a, b bound, limit int) (found selection) {
+func (s *session) selectMessages(subcommand string, r client.Request, a, b historyBound, limit int) (found historyResult) {
 	fetch := func(r client.Request, limit int) (some []client.Event, more bool) {
-		some, last, err := s.messages(r, limit)
-		found.messages = inOrder(append(found.messages, some...))
+		some, last, err := s.fetchMessages(r, limit)
+		found.messages = sortAndDedup(append(found.messages, some...))
 		found.incomplete = found.incomplete || last.Incomplete
 		found.err = cmp.Or(found.err, err)
 		return some, last.Next != ""
@@ -165,44 +169,44 @@ func (s *session) selectMessages(subcommand string, r client.Request, a, b bound
 		some, more := fetch(r, limit)
 		found.more = found.more || more
 		if more && len(some) > 0 && a.id == "" {
-			fetch(restOfMillisecond(r, some), maxHistory)
+			fetch(sameMillisecondRequest(r, some), maxHistory)
 		}
 	}
 	switch subcommand {
 	case "LATEST":
-		add(after(r, a), limit)
+		add(withLowerBound(r, a), limit)
 	case "BEFORE":
-		add(before(r, a), limit)
+		add(withUpperBound(r, a), limit)
 	case "AFTER":
-		add(oldest(after(r, a)), limit)
+		add(oldestFirst(withLowerBound(r, a)), limit)
 	case "BETWEEN": // one of the two ranges is empty
-		add(oldest(before(after(r, a), b)), limit)
-		add(before(after(r, b), a), limit)
+		add(oldestFirst(withUpperBound(withLowerBound(r, a), b)), limit)
+		add(withUpperBound(withLowerBound(r, b), a), limit)
 	case "AROUND":
-		add(before(r, a), limit/2)
+		add(withUpperBound(r, a), limit/2)
 		r.Since = a.at
 		if a.id != "" {
-			r.After = idText(eventID(a.id).Previous())
+			r.After = formatEventID(parseEventID(a.id).Previous())
 		}
-		add(oldest(r), limit-min(len(found.messages), limit/2))
+		add(oldestFirst(r), limit-min(len(found.messages), limit/2))
 	}
 	return found
 }
 
-func (s *session) showHistory(subcommand, target string, found selection) {
-	switch code, _ := codeOf(found.err); {
+func (s *session) showHistory(subcommand, target string, found historyResult) {
+	switch code, _ := refusalCodeAndText(found.err); {
 	case code == "not in room", code == "other owner", code == "bad request":
-		s.fail("CHATHISTORY", "INVALID_TARGET", subcommand, target, "You cannot read the messages of "+target+".")
-	case found.incomplete, found.err != nil && code != "no such name": // after a short page the client would never ask again
-		s.fail("CHATHISTORY", "MESSAGE_ERROR", subcommand, target, s.node+" cannot read older messages now.")
+		s.sendFail("CHATHISTORY", "INVALID_TARGET", subcommand, target, "You cannot read the messages of "+target+".")
+	case found.incomplete, found.err != nil && code != "no such name": // fail, because the client would treat a short page as the end of the history
+		s.sendFail("CHATHISTORY", "MESSAGE_ERROR", subcommand, target, s.node+" cannot read older messages now.")
 	default:
-		target = canonical(target)
-		name := nameIn(target)
-		s.inBatch(fromServer("BATCH", "chathistory", target), func() {
+		target = canonicalTarget(target)
+		name := nameFromTarget(target)
+		s.sendBatch(serverLine("BATCH", "chathistory", target), func() {
 			for _, m := range found.messages {
-				switch then, _ := s.partnerIn(m); {
-				case !m.Private || fold(then) == fold(name) || len(name) > rules.MaxBytes:
-				case m.Owner == s.owner: // the client files a message under the name in it
+				switch partnerName, _ := s.conversationPartner(m); {
+				case !m.Private || foldName(partnerName) == foldName(name) || len(name) > rules.MaxBytes:
+				case m.Owner == s.owner: // the client chooses the window by the nick in the message
 					m.To = name
 				default:
 					m.Nick = name
@@ -213,11 +217,11 @@ func (s *session) showHistory(subcommand, target string, found selection) {
 	}
 }
 
-// canonical returns a channel in the spelling of the cluster. A nick stays as the client has spelled it, which irctest
-// expects of the name of a batch.
-func canonical(target string) string {
+// canonicalTarget returns a channel name as the cluster spells it. A nick is returned unchanged, because irctest
+// expects the client's spelling in the batch parameter.
+func canonicalTarget(target string) string {
 	if isChannel(target) {
-		return "#" + fold(target[1:])
+		return "#" + foldName(target[1:])
 	}
 	return target
 }
@@ -228,8 +232,8 @@ func (s *session) showTargets(a, b time.Time, limit int) {
 	conversations, _ := s.cluster.All(s.ctx, client.Request{Do: "conversations"})
 	all := slices.Concat(rooms.Places, conversations.Places)
 	for i, p := range all {
-		if p.LastUS == 0 && p.Unread > 0 { // only the archive has its messages
-			if last, _, _ := s.messages(client.Request{Do: "history", Room: p.Room, ToOwner: p.ToOwner}, 1); len(last) > 0 {
+		if p.LastUS == 0 && p.Unread > 0 { // the place's messages are only in the archive
+			if last, _, _ := s.fetchMessages(client.Request{Do: "history", Room: p.Room, ToOwner: p.ToOwner}, 1); len(last) > 0 {
 				all[i].LastUS = last[0].TimeUS
 			}
 		}
@@ -244,9 +248,9 @@ func (s *session) showTargets(a, b time.Time, limit int) {
 	} else {
 		all = all[len(all)-n:]
 	}
-	s.inBatch(fromServer("BATCH", "draft/chathistory-targets"), func() {
+	s.sendBatch(serverLine("BATCH", "draft/chathistory-targets"), func() {
 		for _, p := range all {
-			s.send(fromServer("CHATHISTORY", "TARGETS", cmp.Or(p.Room, toNick(s.shownName(p.To, p.ToOwner))), stamp(time.UnixMicro(p.LastUS))))
+			s.send(serverLine("CHATHISTORY", "TARGETS", cmp.Or(p.Room, toIRCNick(s.displayName(p.To, p.ToOwner))), formatServerTime(time.UnixMicro(p.LastUS))))
 		}
 	})
 }

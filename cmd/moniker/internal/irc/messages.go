@@ -9,151 +9,156 @@ import (
 	"moniker/sshfront/chat"
 )
 
-// requestIn returns a request for the place that a target names.
-func (s *session) requestIn(do, target string) client.Request {
+// requestForTarget returns a request addressed to the room or conversation that an IRC target refers to.
+func (s *session) requestForTarget(do, target string) client.Request {
 	if isChannel(target) {
 		return client.Request{Do: do, Room: target}
 	}
-	r := client.Request{Do: do, To: nameIn(target)}
-	if owner := s.roster.meant(r.To); owner != s.owner { // the roster keeps the user's first name
+	r := client.Request{Do: do, To: nameFromTarget(target)}
+	if owner := s.roster.resolveOwner(r.To); owner != s.owner { // skip the user's own roster entry, which is not updated on a rename
 		r.ToOwner = owner
 	}
-	if s.roster.ownerApart(r.To) != "" {
+	if s.roster.aliasOwner(r.To) != "" {
 		r.To = ""
 	}
 	return r
 }
 
-// requestAbout returns a request about the old messages of a target. It also works if a partner has lost the name.
-func (s *session) requestAbout(do, target string) client.Request {
-	r := s.requestIn(do, target)
+// requestForExistingMessages returns a request that reads or changes existing messages of an IRC target. It addresses
+// a known partner by identity only, so that it works after the partner has lost the nickname.
+func (s *session) requestForExistingMessages(do, target string) client.Request {
+	r := s.requestForTarget(do, target)
 	if r.ToOwner != "" {
 		r.To = ""
 	}
 	return r
 }
 
-func (s *session) privmsg(l line) {
+func (s *session) handlePrivmsg(l line) {
 	for target := range strings.SplitSeq(l.param(0), ",") {
-		s.say(l, target, l.param(1))
+		s.postMessage(l, target, l.param(1))
 	}
-	s.readByWriting(l.Command, l.param(0), l.param(1))
+	s.markReadOnPost(l.Command, l.param(0), l.param(1))
 }
 
-// objection is a refusal by the bridge itself.
-type objection struct {
+// localRefusal is an error reply that the bridge generates without contacting the cluster.
+type localRefusal struct {
 	numeric string
-	target  string // "" if the numeric has none
+	target  string // "" if the numeric has no target parameter
 	text    string
 }
 
-// checkTarget returns why nothing may be sent to a target, or nil.
-func checkTarget(target string) *objection {
-	switch name := nameIn(target); {
+// checkTarget returns a refusal if messages cannot be sent to target, or nil.
+func checkTarget(target string) *localRefusal {
+	switch name := nameFromTarget(target); {
 	case name == "":
-		return &objection{"411", "", "No recipient given"}
+		return &localRefusal{"411", "", "No recipient given"}
 	case !isChannel(target) && isChannel(strings.TrimLeft(target, "~&@%+")):
-		return &objection{"404", target, "Not sent, because moniker cannot send to a part of a channel, such as its operators."}
+		return &localRefusal{"404", target, "Not sent, because moniker cannot send to a part of a channel, such as its operators."}
 	case isService(name):
-		return &objection{"404", target, "Not sent, because moniker has no services, and any user can take that name. Your SSH key has logged you in."}
+		return &localRefusal{"404", target, "Not sent, because moniker has no services, and any user can take that name. Your SSH key has logged you in."}
 	}
 	return nil
 }
 
-// checkMessage returns why a message is not passed to the cluster, or nil.
-func checkMessage(target, body string) *objection {
-	if why := checkTarget(target); why != nil {
-		return why
+// checkMessage returns a refusal if a message must not be forwarded to the cluster, or nil.
+func checkMessage(target, body string) *localRefusal {
+	if refusal := checkTarget(target); refusal != nil {
+		return refusal
 	}
-	switch text, _, isText := toText(body); {
+	switch text, _, isText := parseMessageBody(body); {
 	case !isText:
-		return &objection{"404", target, "Not sent, because moniker has no CTCP but ACTION."}
+		return &localRefusal{"404", target, "Not sent, because moniker has no CTCP but ACTION."}
 	case isBlank(text):
-		return &objection{"412", "", "No text to send"}
+		return &localRefusal{"412", "", "No text to send"}
 	}
 	return nil
 }
 
-// object answers a line with an objection. A NOTICE gets a notice, which no program may answer.
-func (s *session) object(l line, why *objection) {
+// sendLocalRefusal replies to a line with a refusal. A NOTICE is refused with a notice instead of a numeric, because
+// programs must not respond to notices.
+func (s *session) sendLocalRefusal(l line, refusal *localRefusal) {
 	switch {
 	case l.Command == "NOTICE":
-		s.countIfUnseen()
-		s.notice(fold(why.target), why.text)
-	case why.target == "":
-		s.reply(why.numeric, why.text)
+		s.countUnsentIfDisconnected()
+		s.sendNotice(foldName(refusal.target), refusal.text)
+	case refusal.target == "":
+		s.reply(refusal.numeric, refusal.text)
 	default:
-		s.reply(why.numeric, why.target, why.text)
+		s.reply(refusal.numeric, refusal.target, refusal.text)
 	}
 }
 
-// say sends a message. Several lines are code or output, as they are when a terminal pastes them.
-func (s *session) say(l line, target, body string) {
-	if why := checkMessage(target, body); why != nil {
-		s.object(l, why)
+// postMessage validates a message and posts it to the cluster. Multi-line text is treated as code or program output,
+// as when it is pasted into a terminal.
+func (s *session) postMessage(l line, target, body string) {
+	if refusal := checkMessage(target, body); refusal != nil {
+		s.sendLocalRefusal(l, refusal)
 		return
 	}
-	r := s.requestIn("say", target)
-	r.Text, r.Emote, _ = toText(body)
-	if r.To != "" && r.ToOwner != "" { // a NICK may come before the event of the message
+	r := s.requestForTarget("say", target)
+	r.Text, r.Emote, _ = parseMessageBody(body)
+	if r.To != "" && r.ToOwner != "" { // pin immediately, because a NICK may arrive before the message's event
 		s.roster.pin(r.To, r.ToOwner)
 	}
-	r.ReplyTo, r.Verbatim = messageOf(answered(l)), chat.FormOf(r.Text) == fsm.Verbatim
+	r.ReplyTo, r.Verbatim = messageIDFromMsgid(replyMsgid(l)), chat.FormOf(r.Text) == fsm.Verbatim
 	if !r.Verbatim {
-		r.Text = s.roster.withNames(r.Text)
+		r.Text = s.roster.translateNicks(r.Text)
 	}
-	s.post(l, target, r)
+	s.submitMessage(l, target, r)
 }
 
-// post makes the request of a message, and answers its line. It reports whether the cluster has taken all of the text.
-func (s *session) post(l line, target string, r client.Request) (whole bool) {
+// submitMessage sends the message request r to the cluster and replies to the client. It reports whether the cluster
+// accepted the entire text.
+func (s *session) submitMessage(l line, target string, r client.Request) (accepted bool) {
 	text := r.Text
 	if l.Command == "NOTICE" {
-		r.Text = markNotice(text)
+		r.Text = appendNoticeMark(text)
 	}
 	answer, err := s.cluster.Do(s.ctx, r)
-	if code, _ := codeOf(err); r.ReplyTo != "" && (code == "no such message" || code == "too old" || code == "upgrade needed") {
-		r.ReplyTo = "" // a tag may be dropped, and a text may not
+	if code, _ := refusalCodeAndText(err); r.ReplyTo != "" && (code == "no such message" || code == "too old" || code == "upgrade needed") {
+		r.ReplyTo = "" // drop the reply tag rather than lose the text
 		answer, err = s.cluster.Do(s.ctx, r)
 	}
-	switch code, _ := codeOf(err); {
-	case err != nil && code == "": // the session ends
-		s.giveBack("Perhaps not sent to "+target, r.Room, text)
+	switch code, _ := refusalCodeAndText(err); {
+	case err != nil && code == "": // the session is ending
+		s.reportUnsent("Perhaps not sent to "+target, r.Room, text)
 		return false
-	case code == "too long" && l.Command == "NOTICE" && halves(text) != nil:
-		return s.postInHalves(l, target, r, text)
-	case err != nil && l.Command == "NOTICE": // IRC forbids a numeric here, so that two programs cannot answer each other for ever
-		s.countIfUnseen()
-		s.notice(fold(r.Room), "Not sent: "+s.reasonFor(r, err))
+	case code == "too long" && l.Command == "NOTICE" && splitInHalf(text) != nil:
+		return s.submitSplitNotice(l, target, r, text)
+	case err != nil && l.Command == "NOTICE": // IRC forbids a numeric reply to a NOTICE, to prevent reply loops between programs
+		s.countUnsentIfDisconnected()
+		s.sendNotice(foldName(r.Room), "Not sent: "+s.refusalReason(r, err))
 		return false
 	case err != nil:
-		s.refused(l, r, err)
+		s.reportRefusal(l, r, err)
 		return false
-	case l.Command == "MONIKER", s.caps[capEcho]: // the client has not shown it
+	case l.Command == "MONIKER", s.caps[capEcho]: // the client has not echoed the message locally
 		s.catchUp(answer.ID)
 	default:
-		s.sent = append(s.sent, eventID(answer.ID))
+		s.locallyEchoed = append(s.locallyEchoed, parseEventID(answer.ID))
 	}
-	if r.ReplyTo == "" && answered(l) != "" {
-		s.notice(fold(r.Room), "Sent, but not as a reply, because that message cannot be answered there.")
+	if r.ReplyTo == "" && replyMsgid(l) != "" {
+		s.sendNotice(foldName(r.Room), "Sent, but not as a reply, because that message cannot be answered there.")
 	}
-	if r.Room == "" && l.Command == "NOTICE" { // the note that a user is away is an automatic answer
+	if r.Room == "" && l.Command == "NOTICE" { // a NOTICE must not trigger an automatic reply such as an away message
 		return true
 	}
 	if answer.Text != "" && (r.To == "" || !s.showAway(r.To)) {
-		s.notice(fold(r.Room), answer.Text)
+		s.sendNotice(foldName(r.Room), answer.Text)
 	}
 	return true
 }
 
-// postInHalves sends a notice as two messages, because its mark may take a text past the limits of one.
-func (s *session) postInHalves(l line, target string, r client.Request, text string) (whole bool) {
-	r.Verbatim = strings.Contains(text, "\n") // the cut may be in a block of code
-	for i, half := range halves(text) {
+// submitSplitNotice sends a notice as two messages, because appending noticeMark can push a text over the message
+// size limits.
+func (s *session) submitSplitNotice(l line, target string, r client.Request, text string) (accepted bool) {
+	r.Verbatim = strings.Contains(text, "\n") // the split may fall inside a code block
+	for i, half := range splitInHalf(text) {
 		r.Text = half
-		if !s.post(l, target, r) {
+		if !s.submitMessage(l, target, r) {
 			if i > 0 {
-				s.notice(fold(r.Room), "Only the beginning of that notice was sent.")
+				s.sendNotice(foldName(r.Room), "Only the beginning of that notice was sent.")
 			}
 			return false
 		}
@@ -161,84 +166,84 @@ func (s *session) postInHalves(l line, target string, r client.Request, text str
 	return true
 }
 
-// answered returns the msgid that a line answers or reacts to, or "".
-func answered(l line) string { return cmp.Or(l.tag("+reply"), l.tag("+draft/reply")) }
+// replyMsgid returns the msgid that a line replies or reacts to, or "".
+func replyMsgid(l line) string { return cmp.Or(l.tag("+reply"), l.tag("+draft/reply")) }
 
-// tagmsg passes reactions on. CLIENTTAGDENY says that other tags are dropped.
-func (s *session) tagmsg(l line) {
+// handleTagmsg forwards reactions to the cluster. Other tags are dropped, as CLIENTTAGDENY advertises.
+func (s *session) handleTagmsg(l line) {
 	for _, do := range []string{"react", "unreact"} {
 		if l.HasTag("+draft/" + do) {
-			s.react(l, do)
+			s.submitReaction(l, do)
 		}
 	}
 }
 
-func (s *session) react(l line, do string) {
-	r := s.requestAbout(do, l.param(0))
-	r.Text, r.Of = l.tag("+draft/"+do), messageOf(answered(l))
-	if why := checkTarget(l.param(0)); why != nil {
-		s.object(l, why)
+func (s *session) submitReaction(l line, do string) {
+	r := s.requestForExistingMessages(do, l.param(0))
+	r.Text, r.Of = l.tag("+draft/"+do), messageIDFromMsgid(replyMsgid(l))
+	if refusal := checkTarget(l.param(0)); refusal != nil {
+		s.sendLocalRefusal(l, refusal)
 		return
 	}
 	if r.Of == "" {
 		s.reply("404", l.param(0), "Not sent, because the reaction names no message.")
 		return
 	}
-	answer, ok := s.ask(l, r)
+	answer, ok := s.tryRequest(l, r)
 	if !ok {
 		return
 	}
 	if s.caps[capEcho] {
-		s.out.reactedIn = canonical(l.param(0))
+		s.out.reactionTarget = canonicalTarget(l.param(0))
 		s.catchUp(answer.ID)
 	} else {
-		s.sent = append(s.sent, eventID(answer.ID))
+		s.locallyEchoed = append(s.locallyEchoed, parseEventID(answer.ID))
 	}
 }
 
-func (s *session) redact(l line) {
+func (s *session) handleRedact(l line) {
 	target, msgid := l.param(0), l.param(1)
-	r := s.requestAbout("delete", target)
-	r.Of = messageOf(msgid)
+	r := s.requestForExistingMessages("delete", target)
+	r.Of = messageIDFromMsgid(msgid)
 	answer, err := s.cluster.Do(s.ctx, r)
-	switch code, text := codeOf(err); {
+	switch code, text := refusalCodeAndText(err); {
 	case err == nil:
 		s.catchUp(answer.ID)
 		if l.param(2) != "" {
-			s.notice(fold(r.Room), "The message is deleted. Your reason was not sent, because moniker shows none.")
+			s.sendNotice(foldName(r.Room), "The message is deleted. Your reason was not sent, because moniker shows none.")
 		}
-	case code == "": // the session ends
-		s.refused(l, r, err)
-	case code == "not in room", code == "no such name", r.Room != "" && s.roster.channels[fold(r.Room)] == nil:
-		s.fail("REDACT", "INVALID_TARGET", target, "You cannot delete messages there.")
+	case code == "": // the session is ending
+		s.reportRefusal(l, r, err)
+	case code == "not in room", code == "no such name", r.Room != "" && s.roster.channels[foldName(r.Room)] == nil:
+		s.sendFail("REDACT", "INVALID_TARGET", target, "You cannot delete messages there.")
 	case code == "no such message", code == "bad request":
-		s.fail("REDACT", "UNKNOWN_MSGID", target, msgid, "There is no such message. Reactions and other lines cannot be deleted this way.")
+		s.sendFail("REDACT", "UNKNOWN_MSGID", target, msgid, "There is no such message. Reactions and other lines cannot be deleted this way.")
 	case code == "too old":
-		s.fail("REDACT", "REDACT_WINDOW_EXPIRED", target, msgid, "*", text)
+		s.sendFail("REDACT", "REDACT_WINDOW_EXPIRED", target, msgid, "*", text)
 	default:
-		s.fail("REDACT", "REDACT_FORBIDDEN", target, msgid, text)
+		s.sendFail("REDACT", "REDACT_FORBIDDEN", target, msgid, text)
 	}
 }
 
-// giveBack shows a text that the end of the session has stopped.
-func (s *session) giveBack(heading, channel, text string) {
+// reportUnsent counts a text that may not have been sent because the session ended, and shows it to the user.
+func (s *session) reportUnsent(heading, channel, text string) {
 	s.unsent++
-	s.notice(fold(channel), heading+": "+text)
+	s.sendNotice(foldName(channel), heading+": "+text)
 }
 
-// giveBackWaiting shows the texts that still wait at the end of the session.
-func (s *session) giveBackWaiting(lines <-chan line) {
-	if d := s.draft; d != nil && !d.spoiled && d.text != "" {
-		s.giveBack("Not sent to "+d.open.param(2), d.open.param(2), d.text)
+// reportUnsentQueue shows the user the messages and commands that are still queued when the session ends.
+func (s *session) reportUnsentQueue(lines <-chan line) {
+	if d := s.draft; d != nil && !d.invalid && d.text != "" {
+		s.reportUnsent("Not sent to "+d.open.param(2), d.open.param(2), d.text)
 	}
 	for len(lines) > 0 {
 		switch l := <-lines; {
 		case l.Command == "PRIVMSG", l.Command == "NOTICE":
-			s.giveBack("Not sent to "+l.param(0), l.param(0), l.param(1))
+			s.reportUnsent("Not sent to "+l.param(0), l.param(0), l.param(1))
 		case l.Command == "MONIKER":
-			s.giveBack("Not done", "", "MONIKER "+l.rest)
-		case isAct(l):
-			s.giveBack("Not done", "", l.Command+" "+strings.Join(l.Params, " "))
+			s.reportUnsent("Not done", "", "MONIKER "+l.rawParams)
+		case isUserAction(l):
+			s.reportUnsent("Not done", "", l.Command+" "+strings.Join(l.Params, " "))
 		}
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"moniker/test/rig"
 )
 
-// batchOf returns lines as one message to a target.
-func batchOf(target string, lines ...string) string {
+// multilineBatch wraps lines in a draft/multiline batch addressed to target.
+func multilineBatch(target string, lines ...string) string {
 	all := "BATCH +x draft/multiline " + target
 	for _, l := range lines {
 		all += "\r\n@batch=x " + l
@@ -18,20 +18,20 @@ func batchOf(target string, lines ...string) string {
 	return all + "\r\nBATCH -x"
 }
 
-// markerOf returns the MARKREAD for a message in #ops.
-func markerOf(line string) string { return "MARKREAD #ops timestamp=" + tag(line, "time") }
+// markReadLine returns the MARKREAD line for #ops with the timestamp of the given message line.
+func markReadLine(line string) string { return "MARKREAD #ops timestamp=" + tagValue(line, "time") }
 
-func TestNoticeStaysANotice(t *testing.T) {
-	r := startReading(t)
+func TestNoticeIsDeliveredAsNotice(t *testing.T) {
+	r := newReadFixture(t)
 	const public, private = ":bob NOTICE #ops :built", ":bob NOTICE alice :psst"
 	r.bob.sync("NOTICE #ops :built", "NOTICE alice :psst")
-	alice, login := r.enter("echo-message message-tags")
-	r.wantTexts(login)
-	r.wantLine(login, " NOTICE #ops :built")
-	r.wantLine(login, " NOTICE alice :psst")
-	built := tag(alice.does("CHATHISTORY LATEST #ops * 9", public)[0], "msgid")
-	alice.does("CHATHISTORY LATEST bob * 9", private)
-	alice.does("MONIKER @bob history", "NOTICE alice :... <bob> psst (notice)")
+	alice, login := r.connectAlice("echo-message message-tags")
+	r.checkMessagesFromBob(login)
+	r.checkOutputContains(login, " NOTICE #ops :built")
+	r.checkOutputContains(login, " NOTICE alice :psst")
+	built := tagValue(alice.sendAndExpect("CHATHISTORY LATEST #ops * 9", public)[0], "msgid")
+	alice.sendAndExpect("CHATHISTORY LATEST bob * 9", private)
+	alice.sendAndExpect("MONIKER @bob history", "NOTICE alice :... <bob> psst (notice)")
 	r.bob.sync()
 	for sent, want := range map[string][]string{
 		"NOTICE #ops :live":                 {":alice NOTICE #ops :live"},
@@ -40,22 +40,22 @@ func TestNoticeStaysANotice(t *testing.T) {
 		"NOTICE #ops :\x01ACTION waves\x01": {":alice NOTICE #ops :* alice waves"},
 		"PRIVMSG #ops :(notice)":            {":alice PRIVMSG #ops :(notice)"},
 
-		batchOf("#ops", "NOTICE #ops :a", "NOTICE #ops :", "NOTICE #ops :b"): {":alice NOTICE #ops :a", ":alice NOTICE #ops :b"},
+		multilineBatch("#ops", "NOTICE #ops :a", "NOTICE #ops :", "NOTICE #ops :b"): {":alice NOTICE #ops :a", ":alice NOTICE #ops :b"},
 	} {
-		alice.does(sent, want...)
-		r.bob.gets(want...)
+		alice.sendAndExpect(sent, want...)
+		r.bob.expect(want...)
 	}
 	alice.sync("@+reply=" + built + " PRIVMSG #ops :thanks bob")
-	r.bob.gets(":alice NOTICE #ops :↳ bob: built", ":alice PRIVMSG #ops :thanks bob")
+	r.bob.expect(":alice NOTICE #ops :↳ bob: built", ":alice PRIVMSG #ops :thanks bob")
 
 	r.bob.sync("AWAY :lunch")
-	alice.does(batchOf("bob", "NOTICE bob :```", "NOTICE bob :x", "NOTICE bob :```"), ":alice NOTICE bob :```", ":alice NOTICE bob :x", ":alice NOTICE bob :```")
-	alice.does("MONIKER @bob history 1", "NOTICE alice :... <alice> ```", "...x", "...```", "...:    (notice)", "...older...")
-	r.wantLine(alice.sync("NOTICE #ops :@everyone look"), "alerts nobody")
+	alice.sendAndExpect(multilineBatch("bob", "NOTICE bob :```", "NOTICE bob :x", "NOTICE bob :```"), ":alice NOTICE bob :```", ":alice NOTICE bob :x", ":alice NOTICE bob :```")
+	alice.sendAndExpect("MONIKER @bob history 1", "NOTICE alice :... <alice> ```", "...x", "...```", "...:    (notice)", "...older...")
+	r.checkOutputContains(alice.sync("NOTICE #ops :@everyone look"), "alerts nobody")
 }
 
-func TestRefusedMessagesGetTheirReason(t *testing.T) {
-	alice, bob := startNode(t).inRoom()
+func TestMessageRefusalsIncludeReason(t *testing.T) {
+	alice, bob := startNode(t).setUpOpsRoom()
 	for params, want := range map[string]string{
 		"":                         "411 alice :No recipient given",
 		"@ :hi":                    "411 alice :No recipient given",
@@ -69,149 +69,149 @@ func TestRefusedMessagesGetTheirReason(t *testing.T) {
 		"NickServ :hi":             "404 alice NickServ :... no services...",
 		"alice :hi":                "404 alice alice :Not sent: alice is you.",
 	} {
-		alice.does("PRIVMSG "+params, want)
+		alice.sendAndExpect("PRIVMSG "+params, want)
 		_, reason, _ := strings.Cut(want, ":")
-		alice.does("NOTICE "+params, "NOTICE alice :..."+reason)
+		alice.sendAndExpect("NOTICE "+params, "NOTICE alice :..."+reason)
 	}
 	for _, target := range []string{"$*", "&ops", "&bob", "bob@elsewhere", "bob!u@elsewhere", "#*"} {
 		if got := alice.sync("PRIVMSG " + target + " :hi"); len(got) == 0 {
 			t.Errorf("a message to %s is not refused", target)
 		}
 	}
-	alice.does(batchOf("#none", "NOTICE #none :hi"), "NOTICE alice :Not sent: You are not in #none.")
+	alice.sendAndExpect(multilineBatch("#none", "NOTICE #none :hi"), "NOTICE alice :Not sent: You are not in #none.")
 	for _, lines := range [][]string{nil, {"PRIVMSG #ops :", "PRIVMSG #ops : "}, {"NOTICE #ops :a", "PRIVMSG #ops :b"}, {"TOPIC #ops :a"}} {
-		alice.does(batchOf("#ops", lines...), "FAIL BATCH MULTILINE_INVALID ...")
+		alice.sendAndExpect(multilineBatch("#ops", lines...), "FAIL BATCH MULTILINE_INVALID ...")
 	}
-	alice.does("@+draft/react=x TAGMSG #ops", "404 alice #ops :... names no message.")
-	alice.does("@+draft/react=x;+reply=1-1 TAGMSG @", "411 ...")
-	alice.does("@+draft/react;+reply=1-1 TAGMSG #ops", "404 alice #ops :Not sent: A reaction is ...")
-	alice.does("REDACT #ops nonsense", "FAIL REDACT UNKNOWN_MSGID #ops nonsense ...")
-	bob.gets()
+	alice.sendAndExpect("@+draft/react=x TAGMSG #ops", "404 alice #ops :... names no message.")
+	alice.sendAndExpect("@+draft/react=x;+reply=1-1 TAGMSG @", "411 ...")
+	alice.sendAndExpect("@+draft/react;+reply=1-1 TAGMSG #ops", "404 alice #ops :Not sent: A reaction is ...")
+	alice.sendAndExpect("REDACT #ops nonsense", "FAIL REDACT UNKNOWN_MSGID #ops nonsense ...")
+	bob.expect()
 }
 
-func TestFormattingLeavesNoDigits(t *testing.T) {
-	alice, bob := startNode(t).inRoom()
+func TestFormattingCodesAreStrippedWithTheirParameters(t *testing.T) {
+	alice, bob := startNode(t).setUpOpsRoom()
 	const sent, want = "\x04FF0000a\x04ff0000,00FF00b\x04 \x034,12c\x03,\x03041 \x034\x02\x022\x06\x0f\x11\x16\x1d\x1e\x1f.", "ab c,1 2."
 	alice.sync("PRIVMSG #ops :"+sent, "MONIKER #ops edit x"+sent, "TOPIC #ops :"+sent, "AWAY :"+sent)
-	bob.gets(":alice PRIVMSG #ops :"+want, ":alice NOTICE #ops :x"+want+" (edited)", ":alice TOPIC #ops :"+want)
-	bob.does("PRIVMSG alice :hi", "301 bob alice :"+want)
+	bob.expect(":alice PRIVMSG #ops :"+want, ":alice NOTICE #ops :x"+want+" (edited)", ":alice TOPIC #ops :"+want)
+	bob.sendAndExpect("PRIVMSG alice :hi", "301 bob alice :"+want)
 	alice.sync("KICK #ops bob :" + sent)
-	bob.gets(":alice KICK #ops bob :"+want, "NOTICE bob :You were removed from #ops by alice: "+want)
+	bob.expect(":alice KICK #ops bob :"+want, "NOTICE bob :You were removed from #ops by alice: "+want)
 }
 
-func TestLineOfAnEditStandsForItsMessage(t *testing.T) {
+func TestEditMsgidResolvesToOriginalMessage(t *testing.T) {
 	n := startNode(t)
-	alice, bob := n.inRoom("message-tags", "draft/message-redaction")
+	alice, bob := n.setUpOpsRoom("message-tags", "draft/message-redaction")
 	bob.sync("PRIVMSG #ops :Friday?")
-	message := tag(alice.sync()[0], "msgid")
+	message := tagValue(alice.sync()[0], "msgid")
 	bob.sync("MONIKER #ops edit Monday?")
-	edit := tag(alice.sync()[0], "msgid")
+	edit := tagValue(alice.sync()[0], "msgid")
 
-	alice = n.logIn("alice") // this connection has not sent that line
-	alice.does("@+reply=" + edit + ";+draft/react=ok TAGMSG #ops")
-	alice.does("@+reply=" + edit + " PRIVMSG #ops :yes")
-	got := bob.gets(":alice TAGMSG #ops", ":alice NOTICE #ops :↳ bob: Monday?", ":alice PRIVMSG #ops :yes (cc bob)")
-	if tag(got[0], "+reply") != message || tag(got[2], "+reply") != message {
+	alice = n.logIn("alice") // a new connection, which has not seen the edit line
+	alice.sendAndExpect("@+reply=" + edit + ";+draft/react=ok TAGMSG #ops")
+	alice.sendAndExpect("@+reply=" + edit + " PRIVMSG #ops :yes")
+	got := bob.expect(":alice TAGMSG #ops", ":alice NOTICE #ops :↳ bob: Monday?", ":alice PRIVMSG #ops :yes (cc bob)")
+	if tagValue(got[0], "+reply") != message || tagValue(got[2], "+reply") != message {
 		t.Errorf("these lines do not answer %s: %q", message, got)
 	}
-	alice.does("CHATHISTORY BEFORE #ops msgid="+edit+" 9", ":bob PRIVMSG #ops :Monday?")
-	alice.does("REDACT #ops "+edit+" :wrong day", "NOTICE #ops :A message of bob was deleted...", "NOTICE #ops :... Your reason was not sent...")
-	bob.gets(":alice REDACT #ops "+message, ":alice REDACT #ops "+edit)
+	alice.sendAndExpect("CHATHISTORY BEFORE #ops msgid="+edit+" 9", ":bob PRIVMSG #ops :Monday?")
+	alice.sendAndExpect("REDACT #ops "+edit+" :wrong day", "NOTICE #ops :A message of bob was deleted...", "NOTICE #ops :... Your reason was not sent...")
+	bob.expect(":alice REDACT #ops "+message, ":alice REDACT #ops "+edit)
 }
 
-func TestChatHistoryHasCanonicalNamesAndCodes(t *testing.T) {
-	alice, bob := startNode(t).inRoom("batch")
-	alice.does("CHATHISTORY LATEST #OPS * 5", "BATCH +... chathistory #ops", "BATCH -...")
-	alice.does("CHATHISTORY LATEST BOB * 5", "BATCH +... chathistory BOB", "BATCH -...")
+func TestChatHistoryUsesCanonicalTargetsAndErrorCodes(t *testing.T) {
+	alice, bob := startNode(t).setUpOpsRoom("batch")
+	alice.sendAndExpect("CHATHISTORY LATEST #OPS * 5", "BATCH +... chathistory #ops", "BATCH -...")
+	alice.sendAndExpect("CHATHISTORY LATEST BOB * 5", "BATCH +... chathistory BOB", "BATCH -...")
 	bob.sync("PRIVMSG alice :psst", "PART #ops,#lobby")
 	alice.sync()
-	alice.does("CHATHISTORY LATEST BOB * 5", "BATCH +... chathistory BOB", ":bob PRIVMSG alice :psst", "BATCH -...")
-	alice.does("CHATHISTORY NEWEST #ops * 5", "FAIL CHATHISTORY INVALID_PARAMS NEWEST ...")
-	alice.does("CHATHISTORY TARGETS msgid=1-1 "+longAgo+" 5", "FAIL CHATHISTORY INVALID_PARAMS TARGETS ...")
-	alice.does("CHATHISTORY LATEST @ * 5", "FAIL CHATHISTORY INVALID_TARGET LATEST @ :You cannot read ...")
+	alice.sendAndExpect("CHATHISTORY LATEST BOB * 5", "BATCH +... chathistory BOB", ":bob PRIVMSG alice :psst", "BATCH -...")
+	alice.sendAndExpect("CHATHISTORY NEWEST #ops * 5", "FAIL CHATHISTORY INVALID_PARAMS NEWEST ...")
+	alice.sendAndExpect("CHATHISTORY TARGETS msgid=1-1 "+longAgo+" 5", "FAIL CHATHISTORY INVALID_PARAMS TARGETS ...")
+	alice.sendAndExpect("CHATHISTORY LATEST @ * 5", "FAIL CHATHISTORY INVALID_TARGET LATEST @ :You cannot read ...")
 }
 
-func TestOldConversationIsNotThatOfTheNextOwner(t *testing.T) {
+func TestConversationsWithOldAndNewNickOwnerStaySeparate(t *testing.T) {
 	n := startNode(t)
-	alice, bob := n.inRoom("message-tags", "echo-message", "draft/message-redaction")
-	secret := tag(alice.sync("PRIVMSG bob :secret")[0], "msgid")
-	bob.quits()
-	alice.until("QUIT")
+	alice, bob := n.setUpOpsRoom("message-tags", "echo-message", "draft/message-redaction")
+	secret := tagValue(alice.sync("PRIVMSG bob :secret")[0], "msgid")
+	bob.quit()
+	alice.readUntil("QUIT")
 	n.connect("mallory", "bob").sync("PRIVMSG alice :hi")
 	alice.sync()
-	alice.does("CHATHISTORY TARGETS timestamp=2200-01-01T00:00:00.000Z "+longAgo+" 1", "CHATHISTORY TARGETS bob[...] ...")
-	alice.does("REDACT bob "+secret, ":alice REDACT bob "+secret)
+	alice.sendAndExpect("CHATHISTORY TARGETS timestamp=2200-01-01T00:00:00.000Z "+longAgo+" 1", "CHATHISTORY TARGETS bob[...] ...")
+	alice.sendAndExpect("REDACT bob "+secret, ":alice REDACT bob "+secret)
 }
 
-func TestMarkReadAnswersWithTheTruePosition(t *testing.T) {
-	r := startReading(t)
-	says := func(text string) {
+func TestMarkReadRepliesWithActualPosition(t *testing.T) {
+	r := newReadFixture(t)
+	post := func(text string) {
 		now := time.Now()
-		rig.Eventually(t, patience, "the line gets a time of its own", func() bool { return time.Since(now) > time.Millisecond })
+		rig.Eventually(t, testTimeout, "the line gets a time of its own", func() bool { return time.Since(now) > time.Millisecond })
 		r.bob.sync("PRIVMSG #ops :" + text)
 	}
-	says("plain")
-	says("alice: urgent")
-	alice, _ := r.enter(modernCaps)
-	alice.does("MARKREAD #none", "MARKREAD #none *")
-	alice.does("MARKREAD #none "+longAgo, "MARKREAD #none *")
-	alice.does("MARKREAD nobody "+longAgo, "MARKREAD nobody *")
-	alice.does("MARKREAD #ops "+longAgo, "MARKREAD #ops *")
+	post("plain")
+	post("alice: urgent")
+	alice, _ := r.connectAlice(modernCaps)
+	alice.sendAndExpect("MARKREAD #none", "MARKREAD #none *")
+	alice.sendAndExpect("MARKREAD #none "+longAgo, "MARKREAD #none *")
+	alice.sendAndExpect("MARKREAD nobody "+longAgo, "MARKREAD nobody *")
+	alice.sendAndExpect("MARKREAD #ops "+longAgo, "MARKREAD #ops *")
 	plain := alice.sync("CHATHISTORY AFTER #ops " + longAgo + " 1")[0]
-	alice.does(markAll, staysUnread, markerOf(plain))
+	alice.sendAndExpect(markAll, staysUnread, markReadLine(plain))
 
-	alice.deaf = true
+	alice.ignoresPings = true
 	urgent := alice.sync("MONIKER mentions")[0]
-	alice.does(markAll, markerOf(plain))
-	alice.does("PONG received-2", markerOf(urgent))
-	alice.does("MARKREAD #ops", markerOf(urgent))
+	alice.sendAndExpect(markAll, markReadLine(plain))
+	alice.sendAndExpect("PONG received-2", markReadLine(urgent))
+	alice.sendAndExpect("MARKREAD #ops", markReadLine(urgent))
 }
 
-func TestNoticeAtTheLimitArrivesWhole(t *testing.T) {
+func TestNoticeAtSizeLimitIsSplitWithoutLoss(t *testing.T) {
 	n := startNode(t)
-	alice, bob := n.inRoom()
+	alice, bob := n.setUpOpsRoom()
 	const sent, received = "NOTICE #ops :", ":alice NOTICE #ops :"
 	code := func(prefix string) []string {
-		return slices.Concat([]string{prefix + "```"}, numbered(prefix+"  row %d", 0, 58), []string{prefix + "```"})
+		return slices.Concat([]string{prefix + "```"}, numberedLines(prefix+"  row %d", 0, 58), []string{prefix + "```"})
 	}
-	alice.does(batchOf("#ops", code(sent)...))
-	bob.gets(code(received)...)
+	alice.sendAndExpect(multilineBatch("#ops", code(sent)...))
+	bob.expect(code(received)...)
 
-	n.admin("setting", "set", "limit.text", "100", "--yes")
+	n.runAdmin("setting", "set", "limit.text", "100", "--yes")
 	half := strings.Repeat("漢", 50)
-	alice.does(sent + half + half)
-	bob.gets(received+half, received+half)
-	alice.does(sent + strings.Repeat(" ", 99) + "x")
-	bob.gets(received + "...x")
+	alice.sendAndExpect(sent + half + half)
+	bob.expect(received+half, received+half)
+	alice.sendAndExpect(sent + strings.Repeat(" ", 99) + "x")
+	bob.expect(received + "...x")
 
 	alice.sync("MONIKER #ops slow 1h")
 	bob.sync()
-	bob.does(sent+half+half, "NOTICE #ops :Not sent: ...", "NOTICE #ops :Only the beginning ...")
-	bob.does(sent+half+half, "NOTICE #ops :Not sent: ...")
-	alice.gets(":bob NOTICE #ops :" + half)
+	bob.sendAndExpect(sent+half+half, "NOTICE #ops :Not sent: ...", "NOTICE #ops :Only the beginning ...")
+	bob.sendAndExpect(sent+half+half, "NOTICE #ops :Not sent: ...")
+	alice.expect(":bob NOTICE #ops :" + half)
 }
 
-func TestEchoComesBeforeTheNextAnswer(t *testing.T) {
+func TestEchoPrecedesReplyToNextCommand(t *testing.T) {
 	alice := startNode(t).logIn("alice", "echo-message")
 	for range 20 {
-		alice.does("PRIVMSG #lobby :hi\r\nMOTD", ":alice PRIVMSG #lobby :hi", "422 ...")
+		alice.sendAndExpect("PRIVMSG #lobby :hi\r\nMOTD", ":alice PRIVMSG #lobby :hi", "422 ...")
 	}
-	alice.sends("PRIVMSG #lobby :bye", "QUIT")
-	alice.until("PRIVMSG #lobby :bye")
+	alice.send("PRIVMSG #lobby :bye", "QUIT")
+	alice.readUntil("PRIVMSG #lobby :bye")
 }
 
-func TestReactionToOwnPrivateMessageIsEchoed(t *testing.T) {
+func TestReactionToOwnDirectMessageIsEchoed(t *testing.T) {
 	n := startNode(t)
-	alice, bob := n.inRoom("echo-message", "message-tags")
-	own := tag(alice.sync("PRIVMSG bob :hi")[0], "msgid")
+	alice, bob := n.setUpOpsRoom("echo-message", "message-tags")
+	own := tagValue(alice.sync("PRIVMSG bob :hi")[0], "msgid")
 	other := n.logIn("alice", "message-tags")
 	bob.sync()
 	for _, name := range []string{"+draft/react", "+draft/unreact"} {
-		echo := alice.does("@+reply="+own+";"+name+"=ok TAGMSG BOB", ":alice TAGMSG BOB")[0]
-		if tag(echo, name) != "ok" || tag(echo, "+reply") != own {
+		echo := alice.sendAndExpect("@+reply="+own+";"+name+"=ok TAGMSG BOB", ":alice TAGMSG BOB")[0]
+		if tagValue(echo, name) != "ok" || tagValue(echo, "+reply") != own {
 			t.Error(echo)
 		}
-		bob.gets(":alice TAGMSG bob")
+		bob.expect(":alice TAGMSG bob")
 	}
-	other.gets()
+	other.expect()
 }

@@ -8,95 +8,96 @@ import (
 	"moniker/sshfront/bot/client"
 )
 
-// newBan is a ban by +b that a KICK may still give a reason to.
-type newBan struct{ channel, host string }
+// recentBan is a ban that was just set with +b. A following KICK can still supply its reason.
+type recentBan struct{ channel, host string }
 
-// endKickban forgets the new bans at an act that is no part of a /kickban.
+// endKickban clears the recent bans if l is a user action that cannot be part of a /kickban.
 func (s *session) endKickban(l line) {
-	if isAct(l) && l.Command != "MODE" && l.Command != "KICK" {
-		s.newBans = nil
+	if isUserAction(l) && l.Command != "MODE" && l.Command != "KICK" {
+		s.recentBans = nil
 	}
 }
 
-// changeUser makes an operator, a ban or a mute, or ends that.
-func (s *session) changeUser(l line, channel string, c modeChange) {
-	r := client.Request{Do: requestFor(c.mode), Room: channel}
-	refuse := func(why string) {
-		s.reply("696", channel, c.letter(), c.param, why)
-		s.notice(channel, c.String()+" was not done. "+why) // clients show 696 in another window
+// changeMemberMode sets or removes a user's operator status, ban or mute in a channel.
+func (s *session) changeMemberMode(l line, channel string, c modeChange) {
+	r := client.Request{Do: requestForMode(c.mode), Room: channel}
+	refuse := func(reason string) {
+		s.reply("696", channel, c.letter(), c.param, reason)
+		s.sendNotice(channel, c.String()+" was not done. "+reason) // clients show 696 in another window
 	}
-	name, host, one := userInMask(c.param)
-	if !one {
+	name, host, isSingleUser := parseBanMask(c.param)
+	if !isSingleUser {
 		refuse("Name one user, by their nick or their host. moniker has no patterns and no addresses.")
 		return
 	}
 	r.Nick = name
-	if host != "" { // the host decides, because the nick in a saved mask may be another user's by now
+	if host != "" { // the host takes precedence, because the nick in a saved mask may have passed to another user
 		r.Nick = ""
-		r.Owner = s.ownerWithHost(channel, host, s.ownerOf(name))
-		if r.Owner == "" { // the node knows the members who are offline
-			r.Nick = keyIn(host)
+		r.Owner = s.findOwnerByHost(channel, host, s.ownerOfName(name))
+		if r.Owner == "" { // let the node resolve the key, because it also knows offline members
+			r.Nick = fingerprintPrefixFromHost(host)
 		}
 	}
-	answer, err := s.do(r)
-	switch code, why := codeOf(err); {
+	answer, err := s.doRequest(r)
+	switch code, reason := refusalCodeAndText(err); {
 	case err == nil:
 		s.catchUp(answer.ID)
-		s.confirmChange(channel, c, cmp.Or(r.Owner, s.roster.meant(name)), answer.ID)
-		s.showAnswer(channel, answer)
+		s.showMemberModeChange(channel, c, cmp.Or(r.Owner, s.roster.resolveOwner(name)), answer.ID)
+		s.showCommandOutput(channel, answer)
 		if r.Do == "ban" {
-			s.newBans = append(s.newBans, newBan{channel, cmp.Or(host, hostOf(s.ownerOf(name)))})
+			s.recentBans = append(s.recentBans, recentBan{channel, cmp.Or(host, hostForOwner(s.ownerOfName(name)))})
 		}
 	case c.letter() == "o":
-		r.Nick = cmp.Or(name, host) // for the numeric
-		s.refused(l, r, err)
+		r.Nick = cmp.Or(name, host) // the error numeric includes the nick
+		s.reportRefusal(l, r, err)
 	case code == "no such name" && host != "":
 		refuse("No user is known by that host. Try their nick.")
-	case code == "no such name" && c.adds():
-		refuse(why + " A ban or a mute holds for a user, so there is none for a name in advance.")
+	case code == "no such name" && c.isAdd():
+		refuse(reason + " A ban or a mute holds for a user, so there is none for a name in advance.")
 	default:
-		s.refused(l, r, err)
+		s.reportRefusal(l, r, err)
 	}
 }
 
-// confirmChange shows an accepted change of a user's mode, unless its event has shown it.
-func (s *session) confirmChange(channel string, c modeChange, owner, event string) {
+// showMemberModeChange shows the client that a change of a member's mode succeeded, unless an event has already shown
+// the change.
+func (s *session) showMemberModeChange(channel string, c modeChange, owner, event string) {
 	switch {
-	case c.letter() != "o": // only the user whom it is about gets an event
-		m := from(s.self(), "MODE", channel, c.mode, c.param)
+	case c.letter() != "o": // only the target of a ban or mute gets an event
+		m := makeLine(s.ownSource(), "MODE", channel, c.mode, c.param)
 		m.SetTag("msgid", event)
 		s.send(m)
-	case !s.roster.has(channel, owner):
-		s.notice(channel, "Done in "+channel+": "+c.String())
+	case !s.roster.hasMember(channel, owner):
+		s.sendNotice(channel, "Done in "+channel+": "+c.String())
 	}
 }
 
-// ownerOf returns the owner of a name, or "".
-func (s *session) ownerOf(name string) string {
-	if owner := s.roster.ownerApart(name); owner != "" || name == "" {
+// ownerOfName returns the identity that owns a nickname, or "".
+func (s *session) ownerOfName(name string) string {
+	if owner := s.roster.aliasOwner(name); owner != "" || name == "" {
 		return owner
 	}
-	u, _ := s.lookUp(name)
+	u, _ := s.lookUpUser(name)
 	return u.Owner
 }
 
-// ownerWithHost returns the user who has a host, or "". It tries a likely owner, the users whom the client knows,
-// those with a ban or a mute in the channel, and those who are connected.
-func (s *session) ownerWithHost(channel, host, likely string) string {
-	for _, owner := range append(s.roster.seen(), likely) {
-		if hostOf(owner) == host {
+// findOwnerByHost returns the identity whose IRC host is host, or "". It searches the users known to the client, the
+// given candidate, the users banned or muted in the channel, and all connected users.
+func (s *session) findOwnerByHost(channel, host, candidate string) string {
+	for _, owner := range append(s.roster.knownOwners(), candidate) {
+		if hostForOwner(owner) == host {
 			return owner
 		}
 	}
 	found, _ := s.cluster.Do(s.ctx, client.Request{Do: "bans", Room: channel})
 	for _, b := range found.Bans {
-		if hostOf(b.Owner) == host {
+		if hostForOwner(b.Owner) == host {
 			return b.Owner
 		}
 	}
 	found, _ = s.cluster.All(s.ctx, client.Request{Do: "who"})
 	for _, u := range found.Users {
-		if hostOf(u.Owner) == host {
+		if hostForOwner(u.Owner) == host {
 			return u.Owner
 		}
 	}
@@ -104,12 +105,12 @@ func (s *session) ownerWithHost(channel, host, likely string) string {
 }
 
 func (s *session) listBans(l line, channel string, mutes bool) {
-	found, ok := s.ask(l, client.Request{Do: "bans", Room: channel})
+	found, ok := s.tryRequest(l, client.Request{Do: "bans", Room: channel})
 	if !ok {
 		return
 	}
 	for _, b := range found.Bans {
-		entry := []string{toNick(b.Nick) + "!*@" + hostOf(b.Owner), cmp.Or(toNick(b.ByNick), serverName), number(b.Time.Unix())}
+		entry := []string{toIRCNick(b.Nick) + "!*@" + hostForOwner(b.Owner), cmp.Or(toIRCNick(b.ByNick), serverName), formatInt(b.Time.Unix())}
 		if b.Mute && mutes {
 			s.reply("728", append([]string{channel, "q"}, entry...)...)
 		} else if !b.Mute && !mutes {
@@ -123,60 +124,61 @@ func (s *session) listBans(l line, channel string, mutes bool) {
 	}
 }
 
-// kick takes one channel, or one for each user.
-func (s *session) kick(l line) {
+// handleKick handles KICK, which names either a single channel or one channel per user.
+func (s *session) handleKick(l line) {
 	channels, users := strings.Split(l.param(0), ","), strings.Split(l.param(1), ",")
 	if len(channels) > 1 && len(channels) != len(users) {
 		s.reply("461", "KICK", "Name one channel, or one for each user")
 		return
 	}
-	reason, _, _ := toText(l.param(2))
+	reason, _, _ := parseMessageBody(l.param(2))
 	for i, user := range users {
 		if user == "" {
 			s.reply("461", "KICK", "The nick of a user is missing")
 			continue
 		}
-		s.eachChannel(channels[min(i, len(channels)-1)], func(channel string) {
-			s.kickUser(l, client.Request{Do: "kick", Room: fold(channel), Nick: toName(user), Reason: reason})
+		s.forEachChannel(channels[min(i, len(channels)-1)], func(channel string) {
+			s.kickUser(l, client.Request{Do: "kick", Room: foldName(channel), Nick: fromIRCNick(user), Reason: reason})
 		})
 	}
 }
 
 func (s *session) kickUser(l line, r client.Request) {
-	listed := s.roster.has(r.Room, s.roster.meant(r.Nick))
-	answer, err := s.do(r)
-	switch code, _ := codeOf(err); {
+	listed := s.roster.hasMember(r.Room, s.roster.resolveOwner(r.Nick))
+	answer, err := s.doRequest(r)
+	switch code, _ := refusalCodeAndText(err); {
 	case err == nil:
 		s.catchUp(answer.ID)
-		s.matchMembers(r.Room) // no event comes of a user who is ignored
-		if !listed {           // nor of an invitation that is withdrawn
-			s.notice(r.Room, toNick(r.Nick)+" is now neither in "+r.Room+" nor invited.")
+		s.syncMembers(r.Room) // kicking an ignored user delivers no event
+		if !listed {          // withdrawing an invitation delivers no event
+			s.sendNotice(r.Room, toIRCNick(r.Nick)+" is now neither in "+r.Room+" nor invited.")
 		}
-	case code != "not there" || !s.completeBan(l, r):
-		s.refused(l, r, err)
+	case code != "not there" || !s.addKickReasonToBan(l, r):
+		s.reportRefusal(l, r, err)
 	}
 }
 
-// completeBan gives the reason of a kick to a ban, because /kickban sends the ban first, which removes its target.
-// It reports false unless this client has just banned the target, and the ban is still as +b has made it.
-func (s *session) completeBan(l line, kick client.Request) bool {
-	owner := s.ownerOf(kick.Nick)
+// addKickReasonToBan copies the reason of a kick to the preceding ban. /kickban sends the ban first, and the ban
+// already removes the target, so the kick fails. It reports false unless this client has just banned the target with
+// +b and the ban is unchanged.
+func (s *session) addKickReasonToBan(l line, kick client.Request) bool {
+	owner := s.ownerOfName(kick.Nick)
 	found, _ := s.cluster.Do(s.ctx, client.Request{Do: "bans", Room: kick.Room})
 	isBare := func(b client.Ban) bool {
 		return b.Owner == owner && !b.Mute && b.ByNick == s.name && b.Reason == "" && b.ForMS == 0
 	}
-	if !slices.Contains(s.newBans, newBan{kick.Room, hostOf(owner)}) || !slices.ContainsFunc(found.Bans, isBare) {
+	if !slices.Contains(s.recentBans, recentBan{kick.Room, hostForOwner(owner)}) || !slices.ContainsFunc(found.Bans, isBare) {
 		return false
 	}
-	text := "Your ban has already removed " + toNick(kick.Nick) + " from " + kick.Room + "."
+	text := "Your ban has already removed " + toIRCNick(kick.Nick) + " from " + kick.Room + "."
 	if kick.Reason != "" {
 		ban := client.Request{Do: "ban", Room: kick.Room, Owner: owner, Reason: kick.Reason}
-		if _, err := s.cluster.Do(s.ctx, ban); err != nil { // it removes no member, so it needs no consent
-			s.refused(l, kick, err)
+		if _, err := s.cluster.Do(s.ctx, ban); err != nil { // updating the ban removes no member, so it needs no confirmation
+			s.reportRefusal(l, kick, err)
 			return true
 		}
 		text += " The ban now has your reason: " + kick.Reason
 	}
-	s.notice(kick.Room, text)
+	s.sendNotice(kick.Room, text)
 	return true
 }

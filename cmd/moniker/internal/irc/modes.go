@@ -8,34 +8,34 @@ import (
 	"moniker/sshfront/record"
 )
 
-// The letters of channel modes that the bridge announces.
+// The channel mode letters that the bridge advertises.
 const (
 	listModes = "bq"
 	flagModes = "Rimnst"
 )
 
-// modeOf returns the change of modes that an event is, or "".
-func modeOf(event string) string {
+// modeForEvent returns the channel mode change that corresponds to an event type, or "".
+func modeForEvent(event string) string {
 	return map[string]string{
 		record.Private: "+i", record.Public: "-i", record.ReadOnly: "+m", record.Writable: "-m", record.Registered: "+R", record.ForAll: "-R",
 	}[event]
 }
 
-// slashFor returns the slash command for a change of one mode without a parameter, or "". A private room
-// is both for invited users and secret.
-func slashFor(change string) string {
+// slashCommandForMode returns the slash command for a mode change without a parameter, or "". Both +i and +s map to
+// /private, because a private room is both invite-only and secret.
+func slashCommandForMode(change string) string {
 	return map[string]string{
 		"+i": "/private", "+s": "/private", "-i": "/open",
 		"+m": "/readonly", "-m": "/readonly off", "+R": "/registered", "-R": "/registered off",
 	}[change]
 }
 
-// requestFor returns the request for a change of one mode of a user, or "".
-func requestFor(change string) string {
+// requestForMode returns the request type for a mode change that targets a user, such as "ban" for +b, or "".
+func requestForMode(change string) string {
 	return map[string]string{"+o": "op", "-o": "deop", "+b": "ban", "-b": "unban", "+q": "mute", "-q": "unmute"}[change]
 }
 
-// modeChange is one letter of a MODE line.
+// modeChange is a single change in a MODE line, such as "+o bob".
 type modeChange struct {
 	mode  string // the sign and the letter
 	param string
@@ -43,24 +43,28 @@ type modeChange struct {
 
 func (c modeChange) letter() string { return c.mode[1:] }
 
-func (c modeChange) adds() bool { return c.mode[0] == '+' }
+func (c modeChange) isAdd() bool { return c.mode[0] == '+' }
 
 // String returns the change as a user types it.
 func (c modeChange) String() string { return strings.TrimSpace(c.mode + " " + c.param) }
 
-// isLacking reports whether moniker has no such change. +n and +t always hold.
-func (c modeChange) isLacking() bool {
-	return slashFor(c.mode) == "" && requestFor(c.mode) == "" && c.mode != "+n" && c.mode != "+t"
+// isUnsupported reports whether moniker has no equivalent of the change. +n and +t count as supported, because they
+// are always set.
+func (c modeChange) isUnsupported() bool {
+	return slashCommandForMode(c.mode) == "" && requestForMode(c.mode) == "" && c.mode != "+n" && c.mode != "+t"
 }
 
-// replacesInvitations reports whether a user may expect the change to guard the room instead of +i, as in -i+k.
-func (c modeChange) replacesInvitations() bool { return c.mode == "+s" || (c.adds() && c.isLacking()) }
+// mayReplaceInviteOnly reports whether a user may expect the change to protect the room in place of +i, as +k in
+// -i+k.
+func (c modeChange) mayReplaceInviteOnly() bool {
+	return c.mode == "+s" || (c.isAdd() && c.isUnsupported())
+}
 
-// parseModes returns the changes of a MODE line, and the words that belong to none. It also knows the common letters
-// that moniker lacks, so that a key is never taken for a nick. It stops after another letter, and after one whose
-// parameter is missing, because irssi sends +k room as +kroom, and +vo bob tim as +votim bob.
+// parseModes returns the changes in a MODE line and any leftover words. It also recognizes common modes that moniker
+// does not support, so that a channel key is never mistaken for a nick. Parsing stops after an unknown letter or a
+// letter whose parameter is missing, because irssi sends "+k room" as "+kroom", and "+vo bob tim" as "+votim bob".
 func parseModes(letters string, params []string) (all []modeChange, extra []string) {
-	letters = strings.Replace(letters, "+ki", "+ik", 1) // so that irssi's +ki KEY closes the room
+	letters = strings.Replace(letters, "+ki", "+ik", 1) // reorder so that irssi's "+ki KEY" still makes the room private
 	sign := "+"
 	for i, r := range letters {
 		c := modeChange{mode: sign + string(r)}
@@ -71,7 +75,7 @@ func parseModes(letters string, params []string) (all []modeChange, extra []stri
 		case len(params) > 0 && (strings.ContainsRune("Ibehkoqv", r) || c.mode == "+l"):
 			c.param, params = params[0], params[1:]
 		case !strings.ContainsRune(listModes+flagModes+"op", r) && c.mode != "-l",
-			requestFor(c.mode) != "" && slices.ContainsFunc(all, modeChange.isLacking):
+			requestForMode(c.mode) != "" && slices.ContainsFunc(all, modeChange.isUnsupported):
 			return append(all, c), append(strings.Fields(letters[i+len(c.letter()):]), params...)
 		}
 		all = slices.Compact(append(all, c))
@@ -79,15 +83,15 @@ func parseModes(letters string, params []string) (all []modeChange, extra []stri
 	return all, params
 }
 
-// whyLacking returns the reason for refusing a change, and what the user can do instead.
-func whyLacking(c modeChange, channel string) string {
-	closeIt := " To hide " + channel + " and let only invited users in: /mode " + channel + " +i"
+// unsupportedModeReason explains why a mode change is not supported and what the user can do instead.
+func unsupportedModeReason(c modeChange, channel string) string {
+	privateHint := " To hide " + channel + " and let only invited users in: /mode " + channel + " +i"
 	switch c.letter() {
 	case "k":
-		return "moniker has no channel keys." + closeIt
+		return "moniker has no channel keys." + privateHint
 	case "s", "p":
-		if c.adds() {
-			return "only a private room is secret." + closeIt
+		if c.isAdd() {
+			return "only a private room is secret." + privateHint
 		}
 		return "a private room is always secret. To open it and its messages to everybody: /mode " + channel + " -i"
 	case "v", "h":
@@ -104,12 +108,12 @@ func whyLacking(c modeChange, channel string) string {
 	return "moniker has no such mode."
 }
 
-func (s *session) mode(l line) {
+func (s *session) handleMode(l line) {
 	if !isChannel(l.param(0)) {
-		s.userMode(l)
+		s.handleUserMode(l)
 		return
 	}
-	p := s.placeOf(l.param(0))
+	p := s.lookUpRoom(l.param(0))
 	switch {
 	case p.Room == "":
 		s.reply("403", l.param(0), "No such channel")
@@ -120,39 +124,39 @@ func (s *session) mode(l line) {
 	}
 }
 
-// changeModes does or refuses each change of a MODE line.
+// changeModes applies or refuses each change in a MODE line.
 func (s *session) changeModes(l line, p client.Place) {
 	changes, extra := parseModes(l.param(1), l.Params[2:])
 	has := func(mode string) bool { return slices.Contains(changes, modeChange{mode: mode}) }
-	mayOpen := len(extra) == 0 && !slices.ContainsFunc(changes, modeChange.replacesInvitations)
+	mayOpen := len(extra) == 0 && !slices.ContainsFunc(changes, modeChange.mayReplaceInviteOnly)
 	endsPrivate := has("+i") || (p.Private && !has("-i"))
 	listed := map[string]bool{}
 	for _, c := range changes {
 		notDone := c.String() + " was not done, because "
 		switch {
-		case c.mode == "+s" && has("+i"), c.mode == "-s" && !endsPrivate: // i decides whether a room is secret
-		case c.isLacking():
+		case c.mode == "+s" && has("+i"), c.mode == "-s" && !endsPrivate: // nothing to do, because mode i determines whether a room is secret
+		case c.isUnsupported():
 			if !strings.Contains(flagModes, c.letter()) {
 				s.reply("472", c.letter(), "is an unknown mode")
 			}
-			s.notice(p.Room, c.mode+" was not done, because "+whyLacking(c, p.Room))
-		case isAct(l) && s.consent.hasAsked(): // the rest of the line must not answer the question
-			s.notice(p.Room, notDone+"of that question.")
+			s.sendNotice(p.Room, c.mode+" was not done, because "+unsupportedModeReason(c, p.Room))
+		case isUserAction(l) && s.consent.hasPrompted(): // the rest of the line must not confirm the pending prompt
+			s.sendNotice(p.Room, notDone+"of that question.")
 		case c.mode == "-i" && !mayOpen:
-			s.notice(p.Room, notDone+"it opens the room to everybody, and the rest of the line may be meant to prevent that.")
-		case slashFor(c.mode) != "":
-			s.changeRoom(l, p, c)
+			s.sendNotice(p.Room, notDone+"it opens the room to everybody, and the rest of the line may be meant to prevent that.")
+		case slashCommandForMode(c.mode) != "":
+			s.changeRoomMode(l, p, c)
 		case c.param != "":
-			s.changeUser(l, p.Room, c)
+			s.changeMemberMode(l, p.Room, c)
 		case c.letter() == "o":
 			s.reply("461", "MODE", "Not enough parameters")
-		case requestFor(c.mode) != "" && !listed[c.letter()]:
+		case requestForMode(c.mode) != "" && !listed[c.letter()]:
 			listed[c.letter()] = true
 			s.listBans(l, p.Room, c.letter() == "q")
 		}
 	}
 	if len(extra) > 0 {
-		s.notice(p.Room, "The rest of the line was not done, because its meaning is not clear: "+strings.Join(extra, " "))
+		s.sendNotice(p.Room, "The rest of the line was not done, because its meaning is not clear: "+strings.Join(extra, " "))
 	}
 }
 
@@ -168,22 +172,22 @@ func (s *session) showModes(p client.Place) {
 	}
 	s.reply("324", p.Room, modes)
 	if !p.Made.IsZero() {
-		s.reply("329", p.Room, number(p.Made.Unix()))
+		s.reply("329", p.Room, formatInt(p.Made.Unix()))
 	}
 }
 
-func (s *session) changeRoom(l line, p client.Place, c modeChange) {
-	r := client.Request{Do: "command", Room: p.Room, Text: slashFor(c.mode)}
-	answer, err := s.do(r)
-	switch code, text := codeOf(err); {
+func (s *session) changeRoomMode(l line, p client.Place, c modeChange) {
+	r := client.Request{Do: "command", Room: p.Room, Text: slashCommandForMode(c.mode)}
+	answer, err := s.doRequest(r)
+	switch code, text := refusalCodeAndText(err); {
 	case err == nil:
 		s.catchUp(answer.ID)
 		if c.mode == "+s" && !p.Private {
-			s.notice(p.Room, p.Room+" is now secret and also invite-only, because a private room is both. To let a user in: /invite NICK "+p.Room)
+			s.sendNotice(p.Room, p.Room+" is now secret and also invite-only, because a private room is both. To let a user in: /invite NICK "+p.Room)
 		}
-	case code == "refused" && !s.roster.channels[p.Room][s.owner]: // a slash command has one code for all reasons
+	case code == "refused" && !s.roster.channels[p.Room][s.owner]: // slash commands use the same error code for every refusal
 		s.reply("482", p.Room, text)
 	default:
-		s.refused(l, r, err)
+		s.reportRefusal(l, r, err)
 	}
 }

@@ -2,22 +2,22 @@ package irc
 
 import "strings"
 
-// The msgid of a line is the id of its event. An edit also has the id of its message, so that a client can answer the
-// line of the edit on any connection.
+// editSeparator separates the two parts of an edit's msgid. A line's msgid is normally the ID of its event. For an
+// edit, the ID of the edited message is appended, so that a client can reply to the edit line on any connection.
 const editSeparator = "_"
 
 func editMsgid(event, message string) string { return event + editSeparator + message }
 
-// eventOf returns the id of the event that a msgid names, or "".
-func eventOf(msgid string) string {
+// eventIDFromMsgid returns the event ID in a msgid, or "" if the msgid is invalid.
+func eventIDFromMsgid(msgid string) string {
 	event, _, _ := strings.Cut(msgid, editSeparator)
-	return idText(eventID(event))
+	return formatEventID(parseEventID(event))
 }
 
-// messageOf returns the id of the message that a msgid names, or "".
-func messageOf(msgid string) string {
+// messageIDFromMsgid returns the ID of the message that a msgid refers to, or "" if the msgid is invalid.
+func messageIDFromMsgid(msgid string) string {
 	if _, message, isEdit := strings.Cut(msgid, editSeparator); isEdit {
-		return eventOf(message)
+		return eventIDFromMsgid(message)
 	}
-	return eventOf(msgid)
+	return eventIDFromMsgid(msgid)
 }

@@ -14,44 +14,47 @@ import (
 	rules "moniker/sshfront/nick"
 )
 
-// A name of moniker may have a dot and may begin with a digit, and a nick of IRC may not. No name has a | or begins
-// with _, so these stand in.
+// toIRCNick converts a moniker nickname to a valid IRC nick. IRC forbids dots and a leading digit, so a dot becomes
+// "|" and a leading digit gets a "_" prefix. The mapping is reversible, because no moniker nickname contains "|" or
+// begins with "_".
 
-func toNick(name string) string {
+func toIRCNick(name string) string {
 	if name != "" && name[0] >= '0' && name[0] <= '9' {
 		name = "_" + name
 	}
 	return strings.ReplaceAll(name, ".", "|")
 }
 
-func toName(nick string) string {
+func fromIRCNick(nick string) string {
 	if len(nick) > 1 && nick[0] == '_' && nick[1] >= '0' && nick[1] <= '9' {
 		nick = nick[1:]
 	}
 	return strings.ReplaceAll(nick, "|", ".")
 }
 
-// nickPattern matches a word as IRC clients delimit nicks.
+// nickPattern matches one word, with the word boundaries that IRC clients use for nicks.
 const nickPattern = `[\pL\pM\pN_|-]+`
 
 var (
 	nickWords = regexp.MustCompile(nickPattern)
-	// textParts also matches code and links as a whole, so that no word in them is taken for a nick.
+	// textParts matches a word, an entire code span or an entire link, so that words inside code and links are not
+	// mistaken for nicks.
 	textParts = regexp.MustCompile("`[^`]*`|\\S+://\\S+|" + nickPattern)
 )
 
-// hasNick reports whether a nick is a word of a text.
-func hasNick(text, nick string) bool {
+// containsNick reports whether text contains nick as a separate word, ignoring case.
+func containsNick(text, nick string) bool {
 	return slices.ContainsFunc(nickWords.FindAllString(text, -1), func(word string) bool { return strings.EqualFold(word, nick) })
 }
 
-// nameIn returns the name that a target means to the cluster, which takes @bob and bob: for bob.
-func nameIn(target string) string {
-	return toName(strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(target), "@"), ":"))
+// nameFromTarget returns the moniker nickname that an IRC target refers to. Like the cluster, it treats "@bob" and
+// "bob:" as "bob".
+func nameFromTarget(target string) string {
+	return fromIRCNick(strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(target), "@"), ":"))
 }
 
-// fold returns the key of a name or a room in this package's maps.
-func fold(name string) string {
+// foldName returns the case-folded form of a nickname or room name, which this package uses as a map key.
+func foldName(name string) string {
 	if strings.ContainsFunc(name, func(r rune) bool { return r > unicode.MaxASCII }) {
 		if n, err := rules.Parse(name); err == nil {
 			return n.Key
@@ -60,22 +63,24 @@ func fold(name string) string {
 	return strings.ToLower(name)
 }
 
-// isService reports whether IRC clients may send a password to a name by themselves. Here any user can have it.
+// isService reports whether name is an IRC service such as NickServ, to which clients may send a password
+// automatically. In moniker any user can claim such a nickname.
 func isService(name string) bool {
-	return slices.Contains([]string{"nickserv", "chanserv", "authserv", "hostserv", "operserv"}, fold(name))
+	return slices.Contains([]string{"nickserv", "chanserv", "authserv", "hostserv", "operserv"}, foldName(name))
 }
 
 func isChannel(target string) bool { return strings.HasPrefix(target, "#") }
 
 const (
 	keyPrefix = "SHA256:"
-	hostSize  = 12 // characters of a fingerprint, which are 72 bits
+	hostSize  = 12 // fingerprint characters in a host (72 bits)
 	userName  = "user"
 )
 
-// hostOf returns the host of a user, which is the beginning of their key in the signs of host names. So it stays when their name changes.
-// Each guest has a host too, because irssi gives a window to a new nick that writes from the same host.
-func hostOf(owner string) string {
+// hostForOwner returns the IRC host for an identity. The host is the start of the key fingerprint, mapped to host
+// name characters, so it does not change on a rename. Each guest also gets a distinct host, because irssi reassigns a
+// query window to a new nick that writes from the same host.
+func hostForOwner(owner string) string {
 	if key, is := strings.CutPrefix(owner, keyPrefix); is {
 		return strings.NewReplacer("+", "-", "/", "_").Replace(key[:min(len(key), hostSize)])
 	}
@@ -83,42 +88,44 @@ func hostOf(owner string) string {
 	return "guest-" + hex.EncodeToString(sum[:5])
 }
 
-func maskOf(name, owner string) string { return toNick(name) + "!" + userName + "@" + hostOf(owner) }
+func hostmask(name, owner string) string {
+	return toIRCNick(name) + "!" + userName + "@" + hostForOwner(owner)
+}
 
 // hostPattern matches the results of hostOf.
-var hostPattern = regexp.MustCompile(`^([\w-]{` + number(hostSize) + `}|guest-[0-9a-f]{10})$`)
+var hostPattern = regexp.MustCompile(`^([\w-]{` + formatInt(hostSize) + `}|guest-[0-9a-f]{10})$`)
 
-// keyIn returns the beginning of the key that a host shows.
-func keyIn(host string) string {
+// fingerprintPrefixFromHost returns the start of the key fingerprint that an IRC host encodes.
+func fingerprintPrefixFromHost(host string) string {
 	return keyPrefix + strings.NewReplacer("-", "+", "_", "/").Replace(host)
 }
 
-// userInMask returns the name and the host in the mask of a ban. One of them may be "". A mask without a user's
-// host needs an exact nick, and no ident or address of another network.
-func userInMask(mask string) (name, host string, ok bool) {
+// parseBanMask returns the nickname and host in a ban mask, one of which may be "". A mask without a host generated
+// by the bridge is valid only if it has an exact nick and no ident or address from another network.
+func parseBanMask(mask string) (name, host string, ok bool) {
 	rest, host, hasHost := strings.Cut(mask, "@")
 	nick, user, hasUser := strings.Cut(rest, "!")
-	if hasHost && !hasUser && matches(nick, userName) { // USER@HOST
+	if hasHost && !hasUser && matchesMask(nick, userName) { // the mask has the form USER@HOST
 		nick = ""
 	}
 	if strings.ContainsAny(nick, "*?") {
 		nick = ""
 	}
 	if hostPattern.MatchString(host) {
-		return toName(nick), host, true
+		return fromIRCNick(nick), host, true
 	}
-	return toName(nick), "", nick != "" && (user == "" || matches(user, userName)) && (host == "" || host == "*")
+	return fromIRCNick(nick), "", nick != "" && (user == "" || matchesMask(user, userName)) && (host == "" || host == "*")
 }
 
-// piece is a part of a message that fits into a line.
-type piece struct {
+// textChunk is a part of a message that fits into one IRC line.
+type textChunk struct {
 	text      string
-	continues bool // no line break is before it
+	continues bool // the chunk continues the previous one without a line break
 }
 
-// pieces splits a text at its line breaks, and into parts of at most size bytes. It splits after a blank if it can, and
-// else between two characters as a reader sees them. No piece has a control character other than a tab.
-func pieces(text string, size int) (all []piece) {
+// splitText splits a text at its line breaks and into chunks of at most size bytes. It splits after a space if
+// possible, and otherwise between grapheme clusters. It removes all control characters except tabs.
+func splitText(text string, size int) (all []textChunk) {
 	for row := range strings.SplitSeq(text, "\n") {
 		row = strings.Map(func(r rune) rune {
 			if r != '\t' && unicode.IsControl(r) {
@@ -127,20 +134,20 @@ func pieces(text string, size int) (all []piece) {
 			return r
 		}, row)
 		for continues := false; !continues || row != ""; continues = true {
-			n := fitting(row, size)
-			all, row = append(all, piece{row[:n], continues}), row[n:]
+			n := nextChunkLen(row, size)
+			all, row = append(all, textChunk{row[:n], continues}), row[n:]
 		}
 	}
 	return all
 }
 
-// fitting returns how many bytes of a row the next piece has.
-func fitting(row string, size int) (n int) {
+// nextChunkLen returns the length in bytes of the first chunk of row, which is at most size.
+func nextChunkLen(row string, size int) (n int) {
 	if len(row) <= size {
 		return len(row)
 	}
-	if blank := strings.LastIndexByte(row[:size], ' '); blank >= 0 && strings.TrimSpace(row[:blank]) != "" {
-		return blank + 1
+	if space := strings.LastIndexByte(row[:size], ' '); space >= 0 && strings.TrimSpace(row[:space]) != "" {
+		return space + 1
 	}
 	for {
 		cluster, _, _, _ := uniseg.FirstGraphemeClusterInString(row[n:], -1)
@@ -149,7 +156,7 @@ func fitting(row string, size int) (n int) {
 		}
 		n += len(cluster)
 	}
-	if n == 0 { // one character with very many marks
+	if n == 0 { // a single grapheme cluster is longer than size
 		for n = size; !utf8.RuneStart(row[n]); n-- {
 		}
 	}

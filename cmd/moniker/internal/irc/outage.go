@@ -5,45 +5,47 @@ import (
 	"time"
 )
 
-// quietTime is how long the user is not shown that there is no node, because a change of node takes a moment.
-const quietTime = 5 * time.Second
+// outageNoticeDelay is how long an outage must last before the user is notified, so that a normal failover stays
+// silent.
+const outageNoticeDelay = 5 * time.Second
 
-// outage shows the user that no node serves, and when one does again. It writes by itself, because the session may be
-// waiting for a request. Its methods are safe for concurrent use.
-type outage struct {
-	mu    sync.Mutex
-	wire  *wire       // nil before the login
-	timer *time.Timer // nil while a node serves
-	why   string
+// outageNotifier notifies the user when no node is available and when the connection is restored. It writes directly
+// to the IRC connection, because the session may be blocked in a request. Its methods are safe for concurrent use.
+type outageNotifier struct {
+	mu     sync.Mutex
+	wire   *lineConn   // nil before the login
+	timer  *time.Timer // nil while a node is connected
+	reason string
 }
 
-func (o *outage) begin(w *wire) {
+func (o *outageNotifier) enable(w *lineConn) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.wire = w
 }
 
-// report is a client.Config's Trouble.
-func (o *outage) report(node string, why error) {
+// updateStatus records a connection error, or a successful connection if err is nil. It is the client.Config.Trouble
+// callback.
+func (o *outageNotifier) updateStatus(node string, err error) {
 	o.mu.Lock()
 	shown, w := false, o.wire
-	if why == nil {
+	if err == nil {
 		shown, o.timer = o.timer != nil && !o.timer.Stop(), nil
 	} else {
-		o.why = node + ": " + why.Error()
+		o.reason = node + ": " + err.Error()
 		if o.timer == nil && w != nil {
-			o.timer = time.AfterFunc(quietTime, o.show)
+			o.timer = time.AfterFunc(outageNoticeDelay, o.sendNotice)
 		}
 	}
 	o.mu.Unlock()
 	if shown {
-		w.write(fromServer("NOTICE", "*", "Connected to "+node+" again."))
+		w.write(serverLine("NOTICE", "*", "Connected to "+node+" again."))
 	}
 }
 
-func (o *outage) show() {
+func (o *outageNotifier) sendNotice() {
 	o.mu.Lock()
-	w, why := o.wire, o.why
+	w, reason := o.wire, o.reason
 	o.mu.Unlock()
-	w.write(fromServer("NOTICE", "*", "No node serves now, so what you send waits. "+why))
+	w.write(serverLine("NOTICE", "*", "No node serves now, so what you send waits. "+reason))
 }

@@ -7,104 +7,106 @@ import (
 	"moniker/sshfront/bot/client"
 )
 
-// position is the read position of a place, as a node has last reported it.
-type position struct {
+// readPosition is the read position in a place, as last reported by a node.
+type readPosition struct {
 	read     id.Event
-	timeUS   int64    // of the last message that is read
-	reported id.Event // the message of the last notice that the place stays unread
+	timeUS   int64    // time of the last read message, in Unix microseconds
+	reported id.Event // the message that last caused a notice that the place stays unread
 }
 
-// readByWriting marks a place as read as far as the client had received it when the user wrote there. Lines that
-// programs send by themselves do not count, and a list of several targets names no place.
-func (s *session) readByWriting(command, target, body string) {
-	r := s.requestIn("read", target)
+// markReadOnPost marks a place as read when the user posts there, up to the last message that the client has
+// acknowledged. It ignores lines that programs send automatically and messages with several targets.
+func (s *session) markReadOnPost(command, target, body string) {
+	r := s.requestForTarget("read", target)
 	if command != "PRIVMSG" || s.bot || checkMessage(target, body) != nil {
 		return
 	}
-	p := place{fold(r.Room), r.ToOwner}
+	p := place{foldName(r.Room), r.ToOwner}
 	for _, d := range slices.Backward(s.shown[p]) {
-		if (d.forUser || !d.own) && s.receipts.confirmed(d) {
-			s.readUpTo(p, d.id)
+		if (d.forUser || !d.own) && s.receipts.isAcked(d) {
+			s.advancePosition(p, d.id)
 			return
 		}
 	}
 }
 
-// positionIn returns the read position of a place, or nil after an error.
-func (s *session) positionIn(p place) *position {
+// loadPosition returns the read position in a place, fetching it if it is not cached. It returns nil on error.
+func (s *session) loadPosition(p place) *readPosition {
 	if s.positions[p] == nil {
 		s.setPosition(p, id.Event{})
 	}
 	return s.positions[p]
 }
 
-// readUpTo moves the read position of a place to a message. It stops before the first message for the user that this
-// connection has not confirmed. After an error the place stays unread.
-func (s *session) readUpTo(p place, last id.Event) {
-	for at := s.positionIn(p); at != nil && last.After(at.read); {
-		reached, lacking := s.receivedUpTo(p, at.read, last)
+// advancePosition advances the read position in a place to the given message. It stops before the first mention or
+// direct message that the client has not acknowledged on this connection. On error, the place stays unread.
+func (s *session) advancePosition(p place, last id.Event) {
+	for at := s.loadPosition(p); at != nil && last.After(at.read); {
+		reached, missing := s.furthestSafePosition(p, at.read, last)
 		if !s.setPosition(p, reached) {
 			return
 		}
 		if at.read.After(reached) { // the user has read further in another session
 			continue
 		}
-		if m := eventID(lacking.ID); lacking.ID != "" && m != at.reported && !m.After(s.lastEvent) && !s.hasShown(lacking) {
+		if m := parseEventID(missing.ID); missing.ID != "" && m != at.reported && !m.After(s.lastEvent) && !s.hasShown(missing) {
 			at.reported = m
-			s.reportUnshown([]client.Event{lacking})
+			s.reportUnshownMentions([]client.Event{missing})
 		}
 		return
 	}
 }
 
-// setPosition reports whether the node has taken a position. With zero it only asks for the present one.
+// setPosition sends a read position to the node, caches the result, and reports whether the request succeeded. A zero
+// ID only fetches the current position.
 func (s *session) setPosition(p place, to id.Event) bool {
-	r := p.request("read")
-	r.Of = idText(to)
+	r := p.newRequest("read")
+	r.Of = formatEventID(to)
 	answer, _ := s.cluster.Do(s.ctx, r)
 	if len(answer.Positions) == 0 {
 		return false
 	}
 	if s.positions[p] == nil {
-		s.positions[p] = &position{}
+		s.positions[p] = &readPosition{}
 	}
-	s.positions[p].read = eventID(answer.Positions[0].Read)
+	s.positions[p].read = parseEventID(answer.Positions[0].Read)
 	s.positions[p].timeUS = answer.Positions[0].TimeUS
 	return true
 }
 
-// resendPositions follows a change of nodes, because a node that dies loses the positions of its last seconds.
+// resendPositions sends all cached read positions again after a failover, because a node that crashes loses the last
+// few seconds of updates.
 func (s *session) resendPositions() {
 	for p, at := range s.positions {
 		s.setPosition(p, at.read)
 	}
 }
 
-// receivedUpTo returns the event from read to last up to which the client is known to have all messages for the user in a place.
-// It also returns the first one that the client lacks, if it finds one.
-func (s *session) receivedUpTo(p place, read, last id.Event) (reached id.Event, lacking client.Event) {
-	r := p.request("history")
+// furthestSafePosition returns how far the read position can advance from start towards end without passing a mention
+// or direct message that the client has not acknowledged. It also returns the first such message, if it finds one.
+func (s *session) furthestSafePosition(p place, start, end id.Event) (reached id.Event, missing client.Event) {
+	r := p.newRequest("history")
 	for range maxPages {
-		r.After, r.Before = idText(read), idText(last.Next())
+		r.After, r.Before = formatEventID(start), formatEventID(end.Next())
 		r.Limit = pageSize
-		page, err := s.cluster.Do(s.ctx, oldest(r))
+		page, err := s.cluster.Do(s.ctx, oldestFirst(r))
 		if err != nil || page.Incomplete {
 			break
 		}
 		for _, m := range page.Messages {
-			d, _ := s.shown.find(p, eventID(m.ID))
-			received := s.hasShown(m) && s.receipts.confirmed(d)
+			d, _ := s.shown.find(p, parseEventID(m.ID))
+			received := s.hasShown(m) && s.receipts.isAcked(d)
 			if m.Mention && s.placeOfMessage(m) == p && !received {
-				return eventID(m.ID).Previous(), m
+				return parseEventID(m.ID).Previous(), m
 			}
 		}
 		if page.Next == "" {
-			return last, client.Event{}
+			return end, client.Event{}
 		}
-		read = eventID(page.Next)
-		if p.room != "" { // the node skips the ordinary lines of a busy room much faster
+		start = parseEventID(page.Next)
+		if p.room != "" { // in a busy room, querying only the mentions is much faster than paging through the history
 			r = client.Request{Do: "mentions"}
 		}
 	}
-	return read, client.Event{}
+	return start, client.Event{}
 }

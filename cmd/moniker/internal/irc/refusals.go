@@ -9,33 +9,35 @@ import (
 	"moniker/sshfront/bot/client"
 )
 
-// explain repeats a reason as a notice, if clients such as irssi show their own words for its numeric.
-// 403 and 473 need no notice, because those words say enough.
-func (s *session) explain(numeric, subject, reason string) {
+// repeatReasonAsNotice sends the reason for an error as a notice if clients such as irssi replace the numeric's text
+// with their own. 403 and 473 need no notice, because the clients' texts are sufficient.
+func (s *session) repeatReasonAsNotice(numeric, subject, reason string) {
 	replaced := []string{"401", "405", "433", "474", "475", "476"}
 	if !slices.Contains(replaced, numeric) {
 		return
 	}
-	if numeric == "433" && s.out.toAct {
-		if u, _ := s.lookUp(toName(subject)); len(u.Sessions) > 0 { // "already in use" is the whole reason
+	if numeric == "433" && s.out.forUserAction {
+		if u, _ := s.lookUpUser(fromIRCNick(subject)); len(u.Sessions) > 0 { // the client's "already in use" text is sufficient
 			return
 		}
 	}
 	if !strings.Contains(reason, subject) {
 		reason = subject + ": " + reason
 	}
-	s.notice("", reason)
+	s.sendNotice("", reason)
 }
 
-// countIfUnseen counts a refused act as unsent if the client may be gone.
-func (s *session) countIfUnseen() {
-	if s.out.toAct && (s.hungUp.Load() || s.ctx.Err() != nil) {
+// countUnsentIfDisconnected counts a refused user action as unsent if the client may have disconnected and would miss
+// the refusal.
+func (s *session) countUnsentIfDisconnected() {
+	if s.out.forUserAction && (s.hungUp.Load() || s.ctx.Err() != nil) {
 		s.unsent++
 	}
 }
 
-// codeOf returns the error of a refusal, as the schema lists them, and "" for other errors.
-func codeOf(err error) (code, text string) {
+// refusalCodeAndText returns the moniker-json error code and the text of a refusal. It returns empty strings for any
+// other error.
+func refusalCodeAndText(err error) (code, text string) {
 	var refusal *client.Error
 	if errors.As(err, &refusal) {
 		return refusal.Code, refusal.Text
@@ -43,44 +45,46 @@ func codeOf(err error) (code, text string) {
 	return "", ""
 }
 
-// reasonFor returns the text of a refusal, in the terms of IRC where the cluster's text is for programs.
-func (s *session) reasonFor(r client.Request, err error) string {
-	code, text := codeOf(err)
+// refusalReason returns the text to show for a refusal. Cluster texts that are written for programs are reworded for
+// IRC users.
+func (s *session) refusalReason(r client.Request, err error) string {
+	code, text := refusalCodeAndText(err)
 	switch code {
 	case "not in room":
 		return "You are not in " + r.Room + "."
 	case "other owner":
-		s.roster.pin(r.To, r.ToOwner) // so that the rest of a paste is refused, too
-		text = toNick(r.To) + " is another user now."
-		if u, found := s.lookUp(r.To); found && u.Owner != s.owner {
-			text += " To reach that user, use the nick " + toNick(s.roster.apart(u.Nick, u.Owner))
+		s.roster.pin(r.To, r.ToOwner) // pin the old owner, so that the remaining lines of a paste are refused too
+		text = toIRCNick(r.To) + " is another user now."
+		if u, found := s.lookUpUser(r.To); found && u.Owner != s.owner {
+			text += " To reach that user, use the nick " + toIRCNick(s.roster.makeAlias(u.Nick, u.Owner))
 		}
 	}
 	return text
 }
 
-// refused answers a line with the text of the cluster. The numeric is 400 unless another one means the same.
-func (s *session) refused(l line, r client.Request, err error) {
-	code, _ := codeOf(err)
-	text := s.reasonFor(r, err)
-	target, user := cmp.Or(r.Room, toNick(r.To), l.param(0)), toNick(r.Nick)
+// reportRefusal replies to a line whose request has failed, using the cluster's error text. It uses numeric 400
+// unless a more specific numeric applies.
+func (s *session) reportRefusal(l line, r client.Request, err error) {
+	code, _ := refusalCodeAndText(err)
+	text := s.refusalReason(r, err)
+	target, user := cmp.Or(r.Room, toIRCNick(r.To), l.param(0)), toIRCNick(r.Nick)
 	writes := r.Do == "say" || r.Do == "react" || r.Do == "unreact"
 	switch {
-	case code == "": // the session ends
-		if isAct(l) {
-			s.giveBack("Perhaps not done", r.Room, l.Command+" "+strings.Join(l.Params, " "))
+	case code == "": // the session is ending
+		if isUserAction(l) {
+			s.reportUnsent("Perhaps not done", r.Room, l.Command+" "+strings.Join(l.Params, " "))
 		}
 	case code == codeConfirm:
-		s.showQuestion(l, r, text)
+		s.showPrompt(l, r, text)
 	case code == "other owner":
 		s.reply("404", target, "Not sent, because "+text)
 	case code == "no such name":
 		s.reply("401", cmp.Or(user, target), text)
 	case r.Do == "nick" && nickNumeric(code) != "":
 		s.reply(nickNumeric(code), l.param(0), text)
-	case r.Do == "join": // irssi sends no further JOIN until an error has begun with the channel
+	case r.Do == "join": // irssi sends no further JOIN until it gets an error whose first parameter is the channel
 		s.reply(s.joinNumeric(code, r.Room), target, text)
-	case (code == "not in room" || code == "bad request") && r.Room != "" && !s.exists(r.Room):
+	case (code == "not in room" || code == "bad request") && r.Room != "" && !s.roomExists(r.Room):
 		s.reply("403", target, "No such channel")
 	case writes && code == "too long":
 		s.reply("417", "Not sent. "+text)
@@ -90,19 +94,19 @@ func (s *session) refused(l line, r client.Request, err error) {
 		s.reply("442", target, text)
 	case code == "not there" && r.Do != "unban" && r.Do != "unmute":
 		s.reply("441", user, target, text)
-	case code == "exists" && r.Do == "invite" && s.roster.has(fold(r.Room), s.roster.meant(r.Nick)): // another user may only be invited
+	case code == "exists" && r.Do == "invite" && s.roster.hasMember(foldName(r.Room), s.roster.resolveOwner(r.Nick)): // for a user who is not in the channel, "exists" may mean already invited
 		s.reply("443", user, target, text)
 	case code == "not operator":
 		s.reply("482", target, text)
 	default:
 		s.reply("400", l.Command, text)
-		if channel := fold(r.Room); isAct(l) && s.roster.channels[channel] != nil { // clients show 400 in another window
-			s.notice(channel, text)
+		if channel := foldName(r.Room); isUserAction(l) && s.roster.channels[channel] != nil { // clients show 400 in another window
+			s.sendNotice(channel, text)
 		}
 	}
 }
 
-// joinNumeric returns the numeric for a refusal to join.
+// joinNumeric returns the error numeric for a refused JOIN.
 func (s *session) joinNumeric(code, room string) string {
 	switch code {
 	case "banned":
@@ -114,14 +118,14 @@ func (s *session) joinNumeric(code, room string) string {
 	case "bad request", "looks like another room":
 		return "476"
 	case "limit":
-		if s.exists(room) { // a new room may have met the limit of the cluster, and not that of the user
+		if s.roomExists(room) { // creating a room may have hit the cluster's room limit rather than the user's
 			return "405"
 		}
 	}
 	return "400"
 }
 
-// nickNumeric returns the numeric for the refusal of a name, or "" if another name would not help.
+// nickNumeric returns the error numeric for a refused nickname, or "" if choosing another nickname would not help.
 func nickNumeric(code string) string {
 	switch code {
 	case "name taken":

@@ -30,16 +30,16 @@ const (
 	capTime      = "server-time"
 )
 
-// The bounds of a message of several lines, at which clients split it. They are those of a cluster by default, because
-// CAP comes before the login.
+// The size limits of a multi-line message, above which clients split it. They are the cluster's default limits,
+// because CAP negotiation happens before the login.
 const (
 	maxBatchBytes = 4000
 	maxBatchLines = 60
 )
 
-const passwordTime = 30 * time.Second
+const passwordTimeout = 30 * time.Second
 
-// capabilities returns all with their values.
+// capabilities returns all supported IRCv3 capabilities and their values.
 func capabilities() map[string]string {
 	return map[string]string{
 		capBatch: "", capEcho: "", capHistory: "", capHosts: "", capLabels: "", capMarker: "", capRedaction: "", capTags: "", capTime: "",
@@ -50,17 +50,17 @@ func capabilities() map[string]string {
 
 // registration collects the fields that a client sends before its login.
 type registration struct {
-	nick, password string
-	user           bool // it has sent USER
-	negotiating    bool // it has not sent CAP END yet
-	sasl           bool // it has begun AUTHENTICATE
-	proof          string
-	taken          string // the last nick that was refused because it has an owner
-	known          bool   // the password was right
-	onKnown        func() // called when the password is right
+	nick, password  string
+	hasUser         bool // the client has sent USER
+	negotiating     bool // the client has started CAP negotiation and not yet sent CAP END
+	sasl            bool // the client has started AUTHENTICATE
+	saslData        string
+	takenNick       string // the last nick that was refused because another user owns it
+	authenticated   bool   // the password was correct
+	onAuthenticated func() // called when the password has been accepted
 }
 
-func (s *session) negotiate(l line) {
+func (s *session) handleCap(l line) {
 	subcommand := strings.ToUpper(l.param(0))
 	s.registration.negotiating = subcommand == "LS" || subcommand == "REQ" || (s.registration.negotiating && subcommand != "END")
 	switch offered := capabilities(); subcommand {
@@ -95,35 +95,36 @@ func (s *session) negotiate(l line) {
 	}
 }
 
-func (s *session) pass(l line) { s.registration.password = l.param(0) }
+func (s *session) handlePass(l line) { s.registration.password = l.param(0) }
 
-func (s *session) user(l line) {
-	s.registration.user = l.param(3) != ""
-	if !s.registration.user {
+func (s *session) handleUser(l line) {
+	s.registration.hasUser = l.param(3) != ""
+	if !s.registration.hasUser {
 		s.reply("461", "USER", "Not enough parameters")
 	}
 }
 
-// authenticate takes the password by SASL PLAIN. The account is ignored, because the SSH key says who the user is.
-func (s *session) authenticate(l line) {
+// handleAuthenticate receives the password through SASL PLAIN. The account name is ignored, because the SSH key
+// identifies the user.
+func (s *session) handleAuthenticate(l line) {
 	const chunk = 400
 	r, word := &s.registration, l.param(0)
 	switch {
 	case !r.sasl && strings.EqualFold(word, "PLAIN"):
-		r.sasl, r.proof = true, ""
-		s.send(from("", "AUTHENTICATE", "+"))
+		r.sasl, r.saslData = true, ""
+		s.send(makeLine("", "AUTHENTICATE", "+"))
 		return
 	case word == "*":
 		s.reply("906", "SASL authentication aborted")
 	case !r.sasl:
 		s.reply("908", "PLAIN", "are available SASL mechanisms")
 		s.reply("904", "SASL authentication failed")
-	case len(word) == chunk && r.proof == "":
-		r.proof = word
+	case len(word) == chunk && r.saslData == "":
+		r.saslData = word
 		return
 	default:
-		data, _ := base64.StdEncoding.DecodeString(r.proof + strings.TrimPrefix(word, "+"))
-		if parts := strings.Split(string(data), "\x00"); len(parts) == 3 && s.server.accepts(parts[2]) {
+		data, _ := base64.StdEncoding.DecodeString(r.saslData + strings.TrimPrefix(word, "+"))
+		if parts := strings.Split(string(data), "\x00"); len(parts) == 3 && s.server.isValidPassword(parts[2]) {
 			r.password = parts[2]
 			s.reply("900", "*", parts[1], "The password is right. The account is ignored, because your SSH key logs you in")
 			s.reply("903", "SASL authentication successful")
@@ -134,59 +135,61 @@ func (s *session) authenticate(l line) {
 	r.sasl = false
 }
 
-func (srv *Server) accepts(password string) bool {
+func (srv *Server) isValidPassword(password string) bool {
 	given, right := sha256.Sum256([]byte(password)), sha256.Sum256([]byte(srv.Password))
 	return srv.Password == "" || subtle.ConstantTimeCompare(given[:], right[:]) == 1
 }
 
-// register logs the user in, if the client has sent all that is needed.
-func (s *session) register() {
+// tryRegister checks the password and logs the user in, once the client has sent NICK and USER and finished CAP
+// negotiation.
+func (s *session) tryRegister() {
 	r := &s.registration
-	if r.nick == "" || !r.user || r.negotiating {
+	if r.nick == "" || !r.hasUser || r.negotiating {
 		return
 	}
-	if !s.server.accepts(r.password) {
+	if !s.server.isValidPassword(r.password) {
 		s.reply("464", "Password incorrect. It is in the file that moniker irc has named at its start.")
 		s.end(errors.New("the password is wrong"))
 		return
 	}
-	r.known = true
-	r.onKnown()
-	hello, err := s.logIn(cmp.Or(s.server.Cluster.Nick, toName(r.nick)))
-	switch code, why := codeOf(err); {
+	r.authenticated = true
+	r.onAuthenticated()
+	hello, err := s.logIn(cmp.Or(s.server.Cluster.Nick, fromIRCNick(r.nick)))
+	switch code, reason := refusalCodeAndText(err); {
 	case err == nil:
-		s.welcome(hello)
+		s.sendWelcome(hello)
 	case s.server.Cluster.Nick == "" && nickNumeric(code) != "":
-		s.refuseLoginNick(nickNumeric(code), why)
+		s.refuseLoginNick(nickNumeric(code), reason)
 	case nickNumeric(code) != "":
-		s.notice("", "To log in under another name, start moniker irc with that before the @.")
+		s.sendNotice("", "To log in under another name, start moniker irc with that before the @.")
 		fallthrough
 	default:
 		s.end(err)
 	}
 }
 
-// refuseLoginNick asks for another nick. Clients append a sign to a taken nick by themselves, and senpai shows only the
-// refusal of that second nick, so it has both reasons.
-func (s *session) refuseLoginNick(numeric, why string) {
+// refuseLoginNick rejects the nick given during registration and asks for another. Clients automatically retry a
+// taken nick with a character appended. If that nick is invalid, the reply includes both reasons, because senpai
+// shows only the second refusal.
+func (s *session) refuseLoginNick(numeric, reason string) {
 	r := &s.registration
 	if numeric == "433" {
-		r.taken = r.nick
-	} else if r.taken != "" && strings.HasPrefix(r.nick, r.taken) {
-		why = "The name " + r.taken + " is taken. Choose another nick. " + why
+		r.takenNick = r.nick
+	} else if r.takenNick != "" && strings.HasPrefix(r.nick, r.takenNick) {
+		reason = "The name " + r.takenNick + " is taken. Choose another nick. " + reason
 	}
-	s.reply(numeric, r.nick, why)
-	s.explain(numeric, r.nick, why)
+	s.reply(numeric, r.nick, reason)
+	s.repeatReasonAsNotice(numeric, r.nick, reason)
 	r.nick = ""
 }
 
-// logIn starts a client, and waits for its first hello.
+// logIn starts a cluster client and waits for its first hello event.
 func (s *session) logIn(name string) (client.Event, error) {
 	config := s.server.Cluster
 	config.Nick = name
 	config.Person = true
 	config.Needs = "sync"
-	config.Trouble = s.outage.report
+	config.Trouble = s.outage.updateStatus
 	c, ended := client.New(config), make(chan error, 1)
 	s.running.Go(func() { ended <- c.Run(s.ctx) })
 	for hello := range c.Events(s.ctx) {
@@ -199,26 +202,26 @@ func (s *session) logIn(name string) (client.Event, error) {
 	return client.Event{}, <-ended
 }
 
-func (s *session) welcome(hello client.Event) {
+func (s *session) sendWelcome(hello client.Event) {
 	s.name = hello.Nick
 	s.owner = hello.Owner
 	s.motd = hello.Motd
 	s.node = hello.Node
-	s.lastEvent = eventID(hello.ID)
-	self, _ := s.lookUp(s.name)
+	s.lastEvent = parseEventID(hello.ID)
+	self, _ := s.lookUpUser(s.name)
 	s.bot = self.Bot
-	s.reply("001", "Welcome to moniker, "+s.self())
-	s.reply("002", "Your host is "+serverName+", a bridge to the node "+hello.Node+", which runs moniker") // clients take the last word for the version
+	s.reply("001", "Welcome to moniker, "+s.ownSource())
+	s.reply("002", "Your host is "+serverName+", a bridge to the node "+hello.Node+", which runs moniker") // clients parse the last word as the server version
 	s.reply("003", "Slash commands of moniker: /quote MONIKER help")
-	s.showSupport(hello)
+	s.sendISupport(hello)
 	s.showMotd(line{})
 	conversations, _ := s.cluster.All(s.ctx, client.Request{Do: "conversations"})
-	s.recallPartners(conversations.Places) // before the lists, whose nicks depend on it
-	places := s.matchChannels()
-	if !s.bot { // it would obey old commands
-		s.showMissed(slices.Concat(places, conversations.Places))
+	s.pinPartnersFromHistory(conversations.Places) // must come first, because the nicks in member lists depend on the pins
+	places := s.syncChannels()
+	if !s.bot { // a bot would execute old commands in the replayed messages
+		s.replayMissed(slices.Concat(places, conversations.Places))
 	}
-	s.outage.begin(s.wire)
+	s.outage.enable(s.wire)
 }
 
 func (s *session) showMotd(_ line) {
@@ -227,7 +230,7 @@ func (s *session) showMotd(_ line) {
 		return
 	}
 	s.reply("375", "- Message of the day -")
-	for _, p := range pieces(s.motd, noticeSize) {
+	for _, p := range splitText(s.motd, noticeSize) {
 		s.reply("372", "- "+p.text)
 	}
 	s.reply("376", "End of /MOTD command")

@@ -7,22 +7,22 @@ import (
 	"github.com/ergochat/irc-go/ircmsg"
 )
 
-// response collects the lines that answer a labeled command.
+// response buffers the reply lines for a labeled command.
 type response struct {
-	label   string // "" while lines go out at once
-	lines   []ircmsg.Message
-	foreign bool   // what is sent now is no answer to the command
-	batch   string // that is open
-	batches int
-	toAct   bool // the command is an act of the user, and not one that clients send by themselves
+	label         string // the command's label, or "" if lines are sent unbuffered
+	lines         []ircmsg.Message
+	unsolicited   bool   // the lines being sent are not part of the reply to the command
+	batch         string // the ID of the open batch, or ""
+	batches       int
+	forUserAction bool // the command is a user action, not one that clients send automatically
 
-	reactedIn string // the target of the command, if that is a reaction
+	reactionTarget string // the command's target if the command is a reaction
 }
 
-// send sends a line without the tags that the client has not asked for.
+// send sends a line to the client, omitting tags that the client has not negotiated.
 func (s *session) send(m ircmsg.Message) {
 	if !m.HasTag("time") {
-		m.SetTag("time", stamp(time.Now()))
+		m.SetTag("time", formatServerTime(time.Now()))
 	}
 	for name := range m.AllTags() {
 		if (name == "time" && !s.caps[capTime]) || (name != "time" && name != tagConcat && !s.caps[capTags]) {
@@ -32,39 +32,40 @@ func (s *session) send(m ircmsg.Message) {
 	if s.out.batch != "" {
 		m.SetTag("batch", s.out.batch)
 	}
-	if s.out.label == "" || (s.out.foreign && len(s.out.lines) == 0) { // later ones stay after the response
+	if s.out.label == "" || (s.out.unsolicited && len(s.out.lines) == 0) { // once a reply is buffered, unsolicited lines are buffered too, to preserve their order
 		s.wire.write(m)
 	} else {
 		s.out.lines = append(s.out.lines, m)
 	}
 }
 
-func (o *response) newBatch() string {
-	o.batches++
-	return "b" + number(o.batches)
+func (r *response) nextBatchID() string {
+	r.batches++
+	return "b" + formatInt(r.batches)
 }
 
-// inBatch sends the lines of f in a batch, if the client knows those. open has the type and its parameters.
-func (s *session) inBatch(open ircmsg.Message, f func()) {
+// sendBatch calls f and wraps the lines that f sends in a batch, if the client supports batches. The open argument
+// supplies the batch type and parameters.
+func (s *session) sendBatch(open ircmsg.Message, f func()) {
 	if !s.caps[capBatch] {
 		f()
 		return
 	}
-	outer, name := s.out.batch, s.out.newBatch()
+	outer, name := s.out.batch, s.out.nextBatchID()
 	open.Params = append([]string{"+" + name}, open.Params...)
 	s.send(open)
 	s.out.batch = name
 	f()
 	s.out.batch = outer
-	s.send(from(open.Source, "BATCH", "-"+name))
+	s.send(makeLine(open.Source, "BATCH", "-"+name))
 }
 
 // finishResponse sends the answer to a labeled command as one line or as one batch.
 func (s *session) finishResponse() {
 	label, all := s.out.label, s.out.lines
 	s.out.label, s.out.lines = "", nil
-	s.out.toAct = false
-	s.out.reactedIn = ""
+	s.out.forUserAction = false
+	s.out.reactionTarget = ""
 	if label == "" {
 		return
 	}
@@ -76,57 +77,58 @@ func (s *session) finishResponse() {
 	}
 	switch {
 	case len(all) == 0:
-		all = append(all, fromServer("ACK"))
+		all = append(all, serverLine("ACK"))
 	case outermost == 1, outermost == 2 && all[0].Command == "BATCH", !s.caps[capBatch]:
 	default:
-		name := s.out.newBatch()
+		name := s.out.nextBatchID()
 		for i := range all {
 			if !all[i].HasTag("batch") {
 				all[i].SetTag("batch", name)
 			}
 		}
-		all = append(append([]ircmsg.Message{fromServer("BATCH", "+"+name, capLabels)}, all...), fromServer("BATCH", "-"+name))
+		all = append(append([]ircmsg.Message{serverLine("BATCH", "+"+name, capLabels)}, all...), serverLine("BATCH", "-"+name))
 	}
 	all[0].SetTag("label", label)
 	s.wire.write(all...)
 }
 
 // nick returns the user's nick, or * before the login.
-func (s *session) nick() string { return cmp.Or(toNick(s.name), "*") }
+func (s *session) nick() string { return cmp.Or(toIRCNick(s.name), "*") }
 
-// self returns the user as the source of a line.
-func (s *session) self() string { return maskOf(s.name, s.owner) }
+// ownSource returns the user's own IRC source (nick!user@host).
+func (s *session) ownSource() string { return hostmask(s.name, s.owner) }
 
-// reply sends a line of the server whose first parameter is the user. The refusal of an act may get a notice, too.
+// reply sends a server reply with the user's nick as its first parameter. An error reply to a user action may be
+// followed by an explanatory notice.
 func (s *session) reply(command string, params ...string) {
 	refuses := command[0] == '4'
 	if refuses {
-		s.countIfUnseen()
+		s.countUnsentIfDisconnected()
 	}
-	if s.ctx.Err() != nil { // the answer may be wrong, because a request that was cut short finds nothing
+	if s.ctx.Err() != nil { // the reply may be wrong, because a cancelled request returns an empty result
 		return
 	}
-	s.send(fromServer(command, append([]string{s.nick()}, params...)...))
-	if refuses && s.out.toAct {
-		s.explain(command, params[0], params[len(params)-1])
+	s.send(serverLine(command, append([]string{s.nick()}, params...)...))
+	if refuses && s.out.forUserAction {
+		s.repeatReasonAsNotice(command, params[0], params[len(params)-1])
 	}
 }
 
-// fail sends a standard reply.
-func (s *session) fail(params ...string) {
-	s.countIfUnseen()
-	s.send(fromServer("FAIL", params...))
+// sendFail sends an IRCv3 FAIL standard reply.
+func (s *session) sendFail(params ...string) {
+	s.countUnsentIfDisconnected()
+	s.send(serverLine("FAIL", params...))
 }
 
-// notice shows a text of the server in a channel that the user is in, and else outside of any.
-func (s *session) notice(channel, text string) {
+// sendNotice sends a server NOTICE to the channel if the user is in it, and otherwise to the user's nick.
+func (s *session) sendNotice(channel, text string) {
 	if s.roster.channels[channel] == nil {
 		channel = s.nick()
 	}
-	for _, p := range pieces(text, noticeSize) {
-		if p.continues { // or a user's text could begin a line of the server
+	for _, p := range splitText(text, noticeSize) {
+		if p.continues { // indent, so that user-supplied text cannot pose as the start of a server notice
 			p.text = "    " + p.text
 		}
-		s.send(fromServer("NOTICE", channel, cmp.Or(p.text, " ")))
+		s.send(serverLine("NOTICE", channel, cmp.Or(p.text, " ")))
 	}
 }

@@ -7,71 +7,76 @@ import (
 	"strings"
 )
 
-// maxFormer is how many users the roster remembers after they have left all lists, so that their hosts can be banned.
-const maxFormer = 1000
+// maxFormerMembers is how many users the roster remembers after they have left all shared channels, so that they can
+// still be banned by host.
+const maxFormerMembers = 1000
 
-// roster mirrors the client's lists of channels and users. IRC knows a user by one nick, and moniker by an owner that
-// may have several names.
+// roster mirrors the client's view of channels and their members. IRC identifies a user by a single nick. moniker
+// identifies a user by an identity (the owner), which may have several nicknames.
 type roster struct {
-	channels map[string]map[string]bool // the owners in each of the user's channels; true for operators
-	names    map[string]string          // of those owners
-	owners   map[string]string          // by the folded name
-	partners map[string]string          // the owner that private messages to a folded name go to
-	topics   map[string]string          // by the channel
-	former   []string                   // the owners who have left all lists, the latest last
+	channels map[string]map[string]bool // member identities of each joined channel; true marks an operator
+	names    map[string]string          // nickname by identity
+	owners   map[string]string          // identity by case-folded nickname
+	partners map[string]string          // identity that receives direct messages, by case-folded nickname
+	topics   map[string]string          // topic by channel
+	former   []string                   // identities that have left all shared channels, most recent last
 }
 
 func newRoster() roster {
 	return roster{map[string]map[string]bool{}, map[string]string{}, map[string]string{}, map[string]string{}, map[string]string{}, nil}
 }
 
-// apart returns a name that tells a user from another one with the same name. Private messages to it go to that user.
-func (r *roster) apart(name, owner string) string {
-	distinct := name + "[" + hostOf(owner) + "]"
+// makeAlias returns an alias of the form name[host] that distinguishes a user from another with the same nickname.
+// Direct messages to the alias go to that user.
+func (r *roster) makeAlias(name, owner string) string {
+	distinct := name + "[" + hostForOwner(owner) + "]"
 	for n := 2; r.pin(distinct, owner) != owner; n++ { // two hosts may differ only in case
-		distinct = name + "[" + hostOf(owner) + number(n) + "]"
+		distinct = name + "[" + hostForOwner(owner) + formatInt(n) + "]"
 	}
 	return distinct
 }
 
-// ownerApart returns the owner of a name that apart has made, or "". The cluster knows no such name.
-func (r *roster) ownerApart(name string) string {
+// aliasOwner returns the identity behind an alias created by makeAlias, or "". Aliases are unknown to the cluster.
+func (r *roster) aliasOwner(name string) string {
 	if !strings.HasSuffix(name, "]") {
 		return ""
 	}
-	return r.partners[fold(name)]
+	return r.partners[foldName(name)]
 }
 
-// pin lets private messages to a name go to an owner, unless they go to one already. It returns where they go.
+// pin binds a nickname to an identity for direct messages, unless the nickname is already bound. It returns the bound
+// identity.
 func (r *roster) pin(name, owner string) string {
-	if r.partners[fold(name)] == "" {
-		r.partners[fold(name)] = owner
+	if r.partners[foldName(name)] == "" {
+		r.partners[foldName(name)] = owner
 	}
-	return r.partners[fold(name)]
+	return r.partners[foldName(name)]
 }
 
-// meant returns the owner whom the client knows by a name, from a conversation or else from a list, or "".
-func (r *roster) meant(name string) string {
-	return cmp.Or(r.partners[fold(name)], r.owners[fold(name)])
+// resolveOwner returns the identity that the client knows by a nickname, or "". Direct message partners take
+// precedence over channel members.
+func (r *roster) resolveOwner(name string) string {
+	return cmp.Or(r.partners[foldName(name)], r.owners[foldName(name)])
 }
 
-// withNames replaces the nicks of known users in a text by their names, so that a nick that the client has completed is a mention.
-func (r *roster) withNames(text string) string {
+// translateNicks replaces the IRC nicks of known users in text with their moniker nicknames, so that a tab-completed
+// nick counts as a mention.
+func (r *roster) translateNicks(text string) string {
 	return textParts.ReplaceAllStringFunc(text, func(word string) string {
-		if name := toName(word); name != word && r.meant(name) != "" {
+		if name := fromIRCNick(word); name != word && r.resolveOwner(name) != "" {
 			return name
 		}
 		return word
 	})
 }
 
-// has reports whether a user is listed in a channel.
-func (r *roster) has(channel, owner string) bool {
+// hasMember reports whether a user is listed in a channel.
+func (r *roster) hasMember(channel, owner string) bool {
 	_, is := r.channels[channel][owner]
 	return is
 }
 
-// add lists a user in a channel of the user. One who is listed elsewhere keeps that name.
+// add adds a user to a joined channel. A user who is already in the roster keeps the nickname recorded there.
 func (r *roster) add(channel, owner, name string, operator bool) {
 	r.channels[channel][owner] = operator
 	if r.names[owner] == "" {
@@ -80,37 +85,39 @@ func (r *roster) add(channel, owner, name string, operator bool) {
 }
 
 func (r *roster) rename(owner, name string) {
-	r.forget(owner)
-	r.names[owner], r.owners[fold(name)] = name, owner
+	r.removeName(owner)
+	r.names[owner], r.owners[foldName(name)] = name, owner
 }
 
-func (r *roster) forget(owner string) {
-	if key := fold(r.names[owner]); r.owners[key] == owner {
+func (r *roster) removeName(owner string) {
+	if key := foldName(r.names[owner]); r.owners[key] == owner {
 		delete(r.owners, key)
 	}
 	delete(r.names, owner)
 }
 
-// remove takes a user out of a channel, or out of all if that is "".
+// remove removes a user from a channel, or from all channels if channel is "".
 func (r *roster) remove(channel, owner string) {
 	elsewhere := false
 	for name, members := range r.channels {
 		if channel == "" || name == channel {
 			delete(members, owner)
 		}
-		elsewhere = elsewhere || r.has(name, owner)
+		elsewhere = elsewhere || r.hasMember(name, owner)
 	}
 	if !elsewhere {
-		r.forget(owner)
-		r.former = append(r.former[max(0, len(r.former)+1-maxFormer):], owner)
+		r.removeName(owner)
+		r.former = append(r.former[max(0, len(r.former)+1-maxFormerMembers):], owner)
 	}
 }
 
-// seen returns the owners who are listed, or were lately.
-func (r *roster) seen() []string { return append(slices.Sorted(maps.Keys(r.names)), r.former...) }
+// knownOwners returns the identities that are in the roster or have left it recently.
+func (r *roster) knownOwners() []string {
+	return append(slices.Sorted(maps.Keys(r.names)), r.former...)
+}
 
-// drop removes a channel.
-func (r *roster) drop(channel string) {
+// removeChannel removes a channel with its member list and topic.
+func (r *roster) removeChannel(channel string) {
 	for owner := range r.channels[channel] {
 		r.remove(channel, owner)
 	}

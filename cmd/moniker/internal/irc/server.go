@@ -13,73 +13,75 @@ import (
 )
 
 const (
-	maxStrangers = 32 // connections that have not given the password yet
-	acceptPause  = 100 * time.Millisecond
+	maxUnauthenticated = 32 // max connections that have not sent the password yet
+	acceptRetryDelay   = 100 * time.Millisecond
 )
 
-// Server says how connections are served.
+// Server is a single-user IRC server that bridges its connections to the cluster.
 type Server struct {
-	// Cluster is the configuration of each session. If it has a Nick, that replaces the one of the IRC client.
+	// Cluster is the client configuration for each session. If its Nick is set, it overrides the IRC client's nick.
 	Cluster client.Config
-	// Password is required of clients, by PASS or SASL PLAIN. It is empty if the listener keeps other users out.
+	// Password is the password that clients must send with PASS or SASL PLAIN. It is empty if the listener itself
+	// restricts access.
 	Password string
-	// Unsent is called when a session ends before all its lines were sent, because its client may be gone and miss the
-	// notices. It may be nil.
+	// Unsent, if not nil, is called when a session ends before all its lines were sent. It is needed because the IRC
+	// client may have disconnected and missed the notices about those lines.
 	Unsent func(lines int)
 
-	delivered ledger
+	delivered sharedDeliveries
 }
 
-// Serve serves the connections of a listener until ctx ends, and closes it.
+// Serve serves connections from l until ctx is done, and then closes l.
 func (srv *Server) Serve(ctx context.Context, l net.Listener) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer context.AfterFunc(ctx, func() { l.Close() })()
-	var waiting strangers
+	var waiting unauthenticatedConns
 	for {
 		conn, err := l.Accept()
 		if errors.Is(err, net.ErrClosed) {
 			return
-		} else if err != nil { // such as too many open files
-			<-time.After(acceptPause)
+		} else if err != nil { // a temporary error, such as too many open files
+			<-time.After(acceptRetryDelay)
 			continue
 		}
-		known := waiting.add(conn)
+		untrack := waiting.add(conn)
 		running.Go(func() {
-			defer known()
-			srv.serve(ctx, conn, known)
+			defer untrack()
+			srv.serve(ctx, conn, untrack)
 		})
 	}
 }
 
-// ServeConn serves one connection until it ends or ctx does, and closes it. The error says why the cluster has
-// ended or refused the session.
+// ServeConn serves one connection until it ends or ctx is done, and then closes it. It returns the reason why the
+// cluster ended or refused the session.
 func (srv *Server) ServeConn(ctx context.Context, conn io.ReadWriteCloser) error {
 	return srv.serve(ctx, conn, func() {})
 }
 
-// strangers are the connections that have not given the password. The oldest gives way, so that other users of
-// the machine cannot keep its owner out.
-type strangers struct {
+// unauthenticatedConns tracks the connections that have not sent the password. At the limit the oldest connection is
+// evicted, so that other local users cannot lock out the bridge's user.
+type unauthenticatedConns struct {
 	mu  sync.Mutex
 	all []net.Conn
 }
 
-// add returns a function that removes the connection from the list.
-func (s *strangers) add(conn net.Conn) (remove func()) {
-	s.mu.Lock()
-	s.all = append(s.all, conn)
+// add tracks conn and closes the oldest connection if the limit is exceeded. It returns a function that stops
+// tracking conn.
+func (c *unauthenticatedConns) add(conn net.Conn) (remove func()) {
+	c.mu.Lock()
+	c.all = append(c.all, conn)
 	var oldest net.Conn
-	if len(s.all) > maxStrangers {
-		oldest, s.all = s.all[0], s.all[1:]
+	if len(c.all) > maxUnauthenticated {
+		oldest, c.all = c.all[0], c.all[1:]
 	}
-	s.mu.Unlock()
+	c.mu.Unlock()
 	if oldest != nil {
 		oldest.Close()
 	}
 	return func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.all = slices.DeleteFunc(s.all, func(other net.Conn) bool { return other == conn })
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.all = slices.DeleteFunc(c.all, func(other net.Conn) bool { return other == conn })
 	}
 }

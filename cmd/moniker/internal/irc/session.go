@@ -21,165 +21,168 @@ import (
 )
 
 const (
-	lingerTime  = 30 * time.Second // for each line that still waits when the client has hung up
-	goodbyeTime = 2 * time.Second
-	noticeSize  = 300 // bytes of text, so that the longest name and channel fit, too
+	drainTimeout = 30 * time.Second // time allowed per queued line after the client has disconnected
+	closeTimeout = 2 * time.Second
+	noticeSize   = 300 // max bytes of text per notice, which leaves room for the longest nick or channel name
 )
 
-// errQuit ends a session whose client has left.
+// errQuit is the cancellation cause of a session whose client has quit or disconnected.
 var errQuit = errors.New("Quit")
 
-// session is a connection, and after the login a session in the cluster. The goroutine of serve owns it.
+// session holds the state of one IRC connection and, after the login, of its cluster session. It is owned by the
+// goroutine that runs Server.serve.
 type session struct {
 	server  *Server
 	ctx     context.Context
 	end     context.CancelCauseFunc
 	running sync.WaitGroup
-	wire    *wire
-	outage  outage
+	wire    *lineConn
+	outage  outageNotifier
 	out     response
-	handled atomic.Int64 // lines
-	hungUp  atomic.Bool  // the input has ended, so the client may see no more answers
+	handled atomic.Int64 // number of lines handled
+	hungUp  atomic.Bool  // the input has ended, so the client may not see further replies
 
 	caps         map[string]bool
 	registration registration
 
 	cluster                 *client.Client // nil before the login
-	ended                   <-chan error   // has the result of its Run
+	ended                   <-chan error   // receives the result of cluster.Run
 	name, owner, node, motd string
 	roster                  roster
 	bot                     bool     // the user is marked as a bot
-	lastEvent               id.Event // that was handled, or the login
+	lastEvent               id.Event // ID of the last handled event, initially that of the login
 	shown                   deliveries
-	receipts                receipts
-	positions               map[place]*position
-	markers                 markers
-	consent                 consent
-	newBans                 []newBan
-	unsent                  int        // lines that the end of the session has stopped, or whose refusal came too late
-	draft                   *draft     // the message of several lines that the client is sending
-	edits                   []string   // the msgids of the last edits
-	sent                    []id.Event // messages that the client has shown itself, and whose events are still to come
-	partings                []string   // the words of PART that were reported as not sent
+	receipts                receiptTracker
+	positions               map[place]*readPosition
+	markers                 readMarkers
+	consent                 consentState
+	recentBans              []recentBan
+	unsent                  int        // number of lines that were dropped at the end of the session or refused after the client disconnected
+	draft                   *draft     // the multi-line message that the client is sending
+	edits                   []string   // the msgids of recent edits
+	locallyEchoed           []id.Event // messages that the client has echoed locally and whose events have not arrived yet
+	partReasons             []string   // PART reasons that were already reported as dropped
 }
 
 // command is an entry in the table of commands.
 type command struct {
-	run    func(*session, line)
-	params int // that it needs at least
-	when   stage
+	run       func(*session, line)
+	minParams int // number of required parameters
+	when      loginStage
 }
 
-// stage says when a command may be sent.
-type stage byte
+// loginStage specifies whether a command is allowed before the login, after it, or both.
+type loginStage byte
 
 const (
-	afterLogin stage = iota
+	afterLogin loginStage = iota
 	beforeLogin
 	anyTime
 )
 
-func commands() map[string]command {
+func commandTable() map[string]command {
 	return map[string]command{
-		"PASS":         {(*session).pass, 1, beforeLogin},
-		"USER":         {(*session).user, 4, beforeLogin},
-		"AUTHENTICATE": {(*session).authenticate, 1, beforeLogin},
-		"CAP":          {(*session).negotiate, 1, anyTime},
-		"NICK":         {(*session).changeNick, 0, anyTime},
-		"QUIT":         {(*session).quit, 0, anyTime},
-		"PING":         {(*session).ping, 0, anyTime},
-		"PONG":         {(*session).pong, 0, anyTime},
+		"PASS":         {(*session).handlePass, 1, beforeLogin},
+		"USER":         {(*session).handleUser, 4, beforeLogin},
+		"AUTHENTICATE": {(*session).handleAuthenticate, 1, beforeLogin},
+		"CAP":          {(*session).handleCap, 1, anyTime},
+		"NICK":         {(*session).handleNick, 0, anyTime},
+		"QUIT":         {(*session).handleQuit, 0, anyTime},
+		"PING":         {(*session).handlePing, 0, anyTime},
+		"PONG":         {(*session).handlePong, 0, anyTime},
 
-		"PRIVMSG":     {run: (*session).privmsg},
-		"NOTICE":      {run: (*session).privmsg},
-		"TAGMSG":      {run: (*session).tagmsg, params: 1},
-		"BATCH":       {run: (*session).batch, params: 1},
-		"REDACT":      {run: (*session).redact, params: 2},
-		"CHATHISTORY": {run: (*session).chatHistory},
-		"MARKREAD":    {run: (*session).markRead},
+		"PRIVMSG":     {run: (*session).handlePrivmsg},
+		"NOTICE":      {run: (*session).handlePrivmsg},
+		"TAGMSG":      {run: (*session).handleTagmsg, minParams: 1},
+		"BATCH":       {run: (*session).handleBatch, minParams: 1},
+		"REDACT":      {run: (*session).handleRedact, minParams: 2},
+		"CHATHISTORY": {run: (*session).handleChatHistory},
+		"MARKREAD":    {run: (*session).handleMarkRead},
 
-		"JOIN":   {run: (*session).join, params: 1},
-		"PART":   {run: (*session).part, params: 1},
-		"TOPIC":  {run: (*session).topic, params: 1},
-		"NAMES":  {run: (*session).names},
-		"LIST":   {run: (*session).list},
-		"INVITE": {run: (*session).invite, params: 2},
-		"KICK":   {run: (*session).kick, params: 2},
-		"MODE":   {run: (*session).mode, params: 1},
+		"JOIN":   {run: (*session).handleJoin, minParams: 1},
+		"PART":   {run: (*session).handlePart, minParams: 1},
+		"TOPIC":  {run: (*session).handleTopic, minParams: 1},
+		"NAMES":  {run: (*session).handleNames},
+		"LIST":   {run: (*session).handleList},
+		"INVITE": {run: (*session).handleInvite, minParams: 2},
+		"KICK":   {run: (*session).handleKick, minParams: 2},
+		"MODE":   {run: (*session).handleMode, minParams: 1},
 
-		"AWAY":     {run: (*session).away},
-		"WHO":      {run: (*session).who},
-		"WHOIS":    {run: (*session).whois},
-		"WHOWAS":   {run: (*session).whoWas},
-		"ISON":     {run: (*session).isOn, params: 1},
-		"USERHOST": {run: (*session).userHost, params: 1},
+		"AWAY":     {run: (*session).handleAway},
+		"WHO":      {run: (*session).handleWho},
+		"WHOIS":    {run: (*session).handleWhois},
+		"WHOWAS":   {run: (*session).handleWhowas},
+		"ISON":     {run: (*session).handleIson, minParams: 1},
+		"USERHOST": {run: (*session).handleUserhost, minParams: 1},
 		"MOTD":     {run: (*session).showMotd},
-		"MONIKER":  {run: (*session).slash},
+		"MONIKER":  {run: (*session).handleMoniker},
 	}
 }
 
-// serve calls known when the client has given the password.
-func (srv *Server) serve(ctx context.Context, conn io.ReadWriteCloser, known func()) error {
-	s := &session{server: srv, wire: &wire{conn: conn, known: make(chan struct{})}, caps: map[string]bool{}, roster: newRoster(), markers: markers{}}
-	s.shown, s.positions = deliveries{}, map[place]*position{}
-	s.consent = newConsent()
+// serve runs a session on conn until the session ends. It calls onAuthenticated when the client has sent the correct
+// password.
+func (srv *Server) serve(ctx context.Context, conn io.ReadWriteCloser, onAuthenticated func()) error {
+	s := &session{server: srv, wire: &lineConn{conn: conn, authenticated: make(chan struct{})}, caps: map[string]bool{}, roster: newRoster(), markers: readMarkers{}}
+	s.shown, s.positions = deliveries{}, map[place]*readPosition{}
+	s.consent = newConsentState()
 	s.ctx, s.end = context.WithCancelCause(ctx)
-	s.registration.onKnown = sync.OnceFunc(func() {
-		close(s.wire.known)
-		known()
+	s.registration.onAuthenticated = sync.OnceFunc(func() {
+		close(s.wire.authenticated)
+		onAuthenticated()
 	})
 	defer s.running.Wait()
 	defer s.end(nil)
-	lines, closed := make(chan line, maxWaiting), make(chan struct{})
+	lines, closed := make(chan line, maxQueuedLines), make(chan struct{})
 	defer close(closed)
 	s.running.Go(func() {
-		s.wire.read(s.ctx.Done(), lines)
+		s.wire.readLines(s.ctx.Done(), lines)
 		s.hungUp.Store(true)
-		s.linger()
+		s.waitForDrain()
 	})
-	s.running.Go(func() { s.watch(closed) })
+	s.running.Go(func() { s.enforceTimeouts(closed) })
 	s.loop(lines)
-	if s.registration.known {
-		s.giveBackWaiting(lines)
+	if s.registration.authenticated {
+		s.reportUnsentQueue(lines)
 	}
 	if s.unsent > 0 && srv.Unsent != nil {
 		srv.Unsent(s.unsent)
 	}
 
-	why := context.Cause(s.ctx)
+	cause := context.Cause(s.ctx)
 	if ctx.Err() != nil {
-		why = errors.New("moniker irc has stopped")
+		cause = errors.New("moniker irc has stopped")
 	}
-	s.wire.write(from("", "ERROR", "Closing link: "+why.Error()))
-	if errors.Is(why, errQuit) || ctx.Err() != nil {
+	s.wire.write(makeLine("", "ERROR", "Closing link: "+cause.Error()))
+	if errors.Is(cause, errQuit) || ctx.Err() != nil {
 		return nil
 	}
-	return why
+	return cause
 }
 
-// watch ends a session that does not give the password. At the end of each it closes the connection, so that no
-// write is stuck.
-func (s *session) watch(closed <-chan struct{}) {
+// enforceTimeouts ends the session if the client does not send the password in time. It also closes the connection
+// when the session ends, so that no write stays blocked.
+func (s *session) enforceTimeouts(closed <-chan struct{}) {
 	defer s.wire.conn.Close()
 	select {
-	case <-time.After(passwordTime):
+	case <-time.After(passwordTimeout):
 		s.end(errors.New("no password came"))
-	case <-s.wire.known:
+	case <-s.wire.authenticated:
 	case <-s.ctx.Done():
 	}
 	<-s.ctx.Done()
 	select {
-	case <-time.After(goodbyeTime):
+	case <-time.After(closeTimeout):
 	case <-closed:
 	}
 }
 
-// linger lets the lines of a client that has hung up go out, for as long as they move.
-func (s *session) linger() {
+// waitForDrain waits while the queued lines of a disconnected client are processed. It ends the session if there is
+// no progress for drainTimeout.
+func (s *session) waitForDrain() {
 	for before := int64(-1); before != s.handled.Load(); {
 		before = s.handled.Load()
 		select {
-		case <-time.After(lingerTime):
+		case <-time.After(drainTimeout):
 		case <-s.ctx.Done():
 			return
 		}
@@ -188,9 +191,9 @@ func (s *session) linger() {
 }
 
 func (s *session) loop(lines <-chan line) {
-	table := commands()
+	table := commandTable()
 	for s.ctx.Err() == nil {
-		s.askForReceipt()
+		s.sendReceiptPing()
 		var ready <-chan struct{}
 		if s.cluster != nil {
 			ready = s.cluster.Ready()
@@ -201,58 +204,59 @@ func (s *session) loop(lines <-chan line) {
 				s.end(errQuit)
 				return
 			}
-			s.handle(table, l)
+			s.handleLine(table, l)
 			s.handled.Add(1)
 		case <-ready:
-			s.showEvents(id.Event{})
+			s.showPendingEvents(id.Event{})
 		case <-s.ctx.Done():
 		}
 	}
 }
 
-// handle answers a line.
-func (s *session) handle(table map[string]command, l line) {
+// handleLine validates a line from the client and dispatches it to its command handler.
+func (s *session) handleLine(table map[string]command, l line) {
 	if s.caps[capLabels] {
 		s.out.label = l.tag("label")
 	}
-	s.out.toAct = s.cluster != nil && (isAct(l) || l.Command == "BATCH")
+	s.out.forUserAction = s.cluster != nil && (isUserAction(l) || l.Command == "BATCH")
 	defer s.finishResponse()
 	c, known := table[l.Command]
 	switch loggedIn := s.cluster != nil; {
 	case l.err == ircmsg.ErrorBodyTooLong, l.err == ircmsg.ErrorTagsTooLong:
 		s.reply("417", "Input line was too long")
-		s.draft.spoil()
+		s.draft.invalidate()
 	case l.err != nil:
 		s.reply("400", "*", "The line has a character that IRC does not allow")
-		s.draft.spoil()
+		s.draft.invalidate()
 	case !utf8.ValidString(strings.Join(l.Params, " ")):
-		s.fail(l.Command, "INVALID_UTF8", "Not done, because the line is not UTF-8. Set your client to UTF-8.")
-		s.draft.spoil()
-	case !known: // also before the login, because clients try extensions then and hide only this error
+		s.sendFail(l.Command, "INVALID_UTF8", "Not done, because the line is not UTF-8. Set your client to UTF-8.")
+		s.draft.invalidate()
+	case !known: // checked even before the login, because clients probe for extensions at that stage and hide only this error
 		s.reply("421", l.Command, "Unknown command. To list the commands of moniker: /quote MONIKER help")
 	case !loggedIn && c.when == afterLogin:
 		s.reply("451", "You have not registered")
 	case loggedIn && c.when == beforeLogin:
 		s.reply("462", "You may not reregister")
-	case len(l.Params) < c.params:
+	case len(l.Params) < c.minParams:
 		s.reply("461", l.Command, "Not enough parameters")
 	case l.HasTag("batch"):
 		s.addToDraft(l)
 	default:
-		s.consent.begin(l)
+		s.consent.beginLine(l)
 		s.endKickban(l)
 		c.run(s, l)
 		if !loggedIn {
-			s.register()
+			s.tryRegister()
 		}
 	}
 }
 
-// showEvents shows the events that wait. Those of the log entry of own are the response to the present command.
-func (s *session) showEvents(own id.Event) {
+// showPendingEvents shows the queued cluster events. Events from the same log entry as ownEvent are treated as the
+// response to the current command.
+func (s *session) showPendingEvents(ownEvent id.Event) {
 	for n := s.cluster.Waiting(); s.ctx.Err() == nil; n-- {
 		if n == 0 && s.cluster.Waiting() > 0 {
-			return // a flood must not keep lines waiting, and Ready has a value
+			return // yield, so that an event flood cannot starve the client's lines; Ready will fire again
 		}
 		e, err := s.cluster.Poll()
 		if err == client.ErrClosed {
@@ -261,77 +265,79 @@ func (s *session) showEvents(own id.Event) {
 		if err != nil {
 			return
 		}
-		s.out.foreign = e.Event != "named" && (own.IsZero() || eventID(e.ID).Index != own.Index)
-		if e.ID != "" && e.Event != "hello" { // a hello is ahead of the events that follow it
-			s.lastEvent = eventID(e.ID)
+		s.out.unsolicited = e.Event != "named" && (ownEvent.IsZero() || parseEventID(e.ID).Index != ownEvent.Index)
+		if e.ID != "" && e.Event != "hello" { // a hello's ID is newer than the replayed events that follow it
+			s.lastEvent = parseEventID(e.ID)
 		}
-		s.show(e)
-		s.out.foreign = false
+		s.showEvent(e)
+		s.out.unsolicited = false
 	}
 }
 
-// ask makes a request. It reports false, and has answered the line, if that is refused.
-func (s *session) ask(l line, r client.Request) (client.Event, bool) {
-	answer, err := s.do(r)
+// tryRequest sends a request and reports whether it succeeded. On failure it sends the error reply for l.
+func (s *session) tryRequest(l line, r client.Request) (client.Event, bool) {
+	answer, err := s.doRequest(r)
 	if err != nil {
-		s.refused(l, r, err)
+		s.reportRefusal(l, r, err)
 	}
 	return answer, err == nil
 }
 
-// change is ask, and shows the events that the request has caused.
-func (s *session) change(l line, r client.Request) (client.Event, bool) {
-	answer, ok := s.ask(l, r)
+// requestAndCatchUp sends a request, shows the resulting events, and reports whether the request succeeded. On
+// failure it sends the error reply for l.
+func (s *session) requestAndCatchUp(l line, r client.Request) (client.Event, bool) {
+	answer, ok := s.tryRequest(l, r)
 	if ok {
 		s.catchUp(answer.ID)
 	}
 	return answer, ok
 }
 
-// catchUp shows all that the node knows to have happened. own is the event that the present command has caused, or "".
-func (s *session) catchUp(own string) {
-	_, _ = s.cluster.Do(s.ctx, client.Request{Do: "sync"}) // it fails only at the end of the session
-	s.showEvents(eventID(own))
+// catchUp waits for all events that the node knows of and shows them. ownEvent is the ID of the event that the
+// current command caused, or "".
+func (s *session) catchUp(ownEvent string) {
+	_, _ = s.cluster.Do(s.ctx, client.Request{Do: "sync"}) // fails only when the session is ending
+	s.showPendingEvents(parseEventID(ownEvent))
 }
 
-func eventID(text string) id.Event {
+func parseEventID(text string) id.Event {
 	var at record.ID
-	_ = at.UnmarshalText([]byte(text)) // other texts are the zero event
+	_ = at.UnmarshalText([]byte(text)) // invalid text yields the zero ID
 	return id.Event(at)
 }
 
-func idText(at id.Event) string { return record.ID(at).String() }
+func formatEventID(at id.Event) string { return record.ID(at).String() }
 
-func (s *session) ping(l line) {
+func (s *session) handlePing(l line) {
 	if len(l.Params) == 0 {
 		s.reply("409", "No origin specified")
 		return
 	}
 	if s.cluster != nil {
 		s.catchUp("")
-		s.askForReceipt()
+		s.sendReceiptPing()
 	}
-	if l.late.Stop() {
-		s.send(fromServer("PONG", serverName, l.Params[0]))
+	if l.pongTimer.Stop() {
+		s.send(serverLine("PONG", serverName, l.Params[0]))
 	} else {
 		s.out.label = ""
 	}
 }
 
-func (s *session) pong(l line) { s.receipts.confirm(l.Params) }
+func (s *session) handlePong(l line) { s.receipts.recordPong(l.Params) }
 
-func (s *session) quit(l line) {
+func (s *session) handleQuit(l line) {
 	if s.cluster != nil {
-		s.receipts.flush() // a program that quits on a command never gets to the PING, and must not get the command again
-		ctx, cancel := context.WithTimeout(s.ctx, goodbyeTime)
+		s.receipts.flush() // a bot that quits on a chat command never answers the PING, and must not be sent that command again
+		ctx, cancel := context.WithTimeout(s.ctx, closeTimeout)
 		defer cancel()
-		_, _ = s.cluster.Do(ctx, client.Request{Do: "quit"}) // without it the session counts as lost
+		_, _ = s.cluster.Do(ctx, client.Request{Do: "quit"}) // without this request the cluster treats the session as a lost connection
 	}
-	why := errQuit
+	cause := errQuit
 	if l.param(0) != "" {
-		why = fmt.Errorf("%w. %s", errQuit, noPartingWords+l.param(0))
+		cause = fmt.Errorf("%w. %s", errQuit, partReasonNotSent+l.param(0))
 	}
-	s.end(why)
+	s.end(cause)
 }
 
-func number[T int | int64](n T) string { return strconv.FormatInt(int64(n), 10) }
+func formatInt[T int | int64](n T) string { return strconv.FormatInt(int64(n), 10) }

@@ -11,41 +11,42 @@ import (
 	"moniker/sshfront/record"
 )
 
-// isEcho reports whether the client has shown an event itself when it sent it.
-func (s *session) isEcho(e client.Event) bool {
-	at := eventID(e.ID)
-	is := slices.Contains(s.sent, at)
-	s.sent = slices.DeleteFunc(s.sent, func(sent id.Event) bool { return !sent.After(at) })
+// consumeLocalEcho reports whether the client already displayed e when it sent the message. It discards the local
+// echo records up to and including e.
+func (s *session) consumeLocalEcho(e client.Event) bool {
+	at := parseEventID(e.ID)
+	is := slices.Contains(s.locallyEchoed, at)
+	s.locallyEchoed = slices.DeleteFunc(s.locallyEchoed, func(sent id.Event) bool { return !sent.After(at) })
 	return is
 }
 
-// partnerIn returns the other user of a private event.
-func (s *session) partnerIn(e client.Event) (name, owner string) {
+// conversationPartner returns the nickname and identity of the other user in a direct message event.
+func (s *session) conversationPartner(e client.Event) (name, owner string) {
 	if e.Owner == s.owner {
 		return e.To, e.ToOwner
 	}
 	return e.Nick, e.Owner
 }
 
-// targetOf returns the target of a line about a message, whose source is the user of the event.
-func (s *session) targetOf(e client.Event) string {
+// messageTarget returns the IRC target for a message event, which is the channel or the recipient's nick.
+func (s *session) messageTarget(e client.Event) string {
 	switch {
 	case !e.Private:
 		return e.Room
 	case e.Owner != s.owner:
 		return s.nick()
 	}
-	name, owner := s.partnerIn(e)
-	return nickIn(s.partnerOf(name, owner))
+	name, owner := s.conversationPartner(e)
+	return nickFromSource(s.pinPartner(name, owner))
 }
 
-// showNew shows a message that the client has not asked for.
-func (s *session) showNew(e client.Event) {
+// showNewMessage shows a live or replayed message, unless the client has already echoed it locally.
+func (s *session) showNewMessage(e client.Event) {
 	if e.Private {
-		name, owner := s.partnerIn(e)
-		s.partnerOf(name, owner) // also if it is an echo
+		name, owner := s.conversationPartner(e)
+		s.pinPartner(name, owner) // pin the partner even if the message was echoed locally
 	}
-	if s.isEcho(e) {
+	if s.consumeLocalEcho(e) {
 		s.recordDelivery(e)
 	} else {
 		s.showMessage(e)
@@ -64,7 +65,7 @@ func (s *session) showMessage(e client.Event) {
 	s.recordDelivery(e)
 }
 
-// showEdit sends a NOTICE, so that a bot does not take the text for a new command.
+// showEdit shows an edited message as a NOTICE, so that a bot does not mistake the text for a new command.
 func (s *session) showEdit(e client.Event) {
 	s.recordDelivery(e)
 	if e.ID != "" {
@@ -76,32 +77,33 @@ func (s *session) showEdit(e client.Event) {
 	s.sendText("NOTICE", e)
 }
 
-// sendText sends a message as one batch, or else as lines of which the first has its id.
+// sendText sends a message as one multiline batch if possible. Otherwise it sends separate lines, and only the first
+// line carries the msgid.
 func (s *session) sendText(command string, e client.Event) {
-	source, target := s.authorOf(e), s.targetOf(e)
-	if e.Emote && command == "NOTICE" { // ACTION would be the answer to a CTCP
-		e.Text, e.Emote = "* "+nickIn(source)+" "+e.Text, false
+	source, target := s.authorSource(e), s.messageTarget(e)
+	if e.Emote && command == "NOTICE" { // an ACTION inside a NOTICE would be a CTCP reply
+		e.Text, e.Emote = "* "+nickFromSource(source)+" "+e.Text, false
 	}
-	if e.Mention && !e.Private && !s.bot && !hasNick(e.Text, s.nick()) { // a client highlights only its nick
+	if e.Mention && !e.Private && !s.bot && !containsNick(e.Text, s.nick()) { // clients highlight only messages that contain their nick
 		e.Text += " (cc " + s.nick() + ")"
 	}
-	if q := e.Quote; q != (client.Quote{}) && e.Owner != s.owner { // no capability says that a client draws replies
+	if q := e.Quote; q != (client.Quote{}) && e.Owner != s.owner { // always quote, because no capability indicates that a client renders replies
 		q.Text, _ = cutNoticeMark(q.Text)
-		quote := "↳ " + cmp.Or(q.Missing, toNick(q.Nick)+": "+pieces(q.Text, noticeSize/3)[0].text)
-		m := from(source, "NOTICE", target, quote)
-		m.SetTag("time", stamp(e.At()))
+		quote := "↳ " + cmp.Or(q.Missing, toIRCNick(q.Nick)+": "+splitText(q.Text, noticeSize/3)[0].text)
+		m := makeLine(source, "NOTICE", target, quote)
+		m.SetTag("time", formatServerTime(e.At()))
 		s.send(m)
 	}
 	begin, end := "", ""
 	if e.Emote {
 		begin, end = "\x01ACTION ", "\x01"
 	}
-	all := pieces(e.Text, maxBody-len(":"+source+" "+command+" "+target+" :"+begin+end+"\r\n"))
+	all := splitText(e.Text, maxBody-len(":"+source+" "+command+" "+target+" :"+begin+end+"\r\n"))
 	if len(all) > 1 && !e.Emote && s.caps[capMultiline] && s.caps[capBatch] {
-		s.inBatch(tagged(e, about(e, source, "BATCH", capMultiline, target)), func() {
+		s.sendBatch(withMessageTags(e, eventLine(e, source, "BATCH", capMultiline, target)), func() {
 			for _, p := range all {
-				m := from(source, command, target, p.text)
-				m.SetTag("time", stamp(e.At()))
+				m := makeLine(source, command, target, p.text)
+				m.SetTag("time", formatServerTime(e.At()))
 				if p.continues {
 					m.SetTag(tagConcat, "")
 				}
@@ -110,9 +112,9 @@ func (s *session) sendText(command string, e client.Event) {
 		})
 		return
 	}
-	all = slices.DeleteFunc(all, func(p piece) bool { return p.text == "" }) // only a batch may have empty rows
+	all = slices.DeleteFunc(all, func(p textChunk) bool { return p.text == "" }) // only a batch may contain empty lines
 	for i, p := range all {
-		m := tagged(e, about(e, source, command, target, begin+p.text+end))
+		m := withMessageTags(e, eventLine(e, source, command, target, begin+p.text+end))
 		if i > 0 {
 			m.DeleteTag("msgid")
 		}
@@ -120,8 +122,8 @@ func (s *session) sendText(command string, e client.Event) {
 	}
 }
 
-// tagged adds what else there is to know of a message.
-func tagged(e client.Event, m ircmsg.Message) ircmsg.Message {
+// withMessageTags returns m with the bot and reply tags that apply to e.
+func withMessageTags(e client.Event, m ircmsg.Message) ircmsg.Message {
 	if e.Bot {
 		m.SetTag("bot", "")
 	}
@@ -131,41 +133,43 @@ func tagged(e client.Event, m ircmsg.Message) ircmsg.Message {
 	return m
 }
 
-// maxEdits bounds the lines of edits that the bridge remembers, so that it can redact them with their message.
+// maxEdits limits how many edit msgids a session remembers. They are needed to redact the edit lines when their
+// message is deleted.
 const maxEdits = 1000
 
 func (s *session) showDeletion(e client.Event) {
 	s.recordDelivery(e)
 	if !s.caps[capRedaction] {
-		s.notice(e.Room, "A message of "+toNick(e.Nick)+" was deleted"+because(e))
+		s.sendNotice(e.Room, "A message of "+toIRCNick(e.Nick)+" was deleted"+formatActorAndReason(e))
 		return
 	}
-	source, target := s.actor(e), s.targetOf(e)
+	source, target := s.actorSource(e), s.messageTarget(e)
 	if e.Private {
-		source = s.authorOf(e)
+		source = s.authorSource(e)
 	}
-	s.send(about(e, source, "REDACT", target, e.Of))
+	s.send(eventLine(e, source, "REDACT", target, e.Of))
 	for _, shown := range s.edits {
-		if messageOf(shown) == e.Of {
-			s.send(from(source, "REDACT", target, shown))
+		if messageIDFromMsgid(shown) == e.Of {
+			s.send(makeLine(source, "REDACT", target, shown))
 		}
 	}
 }
 
-// showReaction needs no notice for other clients, because a reaction is meant to be quiet.
+// showReaction sends a reaction as a TAGMSG. Clients without message-tags get no fallback notice, because reactions
+// should be unobtrusive.
 func (s *session) showReaction(e client.Event) {
-	if s.isEcho(e) || !s.caps[capTags] {
+	if s.consumeLocalEcho(e) || !s.caps[capTags] {
 		return
 	}
-	target := s.targetOf(e)
+	target := s.messageTarget(e)
 	if e.Private && e.Owner == s.owner && e.ToOwner == s.owner { // the event does not name its conversation
-		target = s.out.reactedIn
-		if s.out.foreign || target == "" {
+		target = s.out.reactionTarget
+		if s.out.unsolicited || target == "" {
 			return
 		}
 	}
 	e.ReplyTo = e.Of
-	m, tag := tagged(e, about(e, s.authorOf(e), "TAGMSG", target)), "+draft/react"
+	m, tag := withMessageTags(e, eventLine(e, s.authorSource(e), "TAGMSG", target)), "+draft/react"
 	if e.Event == record.Unreacted {
 		tag = "+draft/unreact"
 	}

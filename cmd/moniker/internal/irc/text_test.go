@@ -21,20 +21,20 @@ import (
 	rules "moniker/sshfront/nick"
 )
 
-func TestEachNameHasANickOfItsOwn(t *testing.T) {
+func TestIRCNickConversionRoundTrips(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n, err := rules.Parse(rapid.StringMatching(`[aZ1é_.|-]{1,4}`).Draw(t, "name"))
-		if nick := toNick(n.Display); err == nil && (toName(nick) != n.Display || strings.Contains(nick, ".") || unicode.IsDigit(rune(nick[0]))) {
+		if nick := toIRCNick(n.Display); err == nil && (fromIRCNick(nick) != n.Display || strings.Contains(nick, ".") || unicode.IsDigit(rune(nick[0]))) {
 			t.Fatalf("%q becomes %q", n.Display, nick)
 		}
 	})
 }
 
-func TestPiecesFitAndLoseNothing(t *testing.T) {
+func TestSplitTextRespectsSizeAndPreservesText(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text, size := rapid.StringMatching("[a \n\r\x01é\u0301👍]{0,60}").Draw(t, "text"), rapid.IntRange(4, 20).Draw(t, "size")
 		joined := ""
-		for _, p := range pieces(text, size) {
+		for _, p := range splitText(text, size) {
 			if len(p.text) > size || !utf8.ValidString(p.text) || strings.ContainsAny(p.text, "\r\n\x01") || p.continues && p.text == "" {
 				t.Fatalf("a piece is %+v", p)
 			} else if !p.continues {
@@ -48,18 +48,19 @@ func TestPiecesFitAndLoseNothing(t *testing.T) {
 	})
 }
 
-func TestAnyParametersMakeOneLine(t *testing.T) {
+func TestEncodeLineProducesOneValidLineForAnyParams(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		params := rapid.SliceOfN(rapid.StringMatching("[a: \r\n\x00]{0,4}"), 1, 3).Draw(t, "params")
-		out := encode(fromServer("NOTICE", params...))
+		out := encodeLine(serverLine("NOTICE", params...))
 		if m, err := ircmsg.ParseLine(string(out)); err != nil || len(m.Params) != len(params) {
 			t.Fatalf("%q: %v", out, err)
 		}
 	})
 }
 
-// The node lets the user in, answers the reads of the login, and dies.
-func TestClientStaysConnectedWithoutANode(t *testing.T) {
+// The node accepts the login, answers the initial queries, and then dies. The bridge must keep answering PINGs and
+// report the outage.
+func TestClientStaysConnectedDuringOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dials := 0
 		srv := Server{Cluster: client.Config{
@@ -92,45 +93,45 @@ func TestClientStaysConnectedWithoutANode(t *testing.T) {
 		for lines := bufio.NewScanner(ours); (!strings.Contains(seen, "PONG") || !strings.Contains(seen, "No node serves now")) && lines.Scan(); {
 			seen += lines.Text() + "\n"
 		}
-		if time.Since(began) > 2*pongTime || strings.Contains(seen, "ERROR") {
+		if time.Since(began) > 2*maxPongDelay || strings.Contains(seen, "ERROR") {
 			t.Errorf("after %s:\n%s", time.Since(began), seen)
 		}
 		ours.Close()
-		if err := <-ended; err == nil || time.Since(began) < lingerTime {
+		if err := <-ended; err == nil || time.Since(began) < drainTimeout {
 			t.Errorf("the line has waited %s: %v", time.Since(began), err)
 		}
 	})
 }
 
-func TestFewLinesAreReadBeforeThePassword(t *testing.T) {
+func TestInputIsLimitedBeforeAuthentication(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ours, theirs := net.Pipe()
 		go (&Server{Password: "secret"}).ServeConn(t.Context(), theirs)
 		n := 0
-		for ; n < maxWaiting; n++ {
+		for ; n < maxQueuedLines; n++ {
 			if _, err := fmt.Fprint(ours, "CAP LS\r\n"); err != nil {
 				break
 			}
 		}
-		if n != maxEarly {
+		if n != maxLinesBeforeAuth {
 			t.Errorf("%d lines were read", n)
 		}
 	})
 }
 
-func TestGuestsOfOneNameStayApart(t *testing.T) {
+func TestGuestsWithSameNickGetDistinctAliases(t *testing.T) {
 	r := newRoster()
-	first, second := r.apart("gus", "guest:1"), r.apart("gus", "guest:2")
-	if r.meant(first) != "guest:1" || r.meant(second) != "guest:2" || r.apart("gus", "guest:2") != second {
+	first, second := r.makeAlias("gus", "guest:1"), r.makeAlias("gus", "guest:2")
+	if r.resolveOwner(first) != "guest:1" || r.resolveOwner(second) != "guest:2" || r.makeAlias("gus", "guest:2") != second {
 		t.Errorf("%s and %s mean %v", first, second, r.partners)
 	}
 }
 
-func TestGuestsShareNoHost(t *testing.T) {
-	if hostOf("guest:1") == hostOf("guest:2") {
+func TestGuestsHaveDistinctHosts(t *testing.T) {
+	if hostForOwner("guest:1") == hostForOwner("guest:2") {
 		t.Error("irssi would give the window of one guest to the other")
 	}
-	if user, _, _ := userInMask(maskOf("gus", "guest:1")); user != "gus" {
+	if user, _, _ := parseBanMask(hostmask("gus", "guest:1")); user != "gus" {
 		t.Errorf("the mask of a guest means %q", user)
 	}
 }

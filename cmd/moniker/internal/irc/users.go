@@ -9,20 +9,20 @@ import (
 	"moniker/sshfront/bot/client"
 )
 
-func (s *session) changeNick(l line) {
+func (s *session) handleNick(l line) {
 	switch wanted := l.param(0); {
 	case wanted == "":
 		s.reply("431", "No nickname given")
 	case s.cluster == nil:
 		s.registration.nick = wanted
 	default:
-		if _, ok := s.ask(l, client.Request{Do: "nick", Nick: toName(wanted)}); ok {
+		if _, ok := s.tryRequest(l, client.Request{Do: "nick", Nick: fromIRCNick(wanted)}); ok {
 			s.catchUp("")
 		}
 	}
 }
 
-func (s *session) away(l line) {
+func (s *session) handleAway(l line) {
 	r := client.Request{Do: "back"}
 	numeric := "305"
 	text := "You are no longer marked as being away"
@@ -30,80 +30,81 @@ func (s *session) away(l line) {
 		r.Do = "away"
 		numeric = "306"
 		text = "You have been marked as being away"
-		r.Text, _, _ = toText(l.param(0))
+		r.Text, _, _ = parseMessageBody(l.param(0))
 	}
-	if _, ok := s.ask(l, r); ok {
+	if _, ok := s.tryRequest(l, r); ok {
 		s.reply(numeric, text)
 	}
 }
 
-// lookUp returns the owner of a name.
-func (s *session) lookUp(name string) (client.User, bool) {
+// lookUpUser fetches the user who owns a nickname, and reports whether one was found.
+func (s *session) lookUpUser(name string) (client.User, bool) {
 	if found, _ := s.cluster.Do(s.ctx, client.Request{Do: "whois", Nick: name}); len(found.Users) > 0 {
 		return found.Users[0], true
 	}
 	return client.User{}, false
 }
 
-// showAway reports whether the owner of a name is away, and shows it.
+// showAway sends a user's away message if the user is away, and reports whether it did.
 func (s *session) showAway(name string) bool {
-	u, _ := s.lookUp(name)
+	u, _ := s.lookUpUser(name)
 	away := u.AwayMS != nil && !u.NoAccess
 	if away {
-		s.reply("301", toNick(u.Nick), cmp.Or(u.Away, "away"))
+		s.reply("301", toIRCNick(u.Nick), cmp.Or(u.Away, "away"))
 	}
 	return away
 }
 
-// nickOf returns the nick by which the client knows the owner of a name.
-func (s *session) nickOf(u client.User) string {
+// displayNick returns the IRC nick under which the client sees u.
+func (s *session) displayNick(u client.User) string {
 	if u.Owner == s.owner {
-		return toNick(u.Nick)
+		return toIRCNick(u.Nick)
 	}
-	return toNick(s.shownName(u.Nick, u.Owner))
+	return toIRCNick(s.displayName(u.Nick, u.Owner))
 }
 
-// whois does not change where private messages go, because clients send it by themselves.
-func (s *session) whois(l line) {
-	asked := cmp.Or(l.param(1), l.param(0)) // the first of two is a server
+// handleWhois handles WHOIS. It never changes which identity a nickname is pinned to, because clients send WHOIS
+// automatically.
+func (s *session) handleWhois(l line) {
+	asked := cmp.Or(l.param(1), l.param(0)) // with two parameters, the first is a server name
 	if asked == "" {
 		s.reply("431", "No nickname given")
 		return
 	}
 	for nick := range strings.SplitSeq(asked, ",") {
-		s.whoisOne(l, nick)
+		s.whoisNick(l, nick)
 	}
 	s.reply("318", asked, "End of /WHOIS list")
 }
 
-func (s *session) whoisOne(l line, nick string) {
-	if owner := s.roster.ownerApart(toName(nick)); owner != "" {
-		name, _, _ := strings.Cut(toName(nick), "[")
-		if u, _ := s.lookUp(name); u.Owner == owner {
-			s.showUser(nick, u)
+func (s *session) whoisNick(l line, nick string) {
+	if owner := s.roster.aliasOwner(fromIRCNick(nick)); owner != "" {
+		name, _, _ := strings.Cut(fromIRCNick(nick), "[")
+		if u, _ := s.lookUpUser(name); u.Owner == owner {
+			s.sendWhoisReply(nick, u)
 		} else {
-			s.reply("311", nick, userName, hostOf(owner), "*", "is known by the key "+owner)
+			s.reply("311", nick, userName, hostForOwner(owner), "*", "is known by the key "+owner)
 		}
 		return
 	}
-	found, _ := s.ask(l, client.Request{Do: "whois", Nick: toName(nick)})
+	found, _ := s.tryRequest(l, client.Request{Do: "whois", Nick: fromIRCNick(nick)})
 	for _, u := range found.Users {
-		s.showUser(toNick(u.Nick), u)
-		if shown := s.nickOf(u); shown != toNick(u.Nick) {
-			s.reply("320", toNick(u.Nick), "is another user than the one whom you know by this nick, and is shown as "+shown)
+		s.sendWhoisReply(toIRCNick(u.Nick), u)
+		if shown := s.displayNick(u); shown != toIRCNick(u.Nick) {
+			s.reply("320", toIRCNick(u.Nick), "is another user than the one whom you know by this nick, and is shown as "+shown)
 		}
 	}
 }
 
-// showUser sends the lines of WHOIS about a user.
-func (s *session) showUser(nick string, u client.User) {
-	s.reply("311", nick, userName, hostOf(u.Owner), "*", cmp.Or(u.Bio, u.Nick))
+// sendWhoisReply sends the WHOIS numerics for one user.
+func (s *session) sendWhoisReply(nick string, u client.User) {
+	s.reply("311", nick, userName, hostForOwner(u.Owner), "*", cmp.Or(u.Bio, u.Nick))
 	for i, room := range u.Rooms {
 		if s.roster.channels[room][u.Owner] {
 			u.Rooms[i] = "@" + room
 		}
 	}
-	for _, p := range pieces(strings.Join(u.Rooms, " "), noticeSize) {
+	for _, p := range splitText(strings.Join(u.Rooms, " "), noticeSize) {
 		if p.text != "" {
 			s.reply("319", nick, strings.TrimSpace(p.text))
 		}
@@ -128,15 +129,16 @@ func (s *session) showUser(nick string, u client.User) {
 	s.reply("320", nick, "is known by the key "+cmp.Or(u.Key, u.Owner))
 }
 
-// whoWas shows users who have left and still own their name. irssi sends it by itself after a WHOIS that finds no user.
-func (s *session) whoWas(l line) {
+// handleWhowas shows offline users who still own their nickname. irssi sends WHOWAS automatically after a WHOIS that
+// finds no user.
+func (s *session) handleWhowas(l line) {
 	if l.param(0) == "" {
 		s.reply("431", "No nickname given")
 		return
 	}
 	for nick := range strings.SplitSeq(l.param(0), ",") {
-		if u, found := s.lookUp(toName(nick)); found && len(u.Sessions) == 0 {
-			s.reply("314", toNick(u.Nick), userName, hostOf(u.Owner), "*", cmp.Or(u.Bio, u.Nick))
+		if u, found := s.lookUpUser(fromIRCNick(nick)); found && len(u.Sessions) == 0 {
+			s.reply("314", toIRCNick(u.Nick), userName, hostForOwner(u.Owner), "*", cmp.Or(u.Bio, u.Nick))
 		} else {
 			s.reply("406", nick, "No user who has left owns this name")
 		}
@@ -144,28 +146,28 @@ func (s *session) whoWas(l line) {
 	s.reply("369", l.param(0), "End of WHOWAS")
 }
 
-// matches reports whether a name fits a mask with * and ?.
-func matches(mask, name string) bool {
-	is, _ := path.Match(strings.NewReplacer(`\`, `\\`, "[", `\[`).Replace(fold(mask)), fold(name))
+// matchesMask reports whether name matches a mask with the wildcards * and ?.
+func matchesMask(mask, name string) bool {
+	is, _ := path.Match(strings.NewReplacer(`\`, `\\`, "[", `\[`).Replace(foldName(mask)), foldName(name))
 	return is
 }
 
-func (s *session) who(l line) {
+func (s *session) handleWho(l line) {
 	mask := cmp.Or(l.param(0), "*")
 	defer s.reply("315", mask, "End of /WHO list")
-	if l.param(1) == "o" { // it asks for IRC operators
+	if l.param(1) == "o" { // the "o" flag selects IRC operators, and there are none
 		return
 	}
 	channel := "*"
 	r := client.Request{Do: "who"}
 	if isChannel(mask) {
-		channel = fold(mask)
+		channel = foldName(mask)
 		r = client.Request{Do: "members", Room: mask}
 		mask = "*"
 	}
 	found, err := s.cluster.All(s.ctx, r)
-	if err != nil && s.exists(r.Room) { // an empty list would say that it has no members
-		s.refused(l, r, err)
+	if err != nil && s.roomExists(r.Room) { // an empty list would suggest that the room has no members
+		s.reportRefusal(l, r, err)
 	}
 	for _, u := range found.Users {
 		flags := "H"
@@ -178,49 +180,49 @@ func (s *session) who(l line) {
 		if u.Bot {
 			flags += "B"
 		}
-		nick, host := s.nickOf(u), hostOf(u.Owner)
-		if matches(mask, toNick(u.Nick)) || matches(mask, nick) || mask == host {
+		nick, host := s.displayNick(u), hostForOwner(u.Owner)
+		if matchesMask(mask, toIRCNick(u.Nick)) || matchesMask(mask, nick) || mask == host {
 			s.reply("352", channel, userName, host, serverName, nick, flags, "0 "+u.Nick)
 		}
 	}
 }
 
-func (s *session) isOn(l line) { s.listConnected(l, "303", s.nickOf) }
+func (s *session) handleIson(l line) { s.listConnected(l, "303", s.displayNick) }
 
-func (s *session) userHost(l line) {
+func (s *session) handleUserhost(l line) {
 	s.listConnected(l, "302", func(u client.User) string {
 		sign := "+"
 		if u.AwayMS != nil {
 			sign = "-"
 		}
-		return s.nickOf(u) + "=" + sign + userName + "@" + hostOf(u.Owner)
+		return s.displayNick(u) + "=" + sign + userName + "@" + hostForOwner(u.Owner)
 	})
 }
 
-// listConnected answers with an entry for each connected user whose nick is in a line.
+// listConnected replies with one entry for each connected user whose nick is among the parameters of l.
 func (s *session) listConnected(l line, numeric string, entry func(client.User) string) {
 	asked := map[string]bool{}
 	for nick := range strings.FieldsSeq(strings.Join(l.Params, " ")) {
-		asked[fold(toName(nick))] = true
+		asked[foldName(fromIRCNick(nick))] = true
 	}
 	found, _ := s.cluster.All(s.ctx, client.Request{Do: "who"})
 	var entries []string
 	for _, u := range found.Users {
-		if asked[fold(toName(s.nickOf(u)))] {
+		if asked[foldName(fromIRCNick(s.displayNick(u)))] {
 			entries = append(entries, entry(u))
 		}
 	}
-	for _, p := range pieces(strings.Join(entries, " "), maxBody-len(encode(fromServer(numeric, s.nick(), "")))) {
+	for _, p := range splitText(strings.Join(entries, " "), maxBody-len(encodeLine(serverLine(numeric, s.nick(), "")))) {
 		s.reply(numeric, strings.TrimSpace(p.text))
 	}
 }
 
-// userMode shows or changes the modes of the user. The only one is B, for bots.
-func (s *session) userMode(l line) {
-	name := toName(l.param(0))
-	u, found := s.lookUp(name)
+// handleUserMode shows or changes the user's own modes. The only supported mode is B, which marks a bot.
+func (s *session) handleUserMode(l line) {
+	name := fromIRCNick(l.param(0))
+	u, found := s.lookUpUser(name)
 	switch {
-	case !found && s.roster.ownerApart(name) == "":
+	case !found && s.roster.aliasOwner(name) == "":
 		s.reply("401", l.param(0), "Nobody has the name "+name+".")
 		return
 	case u.Owner != s.owner:
@@ -236,14 +238,14 @@ func (s *session) userMode(l line) {
 			change = sign + "B"
 		}
 	}
-	if strings.Trim(l.param(1), "+-Biw") != "" { // clients ask for i and w by themselves, and the answer shows that they are not set
+	if strings.Trim(l.param(1), "+-Biw") != "" { // i and w cause no error, because clients request them automatically and the reply shows that they are not set
 		s.reply("501", "The only mode of a user is B, for bots")
 	}
 	switch {
 	case change != "":
-		if _, ok := s.ask(l, client.Request{Do: "offer", Bot: new(change == "+B")}); ok {
+		if _, ok := s.tryRequest(l, client.Request{Do: "offer", Bot: new(change == "+B")}); ok {
 			s.bot = change == "+B"
-			s.send(from(s.self(), "MODE", s.nick(), change))
+			s.send(makeLine(s.ownSource(), "MODE", s.nick(), change))
 		}
 	case u.Bot:
 		s.reply("221", "+B")

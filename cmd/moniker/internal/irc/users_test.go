@@ -22,8 +22,8 @@ import (
 	"moniker/test/rig"
 )
 
-// tokensIn returns the tokens of ISUPPORT, and the bounds of multiline in CAP LS.
-func tokensIn(lines []string) map[string]string {
+// parseAdvertisedTokens extracts the ISUPPORT tokens and the multiline limits of CAP LS from lines.
+func parseAdvertisedTokens(lines []string) map[string]string {
 	tokens := map[string]string{}
 	for _, l := range lines {
 		var words []string
@@ -40,7 +40,7 @@ func tokensIn(lines []string) map[string]string {
 	return tokens
 }
 
-func limitIn(t *testing.T, tokens map[string]string, name string) int {
+func parseLimitToken(t *testing.T, tokens map[string]string, name string) int {
 	t.Helper()
 	n, err := strconv.Atoi(tokens[name])
 	if err != nil {
@@ -49,16 +49,16 @@ func limitIn(t *testing.T, tokens map[string]string, name string) int {
 	return n
 }
 
-// lobbyBatch returns a message to the lobby. tag is added to each of its rows but the first.
+// lobbyBatch returns a multiline batch addressed to #lobby. Every line except the first gets the given tag.
 func lobbyBatch(tag string, rows ...string) string {
 	return "BATCH +x draft/multiline #lobby\r\n@batch=x PRIVMSG #lobby :" + strings.Join(rows, "\r\n@batch=x"+tag+" PRIVMSG #lobby :") + "\r\nBATCH -x"
 }
 
-func TestAdvertisedLimitsAreTheRealOnes(t *testing.T) {
+func TestAdvertisedLimitsMatchEnforcedLimits(t *testing.T) {
 	n := startNode(t)
-	n.admin("setting", "set", "limit.topic", "77", "--yes")
+	n.runAdmin("setting", "set", "limit.topic", "77", "--yes")
 	bob, alice := n.logIn("bob"), n.connect("alice", "alice")
-	tokens := tokensIn(alice.sync("CAP LS 302", "JOIN #ops"))
+	tokens := parseAdvertisedTokens(alice.sync("CAP LS 302", "JOIN #ops"))
 	bob.sync("JOIN #ops")
 	alice.sync()
 	x := func(n int) string { return strings.Repeat("x", n) }
@@ -74,13 +74,13 @@ func TestAdvertisedLimitsAreTheRealOnes(t *testing.T) {
 		{"CHANNELLEN", func(n int) string { return "JOIN #" + han((n-1)/3) + x((n-1)%3) }, " JOIN ", " 476 "},
 		{"NICKLEN", func(n int) string { return "NICK _4" + x(n-2) }, " NICK ", " 432 "},
 		{"NICKLEN", func(n int) string { return "NICK " + han(n-len("_")) }, " NICK ", " 432 "},
-		{"max-lines", func(n int) string { return lobbyBatch("", numbered("%d", 0, n)...) }, " PRIVMSG ", "MAX_LINES"},
+		{"max-lines", func(n int) string { return lobbyBatch("", numberedLines("%d", 0, n)...) }, " PRIVMSG ", "MAX_LINES"},
 		{"max-bytes", func(n int) string {
 			return lobbyBatch(";draft/multiline-concat", strings.Fields(strings.Repeat(x(400)+" ", n/400)+x(n%400))...)
 		}, " PRIVMSG ", "MAX_BYTES"},
 	} {
 		alice.sync("CAP REQ :echo-message cap-notify")
-		limit := limitIn(t, tokens, c.token)
+		limit := parseLimitToken(t, tokens, c.token)
 		for i, want := range []string{c.past, c.at} {
 			if got := alice.sync(c.line(limit + 1 - i)); len(got) == 0 || !strings.Contains(got[0], want) {
 				t.Errorf("%s=%d, and %d gets %q, want %q", c.token, limit, limit+1-i, got, want)
@@ -88,8 +88,9 @@ func TestAdvertisedLimitsAreTheRealOnes(t *testing.T) {
 		}
 	}
 
-	// weechat fills a line by the lengths, although this nick has more bytes.
-	source := limitIn(t, tokens, "NICKLEN") + limitIn(t, tokens, "USERLEN") + limitIn(t, tokens, "HOSTLEN")
+	// weechat computes the maximum message size from the advertised lengths. The text must arrive complete even
+	// though this nick has more than NICKLEN bytes.
+	source := parseLimitToken(t, tokens, "NICKLEN") + parseLimitToken(t, tokens, "USERLEN") + parseLimitToken(t, tokens, "HOSTLEN")
 	size := 510 - source - len(":!@ PRIVMSG #lobby :")
 	bob.sync()
 	alice.sync("PRIVMSG #lobby :" + strings.Repeat("%", size))
@@ -98,10 +99,10 @@ func TestAdvertisedLimitsAreTheRealOnes(t *testing.T) {
 	}
 }
 
-func TestAdvertisedTargetsModesAndCasesHold(t *testing.T) {
+func TestAdvertisedTargmaxModesAndCaseMappingMatchBehaviour(t *testing.T) {
 	n := startNode(t)
 	bob, alice := n.logIn("bob"), n.connect("alice", "alice")
-	tokens := tokensIn(alice.sync("JOIN #a,#b"))
+	tokens := parseAdvertisedTokens(alice.sync("JOIN #a,#b"))
 	bob.sync("JOIN #a,#b")
 	alice.sync("CAP REQ echo-message")
 	twice := map[string][2]string{
@@ -132,68 +133,69 @@ func TestAdvertisedTargetsModesAndCasesHold(t *testing.T) {
 	if all := alice.sync("MODE #B " + strings.Repeat("+o-o", 10) + strings.Repeat(" éMILE|b", 20)); len(all) != 20 || tokens["MODES"] != "" {
 		t.Errorf("MODES=%s, and 20 get %q", tokens["MODES"], all)
 	}
-	alice.does("ISON ａlice éMILE|b", "303 alice :alice Émile|B")
-	alice.does(`ISON Émile\B`, "303 alice :") // it would be the same under rfc1459
+	alice.sendAndExpect("ISON ａlice éMILE|b", "303 alice :alice Émile|B")
+	alice.sendAndExpect(`ISON Émile\B`, "303 alice :") // this nick would match under the rfc1459 case mapping
 }
 
-func TestReasonsThatClientsHideComeAsNotices(t *testing.T) {
+func TestErrorTextsHiddenByClientsAreRepeatedAsNotices(t *testing.T) {
 	n := startNode(t)
-	alice, bob := n.inRoom()
-	bob.does("NICK a1ice", "433 bob a1ice :...", "NOTICE bob :...alice...")
-	bob.does("PRIVMSG a1ice :hi", "401 bob a1ice :...", "NOTICE bob :...looks like it...")
-	bob.does("JOIN #0ps", "476 bob #0ps :...", "NOTICE bob :...#ops...")
-	bob.does("WHOIS a1ice", "401 ...", "318 ...")
-	bob.does("PART #none", "403 bob #none :No such channel")
-	alice.does("MODE #ops -o alice", "400 alice MODE :...", "NOTICE #ops :...operator...")
-	n.connect("carol", "a1ice").until("NOTICE * :a1ice")
+	alice, bob := n.setUpOpsRoom()
+	bob.sendAndExpect("NICK a1ice", "433 bob a1ice :...", "NOTICE bob :...alice...")
+	bob.sendAndExpect("PRIVMSG a1ice :hi", "401 bob a1ice :...", "NOTICE bob :...looks like it...")
+	bob.sendAndExpect("JOIN #0ps", "476 bob #0ps :...", "NOTICE bob :...#ops...")
+	bob.sendAndExpect("WHOIS a1ice", "401 ...", "318 ...")
+	bob.sendAndExpect("PART #none", "403 bob #none :No such channel")
+	alice.sendAndExpect("MODE #ops -o alice", "400 alice MODE :...", "NOTICE #ops :...operator...")
+	n.connect("carol", "a1ice").readUntil("NOTICE * :a1ice")
 	alice.sync("JOIN #more")
-	n.admin("setting", "set", "limit.rooms", "2", "--yes")
-	bob.does("JOIN #more", "405 bob #more :...", "NOTICE bob :...limit...")
+	n.runAdmin("setting", "set", "limit.rooms", "2", "--yes")
+	bob.sendAndExpect("JOIN #more", "405 bob #more :...", "NOTICE bob :...limit...")
 }
 
-func TestQuestionsAboutUsers(t *testing.T) {
+func TestUserQueriesAndUserModes(t *testing.T) {
 	n := startNode(t)
-	alice, bob := n.inRoom()
-	alice.does("MODE alice +iw", "221 alice :+")
-	alice.does("MODE alice +iBx", "501 ...", ":alice MODE alice +B")
-	alice.does("WHO #ops", "352 ... alice H@B :0 alice", "352 ... bob H :0 bob", "315 ...")
-	alice.does("MODE ALICE +i-B", ":alice MODE alice -B")
-	alice.does("WHO * o", "315 ...")
-	alice.does("WHOIS :", "431 ...")
-	alice.does("WHOWAS", "431 ...")
-	alice.does("WHOWAS bob 1", "406 alice bob ...", "369 alice bob ...")
-	alice.does("OPER a b", "421 alice OPER :...MONIKER help")
+	alice, bob := n.setUpOpsRoom()
+	alice.sendAndExpect("MODE alice +iw", "221 alice :+")
+	alice.sendAndExpect("MODE alice +iBx", "501 ...", ":alice MODE alice +B")
+	alice.sendAndExpect("WHO #ops", "352 ... alice H@B :0 alice", "352 ... bob H :0 bob", "315 ...")
+	alice.sendAndExpect("MODE ALICE +i-B", ":alice MODE alice -B")
+	alice.sendAndExpect("WHO * o", "315 ...")
+	alice.sendAndExpect("WHOIS :", "431 ...")
+	alice.sendAndExpect("WHOWAS", "431 ...")
+	alice.sendAndExpect("WHOWAS bob 1", "406 alice bob ...", "369 alice bob ...")
+	alice.sendAndExpect("OPER a b", "421 alice OPER :...MONIKER help")
 	bob.sync("JOIN #other")
-	alice.does("WHO #other", "442 ...", "315 ...")
-	alice.does("WHO #none", "315 ...")
+	alice.sendAndExpect("WHO #other", "442 ...", "315 ...")
+	alice.sendAndExpect("WHO #none", "315 ...")
 
 	bob.sync("PRIVMSG alice :hi")
-	bob.quits()
-	alice.until("QUIT")
+	bob.quit()
+	alice.readUntil("QUIT")
 	later := n.connect("later", "bob")
 	later.sync("AWAY :lunch", "MONIKER register")
-	apart, _, _ := strings.Cut(alice.gets(":bob[...] JOIN #lobby")[0][1:], "!")
-	host := apart[len("bob[") : len(apart)-1]
-	alice.does("ISON bob", "303 alice :")
-	alice.does("USERHOST "+apart, "302 alice :"+apart+"=-user@"+host)
-	alice.does("WHO "+host, "352 ... "+apart+" G ...", "315 ...")
-	alice.does("MODE "+apart, "502 ...")
-	alice.does("WHOIS "+apart, "311 ...", "319 ...", "301 alice "+apart+" :lunch", "312 ...", "320 ...", "318 ...")
-	alice.does("WHOIS bob", "311 ...", "319 ...", "301 ...", "312 ...", "320 ...", "320 alice bob :is another user ... "+apart, "318 ...")
-	later.quits()
-	alice.until("QUIT")
-	alice.does("WHOWAS BOB", "314 alice bob user "+host+" * :bob", "369 alice BOB ...")
+	alias, _, _ := strings.Cut(alice.expect(":bob[...] JOIN #lobby")[0][1:], "!")
+	host := alias[len("bob[") : len(alias)-1]
+	alice.sendAndExpect("ISON bob", "303 alice :")
+	alice.sendAndExpect("USERHOST "+alias, "302 alice :"+alias+"=-user@"+host)
+	alice.sendAndExpect("WHO "+host, "352 ... "+alias+" G ...", "315 ...")
+	alice.sendAndExpect("MODE "+alias, "502 ...")
+	alice.sendAndExpect("WHOIS "+alias, "311 ...", "319 ...", "301 alice "+alias+" :lunch", "312 ...", "320 ...", "318 ...")
+	alice.sendAndExpect("WHOIS bob", "311 ...", "319 ...", "301 ...", "312 ...", "320 ...", "320 alice bob :is another user ... "+alias, "318 ...")
+	later.quit()
+	alice.readUntil("QUIT")
+	alice.sendAndExpect("WHOWAS BOB", "314 alice bob user "+host+" * :bob", "369 alice BOB ...")
 }
 
-// scriptedNode returns a node at which a guest logs in. answer returns the fields of the answer to a request, or "" for no answer.
-func scriptedNode(answer func(client.Request) string) client.Config {
+// scriptedNode returns a client configuration for a fake node that logs the user in as a guest. The respond callback
+// returns the JSON fields of the response to each request, or "" to send no response.
+func scriptedNode(respond func(client.Request) string) client.Config {
 	serve := func(conn net.Conn) {
 		for lines := bufio.NewScanner(conn); lines.Scan(); {
 			var r client.Request
-			_ = json.Unmarshal(lines.Bytes(), &r) // the client writes JSON
+			_ = json.Unmarshal(lines.Bytes(), &r) // the client always sends valid JSON
 			if r.Do == "hello" {
 				fmt.Fprintln(conn, `{"event":"hello","version":1,"id":"1-1","nick":"alice","owner":"guest:1","person":true,"requests":["sync"]}`)
-			} else if fields := answer(r); fields != "" {
+			} else if fields := respond(r); fields != "" {
 				fmt.Fprintf(conn, "{\"request\":%q,%s}\n", r.ID, fields)
 			}
 		}
@@ -210,12 +212,13 @@ func scriptedNode(answer func(client.Request) string) client.Config {
 
 const answerDone = `"event":"done"`
 
-// sendAndHangUp logs in and sends lines in virtual time. It returns the output, and the number of lines that are reported as lost.
+// sendAndHangUp logs in, sends lines and disconnects, all in virtual time. It returns the bridge's output and the
+// number of lines reported as unsent.
 func sendAndHangUp(t *testing.T, cluster client.Config, lines string) (output string, lost int) {
 	synctest.Test(t, func(t *testing.T) {
 		var out rig.Output
 		srv := &irc.Server{Cluster: cluster, Unsent: func(n int) { lost = n }}
-		_ = srv.ServeConn(t.Context(), struct { // the output has the error
+		_ = srv.ServeConn(t.Context(), struct { // the error also appears in the output
 			io.ReadCloser
 			io.Writer
 		}{io.NopCloser(strings.NewReader("NICK alice\nUSER u 0 * :u\n" + lines + "\n")), &out})
@@ -224,27 +227,27 @@ func sendAndHangUp(t *testing.T, cluster client.Config, lines string) (output st
 	return output, lost
 }
 
-func TestLimitsHoldForAGuestAtAnOlderNode(t *testing.T) {
+func TestAdvertisedLimitsAreCorrectForGuestOnOlderNode(t *testing.T) {
 	out, _ := sendAndHangUp(t, scriptedNode(func(client.Request) string { return answerDone }), "")
 	lines := strings.Split(out, "\r\n")
-	tokens := tokensIn(lines)
+	tokens := parseAdvertisedTokens(lines)
 	_, address, _ := strings.Cut(lines[0], "!")
 	name, host, _ := strings.Cut(address, "@")
-	if len(name) != limitIn(t, tokens, "USERLEN") || len(host) != limitIn(t, tokens, "HOSTLEN") || tokens["TOPICLEN"] != "300" {
+	if len(name) != parseLimitToken(t, tokens, "USERLEN") || len(host) != parseLimitToken(t, tokens, "HOSTLEN") || tokens["TOPICLEN"] != "300" {
 		t.Error(out)
 	}
 }
 
-func TestLongListsOfUsersAreNotCut(t *testing.T) {
-	users := strings.Join(numbered(`{"nick":"user%d","owner":"guest:2"}`, 0, 50), ",")
+func TestLongUserhostReplyIsNotTruncated(t *testing.T) {
+	users := strings.Join(numberedLines(`{"nick":"user%d","owner":"guest:2"}`, 0, 50), ",")
 	cluster := scriptedNode(func(client.Request) string { return answerDone + `,"users":[` + users + `]` })
-	out, _ := sendAndHangUp(t, cluster, "USERHOST :"+strings.Join(numbered("user%d", 0, 50), " "))
+	out, _ := sendAndHangUp(t, cluster, "USERHOST :"+strings.Join(numberedLines("user%d", 0, 50), " "))
 	if strings.Count(out, "=+user@guest-") != 50 {
 		t.Error(out)
 	}
 }
 
-func TestEachRefusalHasItsReasonAndNoFalseNumeric(t *testing.T) {
+func TestEveryRefusalHasReasonAndMatchingNumeric(t *testing.T) {
 	var schema struct {
 		Defs struct{ Error struct{ Enum []string } } `json:"$defs"`
 	}
@@ -262,7 +265,7 @@ func TestEachRefusalHasItsReasonAndNoFalseNumeric(t *testing.T) {
 		"invite": "INVITE bob #ops", "unban": "MODE #ops -b bob", "away": "AWAY :lunch",
 	} {
 		for _, code := range schema.Defs.Error.Enum {
-			if slices.Contains([]string{"confirm", "other owner", "not in room"}, code) { // the bridge has its own words for these
+			if slices.Contains([]string{"confirm", "other owner", "not in room"}, code) { // the bridge uses its own texts for these codes
 				continue
 			}
 			out, _ := sendAndHangUp(t, scriptedNode(func(r client.Request) string {
@@ -283,10 +286,10 @@ func TestEachRefusalHasItsReasonAndNoFalseNumeric(t *testing.T) {
 	}
 }
 
-func TestLinesThatAreLostAfterAHangUpAreCounted(t *testing.T) {
+func TestLinesLostAfterClientDisconnectAreCounted(t *testing.T) {
 	for _, line := range []string{"PRIVMSG #ops :hi", "NICK bob", "JOIN #ops", "MODE #ops +m", "TOPIC #ops :hi", "REDACT #ops 1-1", "MONIKER register"} {
-		// after returns a node that has an outage from the request back on.
-		after := func(outage time.Duration, fields string) client.Config {
+		// nodeWithOutage returns a node whose outage begins after the "back" request.
+		nodeWithOutage := func(outage time.Duration, fields string) client.Config {
 			down := false
 			return scriptedNode(func(r client.Request) string {
 				if down {
@@ -304,8 +307,8 @@ func TestLinesThatAreLostAfterAHangUpAreCounted(t *testing.T) {
 		}
 		for name, cluster := range map[string]client.Config{
 			"before the login":       unreachable,
-			"without an end":         after(0, ""),
-			"that ends in a refusal": after(time.Second, `"event":"refused","error":"muted","text":"You are muted."`),
+			"without an end":         nodeWithOutage(0, ""),
+			"that ends in a refusal": nodeWithOutage(time.Second, `"event":"refused","error":"muted","text":"You are muted."`),
 		} {
 			if out, lost := sendAndHangUp(t, cluster, "AWAY\n"+line+"\nISON bob"); lost != 1 {
 				t.Errorf("%s in an outage %s: %d lines are reported\n%s", line, name, lost, out)
@@ -314,22 +317,22 @@ func TestLinesThatAreLostAfterAHangUpAreCounted(t *testing.T) {
 	}
 }
 
-func TestLoginOfAClientThatDoesNotWait(t *testing.T) {
+func TestRegistrationHandlesEarlyCommandsAndNickRetries(t *testing.T) {
 	n := startNode(t)
 	n.logIn("alice")
 	u := n.connect("carol", "alice")
 	u.sync()
-	u.does("METADATA * SUB x", "421 * METADATA ...")
-	u.does("NICK alice_", "432 * alice_ :The name alice is taken. ...cannot be first or last...")
-	u.does("NICK carol_", `432 * carol_ :"_" cannot be ...`)
-	u.sends("NICK carol")
-	welcome := u.until(" 004 ")
+	u.sendAndExpect("METADATA * SUB x", "421 * METADATA ...")
+	u.sendAndExpect("NICK alice_", "432 * alice_ :The name alice is taken. ...cannot be first or last...")
+	u.sendAndExpect("NICK carol_", `432 * carol_ :"_" cannot be ...`)
+	u.send("NICK carol")
+	welcome := u.readUntil(" 004 ")
 	if version := strings.Fields(welcome[3])[4]; !strings.HasSuffix(welcome[1], " "+version) {
 		t.Errorf("002 does not end in the version of 004: %q", welcome)
 	}
 }
 
-func TestNoticeThatTheBridgeRefusesAfterAHangUpIsCounted(t *testing.T) {
+func TestNoticeRefusedLocallyAfterDisconnectCountsAsUnsent(t *testing.T) {
 	slow := scriptedNode(func(client.Request) string {
 		<-time.After(time.Second)
 		return answerDone

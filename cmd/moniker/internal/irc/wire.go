@@ -12,22 +12,22 @@ import (
 )
 
 const (
-	serverName = "moniker.local"
-	maxBody    = 512  // bytes of a line without its tags, and with its end
-	maxWaiting = 4096 // lines that are read ahead, so that a PING after a long paste is seen
-	maxEarly   = 32   // lines that are read before the password
-	pongTime   = 5 * time.Second
+	serverName         = "moniker.local"
+	maxBody            = 512  // max bytes per line, excluding tags and including CRLF
+	maxQueuedLines     = 4096 // max lines read ahead, so that a PING after a long paste is still seen
+	maxLinesBeforeAuth = 32   // max lines read before the password is accepted
+	maxPongDelay       = 5 * time.Second
 )
 
-// line is a line of the client.
+// line is a parsed line received from the client.
 type line struct {
 	ircmsg.Message
-	err  error       // why it is no command
-	rest string      // of MONIKER: all after the command
-	late *time.Timer // of a PING: answers it, unless it is stopped before
+	err       error       // the parse error, if any
+	rawParams string      // for MONIKER, the unparsed text after the command
+	pongTimer *time.Timer // for PING, sends the PONG unless it is stopped first
 }
 
-// param returns a parameter, or "" if the line has fewer.
+// param returns parameter i, or "" if the line has no such parameter.
 func (l line) param(i int) string {
 	if i < len(l.Params) {
 		return l.Params[i]
@@ -40,21 +40,21 @@ func (l line) tag(name string) string {
 	return value
 }
 
-// wire is the connection of a client. Its methods are safe for concurrent use.
-type wire struct {
-	conn  io.ReadWriteCloser
-	known chan struct{} // closed when the client has given the password
-	mu    sync.Mutex    // keeps lines whole
+// lineConn reads and writes IRC lines on a client connection. Its methods are safe for concurrent use.
+type lineConn struct {
+	conn          io.ReadWriteCloser
+	authenticated chan struct{} // closed when the client has sent the correct password
+	mu            sync.Mutex    // serializes writes, so that lines do not interleave
 }
 
-// read passes on lines until the end of the input or of stop.
-func (w *wire) read(stop <-chan struct{}, lines chan<- line) {
+// readLines parses the input and sends each line on the channel until the input ends or stop is closed.
+func (c *lineConn) readLines(stop <-chan struct{}, lines chan<- line) {
 	defer close(lines)
-	r := bufio.NewReaderSize(w.conn, ircmsg.MaxlenTagsFromClient+maxBody)
+	r := bufio.NewReaderSize(c.conn, ircmsg.MaxlenTagsFromClient+maxBody)
 	for n := 0; ; n++ {
-		if n == maxEarly {
+		if n == maxLinesBeforeAuth {
 			select {
-			case <-w.known:
+			case <-c.authenticated:
 			case <-stop:
 				return
 			}
@@ -66,19 +66,19 @@ func (w *wire) read(stop <-chan struct{}, lines chan<- line) {
 		var l line
 		l.Message, l.err = ircmsg.ParseLineStrict(string(text), true, maxBody)
 		if l.Command == "MONIKER" {
-			l.rest = afterCommand(string(text), l.Command)
+			l.rawParams = textAfterCommand(string(text), l.Command)
 		}
 		for err == bufio.ErrBufferFull {
 			l.err = ircmsg.ErrorBodyTooLong
 			_, err = r.ReadSlice('\n')
 		}
-		if err != nil { // a line without its end may be cut
+		if err != nil { // drop an unterminated line, because it may be truncated
 			return
 		} else if l.err == ircmsg.ErrorLineIsEmpty {
 			continue
 		}
 		if l.Command == "PING" && l.err == nil && len(l.Params) > 0 {
-			w.pongInTime(&l)
+			c.scheduleFallbackPong(&l)
 		}
 		select {
 		case lines <- l:
@@ -88,36 +88,38 @@ func (w *wire) read(stop <-chan struct{}, lines chan<- line) {
 	}
 }
 
-// afterCommand returns the parameters of a line as one text, in which only a first colon is syntax.
-func afterCommand(text, command string) string {
+// textAfterCommand returns the parameters of a raw line as a single string. It strips a leading colon and preserves
+// all other colons.
+func textAfterCommand(text, command string) string {
 	for word := ""; text != "" && !strings.EqualFold(word, command); {
 		word, text, _ = strings.Cut(strings.TrimSpace(text), " ")
 	}
 	return strings.TrimPrefix(strings.TrimSpace(text), ":")
 }
 
-// pongInTime answers a PING out of turn if earlier commands take long, as they do while the cluster has no majority.
-// The client would hang up otherwise.
-func (w *wire) pongInTime(l *line) {
-	pong := fromServer("PONG", serverName, l.Params[0])
+// scheduleFallbackPong starts a timer that answers a PING out of order if earlier commands are slow, as they are
+// while the cluster has no quorum. The client would otherwise disconnect.
+func (c *lineConn) scheduleFallbackPong(l *line) {
+	pong := serverLine("PONG", serverName, l.Params[0])
 	if label := l.tag("label"); label != "" {
 		pong.SetTag("label", label)
 	}
-	l.late = time.AfterFunc(pongTime, func() { w.write(pong) })
+	l.pongTimer = time.AfterFunc(maxPongDelay, func() { c.write(pong) })
 }
 
-func (w *wire) write(all ...ircmsg.Message) {
+func (c *lineConn) write(all ...ircmsg.Message) {
 	var out []byte
 	for _, m := range all {
-		out = append(out, encode(m)...)
+		out = append(out, encodeLine(m)...)
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	_, _ = w.conn.Write(out) // the reader notices the end
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	_, _ = c.conn.Write(out) // the read loop detects a broken connection
 }
 
-// encode returns exactly one line, whatever the parameters are. It cuts a line that is too long, and marks the cut.
-func encode(m ircmsg.Message) []byte {
+// encodeLine serializes m as exactly one IRC line, whatever its parameters contain. An overlong line is truncated and
+// ends with an ellipsis.
+func encodeLine(m ircmsg.Message) []byte {
 	params := make([]string, len(m.Params))
 	for i, p := range m.Params {
 		p = strings.Map(func(r rune) rune {
@@ -132,7 +134,7 @@ func encode(m ircmsg.Message) []byte {
 		params[i] = p
 	}
 	m.Params = params
-	out, err := m.LineBytesStrict(false, maxBody) // nil for a bad source or tag, which names.go does not make
+	out, err := m.LineBytesStrict(false, maxBody) // returns nil for an invalid source or tag, which names.go never produces
 	if err == ircmsg.ErrorBodyTooLong {
 		const end = "…\r\n"
 		out = append(bytes.ToValidUTF8(out[:len(out)-len(end)], nil), end...)
@@ -140,12 +142,13 @@ func encode(m ircmsg.Message) []byte {
 	return out
 }
 
-func fromServer(command string, params ...string) ircmsg.Message {
-	return from(serverName, command, params...)
+func serverLine(command string, params ...string) ircmsg.Message {
+	return makeLine(serverName, command, params...)
 }
 
-// from returns a line. Its last parameter has a colon if it is text, because simple clients need that.
-func from(source, command string, params ...string) ircmsg.Message {
+// makeLine builds an IRC line with the given source. A last parameter that is free text always gets a leading colon,
+// because simple clients require it.
+func makeLine(source, command string, params ...string) ircmsg.Message {
 	m := ircmsg.MakeMessage(nil, source, command, params...)
 	switch command {
 	case "JOIN", "PART", "MODE", "BATCH", "MARKREAD", "CHATHISTORY", "TAGMSG", "REDACT", "AUTHENTICATE", "324", "329", "333", "341":
@@ -155,16 +158,16 @@ func from(source, command string, params ...string) ircmsg.Message {
 	return m
 }
 
-// timeFormat is that of server-time.
+// timeFormat is the timestamp layout of the IRCv3 server-time extension.
 const timeFormat = "2006-01-02T15:04:05.000Z"
 
-func stamp(at time.Time) string { return at.UTC().Format(timeFormat) }
+func formatServerTime(at time.Time) string { return at.UTC().Format(timeFormat) }
 
-// parseStamp reads timestamp=TIME.
-func parseStamp(param string) (time.Time, bool) {
+// parseTimestamp parses a parameter of the form timestamp=TIME.
+func parseTimestamp(param string) (time.Time, bool) {
 	text, is := strings.CutPrefix(param, "timestamp=")
 	at, err := time.Parse(time.RFC3339, text)
-	if at.UnixMilli() <= 0 { // a node takes the zero times of Go and Unix for open bounds
+	if at.UnixMilli() <= 0 { // a node treats Go's zero time and the Unix epoch as "no bound"
 		at = time.UnixMicro(1)
 	}
 	return at, is && err == nil && at.Year() < 9999

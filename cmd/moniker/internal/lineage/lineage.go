@@ -1,7 +1,9 @@
-// Package lineage knows from which clusters a cluster was restored or recovered, and so whose backups have its messages.
+// Package lineage tracks the earlier clusters from which a cluster was restored or recovered. This determines which
+// backups contain the cluster's own messages.
 //
-// The record is the line that restore and recover add to the audit. It is part of the state, so nodes that join and
-// backups have it, and release 0.3.0 writes it too. The audit drops old lines, so each node also keeps them in a file.
+// Each ancestor is recorded by the entry that restore or recover adds to the audit log. The audit log is part of the
+// replicated state, so joining nodes and backups include it. Release 0.3.0 writes such entries too. Because the audit
+// log drops old entries, each node also stores them in a file.
 package lineage
 
 import (
@@ -19,81 +21,84 @@ import (
 	"moniker/fsm/id"
 )
 
-const file = "ancestors"
+const ancestorsFile = "ancestors"
 
-// Errors of Check. Their texts are the end of a sentence for the user.
+// Errors returned by CheckBackup. Each text is worded to complete a sentence that is shown to the user.
 var (
-	ErrForeign = errors.New("it is of another cluster")
-	ErrLater   = errors.New("it is from after the point from which this cluster was restored or recovered, so the rights to its messages are unknown")
+	ErrUnrelatedCluster = errors.New("it is of another cluster")
+	ErrDiverged         = errors.New("it is from after the point from which this cluster was restored or recovered, so the rights to its messages are unknown")
 )
 
-// Restored returns the audit's line for the restore of a backup.
-func Restored(b backup.Contents) string {
+// RestoreAuditText returns the text of the audit entry that records the restore of a backup.
+func RestoreAuditText(b backup.Contents) string {
 	return fmt.Sprintf("restore (cluster %s as of %s up to entry %d of term %d)", b.State.Cluster(), b.Made.UTC().Format(time.RFC3339), b.State.Applied(), b.State.Term())
 }
 
-// Recovered returns the audit's line for a recovery. command is "recover" with its options.
-func Recovered(command, cluster string, last id.Index, term uint64) string {
+// RecoverAuditText returns the text of the audit entry that records a recovery. command is "recover" with its
+// options.
+func RecoverAuditText(command, cluster string, last id.Index, term uint64) string {
 	return fmt.Sprintf("%s (cluster %s up to entry %d of term %d)", command, cluster, last, term)
 }
 
-var line = regexp.MustCompile(`^(?:restore|recover)(?: --from-copy)? \(cluster (\w+)(?: as of (\S+))?(?: up to entry (\d+) of term (\d+))?\)$`)
+var auditTextPattern = regexp.MustCompile(`^(?:restore|recover)(?: --from-copy)? \(cluster (\w+)(?: as of (\S+))?(?: up to entry (\d+) of term (\d+))?\)$`)
 
-// Ancestors has the audit's line for each earlier cluster.
+// Ancestors lists a cluster's predecessors. Each element is the audit text of a restore or a recovery.
 type Ancestors []string
 
-// With returns the ancestors together with those that a state records.
-func (a Ancestors) With(s *fsm.State) Ancestors {
+// MergeAuditLog returns a copy of the list, extended by the ancestors recorded in the audit log of s.
+func (a Ancestors) MergeAuditLog(s *fsm.State) Ancestors {
 	all := slices.Clone(a)
 	for _, act := range s.Acts().Acts() {
-		if line.MatchString(act.Command) && !slices.Contains(all, act.Command) {
+		if auditTextPattern.MatchString(act.Command) && !slices.Contains(all, act.Command) {
 			all = append(all, act.Command)
 		}
 	}
 	return all
 }
 
-// Load returns the ancestors that a folder remembers. An unreadable file has none, which only refuses backups.
+// Load returns the ancestors stored in a data directory. It treats an unreadable file as empty, which at worst causes
+// a valid backup to be rejected.
 func Load(f *folder.Folder) Ancestors {
-	text, _, _ := f.Read(file)
-	return slices.DeleteFunc(strings.Split(string(text), "\n"), func(l string) bool { return !line.MatchString(l) })
+	text, _, _ := f.Read(ancestorsFile)
+	return slices.DeleteFunc(strings.Split(string(text), "\n"), func(l string) bool { return !auditTextPattern.MatchString(l) })
 }
 
-// Remember adds the ancestors in a node's state to those of its folder.
-func Remember(f *folder.Folder, view func(func(*fsm.State))) error {
+// Persist adds the ancestors in the node's audit log to the file in its data directory.
+func Persist(f *folder.Folder, view func(func(*fsm.State))) error {
 	known := Load(f)
-	all := fsm.Query(view, func(s *fsm.State) Ancestors { return known.With(s) })
+	all := fsm.Query(view, func(s *fsm.State) Ancestors { return known.MergeAuditLog(s) })
 	if len(all) == len(known) {
 		return nil
 	}
-	return f.Write(file, []byte(strings.Join(all, "\n")+"\n"))
+	return f.Write(ancestorsFile, []byte(strings.Join(all, "\n")+"\n"))
 }
 
-// Check returns nil if all entries of a backup have led to the state s.
-func (a Ancestors) Check(s *fsm.State, b backup.Contents) error {
+// CheckBackup returns nil if every log entry reflected in the backup is part of the history of s, either in this
+// cluster or in an ancestor.
+func (a Ancestors) CheckBackup(s *fsm.State, b backup.Contents) error {
 	if b.State.Cluster() == s.Cluster() {
-		return laterIf(b.State.Applied() > s.Applied())
+		return errIfDiverged(b.State.Applied() > s.Applied())
 	}
-	for _, ancestor := range a.With(s) {
-		m := line.FindStringSubmatch(ancestor)
+	for _, ancestor := range a.MergeAuditLog(s) {
+		m := auditTextPattern.FindStringSubmatch(ancestor)
 		if m == nil || m[1] != b.State.Cluster() {
 			continue
 		}
-		if m[3] == "" { // the restore of release 0.3.0 records only the time
+		if m[3] == "" { // a restore by release 0.3.0 records only the backup time, not the index and term
 			made, _ := time.Parse(time.RFC3339, m[2])
-			return laterIf(b.Made.Truncate(time.Second).After(made))
+			return errIfDiverged(b.Made.Truncate(time.Second).After(made))
 		}
 		last, _ := strconv.ParseUint(m[3], 10, 64)
 		term, _ := strconv.ParseUint(m[4], 10, 64)
 		// A leader of a later term may have replaced entries that the recovered node had.
-		return laterIf(b.State.Applied() > id.Index(last) || b.State.Term() > term)
+		return errIfDiverged(b.State.Applied() > id.Index(last) || b.State.Term() > term)
 	}
-	return ErrForeign
+	return ErrUnrelatedCluster
 }
 
-func laterIf(later bool) error {
+func errIfDiverged(later bool) error {
 	if later {
-		return ErrLater
+		return ErrDiverged
 	}
 	return nil
 }

@@ -1,3 +1,3 @@
-// Package memlimit reads the resource limits of the process, and derives the garbage collector's pace and
-// the memory budget for clients from them.
+// Package memlimit reads the resource limits of the process. It uses them to tune the garbage collector and to set
+// the memory budget for clients.
 package memlimit

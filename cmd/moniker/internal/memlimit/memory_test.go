@@ -5,7 +5,7 @@ import (
 	"testing/fstest"
 )
 
-func TestProcessLimitIsTheLowestOne(t *testing.T) {
+func TestMemoryLimitIsMinimumOfRlimitAndCgroups(t *testing.T) {
 	const limits = "Max file size   unlimited   unlimited   bytes\nMax data size   "
 	for name, c := range map[string]struct {
 		files map[string]string
@@ -30,15 +30,15 @@ func TestProcessLimitIsTheLowestOne(t *testing.T) {
 		for file, text := range c.files {
 			root[file] = &fstest.MapFile{Data: []byte(text)}
 		}
-		if got := processLimit(root); got != c.want {
+		if got := processMemoryLimit(root); got != c.want {
 			t.Errorf("%s: %d, want %d", name, got, c.want)
 		}
 	}
 }
 
-func TestSoftLimitLeavesRoomForALargeState(t *testing.T) {
+func TestSoftMemoryLimitGrowsWithLargeHeap(t *testing.T) {
 	for used, want := range map[int64]int64{0: 256, 100: 256, 300: 450} {
-		if got := softLimit(512, used); got != want {
+		if got := softMemoryLimit(512, used); got != want {
 			t.Errorf("%d with %d in use, want %d", got, used, want)
 		}
 	}

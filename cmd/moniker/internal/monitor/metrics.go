@@ -14,28 +14,28 @@ func AddNodeMetrics(e *metrics.Exporter, n *cluster.Node, dir, clusterID, releas
 	e.Add(func() []metrics.Metric { return nodeMetrics(n.Counts()) })
 	e.Add(func() []metrics.Metric { return archiveMetrics(n.Archive().Report()) })
 	e.Add(func() []metrics.Metric { return machineMetrics(dir, release) })
-	info := clusterMetric(clusterID)
+	info := clusterInfoMetric(clusterID)
 	e.Add(func() []metrics.Metric { return []metrics.Metric{info} })
 }
 
-// machineMetrics returns the release of this program and the free space in the node's folder.
+// machineMetrics returns the metrics for build information and for the free space in the data directory.
 func machineMetrics(dir, release string) []metrics.Metric {
 	build := gauge("moniker_build_info", "always 1; its labels have the release and the version of Go", 1)
 	build.Labels = map[string]string{"version": release, "goversion": runtime.Version()}
-	return []metrics.Metric{build, gauge("moniker_disk_free_bytes", "free space for the node's folder; -1 if unknown", diskspace.Free(dir))}
+	return []metrics.Metric{build, gauge("moniker_disk_free_bytes", "free space for the node's folder; -1 if unknown", diskspace.FreeBytes(dir))}
 }
 
-// clusterMetric returns the id of the node's cluster. Its label is not called cluster, because many
-// scrapers add a label of that name.
-func clusterMetric(id string) metrics.Metric {
+// clusterInfoMetric returns an info metric that carries the cluster ID. The label is not named "cluster", because
+// many scrapers add a label of that name.
+func clusterInfoMetric(id string) metrics.Metric {
 	info := gauge("moniker_cluster_info", "always 1; its label has the id of this node's cluster", 1)
 	info.Labels = map[string]string{"cluster_id": id}
 	return info
 }
 
-// nodeMetrics returns a node's counters under the names that scrapers know.
+// nodeMetrics converts a node's counters to Prometheus metrics.
 func nodeMetrics(c cluster.Counts) []metrics.Metric {
-	lag := seconds("moniker_lag_seconds", "how long another node has had an entry that this node has not applied; -1 if unknown, without a majority", c.Lag)
+	lag := secondsGauge("moniker_lag_seconds", "how long another node has had an entry that this node has not applied; -1 if unknown, without a majority", c.Lag)
 	if c.Lag < 0 {
 		lag.Value = -1000
 	}
@@ -73,12 +73,12 @@ func nodeMetrics(c cluster.Counts) []metrics.Metric {
 		gauge("moniker_term", "raft term known to this node", c.Term),
 		gauge("moniker_ready", "1 once this node has served users, 0 before", c.Ready),
 		gauge("moniker_feature_level", "feature level of the cluster; 'admin status' says whether it can be raised", c.Level),
-		seconds("moniker_clock_ahead_seconds", "how far this node's clock is ahead of the other nodes' clocks; 0 if unknown", c.ClockAhead),
+		secondsGauge("moniker_clock_ahead_seconds", "how far this node's clock is ahead of the other nodes' clocks; 0 if unknown", c.ClockAhead),
 		gauge("moniker_clock_ahead_milliseconds", "the same as moniker_clock_ahead_seconds, in milliseconds", c.ClockAhead),
 	}
 }
 
-// archiveMetrics returns the condition of a node's archive. All are 0 below feature level 3.
+// archiveMetrics converts an archive report to Prometheus metrics. All values are 0 below feature level 3.
 func archiveMetrics(a cluster.ArchiveReport) []metrics.Metric {
 	queue := gauge("moniker_archive_queue_ratio", "how full the queue of messages is that wait to be archived, from 0 to 1", int64(a.Queued)*10)
 	queue.Milli = true
@@ -103,8 +103,8 @@ func archiveMetrics(a cluster.ArchiveReport) []metrics.Metric {
 	}
 }
 
-// FrontMetrics returns the SSH server's counters under the names that scrapers know.
-func FrontMetrics(c sshfront.Counts) []metrics.Metric {
+// SSHMetrics converts the SSH server's counters to Prometheus metrics.
+func SSHMetrics(c sshfront.Counts) []metrics.Metric {
 	return []metrics.Metric{
 		gauge("moniker_ssh_connections", "open SSH connections", c.Connections),
 		gauge("moniker_ssh_unproven_connections", "open SSH connections that have not authenticated yet", c.Unproven),
@@ -133,7 +133,8 @@ func FrontMetrics(c sshfront.Counts) []metrics.Metric {
 	}
 }
 
-// BackupMetrics returns the metrics of a node's backups. last is a Unix time.
+// BackupMetrics returns the metrics of a node's backups. The argument last is the Unix time of the last successful
+// backup.
 func BackupMetrics(last, failures int64) []metrics.Metric {
 	return []metrics.Metric{
 		gauge("moniker_last_backup_timestamp_seconds", "Unix time of the newest good backup that this node has made or has seen in --backup-dir; 0 if none", last),
@@ -145,7 +146,7 @@ func counter(name, help string, value int64) metrics.Metric {
 	return metrics.Metric{Name: name, Help: help, Kind: metrics.Counter, Value: value}
 }
 
-func seconds(name, help string, milliseconds int64) metrics.Metric {
+func secondsGauge(name, help string, milliseconds int64) metrics.Metric {
 	return metrics.Metric{Name: name, Help: help, Kind: metrics.Gauge, Value: milliseconds, Milli: true}
 }
 

@@ -10,19 +10,20 @@ import (
 	"moniker/sshfront"
 )
 
-// oldClockMetric stays beside the name that Prometheus' conventions ask for.
+// oldClockMetric is exported for compatibility. It duplicates moniker_clock_ahead_seconds, whose name follows the
+// Prometheus conventions.
 const oldClockMetric = "moniker_clock_ahead_milliseconds"
 
 func TestEveryCounterHasOneMetric(t *testing.T) {
 	var node cluster.Counts
 	var front sshfront.Counts
-	number(&node)
-	number(&front)
+	setDistinctFieldValues(&node)
+	setDistinctFieldValues(&front)
 	names := map[string]bool{}
 	for _, c := range []struct {
 		counts any
 		shown  []metrics.Metric
-	}{{node, nodeMetrics(node)}, {front, FrontMetrics(front)}} {
+	}{{node, nodeMetrics(node)}, {front, SSHMetrics(front)}} {
 		kind := reflect.TypeOf(c.counts)
 		values := map[int64]bool{}
 		for _, m := range c.shown {
@@ -42,7 +43,7 @@ func TestEveryCounterHasOneMetric(t *testing.T) {
 	}
 }
 
-func TestSpansAreShownInSeconds(t *testing.T) {
+func TestDurationsAreExportedInSeconds(t *testing.T) {
 	for counts, want := range map[cluster.Counts][2]float64{{Lag: 1500, ClockAhead: -2250}: {1.5, -2.25}, {Lag: -1}: {-1, 0}} {
 		got := map[string]float64{}
 		for _, m := range nodeMetrics(counts) {
@@ -54,8 +55,8 @@ func TestSpansAreShownInSeconds(t *testing.T) {
 	}
 }
 
-// number sets every field of a struct to a different value.
-func number(counts any) {
+// setDistinctFieldValues sets every field of a struct to a different value.
+func setDistinctFieldValues(counts any) {
 	fields := reflect.ValueOf(counts).Elem()
 	for i := range fields.NumField() {
 		fields.Field(i).SetInt(int64(i + 1))

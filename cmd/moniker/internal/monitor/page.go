@@ -19,26 +19,26 @@ import (
 )
 
 const (
-	namesShown = 200              // on the status page
-	rateOver   = 10 * time.Second // the time over which lines a second are counted
+	maxNicksShown = 200              // maximum number of nicknames on the status page
+	rateWindow    = 10 * time.Second // window over which the message rate is averaged
 )
 
-// PageNode is the node as the status page needs it.
+// PageNode is the subset of a node's methods that the status page uses.
 type PageNode interface {
 	View(func(*fsm.State))
 	Status(context.Context) cluster.Status
 	Counts() cluster.Counts
 }
 
-// StatusPage returns the function that gathers what the status page shows.
+// StatusPage returns a function that collects the data for the status page.
 func StatusPage(n PageNode, now func() time.Duration) func() page.View {
-	var lines rate
+	var lines rateMeter
 	return func() page.View {
 		v := statusView(n.Status(context.Background())) // takes less than a second
-		v.Lines = lines.next(now(), n.Counts().Messages)
+		v.Lines = lines.addSample(now(), n.Counts().Messages)
 		n.View(func(s *fsm.State) { v.NamesHidden = s.Settings().Get(setting.PageNames) == 0 })
 		if !v.NamesHidden {
-			v.Names, v.More = shownNames(n)
+			v.Names, v.More = listActiveNicks(n)
 		}
 		return v
 	}
@@ -54,72 +54,75 @@ func statusView(s cluster.Status) page.View {
 			sessions += n.Sessions
 			row.Sessions, row.Applied = render.Thousands(int64(n.Sessions)), render.Thousands(int64(n.Applied))
 		}
-		row.Archive, row.ArchiveIsUnwell = archiveCell(n.Archive), n.ArchiveIsUnwell()
+		row.Archive, row.ArchiveIsUnwell = formatArchiveStatus(n.Archive), n.ArchiveIsUnwell()
 		v.Nodes = append(v.Nodes, row)
 	}
 	v.Sessions = render.Thousands(int64(sessions))
 	return v
 }
 
-// archiveCell leaves out the reason for a failure, which may have a path.
-func archiveCell(a *cluster.ArchiveReport) string {
+// formatArchiveStatus returns the text for the archive column of the status page. It omits the reason for a failure,
+// which may contain a file path.
+func formatArchiveStatus(a *cluster.ArchiveReport) string {
 	switch {
 	case a == nil:
 		return ""
 	case a.Trouble != "":
 		return "failing"
 	case !a.Complete():
-		return strings.TrimPrefix(archivetext.Condition(*a), "is ")
+		return strings.TrimPrefix(archivetext.DescribeProblem(*a), "is ")
 	case len(a.Lost) > 0:
 		return render.Thousands(a.Messages) + ", after a loss"
 	}
 	return render.Thousands(a.Messages)
 }
 
-// shownNames returns names that are held or in grace. more says that there are others.
-func shownNames(n PageNode) (names []page.Name, more bool) {
-	for group := 0; group < lease.Groups && len(names) <= namesShown; group++ { // one more than is shown
+// listActiveNicks returns up to maxNicksShown nicknames that are held or in their grace period. The second result
+// reports whether the list was truncated.
+func listActiveNicks(n PageNode) (names []page.Name, more bool) {
+	for group := 0; group < lease.Groups && len(names) <= maxNicksShown; group++ { // collect more than the limit to detect truncation
 		n.View(func(s *fsm.State) {
 			for _, name := range s.Lease().NamesIn(group) {
 				if name.State == lease.Held || name.State == lease.Grace {
-					names = append(names, nameRow(s, name))
+					names = append(names, nickRow(s, name))
 				}
 			}
 		})
 	}
 	slices.SortFunc(names, func(a, b page.Name) int { return cmp.Compare(a.Name, b.Name) })
-	if len(names) > namesShown {
-		return names[:namesShown], true
+	if len(names) > maxNicksShown {
+		return names[:maxNicksShown], true
 	}
 	return names, false
 }
 
-func nameRow(s *fsm.State, n lease.Status) page.Name {
+func nickRow(s *fsm.State, n lease.Status) page.Name {
 	row := page.Name{Name: n.Display, State: "held", Left: fsmtime.ToDuration(n.Until.Sub(s.Time())).Round(time.Second).String()}
 	if n.State == lease.Grace {
 		row.State = "in grace"
 	}
-	var on []string
+	var nodes []string
 	for _, sid := range n.Live {
-		if node := s.NodeName(sid.Incarnation); node != "" && !slices.Contains(on, node) {
-			on = append(on, node)
+		if node := s.NodeName(sid.Incarnation); node != "" && !slices.Contains(nodes, node) {
+			nodes = append(nodes, node)
 		}
 	}
-	slices.Sort(on)
-	row.Nodes = strings.Join(on, ", ")
+	slices.Sort(nodes)
+	row.Nodes = strings.Join(nodes, ", ")
 	return row
 }
 
-// rate measures how fast a counter grows. It needs two looks within rateOver.
-type rate struct {
+// rateMeter measures how fast a counter grows. It needs two samples within rateWindow.
+type rateMeter struct {
 	at    []time.Duration
 	count []int64
 }
 
-// next adds a look, and returns the growth a second over the last looks.
-func (r *rate) next(now time.Duration, count int64) string {
+// addSample records the counter's value, and returns the formatted rate per second over rateWindow. It returns "..."
+// if there are too few samples.
+func (r *rateMeter) addSample(now time.Duration, count int64) string {
 	r.at, r.count = append(r.at, now), append(r.count, count)
-	for len(r.at) > 1 && now-r.at[0] > rateOver {
+	for len(r.at) > 1 && now-r.at[0] > rateWindow {
 		r.at, r.count = r.at[1:], r.count[1:]
 	}
 	if now == r.at[0] {

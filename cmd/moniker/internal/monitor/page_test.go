@@ -17,77 +17,78 @@ import (
 	"moniker/test/memlog"
 )
 
-// stateNode is a node with a real state machine and no cluster.
-type stateNode struct {
+// fakeNode is a node with a real state machine and no cluster.
+type fakeNode struct {
 	log      *memlog.Log
 	messages int64
 	health   cluster.Health
 	ready    chan struct{}
 }
 
-func (n *stateNode) View(f func(*fsm.State)) { f(n.log.State) }
-func (n *stateNode) Counts() cluster.Counts  { return cluster.Counts{Messages: n.messages} }
-func (n *stateNode) Awaits() string          { return "" }
-func (n *stateNode) Copies() bool            { return false }
-func (n *stateNode) Health() cluster.Health  { return n.health }
-func (n *stateNode) Ready() <-chan struct{}  { return n.ready }
-func (n *stateNode) Status(context.Context) cluster.Status {
+func (n *fakeNode) View(f func(*fsm.State)) { f(n.log.State) }
+func (n *fakeNode) Counts() cluster.Counts  { return cluster.Counts{Messages: n.messages} }
+func (n *fakeNode) Awaits() string          { return "" }
+func (n *fakeNode) Copies() bool            { return false }
+func (n *fakeNode) Health() cluster.Health  { return n.health }
+func (n *fakeNode) Ready() <-chan struct{}  { return n.ready }
+func (n *fakeNode) Status(context.Context) cluster.Status {
 	return cluster.Status{Self: "n1", Leader: "n1", Quorum: true, Nodes: []cluster.NodeStatus{
 		{Name: "n1", Leader: true, Voter: true, Reachable: true, Applied: 18231, Sessions: 2, Release: "v1.4.0", SSH: "192.0.2.7:22", Peer: "192.0.2.7:7201"},
 		{Name: "n2", Voter: true, Unheard: time.Minute},
 	}}
 }
 
-const pageInc = id.Incarnation(7)
+const testIncarnation = id.Incarnation(7)
 
-func newStateNode(t *testing.T) *stateNode {
-	n := &stateNode{log: memlog.New(time.UnixMicro(0)), ready: make(chan struct{})}
+func newFakeNode(t *testing.T) *fakeNode {
+	n := &fakeNode{log: memlog.New(time.UnixMicro(0)), ready: make(chan struct{})}
 	n.apply(t, 0, fsm.Found{Cluster: "c1", Node: "SHA256:n1", Name: "n1", Peer: "192.0.2.7:7201", SSH: "192.0.2.7:22"})
-	n.apply(t, 0, fsm.Register{Node: "SHA256:n1", Incarnation: pageInc, Peer: "192.0.2.7:7201", SSH: "192.0.2.7:22", Version: fsm.Newest})
+	n.apply(t, 0, fsm.Register{Node: "SHA256:n1", Incarnation: testIncarnation, Peer: "192.0.2.7:7201", SSH: "192.0.2.7:22", Version: fsm.Newest})
 	n.apply(t, 0, fsm.RaiseLevel{Level: fsm.Newest})
 	return n
 }
 
-// apply applies a command, which must be accepted. from is 0 for those that are not part of a stream.
-func (n *stateNode) apply(t *testing.T, from id.Incarnation, c fsm.Command) {
+// apply commits a command and fails the test if it is rejected. Pass incarnation 0 for a command that is not part of
+// a stream.
+func (n *fakeNode) apply(t *testing.T, from id.Incarnation, c fsm.Command) {
 	t.Helper()
 	if out := n.log.Commit(from, c); out.Answers[0].Code != fsm.OK {
 		t.Fatalf("%T: %+v", c, out)
 	}
 }
 
-func TestStatusPageShowsNamesOnlyIfOperatorsWantIt(t *testing.T) {
-	n := newStateNode(t)
-	look := StatusPage(n, func() time.Duration { return 0 })
+func TestStatusPageShowsNicksOnlyIfEnabled(t *testing.T) {
+	n := newFakeNode(t)
+	pageView := StatusPage(n, func() time.Duration { return 0 })
 	join := func(number uint64, name string) {
-		n.apply(t, pageInc, fsm.Attach{
-			Session: id.Session{Incarnation: pageInc, Number: number}, Identity: id.Identity("SHA256:key-of-" + name),
+		n.apply(t, testIncarnation, fsm.Attach{
+			Session: id.Session{Incarnation: testIncarnation, Number: number}, Identity: id.Identity("SHA256:key-of-" + name),
 			Nick: lease.Nick{Display: name, Key: name, Skeletons: [2]string{name, name}},
 		})
 	}
 	join(1, "alice")
-	v := look()
+	v := pageView()
 	if !v.NamesHidden || len(v.Names) != 0 {
 		t.Errorf("names without the setting: %+v", v)
 	}
-	n.apply(t, pageInc, fsm.SetSetting{Name: setting.PageNames, Value: 1})
-	v = look()
+	n.apply(t, testIncarnation, fsm.SetSetting{Name: setting.PageNames, Value: 1})
+	v = pageView()
 	if want := (page.Name{Name: "alice", State: "held", Nodes: "n1", Left: "10s"}); len(v.Names) != 1 || v.Names[0] != want || v.More {
 		t.Errorf("names are %+v, want %+v", v.Names, want)
 	}
 	if all := fmt.Sprintf("%+v", v); strings.Contains(all, "192.0.2.7") || strings.Contains(all, "SHA256") {
 		t.Errorf("the page has an address or a key: %s", all)
 	}
-	for i := range uint64(namesShown) {
+	for i := range uint64(maxNicksShown) {
 		join(3+i, fmt.Sprintf("user%03d", i))
 	}
-	v = look()
-	if len(v.Names) != namesShown || !v.More {
+	v = pageView()
+	if len(v.Names) != maxNicksShown || !v.More {
 		t.Errorf("%d names, more: %v", len(v.Names), v.More)
 	}
 }
 
-func TestStatusPageMarksANodeThatIsBehind(t *testing.T) {
+func TestStatusPageMarksLaggingNode(t *testing.T) {
 	v := statusView(cluster.Status{Nodes: []cluster.NodeStatus{{Name: "n1", Voter: true, Reachable: true, Lag: time.Minute}}})
 	if v.Up != 1 || v.Nodes[0].State != "behind" || v.Nodes[0].Up {
 		t.Errorf("%+v", v)
@@ -95,7 +96,7 @@ func TestStatusPageMarksANodeThatIsBehind(t *testing.T) {
 }
 
 func TestStatusPageShowsNodes(t *testing.T) {
-	v := StatusPage(newStateNode(t), func() time.Duration { return 0 })()
+	v := StatusPage(newFakeNode(t), func() time.Duration { return 0 })()
 	want := []page.Node{
 		{Name: "n1", State: "leader", Up: true, Voter: true, Sessions: "2", Applied: "18,231", Release: "v1.4.0"},
 		{Name: "n2", State: "unreachable", Voter: true, Sessions: "-", Applied: "-"},
@@ -105,24 +106,24 @@ func TestStatusPageShowsNodes(t *testing.T) {
 	}
 }
 
-func TestRateIsOverTheLastLooks(t *testing.T) {
-	var r rate
-	for _, look := range []struct {
+func TestRateMeterUsesSlidingWindow(t *testing.T) {
+	var r rateMeter
+	for _, sample := range []struct {
 		at    time.Duration
 		count int64
 		want  string
 	}{
 		{0, 100, "..."}, {2 * time.Second, 105, "2.5"}, {10 * time.Second, 110, "1.0"},
-		{12 * time.Second, 110, "0.5"}, // since the second look
+		{12 * time.Second, 110, "0.5"}, // the first sample has left the window
 		{time.Hour, 9000, "..."}, {time.Hour + 4*time.Second, 9010, "2.5"},
 	} {
-		if got := r.next(look.at, look.count); got != look.want {
-			t.Errorf("after %s: %s, want %s", look.at, got, look.want)
+		if got := r.addSample(sample.at, sample.count); got != sample.want {
+			t.Errorf("after %s: %s, want %s", sample.at, got, sample.want)
 		}
 	}
 }
 
-func TestPageAndMetricsTellGapsApart(t *testing.T) {
+func TestStatusPageAndMetricsDistinguishArchiveGapKinds(t *testing.T) {
 	some := archival.Ranges{{Through: 9}}
 	gap := archival.Coverage{Gaps: some}
 	for want, a := range map[string]cluster.ArchiveReport{
@@ -133,7 +134,7 @@ func TestPageAndMetricsTellGapsApart(t *testing.T) {
 		"0, after a loss: lost_ranges":                              {Coverage: archival.Coverage{Lost: some}},
 	} {
 		a.Kept = true
-		got := archiveCell(&a) + ":"
+		got := formatArchiveStatus(&a) + ":"
 		for _, m := range archiveMetrics(a) {
 			if m.Value > 0 {
 				got += " " + strings.TrimPrefix(m.Name, "moniker_archive_")

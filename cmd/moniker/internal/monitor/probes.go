@@ -9,7 +9,7 @@ import (
 	"moniker/fsm"
 )
 
-// Node is the node as the probes see it.
+// Node is the subset of a node's methods that the health probes and systemd notifications use.
 type Node interface {
 	View(func(*fsm.State))
 	Ready() <-chan struct{}
@@ -18,29 +18,29 @@ type Node interface {
 	Copies() bool
 }
 
-// Liveness answers /healthz. It answers nothing while the node's state is locked, so that a node
-// that hangs fails the probe. A node without a majority is alive, because a restart would not help.
-func Liveness(n Node) http.Handler {
+// LivenessHandler returns the handler for /healthz. The handler blocks while the node's state is locked, so that a
+// hung node fails the probe. A node without a quorum counts as alive, because a restart would not help.
+func LivenessHandler(n Node) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		n.View(func(*fsm.State) {})
-		probe(w, http.StatusOK, "ok")
+		writeProbeResponse(w, http.StatusOK, "ok")
 	})
 }
 
-// Readiness answers /readyz: with status 200 if users can log in here and talk, or with 503 and
-// the reason.
-func Readiness(n Node, stopping <-chan struct{}) http.Handler {
+// ReadinessHandler returns the handler for /readyz. The handler responds with status 200 if users can log in and post
+// messages, and otherwise with 503 and the reason.
+func ReadinessHandler(n Node, stopping <-chan struct{}) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		if why := notReady(n, stopping); why != "" {
-			probe(w, http.StatusServiceUnavailable, why)
+		if reason := notReadyReason(n, stopping); reason != "" {
+			writeProbeResponse(w, http.StatusServiceUnavailable, reason)
 			return
 		}
-		probe(w, http.StatusOK, "ready")
+		writeProbeResponse(w, http.StatusOK, "ready")
 	})
 }
 
-// notReady returns why users cannot log in and talk, or nothing if they can.
-func notReady(n Node, stopping <-chan struct{}) string {
+// notReadyReason returns the reason why users cannot log in and post messages, or "" if they can.
+func notReadyReason(n Node, stopping <-chan struct{}) string {
 	select {
 	case <-stopping:
 		return "stopping"
@@ -64,7 +64,7 @@ func notReady(n Node, stopping <-chan struct{}) string {
 	return "lost: the cluster has ended this node's lease"
 }
 
-func probe(w http.ResponseWriter, status int, text string) {
+func writeProbeResponse(w http.ResponseWriter, status int, text string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(status)

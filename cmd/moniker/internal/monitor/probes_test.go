@@ -9,7 +9,7 @@ import (
 )
 
 func TestProbes(t *testing.T) {
-	n := newStateNode(t)
+	n := newFakeNode(t)
 	stopping := make(chan struct{})
 	want := func(h http.Handler, status int, text string) {
 		t.Helper()
@@ -19,16 +19,16 @@ func TestProbes(t *testing.T) {
 			t.Errorf("%d %q, want %d %q", w.Code, w.Body, status, text)
 		}
 	}
-	ready := Readiness(n, stopping)
+	ready := ReadinessHandler(n, stopping)
 	want(ready, 503, "starting: not in touch with a majority of the nodes yet")
 	close(n.ready)
-	for standing, why := range map[cluster.Standing]string{
+	for standing, reason := range map[cluster.Standing]string{
 		cluster.Waiting: "waiting for the leader", cluster.ReadOnly: "read-only: no majority",
 		cluster.Lost: "lost: the cluster has ended this node's lease", cluster.Starting: "starting",
 	} {
 		n.health.Standing = standing
-		want(ready, 503, why)
-		want(Liveness(n), 200, "ok")
+		want(ready, 503, reason)
+		want(LivenessHandler(n), 200, "ok")
 	}
 	n.health.Standing = cluster.Serving
 	want(ready, 200, "ready")

@@ -10,69 +10,69 @@ import (
 	"moniker/fsm"
 )
 
-// readyWithin is how long `systemctl start` waits for a node that has no majority. Operators who
-// start all nodes one after the other could otherwise never start the second. For a new
-// node that gets its data it waits as long as that takes, so that a rolling replacement waits.
-const readyWithin = 30 * time.Second
+// readyTimeout is how long `systemctl start` waits for a node that has no quorum. Without this limit, an operator who
+// starts the nodes one after another could never start the second node. The timeout is extended while a new node is
+// copying the cluster's data, so that a rolling replacement waits for the copy.
+const readyTimeout = 30 * time.Second
 
-// statusEvery is how often the line in `systemctl status` is compared with the node's state.
-const statusEvery = time.Second
+// statusInterval is how often the status line in `systemctl status` is refreshed.
+const statusInterval = time.Second
 
-// serviceManager is systemd, if that has started this process.
-type serviceManager struct {
+// systemdNotifier sends a node's status and watchdog notifications to systemd.
+type systemdNotifier struct {
 	notify   func(state string)
-	watchdog time.Duration // it restarts a process that is silent for so long; zero: never
+	watchdog time.Duration // systemd restarts the process after this long without a ping; zero if disabled
 }
 
 // NotifySystemd reports the node's status to systemd until ended is closed. It has no effect unless systemd
 // started this process.
 func NotifySystemd(n Node, stopping, ended <-chan struct{}) {
-	every, _ := daemon.SdWatchdogEnabled(false)
-	m := serviceManager{func(state string) { daemon.SdNotify(false, state) }, every}
-	m.follow(n, stopping, ended)
+	watchdog, _ := daemon.SdWatchdogEnabled(false)
+	m := systemdNotifier{func(state string) { daemon.SdNotify(false, state) }, watchdog}
+	m.run(n, stopping, ended)
 }
 
-// follow notifies the service manager when the node serves and when it stops, and keeps its status
-// line equal to the answer of /readyz. Until ended is closed, it also reports that the node is alive,
-// unless the node's state stays locked.
-func (m serviceManager) follow(n Node, stopping, ended <-chan struct{}) {
+// run notifies systemd when the node becomes ready and when it begins to stop, and keeps the status line in sync with
+// /readyz. It also pings the watchdog, unless the node's state stays locked. It returns when the ended channel is
+// closed.
+func (s systemdNotifier) run(n Node, stopping, ended <-chan struct{}) {
 	var alive <-chan time.Time
-	if m.watchdog > 0 {
-		ticker := time.NewTicker(m.watchdog / 3)
+	if s.watchdog > 0 {
+		ticker := time.NewTicker(s.watchdog / 3)
 		defer ticker.Stop()
 		alive = ticker.C
 	}
-	late, look := time.NewTimer(readyWithin), time.NewTicker(statusEvery)
-	defer late.Stop()
-	defer look.Stop()
+	readyTimer, statusTicker := time.NewTimer(readyTimeout), time.NewTicker(statusInterval)
+	defer readyTimer.Stop()
+	defer statusTicker.Stop()
 	ready := n.Ready()
 	stops := stopping
 	shown := ""
 	for {
-		if status := cmp.Or(notReady(n, stopping), "serving"); status != shown {
+		if status := cmp.Or(notReadyReason(n, stopping), "serving"); status != shown {
 			shown = status
-			m.notify("STATUS=" + status)
+			s.notify("STATUS=" + status)
 		}
 		select {
-		case <-look.C:
+		case <-statusTicker.C:
 		case <-ready:
 			ready = nil
-			if late.Stop() {
-				m.notify(daemon.SdNotifyReady)
+			if readyTimer.Stop() {
+				s.notify(daemon.SdNotifyReady)
 			}
-		case <-late.C:
+		case <-readyTimer.C:
 			if !n.Copies() {
-				m.notify(daemon.SdNotifyReady)
+				s.notify(daemon.SdNotifyReady)
 				break
 			}
-			m.notify(fmt.Sprint("EXTEND_TIMEOUT_USEC=", (4 * readyWithin).Microseconds()))
-			late.Reset(readyWithin)
+			s.notify(fmt.Sprint("EXTEND_TIMEOUT_USEC=", (4 * readyTimeout).Microseconds()))
+			readyTimer.Reset(readyTimeout)
 		case <-stops:
 			stops = nil
-			m.notify(daemon.SdNotifyStopping)
+			s.notify(daemon.SdNotifyStopping)
 		case <-alive:
 			n.View(func(*fsm.State) {})
-			m.notify(daemon.SdNotifyWatchdog)
+			s.notify(daemon.SdNotifyWatchdog)
 		case <-ended:
 			return
 		}

@@ -10,7 +10,7 @@ import (
 	"moniker/cluster"
 )
 
-func TestServiceManagerFollowsTheNode(t *testing.T) {
+func TestSystemdNotificationsTrackNodeLifecycle(t *testing.T) {
 	const starting = "STATUS=starting: not in touch with a majority of the nodes yet"
 	for _, c := range []struct {
 		name    string
@@ -22,16 +22,16 @@ func TestServiceManagerFollowsTheNode(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n := newStateNode(t)
+				n := newFakeNode(t)
 				n.health.Standing = cluster.Serving
-				var told []string
+				var notifications []string
 				stopping, ended, done := make(chan struct{}), make(chan struct{}), make(chan struct{})
-				m := serviceManager{func(state string) { told = append(told, state) }, 36 * time.Second}
+				m := systemdNotifier{func(state string) { notifications = append(notifications, state) }, 36 * time.Second}
 				go func() {
 					defer close(done)
-					m.follow(n, stopping, ended)
+					m.run(n, stopping, ended)
 				}()
-				time.Sleep(c.readyAt) // virtual time, in which the watchdog is told every 12 s
+				time.Sleep(c.readyAt) // virtual time, in which the watchdog is pinged every 12 s
 				synctest.Wait()
 				close(n.ready)
 				time.Sleep(40*time.Second - c.readyAt)
@@ -40,36 +40,36 @@ func TestServiceManagerFollowsTheNode(t *testing.T) {
 				time.Sleep(10 * time.Second)
 				close(ended)
 				<-done
-				if !slices.Equal(told, c.want) {
-					t.Errorf("told %q\nwant %q", told, c.want)
+				if !slices.Equal(notifications, c.want) {
+					t.Errorf("told %q\nwant %q", notifications, c.want)
 				}
 			})
 		})
 	}
 }
 
-// changingNode is a node whose standing a test changes while others read it.
-type changingNode struct {
+// mutableHealthNode is a node whose health a test can change while other goroutines read it.
+type mutableHealthNode struct {
 	Node
 	standing atomic.Value
 }
 
-func (n *changingNode) Health() cluster.Health {
+func (n *mutableHealthNode) Health() cluster.Health {
 	return cluster.Health{Standing: n.standing.Load().(cluster.Standing)}
 }
 
-func TestServiceStatusShowsALostMajority(t *testing.T) {
+func TestSystemdStatusShowsQuorumLoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		state := newStateNode(t)
+		state := newFakeNode(t)
 		close(state.ready)
-		n := &changingNode{Node: state}
+		n := &mutableHealthNode{Node: state}
 		n.standing.Store(cluster.Serving)
-		told := make(chan string)
-		go serviceManager{notify: func(state string) { told <- state }}.follow(n, nil, t.Context().Done())
-		got := []string{<-told, <-told}
+		notifications := make(chan string)
+		go systemdNotifier{notify: func(state string) { notifications <- state }}.run(n, nil, t.Context().Done())
+		got := []string{<-notifications, <-notifications}
 		for _, standing := range []cluster.Standing{cluster.Waiting, cluster.ReadOnly, cluster.Serving} {
 			n.standing.Store(standing)
-			got = append(got, <-told)
+			got = append(got, <-notifications)
 		}
 		if want := []string{"STATUS=serving", "READY=1", "STATUS=waiting for the leader", "STATUS=read-only: no majority", "STATUS=serving"}; !slices.Equal(got, want) {
 			t.Errorf("told %q\nwant %q", got, want)
@@ -81,19 +81,19 @@ type copyingNode struct{ Node }
 
 func (copyingNode) Copies() bool { return true }
 
-func TestServiceOfANewNodeStartsForAsLongAsItCopies(t *testing.T) {
+func TestSystemdStartTimeoutIsExtendedWhileNodeCopiesData(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		state := newStateNode(t)
-		told := make(chan string, 2)
-		go serviceManager{notify: func(state string) { told <- state }}.follow(copyingNode{state}, nil, t.Context().Done())
-		<-told // the status
-		for range time.Hour / readyWithin {
-			if got := <-told; got != "EXTEND_TIMEOUT_USEC=120000000" {
+		state := newFakeNode(t)
+		notifications := make(chan string, 2)
+		go systemdNotifier{notify: func(state string) { notifications <- state }}.run(copyingNode{state}, nil, t.Context().Done())
+		<-notifications // skip the initial STATUS notification
+		for range time.Hour / readyTimeout {
+			if got := <-notifications; got != "EXTEND_TIMEOUT_USEC=120000000" {
 				t.Fatalf("told %q", got)
 			}
 		}
 		close(state.ready)
-		if <-told != "READY=1" {
+		if <-notifications != "READY=1" {
 			t.Error("the service is not ready")
 		}
 	})

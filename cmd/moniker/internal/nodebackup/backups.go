@@ -22,9 +22,10 @@ import (
 	"moniker/fsm/archival"
 )
 
-const ( // majorityWithin is how long a scheduled backup waits for a majority, so that an election is no failure.
-	majorityWithin = 30 * time.Second
-	// maxSpread is the time over which nodes spread their backups, so that not all need the memory at once.
+const ( // quorumTimeout is how long a scheduled backup waits for a quorum, so that an election does not make the backup fail.
+	quorumTimeout = 30 * time.Second
+	// maxSpread is the longest period over which nodes stagger their backups, so that their memory use does not peak
+	// at the same time.
 	maxSpread = 2 * time.Minute
 )
 
@@ -37,63 +38,64 @@ type Config struct {
 	Logger  hclog.Logger
 }
 
-// Service makes the backups of a node, for its schedule and for `admin backup`.
+// Service creates a node's backups, both on a schedule and for `admin backup`.
 type Service struct {
 	config Config
 	node   *cluster.Node
-	tally  *backupdir.Tally
+	stats  *backupdir.Stats
 }
 
 // New returns the backup service of a node. It starts no goroutine.
 func New(node *cluster.Node, c Config) Service {
-	return Service{config: c, node: node, tally: backupdir.NewTally(c.Folder, c.Now)}
+	return Service{config: c, node: node, stats: backupdir.NewStats(c.Folder, c.Now)}
 }
 
 // Counts returns the Unix time of the last successful backup and the number of failed backups.
-func (b Service) Counts() (last, failures int64) { return b.tally.Counts() }
+func (b Service) Counts() (last, failures int64) { return b.stats.Values() }
 
 func (b Service) header() backup.Header {
 	host := b.node.HostKeys()
 	return backup.Header{Release: b.config.Release, Made: b.config.Now().UTC(), Node: b.config.Record.Name, HostKey: host.Now, NextHostKey: host.Next}
 }
 
-// WriteState writes a backup of what this node has applied, without the archive.
+// WriteState writes a backup of this node's applied state, without the archive.
 func (b Service) WriteState(w io.Writer) error { return backup.Write(w, b.header(), b.node.Image()) }
 
-// WriteAll is WriteState with the archive. Below feature level 3 there is none, and release 0.2.0 can read the file.
+// WriteAll writes a backup of the state and the archive. Below feature level 3 there is no archive, so the backup
+// contains only the state and release 0.2.0 can read it.
 func (b Service) WriteAll(ctx context.Context, w io.Writer) error {
-	_, err := b.writeCovered(ctx, w)
+	_, err := b.writeWithArchive(ctx, w)
 	return err
 }
 
-// writeCovered writes a backup with the archive, and returns its coverage.
-func (b Service) writeCovered(ctx context.Context, w io.Writer) (has archival.Coverage, err error) {
-	if image := b.node.Image(); !b.node.Archive().Report().Kept { // the image is older, so it is of no higher level
-		return has, backup.Write(w, b.header(), image)
+// writeWithArchive writes a backup that includes the archive, and returns the log ranges that the archive covers.
+func (b Service) writeWithArchive(ctx context.Context, w io.Writer) (coverage archival.Coverage, err error) {
+	if image := b.node.Image(); !b.node.Archive().Report().Kept { // the image is taken before the check, so its feature level cannot require an archive either
+		return coverage, backup.Write(w, b.header(), image)
 	}
 	err = backup.WriteAll(w, b.header(), func(put func(archival.Batch) error) (image *fsm.Image, _ archival.Coverage, err error) {
-		image, has, err = b.node.Archive().Copy(ctx, func(batch archival.Batch) error { return cmp.Or(ctx.Err(), put(batch)) })
-		return image, has, err
+		image, coverage, err = b.node.Archive().Copy(ctx, func(batch archival.Batch) error { return cmp.Or(ctx.Err(), put(batch)) })
+		return image, coverage, err
 	})
-	return has, err
+	return coverage, err
 }
 
-// readCoverage checks a backup, and returns its coverage.
+// readCoverage verifies a backup, and returns the log ranges that its archive covers.
 func readCoverage(ctx context.Context, r io.Reader) (archival.Coverage, error) {
 	b, err := backup.ReadAll(stdio.NewContextReader(ctx, r), nil)
 	return b.Coverage, err
 }
 
 // RecordResult records the result of an `admin backup`.
-func (b Service) RecordResult(good bool) {
-	if good {
-		b.tally.Good(b.config.Now())
+func (b Service) RecordResult(succeeded bool) {
+	if succeeded {
+		b.stats.RecordSuccess(b.config.Now())
 	} else {
-		b.tally.Failed()
+		b.stats.RecordFailure()
 	}
 }
 
-// RunSchedule makes backups in --backup-dir from when the node serves until ctx ends.
+// RunSchedule waits until the node is ready, and then writes scheduled backups to --backup-dir until ctx is done.
 func (b Service) RunSchedule(ctx context.Context) {
 	r, log := b.config.Record, b.config.Logger
 	if r.BackupDir == "" {
@@ -113,17 +115,18 @@ func (b Service) RunSchedule(ctx context.Context) {
 		return
 	}
 	(&backupdir.Schedule{
-		Dir: r.BackupDir, Every: every, Keep: keep, Cluster: r.Cluster, Node: r.Name, Spread: min(every/10, maxSpread),
-		Sync: b.sync, Write: b.writeCovered, Read: readCoverage, Now: b.config.Now, Tally: b.tally, Log: log,
-		Room: func() error {
-			return checkRoom(diskspace.Free, b.node.Space().LeftByBackups(), b.config.Folder.Dir(), r.BackupDir)
+		Dir: r.BackupDir, Interval: every, Keep: keep, Cluster: r.Cluster, Node: r.Name, StartJitter: min(every/10, maxSpread),
+		Sync: b.catchUp, Write: b.writeWithArchive, Read: readCoverage, Now: b.config.Now, Stats: b.stats, Log: log,
+		CheckSpace: func() error {
+			return checkFreeSpace(diskspace.FreeBytes, b.node.Space().LeftByBackups(), b.config.Folder.Dir(), r.BackupDir)
 		},
 	}).Run(ctx)
 }
 
-// sync returns nil once the node has the newest state and host keys.
-func (b Service) sync(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, majorityWithin)
+// catchUp waits until the node has the latest state and host keys. It fails if no quorum is reachable within
+// quorumTimeout.
+func (b Service) catchUp(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, quorumTimeout)
 	defer cancel()
 	if b.node.Read(ctx) != nil || b.node.FetchHostKeys(ctx) != nil {
 		return errors.New("this node reaches no majority, so its data may be out of date")
@@ -131,8 +134,9 @@ func (b Service) sync(ctx context.Context) error {
 	return nil
 }
 
-// checkRoom returns an error if all folders have less than a reserve, which is how one disk that fills looks.
-func checkRoom(free func(dir string) int64, reserve int64, dirs ...string) error {
+// checkFreeSpace returns ENOSPC if every directory has less free space than the reserve. That suggests that the
+// directories share one nearly full disk.
+func checkFreeSpace(free func(dir string) int64, reserve int64, dirs ...string) error {
 	for _, dir := range dirs {
 		if n := free(dir); n < 0 || n >= reserve {
 			return nil

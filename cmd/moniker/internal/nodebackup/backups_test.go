@@ -11,25 +11,25 @@ import (
 	"moniker/cmd/moniker/folder"
 )
 
-func TestBackupsLeaveRoomOnlyOnTheDiskOfTheNode(t *testing.T) {
+func TestFreeSpaceCheckFailsOnlyIfAllDirsAreBelowReserve(t *testing.T) {
 	const reserve = 300 << 20
 	free := func(dir string) int64 {
 		return map[string]int64{"full": reserve - 1, "large": reserve, "unknown": -1}[dir]
 	}
 	for dirs, want := range map[string]bool{"full full": true, "large full": false, "full large": false, "unknown unknown": false} {
-		if err := checkRoom(free, reserve, strings.Fields(dirs)...); errors.Is(err, syscall.ENOSPC) != want {
+		if err := checkFreeSpace(free, reserve, strings.Fields(dirs)...); errors.Is(err, syscall.ENOSPC) != want {
 			t.Errorf("%s: %v", dirs, err)
 		}
 	}
 }
 
-func TestSpoolHasNoNameAndLeavesTheReserve(t *testing.T) {
+func TestSpoolFileIsUnlinkedAndRespectsDiskReserve(t *testing.T) {
 	f, err := folder.Open(t.TempDir(), folder.Node)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	spool, err := spoolIn(f, func() error { return syscall.ENOSPC })
+	spool, err := newGuardedSpool(f, func() error { return syscall.ENOSPC })
 	if err != nil {
 		t.Fatal(err)
 	}

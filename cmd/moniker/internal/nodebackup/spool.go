@@ -6,14 +6,15 @@ import (
 	"moniker/cmd/moniker/internal/diskspace"
 )
 
-// Spool creates a temporary file for an uploaded backup. Writes fail when the disk is down to the node's reserve.
-func (b Service) Spool() (admin.Spool, error) {
+// CreateSpool creates a temporary file for an uploaded backup. Writes fail once free disk space drops below the
+// amount reserved for the node.
+func (b Service) CreateSpool() (admin.Spool, error) {
 	f := b.config.Folder
-	return spoolIn(f, func() error { return checkRoom(diskspace.Free, b.node.Space().LeftByBackups(), f.Dir()) })
+	return newGuardedSpool(f, func() error { return checkFreeSpace(diskspace.FreeBytes, b.node.Space().LeftByBackups(), f.Dir()) })
 }
 
-// spoolIn creates a temporary file in the data directory. A write fails if check returns an error.
-func spoolIn(f *folder.Folder, check func() error) (admin.Spool, error) {
+// newGuardedSpool creates a temporary file in the data directory. A write fails if check returns an error.
+func newGuardedSpool(f *folder.Folder, check func() error) (admin.Spool, error) {
 	file, err := f.Spool()
 	return guardedSpool{file, check}, err
 }

@@ -8,9 +8,9 @@ import (
 	"moniker/transport"
 )
 
-// NewCluster makes a cluster's id and its CA, and the SSH host key that all its nodes share
-// unless keys has one.
-func NewCluster(r folder.Record, keys folder.Keys) (folder.Record, folder.Keys, error) {
+// GenerateClusterKeys generates the ID and CA of a new cluster, and signs the node's certificate. It also generates
+// the SSH host key that all nodes share, unless one is already present. It returns the updated record and keys.
+func GenerateClusterKeys(r folder.Record, keys folder.Keys) (folder.Record, folder.Keys, error) {
 	var b [8]byte
 	rand.Read(b[:])
 	authority, err := transport.NewAuthority(hex.EncodeToString(b[:]), rand.Reader)

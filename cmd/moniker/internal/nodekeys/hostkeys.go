@@ -9,16 +9,16 @@ import (
 	"moniker/cmd/moniker/folder"
 )
 
-// HostKeys has the SSH host keys of the node. They may change while it runs.
+// HostKeys holds the SSH host keys of a node. The keys can be replaced while the node is running.
 type HostKeys struct {
 	signers atomic.Pointer[[]ssh.Signer]
-	changed chan struct{} // holds a value after Set
+	changed chan struct{} // signaled by Set
 }
 
 // NewHostKeys returns an empty key set. Call Set before Get.
 func NewHostKeys() *HostKeys { return &HostKeys{changed: make(chan struct{}, 1)} }
 
-// Get returns the key that clients are shown, and then those that they learn.
+// Get returns the active host key, followed by any upcoming key that is announced to clients during a rotation.
 func (h *HostKeys) Get() []ssh.Signer { return *h.signers.Load() }
 
 // Changes returns a channel that receives a value after the keys are replaced.
@@ -38,17 +38,17 @@ func (h *HostKeys) Set(k cluster.HostKeys) error {
 	return nil
 }
 
-// ParseHostKeys returns the present key, and then the next one if there is one.
+// ParseHostKeys parses the current host key and, during a rotation, the next key. It returns them in that order.
 func ParseHostKeys(k cluster.HostKeys) ([]ssh.Signer, error) {
-	now, err := ssh.ParsePrivateKey(k.Now)
+	current, err := ssh.ParsePrivateKey(k.Now)
 	if err != nil || len(k.Next) == 0 {
-		return []ssh.Signer{now}, err
+		return []ssh.Signer{current}, err
 	}
 	next, err := ssh.ParsePrivateKey(k.Next)
-	return []ssh.Signer{now, next}, err
+	return []ssh.Signer{current, next}, err
 }
 
-// HostKeysOf returns the SSH host keys of a folder.
-func HostKeysOf(k folder.Keys) cluster.HostKeys {
+// ExtractHostKeys returns the SSH host keys from the keys stored in a data directory.
+func ExtractHostKeys(k folder.Keys) cluster.HostKeys {
 	return cluster.HostKeys{Version: k.Version, Now: k.HostPEM, Next: k.NextPEM}
 }

@@ -5,15 +5,15 @@ import (
 	"sync/atomic"
 )
 
-const maxLog = 8 << 20
+const maxLogSize = 8 << 20
 
-// logFile is the log file of a node. At maxLog bytes it is renamed to log.old and a new file
-// begins. After an error, the next line opens the file again. Only one goroutine may write.
+// logFile is the log file of a node. It is rotated to log.old when it reaches maxLogSize. After an error, the next
+// write reopens the file. Only one goroutine may write.
 type logFile struct {
-	path  string
-	file  *os.File // nil: the next line opens it
-	size  int64
-	stale atomic.Bool // Reopen was called
+	path        string
+	file        *os.File // if nil, the next write opens the file
+	size        int64
+	needsReopen atomic.Bool // Reopen was called
 }
 
 // openLog opens the log at path, so that a file that cannot be written is reported at once.
@@ -22,13 +22,12 @@ func openLog(path string) (*logFile, error) {
 	return l, l.open(0)
 }
 
-// Reopen lets the next line open the file again, because it may have been renamed. It may be
-// called from any goroutine.
-func (l *logFile) Reopen() { l.stale.Store(true) }
+// Reopen makes the next write reopen the file, which may have been renamed. It may be called from any goroutine.
+func (l *logFile) Reopen() { l.needsReopen.Store(true) }
 
 // Write appends p.
 func (l *logFile) Write(p []byte) (int, error) {
-	if l.stale.Swap(false) || l.full(len(p)) {
+	if l.needsReopen.Swap(false) || l.needsRotation(len(p)) {
 		l.Close()
 	}
 	if l.file == nil {
@@ -44,14 +43,14 @@ func (l *logFile) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// full reports whether the file has no room for n more bytes.
-func (l *logFile) full(n int) bool { return l.size > 0 && l.size+int64(n) > maxLog }
+// needsRotation reports whether n more bytes would make a non-empty file exceed maxLogSize.
+func (l *logFile) needsRotation(n int) bool { return l.size > 0 && l.size+int64(n) > maxLogSize }
 
-// open opens the file. If it has no room for n more bytes, it is renamed first.
+// open opens the log file. It rotates the file first if n more bytes would not fit.
 func (l *logFile) open(n int) error {
 	if info, err := os.Stat(l.path); err == nil {
 		l.size = info.Size()
-		if l.full(n) {
+		if l.needsRotation(n) {
 			if err := os.Rename(l.path, l.path+".old"); err != nil {
 				return err
 			}

@@ -19,50 +19,49 @@ import (
 	"moniker/transport"
 )
 
-// Reporter writes what a node reports while its folder is locked: the log, to DIR/log and to standard
-// error, and messages for the operator, to standard output. No method waits for a disk or a reader,
-// except Close.
+// Reporter handles a node's output while the data directory is locked. It writes the log to DIR/log and standard
+// error, and messages for the operator to standard output. Only Close can block on a disk or a reader.
 type Reporter struct {
 	Log hclog.Logger
 
 	style  Style
 	stdout io.Writer // may be nil
 	file   *logFile
-	queue  *Output // of file
+	queue  *AsyncWriter // queues the writes to the log file
 
 	closing chan struct{}
 	hangups sync.WaitGroup
 }
 
-// Open opens the log file of f. The caller must call Close.
+// Open opens the log file in the data directory f and returns a Reporter for it. The caller must call Close.
 func Open(c config.Config, f *folder.Folder, r folder.Record) (*Reporter, error) {
 	file, err := openLog(f.Path(folder.LogFile))
 	if err != nil {
 		return nil, cli.Failf("", "cannot write %s: %s.", cli.Path(f.Path(folder.LogFile)), cli.Reason(err))
 	}
-	style := StyleOf(r)
-	out := &Reporter{style: style, stdout: c.Stdout, file: file, queue: NewOutput(file, style), closing: make(chan struct{})}
-	var to io.Writer = out.queue
+	style := StyleFromRecord(r)
+	out := &Reporter{style: style, stdout: c.Stdout, file: file, queue: NewAsyncWriter(file, style), closing: make(chan struct{})}
+	var dst io.Writer = out.queue
 	if c.Stderr != nil {
-		to = io.MultiWriter(to, c.Stderr)
+		dst = io.MultiWriter(dst, c.Stderr)
 	}
-	out.Log = style.logger(to)
-	out.hangups.Go(func() { out.reopenAt(c.Hangup) })
+	out.Log = style.newLogger(dst)
+	out.hangups.Go(func() { out.reopenOnSignal(c.Hangup) })
 	return out, nil
 }
 
-// Announce writes a message for the operator to standard output and to the log file. The message is one
-// line, without a line end.
+// Announce writes a message for the operator to standard output and to the log file. The message must be a single
+// line without a trailing newline.
 func (r *Reporter) Announce(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	if r.stdout != nil {
-		r.stdout.Write(r.style.message(hclog.Info, text, text))
+		r.stdout.Write(r.style.formatMessage(hclog.Info, text, text))
 	}
-	r.style.logger(r.queue).Info(text)
+	r.style.newLogger(r.queue).Info(text)
 }
 
-// reopenAt reopens the log file at every signal from hangup, until Close is called.
-func (r *Reporter) reopenAt(hangup <-chan os.Signal) {
+// reopenOnSignal reopens the log file at every signal from hangup, until Close is called.
+func (r *Reporter) reopenOnSignal(hangup <-chan os.Signal) {
 	for {
 		select {
 		case <-hangup:
@@ -74,74 +73,77 @@ func (r *Reporter) reopenAt(hangup <-chan os.Signal) {
 	}
 }
 
-// Close closes the log file. Its last line is why, unless that is nil. Standard error gets why from
-// the caller of app.Serve.
-func (r *Reporter) Close(why error) {
+// Close writes exitErr, unless it is nil, as the last line of the log file and closes the file. Printing the error to
+// standard error is left to the caller of app.Serve.
+func (r *Reporter) Close(exitErr error) {
 	close(r.closing)
 	r.hangups.Wait()
-	if r.queue.Close(r.style.exitLine(why)) == nil { // otherwise the disk hangs, and the file stays open until the process ends
+	if r.queue.Close(r.style.formatExitError(exitErr)) == nil { // if the disk hangs, the file stays open until the process exits
 		r.file.Close()
 	}
 }
 
-// Style is the form of all lines that serve writes.
+// Style determines the format and log level of all output of `moniker serve`.
 type Style struct {
-	name  string // of the node; may be empty
+	name  string // the node's name; may be empty
 	json  bool
-	level hclog.Level // hclog.NoLevel: info
+	level hclog.Level // hclog.NoLevel means info
 }
 
-// StyleOf returns the style that the options in r select.
-func StyleOf(r folder.Record) Style {
-	return Style{name: r.Name, json: r.LogFormat == "json", level: config.LogLevel(r.LogLevel)}
+// StyleFromRecord returns the style that the options in r select.
+func StyleFromRecord(r folder.Record) Style {
+	return Style{name: r.Name, json: r.LogFormat == "json", level: config.ParseLogLevel(r.LogLevel)}
 }
 
-// logger returns a logger that writes to to.
-func (s Style) logger(to io.Writer) hclog.Logger {
-	return asText(hclog.New(&hclog.LoggerOptions{Name: s.name, Level: s.level, Output: to, JSONFormat: s.json}))
+// newLogger returns a logger that writes to dst in this style.
+func (s Style) newLogger(dst io.Writer) hclog.Logger {
+	return newEscapingLogger(hclog.New(&hclog.LoggerOptions{Name: s.name, Level: s.level, Output: dst, JSONFormat: s.json}))
 }
 
-// line returns one line of the log, whatever the level of s is.
-func (s Style) line(level hclog.Level, text string, args ...any) []byte {
+// formatLogLine formats one log line, regardless of the style's minimum level.
+func (s Style) formatLogLine(level hclog.Level, text string, args ...any) []byte {
 	var b bytes.Buffer
 	s.level = level
-	s.logger(&b).Log(level, text, args...)
+	s.newLogger(&b).Log(level, text, args...)
 	return b.Bytes()
 }
 
-// message returns a line that does not come from the logger: plain in the text format, and text as a
-// line of the log in JSON.
-func (s Style) message(level hclog.Level, plain, text string) []byte {
+// formatMessage formats a message that bypasses the logger. In JSON format it returns the text argument as a log
+// entry. Otherwise it returns the plain argument followed by a newline.
+func (s Style) formatMessage(level hclog.Level, plain, text string) []byte {
 	if s.json {
-		return s.line(level, text)
+		return s.formatLogLine(level, text)
 	}
 	return []byte(plain + "\n")
 }
 
-// Warning returns a warning about the options, for standard error.
-func (s Style) Warning(text string) []byte { return s.message(hclog.Warn, "moniker: "+text, text) }
-
-// lostLines returns the line that stands in place of n lines that could not be written.
-func (s Style) lostLines(n int) []byte {
-	text := render.Plural(n, "line") + " lost here: the output was blocked"
-	return s.message(hclog.Warn, "("+text+")", text)
+// FormatWarning formats a warning about command-line options for standard error.
+func (s Style) FormatWarning(text string) []byte {
+	return s.formatMessage(hclog.Warn, "moniker: "+text, text)
 }
 
-// exitLine returns the line of the log with the error that ends the process, or nil if there is none.
-func (s Style) exitLine(err error) []byte {
+// formatLostLines returns the notice that replaces n lines that could not be written.
+func (s Style) formatLostLines(n int) []byte {
+	text := render.Plural(n, "line") + " lost here: the output was blocked"
+	return s.formatMessage(hclog.Warn, "("+text+")", text)
+}
+
+// formatExitError returns the log line for the error with which the process exits. It returns nil if err is nil.
+func (s Style) formatExitError(err error) []byte {
 	var e *cli.Error
 	if !errors.As(clierror.WithExitStatus(err), &e) {
 		return nil
 	}
 	args := []any{"status", e.Exit}
 	if e.Do != "" {
-		args = append(args, "hint", oneLine(transport.HideSecrets(e.Do)))
+		args = append(args, "hint", flattenHint(transport.HideSecrets(e.Do)))
 	}
-	return s.line(hclog.Error, "exiting: "+strings.TrimSuffix(strings.ReplaceAll(transport.HideSecrets(e.What), "\n", "; "), "."), args...)
+	return s.formatLogLine(hclog.Error, "exiting: "+strings.TrimSuffix(strings.ReplaceAll(transport.HideSecrets(e.What), "\n", "; "), "."), args...)
 }
 
-// oneLine joins the lines of a hint. An indented line is a command, and a semicolon ends it.
-func oneLine(hint string) string {
+// flattenHint joins a multi-line hint into one line. Indented lines are commands, so a semicolon separates each of
+// them from the text that follows.
+func flattenHint(hint string) string {
 	lines := strings.Split(strings.TrimRight(hint, "\n"), "\n")
 	for i, line := range lines[:len(lines)-1] {
 		if strings.HasPrefix(line, " ") {
@@ -151,10 +153,10 @@ func oneLine(hint string) string {
 	return strings.Join(strings.Fields(strings.Join(lines, " ")), " ")
 }
 
-// PrintError is cli.Print in this style.
+// PrintError writes err to w as text or JSON, depending on the style, and returns the corresponding exit status.
 func (s Style) PrintError(w io.Writer, err error) int {
 	if s.json {
-		w.Write(s.exitLine(err))
+		w.Write(s.formatExitError(err))
 		w = io.Discard
 	}
 	return cli.Print(w, err)

@@ -13,15 +13,15 @@ import (
 	"moniker/cmd/moniker/internal/cmdtest"
 )
 
-func TestCommandsOfAHintStayApartInTheLog(t *testing.T) {
-	line := string(Style{json: true}.exitLine(cli.Failf("On another\nnode:\n  moniker a\n  moniker b\nThen wait.", "damaged.")))
+func TestLoggedHintSeparatesCommandsWithSemicolons(t *testing.T) {
+	line := string(Style{json: true}.formatExitError(cli.Failf("On another\nnode:\n  moniker a\n  moniker b\nThen wait.", "damaged.")))
 	if !strings.Contains(line, `"On another node: moniker a; moniker b; Then wait."`) {
 		t.Errorf("logged %s", line)
 	}
 }
 
 func TestLostLinesAreReportedInJSON(t *testing.T) {
-	cmdtest.WantJSONLog(t, string(Style{json: true}.lostLines(3)), "warn 3 lines lost here")
+	cmdtest.WantJSONLog(t, string(Style{json: true}.formatLostLines(3)), "warn 3 lines lost here")
 }
 
 func TestClientsCannotForgeLinesOrFields(t *testing.T) {
@@ -29,7 +29,7 @@ func TestClientsCannotForgeLinesOrFields(t *testing.T) {
 	write := func(style Style) string {
 		var out strings.Builder
 		from := &net.TCPAddr{IP: net.IPv6loopback, Port: 22}
-		style.logger(&out).Named("ssh").Info("said "+lines, "from", from, "why", errors.New(lines), "name", fields, "n", 7)
+		style.newLogger(&out).Named("ssh").Info("said "+lines, "from", from, "why", errors.New(lines), "name", fields, "n", 7)
 		return out.String()
 	}
 	want := ` [INFO]  n1.ssh: said ` + strings.Trim(strconv.Quote(lines), `"`) + `: from=[::1]:22 why=` + strconv.Quote(lines) + " name=" + strconv.Quote(fields) + " n=7\n"
@@ -45,7 +45,7 @@ func TestClientsCannotForgeLinesOrFields(t *testing.T) {
 
 func TestLogCanBeJSON(t *testing.T) {
 	var out bytes.Buffer
-	Style{name: "n1", json: true}.logger(&out).Named("ssh").Info("joined", "name", "\"al\nice\"")
+	Style{name: "n1", json: true}.newLogger(&out).Named("ssh").Info("joined", "name", "\"al\nice\"")
 	var line map[string]any
 	if err := json.Unmarshal(out.Bytes(), &line); err != nil || strings.Count(out.String(), "\n") != 1 || line["name"] != "\"al\nice\"" || line["@module"] != "n1.ssh" {
 		t.Errorf("%v in %s", err, out.String())

@@ -10,25 +10,26 @@ import (
 	"time"
 )
 
-// unreachedFactor is how many times longer a node listens for a cluster if its only entry does not lead to it. It
-// may be behind NAT. Or the entry still leads to the machine that this one replaces, and the members dial that one.
+// unreachedFactor multiplies the quiet period when a node cannot reach itself at the only address in its peer list.
+// The node may just be behind NAT. But the address may also still point to a machine that this node replaces, in
+// which case existing members are dialing the old machine.
 const unreachedFactor = 30
 
-// Resolver looks names up. net.Resolver is one.
+// Resolver resolves host names. It is implemented by *net.Resolver.
 type Resolver interface {
 	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
 }
 
-// singleEntry decides whether a list of one entry may found a cluster. No other peer confirms such a list, so
-// the node looks at every address of the entry's name.
-type singleEntry struct {
-	Seeker
-	otherNodeAt string // where another node has ever answered; a load balancer leads there only now and then
+// singleEntryChecker decides whether a node with a single-entry peer list may bootstrap a cluster. No other peer can
+// confirm such a list, so the checker probes every IP address that the entry resolves to.
+type singleEntryChecker struct {
+	Discoverer
+	otherNodeAt string // first address at which another node answered; never reset, because a load balancer routes there only occasionally
 }
 
-// obstacle returns why the node must not found a cluster after it has listened for so long, or nothing. atName
-// is the result of dialling the entry.
-func (e *singleEntry) obstacle(ctx context.Context, atName sighting, listened time.Duration) string {
+// bootstrapBlocker returns the reason why the node must not bootstrap a cluster, or "" if it may. entryProbe is the
+// result of dialing the listed address, and elapsed is how long the node has been listening.
+func (e *singleEntryChecker) bootstrapBlocker(ctx context.Context, entryProbe probeResult, elapsed time.Duration) string {
 	const listAll = "--peers needs an entry for each node, with a name or address of its own"
 	entry := e.Peers[0]
 	confirm := "If this is the only node of a new cluster, start it once with --init"
@@ -36,50 +37,51 @@ func (e *singleEntry) obstacle(ctx context.Context, atName sighting, listened ti
 		confirm += " --advertise-peer " + entry
 	}
 	addrs, err := e.resolve(ctx, entry)
-	seen := e.probe(ctx, addrs)
+	probes := e.probe(ctx, addrs)
 	reached := false
-	for _, s := range append(seen, atName) {
+	for _, s := range append(probes, entryProbe) {
 		if s.node == e.Key.ID() {
 			reached = true
 		} else if s.node != "" && e.otherNodeAt == "" {
 			e.otherNodeAt = s.addr
 		}
 	}
-	foreign := slices.DeleteFunc(seen, func(s sighting) bool { return s.node == e.Key.ID() || isLocal(s.addr) })
+	foreign := slices.DeleteFunc(probes, func(s probeResult) bool { return s.node == e.Key.ID() || isLocal(s.addr) })
 	switch {
 	case e.otherNodeAt != "":
 		return fmt.Sprintf("no cluster is founded, because %s has led to another node, at %s. %s. Correct that, and start this node again", entry, e.otherNodeAt, listAll)
 	case e.Confirmed:
 		return ""
 	case err != nil:
-		return fmt.Sprintf("no cluster is founded until %s resolves (%s). %s", entry, e.explain(err), confirm)
+		return fmt.Sprintf("no cluster is founded until %s resolves (%s). %s", entry, e.describeError(err), confirm)
 	case len(foreign) > 0 && len(foreign) < len(addrs):
 		return fmt.Sprintf("no cluster is founded, because %s also leads to another machine, %s. %s. %s", entry, foreign[0].addr, listAll, confirm)
-	case !reached && e.Peer != "" && listened < unreachedFactor*e.Quiet:
-		return fmt.Sprintf("%s does not lead to this node, so it listens for %v whether a cluster knows it already. %s", entry, unreachedFactor*e.Quiet, confirm)
-	case isLoopbackAlias(entry, addrs) && listened < unreachedFactor*e.Quiet:
-		return fmt.Sprintf("%s is a loopback address here, so this node listens for %v whether a cluster knows it already. %s", entry, unreachedFactor*e.Quiet, confirm)
+	case !reached && e.Peer != "" && elapsed < unreachedFactor*e.QuietPeriod:
+		return fmt.Sprintf("%s does not lead to this node, so it listens for %v whether a cluster knows it already. %s", entry, unreachedFactor*e.QuietPeriod, confirm)
+	case isLoopbackAlias(entry, addrs) && elapsed < unreachedFactor*e.QuietPeriod:
+		return fmt.Sprintf("%s is a loopback address here, so this node listens for %v whether a cluster knows it already. %s", entry, unreachedFactor*e.QuietPeriod, confirm)
 	}
 	return ""
 }
 
-// isLoopbackAlias reports whether an entry is a name that may mean another address on other machines, because
-// it is a loopback address here. Debian's /etc/hosts has the host's name that way.
+// isLoopbackAlias reports whether entry is a host name, other than localhost, that resolves only to loopback
+// addresses. Such a name may resolve differently on other machines. For example, Debian's /etc/hosts maps the
+// machine's own name to loopback.
 func isLoopbackAlias(entry string, addrs []string) bool {
-	if strings.HasPrefix(entry, "localhost:") || ipOf(entry) != nil {
+	if strings.HasPrefix(entry, "localhost:") || parseHostIP(entry) != nil {
 		return false
 	}
-	return !slices.ContainsFunc(addrs, func(addr string) bool { return !ipOf(addr).IsLoopback() })
+	return !slices.ContainsFunc(addrs, func(addr string) bool { return !parseHostIP(addr).IsLoopback() })
 }
 
-// ipOf returns the IP address in HOST:PORT, or nil if the host is a name.
-func ipOf(addr string) net.IP {
+// parseHostIP returns the IP address in HOST:PORT, or nil if the host is a name.
+func parseHostIP(addr string) net.IP {
 	parsed, _ := netip.ParseAddrPort(addr)
 	return parsed.Addr().AsSlice()
 }
 
 // resolve returns the IP addresses of an entry, sorted, each with the entry's port.
-func (e *singleEntry) resolve(ctx context.Context, entry string) (addrs []string, err error) {
+func (e *singleEntryChecker) resolve(ctx context.Context, entry string) (addrs []string, err error) {
 	host, port, err := net.SplitHostPort(entry)
 	if err != nil {
 		return nil, err
@@ -94,7 +96,7 @@ func (e *singleEntry) resolve(ctx context.Context, entry string) (addrs []string
 
 // isLocal reports whether the IP address in addr is known to belong to this machine.
 func isLocal(addr string) bool {
-	ip := ipOf(addr)
+	ip := parseHostIP(addr)
 	own, _ := net.InterfaceAddrs()
 	return ip.IsLoopback() || slices.ContainsFunc(own, func(a net.Addr) bool {
 		network, ok := a.(*net.IPNet)

@@ -13,22 +13,22 @@ import (
 	"moniker/transport"
 )
 
-// routed is a network whose addresses lead to listeners on loopback. All names have the addresses in ips.
-type routed struct {
+// fakeNetwork routes addresses to loopback listeners. It resolves every host name to the addresses in ips.
+type fakeNetwork struct {
 	transport.TCP
 	to  map[string]net.Listener
 	ips string
 }
 
-func (r routed) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	if l := r.to[addr]; l != nil {
-		return r.TCP.Dial(ctx, l.Addr().String())
+func (n fakeNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	if l := n.to[addr]; l != nil {
+		return n.TCP.Dial(ctx, l.Addr().String())
 	}
 	return nil, errors.New("refused")
 }
 
-func (r routed) LookupNetIP(context.Context, string, string) (ips []netip.Addr, err error) {
-	for ip := range strings.FieldsSeq(r.ips) {
+func (n fakeNetwork) LookupNetIP(context.Context, string, string) (ips []netip.Addr, err error) {
+	for ip := range strings.FieldsSeq(n.ips) {
 		ips = append(ips, netip.MustParseAddr(ip))
 	}
 	if len(ips) == 0 {
@@ -37,7 +37,7 @@ func (r routed) LookupNetIP(context.Context, string, string) (ips []netip.Addr, 
 	return ips, err
 }
 
-func newSeeker(t *testing.T, list ...string) Seeker {
+func newDiscoverer(t *testing.T, list ...string) Discoverer {
 	t.Helper()
 	l, err := transport.TCP{}.Listen("127.0.0.1:0")
 	if err != nil {
@@ -48,30 +48,31 @@ func newSeeker(t *testing.T, list ...string) Seeker {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Seeker{Listener: l, Key: key, Peers: list, Reason: error.Error}
+	return Discoverer{Listener: l, Key: key, Peers: list, FormatError: error.Error}
 }
 
-// otherNode returns the listener of another empty node.
-func otherNode(t *testing.T) net.Listener {
-	s := newSeeker(t)
+// startOtherNode starts another uninitialized node and returns its listener.
+func startOtherNode(t *testing.T) net.Listener {
+	s := newDiscoverer(t)
 	stop, _ := transport.Newcomer{Key: s.Key, Describe: func() []byte { return nil }}.Answer(s.Listener)
 	t.Cleanup(stop)
 	return s.Listener
 }
 
-// firstReason returns why the seeker waits, or nothing if it founds a cluster.
-func firstReason(t *testing.T, s Seeker) (why string) {
+// firstWaitReason runs discovery and returns the first reason that it gives for waiting, or "" if the node would
+// bootstrap a cluster.
+func firstWaitReason(t *testing.T, s Discoverer) (first string) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	s.Waits = func(reason string) {
-		why = reason
+	s.OnWait = func(reason string) {
+		first = reason
 		cancel()
 	}
-	s.Seek(ctx)
-	return why
+	s.Discover(ctx)
+	return first
 }
 
-func TestListOfOneFoundsOnlyOnProof(t *testing.T) {
+func TestSingleEntryListBootstrapsOnlyIfNodeIsAlone(t *testing.T) {
 	const own, other, silent = "203.0.113.1", "203.0.113.2", "203.0.113.3"
 	for name, c := range map[string]struct {
 		ips       string
@@ -92,44 +93,44 @@ func TestListOfOneFoundsOnlyOnProof(t *testing.T) {
 		"NAT, confirmed":               {ips: silent, quiet: 100 * time.Millisecond, confirmed: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSeeker(t, "chat:1")
-			network := routed{ips: c.ips, to: map[string]net.Listener{own + ":1": s.Listener, other + ":1": otherNode(t)}}
+			s := newDiscoverer(t, "chat:1")
+			network := fakeNetwork{ips: c.ips, to: map[string]net.Listener{own + ":1": s.Listener, other + ":1": startOtherNode(t)}}
 			if strings.HasPrefix(c.ips, own) || strings.HasPrefix(c.ips, "127.") {
 				network.to["chat:1"] = s.Listener
 			}
 			s.Network, s.Resolver = network, network
-			s.Peer, s.Confirmed, s.Quiet = "chat:1", c.confirmed, c.quiet
-			if got := firstReason(t, s); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+			s.Peer, s.Confirmed, s.QuietPeriod = "chat:1", c.confirmed, c.quiet
+			if got := firstWaitReason(t, s); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})
 	}
 }
 
-func TestLoadBalancerThatHasLedToAnotherNodeFoundsNothing(t *testing.T) {
-	s := newSeeker(t, "chat:1")
-	other := otherNode(t)
-	network := routed{ips: "203.0.113.1", to: map[string]net.Listener{"chat:1": other, "203.0.113.1:1": s.Listener}}
+func TestNoBootstrapAfterLoadBalancerRoutedToAnotherNode(t *testing.T) {
+	s := newDiscoverer(t, "chat:1")
+	other := startOtherNode(t)
+	network := fakeNetwork{ips: "203.0.113.1", to: map[string]net.Listener{"chat:1": other, "203.0.113.1:1": s.Listener}}
 	s.Network, s.Resolver = network, network
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	s.Waits = func(string) {
+	s.OnWait = func(string) {
 		if network.to["chat:1"] != other {
 			cancel()
 		}
 		network.to["chat:1"] = s.Listener
 	}
-	if _, err := s.Seek(ctx); err == nil {
+	if _, err := s.Discover(ctx); err == nil {
 		t.Error("it founds a cluster")
 	}
 }
 
-// Two members have started with each other's IP address, and DNS has not followed yet.
-func TestMemberKeepsItsAddressWhileThatIsListed(t *testing.T) {
-	s := newSeeker(t, "a:1", "b:1")
-	s.Network = routed{to: map[string]net.Listener{"a:1": s.Listener, "b:1": otherNode(t)}}
+// Two members have restarted with swapped IP addresses, and DNS has not been updated yet.
+func TestMemberRetainsAddressWhileInPeerList(t *testing.T) {
+	s := newDiscoverer(t, "a:1", "b:1")
+	s.Network = fakeNetwork{to: map[string]net.Listener{"a:1": s.Listener, "b:1": startOtherNode(t)}}
 	for was, want := range map[string]string{"B:1": "b:1", "old:1": "a:1"} {
-		if got := s.Locate(t.Context(), was); got != want {
+		if got := s.FindMemberAddr(t.Context(), was); got != want {
 			t.Errorf("a member that was at %s is at %q, want %s", was, got, want)
 		}
 	}

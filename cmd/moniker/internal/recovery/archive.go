@@ -18,34 +18,37 @@ import (
 	"moniker/sshfront/render"
 )
 
-// sequelFile has what the archive lacks for a new epoch. An archive is too large to be copied and replaced with
-// the other files of a folder. So it stays, the replacement brings this file, and OpenArchive adds it.
-const sequelFile = "archive.sequel"
+// pendingChangesFile holds the changes that bring the archive up to date for a new epoch. The archive is too large to
+// be copied and replaced along with the other files in the data directory. It therefore stays in place, and
+// OpenArchive applies this file to it after the other files have been replaced.
+const pendingChangesFile = "archive.sequel"
 
-// archiveOwner returns the mark of a node's archive.
+// archiveOwner returns the owner ID that ties an archive to its node.
 func archiveOwner(r folder.Record) string { return cmp.Or(r.ArchiveOwner, r.Cluster+"/"+r.Node) }
 
-// OpenArchive opens the archive of a folder whose record is r.
+// OpenArchive opens the archive in the data directory f, and applies any changes left pending by a restore or
+// recovery.
 func OpenArchive(f *folder.Folder, r folder.Record, log hclog.Logger) (*archive.DB, error) {
 	db, err := archive.Open(f.Dir(), archiveOwner(r), render.NewSearchable(), log)
 	if err != nil {
 		return nil, err
 	}
-	if err := addSequel(f, db); err != nil {
+	if err := applyPendingChanges(f, db); err != nil {
 		return nil, errors.Join(fmt.Errorf("the archive cannot be brought into the new cluster: %w", err), db.Close())
 	}
 	return db, nil
 }
 
-func writeSequel(f *folder.Folder, q cluster.Sequel) error {
+func writePendingChanges(f *folder.Folder, q cluster.Sequel) error {
 	var e wire.Encoder
 	q.Code(e.Coder())
-	return f.Write(sequelFile, e.Bytes())
+	return f.Write(pendingChangesFile, e.Bytes())
 }
 
-// addSequel moves the content of sequelFile into the archive. It can be repeated after a crash.
-func addSequel(f *folder.Folder, db cluster.ArchiveStore) error {
-	data, err := os.ReadFile(f.Path(sequelFile))
+// applyPendingChanges writes the contents of pendingChangesFile to the archive and deletes the file. It is safe to
+// repeat after a crash.
+func applyPendingChanges(f *folder.Folder, db cluster.ArchiveStore) error {
+	data, err := os.ReadFile(f.Path(pendingChangesFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err != nil {
@@ -55,28 +58,29 @@ func addSequel(f *folder.Folder, db cluster.ArchiveStore) error {
 	d := wire.NewDecoder(data)
 	q.Code(d.Coder())
 	if d.Done() != nil {
-		return folder.Damaged(f.Path(sequelFile), d.Done().Error())
+		return folder.Damaged(f.Path(pendingChangesFile), d.Done().Error())
 	}
 	if db.Coverage().Through < q.Entries.Through {
-		err = repairing(context.Background(), db, func() error { return db.Write(q.Batch, q.Coverage(db.Coverage())) })
+		err = retryWithRepair(context.Background(), db, func() error { return db.Write(q.Batch, q.Coverage(db.Coverage())) })
 	}
 	if err == nil {
-		f.Remove(sequelFile)
+		f.Remove(pendingChangesFile)
 	}
 	return err
 }
 
-// maxRepairs ends the repairs of an archive on a disk that damages all that is written.
+// maxRepairs limits the attempts to repair an archive, in case the disk corrupts every write.
 const maxRepairs = 1000
 
-// repairing calls use until it meets no damage. One repair may remove only one damaged row.
-func repairing(ctx context.Context, db cluster.ArchiveStore, use func() error) error {
-	err := use()
+// retryWithRepair calls op, and repairs the archive and retries for as long as op reports corruption, up to
+// maxRepairs times. Several rounds can be necessary, because a repair may remove only one corrupt row.
+func retryWithRepair(ctx context.Context, db cluster.ArchiveStore, op func() error) error {
+	err := op()
 	for n := 0; n < maxRepairs && errors.Is(err, archival.ErrDamaged); n++ {
 		if err := db.Rebuild(ctx); err != nil {
 			return err
 		}
-		err = use()
+		err = op()
 	}
 	return err
 }

@@ -30,28 +30,27 @@ import (
 	"moniker/transport"
 )
 
-// epoch holds the first data of a new cluster.
-type epoch struct {
-	record  folder.Record // with the ArchiveOwner of the archive that is in the folder, or in files
-	state   *fsm.State
-	sequel  cluster.Sequel // what that archive lacks for the state
-	host    cluster.HostKeys
-	command string         // for `admin audit`
-	files   *folder.Folder // the replacement, if it is begun
-	cleared *ages          // gets the ages of an old state; nil: the ages stay
-	erased  archival.Batch // what the archive has deleted or erased after the state
+// epochData holds the initial data of a new cluster.
+type epochData struct {
+	record   folder.Record // its ArchiveOwner must match the archive in the data directory or staging directory
+	state    *fsm.State
+	pending  cluster.Sequel // changes that bring the archive up to date with the state
+	hostKeys cluster.HostKeys
+	command  string             // the command to record in the audit log
+	staging  *folder.Folder     // staging directory for the new files; nil if not created yet
+	cleared  *retentionCommands // if not nil, the state's retention periods are cleared and saved here
+	erased   archival.Batch     // deletions and erasures in the archive that are newer than the state
 }
 
-// beginEpoch makes the node of a folder the only one of a new cluster, which continues with the
-// state of an old one and has its SSH host keys. The nodes of the old cluster are strangers to
-// it, because it has another CA. The folder has the old files or the new ones, whenever this
-// is interrupted. The new ones are read back before they count. Gaps of the archive stay gaps,
-// until an operator fills them or accepts the loss.
-func beginEpoch(ctx context.Context, f *folder.Folder, e epoch, errs io.Writer) error {
+// beginEpoch makes the node in f the only member of a new cluster, which inherits the state and SSH host keys of an
+// old cluster. The new cluster has its own CA, so it rejects the old cluster's nodes. The new files are verified by
+// reading them back, and then replace the old files atomically. Gaps in the archive remain until an operator
+// backfills them or accepts the loss.
+func beginEpoch(ctx context.Context, f *folder.Folder, e epochData, errs io.Writer) error {
 	began := time.Now()
 	r := e.record
 	state := e.state
-	host := e.host
+	host := e.hostKeys
 	defer cli.ProgressContext(ctx, errs, func() string { return "writing the new cluster: " + render.Ago(time.Since(began)) + " so far" })()
 	signers, err := nodekeys.ParseHostKeys(host)
 	if err != nil {
@@ -67,7 +66,7 @@ func beginEpoch(ctx context.Context, f *folder.Folder, e epoch, errs io.Writer) 
 	r.Node = keys.Node.ID()
 	r.Initialised = true
 	r.Level = state.Level()
-	if r, keys, err = nodekeys.NewCluster(r, keys); err != nil {
+	if r, keys, err = nodekeys.GenerateClusterKeys(r, keys); err != nil {
 		return err
 	}
 	changes, err := state.NextEpoch(r.Cluster, member.Member{
@@ -80,28 +79,28 @@ func beginEpoch(ctx context.Context, f *folder.Folder, e epoch, errs io.Writer) 
 		state.RepeatErasures(e.erased)
 	}
 	if e.cleared != nil {
-		e.cleared.takeFrom(state)
+		e.cleared.captureAndClear(state)
 	}
-	state.RecordAct(localAct(e.command, r.Name, began))
-	e.sequel.Extend(changes, state)
-	if e.files == nil {
-		if e.files, err = f.Replacement(); err != nil {
+	state.RecordAct(newLocalAuditEntry(e.command, r.Name, began))
+	e.pending.Extend(changes, state)
+	if e.staging == nil {
+		if e.staging, err = f.Replacement(); err != nil {
 			return err
 		}
 	}
 	if state.HasArchive() {
-		err = writeSequel(e.files, e.sequel)
+		err = writePendingChanges(e.staging, e.pending)
 	} else {
 		r.ArchiveOwner = ""
 	}
 	if err == nil {
-		err = writeEpoch(e.files, r, keys, state)
+		err = writeEpoch(e.staging, r, keys, state)
 	}
 	if err != nil {
-		os.RemoveAll(e.files.Dir()) // if this fails, the next process deletes it
+		os.RemoveAll(e.staging.Dir()) // if this fails, the next process deletes the staging directory
 		return err
 	}
-	if err := f.Replace(e.files); err != nil {
+	if err := f.Replace(e.staging); err != nil {
 		return err
 	}
 	db, err := OpenArchive(f, r, hclog.NewNullLogger())
@@ -111,8 +110,8 @@ func beginEpoch(ctx context.Context, f *folder.Folder, e epoch, errs io.Writer) 
 	return db.Close()
 }
 
-// localAct returns the line of the audit for a command of this process that has succeeded.
-func localAct(command, node string, began time.Time) audit.Act {
+// newLocalAuditEntry returns the audit entry for a command that this process ran successfully.
+func newLocalAuditEntry(command, node string, began time.Time) audit.Act {
 	line := func(text string, limit int) string {
 		text = safe.Line(text)
 		return strings.ToValidUTF8(text[:min(len(text), limit)], "")
@@ -124,7 +123,7 @@ func localAct(command, node string, began time.Time) audit.Act {
 	return a
 }
 
-// writeEpoch writes the files of a new cluster, and reads them as the start of a node does.
+// writeEpoch writes the files of a new cluster, and verifies them by reading them back as a starting node would.
 func writeEpoch(files *folder.Folder, r folder.Record, keys folder.Keys, state *fsm.State) error {
 	if err := cluster.WriteStore(files.Dir(), state); err != nil {
 		return err
@@ -145,12 +144,12 @@ func writeEpoch(files *folder.Folder, r folder.Record, keys folder.Keys, state *
 	return keys.Credentials(r.Cluster).Validate()
 }
 
-// printHostKeys shows the SSH host keys of a new epoch, because only the operator can know whether they
-// are the newest. source is where they are from.
+// printHostKeys prints the fingerprints of a new epoch's SSH host keys, because only the operator can know whether
+// the keys are the latest. The source argument names the node or backup that they came from.
 func printHostKeys(out io.Writer, host cluster.HostKeys, source string) {
 	signers, err := nodekeys.ParseHostKeys(host)
 	if err != nil {
-		return // beginEpoch reports it
+		return // beginEpoch reports this error
 	}
 	fmt.Fprintf(out, "The SSH host key is %s", ssh.FingerprintSHA256(signers[0].PublicKey()))
 	if len(signers) > 1 {
@@ -162,34 +161,35 @@ func printHostKeys(out io.Writer, host cluster.HostKeys, source string) {
 		"warned of a changed key, and you should rotate again: moniker admin hostkey rotate\n", source)
 }
 
-// gapWarning returns the lines about the gaps and holes of an archive, which no node can fill in a new epoch. whose
-// names it.
-func gapWarning(ctx context.Context, a archivetext.Archive, c archival.Coverage, whose string) (lines string) {
+// gapWarning returns a warning about an archive's missing or corrupt messages, which no peer can backfill in a new
+// epoch. It returns "" if there are none. The owner argument names the node or backup that the archive belongs to.
+func gapWarning(ctx context.Context, a archivetext.Archive, c archival.Coverage, owner string) (lines string) {
 	if len(c.Gaps) > 0 {
 		lines = fmt.Sprintf("The archive of %s lacks messages %s.\nThat gap stays, and hides older messages, until you fill it or accept the loss on the running node.\n"+
-			"Text that was deleted or erased in a lost time may come back.\n", whose, archivetext.When(ctx, a, c.Gaps))
+			"Text that was deleted or erased in a lost time may come back.\n", owner, archivetext.FormatPeriods(ctx, a, c.Gaps))
 	}
 	if len(c.Holes) > 0 {
-		lines += fmt.Sprintf("The archive of %s lacks damaged messages %s.\n", whose, archivetext.When(ctx, a, c.Holes))
+		lines += fmt.Sprintf("The archive of %s lacks damaged messages %s.\n", owner, archivetext.FormatPeriods(ctx, a, c.Holes))
 	}
 	if lines == "" {
 		return ""
 	}
-	return lines + archivetext.WaysOut + "\n"
+	return lines + archivetext.MissingMessagesHint + "\n"
 }
 
-// printBegun prints how to continue with a folder after beginEpoch.
-func printBegun(out io.Writer, dir string, r folder.Record) {
+// printNextSteps prints how to start the node and add members after beginEpoch.
+func printNextSteps(out io.Writer, dir string, r folder.Record) {
 	arg := cli.QuoteArg(dir)
 	fmt.Fprintf(out, "APPLIED in `admin status` jumps to about 16 digits, so that no event id is given out twice.\n"+
 		"%s is a cluster of its own now. Start its service as usual, or:\n  moniker serve --dir %s\n"+
 		"Other nodes join with an empty folder: by --peers and --secret, or with a token:\n  moniker admin --dir %s token create\n", r.Name, arg, arg)
 }
 
-// contents says what a state has with an archive of so many messages: "57 names, 1 room, 4,312 messages".
-func contents(s *fsm.State, archived int64) string {
+// summarizeContents returns a summary such as "57 names, 1 room, 4,312 messages", given a state and the number of
+// archived messages.
+func summarizeContents(s *fsm.State, archived int64) string {
 	names, _ := s.Lease().Counts()
 	return render.Plural(names, "name") + ", " + render.Plural(len(s.Rooms().Rooms()), "room") + ", " + render.Plural(max(s.History().Len(), int(archived)), "message")
 }
 
-func day(t time.Time) string { return t.UTC().Format("2 Jan 2006 15:04:05 UTC") }
+func formatTimestamp(t time.Time) string { return t.UTC().Format("2 Jan 2006 15:04:05 UTC") }

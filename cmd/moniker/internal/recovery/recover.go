@@ -31,12 +31,12 @@ import (
 // RecoverCommand returns the command `moniker recover`.
 func RecoverCommand(s stdio.Streams) *cobra.Command {
 	var dir string
-	var yes, copied bool
+	var yes, fromCopy bool
 	cmd := cli.Command("recover", "make a node a new cluster when the majority is lost for good", func(cmd *cobra.Command, _ []string) error {
 		if err := config.ReadEnvironment(cmd.Flags(), "yes", "from-copy"); err != nil {
 			return err
 		}
-		return clierror.WithExitStatus(recoverNode(cmd.Context(), dir, yes, copied, s))
+		return clierror.WithExitStatus(recoverNode(cmd.Context(), dir, yes, fromCopy, s))
 	})
 	cmd.Long = "Make a stopped node a new cluster of one, with all that it has. This is for the case that\n" +
 		"a majority of the nodes is lost for good, so that the others can decide nothing any more.\n" +
@@ -48,16 +48,16 @@ func RecoverCommand(s stdio.Streams) *cobra.Command {
 		"any moment: it can be run again. All other nodes join anew, with an empty folder."
 	cli.PathVar(cmd.Flags(), &dir, "dir", "folder of the node")
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
-	cmd.Flags().BoolVar(&copied, "from-copy", false, "the folder is an older copy: make a new cluster even if the node is the only voter")
+	cmd.Flags().BoolVar(&fromCopy, "from-copy", false, "the folder is an older copy: make a new cluster even if the node is the only voter")
 	return cmd
 }
 
-func recoverNode(ctx context.Context, dir string, yes, copied bool, s stdio.Streams) error {
+func recoverNode(ctx context.Context, dir string, yes, fromCopy bool, s stdio.Streams) error {
 	if dir == "" {
 		return clierror.Usage("--dir is missing.", "The folder of the node that is left: --dir DIR")
 	}
 	command := "recover"
-	if copied {
+	if fromCopy {
 		command += " --from-copy"
 	}
 	if err := folder.CheckUser(dir, command+" --dir "+cli.QuoteArg(dir), ""); err != nil {
@@ -84,92 +84,92 @@ func recoverNode(ctx context.Context, dir string, yes, copied bool, s stdio.Stre
 	if err != nil {
 		return err
 	}
-	left, err := ReadRemains(ctx, dir, r, s.Err)
+	stored, err := ReadStoppedNode(ctx, dir, r, s.Err)
 	if err != nil {
 		return err
 	}
-	if left.State.Cluster() == "" {
+	if stored.State.Cluster() == "" {
 		return cli.Failf("Recover another node, or restore a backup: moniker restore", "%s has no data of the cluster yet.", r.Name)
 	}
-	if left.Alone && !copied {
+	if stored.Alone && !fromCopy {
 		fmt.Fprintf(s.Out, "%s needs no other node for a majority. To start it:\n  moniker serve --dir %s\n"+
 			"If the folder is an older copy, run this first, so that no fencing token is given out twice:\n  moniker recover --dir %[2]s --from-copy\n", r.Name, cli.QuoteArg(dir))
 		return nil
 	}
-	warning, archived, err := inspectArchive(ctx, f, r, left, s.Err)
+	warning, archived, err := inspectArchive(ctx, f, r, stored, s.Err)
 	if err != nil {
 		return err
 	}
-	io.WriteString(s.Out, warning+forecast(r, left, archived, time.Now()))
+	io.WriteString(s.Out, warning+formatRecoveryPreview(r, stored, archived, time.Now()))
 	if !yes && !strings.EqualFold(cli.Ask(ctx, s.In, s.Out, "Type yes to go on: "), "yes") {
 		return cli.Failf("", "nothing was changed.")
 	}
-	later, err := readLater(ctx, f, r, left)
+	later, err := readNewerArchiveChanges(ctx, f, r, stored)
 	if err != nil {
 		return err
 	}
-	left.Archive.Add(later.Undo)
-	command = lineage.Recovered(command, r.Cluster, left.Index, left.Term)
+	stored.Archive.Add(later.Undo)
+	command = lineage.RecoverAuditText(command, r.Cluster, stored.Index, stored.Term)
 	r.ArchiveOwner = archiveOwner(r)
-	next := epoch{record: r, state: left.State, sequel: left.Archive, host: nodekeys.HostKeysOf(keys), command: command, erased: later.Erased}
-	var cleared ages
-	if copied {
+	next := epochData{record: r, state: stored.State, pending: stored.Archive, hostKeys: nodekeys.ExtractHostKeys(keys), command: command, erased: later.Erased}
+	var cleared retentionCommands
+	if fromCopy {
 		next.cleared = &cleared
 	}
 	if err := beginEpoch(ctx, f, next, s.Err); err != nil {
 		return err
 	}
-	printHostKeys(s.Out, nodekeys.HostKeysOf(keys), r.Name)
-	printBegun(s.Out, dir, r)
-	io.WriteString(s.Out, cleared.advice(dir))
+	printHostKeys(s.Out, nodekeys.ExtractHostKeys(keys), r.Name)
+	printNextSteps(s.Out, dir, r)
+	io.WriteString(s.Out, cleared.reapplyInstructions(dir))
 	return nil
 }
 
-// ReadRemains reads the store of a stopped node.
-func ReadRemains(ctx context.Context, dir string, r folder.Record, errs io.Writer) (left cluster.Remains, err error) {
+// ReadStoppedNode reads the store of a stopped node.
+func ReadStoppedNode(ctx context.Context, dir string, r folder.Record, errs io.Writer) (stored cluster.Remains, err error) {
 	var done, all atomic.Uint64
 	defer cli.ProgressContext(ctx, errs, func() string {
 		return fmt.Sprintf("reading the data of %s: %s of %s entries", r.Name, render.Thousands(int64(done.Load())), render.Thousands(int64(all.Load())))
 	})()
 	disk, err := store.Open(dir, r.Cluster+"/"+r.Node, false, hclog.NewNullLogger())
 	var unusable *store.Error
-	if errors.As(err, &unusable) && unusable.Do == store.JoinAnew { // there is no cluster to join
-		return left, cli.Failf("Recover another node, or restore a backup: moniker restore", "%s.", unusable.What)
+	if errors.As(err, &unusable) && unusable.Do == store.JoinAnew { // the usual advice to rejoin does not apply, because the cluster is lost
+		return stored, cli.Failf("Recover another node, or restore a backup: moniker restore", "%s.", unusable.What)
 	}
 	if err != nil {
-		return left, err
+		return stored, err
 	}
 	defer func() { err = errors.Join(err, disk.Close()) }()
-	return cluster.ReadStore(ctx, disk, id.Node(r.Node), func(n, of uint64) {
+	return cluster.ReadStore(ctx, disk, id.Node(r.Node), func(n, total uint64) {
 		done.Store(n)
-		all.Store(of)
+		all.Store(total)
 	})
 }
 
-// forecast says what a recovered node has, and what is lost.
-func forecast(r folder.Record, left cluster.Remains, archived int64, now time.Time) string {
-	s := left.State
+// formatRecoveryPreview describes which data a recovery of the node would preserve and which would be lost.
+func formatRecoveryPreview(r folder.Record, stored cluster.Remains, archived int64, now time.Time) string {
+	s := stored.State
 	newest := fsmtime.ToTime(s.Clock())
 	var out strings.Builder
 	fmt.Fprintf(&out, "The data of %s ends at entry %s of term %d, on %s (%s ago).\nIt has %s.\n",
-		r.Name, render.Thousands(int64(left.Index)), left.Term, day(newest), render.Ago(max(now.Sub(newest), 0)), contents(s, archived))
-	if who, place, at := lastMessage(s); who != "" {
-		fmt.Fprintf(&out, "The last message in a room is by %s in %s, of %s.\n", who, place, day(at))
+		r.Name, render.Thousands(int64(stored.Index)), stored.Term, formatTimestamp(newest), render.Ago(max(now.Sub(newest), 0)), summarizeContents(s, archived))
+	if author, place, at := lastMessage(s); author != "" {
+		fmt.Fprintf(&out, "The last message in a room is by %s in %s, of %s.\n", author, place, formatTimestamp(at))
 	}
 	var others []string
-	ahead, had := "", left.Index
+	ahead, aheadIndex := "", stored.Index
 	for _, m := range s.Members().Members() {
 		if m.Role == member.Removed || m.ID == id.Node(r.Node) {
 			continue
 		}
 		others = append(others, m.Name)
-		if left.Known[m.ID] > had {
-			ahead, had = m.Name, left.Known[m.ID]
+		if stored.Known[m.ID] > aheadIndex {
+			ahead, aheadIndex = m.Name, stored.Known[m.ID]
 		}
 	}
 	out.WriteString("What was accepted later is lost.")
 	if ahead != "" {
-		fmt.Fprintf(&out, " %s had entry %s at least: if its folder is left, recover %s instead.", ahead, render.Thousands(int64(had)), ahead)
+		fmt.Fprintf(&out, " %s had entry %s at least: if its folder is left, recover %s instead.", ahead, render.Thousands(int64(aheadIndex)), ahead)
 	}
 	if len(others) == 0 {
 		fmt.Fprintf(&out, "\n\nThis makes %s a new cluster of one node. Do it only if the original of this folder stays stopped.\n", r.Name)
@@ -182,17 +182,17 @@ func forecast(r folder.Record, left cluster.Remains, archived int64, now time.Ti
 }
 
 // lastMessage returns the author, the room and the time of the newest message in a room.
-func lastMessage(s *fsm.State) (who, place string, at time.Time) {
+func lastMessage(s *fsm.State) (author, place string, at time.Time) {
 	var newest id.Event
 	for _, room := range s.Rooms().Rooms() {
 		for _, m := range s.History().Last(room.Name, 1) {
 			if m.ID.After(newest) {
 				newest = m.ID
-				who = m.Nick
+				author = m.Nick
 				place = room.Name
 				at = fsmtime.ToTime(m.Wall)
 			}
 		}
 	}
-	return who, place, at
+	return author, place, at
 }

@@ -17,10 +17,11 @@ import (
 	"moniker/sshfront/render"
 )
 
-// inspectArchive returns a warning if the archive of a stopped node and its log lack messages, or if a recovery erases
-// some, and about how many messages remain.
-func inspectArchive(ctx context.Context, f *folder.Folder, r folder.Record, left cluster.Remains, errs io.Writer) (warning string, messages int64, err error) {
-	if !left.State.HasArchive() {
+// inspectArchive checks the archive of a stopped node, and estimates how many messages a recovery would preserve. It
+// returns a warning if messages are missing from both the archive and the Raft log, or if the recovery would erase
+// messages.
+func inspectArchive(ctx context.Context, f *folder.Folder, r folder.Record, stored cluster.Remains, errs io.Writer) (warning string, messages int64, err error) {
+	if !stored.State.HasArchive() {
 		return "", 0, nil
 	}
 	db, err := OpenArchive(f, r, hclog.NewNullLogger())
@@ -28,21 +29,21 @@ func inspectArchive(ctx context.Context, f *folder.Folder, r folder.Record, left
 		return "", 0, err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
-	has, messages := db.Coverage(), db.Size().Messages
-	for _, row := range left.Archive.Rows {
-		if row.Version == row.ID && row.ID.After(archival.End(has.Through)) {
+	coverage, messages := db.Coverage(), db.Size().Messages
+	for _, row := range stored.Archive.Rows {
+		if row.Version == row.ID && row.ID.After(archival.End(coverage.Through)) {
 			messages++
 		}
 	}
 	began := time.Now()
 	defer cli.ProgressContext(ctx, errs, func() string { return "checking the archive: " + render.Ago(time.Since(began)) + " so far" })()
-	warning = gapWarning(ctx, db, left.Archive.Coverage(has), r.Name)
-	later, err := left.Later(ctx, db)
+	warning = gapWarning(ctx, db, stored.Archive.Coverage(coverage), r.Name)
+	later, err := stored.Later(ctx, db)
 	if err == nil {
 		err = db.Check(ctx)
 	}
 	if errors.Is(err, archival.ErrDamaged) {
-		if has.Through == 0 { // the coverage is unreadable, and only the repair shows whether there is a gap
+		if coverage.Through == 0 { // the coverage is unreadable, and only the repair shows whether there is a gap
 			warning = ""
 		}
 		warning += "The archive of " + r.Name + " is damaged. The node saves what is readable, and `admin status` then shows\n" +
@@ -56,7 +57,7 @@ func inspectArchive(ctx context.Context, f *folder.Folder, r folder.Record, left
 			"only the last entries. Its archive.db is of no use in this folder.\n\n"
 	}
 	if later.Messages > 0 || later.Undo.Len() > 0 {
-		when := archivetext.When(ctx, db, archival.Ranges{{After: left.State.Applied(), Through: max(has.Through, left.State.Applied()+1)}})
+		when := archivetext.FormatPeriods(ctx, db, archival.Ranges{{After: stored.State.Applied(), Through: max(coverage.Through, stored.State.Applied()+1)}})
 		warning += fmt.Sprintf("The archive of %s is newer than its log. This erases %s and %s %s,\n"+
 			"because it is not known who may read them. To keep them, recover a newer folder or restore a newer backup.\n\n",
 			r.Name, render.Plural(int(later.Messages), "message"), render.Plural(later.Undo.Len(), "edit"), when)
@@ -64,17 +65,18 @@ func inspectArchive(ctx context.Context, f *folder.Folder, r folder.Record, left
 	return warning, messages - later.Messages, nil
 }
 
-// readLater returns what the archive has from after the state. It repairs the archive if it must.
-func readLater(ctx context.Context, f *folder.Folder, r folder.Record, left cluster.Remains) (later cluster.LaterChanges, err error) {
-	if !left.State.HasArchive() {
+// readNewerArchiveChanges returns the changes in the archive that are newer than the node's state. It repairs the
+// archive if necessary.
+func readNewerArchiveChanges(ctx context.Context, f *folder.Folder, r folder.Record, stored cluster.Remains) (later cluster.LaterChanges, err error) {
+	if !stored.State.HasArchive() {
 		return later, nil
 	}
 	db, err := OpenArchive(f, r, hclog.NewNullLogger())
 	if err != nil {
 		return later, err
 	}
-	err = repairing(ctx, db, func() (err error) {
-		later, err = left.Later(ctx, db)
+	err = retryWithRepair(ctx, db, func() (err error) {
+		later, err = stored.Later(ctx, db)
 		return err
 	})
 	return later, errors.Join(err, db.Close())

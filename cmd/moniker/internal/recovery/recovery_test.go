@@ -24,7 +24,7 @@ import (
 	"moniker/test/memlog"
 )
 
-func TestSequelIsAddedOnceAfterACrash(t *testing.T) {
+func TestPendingArchiveChangesAreNotReappliedAfterCrash(t *testing.T) {
 	f, err := folder.Open(t.TempDir(), folder.Node)
 	if err != nil {
 		t.Fatal(err)
@@ -33,15 +33,15 @@ func TestSequelIsAddedOnceAfterACrash(t *testing.T) {
 	at := id.Event{Index: 7}
 	q := cluster.Sequel{Entries: archival.Range{Through: 9}}
 	q.Rows = []archival.Row{{Place: "#lobby", Version: at, Message: history.Message{ID: at, Text: "hello"}}}
-	for _, through := range []id.Index{9, 12} { // the second time, the file has outlived its removal
-		if err := writeSequel(f, q); err != nil {
+	for _, through := range []id.Index{9, 12} { // the second iteration simulates a crash that undid the file's removal
+		if err := writePendingChanges(f, q); err != nil {
 			t.Fatal(err)
 		}
 		db, err := OpenArchive(f, folder.Record{Cluster: "c", Node: "n"}, hclog.NewNullLogger())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := os.Stat(f.Path(sequelFile)); err == nil || db.Size().Messages != 1 || db.Coverage().Through != through {
+		if _, err := os.Stat(f.Path(pendingChangesFile)); err == nil || db.Size().Messages != 1 || db.Coverage().Through != through {
 			t.Errorf("the archive has %+v and %+v, and the file %v", db.Size(), db.Coverage(), err)
 		}
 		if err := errors.Join(db.Write(archival.Batch{}, archival.Coverage{Through: 12}), db.Close()); err != nil {
@@ -50,15 +50,15 @@ func TestSequelIsAddedOnceAfterACrash(t *testing.T) {
 	}
 }
 
-func TestForecastHasTheLastEntryOfTheLogWithItsTerm(t *testing.T) {
-	left := cluster.Remains{State: fsm.New(), Term: 3, Index: 1032}
+func TestRecoveryPreviewShowsLastLogIndexAndTerm(t *testing.T) {
+	stored := cluster.Remains{State: fsm.New(), Term: 3, Index: 1032}
 	const want = "The data of n2 ends at entry 1,032 of term 3, "
-	if got := forecast(folder.Record{Name: "n2"}, left, 0, time.Now()); !strings.Contains(got, want) {
+	if got := formatRecoveryPreview(folder.Record{Name: "n2"}, stored, 0, time.Now()); !strings.Contains(got, want) {
 		t.Errorf("no %q in\n%s", want, got)
 	}
 }
 
-func TestEpochThatCannotBeReadBackReplacesNothing(t *testing.T) {
+func TestBeginEpochLeavesDataDirUnchangedIfVerificationFails(t *testing.T) {
 	f, err := folder.Open(t.TempDir(), folder.Node)
 	if err != nil {
 		t.Fatal(err)
@@ -74,7 +74,7 @@ func TestEpochThatCannotBeReadBackReplacesNothing(t *testing.T) {
 		log.Commit(0, fsm.Found{Cluster: "c", Node: "SHA256:a", Name: valid.Name, Peer: valid.Peer, SSH: valid.SSH})
 		log.Commit(0, fsm.Register{Node: "SHA256:a", Incarnation: 1, Peer: valid.Peer, SSH: valid.SSH, Version: fsm.Newest})
 		log.Commit(0, fsm.RaiseLevel{Level: fsm.Newest})
-		return beginEpoch(t.Context(), f, epoch{record: r, state: log.State, sequel: cluster.SequelOf(log.State), host: cluster.HostKeys{Now: hostKey}, command: "restore"}, io.Discard)
+		return beginEpoch(t.Context(), f, epochData{record: r, state: log.State, pending: cluster.SequelOf(log.State), hostKeys: cluster.HostKeys{Now: hostKey}, command: "restore"}, io.Discard)
 	}
 	if err := begin(valid); err != nil {
 		t.Fatal(err)
@@ -110,7 +110,7 @@ func readTree(t *testing.T, dir string) map[string]string {
 
 func TestRestoredNodeIsNamedAfterItsHost(t *testing.T) {
 	for peer, want := range map[string]string{"": "chat2.example.org:7201", ":7300": "chat2.example.org:7300", "10.0.0.2:1": "10.0.0.2:1"} {
-		r, err := onHost(config.Config{Dir: "x", Init: true, Peer: peer}, "chat2.example.org", true).Merge(folder.Record{}, false)
+		r, err := withRestoreDefaults(config.Config{Dir: "x", Init: true, Peer: peer}, "chat2.example.org", true).Merge(folder.Record{}, false)
 		if err != nil || r.Name != "chat2" || r.SSH != ":2222" || config.PeerAddress(r) != want {
 			t.Errorf("with --peer %q: %+v, %v", peer, r, err)
 		}

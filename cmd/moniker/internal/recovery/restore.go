@@ -69,18 +69,19 @@ func RestoreCommand(s stdio.Streams) *cobra.Command {
 	return cmd
 }
 
-// restore has checked the whole backup before anything in the folder counts.
+// restore creates a single-node cluster from a backup. It verifies the entire backup before it commits any file to
+// the data directory.
 func restore(ctx context.Context, c config.Config, from string, s stdio.Streams) error {
 	given := c.ApplyOptions(folder.Record{})
 	if host, err := os.Hostname(); err == nil {
-		c = onHost(c, host, config.Getenv("MONIKER_PEERS") != "")
+		c = withRestoreDefaults(c, host, config.Getenv("MONIKER_PEERS") != "")
 	}
-	wrong := c.Validate()
+	usageErr := c.Validate()
 	if from == "" {
-		wrong = clierror.JoinUsage(wrong, clierror.Usage("--from is missing.", "To make a backup: moniker admin backup --to FILE\nThen here: --from FILE"))
+		usageErr = clierror.JoinUsage(usageErr, clierror.Usage("--from is missing.", "To make a backup: moniker admin backup --to FILE\nThen here: --from FILE"))
 	}
-	if wrong != nil {
-		return wrong
+	if usageErr != nil {
+		return usageErr
 	}
 	r, err := c.Merge(folder.Record{}, false)
 	if err != nil {
@@ -100,9 +101,9 @@ func restore(ctx context.Context, c config.Config, from string, s stdio.Streams)
 		return err
 	}
 	r.ArchiveOwner = "restored/" + rand.Text() // the cluster has no id yet
-	target := &restoration{dir: c.Dir, record: r}
+	target := &archiveRestorer{dir: c.Dir, record: r}
 	defer target.close()
-	b, err := readBackup(ctx, from, s, target.put)
+	b, err := readBackup(ctx, from, s, target.addBatch)
 	if err != nil {
 		return err
 	}
@@ -110,52 +111,52 @@ func restore(ctx context.Context, c config.Config, from string, s stdio.Streams)
 		return err
 	}
 	warning := lossWarning(ctx, b)
-	var cleared ages
-	if err := beginEpoch(ctx, target.folder, epoch{
-		record: r, state: b.State, sequel: cluster.SequelOf(b.State), host: hostKeysIn(b.Header), files: target.files, cleared: &cleared,
-		command: lineage.Restored(b),
+	var cleared retentionCommands
+	if err := beginEpoch(ctx, target.folder, epochData{
+		record: r, state: b.State, pending: cluster.SequelOf(b.State), hostKeys: hostKeysFromHeader(b.Header), staging: target.staging, cleared: &cleared,
+		command: lineage.RestoreAuditText(b),
 	}, s.Err); err != nil {
 		return err
 	}
-	fmt.Fprintf(s.Out, "%sRestored the backup that %s made on %s: %s.\n", warning, safe.Line(b.Node), day(b.Made), contents(b.State, b.Messages))
-	printHostKeys(s.Out, hostKeysIn(b.Header), "the backup")
-	printBegun(s.Out, c.Dir, r)
-	io.WriteString(s.Out, cleared.advice(c.Dir))
+	fmt.Fprintf(s.Out, "%sRestored the backup that %s made on %s: %s.\n", warning, safe.Line(b.Node), formatTimestamp(b.Made), summarizeContents(b.State, b.Messages))
+	printHostKeys(s.Out, hostKeysFromHeader(b.Header), "the backup")
+	printNextSteps(s.Out, c.Dir, r)
+	io.WriteString(s.Out, cleared.reapplyInstructions(c.Dir))
 	return nil
 }
 
-// restoration writes the archive of a backup into the replacement of a folder. It holds the last batch back, so
-// that a small backup is checked before the folder is touched.
-type restoration struct {
+// archiveRestorer writes a backup's archive to a staging directory. It buffers the latest batch, so that a small
+// backup is fully verified before the data directory is touched.
+type archiveRestorer struct {
 	dir    string
 	record folder.Record
 
-	held          archival.Batch
-	folder, files *folder.Folder // nil until the first write
-	db            *archive.DB
+	buffered        archival.Batch
+	folder, staging *folder.Folder // nil until the first write
+	db              *archive.DB
 }
 
-func (r *restoration) put(b archival.Batch) error {
-	if r.held.Len() > 0 {
-		if err := r.write(archival.Coverage{}); err != nil {
+func (r *archiveRestorer) addBatch(b archival.Batch) error {
+	if r.buffered.Len() > 0 {
+		if err := r.flush(archival.Coverage{}); err != nil {
 			return clierror.WithExitStatus(err)
 		}
 	}
-	r.held = b
+	r.buffered = b
 	return nil
 }
 
-func (r *restoration) write(c archival.Coverage) error {
+func (r *archiveRestorer) flush(c archival.Coverage) error {
 	if err := r.open(); err != nil {
 		return err
 	}
-	if err := r.db.Write(r.held, c); err != nil {
+	if err := r.db.Write(r.buffered, c); err != nil {
 		return cli.Failf("Nothing was restored. The archive needs several times the size of the backup.", "%s.", err)
 	}
 	return nil
 }
 
-func (r *restoration) open() (err error) {
+func (r *archiveRestorer) open() (err error) {
 	if r.db != nil {
 		return nil
 	}
@@ -165,21 +166,21 @@ func (r *restoration) open() (err error) {
 	if err := folder.CheckEmpty(r.dir); err != nil { // a node may have run there while the backup was read
 		return err
 	}
-	if r.files, err = r.folder.Replacement(); err != nil {
+	if r.staging, err = r.folder.Replacement(); err != nil {
 		return err
 	}
-	r.db, err = OpenArchive(r.files, r.record, hclog.NewNullLogger())
+	r.db, err = OpenArchive(r.staging, r.record, hclog.NewNullLogger())
 	return err
 }
 
-// finish completes the archive of a backup that is whole.
-func (r *restoration) finish(b backup.Contents) error {
+// finish writes the last batch and closes the archive. The backup must have been verified already.
+func (r *archiveRestorer) finish(b backup.Contents) error {
 	err := r.open()
 	if err == nil && b.State.HasArchive() {
 		if b.Coverage.Through == 0 {
-			r.held, b.Coverage = archiveOfState(b.State)
+			r.buffered, b.Coverage = buildArchiveFromState(b.State)
 		}
-		err = r.write(b.Coverage)
+		err = r.flush(b.Coverage)
 	}
 	if err != nil {
 		return err
@@ -189,10 +190,11 @@ func (r *restoration) finish(b backup.Contents) error {
 	return db.Close()
 }
 
-// archiveOfState returns the archive for a backup that has none. The operator has chosen to leave the older messages
-// out, so they are lost and no gap. A whole backup can still fill them.
-func archiveOfState(s *fsm.State) (b archival.Batch, c archival.Coverage) {
-	version := archival.MadeUpVersion(s.Applied()) // newer than the rows of such a backup
+// buildArchiveFromState builds an archive from the in-memory messages, for a backup that was made without the
+// archive. Older messages are marked as lost instead of as a gap, because the operator chose to omit them. They can
+// still be backfilled from a full backup.
+func buildArchiveFromState(s *fsm.State) (b archival.Batch, c archival.Coverage) {
+	version := archival.MadeUpVersion(s.Applied()) // newer than any row that is backfilled from a full backup
 	for _, l := range s.Logs() {
 		for _, m := range l.Messages {
 			version.Sub++
@@ -202,20 +204,20 @@ func archiveOfState(s *fsm.State) (b archival.Batch, c archival.Coverage) {
 	return b, archival.Coverage{Through: s.Applied(), Lost: archival.Ranges{{Through: s.Applied()}}}
 }
 
-// close deletes the replacement, unless it counts by now.
-func (r *restoration) close() {
+// close releases the archive and the data directory. It deletes the staged files unless they have been committed.
+func (r *archiveRestorer) close() {
 	if r.db != nil {
 		r.db.Close()
 	}
-	if r.files != nil {
-		os.RemoveAll(r.files.Dir())
+	if r.staging != nil {
+		os.RemoveAll(r.staging.Dir())
 	}
 	if r.folder != nil {
 		r.folder.Close()
 	}
 }
 
-// lossWarning returns the lines about the messages that a backup lacks, if it does.
+// lossWarning returns a warning about the messages that are missing from a backup, or "" if none are missing.
 func lossWarning(ctx context.Context, b backup.Contents) string {
 	const fillLater = "The running node can take them from an earlier backup: moniker admin archive fill --from FILE\n"
 	switch {
@@ -229,30 +231,32 @@ func lossWarning(ctx context.Context, b backup.Contents) string {
 	return gapWarning(ctx, nil, b.Coverage, "the backup")
 }
 
-// onHost returns c with the defaults of restore. The addresses matter only until serve is given others. If the node
-// will start with --peers, it finds its address in that list, so --peer need not have a host.
-func onHost(c config.Config, host string, withPeers bool) config.Config {
-	c.Name = cmp.Or(c.Name, config.NodeName(host))
+// withRestoreDefaults returns c with a default node name and peer address derived from the hostname. The addresses
+// apply only until `moniker serve` overrides them. If the node will start with --peers, --peer may omit the host,
+// because the node finds its address in the peer list.
+func withRestoreDefaults(c config.Config, host string, withPeers bool) config.Config {
+	c.Name = cmp.Or(c.Name, config.NodeNameFromHost(host))
 	c.Peer = cmp.Or(c.Peer, net.JoinHostPort(host, "7201"))
-	if listens, port, err := net.SplitHostPort(c.Peer); err == nil && config.IsWildcard(listens) && withPeers {
+	if listenHost, port, err := net.SplitHostPort(c.Peer); err == nil && config.IsWildcard(listenHost) && withPeers {
 		c.AdvertisePeer = cmp.Or(c.AdvertisePeer, net.JoinHostPort(host, port))
 	}
 	return c
 }
 
-// readBackup reads and checks all of a backup. put gets its archive, and may be nil. Its error must be a cli.Error.
+// readBackup reads and verifies an entire backup. It passes each batch of the archive to the put callback, which may
+// be nil. An error that the callback returns must be a *cli.Error.
 func readBackup(ctx context.Context, from string, s stdio.Streams, put func(archival.Batch) error) (b backup.Contents, err error) {
 	file, err := stdio.Open(ctx, s, from)
 	if err != nil {
-		do := ""
+		hint := ""
 		if errors.Is(err, fs.ErrPermission) {
-			do = "Let root read it, and give - as the file: sudo cat " + cli.QuoteArg(from) + " | ..."
+			hint = "Let root read it, and give - as the file: sudo cat " + cli.QuoteArg(from) + " | ..."
 		}
-		return b, cli.Failf(do, "cannot read %s: %s.", stdio.InputName(from), cli.Reason(err))
+		return b, cli.Failf(hint, "cannot read %s: %s.", stdio.InputName(from), cli.Reason(err))
 	}
 	defer file.Close()
 	in := stdio.NewContextReader(ctx, file)
-	stop := cli.ProgressContext(ctx, s.Err, func() string { return fmt.Sprintf("reading the backup: %s so far", archivetext.Size(in.Count())) })
+	stop := cli.ProgressContext(ctx, s.Err, func() string { return fmt.Sprintf("reading the backup: %s so far", archivetext.FormatSize(in.Count())) })
 	b, err = backup.ReadAll(in, put)
 	stop()
 	switch {
@@ -265,17 +269,17 @@ func readBackup(ctx context.Context, from string, s stdio.Streams, put func(arch
 	case err != nil:
 		return b, cli.Failf("Nothing was changed.", "%s cannot be restored: %s.", stdio.InputName(from), cli.Reason(err))
 	}
-	if _, err := nodekeys.ParseHostKeys(hostKeysIn(b.Header)); err != nil {
+	if _, err := nodekeys.ParseHostKeys(hostKeysFromHeader(b.Header)); err != nil {
 		return b, cli.Failf("Nothing was changed.", "%s cannot be restored: its SSH host key cannot be read: %s.", stdio.InputName(from), err)
 	}
 	return b, nil
 }
 
-func hostKeysIn(h backup.Header) cluster.HostKeys {
+func hostKeysFromHeader(h backup.Header) cluster.HostKeys {
 	return cluster.HostKeys{Now: h.HostKey, Next: h.NextHostKey}
 }
 
-// checkBackup reads a backup as restore does, and prints what it has.
+// checkBackup verifies a backup without restoring it, and prints a summary of its contents.
 func checkBackup(ctx context.Context, from string, s stdio.Streams) error {
 	b, err := readBackup(ctx, from, s, nil)
 	if err != nil {
@@ -294,16 +298,16 @@ func checkBackup(ctx context.Context, from string, s stdio.Streams) error {
 		fmt.Fprintf(&out, "%-14s %s\n", label, safe.Line(fmt.Sprintf(format, args...)))
 	}
 	out.WriteString("The backup is whole, and this release can restore it.\n" + lossWarning(ctx, b))
-	row("made", "%s (%s ago) by %s, release %s", day(h.Made), render.Ago(max(time.Since(h.Made), 0)), h.Node, h.Release)
+	row("made", "%s (%s ago) by %s, release %s", formatTimestamp(h.Made), render.Ago(max(time.Since(h.Made), 0)), h.Node, h.Release)
 	row("cluster id", "%s", state.Cluster())
 	row("nodes", "%s", strings.Join(nodes, ", "))
 	row("feature level", "%d", state.Level())
-	row("contents", "%s", contents(state, b.Messages))
-	signers, _ := nodekeys.ParseHostKeys(hostKeysIn(h)) // readBackup has checked them
+	row("contents", "%s", summarizeContents(state, b.Messages))
+	signers, _ := nodekeys.ParseHostKeys(hostKeysFromHeader(h)) // readBackup has already validated the keys
 	for i, signer := range signers {
 		row([]string{"host key", "next host key"}[i], "%s", ssh.FingerprintSHA256(signer.PublicKey()))
 	}
-	for _, args := range agesOf(state) {
+	for _, args := range listRetentionCommands(state) {
 		row("restore clears", "%s", args)
 	}
 	if _, err := io.WriteString(s.Out, out.String()); err != nil {

@@ -23,29 +23,31 @@ import (
 )
 
 const (
-	connectTimeout = 5 * time.Second // to open a connection
-	authTimeout    = 5 * time.Second // to authenticate, without the time that the user takes
-	version        = "SSH-2.0-moniker_chat"
+	connectTimeout = 5 * time.Second // time allowed to open a TCP connection
+	authTimeout    = 5 * time.Second // time allowed to authenticate, excluding time spent waiting for the user
+	clientVersion  = "SSH-2.0-moniker_chat"
 )
 
-// Prompter talks to the user until Dialer.Settle. One that cannot ask returns errors.
+// Prompter prompts and warns the user during the first login, until Dialer.Settle is called. A non-interactive
+// implementation returns errors from Ask and AskSecret.
 type Prompter interface {
 	Ask(question string) (string, error)
-	AskSecret(question string) (string, error) // does not show the answer
+	AskSecret(question string) (string, error) // does not echo the answer
 	Warn(text string)
 }
 
-// prompter is a Prompter that gives each warning once, and none after Dialer.Settle.
+// prompter wraps a Prompter. It shows each warning only once, and shows none after the first login.
 type prompter struct {
 	Prompter
-	lang    lang.Lang
-	settled atomic.Bool
-	warned  sync.Map
+	lang           lang.Lang
+	firstLoginDone atomic.Bool
+	warned         sync.Map
 
-	refusals []error // of the nodes that were passed over before Settle
+	refusals []error // errors from nodes that were skipped during the first login
 }
 
-// showRefusals is called before a question and after the login, because Dial's errors are shown only if all nodes fail.
+// showRefusals warns about the nodes that were skipped because of a refusal. It is called before a prompt and after
+// the login, because Dial's errors are otherwise shown only if all nodes fail.
 func (p *prompter) showRefusals() {
 	for _, err := range p.refusals {
 		p.warn("%s.", err)
@@ -54,18 +56,18 @@ func (p *prompter) showRefusals() {
 
 func (p *prompter) warn(format string, args ...any) {
 	text := p.lang.Text(format, args...)
-	if _, again := p.warned.LoadOrStore(text, true); !again && !p.settled.Load() {
+	if _, alreadyWarned := p.warned.LoadOrStore(text, true); !alreadyWarned && !p.firstLoginDone.Load() {
 		p.Warn(text)
 	}
 }
 
-// Dialer connects to nodes. Until Settle it dials one at a time, because the user may be asked. After that its
-// methods are safe for concurrent use.
+// Dialer connects to nodes. Until Settle marks the first login as complete, only one Dial may run at a time, because
+// it may prompt the user. Afterwards its methods are safe for concurrent use.
 type Dialer struct {
-	user   *prompter
-	known  *hostKeys
-	keys   *keyring
-	pacers map[proxyOption]*pacer
+	prompter      *prompter
+	verifier      *hostKeyVerifier
+	keys          *keyring
+	proxyLimiters map[proxyOption]*proxyLimiter
 
 	running sync.WaitGroup
 
@@ -74,64 +76,65 @@ type Dialer struct {
 	banner  string
 }
 
-// Dialer returns a Dialer for the nodes. It fails if the key of -i cannot be used.
+// Dialer returns a Dialer for the nodes. It fails if the key given with -i cannot be used.
 func (n *Nodes) Dialer(p Prompter) (*Dialer, error) {
 	user := &prompter{Prompter: p, lang: n.Lang}
-	d := &Dialer{user: user, known: &hostKeys{hosts: n.hosts, user: user}, keys: &keyring{named: n.key, user: user, files: map[string]*keyFile{}}}
-	d.pacers = newPacers(n.hosts)
-	if err := d.keys.checkNamed(n.hosts[0]); err != nil {
+	d := &Dialer{prompter: user, verifier: &hostKeyVerifier{hosts: n.hosts, prompter: user}, keys: &keyring{explicitKey: n.key, prompter: user, files: map[string]*keyFile{}}}
+	d.proxyLimiters = newProxyLimiters(n.hosts)
+	if err := d.keys.checkExplicitKey(n.hosts[0]); err != nil {
 		return nil, cli.Failf("", "%s", n.Lang.Text("%s.", err))
 	}
-	if path := n.hosts[0].unread; path != "" {
+	if path := n.hosts[0].ignoredConfig; path != "" {
 		user.warn("%s is not used, because only OpenSSH can read it, and it is not installed.", path)
 	}
 	return d, nil
 }
 
-// Settle ends the first login. From now on the Prompter is not used, and each node gets the name and the key
-// that the last one has let in.
+// Settle marks the first login as complete. Later dials do not use the Prompter, and authenticate with the user name
+// and key of the last successful login.
 func (d *Dialer) Settle() {
-	d.user.showRefusals()
-	d.user.settled.Store(true)
+	d.prompter.showRefusals()
+	d.prompter.firstLoginDone.Store(true)
 }
 
-// Banner returns the last text that a node has sent during a login, which says why it refuses the user.
+// Banner returns the last authentication banner that a node sent. Nodes use the banner to explain why they refuse a
+// login.
 func (d *Dialer) Banner() string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.banner
 }
 
-func (d *Dialer) keepBanner(text string) error {
+func (d *Dialer) storeBanner(text string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.banner = strings.TrimSpace(safe.Text(text))
 	return nil
 }
 
-// host returns the host of a name that Nodes.Names or Learned has returned, or nil.
-func (d *Dialer) host(name string) *host {
+// hostByName returns the host for a name from Nodes.Names or Learned, or nil if there is none.
+func (d *Dialer) hostByName(name string) *host {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, h := range slices.Concat(d.known.hosts, d.learned) {
-		if h.typed == name {
+	for _, h := range slices.Concat(d.verifier.hosts, d.learned) {
+		if h.label == name {
 			return h
 		}
 	}
 	return nil
 }
 
-// Dial connects to a node and authenticates. The errors that would come again are resume.RefusedErrors.
+// Dial connects to a node and authenticates. Errors that a retry would not fix have type *resume.RefusedError.
 func (d *Dialer) Dial(ctx context.Context, name string) (*ssh.Client, error) {
 	client, err := d.dial(ctx, name)
-	if errors.As(err, new(*resume.RefusedError)) && !d.user.settled.Load() {
-		d.user.refusals = append(d.user.refusals, &resume.NodeError{Node: name, Err: err})
+	if errors.As(err, new(*resume.RefusedError)) && !d.prompter.firstLoginDone.Load() {
+		d.prompter.refusals = append(d.prompter.refusals, &resume.NodeError{Node: name, Err: err})
 	}
 	return client, err
 }
 
 func (d *Dialer) dial(ctx context.Context, name string) (*ssh.Client, error) {
-	h := d.host(name)
+	h := d.hostByName(name)
 	if h == nil {
 		return nil, lang.New("is no node of the cluster any more")
 	}
@@ -139,28 +142,28 @@ func (d *Dialer) dial(ctx context.Context, name string) (*ssh.Client, error) {
 		return d.dialProxy(ctx, h, o)
 	}
 	tcp := net.Dialer{Timeout: connectTimeout}
-	if h.voucher != nil {
-		tcp.Control = h.voucher.control
+	if h.referrer != nil {
+		tcp.Control = h.referrer.checkDialAddress
 	}
 	nc, err := tcp.DialContext(ctx, "tcp", h.address())
 	if err != nil {
-		return nil, short(err)
+		return nil, simplifyNetError(err)
 	}
 	remote := nc.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()
-	return d.logIn(ctx, h, route{conn: nc, remote: remote, local: remote.IsLoopback(), timeout: authTimeout, answered: func() {}})
+	return d.logIn(ctx, h, pendingConn{conn: nc, remote: remote, local: remote.IsLoopback(), timeout: authTimeout, onHostKey: func() {}})
 }
 
-// route is a connection to a node before the handshake.
-type route struct {
-	conn     net.Conn
-	remote   netip.Addr    // not valid through a proxy
-	local    bool          // the node is reached on loopback
-	timeout  time.Duration // for the node to show its host key
-	answered func()        // called when it has, before the user is asked
+// pendingConn is a connection to a node before the SSH handshake.
+type pendingConn struct {
+	conn      net.Conn
+	remote    netip.Addr    // the node's IP address; the zero value if a proxy is used
+	local     bool          // whether the node is reached through a loopback address
+	timeout   time.Duration // time allowed for the node to present its host key
+	onHostKey func()        // called when the host key arrives, before any prompt
 }
 
-// logIn runs the handshake until ctx ends. It closes the connection after an error.
-func (d *Dialer) logIn(ctx context.Context, h *host, r route) (*ssh.Client, error) {
+// logIn performs the SSH handshake and aborts it when ctx is done. It closes the connection on error.
+func (d *Dialer) logIn(ctx context.Context, h *host, r pendingConn) (*ssh.Client, error) {
 	defer context.AfterFunc(ctx, func() { r.conn.Close() })()
 	client, err := d.handshake(h, r)
 	if err != nil {
@@ -170,87 +173,90 @@ func (d *Dialer) logIn(ctx context.Context, h *host, r route) (*ssh.Client, erro
 }
 
 // handshake verifies the host and authenticates the user.
-func (d *Dialer) handshake(h *host, r route) (*ssh.Client, error) {
+func (d *Dialer) handshake(h *host, r pendingConn) (*ssh.Client, error) {
 	nc := r.conn
-	offer, done, err := d.keys.offerFor(h)
+	offer, done, err := d.keys.newKeyOffer(h)
 	defer done()
 	if err != nil {
 		return nil, err
 	}
-	extend := func() { _ = nc.SetDeadline(time.Now().Add(authTimeout)) }
-	wait := func() { _ = nc.SetDeadline(time.Time{}) } // for the user, as long as the node does
+	extendDeadline := func() { _ = nc.SetDeadline(time.Now().Add(authTimeout)) }
+	clearDeadline := func() { _ = nc.SetDeadline(time.Time{}) } // while the user is prompted, only the node's timeout applies
 	_ = nc.SetDeadline(time.Now().Add(r.timeout))
-	var wrongKey, notSigned error
-	offer.signs, offer.signed = wait, func(err error) {
-		notSigned = err
-		extend()
+	var hostKeyErr, signErr error
+	offer.beforeSign, offer.afterSign = clearDeadline, func(err error) {
+		signErr = err
+		extendDeadline()
 	}
-	var shown ssh.PublicKey // nil until the host key is accepted
+	var acceptedKey ssh.PublicKey // nil until the host key is accepted
 	conn, chans, reqs, err := ssh.NewClientConn(nc, h.address(), &ssh.ClientConfig{
-		User: offer.host.user, ClientVersion: version, Auth: offer.methods(), BannerCallback: d.keepBanner,
+		User: offer.host.user, ClientVersion: clientVersion, Auth: offer.authMethods(), BannerCallback: d.storeBanner,
 		HostKeyAlgorithms: hostKeyAlgorithms(h.config),
 		HostKeyCallback: func(_ string, _ net.Addr, key ssh.PublicKey) error {
-			if same(key, shown) { // a later exchange of keys
+			if keysEqual(key, acceptedKey) { // a rekey with the same host key
 				return nil
-			} else if shown != nil {
+			} else if acceptedKey != nil {
 				return errHostKey
 			}
-			r.answered()
-			wait()
-			defer extend()
-			wrongKey = d.known.judge(h, r.remote, key)
-			if wrongKey == nil {
-				shown = key
+			r.onHostKey()
+			clearDeadline()
+			defer extendDeadline()
+			hostKeyErr = d.verifier.verify(h, r.remote, key)
+			if hostKeyErr == nil {
+				acceptedKey = key
 			}
-			return wrongKey
+			return hostKeyErr
 		},
 	})
-	var broken net.Error
-	var disagree *ssh.AlgorithmNegotiationError
+	var netErr net.Error
+	var negotiationErr *ssh.AlgorithmNegotiationError
 	switch {
-	case wrongKey != nil:
-		return nil, &resume.RefusedError{Err: wrongKey}
-	case notSigned != nil: // also without an error, because the user would be a guest
-		_ = d.keepBanner("") // it is the node's answer to a guest
-		err = lang.New("%s: %s", resume.ErrKey, notSigned)
-		if d.user.settled.Load() {
-			return nil, err // no refusal, because the agent may sign the next time
+	case hostKeyErr != nil:
+		return nil, &resume.RefusedError{Err: hostKeyErr}
+	case signErr != nil: // fail even if the handshake succeeded, because the user would be logged in as a guest
+		_ = d.storeBanner("") // discard the banner, which refers to the guest login
+		err = lang.New("%s: %s", resume.ErrKey, signErr)
+		if d.prompter.firstLoginDone.Load() {
+			return nil, err // not a RefusedError, because the agent may sign on the next attempt
 		}
 		return nil, &resume.RefusedError{Err: lang.New("%s. -i KEY selects another one", err)}
 	case err == nil:
-	case errors.As(err, &disagree) && disagree.What == "host key":
+	case errors.As(err, &negotiationErr) && negotiationErr.What == "host key":
 		return nil, &resume.RefusedError{Err: lang.New("HostKeyAlgorithms in ssh_config does not allow the type of its key")}
-	case errors.As(err, &broken) || isEnd(err) || errors.Is(err, net.ErrClosed) || shown == nil:
-		return nil, short(err)
+	case errors.As(err, &netErr) || isClosedByPeer(err) || errors.Is(err, net.ErrClosed) || acceptedKey == nil:
+		return nil, simplifyNetError(err)
 	default:
 		return nil, &resume.RefusedError{Err: lang.New("none of your %d keys is let in as %s", len(offer.keys), offer.host.user)}
 	}
-	d.keys.succeeded(offer)
-	d.serve(h, conn, &voucher{host: h.named(), key: shown, local: r.local}, reqs)
-	wait()
+	d.keys.recordLogin(offer)
+	d.startDiscovery(h, conn, &referrer{host: h.configuredHost(), key: acceptedKey, local: r.local}, reqs)
+	clearDeadline()
 	none := make(chan *ssh.Request)
 	close(none)
 	return ssh.NewClient(conn, chans, none), nil
 }
 
-// serve learns the other nodes and the next host key from a node. Its goroutines end with the connection.
-func (d *Dialer) serve(h *host, conn ssh.Conn, v *voucher, reqs <-chan *ssh.Request) {
+// startDiscovery starts learning the other nodes' addresses and the next host key from a connected node. Its
+// goroutines exit when the connection closes.
+func (d *Dialer) startDiscovery(h *host, conn ssh.Conn, v *referrer, reqs <-chan *ssh.Request) {
 	if h.config.get("updatehostkeys") == "ask" {
-		d.user.warn("UpdateHostKeys ask counts as no, because only ssh can ask during a session.")
+		d.prompter.warn("UpdateHostKeys ask counts as no, because only ssh can ask during a session.")
 	}
-	over := make(chan struct{})
+	closed := make(chan struct{})
 	d.running.Go(func() {
-		defer close(over)
-		d.known.answer(h, conn, v, reqs)
+		defer close(closed)
+		d.verifier.handleGlobalRequests(h, conn, v, reqs)
 	})
 	d.learnNodes(conn, v)
-	d.running.Go(func() { d.relearnNodes(conn, v, over) })
+	d.running.Go(func() { d.refreshNodesLoop(conn, v, closed) })
 }
 
-// Wait returns when all connections are closed, their proxies have ended, and nothing writes to known_hosts any more.
+// Wait blocks until all connections are closed, their proxies have exited, and all writes to known_hosts have
+// finished.
 func (d *Dialer) Wait() { d.running.Wait() }
 
-// hostKeyAlgorithms returns those that the configuration allows. Nodes have no certificates.
+// hostKeyAlgorithms returns the host key algorithms that c allows. It omits certificate algorithms, because nodes
+// have no host certificates.
 func hostKeyAlgorithms(c config) []string {
 	var allowed []string
 	for _, name := range []string{ssh.KeyAlgoED25519, ssh.KeyAlgoECDSA256, ssh.KeyAlgoECDSA384, ssh.KeyAlgoECDSA521, ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256} {
@@ -259,41 +265,42 @@ func hostKeyAlgorithms(c config) []string {
 		}
 	}
 	if allowed == nil {
-		return []string{"none"} // an empty list would allow all
+		return []string{"none"} // an empty list would allow every algorithm
 	}
 	return allowed
 }
 
-// disconnected matches the library's error for a node that refuses a connection, which has no exported type.
-var disconnected = regexp.MustCompile(`ssh: disconnect, reason \d+: (".+")$`)
+// disconnectPattern matches the error text that x/crypto/ssh returns when a node refuses a connection with a
+// disconnect message. That error has no exported type.
+var disconnectPattern = regexp.MustCompile(`ssh: disconnect, reason \d+: (".+")$`)
 
 var (
-	errSilent error = lang.New("does not answer")
-	errEnded  error = lang.New("ended the connection")
+	errNoResponse   error = lang.New("does not answer")
+	errClosedByPeer error = lang.New("ended the connection")
 )
 
-// isEnd reports whether an error means that the other side has closed the connection.
-func isEnd(err error) bool {
+// isClosedByPeer reports whether an error means that the other side has closed the connection.
+func isClosedByPeer(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.ErrClosedPipe)
 }
 
-// short returns the reason in an error of the network, without the operation and the address.
-func short(err error) error {
+// simplifyNetError reduces a network error to its cause, without the operation and the address.
+func simplifyNetError(err error) error {
 	var op *net.OpError
 	var dns *net.DNSError
-	var late net.Error
+	var netErr net.Error
 	switch {
 	case errors.As(err, &dns):
 		return lang.New("unknown host")
-	case errors.As(err, &late) && late.Timeout():
-		return errSilent
+	case errors.As(err, &netErr) && netErr.Timeout():
+		return errNoResponse
 	case errors.As(err, &op):
 		text := op.Err.Error()
 		return errors.New(strings.TrimSpace(text[strings.LastIndex(text, ":")+1:]))
-	case isEnd(err):
-		return errEnded
+	case isClosedByPeer(err):
+		return errClosedByPeer
 	}
-	if m := disconnected.FindStringSubmatch(err.Error()); m != nil {
+	if m := disconnectPattern.FindStringSubmatch(err.Error()); m != nil {
 		if reason, err := strconv.Unquote(m[1]); err == nil {
 			return resume.DisconnectError(strings.TrimSuffix(safe.Line(reason), "."))
 		}

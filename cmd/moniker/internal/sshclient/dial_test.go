@@ -23,21 +23,21 @@ import (
 
 const acceptNew = "StrictHostKeyChecking accept-new"
 
-func TestWhatOnlySSHCanDoIsRefusedByName(t *testing.T) {
-	n, dir := node{key: "host"}.start(t), t.TempDir()
+func TestUnsupportedOptionIsNamedInError(t *testing.T) {
+	n, dir := fakeNode{key: "host"}.start(t), t.TempDir()
 	for option, want := range map[string]string{
 		"ProxyCommand -":                                  "only ssh can use -",
 		"ProxyCommand false %d":                           "%d has no value",
 		"ProxyCommand false\nProxyUseFdpass yes":          "ProxyUseFdpass",
 		"VerifyHostKeyDNS yes\nStrictHostKeyChecking yes": "VerifyHostKeyDNS",
 	} {
-		if _, err := dialer(t, &person{}, dir, n.address, option).Dial(t.Context(), n.address); !isRefusal(err) || !strings.Contains(err.Error(), want) {
+		if _, err := newTestDialer(t, &fakePrompter{}, dir, n.address, option).Dial(t.Context(), n.address); !isRefusal(err) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", option, err)
 		}
 	}
 }
 
-func TestRefusalOfAFullNodeIsShownAsItsText(t *testing.T) {
+func TestDialReturnsDisconnectMessageOfFullNode(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	var serving sync.WaitGroup
@@ -51,90 +51,90 @@ func TestRefusalOfAFullNodeIsShownAsItsText(t *testing.T) {
 		}
 	})
 	address := ln.Addr().String()
-	if _, err := dialer(t, &person{}, t.TempDir(), address, acceptNew).Dial(t.Context(), address); !errors.Is(err, resume.DisconnectError("Try again")) || isRefusal(err) {
+	if _, err := newTestDialer(t, &fakePrompter{}, t.TempDir(), address, acceptNew).Dial(t.Context(), address); !errors.Is(err, resume.DisconnectError("Try again")) || isRefusal(err) {
 		t.Errorf("refused with %#v", err)
 	}
 }
 
-// securityKey returns the files of a security key, which have only a handle.
-func securityKey(t *testing.T) files {
+// securityKeyFiles returns the key files for a FIDO security key. The private key file contains only a handle.
+func securityKeyFiles(t *testing.T) files {
 	key, err := ssh.ParsePublicKey(ssh.Marshal(struct{ Type, Key, Application string }{ssh.KeyAlgoSKED25519, strings.Repeat("k", 32), "ssh:"}))
 	must(t, err)
-	return files{"token": string(pem.EncodeToMemory(&pem.Block{Type: "OPENSSH PRIVATE KEY", Bytes: []byte("a handle")})), "token.pub": words(key)}
+	return files{"token": string(pem.EncodeToMemory(&pem.Block{Type: "OPENSSH PRIVATE KEY", Bytes: []byte("a handle")})), "token.pub": formatKey(key)}
 }
 
-func TestKeyThatOnlySSHCanUseIsLeftOutWithAWarning(t *testing.T) {
-	n, dir := node{key: "host"}.start(t), t.TempDir()
+func TestUnsupportedKeyIsSkippedWithWarning(t *testing.T) {
+	n, dir := fakeNode{key: "host"}.start(t), t.TempDir()
 	old := pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Headers: map[string]string{"Proc-Type": "4,ENCRYPTED"}})
 	for option, want := range map[string]string{
 		"PKCS11Provider /lib.so": "PKCS11Provider",
-		"IdentityFile " + write(t, dir, "lone", securityKey(t)["token"]): "lone is a kind of key",
-		"IdentityFile " + write(t, dir, "old", string(old)):              "old.pub is missing",
+		"IdentityFile " + writeFile(t, dir, "lone", securityKeyFiles(t)["token"]): "lone is a kind of key",
+		"IdentityFile " + writeFile(t, dir, "old", string(old)):                   "old.pub is missing",
 	} {
-		u := &person{}
-		login, err := visit(t, dialer(t, u, dir, n.address, option, acceptNew, "IdentityFile "+write(t, dir, "a", private(t, "a", ""))), n.address, n)
-		if said := fmt.Sprint(u.warnings); login != "alice with a" || !strings.Contains(said, want) || !strings.Contains(said, withoutKey.Error()) {
-			t.Errorf("%s: %q, %v, %s", option, login, err, said)
+		u := &fakePrompter{}
+		login, err := dialAndClose(t, newTestDialer(t, u, dir, n.address, option, acceptNew, "IdentityFile "+writeFile(t, dir, "a", privateKeyPEM(t, "a", ""))), n.address, n)
+		if warnings := fmt.Sprint(u.warnings); login != "alice with a" || !strings.Contains(warnings, want) || !strings.Contains(warnings, skippedKeyWarning.Error()) {
+			t.Errorf("%s: %q, %v, %s", option, login, err, warnings)
 		}
 	}
 }
 
-func TestRightPassphraseOfAnUnknownCipherIsNotCalledWrong(t *testing.T) {
+func TestUnsupportedCipherIsNotReportedAsWrongPassphrase(t *testing.T) {
 	rig.RequireTools(t, "ssh-keygen")
-	path, u := t.TempDir()+"/key", &person{answers: []string{"", "right"}}
+	path, u := t.TempDir()+"/key", &fakePrompter{answers: []string{"", "right"}}
 	rig.Run(t, exec.Command("ssh-keygen", "-t", "ed25519", "-a", "1", "-N", "right", "-Z", "aes256-gcm@openssh.com", "-f", path), time.Minute).Want(t, 0)
-	if _, err := loadKeyFile(path, &prompter{Prompter: u}).open(); !strings.Contains(fmt.Sprint(err), "ssh-add") || len(u.asked) != 2 {
+	if _, err := loadKeyFile(path, &prompter{Prompter: u}).decrypt(); !strings.Contains(fmt.Sprint(err), "ssh-add") || len(u.asked) != 2 {
 		t.Errorf("%v, after %q", err, u.asked)
 	}
 }
 
-// declining is an agent that signs only while it is willing.
-type declining struct {
+// refusingAgent is an SSH agent that refuses to sign unless allowSign is set.
+type refusingAgent struct {
 	agent.Agent
-	willing atomic.Bool
+	allowSign atomic.Bool
 }
 
-func (a *declining) Sign(key ssh.PublicKey, data []byte) (*ssh.Signature, error) {
-	if !a.willing.Load() {
+func (a *refusingAgent) Sign(key ssh.PublicKey, data []byte) (*ssh.Signature, error) {
+	if !a.allowSign.Load() {
 		return nil, errors.New("not confirmed")
 	}
 	return a.Agent.Sign(key, data)
 }
 
-func TestAgentThatDoesNotSignEndsOnlyTheFirstLogin(t *testing.T) {
-	n, keys := node{key: "host"}.start(t), &declining{Agent: agent.NewKeyring()}
+func TestAgentSigningFailureIsFatalOnlyAtFirstLogin(t *testing.T) {
+	n, keys := fakeNode{key: "host"}.start(t), &refusingAgent{Agent: agent.NewKeyring()}
 	must(t, keys.Add(agent.AddedKey{PrivateKey: rig.PrivateKey("a")}))
-	d := dialer(t, &person{}, t.TempDir(), n.address, acceptNew, "IdentityAgent "+serveAgent(t, keys))
+	d := newTestDialer(t, &fakePrompter{}, t.TempDir(), n.address, acceptNew, "IdentityAgent "+serveAgent(t, keys))
 	if _, err := d.Dial(t.Context(), n.address); !isRefusal(err) || !strings.Contains(err.Error(), "-i KEY") {
 		t.Errorf("at the first login: %v", err)
 	}
-	keys.willing.Store(true)
-	_, err := visit(t, d, n.address, n)
+	keys.allowSign.Store(true)
+	_, err := dialAndClose(t, d, n.address, n)
 	must(t, err)
 	d.Settle()
-	keys.willing.Store(false)
+	keys.allowSign.Store(false)
 	if _, err := d.Dial(t.Context(), n.address); isRefusal(err) || !errors.Is(err, resume.ErrKey) {
 		t.Errorf("at a later login: %v", err)
 	}
 }
 
-func TestNamedKeyLogsInOrIsAnError(t *testing.T) {
-	n, dir := node{key: "host"}.start(t), t.TempDir()
+func TestExplicitKeyNeverFallsBackToOtherKeys(t *testing.T) {
+	n, dir := fakeNode{key: "host"}.start(t), t.TempDir()
 	socket, _ := startAgent(t, "a", "b")
 	config := writeConfig(t, dir, acceptNew, "IdentityAgent "+socket)
 	for path, want := range map[string]string{
-		write(t, dir, "100% c", private(t, "c", "")):  "alice with c",
-		write(t, dir, "b.pub", words(public("b"))):    "alice with b",
-		write(t, dir, "c.pub", words(public("c"))):    "no agent has that key",
-		write(t, dir, "putty.ppk", "PuTTY-User-Key-"): "is no key in OpenSSH's format",
+		writeFile(t, dir, "100% c", privateKeyPEM(t, "c", "")):    "alice with c",
+		writeFile(t, dir, "b.pub", formatKey(testPublicKey("b"))): "alice with b",
+		writeFile(t, dir, "c.pub", formatKey(testPublicKey("c"))): "no agent has that key",
+		writeFile(t, dir, "putty.ppk", "PuTTY-User-Key-"):         "is no key in OpenSSH's format",
 		dir + "/gone": "no such file",
 	} {
-		nodes, err := Find(n.address, Options{Config: config, Key: path})
+		nodes, err := Resolve(n.address, Options{Config: config, Key: path})
 		must(t, err)
 		got := ""
-		d, err := nodes.Dialer(&person{})
+		d, err := nodes.Dialer(&fakePrompter{})
 		if err == nil {
-			got, err = visit(t, d, n.address, n)
+			got, err = dialAndClose(t, d, n.address, n)
 		}
 		if err != nil {
 			got = err.Error()
@@ -145,31 +145,31 @@ func TestNamedKeyLogsInOrIsAnError(t *testing.T) {
 	}
 }
 
-func TestNextNodeGetsTheNameAndTheKeyOfTheLogin(t *testing.T) {
-	a, b, dir := node{key: "host"}.start(t), node{key: "host"}.start(t), t.TempDir()
+func TestFailoverReusesUserAndKeyOfFirstLogin(t *testing.T) {
+	a, b, dir := fakeNode{key: "host"}.start(t), fakeNode{key: "host"}.start(t), t.TempDir()
 	socket, keys := startAgent(t, "b")
-	d := dialer(t, &person{}, dir, "n1,n2", acceptNew, "HostName 127.0.0.1", "IdentityFile "+write(t, dir, "a", private(t, "a", "")),
+	d := newTestDialer(t, &fakePrompter{}, dir, "n1,n2", acceptNew, "HostName 127.0.0.1", "IdentityFile "+writeFile(t, dir, "a", privateKeyPEM(t, "a", "")),
 		"Host n1", "Port "+a.port, "User bob", "IdentityAgent "+socket, "Host n2", "Port "+b.port)
-	_, err := visit(t, d, "n1", a)
+	_, err := dialAndClose(t, d, "n1", a)
 	must(t, err)
 	d.Settle()
 	must(t, keys.RemoveAll())
-	if login, err := visit(t, d, "n2", b); !errors.Is(err, resume.ErrKey) || isRefusal(err) {
+	if login, err := dialAndClose(t, d, "n2", b); !errors.Is(err, resume.ErrKey) || isRefusal(err) {
 		t.Errorf("while the agent lacks the key: %q, %v", login, err)
 	}
 	for _, name := range []string{"c", "b"} {
 		must(t, keys.Add(agent.AddedKey{PrivateKey: rig.PrivateKey(name)}))
 	}
-	if login, err := visit(t, d, "n2", b); login != "bob with b" {
+	if login, err := dialAndClose(t, d, "n2", b); login != "bob with b" {
 		t.Errorf("at the next node: %q, %v", login, err)
 	}
 }
 
-func TestPassphraseIsAskedForOnce(t *testing.T) {
-	n, dir, u := node{key: "host"}.start(t), t.TempDir(), &person{answers: []string{"wrong", "right"}}
-	d := dialer(t, u, dir, n.address, acceptNew, "IdentityFile "+write(t, dir, "locked", private(t, "a", "right")))
+func TestPassphraseIsNotRequestedAgainOnReconnect(t *testing.T) {
+	n, dir, u := fakeNode{key: "host"}.start(t), t.TempDir(), &fakePrompter{answers: []string{"wrong", "right"}}
+	d := newTestDialer(t, u, dir, n.address, acceptNew, "IdentityFile "+writeFile(t, dir, "locked", privateKeyPEM(t, "a", "right")))
 	for range 2 {
-		if login, err := visit(t, d, n.address, n); login != "alice with a" {
+		if login, err := dialAndClose(t, d, n.address, n); login != "alice with a" {
 			t.Errorf("%q, %v", login, err)
 		}
 		d.Settle()
@@ -179,11 +179,11 @@ func TestPassphraseIsAskedForOnce(t *testing.T) {
 	}
 }
 
-func TestWrongPassphraseAndForeignKeysAreRefusedForGood(t *testing.T) {
-	n, closed, dir := node{key: "host"}.start(t), node{key: "host", refuses: true}.start(t), t.TempDir()
-	d := dialer(t, &person{answers: []string{"1", "2", "3"}}, dir, n.address+","+closed.address, acceptNew,
-		"IdentityFile "+write(t, dir, "locked", private(t, "a", "right")))
-	for range 2 { // it is not asked for again at the next node
+func TestWrongPassphraseAndRejectedKeyArePermanentErrors(t *testing.T) {
+	n, closed, dir := fakeNode{key: "host"}.start(t), fakeNode{key: "host", rejectsLogins: true}.start(t), t.TempDir()
+	d := newTestDialer(t, &fakePrompter{answers: []string{"1", "2", "3"}}, dir, n.address+","+closed.address, acceptNew,
+		"IdentityFile "+writeFile(t, dir, "locked", privateKeyPEM(t, "a", "right")))
+	for range 2 { // the second dial must not prompt for the passphrase again
 		if _, err := d.Dial(t.Context(), n.address); !errors.Is(err, errPassphrase) || !isRefusal(err) {
 			t.Errorf("wrong passphrase: %v", err)
 		}
@@ -193,10 +193,10 @@ func TestWrongPassphraseAndForeignKeysAreRefusedForGood(t *testing.T) {
 	}
 }
 
-func TestKeysThatWereUsedAreOfferedLast(t *testing.T) {
-	o := &offer{signs: func() {}, signed: func(error) {}}
+func TestAlreadyUsedKeysAreOfferedLast(t *testing.T) {
+	o := &keyOffer{beforeSign: func() {}, afterSign: func(error) {}}
 	for _, name := range []string{"a", "b", "c"} {
-		o.keys = append(o.keys, identity{public: public(name), signer: rig.Key(name)})
+		o.keys = append(o.keys, identity{public: testPublicKey(name), signer: rig.Key(name)})
 	}
 	all, _ := o.signers()
 	_, err := all[0].Sign(nil, []byte("x"))

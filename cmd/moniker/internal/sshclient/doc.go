@@ -1,36 +1,39 @@
-// Package sshclient connects to the nodes of a cluster as OpenSSH would: it trusts the same hosts, and
-// logs in with the same key. It needs no terminal, because questions go to a Prompter.
+// Package sshclient connects to the nodes of a cluster as OpenSSH would. It trusts the same hosts and logs in with
+// the same key. It needs no terminal, because all prompts go through a Prompter.
 //
-// Where OpenSSH is installed, `ssh -G` reports what ~/.ssh/config says of a node. Otherwise the usual
-// files in ~/.ssh are used, and the configuration is not read. The rules are those of ssh_config(5)
-// and of the section on known_hosts in sshd(8). TestSameOutcomeAsOpenSSH compares them with ssh itself.
+// If OpenSSH is installed, the package runs `ssh -G` to get each node's settings from ~/.ssh/config. Otherwise it
+// uses the default files in ~/.ssh and does not read the configuration. It follows the rules in ssh_config(5) and in
+// the known_hosts section of sshd(8). TestSameOutcomeAsOpenSSH compares its behaviour with that of ssh.
 //
-// These differences are intended:
+// The following differences from OpenSSH are intentional:
 //
-//   - All nodes have one host key. So a node that known_hosts does not list is accepted if it shows the key of
-//     another node of the list. It is not recorded, because OpenSSH does not update a key that has two names.
-//   - An unknown node is refused if known_hosts has another key for a node of the list, or revokes the key for one.
-//   - The key of -i is offered before those of the agent.
-//   - A proxy can ask the user only at the first login. ProxyUseFdpass and "ProxyCommand -" are errors.
-//   - A key that only ssh can use is left out with a warning.
-//   - A wrong passphrase is an error, and so is an agent that does not sign. The next key would be another user's.
-//   - No line of known_hosts is removed.
+//   - All nodes share one host key, so a node that is missing from known_hosts is accepted if it presents the known
+//     key of another node on the command line. The node is not added to known_hosts, because OpenSSH does not update
+//     a key that is listed under two names.
+//   - An unknown node is refused if, for any node on the command line, known_hosts has a different key or revokes the
+//     presented key.
+//   - The key given with -i is offered before the agent's keys.
+//   - A proxy can prompt the user only during the first login. ProxyUseFdpass and "ProxyCommand -" are errors.
+//   - A key that only OpenSSH can use is skipped with a warning.
+//   - A wrong passphrase or an agent that refuses to sign is an error, because falling back to the next key would log
+//     in as a different user.
+//   - Lines are never removed from known_hosts.
 //
 // The files are:
 //
-//	nodes.go       the command line's list of nodes, and its options
-//	host.go        what ssh_config says of a node
-//	paths.go       the paths in ssh_config: blanks, ~, %h and ${NAME}
-//	knownhosts.go  reads and writes known_hosts and the lists of revoked keys
-//	hostkey.go     decides whether a node's key is trusted
-//	nextkey.go     learns the next host key while an operator changes it
+//	nodes.go       parses the node list and options on the command line
+//	host.go        resolves a node's ssh_config settings
+//	paths.go       handles spaces, ~, %h and ${NAME} in ssh_config paths
+//	knownhosts.go  reads and writes known_hosts, and reads lists of revoked keys
+//	hostkey.go     decides whether a node's host key is trusted
+//	nextkey.go     learns the next host key during a key rotation
 //	keyfile.go     reads the user's key files
-//	keys.go        which keys are offered, and in what order
+//	keys.go        selects and orders the keys to offer
 //	dial.go        connects to a node
 //	proxy.go       connects through ProxyJump or ProxyCommand
-//	proxyargs.go   the command line of a proxy
-//	tunnel.go      the process of a proxy, as a connection
-//	pacer.go       limits how often a proxy is started
-//	learned.go     learns the other nodes from one
-//	print.go       writes an ssh_config for those who stay with OpenSSH
+//	proxyargs.go   builds the command line of a proxy
+//	tunnel.go      wraps a proxy process as a net.Conn
+//	proxylimit.go  limits how often a proxy is started
+//	learned.go     learns the other nodes' addresses from a connected node
+//	print.go       generates an ssh_config for users of plain OpenSSH
 package sshclient

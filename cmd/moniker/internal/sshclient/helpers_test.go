@@ -27,13 +27,15 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func public(name string) ssh.PublicKey { return rig.Key(name).PublicKey() }
+func testPublicKey(name string) ssh.PublicKey { return rig.Key(name).PublicKey() }
 
-// words returns a key as TYPE BASE64.
-func words(key ssh.PublicKey) string { return strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key))) }
+// formatKey formats a public key as "TYPE BASE64".
+func formatKey(key ssh.PublicKey) string {
+	return strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key)))
+}
 
-// private returns the text of a key file, with a passphrase unless that is "".
-func private(t *testing.T, name, passphrase string) string {
+// privateKeyPEM returns the named test key in PEM format. The key is encrypted unless passphrase is empty.
+func privateKeyPEM(t *testing.T, name, passphrase string) string {
 	t.Helper()
 	block, err := ssh.MarshalPrivateKey(rig.PrivateKey(name), name)
 	if passphrase != "" {
@@ -43,8 +45,8 @@ func private(t *testing.T, name, passphrase string) string {
 	return string(pem.EncodeToMemory(block))
 }
 
-// write writes a file and its folders, and returns its path.
-func write(t *testing.T, dir, name, text string) string {
+// writeFile writes a file, creating its parent directories, and returns its path.
+func writeFile(t *testing.T, dir, name, text string) string {
 	t.Helper()
 	path := filepath.Join(dir, name)
 	must(t, os.MkdirAll(filepath.Dir(path), 0o700))
@@ -52,14 +54,14 @@ func write(t *testing.T, dir, name, text string) string {
 	return path
 }
 
-// read returns the text of a file, or "" if there is none.
-func read(path string) string {
+// readFileOrEmpty returns the contents of a file, or "" if it cannot be read.
+func readFileOrEmpty(path string) string {
 	data, _ := os.ReadFile(path)
 	return string(data)
 }
 
-// accept serves each connection of a listener until the test ends.
-func accept(t *testing.T, ln net.Listener, serve func(net.Conn)) {
+// serveConns serves each connection of a listener until the test ends.
+func serveConns(t *testing.T, ln net.Listener, serve func(net.Conn)) {
 	var running sync.WaitGroup
 	running.Go(func() {
 		for {
@@ -80,7 +82,7 @@ func accept(t *testing.T, ln net.Listener, serve func(net.Conn)) {
 	t.Cleanup(func() { ln.Close(); running.Wait() })
 }
 
-// startAgent runs an agent with these keys, and returns its socket.
+// startAgent starts an SSH agent with the named test keys, and returns its socket path and keyring.
 func startAgent(t *testing.T, names ...string) (string, agent.Agent) {
 	t.Helper()
 	keys := agent.NewKeyring()
@@ -97,38 +99,39 @@ func serveAgent(t *testing.T, keys agent.Agent) (socket string) {
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	ln, err := net.Listen("unix", filepath.Join(dir, "socket"))
 	must(t, err)
-	accept(t, ln, func(nc net.Conn) { _ = agent.ServeAgent(keys, nc) })
+	serveConns(t, ln, func(nc net.Conn) { _ = agent.ServeAgent(keys, nc) })
 	return ln.Addr().String()
 }
 
-// node is an SSH server on loopback. As a real node does, it lets in the first key that is offered, and guests.
-type node struct {
-	key      string   // the name of its host key
-	announce [][]byte // the host keys that it announces
-	signs    string   // the name of the key with which it answers each request for a proof
-	others   []string // the addresses that it names; nil: it refuses that request, as 0.2.0 does
-	refuses  bool     // it lets nobody in
+// fakeNode is an SSH server on a loopback address. Like a real node, it accepts the first key offered and also
+// accepts guests.
+type fakeNode struct {
+	key           string   // name of the test key that is the node's host key
+	announce      [][]byte // host keys that the node announces
+	proofKey      string   // name of the test key that signs host key proofs
+	peers         []string // node addresses to report; if nil, the request is rejected as in release 0.2.0
+	rejectsLogins bool     // if set, every login is rejected
 
 	address, port string
-	logins        chan string   // "USER with KEY" for each login
-	proved        chan struct{} // has a value for each proof
-	learned       chan struct{} // has a value for each client that has handled the announcement
+	logins        chan string   // receives "USER with KEY" for each login
+	proved        chan struct{} // receives a value for each host key proof
+	learned       chan struct{} // receives a value when a client has handled the announcement
 }
 
-// keyName returns whose key or certificate this is.
+// keyName returns the name of a test key or certificate, or the key type if the key is unknown.
 func keyName(key ssh.PublicKey) string {
-	if !same(key, bare(key)) {
-		return "the certificate of " + keyName(bare(key))
+	if !keysEqual(key, underlyingKey(key)) {
+		return "the certificate of " + keyName(underlyingKey(key))
 	}
 	for _, name := range []string{"a", "b", "c"} {
-		if same(key, public(name)) {
+		if keysEqual(key, testPublicKey(name)) {
 			return name
 		}
 	}
 	return key.Type()
 }
 
-func (n node) start(t *testing.T) *node {
+func (n fakeNode) start(t *testing.T) *fakeNode {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
@@ -136,7 +139,7 @@ func (n node) start(t *testing.T) *node {
 	n.learned = make(chan struct{}, 100)
 	_, n.port, _ = net.SplitHostPort(n.address)
 	as := func(key string) (*ssh.Permissions, error) {
-		if n.refuses {
+		if n.rejectsLogins {
 			return nil, errors.New("refused")
 		}
 		return &ssh.Permissions{Extensions: map[string]string{"key": key}}, nil
@@ -151,7 +154,7 @@ func (n node) start(t *testing.T) *node {
 		},
 	}
 	conf.AddHostKey(rig.Key(n.key))
-	accept(t, ln, func(nc net.Conn) {
+	serveConns(t, ln, func(nc net.Conn) {
 		if conn, chans, reqs, err := ssh.NewServerConn(nc, conf); err == nil {
 			n.logins <- conn.User() + " with " + conn.Permissions.Extensions["key"]
 			n.serve(conn, chans, reqs)
@@ -160,7 +163,7 @@ func (n node) start(t *testing.T) *node {
 	return &n
 }
 
-func (n *node) serve(conn ssh.Conn, chans <-chan ssh.NewChannel, reqs <-chan *ssh.Request) {
+func (n *fakeNode) serve(conn ssh.Conn, chans <-chan ssh.NewChannel, reqs <-chan *ssh.Request) {
 	if n.announce != nil {
 		var payload []byte
 		for _, key := range n.announce {
@@ -178,7 +181,7 @@ func (n *node) serve(conn ssh.Conn, chans <-chan ssh.NewChannel, reqs <-chan *ss
 			if !ok {
 				return
 			}
-			n.answer(conn, r)
+			n.handleRequest(conn, r)
 		case opened, ok := <-chans:
 			if !ok {
 				return
@@ -187,9 +190,9 @@ func (n *node) serve(conn ssh.Conn, chans <-chan ssh.NewChannel, reqs <-chan *ss
 			if err != nil {
 				return
 			}
-			if r, ok := <-requests; ok { // for the shell; ssh has asked for a proof before
+			if r, ok := <-requests; ok { // this is the shell request; ssh sends any proof request before it
 				for len(reqs) > 0 {
-					n.answer(conn, <-reqs)
+					n.handleRequest(conn, <-reqs)
 				}
 				_ = r.Reply(true, nil)
 				_, _ = ch.SendRequest("exit-status", false, []byte{0, 0, 0, 0})
@@ -199,14 +202,14 @@ func (n *node) serve(conn ssh.Conn, chans <-chan ssh.NewChannel, reqs <-chan *ss
 	}
 }
 
-func (n *node) answer(conn ssh.Conn, r *ssh.Request) {
+func (n *fakeNode) handleRequest(conn ssh.Conn, r *ssh.Request) {
 	switch {
-	case r.Type == resume.NodesRequest && n.others != nil:
-		_ = r.Reply(true, ssh.Marshal(resume.Nodes{Addresses: n.others}))
+	case r.Type == resume.NodesRequest && n.peers != nil:
+		_ = r.Reply(true, ssh.Marshal(resume.Nodes{Addresses: n.peers}))
 	case r.Type == proveHostKeys:
 		var proofs []byte
-		for _, key := range splitStrings(r.Payload) {
-			signature, _ := rig.Key(n.signs).Sign(rand.Reader, ssh.Marshal(struct{ Request, Session, Key []byte }{[]byte(r.Type), conn.SessionID(), key}))
+		for _, key := range parseSSHStrings(r.Payload) {
+			signature, _ := rig.Key(n.proofKey).Sign(rand.Reader, ssh.Marshal(struct{ Request, Session, Key []byte }{[]byte(r.Type), conn.SessionID(), key}))
 			proofs = append(proofs, ssh.Marshal(struct{ Signature []byte }{ssh.Marshal(signature)})...)
 		}
 		n.proved <- struct{}{}
@@ -216,52 +219,54 @@ func (n *node) answer(conn ssh.Conn, r *ssh.Request) {
 	}
 }
 
-// listed returns the line of known_hosts for the node with a key.
-func (n *node) listed(key string) string {
-	return withPort("127.0.0.1", n.port) + " " + words(public(key)) + "\n"
+// knownHostsLine returns a known_hosts line that lists the named test key for the node.
+func (n *fakeNode) knownHostsLine(key string) string {
+	return formatKnownHostsName("127.0.0.1", n.port) + " " + formatKey(testPublicKey(key)) + "\n"
 }
 
-// person is a Prompter that gives its answers in turn.
-type person struct {
+// fakePrompter is a Prompter that returns preset answers in order, and records prompts and warnings.
+type fakePrompter struct {
 	answers         []string
 	asked, warnings []string
 }
 
-func (u *person) Ask(question string) (string, error) {
-	u.asked = append(u.asked, question)
-	if len(u.answers) == 0 {
+func (p *fakePrompter) Ask(question string) (string, error) {
+	p.asked = append(p.asked, question)
+	if len(p.answers) == 0 {
 		return "", io.EOF
 	}
-	answer := u.answers[0]
-	u.answers = u.answers[1:]
+	answer := p.answers[0]
+	p.answers = p.answers[1:]
 	return answer, nil
 }
 
-func (u *person) AskSecret(question string) (string, error) { return u.Ask(question) }
-func (u *person) Warn(text string)                          { u.warnings = append(u.warnings, text) }
+func (p *fakePrompter) AskSecret(question string) (string, error) { return p.Ask(question) }
+func (p *fakePrompter) Warn(text string)                          { p.warnings = append(p.warnings, text) }
 
-// writeConfig writes an ssh_config. Behind the options it has those that keep ssh from the files and the agent of this machine.
+// writeConfig writes an ssh_config with the given options and returns its path. It appends defaults that isolate ssh
+// from this machine's files and agent.
 func writeConfig(t *testing.T, dir string, options ...string) string {
 	t.Helper()
 	rig.RequireTools(t, "ssh")
-	return write(t, dir, "config", strings.Join(slices.Concat(options, []string{
+	return writeFile(t, dir, "config", strings.Join(slices.Concat(options, []string{
 		"Match all", "User alice", "UserKnownHostsFile " + dir + "/known_hosts", "GlobalKnownHostsFile " + dir + "/global",
 		"IdentityAgent none", "IdentityFile none",
 	}), "\n")+"\n")
 }
 
-// dialer returns a Dialer for a list of nodes, whose known_hosts is in dir.
-func dialer(t *testing.T, u Prompter, dir, list string, options ...string) *Dialer {
+// newTestDialer returns a Dialer for a list of nodes. The Dialer uses the known_hosts file in dir.
+func newTestDialer(t *testing.T, u Prompter, dir, list string, options ...string) *Dialer {
 	t.Helper()
-	nodes, err := Find(list, Options{Config: writeConfig(t, dir, options...)})
+	nodes, err := Resolve(list, Options{Config: writeConfig(t, dir, options...)})
 	must(t, err)
 	d, err := nodes.Dialer(u)
 	must(t, err)
 	return d
 }
 
-// visit logs in at a node and leaves again. It waits for a next host key that the node announces.
-func visit(t *testing.T, d *Dialer, name string, n *node) (login string, err error) {
+// dialAndClose logs in to a node, disconnects, and returns the login as "USER with KEY". If the node announces host
+// keys, it waits for the client to handle them before disconnecting.
+func dialAndClose(t *testing.T, d *Dialer, name string, n *fakeNode) (login string, err error) {
 	t.Helper()
 	conn, err := d.Dial(t.Context(), name)
 	if err != nil {

@@ -19,85 +19,87 @@ const (
 	userConfig = "~/.ssh/config"
 )
 
-// host has the configuration of a node before it is dialled. It does not change.
+// host holds the resolved SSH configuration for one node. It is immutable.
 type host struct {
 	target     target
-	typed      string // HOST or HOST:PORT, as the user wrote it
+	label      string // HOST or HOST:PORT, as the user wrote it
 	config     config
-	configFile string // of -F, or ""
+	configFile string // the file given with -F, or ""
 
-	name string // of the machine
+	name string // the resolved HostName
 	port string
 	user string
-	home string // the folder that ~ stands for
+	home string // the directory that ~ expands to
 
-	keys        []string // the files of IdentityFile
-	certs       []string // the files of CertificateFile
-	agent       string   // its socket; "" for none
-	userFiles   []string // with host keys; new ones are added to the first
-	globalFiles []string // with host keys
+	keys        []string // IdentityFile paths
+	certs       []string // CertificateFile paths
+	agent       string   // the SSH agent's socket, or "" for no agent
+	userFiles   []string // the user's known_hosts files; new keys are added to the first
+	globalFiles []string // the system-wide known_hosts files
 
-	unread  string   // the user's ssh_config, if there is one and no OpenSSH
-	voucher *voucher // nil unless another node has named this one
+	ignoredConfig string    // the path of the user's ssh_config if it is ignored because OpenSSH is not installed
+	referrer      *referrer // nil unless this host was learned from another node
 }
 
-// config is the output of ssh -G: the values of each option, whose name is in lower case.
+// config is the parsed output of ssh -G. It maps each lower-case option name to its values.
 type config map[string][]string
 
-// name returns the value of an option for which "none" is a name like any other.
-func (c config) name(option string) string {
+// getRaw returns the first value of an option, without treating "none" as unset.
+func (c config) getRaw(option string) string {
 	if values := c[option]; len(values) > 0 {
 		return values[0]
 	}
 	return ""
 }
 
-// get returns the value of an option, or "" if it has none.
+// get returns the value of an option, or "" if it is unset or "none".
 func (c config) get(option string) string {
-	if value := c.name(option); value != "none" {
+	if value := c.getRaw(option); value != "none" {
 		return value
 	}
 	return ""
 }
 
-// on and off report whether an option is set so. ssh -G prints some as yes or no, and others as true or false.
-func (c config) on(option string) bool  { return c.get(option) == "yes" || c.get(option) == "true" }
-func (c config) off(option string) bool { return c.get(option) == "no" || c.get(option) == "false" }
+// isOn and isOff report whether a boolean option is enabled or disabled. ssh -G prints some options as yes or no, and
+// others as true or false.
+func (c config) isOn(option string) bool  { return c.get(option) == "yes" || c.get(option) == "true" }
+func (c config) isOff(option string) bool { return c.get(option) == "no" || c.get(option) == "false" }
 
-// allows reports whether an option with a list of algorithms has one of these. An option that is not set allows all.
+// allows reports whether the algorithm list in an option includes any of the given names. An unset option allows
+// every algorithm.
 func (c config) allows(option string, names ...string) bool {
 	list := c.get(option)
 	return list == "" || slices.ContainsFunc(names, func(name string) bool { return matchList(list, name) })
 }
 
-// withoutOpenSSH returns the configuration that is used where ssh is not installed.
-func withoutOpenSSH(t target, o Options) config {
+// fallbackConfig returns the configuration to use when OpenSSH is not installed.
+func fallbackConfig(t target, o Options) config {
 	c := config{
 		"hostname": {t.name}, "port": {cmp.Or(t.port, sshPort)}, "user": {cmp.Or(t.user, localUser())},
 		"userknownhostsfile": {"~/.ssh/known_hosts ~/.ssh/known_hosts2"}, "globalknownhostsfile": {globalHosts + " " + globalHosts + "2"},
 		"stricthostkeychecking": {"ask"}, "updatehostkeys": {"yes"},
 	}
-	if o.Key == "" { // not in the order of ssh, because users of 0.2.0 would get another key, and so be another user
+	if o.Key == "" { // the order is that of release 0.2.0, not OpenSSH, so that its users keep their key and identity
 		c["identityfile"] = []string{"~/.ssh/id_ed25519", "~/.ssh/id_ecdsa", "~/.ssh/id_rsa"}
 	}
 	return c
 }
 
-// look finds out what is known of a node.
-func look(t target, o Options) (*host, error) {
+// resolveHost determines a node's SSH configuration, using ssh -G if OpenSSH is installed.
+func resolveHost(t target, o Options) (*host, error) {
 	home, _ := os.UserHomeDir()
 	ssh, err := exec.LookPath("ssh")
 	if err != nil {
 		if o.Config != "" {
 			return nil, cli.Failf("Install it, or leave -F out.", "Only OpenSSH can read %s, and it is not installed.", cli.Path(o.Config))
 		}
-		h, err := newHost(t, withoutOpenSSH(t, o), "", home)
-		if path := expandHome(userConfig, home); err == nil && exists(path) {
-			h.unread = path
+		h, err := newHost(t, fallbackConfig(t, o), "", home)
+		if path := expandHome(userConfig, home); err == nil && fileExists(path) {
+			h.ignoredConfig = path
 		}
 		return h, err
 	}
-	c, err := askOpenSSH(ssh, t, o)
+	c, err := queryOpenSSHConfig(ssh, t, o)
 	if err != nil {
 		return nil, err
 	}
@@ -107,8 +109,8 @@ func look(t target, o Options) (*host, error) {
 	return newHost(t, c, o.Config, home)
 }
 
-// askOpenSSH runs ssh -G.
-func askOpenSSH(ssh string, t target, o Options) (config, error) {
+// queryOpenSSHConfig runs ssh -G for a target and parses the output.
+func queryOpenSSHConfig(ssh string, t target, o Options) (config, error) {
 	args := []string{"-G", "-T"}
 	for _, option := range [][2]string{{"-F", o.Config}, {"-p", t.port}, {"-l", t.user}} {
 		if option[1] != "" {
@@ -116,7 +118,7 @@ func askOpenSSH(ssh string, t target, o Options) (config, error) {
 		}
 	}
 	if o.Key != "" {
-		args = append(args, "-o", "IdentityFile=none") // as with ssh -i, the usual files are left out
+		args = append(args, "-o", "IdentityFile=none") // as with ssh -i, skip the default key files
 	}
 	var errs bytes.Buffer
 	cmd := exec.Command(ssh, append(args, t.name)...)
@@ -138,11 +140,11 @@ func askOpenSSH(ssh string, t target, o Options) (config, error) {
 	return c, nil
 }
 
-// newHost expands the paths that ssh -G prints as they are written.
+// newHost builds a host from its configuration. It expands the paths that ssh -G prints unexpanded.
 func newHost(t target, c config, configFile, home string) (*host, error) {
-	h := &host{target: t, typed: t.name, config: c, configFile: configFile, name: c.name("hostname"), port: c.get("port"), user: c.name("user"), home: home}
+	h := &host{target: t, label: t.name, config: c, configFile: configFile, name: c.getRaw("hostname"), port: c.get("port"), user: c.getRaw("user"), home: home}
 	if t.port != "" {
-		h.typed = net.JoinHostPort(t.name, t.port)
+		h.label = net.JoinHostPort(t.name, t.port)
 	}
 	var err error
 	if h.keys, err = h.expandPaths("IdentityFile"); err != nil {
@@ -164,27 +166,30 @@ func newHost(t target, c config, configFile, home string) (*host, error) {
 	return h, nil
 }
 
-// named returns the host of the user's list whose configuration applies.
-func (h *host) named() *host {
-	if h.voucher != nil {
-		return h.voucher.host
+// configuredHost returns the command-line host whose configuration applies to h. That is h itself unless h was
+// learned from another node.
+func (h *host) configuredHost() *host {
+	if h.referrer != nil {
+		return h.referrer.host
 	}
 	return h
 }
 
-// address returns where to connect to.
+// address returns the host:port to dial.
 func (h *host) address() string { return net.JoinHostPort(h.name, h.port) }
 
-func (h *host) sameAddress(o *host) bool { return h.address() == o.address() }
+func (h *host) hasSameAddress(o *host) bool { return h.address() == o.address() }
 
-// alias returns HostKeyAlias, or "".
-func (h *host) alias() string { return h.config.name("hostkeyalias") }
+// hostKeyAlias returns the value of the HostKeyAlias option, or "".
+func (h *host) hostKeyAlias() string { return h.config.getRaw("hostkeyalias") }
 
-// knownAs returns the name under which known_hosts has the host's key.
-func (h *host) knownAs() string { return strings.ToLower(cmp.Or(h.alias(), withPort(h.name, h.port))) }
+// knownHostsName returns the name under which known_hosts lists the host's key.
+func (h *host) knownHostsName() string {
+	return strings.ToLower(cmp.Or(h.hostKeyAlias(), formatKnownHostsName(h.name, h.port)))
+}
 
-// withPort returns a name and a port as known_hosts has them.
-func withPort(name, port string) string {
+// formatKnownHostsName formats a host name and port in known_hosts syntax.
+func formatKnownHostsName(name, port string) string {
 	if port == sshPort {
 		return name
 	}

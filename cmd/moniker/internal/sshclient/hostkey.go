@@ -12,165 +12,170 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// hostKeys decides whether the key of a node is trusted. Its methods are safe for concurrent use.
-type hostKeys struct {
-	hosts []*host // that the user has named
-	user  *prompter
+// hostKeyVerifier decides whether a node's host key is trusted. Its methods are safe for concurrent use.
+type hostKeyVerifier struct {
+	hosts    []*host // the hosts given on the command line
+	prompter *prompter
 
-	mu       sync.Mutex    // held while the user is asked, and while known_hosts is read or written
-	accepted ssh.PublicKey // in this run, although known_hosts did not have it
-	declined ssh.PublicKey // by the user
+	mu       sync.Mutex    // held during prompts and while known_hosts is read or written
+	accepted ssh.PublicKey // the key accepted in this run although it was not in known_hosts
+	declined ssh.PublicKey // the key that the user has rejected
 }
 
-// errHostKey means that a node is not what it says it is, as far as is known.
+// errHostKey means that a node's host key failed verification.
 var errHostKey error = lang.New("the host key is not the right one")
 
 var errDeclined error = lang.New("you have not accepted its host key")
 
-// judge accepts or refuses the key that a host at an address has shown. Through a proxy the address is not valid.
-func (k *hostKeys) judge(h *host, remote netip.Addr, key ssh.PublicKey) error {
+// verify returns an error unless the host key that h presented is trusted. The remote address is the zero value for a
+// connection through a proxy.
+func (k *hostKeyVerifier) verify(h *host, remote netip.Addr, key ssh.PublicKey) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if err := h.checkRevoked(key); err != nil {
 		return err
 	}
-	if h.voucher != nil {
-		return h.judgeLearned(key)
+	if h.referrer != nil {
+		return h.verifyLearnedHostKey(key)
 	}
-	if h.config.on("nohostauthenticationforlocalhost") && remote.IsLoopback() && h.alias() == "" {
+	if h.config.isOn("nohostauthenticationforlocalhost") && remote.IsLoopback() && h.hostKeyAlias() == "" {
 		return nil
 	}
-	found, withoutPort, err := h.find(key)
+	found, withoutPort, err := h.findKey(key)
 	if err != nil {
 		return err
 	}
-	if err := found.objection(key); err != nil {
-		if !h.config.off("stricthostkeychecking") {
+	if err := found.conflictError(key); err != nil {
+		if !h.config.isOff("stricthostkeychecking") {
 			return err
 		}
-		k.user.warn("%s: %s. StrictHostKeyChecking is off, so the login continues.", h.typed, err)
-		return k.accept(key, func() error { return nil })
+		k.prompter.warn("%s: %s. StrictHostKeyChecking is off, so the login continues.", h.label, err)
+		return k.acceptUnknownKey(key, func() error { return nil })
 	}
-	if err := k.checkAddress(h, remote, withoutPort, key); err != nil {
+	if err := k.checkHostIP(h, remote, withoutPort, key); err != nil {
 		return err
 	}
-	vouched := found.status == known || slices.ContainsFunc(k.hosts, func(o *host) bool { return o != h && o.knows(key) })
-	if err := k.checkOthers(h, key, found.status == known, vouched); err != nil || vouched {
+	vouched := found.status == keyKnown || slices.ContainsFunc(k.hosts, func(o *host) bool { return o != h && o.isKnownKey(key) })
+	if err := k.checkOtherHosts(h, key, found.status == keyKnown, vouched); err != nil || vouched {
 		return err
 	}
-	return k.accept(key, func() error { return k.admit(h, key) })
+	return k.acceptUnknownKey(key, func() error { return k.approveAndRecordKey(h, key) })
 }
 
-// checkOthers reports what speaks against a key under the other names of the list, because all nodes have one key.
-// That is only a warning if h is listed with the key, or if a name has another key and a further one vouches for this one.
-func (k *hostKeys) checkOthers(h *host, key ssh.PublicKey, listed, vouched bool) error {
+// checkOtherHosts returns an error if key is revoked for another command-line host or differs from that host's known
+// key, because all nodes share one key. It only warns if known_hosts lists the key for h itself, or if one host has a
+// different key but the presented key is known for a third host.
+func (k *hostKeyVerifier) checkOtherHosts(h *host, key ssh.PublicKey, listed, vouched bool) error {
 	for _, o := range k.hosts {
 		if o == h {
 			continue
 		}
-		found, _, err := o.find(key)
+		found, _, err := o.findKey(key)
 		err = cmp.Or(o.checkRevoked(key), err)
-		lax := err == nil && ((vouched && found.status == changed) || (h.config.off("stricthostkeychecking") && o.config.off("stricthostkeychecking")))
-		err = cmp.Or(err, found.objection(key))
+		warnOnly := err == nil && ((vouched && found.status == keyChanged) || (h.config.isOff("stricthostkeychecking") && o.config.isOff("stricthostkeychecking")))
+		err = cmp.Or(err, found.conflictError(key))
 		switch {
 		case err == nil:
-		case listed || lax:
-			k.user.warn("%s: %s.", o.typed, err)
+		case listed || warnOnly:
+			k.prompter.warn("%s: %s.", o.label, err)
 		default:
-			return lang.New("for %s, %s", o.typed, err)
+			return lang.New("for %s, %s", o.label, err)
 		}
 	}
 	return nil
 }
 
-// find looks a key up under the host's name. If the name is not listed with its port, a line without
-// a port can make the key known. Other keys without a port do not count, because they are another server's.
-func (h *host) find(key ssh.PublicKey) (found finding, withoutPort bool, err error) {
-	found, err = h.lookUp(h.knownAs(), "HOSTNAME", key)
-	if err == nil && found.status == unknown && h.alias() == "" && h.port != sshPort {
-		if other, _ := h.lookUp(strings.ToLower(h.name), "", key); other.status == known {
-			return finding{status: known}, true, nil
+// findKey looks up key in known_hosts under the host's name. If there is no entry with the host's port, a matching
+// entry without a port is accepted. A different key without a port is not a conflict, because it belongs to another
+// server.
+func (h *host) findKey(key ssh.PublicKey) (found lookupResult, withoutPort bool, err error) {
+	found, err = h.searchKnownHosts(h.knownHostsName(), "HOSTNAME", key)
+	if err == nil && found.status == keyUnknown && h.hostKeyAlias() == "" && h.port != sshPort {
+		if other, _ := h.searchKnownHosts(strings.ToLower(h.name), "", key); other.status == keyKnown {
+			return lookupResult{status: keyKnown}, true, nil
 		}
 	}
 	return found, false, err
 }
 
-// knows reports whether known_hosts has a key for the host.
-func (h *host) knows(key ssh.PublicKey) bool {
-	found, _, err := h.find(key)
-	return err == nil && found.status == known && h.checkRevoked(key) == nil
+// isKnownKey reports whether known_hosts lists key for the host and the key is not revoked.
+func (h *host) isKnownKey(key ssh.PublicKey) bool {
+	found, _, err := h.findKey(key)
+	return err == nil && found.status == keyKnown && h.checkRevoked(key) == nil
 }
 
-// objection returns an error if known_hosts speaks against a key.
-func (f finding) objection(key ssh.PublicKey) error {
+// conflictError returns an error if the lookup found that key is revoked or that the host has a different key.
+func (f lookupResult) conflictError(key ssh.PublicKey) error {
 	switch f.status {
-	case revoked:
-		return lang.New("%s: %s revokes %s", errHostKey, f.where, ssh.FingerprintSHA256(key))
-	case changed:
+	case keyRevoked:
+		return lang.New("%s: %s revokes %s", errHostKey, f.location, ssh.FingerprintSHA256(key))
+	case keyChanged:
 		return lang.New("%s: %s has another one. If an operator confirms that the key is %s now, delete that line",
-			errHostKey, f.where, ssh.FingerprintSHA256(key))
+			errHostKey, f.location, ssh.FingerprintSHA256(key))
 	}
 	return nil
 }
 
-// accept takes a key that known_hosts does not have, if decide agrees. All nodes have one key, so
-// that is decided once in a run, and not after the first login.
-func (k *hostKeys) accept(key ssh.PublicKey, decide func() error) error {
-	switch print := ssh.FingerprintSHA256(key); {
-	case same(k.accepted, key):
+// acceptUnknownKey trusts a key that is not in known_hosts if the approve callback returns nil. Because all nodes
+// share one key, only one such key is accepted per run, and only during the first login.
+func (k *hostKeyVerifier) acceptUnknownKey(key ssh.PublicKey, approve func() error) error {
+	switch fingerprint := ssh.FingerprintSHA256(key); {
+	case keysEqual(k.accepted, key):
 		return nil
 	case k.accepted != nil:
-		return lang.New("%s: it is %s, and the other nodes have %s", errHostKey, print, ssh.FingerprintSHA256(k.accepted))
-	case k.user.settled.Load():
-		return lang.New("%s: %s is not known", errHostKey, print)
+		return lang.New("%s: it is %s, and the other nodes have %s", errHostKey, fingerprint, ssh.FingerprintSHA256(k.accepted))
+	case k.prompter.firstLoginDone.Load():
+		return lang.New("%s: %s is not known", errHostKey, fingerprint)
 	}
-	if err := decide(); err != nil {
+	if err := approve(); err != nil {
 		return err
 	}
 	k.accepted = key
 	return nil
 }
 
-// admit applies StrictHostKeyChecking to the key of a host that is not listed, and records it.
-func (k *hostKeys) admit(h *host, key ssh.PublicKey) error {
-	print, dns := ssh.FingerprintSHA256(key), ""
-	if h.config.get("verifyhostkeydns") != "" && !h.config.off("verifyhostkeydns") {
-		dns = k.user.lang.Text(". Only ssh can use VerifyHostKeyDNS")
+// approveAndRecordKey applies StrictHostKeyChecking to the key of an unknown host, and adds an approved key to
+// known_hosts.
+func (k *hostKeyVerifier) approveAndRecordKey(h *host, key ssh.PublicKey) error {
+	fingerprint, dns := ssh.FingerprintSHA256(key), ""
+	if h.config.get("verifyhostkeydns") != "" && !h.config.isOff("verifyhostkeydns") {
+		dns = k.prompter.lang.Text(". Only ssh can use VerifyHostKeyDNS")
 	}
 	refuse := func(option string) error {
-		return lang.New("the host key %s is not known, and ssh_config says %s%s", print, option, dns)
+		return lang.New("the host key %s is not known, and ssh_config says %s%s", fingerprint, option, dns)
 	}
 	asks := h.config.get("stricthostkeychecking") == "ask"
 	switch {
-	case h.config.on("stricthostkeychecking"):
+	case h.config.isOn("stricthostkeychecking"):
 		return refuse("StrictHostKeyChecking yes")
 	case len(h.userFiles) == 0:
 		return refuse("UserKnownHostsFile none")
-	case asks && h.config.on("batchmode"):
+	case asks && h.config.isOn("batchmode"):
 		return refuse("BatchMode yes")
-	case same(k.declined, key):
+	case keysEqual(k.declined, key):
 		return errDeclined
 	case asks:
-		question := k.user.lang.Text("The key of %s is not known here%s. Its fingerprint is\n  %s\nAn operator can tell you whether that is right. Is it?", h.typed, dns, print)
-		if err := k.confirm(question, print); err != nil {
+		question := k.prompter.lang.Text("The key of %s is not known here%s. Its fingerprint is\n  %s\nAn operator can tell you whether that is right. Is it?", h.label, dns, fingerprint)
+		if err := k.confirm(question, fingerprint); err != nil {
 			k.declined = key
 			return err
 		}
 	}
-	if err := h.record(key); err != nil {
-		k.user.warn("the host key cannot be recorded: %s.", err)
+	if err := h.addToKnownHosts(key); err != nil {
+		k.prompter.warn("the host key cannot be recorded: %s.", err)
 	}
 	return nil
 }
 
-// confirm returns nil if the user answers with yes or with the fingerprint. It asks again unless the answer is no or empty.
-func (k *hostKeys) confirm(question, print string) error {
-	k.user.showRefusals()
-	for question += " (yes/no) "; ; question = k.user.lang.Text("Type yes, no or the fingerprint: ") {
-		answer, err := k.user.Ask(question)
+// confirm prompts the user and returns nil if the answer is "yes" or the fingerprint. It returns errDeclined for "no"
+// or an empty answer, and prompts again for anything else.
+func (k *hostKeyVerifier) confirm(question, fingerprint string) error {
+	k.prompter.showRefusals()
+	for question += " (yes/no) "; ; question = k.prompter.lang.Text("Type yes, no or the fingerprint: ") {
+		answer, err := k.prompter.Ask(question)
 		answer = strings.TrimSpace(answer)
 		switch {
-		case err != nil, strings.EqualFold(answer, "yes"), answer == print:
+		case err != nil, strings.EqualFold(answer, "yes"), answer == fingerprint:
 			return err
 		case strings.EqualFold(answer, "no"), answer == "":
 			return errDeclined
@@ -178,25 +183,26 @@ func (k *hostKeys) confirm(question, print string) error {
 	}
 }
 
-// checkAddress applies CheckHostIP: known_hosts must not have another key for the node's IP address.
-func (k *hostKeys) checkAddress(h *host, remote netip.Addr, withoutPort bool, key ssh.PublicKey) error {
-	if !h.config.on("checkhostip") || !remote.IsValid() || remote.IsLoopback() || withPort(remote.String(), h.port) == h.name {
+// checkHostIP implements the CheckHostIP option. It checks that known_hosts has no different key for the node's IP
+// address.
+func (k *hostKeyVerifier) checkHostIP(h *host, remote netip.Addr, withoutPort bool, key ssh.PublicKey) error {
+	if !h.config.isOn("checkhostip") || !remote.IsValid() || remote.IsLoopback() || formatKnownHostsName(remote.String(), h.port) == h.name {
 		return nil
 	}
-	found, err := h.lookUp(withPort(remote.String(), h.port), "ADDRESS", key)
-	if err == nil && found.status != changed && withoutPort {
-		found, err = h.lookUp(remote.String(), "", key)
+	found, err := h.searchKnownHosts(formatKnownHostsName(remote.String(), h.port), "ADDRESS", key)
+	if err == nil && found.status != keyChanged && withoutPort {
+		found, err = h.searchKnownHosts(remote.String(), "", key)
 	}
-	if err != nil || found.status != changed {
+	if err != nil || found.status != keyChanged {
 		return err
 	}
-	conflict := lang.New("CheckHostIP is on, and %s has another key for %s", found.where, remote)
+	conflict := lang.New("CheckHostIP is on, and %s has another key for %s", found.location, remote)
 	switch {
-	case h.config.off("stricthostkeychecking"):
-		k.user.warn("%s.", conflict)
+	case h.config.isOff("stricthostkeychecking"):
+		k.prompter.warn("%s.", conflict)
 		return nil
-	case h.config.get("stricthostkeychecking") == "ask" && !h.config.on("batchmode") && !k.user.settled.Load():
-		return k.confirm(k.user.lang.Text("%s.\nContinue?", conflict), ssh.FingerprintSHA256(key))
+	case h.config.get("stricthostkeychecking") == "ask" && !h.config.isOn("batchmode") && !k.prompter.firstLoginDone.Load():
+		return k.confirm(k.prompter.lang.Text("%s.\nContinue?", conflict), ssh.FingerprintSHA256(key))
 	}
 	return lang.New("%s: %s", errHostKey, conflict)
 }

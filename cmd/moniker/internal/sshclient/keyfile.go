@@ -14,36 +14,37 @@ import (
 )
 
 const (
-	maxKeyFile = 1 << 20
-	maxTries   = 3 // for a passphrase
+	maxKeyFileSize        = 1 << 20
+	maxPassphraseAttempts = 3
 )
 
 var errPassphrase error = lang.New("wrong passphrase")
 
-// keyFile is a file of IdentityFile or -i. It is an ssh.Signer. A file with a passphrase is opened only when
-// a node wants its key. If only its public key is known, it selects that key in the agent.
+// keyFile is an ssh.Signer for a key file given with IdentityFile or -i. An encrypted key is decrypted only when a
+// node requests a signature. A file with only a public key selects the matching key in the agent.
 type keyFile struct {
-	path    string
-	public  ssh.PublicKey // nil if it is not known
-	ignored error         // why ssh does not sign with it either
-	foreign error         // why only ssh can sign with it
-	user    *prompter
+	path           string
+	public         ssh.PublicKey // nil if the public key is unknown
+	unusableErr    error         // set if OpenSSH would not sign with the file either
+	unsupportedErr error         // set if OpenSSH can sign with the file but this package cannot
+	prompter       *prompter
 
-	mu     sync.Mutex // held while the user is asked
-	data   []byte
-	signer ssh.Signer // nil until it is opened
-	closed error      // why it is not going to be
+	mu         sync.Mutex // held during the passphrase prompt
+	data       []byte
+	signer     ssh.Signer // nil until the key is decrypted
+	decryptErr error      // set once decryption has failed permanently
 }
 
-// loadKeyFile reads a key file. As with ssh, the public key is that of the file itself, of FILE.pub, or of the private key.
+// loadKeyFile reads a key file. Like ssh, it takes the public key from the file itself, from FILE.pub, or from the
+// private key, in that order.
 func loadKeyFile(path string, user *prompter) *keyFile {
-	f := &keyFile{path: path, user: user}
-	f.public = publicIn(path)
+	f := &keyFile{path: path, prompter: user}
+	f.public = readPublicKey(path)
 	if f.public == nil {
-		f.public = publicIn(path + ".pub")
+		f.public = readPublicKey(path + ".pub")
 	}
 	var readErr, err error
-	f.data, readErr = readFile(path, maxKeyFile)
+	f.data, readErr = readFile(path, maxKeyFileSize)
 	f.signer, err = ssh.ParsePrivateKey(f.data)
 	var own ssh.PublicKey
 	var locked *ssh.PassphraseMissingError
@@ -57,50 +58,50 @@ func loadKeyFile(path string, user *prompter) *keyFile {
 	}
 	switch block, _ := pem.Decode(f.data); {
 	case block == nil && f.public != nil:
-		f.ignored = lang.New("%s can only be used through an SSH agent, and no agent has that key", path)
+		f.unusableErr = lang.New("%s can only be used through an SSH agent, and no agent has that key", path)
 	case readErr != nil:
-		f.ignored = lang.New("a key file cannot be read: %s", readErr)
+		f.unusableErr = lang.New("a key file cannot be read: %s", readErr)
 	case block == nil:
-		f.ignored = lang.New("%s is no key in OpenSSH's format", path)
-	case othersMayRead(path):
-		f.ignored = lang.New("%s is not used, because other users have access to it (chmod 600 ends that)", path)
-	case own != nil && !same(own, bare(f.public)):
-		f.ignored = lang.New("%s is not used, because %s.pub has another key", path, path)
+		f.unusableErr = lang.New("%s is no key in OpenSSH's format", path)
+	case hasLoosePermissions(path):
+		f.unusableErr = lang.New("%s is not used, because other users have access to it (chmod 600 ends that)", path)
+	case own != nil && !keysEqual(own, underlyingKey(f.public)):
+		f.unusableErr = lang.New("%s is not used, because %s.pub has another key", path, path)
 	case locked != nil && f.public == nil:
-		f.foreign = lang.New("%s has a passphrase, and %s.pub is missing (ssh-keygen -y prints it)", path, path)
+		f.unsupportedErr = lang.New("%s has a passphrase, and %s.pub is missing (ssh-keygen -y prints it)", path, path)
 	case locked == nil && err != nil, f.public != nil && strings.HasPrefix(f.public.Type(), "sk-"):
-		f.foreign = onlyInAgent(path)
+		f.unsupportedErr = agentRequiredError(path)
 	}
 	return f
 }
 
-func onlyInAgent(path string) error {
+func agentRequiredError(path string) error {
 	return lang.New("%s is a kind of key that can only be used through an SSH agent (ssh-add), and no agent has it", path)
 }
 
-// publicIn returns the first public key or certificate in a file, or nil.
-func publicIn(path string) ssh.PublicKey {
-	data, _ := readFile(path, maxKeyFile)
+// readPublicKey returns the first public key or certificate in a file, or nil.
+func readPublicKey(path string) ssh.PublicKey {
+	data, _ := readFile(path, maxKeyFileSize)
 	for line := range strings.Lines(string(data)) {
-		if key := parseKey(fields(line)); key != nil {
+		if key := parseKey(splitFields(line)); key != nil {
 			return key
 		}
 	}
 	return nil
 }
 
-// certificateIn returns the user certificate in FILE or FILE.pub, or nil.
-func certificateIn(path string) ssh.PublicKey {
+// readUserCertificate returns the user certificate in FILE or FILE.pub, or nil.
+func readUserCertificate(path string) ssh.PublicKey {
 	for _, path := range []string{path, path + ".pub"} {
-		if cert, ok := publicIn(path).(*ssh.Certificate); ok && cert.CertType == ssh.UserCert {
+		if cert, ok := readPublicKey(path).(*ssh.Certificate); ok && cert.CertType == ssh.UserCert {
 			return cert
 		}
 	}
 	return nil
 }
 
-// locked reports whether signing needs the passphrase.
-func (f *keyFile) locked() bool {
+// needsPassphrase reports whether signing needs the passphrase.
+func (f *keyFile) needsPassphrase() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.signer == nil
@@ -116,7 +117,7 @@ func (f *keyFile) Sign(r io.Reader, data []byte) (*ssh.Signature, error) {
 
 // SignWithAlgorithm implements ssh.AlgorithmSigner.
 func (f *keyFile) SignWithAlgorithm(r io.Reader, data []byte, algorithm string) (*ssh.Signature, error) {
-	signer, err := f.open()
+	signer, err := f.decrypt()
 	if err != nil {
 		return nil, err
 	}
@@ -130,15 +131,15 @@ func sign(signer ssh.Signer, r io.Reader, data []byte, algorithm string) (*ssh.S
 	return signer.Sign(r, data)
 }
 
-// open returns the private key, and asks for the passphrase if it is not known yet.
-func (f *keyFile) open() (ssh.Signer, error) {
+// decrypt returns the private key, prompting for the passphrase if the key is still encrypted.
+func (f *keyFile) decrypt() (ssh.Signer, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.signer != nil || f.closed != nil {
-		return f.signer, f.closed
+	if f.signer != nil || f.decryptErr != nil {
+		return f.signer, f.decryptErr
 	}
-	for range maxTries {
-		text, err := f.user.AskSecret(f.user.lang.Text("Passphrase for %s: ", f.path))
+	for range maxPassphraseAttempts {
+		text, err := f.prompter.AskSecret(f.prompter.lang.Text("Passphrase for %s: ", f.path))
 		if err != nil {
 			return nil, err
 		}
@@ -146,11 +147,11 @@ func (f *keyFile) open() (ssh.Signer, error) {
 		case err == nil:
 			f.signer = signer
 			return signer, nil
-		case text != "" && !errors.Is(err, x509.IncorrectPasswordError): // such as a cipher that is not known here
-			f.closed = onlyInAgent(f.path)
-			return nil, f.closed
+		case text != "" && !errors.Is(err, x509.IncorrectPasswordError): // for example, an unsupported cipher
+			f.decryptErr = agentRequiredError(f.path)
+			return nil, f.decryptErr
 		}
 	}
-	f.closed = lang.New("%s for %s", errPassphrase, f.path)
-	return nil, f.closed
+	f.decryptErr = lang.New("%s for %s", errPassphrase, f.path)
+	return nil, f.decryptErr
 }

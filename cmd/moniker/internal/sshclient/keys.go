@@ -17,21 +17,21 @@ import (
 	"moniker/sshfront/resume"
 )
 
-// withoutKey ends the warning about a key that ssh may log in with.
-var withoutKey = lang.New("Without it, you may be another user than with ssh.")
+// skippedKeyWarning is appended to the warning about a skipped key that OpenSSH might have used.
+var skippedKeyWarning = lang.New("Without it, you may be another user than with ssh.")
 
-// keyring has the user's keys. A node knows a user by the first key that is offered, so their order
-// is that of ssh. The methods are safe for concurrent use.
+// keyring holds the user's keys. It offers them in the same order as OpenSSH, because a node identifies a user by the
+// first key offered. Its methods are safe for concurrent use.
 type keyring struct {
-	named string // the file of -i; may be ""
-	user  *prompter
+	explicitKey string // the file given with -i, or ""
+	prompter    *prompter
 
-	mu    sync.Mutex
-	files map[string]*keyFile // by path; each is read once, so that a passphrase is asked for once
-	last  login
+	mu        sync.Mutex
+	files     map[string]*keyFile // cached by path, so that each passphrase is requested only once
+	lastLogin login
 }
 
-// login is how a node has let the user in.
+// login records the host and key of a successful login.
 type login struct {
 	host *host
 	key  ssh.PublicKey // nil for a guest
@@ -40,21 +40,21 @@ type login struct {
 // identity is a key or a certificate that may be offered.
 type identity struct {
 	public ssh.PublicKey
-	signer ssh.Signer // nil if there is none
+	signer ssh.Signer // nil if no private key is available
 	file   *keyFile   // nil unless it comes from a key file
 }
 
-func (k *keyring) file(path string) *keyFile {
+func (k *keyring) loadFile(path string) *keyFile {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.files[path] == nil {
-		k.files[path] = loadKeyFile(path, k.user)
+		k.files[path] = loadKeyFile(path, k.prompter)
 	}
 	return k.files[path]
 }
 
-// agentKeys returns the keys of an agent, which can sign until done is called. They are asked for each
-// time, because the agent may have been started again.
+// agentKeys returns the keys in the SSH agent. They can sign until done is called. The result is not cached, because
+// the agent may be restarted.
 func agentKeys(socket string) (keys []identity, done func()) {
 	conn, err := dialAgent(socket)
 	if err != nil {
@@ -69,50 +69,50 @@ func agentKeys(socket string) (keys []identity, done func()) {
 	return keys, func() { conn.Close() }
 }
 
-func indexOf(ids []identity, key ssh.PublicKey) int {
-	return slices.IndexFunc(ids, func(id identity) bool { return same(id.public, key) })
+func indexOfKey(ids []identity, key ssh.PublicKey) int {
+	return slices.IndexFunc(ids, func(id identity) bool { return keysEqual(id.public, key) })
 }
 
-// candidates returns the identities of a host in order: that of -i, the certificates of CertificateFile,
-// the agent's keys that IdentityFile names, the agent's other keys, and the other files.
+// candidates returns the identities for a host in this order: the -i key, the CertificateFile certificates, agent
+// keys that IdentityFile names, other agent keys, and the remaining key files.
 func (k *keyring) candidates(h *host, inAgent []identity) []identity {
 	fromFiles := func(paths ...string) (ids []identity) {
 		for _, path := range paths {
-			f := k.file(path)
+			f := k.loadFile(path)
 			id := identity{public: f.public, file: f}
-			if f.ignored == nil && f.foreign == nil && f.public != nil {
+			if f.unusableErr == nil && f.unsupportedErr == nil && f.public != nil {
 				id.signer = f
 			}
 			ids = append(ids, id)
-			if cert := certificateIn(path + "-cert"); cert != nil && len(h.certs) == 0 {
+			if cert := readUserCertificate(path + "-cert"); cert != nil && len(h.certs) == 0 {
 				ids = append(ids, identity{public: cert})
 			}
 		}
 		return ids
 	}
 	var first, others []identity
-	if k.named != "" {
-		first = fromFiles(k.named)
+	if k.explicitKey != "" {
+		first = fromFiles(k.explicitKey)
 	}
 	for _, path := range h.certs {
-		if cert := certificateIn(path); cert != nil {
+		if cert := readUserCertificate(path); cert != nil {
 			first = append(first, identity{public: cert})
 		}
 	}
 	files := fromFiles(h.keys...)
 	for _, id := range inAgent {
-		if i := indexOf(first, id.public); i >= 0 {
-			first[i] = id // it needs no passphrase
-		} else if i := indexOf(files, id.public); i >= 0 {
+		if i := indexOfKey(first, id.public); i >= 0 {
+			first[i] = id // prefer the agent's copy, which needs no passphrase
+		} else if i := indexOfKey(files, id.public); i >= 0 {
 			first, files = append(first, id), slices.Delete(files, i, i+1)
-		} else if !h.config.on("identitiesonly") {
+		} else if !h.config.isOn("identitiesonly") {
 			others = append(others, id)
 		}
 	}
 	all := slices.Concat(first, others, files)
-	for i, id := range all { // a certificate signs with the key in it
+	for i, id := range all { // give each certificate the signer of its underlying key
 		for _, other := range all {
-			if all[i].signer == nil && !same(id.public, bare(id.public)) && same(other.public, bare(id.public)) {
+			if all[i].signer == nil && !keysEqual(id.public, underlyingKey(id.public)) && keysEqual(other.public, underlyingKey(id.public)) {
 				all[i].signer = other.signer
 			}
 		}
@@ -120,41 +120,43 @@ func (k *keyring) candidates(h *host, inAgent []identity) []identity {
 	return all
 }
 
-// usable returns the candidates that can sign and that the configuration allows.
-func (k *keyring) usable(h *host, candidates []identity) []identity {
+// filterUsable returns the candidates that can sign and that the configuration allows.
+func (k *keyring) filterUsable(h *host, candidates []identity) []identity {
 	minBits, _ := strconv.Atoi(h.config.get("requiredrsasize"))
-	cannotAsk := h.config.on("batchmode") || k.user.settled.Load()
+	cannotAsk := h.config.isOn("batchmode") || k.prompter.firstLoginDone.Load()
 	var ids []identity
 	for _, id := range candidates {
 		file, inFile := id.signer.(*keyFile)
 		switch {
 		case id.signer == nil && id.file != nil:
-			k.leaveOut(id.file, len(ids) == 0)
-		case id.signer == nil, indexOf(ids, id.public) >= 0, shorterThan(minBits, id.public):
-		case inFile && cannotAsk && file.locked():
-			k.user.warn("%s is not used, because it has a passphrase and ssh_config says BatchMode yes.", file.path)
-		case h.config.allows("pubkeyacceptedalgorithms", algorithms(id.public)...) &&
-			h.config.allows("pubkeyacceptedkeytypes", algorithms(id.public)...): // its name before OpenSSH 8.5
+			k.warnSkippedKey(id.file, len(ids) == 0)
+		case id.signer == nil, indexOfKey(ids, id.public) >= 0, isShortRSAKey(minBits, id.public):
+		case inFile && cannotAsk && file.needsPassphrase():
+			k.prompter.warn("%s is not used, because it has a passphrase and ssh_config says BatchMode yes.", file.path)
+		case h.config.allows("pubkeyacceptedalgorithms", signatureAlgorithms(id.public)...) &&
+			h.config.allows("pubkeyacceptedkeytypes", signatureAlgorithms(id.public)...): // the option's name before OpenSSH 8.5
 			ids = append(ids, id)
 		}
 	}
 	return ids
 }
 
-// leaveOut reports a file that cannot sign.
-func (k *keyring) leaveOut(f *keyFile, isFirst bool) {
-	usual := filepath.Base(filepath.Dir(f.path)) == ".ssh" && strings.HasPrefix(filepath.Base(f.path), "id_")
+// warnSkippedKey warns that a key file cannot be used. If OpenSSH could not use the file either, it warns only if the
+// key would have been offered first and is not a missing default file.
+func (k *keyring) warnSkippedKey(f *keyFile, isFirst bool) {
+	isDefaultPath := filepath.Base(filepath.Dir(f.path)) == ".ssh" && strings.HasPrefix(filepath.Base(f.path), "id_")
 	switch {
-	case f.foreign != nil:
-		k.user.warn("%s. %s", f.foreign, withoutKey)
-	case isFirst && !(usual && errors.Is(f.ignored, fs.ErrNotExist)):
-		k.user.warn("%s.", f.ignored)
+	case f.unsupportedErr != nil:
+		k.prompter.warn("%s. %s", f.unsupportedErr, skippedKeyWarning)
+	case isFirst && !(isDefaultPath && errors.Is(f.unusableErr, fs.ErrNotExist)):
+		k.prompter.warn("%s.", f.unusableErr)
 	}
 }
 
-// checkNamed returns an error if the key of -i cannot sign. Otherwise another key would log in, as another user.
-func (k *keyring) checkNamed(h *host) error {
-	if k.named == "" {
+// checkExplicitKey returns an error if the key given with -i cannot sign, because falling back to another key would
+// log in as a different user.
+func (k *keyring) checkExplicitKey(h *host) error {
+	if k.explicitKey == "" {
 		return nil
 	}
 	inAgent, done := agentKeys(h.agent)
@@ -162,64 +164,64 @@ func (k *keyring) checkNamed(h *host) error {
 	switch id := k.candidates(h, inAgent)[0]; {
 	case id.file == nil:
 		return nil
-	case id.signer == nil && id.file.ignored != nil:
-		return id.file.ignored
+	case id.signer == nil && id.file.unusableErr != nil:
+		return id.file.unusableErr
 	default:
-		return id.file.foreign
+		return id.file.unsupportedErr
 	}
 }
 
-// offerFor returns what to offer to a host. The caller calls done after the handshake, also after an error. Once the user
-// is settled, each node gets the name and the key of the login, whatever its own configuration says.
-func (k *keyring) offerFor(h *host) (o *offer, done func(), err error) {
+// newKeyOffer returns the keys to offer to h. The caller must call done after the handshake, even on error. After the
+// first login, the offer always has that login's user name and key, regardless of the configuration of h.
+func (k *keyring) newKeyOffer(h *host) (o *keyOffer, done func(), err error) {
 	k.mu.Lock()
-	last := k.last
+	last := k.lastLogin
 	k.mu.Unlock()
-	settled := k.user.settled.Load() && last.host != nil
-	if settled {
+	reuseLogin := k.prompter.firstLoginDone.Load() && last.host != nil
+	if reuseLogin {
 		h = last.host
 	}
-	o = &offer{host: h}
-	if h.config.off("pubkeyauthentication") || (settled && last.key == nil) {
+	o = &keyOffer{host: h}
+	if h.config.isOff("pubkeyauthentication") || (reuseLogin && last.key == nil) {
 		return o, func() {}, nil
 	}
 	inAgent, done := agentKeys(h.agent)
 	ids := k.candidates(h, inAgent)
-	if settled {
-		ids = slices.DeleteFunc(ids, func(id identity) bool { return !same(bare(id.public), bare(last.key)) })
+	if reuseLogin {
+		ids = slices.DeleteFunc(ids, func(id identity) bool { return !keysEqual(underlyingKey(id.public), underlyingKey(last.key)) })
 	}
 	if h.config.get("pkcs11provider") != "" {
-		k.user.warn("the key of PKCS11Provider can only be used through an SSH agent (ssh-add -s). %s", withoutKey)
+		k.prompter.warn("the key of PKCS11Provider can only be used through an SSH agent (ssh-add -s). %s", skippedKeyWarning)
 	}
-	o.keys = k.usable(h, ids)
-	if settled && len(o.keys) == 0 { // no refusal, because the agent may get it back
-		err = lang.New("%s: your agent does not have %s any more", resume.ErrKey, ssh.FingerprintSHA256(bare(last.key)))
+	o.keys = k.filterUsable(h, ids)
+	if reuseLogin && len(o.keys) == 0 { // not a RefusedError, because the key may be added to the agent again
+		err = lang.New("%s: your agent does not have %s any more", resume.ErrKey, ssh.FingerprintSHA256(underlyingKey(last.key)))
 	}
 	return o, done, err
 }
 
-// succeeded records how a node has let the user in.
-func (k *keyring) succeeded(o *offer) {
+// recordLogin records the host and key of a successful login.
+func (k *keyring) recordLogin(o *keyOffer) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.last = login{host: o.host}
+	k.lastLogin = login{host: o.host}
 	if n := len(o.used); n > 0 {
-		k.last.key = o.used[n-1].public
+		k.lastLogin.key = o.used[n-1].public
 	}
 }
 
-// offer is how the keys are offered in one handshake. A node whose name belongs to another user's
-// key may ask for another one. So each time the keys that were used already come last.
-type offer struct {
-	host   *host // whose user and configuration count
-	keys   []identity
-	used   []identity
-	signs  func()      // called before each signature, for which the user may be asked
-	signed func(error) // called after it
+// keyOffer tracks the keys offered during one handshake. A node may ask for another key if the requested nickname
+// belongs to a different key, so each round offers the unused keys first.
+type keyOffer struct {
+	host       *host // supplies the user name and configuration
+	keys       []identity
+	used       []identity
+	beforeSign func()      // called before each signature, which may prompt the user
+	afterSign  func(error) // called with the result of each signature
 }
 
-// methods returns the ways to authenticate that the configuration allows, in its order.
-func (o *offer) methods() []ssh.AuthMethod {
+// authMethods returns the authentication methods that the configuration allows, in order of preference.
+func (o *keyOffer) authMethods() []ssh.AuthMethod {
 	c, order := o.host.config, "publickey,keyboard-interactive"
 	if preferred := c.get("preferredauthentications"); preferred != "" {
 		order = preferred
@@ -229,46 +231,46 @@ func (o *offer) methods() []ssh.AuthMethod {
 		switch {
 		case name == "publickey":
 			methods = append(methods, ssh.PublicKeysCallback(o.signers))
-		case name == "keyboard-interactive" && !c.off("kbdinteractiveauthentication") && !c.on("batchmode"):
+		case name == "keyboard-interactive" && !c.isOff("kbdinteractiveauthentication") && !c.isOn("batchmode"):
 			methods = append(methods, ssh.KeyboardInteractive(func(_, _ string, questions []string, _ []bool) ([]string, error) {
-				return make([]string, len(questions)), nil // nodes ask nothing: see sshfront/keychoice.go
+				return make([]string, len(questions)), nil // nodes send no questions; see sshfront/keychoice.go
 			}))
 		}
 	}
 	return methods
 }
 
-func (o *offer) signers() ([]ssh.Signer, error) {
+func (o *keyOffer) signers() ([]ssh.Signer, error) {
 	var fresh, used []ssh.Signer
 	for _, id := range o.keys {
-		if indexOf(o.used, id.public) >= 0 {
-			used = append(used, offered{id, o})
+		if indexOfKey(o.used, id.public) >= 0 {
+			used = append(used, trackingSigner{id, o})
 		} else {
-			fresh = append(fresh, offered{id, o})
+			fresh = append(fresh, trackingSigner{id, o})
 		}
 	}
 	return append(fresh, used...), nil
 }
 
-// offered is an ssh.Signer that records its use.
-type offered struct {
+// trackingSigner is an ssh.Signer that records each use of its key in a keyOffer.
+type trackingSigner struct {
 	identity
-	offer *offer
+	offer *keyOffer
 }
 
 // PublicKey implements ssh.Signer.
-func (k offered) PublicKey() ssh.PublicKey { return k.public }
+func (s trackingSigner) PublicKey() ssh.PublicKey { return s.public }
 
 // Sign implements ssh.Signer.
-func (k offered) Sign(r io.Reader, data []byte) (*ssh.Signature, error) {
-	return k.SignWithAlgorithm(r, data, "")
+func (s trackingSigner) Sign(r io.Reader, data []byte) (*ssh.Signature, error) {
+	return s.SignWithAlgorithm(r, data, "")
 }
 
 // SignWithAlgorithm implements ssh.AlgorithmSigner.
-func (k offered) SignWithAlgorithm(r io.Reader, data []byte, algorithm string) (*ssh.Signature, error) {
-	k.offer.used = append(k.offer.used, k.identity)
-	k.offer.signs()
-	signature, err := sign(k.signer, r, data, algorithm)
-	k.offer.signed(err)
+func (s trackingSigner) SignWithAlgorithm(r io.Reader, data []byte, algorithm string) (*ssh.Signature, error) {
+	s.offer.used = append(s.offer.used, s.identity)
+	s.offer.beforeSign()
+	signature, err := sign(s.signer, r, data, algorithm)
+	s.offer.afterSign(err)
 	return signature, err
 }

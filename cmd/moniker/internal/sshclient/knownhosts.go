@@ -21,39 +21,40 @@ import (
 	"golang.org/x/crypto/ssh/knownhosts"
 )
 
-// The reader of package knownhosts is not used. It fails on a line that ssh skips, takes a
-// certificate authority for a key of the host, and matches names by other rules.
+// This file parses known_hosts itself. The parser in package knownhosts fails on lines that ssh skips, mistakes a
+// certificate authority for a host key, and matches names by different rules.
 
 const (
-	maxHostsFile = 64 << 20
-	minRSABits   = 1024 // OpenSSH reads no shorter key
+	maxHostsFileSize = 64 << 20
+	minRSABits       = 1024 // OpenSSH rejects shorter RSA keys
 )
 
-// status is the result of looking up a key under a name in known_hosts. Of several lines, the greatest counts.
-type status int
+// keyStatus is the result of looking up a host's key in known_hosts. If several lines match the host, the highest
+// value wins.
+type keyStatus int
 
 const (
-	unknown status = iota // the name has no key
-	changed               // it has only other keys, of whatever type
-	known
-	revoked
+	keyUnknown keyStatus = iota // no key is listed for the host
+	keyChanged                  // only different keys, of any type, are listed for the host
+	keyKnown
+	keyRevoked
 )
 
-// finding is a status, with the line that it comes from.
-type finding struct {
-	status status
-	where  string // FILE:LINE
-	own    bool   // a file of the user's lists the name without a wildcard
-	shared bool   // the line has several names
+// lookupResult holds a key's status and describes the known_hosts line that determined it.
+type lookupResult struct {
+	status           keyStatus
+	location         string // FILE:LINE
+	inUserFile       bool   // the line is in one of the user's files and has no wildcard
+	hasMultipleNames bool   // the line has several names
 }
 
-// lookUp looks for a key under a name in the files of a host. Unless reason is "", it also runs
-// KnownHostsCommand, which gets the reason as %I.
-func (h *host) lookUp(name, reason string, key ssh.PublicKey) (finding, error) {
-	var found finding
+// searchKnownHosts looks up key under the given name in the host's known_hosts files. If reason is not empty, it also
+// runs KnownHostsCommand with reason as the %I token.
+func (h *host) searchKnownHosts(name, reason string, key ssh.PublicKey) (lookupResult, error) {
+	var found lookupResult
 	for i, path := range slices.Concat(h.userFiles, h.globalFiles) {
-		text, err := readFile(path, maxHostsFile)
-		if errors.Is(err, errTooLarge) { // ssh skips a file that it cannot open
+		text, err := readFile(path, maxHostsFileSize)
+		if errors.Is(err, errTooLarge) { // other errors are ignored, because ssh skips files that it cannot open
 			return found, err
 		}
 		found.scan(path, string(text), i < len(h.userFiles), name, key)
@@ -72,15 +73,15 @@ func (h *host) lookUp(name, reason string, key ssh.PublicKey) (finding, error) {
 	return found, nil
 }
 
-// scan adds what the lines of a file say. It skips those that cannot be read, and those of a
-// certificate authority, because nodes have no certificates.
-func (f *finding) scan(path, text string, own bool, name string, key ssh.PublicKey) {
+// scan updates f with the matching lines of a known_hosts file. It skips malformed lines. It also skips
+// @cert-authority lines, because nodes have no host certificates.
+func (f *lookupResult) scan(path, text string, isUserFile bool, name string, key ssh.PublicKey) {
 	number := 0
 	for line := range strings.Lines(text) {
 		number++
-		words, is := fields(line), known
+		words, lineStatus := splitFields(line), keyKnown
 		if len(words) > 0 && words[0] == "@revoked" {
-			words, is = words[1:], revoked
+			words, lineStatus = words[1:], keyRevoked
 		}
 		if len(words) == 0 || strings.ContainsAny(words[0][:1], "#@") || !matchHosts(words[0], name) {
 			continue
@@ -89,34 +90,34 @@ func (f *finding) scan(path, text string, own bool, name string, key ssh.PublicK
 		if listed == nil {
 			continue
 		}
-		if is == revoked {
-			listed = bare(listed)
+		if lineStatus == keyRevoked {
+			listed = underlyingKey(listed)
 		}
-		if !same(listed, key) {
-			if is == revoked {
+		if !keysEqual(listed, key) {
+			if lineStatus == keyRevoked {
 				continue
 			}
-			is = changed
+			lineStatus = keyChanged
 		}
-		if is > f.status {
-			*f = finding{is, fmt.Sprintf("%s:%d", path, number), own && !strings.ContainsAny(words[0], "*?"), strings.Contains(words[0], ",")}
+		if lineStatus > f.status {
+			*f = lookupResult{lineStatus, fmt.Sprintf("%s:%d", path, number), isUserFile && !strings.ContainsAny(words[0], "*?"), strings.Contains(words[0], ",")}
 		}
 	}
 }
 
-func fields(line string) []string {
+func splitFields(line string) []string {
 	return strings.FieldsFunc(line, func(r rune) bool { return r == ' ' || r == '\t' || r == '\r' || r == '\n' })
 }
 
-// parseKey returns the key in the words TYPE BASE64, or nil if ssh does not read it.
+// parseKey parses a public key from the fields TYPE BASE64. It returns nil if ssh would reject the key.
 func parseKey(words []string) ssh.PublicKey {
-	if key := parseAnySize(words); !shorterThan(minRSABits, key) {
+	if key := parseKeyOfAnySize(words); !isShortRSAKey(minRSABits, key) {
 		return key
 	}
 	return nil
 }
 
-func parseAnySize(words []string) ssh.PublicKey {
+func parseKeyOfAnySize(words []string) ssh.PublicKey {
 	if len(words) < 2 {
 		return nil
 	}
@@ -125,14 +126,14 @@ func parseAnySize(words []string) ssh.PublicKey {
 		return nil
 	}
 	key, err := ssh.ParsePublicKey(data)
-	if err != nil || !slices.Contains(algorithms(key), words[0]) {
+	if err != nil || !slices.Contains(signatureAlgorithms(key), words[0]) {
 		return nil
 	}
 	return key
 }
 
-// algorithms returns the names of the signatures that a key makes.
-func algorithms(key ssh.PublicKey) []string {
+// signatureAlgorithms returns the names of the signature algorithms that key supports.
+func signatureAlgorithms(key ssh.PublicKey) []string {
 	switch key.Type() {
 	case ssh.KeyAlgoRSA:
 		return []string{ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256, ssh.KeyAlgoRSA}
@@ -142,30 +143,31 @@ func algorithms(key ssh.PublicKey) []string {
 	return []string{key.Type()}
 }
 
-// shorterThan reports whether a key is an RSA key with fewer bits.
-func shorterThan(bits int, key ssh.PublicKey) bool {
-	k, ok := bare(key).(ssh.CryptoPublicKey)
+// isShortRSAKey reports whether key is an RSA key with fewer than minBits bits.
+func isShortRSAKey(minBits int, key ssh.PublicKey) bool {
+	k, ok := underlyingKey(key).(ssh.CryptoPublicKey)
 	if !ok {
 		return false
 	}
 	r, ok := k.CryptoPublicKey().(*rsa.PublicKey)
-	return ok && r.N.BitLen() < bits
+	return ok && r.N.BitLen() < minBits
 }
 
-// bare returns the key in a certificate, and any other key as it is.
-func bare(key ssh.PublicKey) ssh.PublicKey {
+// underlyingKey returns the public key inside a certificate. Any other key is returned unchanged.
+func underlyingKey(key ssh.PublicKey) ssh.PublicKey {
 	if cert, ok := key.(*ssh.Certificate); ok {
 		return cert.Key
 	}
 	return key
 }
 
-// same reports whether two keys are equal. nil equals nothing.
-func same(a, b ssh.PublicKey) bool {
+// keysEqual reports whether two keys are equal. It returns false if either is nil.
+func keysEqual(a, b ssh.PublicKey) bool {
 	return a != nil && b != nil && bytes.Equal(a.Marshal(), b.Marshal())
 }
 
-// matchHosts reports whether the first word of a line, a hash or a list of patterns, covers a name in lower case.
+// matchHosts reports whether the hosts field of a known_hosts line matches name, which must be in lower case. The
+// field is either a hash or a list of patterns.
 func matchHosts(hosts, name string) bool {
 	rest, hashed := strings.CutPrefix(hosts, "|1|")
 	if !hashed {
@@ -178,7 +180,7 @@ func matchHosts(hosts, name string) bool {
 	return err == nil && len(salt) == sha1.Size && hash == base64.StdEncoding.EncodeToString(mac.Sum(nil))
 }
 
-// matchList reports whether a pattern of a list matches a name, and none that is negated does.
+// matchList reports whether name matches at least one pattern in a comma-separated list and no negated pattern.
 func matchList(list, name string) bool {
 	matches := false
 	for pattern := range strings.SplitSeq(list, ",") {
@@ -195,15 +197,15 @@ func matchList(list, name string) bool {
 	return matches
 }
 
-// record adds a key under the host's name to the first of the user's files.
-func (h *host) record(key ssh.PublicKey) error {
-	path, name := h.userFiles[0], h.knownAs()
-	if h.config.on("hashknownhosts") {
+// addToKnownHosts appends the host's name and key to the user's first known_hosts file.
+func (h *host) addToKnownHosts(key ssh.PublicKey) error {
+	path, name := h.userFiles[0], h.knownHostsName()
+	if h.config.isOn("hashknownhosts") {
 		name = knownhosts.HashHostname(name)
 	}
 	text := name + " " + string(ssh.MarshalAuthorizedKey(key))
 	if dir := filepath.Dir(path); filepath.Base(dir) == ".ssh" {
-		_ = os.Mkdir(dir, 0o700) // if it is missing afterwards, opening the file fails
+		_ = os.Mkdir(dir, 0o700) // OpenFile reports the error if the directory is still missing
 	}
 	f, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
@@ -213,17 +215,17 @@ func (h *host) record(key ssh.PublicKey) error {
 	if info, err := f.Stat(); err == nil && info.Size() > 0 {
 		_, _ = f.ReadAt(last, info.Size()-1)
 	}
-	if last[0] != '\n' { // the last line has no end
+	if last[0] != '\n' { // the file lacks a trailing newline
 		text = "\n" + text
 	}
 	_, err = f.WriteString(text)
 	return errors.Join(err, f.Close())
 }
 
-// checkRevoked returns an error if a file of RevokedHostKeys has a key, or cannot be read.
+// checkRevoked returns an error if a RevokedHostKeys file lists key or cannot be read.
 func (h *host) checkRevoked(key ssh.PublicKey) error {
 	for _, path := range splitPaths(h.config.get("revokedhostkeys"), h.home) {
-		switch listed, err := revokes(path, key); {
+		switch listed, err := isRevokedInFile(path, key); {
 		case err != nil:
 			return fmt.Errorf("RevokedHostKeys in ssh_config cannot be read: %w", err)
 		case listed:
@@ -233,24 +235,25 @@ func (h *host) checkRevoked(key ssh.PublicKey) error {
 	return nil
 }
 
-// revokes reports whether a list of public keys or a key revocation list (KRL) has a key.
-func revokes(path string, key ssh.PublicKey) (bool, error) {
-	text, err := readFile(path, maxHostsFile)
+// isRevokedInFile reports whether the file at path lists key. The file is either a list of public keys or a key
+// revocation list (KRL).
+func isRevokedInFile(path string, key ssh.PublicKey) (bool, error) {
+	text, err := readFile(path, maxHostsFileSize)
 	if err != nil {
 		return false, err
 	}
 	if bytes.HasPrefix(text, []byte("SSHKRL\n\x00")) {
-		return inKRL(path, key)
+		return isInKRL(path, key)
 	}
 	number := 0
 	for line := range strings.Lines(string(text)) {
 		number++
-		if words := fields(line); len(words) > 0 && words[0][0] != '#' {
-			listed := parseAnySize(words)
+		if words := splitFields(line); len(words) > 0 && words[0][0] != '#' {
+			listed := parseKeyOfAnySize(words)
 			if listed == nil {
 				return false, fmt.Errorf("%s:%d is no key", path, number)
 			}
-			if same(bare(listed), key) {
+			if keysEqual(underlyingKey(listed), key) {
 				return true, nil
 			}
 		}
@@ -258,8 +261,8 @@ func revokes(path string, key ssh.PublicKey) (bool, error) {
 	return false, nil
 }
 
-// inKRL asks ssh-keygen whether a key revocation list has a key.
-func inKRL(path string, key ssh.PublicKey) (bool, error) {
+// isInKRL runs ssh-keygen to check whether a key revocation list contains key.
+func isInKRL(path string, key ssh.PublicKey) (bool, error) {
 	f, err := os.CreateTemp("", "moniker-host-key")
 	if err != nil {
 		return false, err
@@ -276,11 +279,11 @@ func inKRL(path string, key ssh.PublicKey) (bool, error) {
 	return !cmd.ProcessState.Success(), nil
 }
 
-// runCommand returns the output of a command of ssh_config.
+// runCommand expands the tokens in a command from ssh_config, runs it, and returns its output.
 func runCommand(command string, tokens map[string]string) ([]byte, error) {
 	args, err := splitCommand(command)
 	for i := 1; err == nil && i < len(args); i++ {
-		args[i], err = expand(args[i], tokens)
+		args[i], err = expandTokens(args[i], tokens)
 	}
 	if err != nil {
 		return nil, err
@@ -293,14 +296,15 @@ func runCommand(command string, tokens map[string]string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := readAll("its output", out, maxHostsFile)
+	text, err := readAll("its output", out, maxHostsFileSize)
 	out.Close()
 	return text, errors.Join(err, cmd.Wait())
 }
 
 var errTooLarge = errors.New("is too large")
 
-// readFile returns the bytes of a file as they are, because that is how ssh reads them.
+// readFile returns the contents of a file, or an error if it exceeds limit bytes. Like ssh, it does no character set
+// conversion.
 func readFile(path string, limit int64) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {

@@ -15,51 +15,55 @@ import (
 	"moniker/sshfront/resume"
 )
 
-// relearn is how often a node is asked for the others, because they can change during a session.
-const relearn = time.Minute
+// nodeRefreshInterval is how often the node list is fetched, because cluster membership can change during a session.
+const nodeRefreshInterval = time.Minute
 
-// voucher is why a node that the user has not named is trusted.
-type voucher struct {
-	host  *host         // that the user has named, and whose configuration applies
-	key   ssh.PublicKey // that was accepted from the node that has named this one
-	local bool          // that node was reached on loopback
+// referrer describes the verified node from which other nodes were learned. Trust in the learned nodes derives from
+// it.
+type referrer struct {
+	host  *host         // the command-line host whose configuration applies
+	key   ssh.PublicKey // the accepted host key of the referring node
+	local bool          // whether the referring node was reached through a loopback address
 }
 
-// Learned returns the addresses of the cluster's nodes that the user has not named. Dial takes them, too.
+// Learned returns the addresses of the cluster's nodes that were not given on the command line. They can be passed to
+// Dial.
 func (d *Dialer) Learned() []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var addresses []string
 	for _, h := range d.learned {
-		addresses = append(addresses, h.typed)
+		addresses = append(addresses, h.label)
 	}
 	return addresses
 }
 
-// nodes asks a node for all nodes. It reports false if the node is of a release that does not answer that.
-func (v *voucher) nodes(conn ssh.Conn) (all []*host, ok bool) {
+// fetchNodes asks the connected node for the list of all nodes. It reports false if the request fails, as it does on
+// releases that do not support it.
+func (r *referrer) fetchNodes(conn ssh.Conn) (all []*host, ok bool) {
 	ok, answer, err := conn.SendRequest(resume.NodesRequest, true, nil)
 	var nodes resume.Nodes
 	if !ok || err != nil || ssh.Unmarshal(answer, &nodes) != nil {
 		return nil, false
 	}
 	for _, address := range nodes.Addresses[:min(len(nodes.Addresses), resume.MaxNodes)] {
-		if h := v.hostAt(address); h != nil {
+		if h := r.newLearnedHost(address); h != nil {
 			all = append(all, h)
 		}
 	}
 	return all, true
 }
 
-// learnNodes records the nodes that the user has not named. It keeps the earlier ones if the node does not answer.
-func (d *Dialer) learnNodes(conn ssh.Conn, v *voucher) {
-	all, ok := v.nodes(conn)
+// learnNodes fetches the node list and stores the nodes that were not given on the command line. It retains the
+// previous list if the request fails.
+func (d *Dialer) learnNodes(conn ssh.Conn, v *referrer) {
+	all, ok := v.fetchNodes(conn)
 	if !ok {
 		return
 	}
 	var learned []*host
 	for _, h := range all {
-		if !slices.ContainsFunc(slices.Concat(d.known.hosts, learned), h.sameAddress) {
+		if !slices.ContainsFunc(slices.Concat(d.verifier.hosts, learned), h.hasSameAddress) {
 			learned = append(learned, h)
 		}
 	}
@@ -68,70 +72,73 @@ func (d *Dialer) learnNodes(conn ssh.Conn, v *voucher) {
 	d.learned = learned
 }
 
-// relearnNodes repeats learnNodes until over is closed.
-func (d *Dialer) relearnNodes(conn ssh.Conn, v *voucher, over <-chan struct{}) {
+// refreshNodesLoop refreshes the learned nodes periodically until done is closed.
+func (d *Dialer) refreshNodesLoop(conn ssh.Conn, v *referrer, done <-chan struct{}) {
 	for {
 		select {
-		case <-over:
+		case <-done:
 			return
-		case <-time.After(relearn):
+		case <-time.After(nodeRefreshInterval):
 			d.learnNodes(conn, v)
 		}
 	}
 }
 
-// hostName matches no option and nothing that a shell interprets, because a ProxyCommand may pass the name on.
-var hostName = regexp.MustCompile(`^\w[\w.-]{0,252}$`)
+// safeHostName matches host names that cannot be mistaken for an option and have no shell metacharacters, because a
+// ProxyCommand may pass the name to another program.
+var safeHostName = regexp.MustCompile(`^\w[\w.-]{0,252}$`)
 
-// hostAt returns the host at an address that a node has sent, or nil if the address is of no use. ssh -G is not
-// asked, because Match exec would pass the node's text to a shell.
-func (v *voucher) hostAt(address string) *host {
+// newLearnedHost returns a host for an address that a node has sent, or nil if the address is invalid or not allowed.
+// It does not run ssh -G, because a "Match exec" rule would pass the untrusted address to a shell.
+func (r *referrer) newLearnedHost(address string) *host {
 	name, port, err := net.SplitHostPort(address)
 	number, portErr := strconv.ParseUint(port, 10, 16)
 	ip, ipErr := netip.ParseAddr(name)
-	if err != nil || portErr != nil || number == 0 || (ipErr == nil && !v.reaches(ip)) || (ipErr != nil && !hostName.MatchString(name)) {
+	if err != nil || portErr != nil || number == 0 || (ipErr == nil && !r.isAllowedIP(ip)) || (ipErr != nil && !safeHostName.MatchString(name)) {
 		return nil
 	}
-	h := *v.host
+	h := *r.host
 	h.name = name
 	h.port = strconv.FormatUint(number, 10)
-	h.voucher = v
-	h.typed = h.address()
+	h.referrer = r
+	h.label = h.address()
 	return &h
 }
 
-// reaches reports whether an IP address can be a node's for this client. A loopback address of a
-// remote node would lead to the user's own machine.
-func (v *voucher) reaches(ip netip.Addr) bool {
-	return ip.Zone() == "" && (ip.Unmap().IsGlobalUnicast() || (ip.Unmap().IsLoopback() && v.local))
+// isAllowedIP reports whether a learned node may be dialed at ip. A loopback address from a remote node is rejected,
+// because it would point to the user's own machine.
+func (r *referrer) isAllowedIP(ip netip.Addr) bool {
+	return ip.Zone() == "" && (ip.Unmap().IsGlobalUnicast() || (ip.Unmap().IsLoopback() && r.local))
 }
 
-// control is a net.Dialer's Control. It applies reaches to what a name resolves to.
-func (v *voucher) control(_, address string, _ syscall.RawConn) error {
-	if to, err := netip.ParseAddrPort(address); err != nil || !v.reaches(to.Addr()) {
+// checkDialAddress is a net.Dialer.Control function that rejects a resolved address if a learned node may not have
+// it.
+func (r *referrer) checkDialAddress(_, address string, _ syscall.RawConn) error {
+	if to, err := netip.ParseAddrPort(address); err != nil || !r.isAllowedIP(to.Addr()) {
 		return lang.New("is no address of a node")
 	}
 	return nil
 }
 
-// judgeLearned accepts the key of a learned node if it is the one that was verified, or the next one that was
-// recorded since. Nothing is asked or recorded, and no option relaxes this.
-func (h *host) judgeLearned(key ssh.PublicKey) error {
-	found, _, err := h.find(key)
+// verifyLearnedHostKey accepts a learned node's host key only if it is the referring node's verified key, or a
+// rotated key that has since been added to known_hosts. It never prompts or writes to known_hosts, and no option
+// relaxes the check.
+func (h *host) verifyLearnedHostKey(key ssh.PublicKey) error {
+	found, _, err := h.findKey(key)
 	if err == nil {
-		err = found.objection(key)
+		err = found.conflictError(key)
 	}
 	if err != nil {
 		return err
 	}
-	named, _, err := h.voucher.host.find(key)
+	named, _, err := h.referrer.host.findKey(key)
 	switch {
 	case err != nil:
 		return err
-	case named.status == revoked:
-		return named.objection(key)
-	case !same(key, h.voucher.key) && !(named.status == known && named.own):
-		return lang.New("%s: it is %s, and the other nodes have %s", errHostKey, ssh.FingerprintSHA256(key), ssh.FingerprintSHA256(h.voucher.key))
+	case named.status == keyRevoked:
+		return named.conflictError(key)
+	case !keysEqual(key, h.referrer.key) && !(named.status == keyKnown && named.inUserFile):
+		return lang.New("%s: it is %s, and the other nodes have %s", errHostKey, ssh.FingerprintSHA256(key), ssh.FingerprintSHA256(h.referrer.key))
 	}
 	return nil
 }

@@ -7,108 +7,110 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// Requests by which a client learns the next host key while an operator changes it. OpenSSH
-// describes them in its file PROTOCOL.
+// Request names and limits for the extension through which a client learns the next host key during a rotation.
+// OpenSSH's PROTOCOL file describes the extension.
 const (
 	announceHostKeys = "hostkeys-00@openssh.com"
 	proveHostKeys    = "hostkeys-prove-00@openssh.com"
 
-	maxAnnounced     = 16 // keys that are read of an announcement
-	maxAnnouncements = 8  // that are read of a connection
-	maxWaiting       = 32 // requests that wait while a key is learned
+	maxAnnouncedKeys  = 16 // max keys read per announcement
+	maxAnnouncements  = 8  // max announcements processed per connection
+	maxQueuedRequests = 32 // max requests queued while an announcement is processed
 )
 
-// answer refuses the requests of a node until the connection ends, and learns its next host keys.
-// v has the key that the node was accepted with. The requests after an announcement are answered when the
-// key is recorded, because the node concludes from that whether the user needs a notice.
-func (k *hostKeys) answer(h *host, conn ssh.Conn, v *voucher, reqs <-chan *ssh.Request) {
-	waiting := make(chan *ssh.Request, maxWaiting)
-	var answering sync.WaitGroup // apart, because requests that are not taken hold up the proof
+// handleGlobalRequests rejects a node's global requests until the connection closes, and learns new host keys from
+// its announcements. v holds the node's accepted host key. Requests that follow an announcement are answered only
+// after the keys are recorded, because the node relies on that order to decide whether to notify the user.
+func (k *hostKeyVerifier) handleGlobalRequests(h *host, conn ssh.Conn, v *referrer, reqs <-chan *ssh.Request) {
+	waiting := make(chan *ssh.Request, maxQueuedRequests)
+	var answering sync.WaitGroup // a separate goroutine replies, because unread requests would block the key proof
 	defer answering.Wait()
 	defer close(waiting)
 	answering.Go(func() {
 		announcements := 0
 		for r := range waiting {
-			if r.Type == announceHostKeys && h.config.on("updatehostkeys") && announcements < maxAnnouncements {
+			if r.Type == announceHostKeys && h.config.isOn("updatehostkeys") && announcements < maxAnnouncements {
 				announcements++
-				k.learn(h, conn, v, r.Payload)
+				k.learnAnnouncedKeys(h, conn, v, r.Payload)
 			}
-			_ = r.Reply(false, nil) // an error means that the connection is over
+			_ = r.Reply(false, nil) // an error means that the connection is closed
 		}
 	})
 	for r := range reqs {
 		select {
 		case waiting <- r:
 		default:
-			_ = r.Reply(false, nil) // all answers are equal, so their order does not matter
+			_ = r.Reply(false, nil) // all replies are identical, so their order does not matter
 		}
 	}
 }
 
-// learn adds the announced keys to known_hosts, if the node proves that it has them all. The node takes
-// the request for a proof to mean that the user has the keys, so there is none if that will not be so.
-func (k *hostKeys) learn(reached *host, conn ssh.Conn, v *voucher, announced []byte) {
+// learnAnnouncedKeys adds the announced keys to known_hosts if the node proves that it holds all of them. It requests
+// the proof only if the keys will be in known_hosts afterwards, because the node treats that request as confirmation
+// that the user has them.
+func (k *hostKeyVerifier) learnAnnouncedKeys(reached *host, conn ssh.Conn, v *referrer, announced []byte) {
 	var next []ssh.PublicKey
-	for _, data := range splitStrings(announced) {
-		key, err := ssh.ParsePublicKey(data) // it fails for a type that is not known here
-		if err == nil && same(key, bare(key)) && !same(key, v.key) {
+	for _, data := range parseSSHStrings(announced) {
+		key, err := ssh.ParsePublicKey(data) // fails for unsupported key types
+		if err == nil && keysEqual(key, underlyingKey(key)) && !keysEqual(key, v.key) {
 			next = append(next, key)
 		}
 	}
 	if len(next) == 0 {
 		return
 	}
-	nodes, _ := v.nodes(conn)
+	nodes, _ := v.fetchNodes(conn)
 	hosts := slices.Concat(k.hosts, nodes)
-	updates := func(h *host, key ssh.PublicKey) bool {
-		return h.updates(v.key, key, h == reached || slices.ContainsFunc(nodes, h.sameAddress))
+	shouldRecord := func(h *host, key ssh.PublicKey) bool {
+		return h.shouldRecordNextKey(v.key, key, h == reached || slices.ContainsFunc(nodes, h.hasSameAddress))
 	}
 	k.mu.Lock()
 	useful := slices.ContainsFunc(hosts, func(h *host) bool {
-		return slices.ContainsFunc(next, func(key ssh.PublicKey) bool { return updates(h, key) }) || h.knows(next[len(next)-1])
+		return slices.ContainsFunc(next, func(key ssh.PublicKey) bool { return shouldRecord(h, key) }) || h.isKnownKey(next[len(next)-1])
 	})
 	k.mu.Unlock()
-	if !useful || !proves(conn, next) {
+	if !useful || !verifyKeyProofs(conn, next) {
 		return
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, h := range hosts {
 		for _, key := range next {
-			if updates(h, key) {
-				_ = h.record(key) // the next login tries again
+			if shouldRecord(h, key) {
+				_ = h.addToKnownHosts(key) // the next login tries again
 			}
 		}
 	}
 }
 
-// updates reports whether a next key is to be recorded for a host. One of the user's own files must have the
-// shown key under the host's name. Then no node speaks for another server, and no name is added. A line
-// with several names counts only for a host that is known to be a node, because 0.2.0 lists hosts that it never reached.
-func (h *host) updates(shown, next ssh.PublicKey, isNode bool) bool {
-	old, _ := h.lookUp(h.knownAs(), "", shown)
-	now, _ := h.lookUp(h.knownAs(), "", next)
-	return h.config.on("updatehostkeys") && old.status == known && old.own && (isNode || !old.shared) && now.status == changed &&
-		h.config.allows("hostkeyalgorithms", algorithms(next)...) && h.checkRevoked(next) == nil
+// shouldRecordNextKey reports whether the next host key should be added to known_hosts for h. One of the user's own
+// files must already list the current key for h, so that a node can neither set another server's key nor add a name.
+// A line with several names counts only if h is known to be a node, because release 0.2.0 writes such lines with
+// hosts that it never contacted.
+func (h *host) shouldRecordNextKey(current, next ssh.PublicKey, isNode bool) bool {
+	old, _ := h.searchKnownHosts(h.knownHostsName(), "", current)
+	now, _ := h.searchKnownHosts(h.knownHostsName(), "", next)
+	return h.config.isOn("updatehostkeys") && old.status == keyKnown && old.inUserFile && (isNode || !old.hasMultipleNames) && now.status == keyChanged &&
+		h.config.allows("hostkeyalgorithms", signatureAlgorithms(next)...) && h.checkRevoked(next) == nil
 }
 
-// proves reports whether a node signs for this connection with each of the keys.
-func proves(conn ssh.Conn, keys []ssh.PublicKey) bool {
+// verifyKeyProofs asks the node to sign the session ID with each key, and reports whether all signatures are valid.
+func verifyKeyProofs(conn ssh.Conn, keys []ssh.PublicKey) bool {
 	var request []byte
 	for _, key := range keys {
 		request = append(request, ssh.Marshal(struct{ Key []byte }{key.Marshal()})...)
 	}
 	ok, answer, err := conn.SendRequest(proveHostKeys, true, request)
-	return ok && err == nil && slices.EqualFunc(keys, splitStrings(answer), func(key ssh.PublicKey, proof []byte) bool {
+	return ok && err == nil && slices.EqualFunc(keys, parseSSHStrings(answer), func(key ssh.PublicKey, proof []byte) bool {
 		var signature ssh.Signature
 		signed := struct{ Request, Session, Key []byte }{[]byte(proveHostKeys), conn.SessionID(), key.Marshal()}
 		return ssh.Unmarshal(proof, &signature) == nil && key.Verify(ssh.Marshal(signed), &signature) == nil
 	})
 }
 
-// splitStrings returns the first maxAnnounced strings of a payload.
-func splitStrings(payload []byte) (all [][]byte) {
-	for len(all) < maxAnnounced {
+// parseSSHStrings decodes up to maxAnnouncedKeys length-prefixed strings from an SSH payload.
+func parseSSHStrings(payload []byte) (all [][]byte) {
+	for len(all) < maxAnnouncedKeys {
 		var list struct {
 			First []byte
 			Rest  []byte `ssh:"rest"`

@@ -17,15 +17,15 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// Options are those of the command line. Each may be empty.
+// Options holds the SSH command-line options. Every field may be empty.
 type Options struct {
-	Key    string // a file
-	Config string // for ssh -F
-	Port   string // of the nodes that name none
+	Key    string // path of the key file (-i)
+	Config string // path of the ssh_config (-F)
+	Port   string // default port for nodes given without one (-p)
 	User   string
 }
 
-// AddFlags adds the options to a command. Their short forms are those of ssh.
+// AddFlags registers the options as flags. Their short forms are the same as in ssh.
 func (o *Options) AddFlags(flags *pflag.FlagSet) {
 	flags.StringVarP(&o.Key, "identity", "i", "", "key file to log in with")
 	flags.StringVarP(&o.Config, "config", "F", "", "ssh_config to use in place of ~/.ssh/config")
@@ -33,24 +33,25 @@ func (o *Options) AddFlags(flags *pflag.FlagSet) {
 	flags.StringVarP(&o.User, "login", "l", "", "name to log in as, in place of USER@")
 }
 
-// Nodes are the nodes that the user has named.
+// Nodes holds the nodes given on the command line and their SSH configuration.
 type Nodes struct {
-	Lang lang.Lang // of the questions and warnings of a Dialer
+	Lang lang.Lang // language of the Dialer's prompts and warnings
 
 	hosts  []*host
 	key    string // the absolute path of Options.Key
-	config string // the file that ssh has read for the user
+	config string // path of the user's ssh_config
 }
 
-// Find reads a list of nodes and asks OpenSSH for the configuration of each. Its errors are for the user.
-func Find(list string, o Options) (*Nodes, error) {
-	targets, err := parseList(list, o)
+// Resolve parses a comma-separated list of nodes and gets each node's configuration from OpenSSH. The returned errors
+// are user-facing.
+func Resolve(list string, o Options) (*Nodes, error) {
+	targets, err := parseNodeList(list, o)
 	if err != nil {
 		return nil, err
 	}
 	n := &Nodes{config: userConfig}
 	if o.Config != "" {
-		n.config, _ = filepath.Abs(o.Config) // only SSHConfig needs it
+		n.config, _ = filepath.Abs(o.Config) // the error is ignored, because only SSHConfig uses the path
 	}
 	if o.Key != "" {
 		if n.key, err = filepath.Abs(expandHome(o.Key, "")); err != nil {
@@ -58,7 +59,7 @@ func Find(list string, o Options) (*Nodes, error) {
 		}
 	}
 	for _, t := range targets {
-		h, err := look(t, o)
+		h, err := resolveHost(t, o)
 		if err != nil {
 			return nil, err
 		}
@@ -67,19 +68,19 @@ func Find(list string, o Options) (*Nodes, error) {
 	return n, nil
 }
 
-// Names returns the nodes as the user wrote them, which is how Dialer.Dial takes them.
+// Names returns the node names as given on the command line. They can be passed to Dialer.Dial.
 func (n *Nodes) Names() []string {
 	var names []string
 	for _, h := range n.hosts {
-		names = append(names, h.typed)
+		names = append(names, h.label)
 	}
 	return names
 }
 
-// User returns the name that the command line has given, or "".
+// User returns the user name given on the command line, or "".
 func (n *Nodes) User() string { return n.hosts[0].target.user }
 
-// Destination returns the arguments with which ssh reaches the first node.
+// Destination returns the ssh arguments for connecting to the first node.
 func (n *Nodes) Destination() string {
 	h := n.hosts[0]
 	if h.target.port != "" {
@@ -88,11 +89,11 @@ func (n *Nodes) Destination() string {
 	return h.user + "@" + h.target.name
 }
 
-// target is a node as the command line names it. The user and the port may be empty.
+// target is a node as given on the command line. The user and port may be empty.
 type target struct{ user, name, port string }
 
-// parseList splits NODE,NODE,... into targets, which all have the same user. A node that is repeated counts once.
-func parseList(list string, o Options) ([]target, error) {
+// parseNodeList parses NODE,NODE,... into targets that all have the same user. Duplicates are dropped.
+func parseNodeList(list string, o Options) ([]target, error) {
 	usage := func(format string, args ...any) error {
 		return &cli.Error{Exit: cli.Usage, What: fmt.Sprintf(format, args...), Do: "For example: alice@chat1,chat2,chat3:2222"}
 	}
@@ -124,7 +125,7 @@ func parseList(list string, o Options) ([]target, error) {
 	return targets, nil
 }
 
-// parseTarget reads [USER@]HOST[:PORT], which may also be an ssh:// link.
+// parseTarget parses [USER@]HOST[:PORT] or the equivalent ssh:// URL.
 func parseTarget(text string) (t target, ok bool) {
 	text, isLink := strings.CutPrefix(text, "ssh://")
 	if i := strings.LastIndexByte(text, '@'); i >= 0 {
@@ -141,7 +142,7 @@ func parseTarget(text string) (t target, ok bool) {
 	if name, port, err := net.SplitHostPort(text); err == nil {
 		t.name, t.port = name, port
 	}
-	// A name that begins with - would be an option of ssh.
+	// Reject names that begin with "-", because ssh would parse them as options.
 	return t, t.name != "" && !strings.HasPrefix(t.name, "-") && !strings.HasPrefix(t.user, "-") &&
 		!strings.Contains(t.user+text, "/") && !strings.ContainsFunc(t.user+text, unicode.IsSpace)
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestListOfNodesIsRead(t *testing.T) {
+func TestParseNodeList(t *testing.T) {
 	for _, c := range []struct {
 		list string
 		o    Options
@@ -27,20 +27,21 @@ func TestListOfNodesIsRead(t *testing.T) {
 		{"chat1:ssh", Options{}, "no port"}, {"chat1", Options{Port: "70000"}, "no port"},
 		{"chat1:22", Options{Port: "2222"}, "-p 2222 is for no node"},
 	} {
-		targets, err := parseList(c.list, c.o)
+		targets, err := parseNodeList(c.list, c.o)
 		if got := fmt.Sprint(targets, err); !strings.Contains(got, c.want) {
 			t.Errorf("%q with %+v: %s, want %s", c.list, c.o, got, c.want)
 		}
 	}
 }
 
-// TestSameOutcomeAsOpenSSH has the absolute paths.
-func TestRelativePathsAreToldFromBlanksInAName(t *testing.T) {
+// A space in the output of ssh -G can separate relative paths or be part of a file name. TestSameOutcomeAsOpenSSH
+// covers absolute paths.
+func TestSplitPathsHandlesRelativePathsAndSpaces(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
-	write(t, dir, "old", "")
-	write(t, dir, "my hosts", "")
-	write(t, dir, "a b/old", "")
+	writeFile(t, dir, "old", "")
+	writeFile(t, dir, "my hosts", "")
+	writeFile(t, dir, "a b/old", "")
 	for _, want := range [][]string{
 		{"one", "two"}, {"my hosts", "old"}, {dir + "/old", "new"}, {dir + "/new", "old"}, {"/dev/null", "new"}, {"/nonexistent/Ann Lee/.ssh/new", dir + "/old"},
 		{dir + "/a b/Ann Lee/.ssh/new"}, {dir + "/a b/Ann Lee/.ssh/new", "old"}, {dir + "/a b/old", "new"}, {"a b/new", "two"},
@@ -51,20 +52,20 @@ func TestRelativePathsAreToldFromBlanksInAName(t *testing.T) {
 	}
 }
 
-// ssh -F reads no other configuration, so the printed one has to name the user's files.
-func TestPrintedConfigMeansTheSameNodesHostsAndKeys(t *testing.T) {
+// The printed configuration must name the user's files, because ssh -F reads no other configuration.
+func TestPrintedConfigPreservesNodesKnownHostsAndKeys(t *testing.T) {
 	dir := t.TempDir()
-	write(t, dir, "a key/100%", "")
+	writeFile(t, dir, "a key/100%", "")
 	config := writeConfig(t, dir, "IdentitiesOnly yes", `IdentityFile "`+dir+`/a key/100%%"`, "StrictHostKeyChecking yes", "UpdateHostKeys yes",
 		`UserKnownHostsFile "`+dir+`/a key/hosts" /dev/null`, "RevokedHostKeys "+dir+"/revoked", "CertificateFile "+dir+"/cert",
 		"Host chat1", "HostName 10.0.0.1", "Port 2201", "ProxyJump bob@gate:2200")
-	nodes, err := Find("ann@chat1,chat1,127.0.0.1:2202", Options{Config: config})
+	nodes, err := Resolve("ann@chat1,chat1,127.0.0.1:2202", Options{Config: config})
 	must(t, err)
 	printed := nodes.SSHConfig()
 	if !strings.Contains(printed, "  SendEnv LANG LC_*\n") {
 		t.Errorf("ssh -F sends no locale with\n%s", printed)
 	}
-	again, err := Find("chat1,node2", Options{Config: write(t, dir, "printed", printed)})
+	again, err := Resolve("chat1,node2", Options{Config: writeFile(t, dir, "printed", printed)})
 	must(t, err)
 	describe := func(h *host) string {
 		return fmt.Sprintf("%q", []any{
@@ -73,15 +74,15 @@ func TestPrintedConfigMeansTheSameNodesHostsAndKeys(t *testing.T) {
 		})
 	}
 	for i, h := range again.hosts {
-		if got, want := describe(h), describe(nodes.hosts[i]); got != want || h.knownAs() != "[10.0.0.1]:2201" {
-			t.Errorf("got %s as %s\nwant %s\nin %s", got, h.knownAs(), want, printed)
+		if got, want := describe(h), describe(nodes.hosts[i]); got != want || h.knownHostsName() != "[10.0.0.1]:2201" {
+			t.Errorf("got %s as %s\nwant %s\nin %s", got, h.knownHostsName(), want, printed)
 		}
 	}
 }
 
-func TestPrintedConfigGivesSSHTheSameLogin(t *testing.T) {
+func TestPrintedConfigPreservesLoginOptions(t *testing.T) {
 	dir := t.TempDir()
-	write(t, dir, "known_hosts", "chat2 "+words(public("host")))
+	writeFile(t, dir, "known_hosts", "chat2 "+formatKey(testPublicKey("host")))
 	config := writeConfig(t, dir, "Host gate", "Port 2200", "Host chat1", "ProxyJump gate", "PubkeyAuthentication no")
 	for _, c := range []struct {
 		o                  Options
@@ -96,9 +97,9 @@ func TestPrintedConfigGivesSSHTheSameLogin(t *testing.T) {
 		{Options{User: "a b"}, "chat2", "user", "a b"},
 	} {
 		c.o.Config = config
-		nodes, err := Find("chat1,chat2", c.o)
+		nodes, err := Resolve("chat1,chat2", c.o)
 		must(t, err)
-		got, err := askOpenSSH("ssh", target{name: c.host}, Options{Config: write(t, dir, "printed", nodes.SSHConfig())})
+		got, err := queryOpenSSHConfig("ssh", target{name: c.host}, Options{Config: writeFile(t, dir, "printed", nodes.SSHConfig())})
 		if !slices.Equal(got[c.option], []string{c.want}) {
 			t.Errorf("%+v: %q, %v in\n%s", c, got[c.option], err, nodes.SSHConfig())
 		}

@@ -27,165 +27,166 @@ import (
 	"moniker/test/rig"
 )
 
-// setup has the files and options for both clients. In its texts, these stand for:
+// compatCase holds the files and options that are given to both OpenSSH and this package. Its strings may contain
+// these placeholders:
 //
-//	DIR           the folder of the files; known_hosts and global in it are the files of host keys
-//	TILDE         the same folder as a path that begins with ~
-//	NODE, PORT    the node as known_hosts names it, and its port
-//	HASHED        NODE as a hash
-//	KEY           the node's key; NEXT, OTHER and ECDSA are other keys
-//	AGENT         the socket of an agent with the keys a, b and c in this order
+//	DIR           the test directory, which holds the host key files known_hosts and global
+//	TILDE         the same directory as a path that begins with ~
+//	NODE, PORT    the node's name in known_hosts, and its port
+//	HASHED        the hashed form of NODE
+//	KEY           the node's host key; NEXT, OTHER and ECDSA are other keys
+//	AGENT         the socket of an agent with the keys a, b and c, in that order
 //
-// DIR has the key files a, b and c.
-type setup struct {
-	name   string
-	known  string            // the text of known_hosts
-	config string            // options, with ; between them
-	files  map[string]string // further files
-	script string            // for sh in DIR, once the files are written
-	answer string            // to the first question; "" is yes
-	rotate bool              // the node announces a key of an unknown type, and NEXT
-	want   string            // a part of the outcome
-	says   string            // a part of the error or the warning of our client
+// DIR also contains the key files a, b and c.
+type compatCase struct {
+	name        string
+	known       string            // contents of known_hosts
+	config      string            // ssh_config options, separated by semicolons
+	files       map[string]string // additional files, by name
+	script      string            // shell script to run in DIR after the files are written
+	answer      string            // answer to the first prompt; "" means yes
+	rotate      bool              // the node announces a key of an unknown type, and NEXT
+	want        string            // expected substring of the outcome
+	wantMessage string            // expected substring of this package's error or warning
 }
 
 const (
-	in      = "alice with"
-	asked   = "asked, alice with"
-	refused = "refused"
+	wantLogin          = "alice with"
+	wantPromptAndLogin = "asked, alice with"
+	refused            = "refused"
 
-	strict = "StrictHostKeyChecking yes;"
-	listed = "NODE KEY\n"
+	strict        = "StrictHostKeyChecking yes;"
+	knownNodeLine = "NODE KEY\n"
 )
 
 type files = map[string]string
 
-func trustSetups(t *testing.T) []setup {
+func hostKeyCases(t *testing.T) []compatCase {
 	short, err := ssh.NewPublicKey(&rsa.PublicKey{N: new(big.Int).SetBit(big.NewInt(1), 767, 1), E: 65537})
 	must(t, err)
-	return []setup{
-		{name: "known", known: listed, want: in},
-		{name: "unknown", want: asked},
+	return []compatCase{
+		{name: "known", known: knownNodeLine, want: wantLogin},
+		{name: "unknown", want: wantPromptAndLogin},
 		{name: "unknown and not accepted", answer: "no", want: "asked, refused"},
-		{name: "accepted by its fingerprint", answer: ssh.FingerprintSHA256(public("host")), want: asked},
-		{name: "another fingerprint", answer: ssh.FingerprintSHA256(public("other")), want: "asked, refused"},
-		{name: "changed", known: "NODE OTHER\n", want: refused, says: "known_hosts:1 has another one"},
+		{name: "accepted by its fingerprint", answer: ssh.FingerprintSHA256(testPublicKey("host")), want: wantPromptAndLogin},
+		{name: "another fingerprint", answer: ssh.FingerprintSHA256(testPublicKey("other")), want: "asked, refused"},
+		{name: "changed", known: "NODE OTHER\n", want: refused, wantMessage: "known_hosts:1 has another one"},
 		{name: "a key of another type", known: "NODE ECDSA\n", want: refused},
-		{name: "one of several keys", known: "NODE OTHER\nNODE KEY\nNODE ECDSA\n", want: in},
+		{name: "one of several keys", known: "NODE OTHER\nNODE KEY\nNODE ECDSA\n", want: wantLogin},
 		{name: "only another host has the key", known: "db KEY\n", config: strict, want: refused},
 
-		{name: "unknown with yes", config: strict, want: refused, says: "StrictHostKeyChecking yes"},
-		{name: "unknown with accept-new", config: "StrictHostKeyChecking accept-new", want: in},
-		{name: "unknown with no", config: "StrictHostKeyChecking no", want: in},
+		{name: "unknown with yes", config: strict, want: refused, wantMessage: "StrictHostKeyChecking yes"},
+		{name: "unknown with accept-new", config: "StrictHostKeyChecking accept-new", want: wantLogin},
+		{name: "unknown with no", config: "StrictHostKeyChecking no", want: wantLogin},
 		{name: "changed with accept-new", known: "NODE OTHER\n", config: "StrictHostKeyChecking accept-new", want: refused},
-		{name: "changed with off", known: "NODE OTHER\n", config: "StrictHostKeyChecking off;IdentityFile DIR/a", want: in, says: "has another one"},
-		{name: "revoked with no", known: "@revoked * KEY\n", config: "StrictHostKeyChecking no;IdentityFile DIR/a", want: in, says: "revokes"},
-		{name: "unknown with BatchMode", config: "BatchMode yes", want: refused, says: "BatchMode"},
-		{name: "NoHostAuthenticationForLocalhost", known: "NODE OTHER\n", config: "NoHostAuthenticationForLocalhost yes", want: in},
+		{name: "changed with off", known: "NODE OTHER\n", config: "StrictHostKeyChecking off;IdentityFile DIR/a", want: wantLogin, wantMessage: "has another one"},
+		{name: "revoked with no", known: "@revoked * KEY\n", config: "StrictHostKeyChecking no;IdentityFile DIR/a", want: wantLogin, wantMessage: "revokes"},
+		{name: "unknown with BatchMode", config: "BatchMode yes", want: refused, wantMessage: "BatchMode"},
+		{name: "NoHostAuthenticationForLocalhost", known: "NODE OTHER\n", config: "NoHostAuthenticationForLocalhost yes", want: wantLogin},
 		{name: "the same with an alias", known: "chat OTHER\n", config: "NoHostAuthenticationForLocalhost yes;HostKeyAlias chat", want: refused},
-		{name: "HostKeyAlgorithms", known: listed, config: "HostKeyAlgorithms -ssh-ed25519*", want: refused, says: "HostKeyAlgorithms"},
-		{name: "CheckHostIP on loopback", known: "chat KEY\nNODE OTHER\n", config: strict + "CheckHostIP yes;HostKeyAlias chat", want: in},
+		{name: "HostKeyAlgorithms", known: knownNodeLine, config: "HostKeyAlgorithms -ssh-ed25519*", want: refused, wantMessage: "HostKeyAlgorithms"},
+		{name: "CheckHostIP on loopback", known: "chat KEY\nNODE OTHER\n", config: strict + "CheckHostIP yes;HostKeyAlias chat", want: wantLogin},
 
-		{name: "broken lines of other hosts", known: "old 1024 35 14321\ncut ssh-ed25519 AAAAC3Nza\nbare\nnew ssh-future AAAA\n|1|x KEY\n@what * KEY\n" + listed, want: in},
-		{name: "broken lines of this host", known: "NODE 1024 35 14321\nNODE ssh-ed25519 AAAAC3Nza\nNODE\nNODE ssh-future AAAA\n", want: asked},
-		{name: "a type that is not the key's", known: "NODE ssh-rsa " + strings.Fields(words(public("host")))[1] + "\n", config: strict, want: refused},
-		{name: "a byte-order mark", known: "\ufeffdb OTHER\n" + listed, want: in},
-		{name: "a byte-order mark before the host", known: "\ufeff" + listed, config: strict, want: refused},
-		{name: "CRLF", known: "# hosts\r\n\r\nNODE KEY\r\n", want: in},
+		{name: "broken lines of other hosts", known: "old 1024 35 14321\ncut ssh-ed25519 AAAAC3Nza\nbare\nnew ssh-future AAAA\n|1|x KEY\n@what * KEY\n" + knownNodeLine, want: wantLogin},
+		{name: "broken lines of this host", known: "NODE 1024 35 14321\nNODE ssh-ed25519 AAAAC3Nza\nNODE\nNODE ssh-future AAAA\n", want: wantPromptAndLogin},
+		{name: "a type that is not the key's", known: "NODE ssh-rsa " + strings.Fields(formatKey(testPublicKey("host")))[1] + "\n", config: strict, want: refused},
+		{name: "a byte-order mark", known: "\ufeffdb OTHER\n" + knownNodeLine, want: wantLogin},
+		{name: "a byte-order mark before the host", known: "\ufeff" + knownNodeLine, config: strict, want: refused},
+		{name: "CRLF", known: "# hosts\r\n\r\nNODE KEY\r\n", want: wantLogin},
 		{name: "changed with CRLF", known: "NODE OTHER\r\n", want: refused},
-		{name: "no last newline", known: "NODE KEY", want: in},
-		{name: "tabs and a comment", known: " \tNODE\t KEY  the chat\n", want: in},
+		{name: "no last newline", known: "NODE KEY", want: wantLogin},
+		{name: "tabs and a comment", known: " \tNODE\t KEY  the chat\n", want: wantLogin},
 		{name: "commented out", known: "#,NODE KEY\n", config: strict, want: refused},
-		{name: "a long line", known: strings.Repeat("x", 100_000) + "\n" + listed, want: in},
+		{name: "a long line", known: strings.Repeat("x", 100_000) + "\n" + knownNodeLine, want: wantLogin},
 
-		{name: "hashed", known: "HASHED KEY\n", want: in},
+		{name: "hashed", known: "HASHED KEY\n", want: wantLogin},
 		{name: "hashed and changed", known: "HASHED OTHER\n", want: refused},
-		{name: "HashKnownHosts", config: "HashKnownHosts yes", want: asked},
-		{name: "a list", known: "db,NODE,web KEY\n", want: in},
-		{name: "a star", known: "* KEY\n", want: in},
-		{name: "wildcards", known: "[127.?.*.1]:* KEY\n", want: in},
+		{name: "HashKnownHosts", config: "HashKnownHosts yes", want: wantPromptAndLogin},
+		{name: "a list", known: "db,NODE,web KEY\n", want: wantLogin},
+		{name: "a star", known: "* KEY\n", want: wantLogin},
+		{name: "wildcards", known: "[127.?.*.1]:* KEY\n", want: wantLogin},
 		{name: "a dot is no wildcard", known: "ch.t* KEY\n", config: strict + "HostKeyAlias chat", want: refused},
 		{name: "negated", known: "!chat,* KEY\n", config: strict + "HostKeyAlias chat", want: refused},
-		{name: "negated only with the port", known: "*,!NODE KEY\n", config: strict, want: in},
-		{name: "another key is negated", known: "*,!NODE OTHER\n", want: asked},
-		{name: "upper case", known: "CHAT.example.org KEY\n", config: "HostKeyAlias chat.EXAMPLE.org", want: in},
-		{name: "without the port", known: "127.0.0.1 KEY\n", config: strict, want: in},
-		{name: "another key without the port", known: "127.0.0.1 OTHER\n", want: asked},
+		{name: "negated only with the port", known: "*,!NODE KEY\n", config: strict, want: wantLogin},
+		{name: "another key is negated", known: "*,!NODE OTHER\n", want: wantPromptAndLogin},
+		{name: "upper case", known: "CHAT.example.org KEY\n", config: "HostKeyAlias chat.EXAMPLE.org", want: wantLogin},
+		{name: "without the port", known: "127.0.0.1 KEY\n", config: strict, want: wantLogin},
+		{name: "another key without the port", known: "127.0.0.1 OTHER\n", want: wantPromptAndLogin},
 		{name: "changed with the port", known: "127.0.0.1 KEY\nNODE OTHER\n", want: refused},
 		{name: "another port", known: "[127.0.0.1]:1 KEY\n", config: strict, want: refused},
-		{name: "an alias with a port", known: "[chat]:2201 KEY\n", config: "HostKeyAlias [chat]:2201", want: in},
-		{name: "the alias none", known: "none KEY\n", config: strict + "HostKeyAlias none", want: in},
-		{name: "an unknown alias", known: listed + "127.0.0.1 KEY\n", config: "HostKeyAlias Chat", want: asked},
+		{name: "an alias with a port", known: "[chat]:2201 KEY\n", config: "HostKeyAlias [chat]:2201", want: wantLogin},
+		{name: "the alias none", known: "none KEY\n", config: strict + "HostKeyAlias none", want: wantLogin},
+		{name: "an unknown alias", known: knownNodeLine + "127.0.0.1 KEY\n", config: "HostKeyAlias Chat", want: wantPromptAndLogin},
 
-		{name: "a certificate authority", known: "@cert-authority *.example.org OTHER\n", config: "HostKeyAlias chat.example.org", want: asked},
+		{name: "a certificate authority", known: "@cert-authority *.example.org OTHER\n", config: "HostKeyAlias chat.example.org", want: wantPromptAndLogin},
 		{name: "the key as an authority", known: "@cert-authority * KEY\n", config: strict, want: refused},
-		{name: "revoked", known: listed + "@revoked * KEY\n", want: refused, says: "known_hosts:2 revokes"},
-		{name: "revoked in the global file", known: listed, files: files{"global": "@revoked NODE KEY\n"}, want: refused},
-		{name: "revoked for another host", known: listed + "@revoked db KEY\n", want: in},
-		{name: "another key is revoked", known: "@revoked * OTHER\n", want: asked},
-		{name: "RevokedHostKeys", known: listed, config: "RevokedHostKeys DIR/r", files: files{"r": "# old\nOTHER\nKEY n1\n"}, want: refused, says: "RevokedHostKeys"},
+		{name: "revoked", known: knownNodeLine + "@revoked * KEY\n", want: refused, wantMessage: "known_hosts:2 revokes"},
+		{name: "revoked in the global file", known: knownNodeLine, files: files{"global": "@revoked NODE KEY\n"}, want: refused},
+		{name: "revoked for another host", known: knownNodeLine + "@revoked db KEY\n", want: wantLogin},
+		{name: "another key is revoked", known: "@revoked * OTHER\n", want: wantPromptAndLogin},
+		{name: "RevokedHostKeys", known: knownNodeLine, config: "RevokedHostKeys DIR/r", files: files{"r": "# old\nOTHER\nKEY n1\n"}, want: refused, wantMessage: "RevokedHostKeys"},
 		{name: "RevokedHostKeys with no", config: "RevokedHostKeys DIR/r;StrictHostKeyChecking no", files: files{"r": "KEY\n"}, want: refused},
-		{name: "RevokedHostKeys of others", known: listed, config: `RevokedHostKeys "DIR/r s"`, files: files{"r s": "OTHER\n"}, want: in},
-		{name: "RevokedHostKeys is missing", known: listed, config: "RevokedHostKeys DIR/r", want: refused, says: "RevokedHostKeys"},
-		{name: "RevokedHostKeys is broken", known: listed, config: "RevokedHostKeys DIR/r", files: files{"r": "what\n"}, want: refused, says: "r:1 is no key"},
-		{name: "RevokedHostKeys with a short key", known: listed, config: "RevokedHostKeys DIR/r", files: files{"r": words(short)}, want: in},
-		{name: "a KRL", known: listed, config: "RevokedHostKeys DIR/krl", files: files{"r": "KEY\n"}, script: "ssh-keygen -kf krl r", want: refused, says: "krl has"},
-		{name: "a KRL of others", known: listed, config: "RevokedHostKeys DIR/krl", files: files{"r": "OTHER\n"}, script: "ssh-keygen -kf krl r", want: in},
+		{name: "RevokedHostKeys of others", known: knownNodeLine, config: `RevokedHostKeys "DIR/r s"`, files: files{"r s": "OTHER\n"}, want: wantLogin},
+		{name: "RevokedHostKeys is missing", known: knownNodeLine, config: "RevokedHostKeys DIR/r", want: refused, wantMessage: "RevokedHostKeys"},
+		{name: "RevokedHostKeys is broken", known: knownNodeLine, config: "RevokedHostKeys DIR/r", files: files{"r": "what\n"}, want: refused, wantMessage: "r:1 is no key"},
+		{name: "RevokedHostKeys with a short key", known: knownNodeLine, config: "RevokedHostKeys DIR/r", files: files{"r": formatKey(short)}, want: wantLogin},
+		{name: "a KRL", known: knownNodeLine, config: "RevokedHostKeys DIR/krl", files: files{"r": "KEY\n"}, script: "ssh-keygen -kf krl r", want: refused, wantMessage: "krl has"},
+		{name: "a KRL of others", known: knownNodeLine, config: "RevokedHostKeys DIR/krl", files: files{"r": "OTHER\n"}, script: "ssh-keygen -kf krl r", want: wantLogin},
 
-		{name: "the global file", files: files{"global": listed}, want: in},
+		{name: "the global file", files: files{"global": knownNodeLine}, want: wantLogin},
 		{name: "changed in the global file", files: files{"global": "NODE OTHER\n"}, want: refused},
-		{name: "known beside the global file", known: listed, files: files{"global": "NODE OTHER\n"}, want: in},
-		{name: "global files with blanks", config: `GlobalKnownHostsFile DIR/no "TILDE/all hosts"`, files: files{"all hosts": listed}, want: in},
-		{name: "no global file", config: strict + "GlobalKnownHostsFile none", files: files{"global": listed}, want: refused},
-		{name: "the second file", config: "UserKnownHostsFile DIR/one DIR/two", files: files{"two": listed}, want: in},
-		{name: "recorded in the first file", config: "UserKnownHostsFile DIR/one DIR/two", files: files{"two": ""}, want: asked},
-		{name: "a blank in the folder", config: `UserKnownHostsFile "DIR/Ann Lee/kh" "DIR/Ann Lee/kh2"`, files: files{"Ann Lee/kh": listed, "Ann": ""}, want: in},
+		{name: "known beside the global file", known: knownNodeLine, files: files{"global": "NODE OTHER\n"}, want: wantLogin},
+		{name: "global files with blanks", config: `GlobalKnownHostsFile DIR/no "TILDE/all hosts"`, files: files{"all hosts": knownNodeLine}, want: wantLogin},
+		{name: "no global file", config: strict + "GlobalKnownHostsFile none", files: files{"global": knownNodeLine}, want: refused},
+		{name: "the second file", config: "UserKnownHostsFile DIR/one DIR/two", files: files{"two": knownNodeLine}, want: wantLogin},
+		{name: "recorded in the first file", config: "UserKnownHostsFile DIR/one DIR/two", files: files{"two": ""}, want: wantPromptAndLogin},
+		{name: "a blank in the folder", config: `UserKnownHostsFile "DIR/Ann Lee/kh" "DIR/Ann Lee/kh2"`, files: files{"Ann Lee/kh": knownNodeLine, "Ann": ""}, want: wantLogin},
 		{name: "changed behind a blank", config: `UserKnownHostsFile "DIR/Ann  Lee/kh";StrictHostKeyChecking accept-new`, files: files{"Ann  Lee/kh": "NODE OTHER\n"}, want: refused},
-		{name: "recorded behind a blank", config: `UserKnownHostsFile "DIR/Ann Lee/kh"`, files: files{"Ann Lee/x": "", "Ann": ""}, want: asked},
-		{name: "a new file with a blank", config: `UserKnownHostsFile "DIR/known hosts"`, want: asked},
-		{name: "tokens in the file's name", config: "UserKnownHostsFile TILDE/${MONIKER_TEST_WORD}-%r-%%h", files: files{"word-alice-%h": listed}, want: in},
-		{name: "a file that cannot be written", config: "UserKnownHostsFile DIR/no/kh", want: asked, says: "cannot be recorded"},
-		{name: "/dev/null", config: "UserKnownHostsFile /dev/null", want: asked},
-		{name: "no file", config: "UserKnownHostsFile none;StrictHostKeyChecking accept-new", want: refused, says: "UserKnownHostsFile none"},
-		{name: "no file but the global one", config: "UserKnownHostsFile none", files: files{"global": listed}, want: in},
+		{name: "recorded behind a blank", config: `UserKnownHostsFile "DIR/Ann Lee/kh"`, files: files{"Ann Lee/x": "", "Ann": ""}, want: wantPromptAndLogin},
+		{name: "a new file with a blank", config: `UserKnownHostsFile "DIR/known hosts"`, want: wantPromptAndLogin},
+		{name: "tokens in the file's name", config: "UserKnownHostsFile TILDE/${MONIKER_TEST_WORD}-%r-%%h", files: files{"word-alice-%h": knownNodeLine}, want: wantLogin},
+		{name: "a file that cannot be written", config: "UserKnownHostsFile DIR/no/kh", want: wantPromptAndLogin, wantMessage: "cannot be recorded"},
+		{name: "/dev/null", config: "UserKnownHostsFile /dev/null", want: wantPromptAndLogin},
+		{name: "no file", config: "UserKnownHostsFile none;StrictHostKeyChecking accept-new", want: refused, wantMessage: "UserKnownHostsFile none"},
+		{name: "no file but the global one", config: "UserKnownHostsFile none", files: files{"global": knownNodeLine}, want: wantLogin},
 
-		{name: "KnownHostsCommand", config: strict + `KnownHostsCommand /bin/sh 'DIR/a b' "%H" %t\ %K`, files: files{"a b": `[ "$2" = "NONE NONE" ] || echo "$1" "$2"`}, want: in},
-		{name: "changed by KnownHostsCommand", config: "KnownHostsCommand /bin/echo %H OTHER", want: refused, says: "KnownHostsCommand:1"},
-		{name: "KnownHostsCommand fails", known: listed, config: "KnownHostsCommand /bin/sh -c false", want: refused, says: "KnownHostsCommand"},
+		{name: "KnownHostsCommand", config: strict + `KnownHostsCommand /bin/sh 'DIR/a b' "%H" %t\ %K`, files: files{"a b": `[ "$2" = "NONE NONE" ] || echo "$1" "$2"`}, want: wantLogin},
+		{name: "changed by KnownHostsCommand", config: "KnownHostsCommand /bin/echo %H OTHER", want: refused, wantMessage: "KnownHostsCommand:1"},
+		{name: "KnownHostsCommand fails", known: knownNodeLine, config: "KnownHostsCommand /bin/sh -c false", want: refused, wantMessage: "KnownHostsCommand"},
 
-		{name: "the next key", known: listed, config: "UpdateHostKeys yes", rotate: true, want: "NODE NEXT"},
+		{name: "the next key", known: knownNodeLine, config: "UpdateHostKeys yes", rotate: true, want: "NODE NEXT"},
 		{name: "the next key of an alias", known: "chat KEY\n", config: "UpdateHostKeys yes;HostKeyAlias chat;HashKnownHosts yes", rotate: true, want: "HASH NEXT"},
-		{name: "the next key is known", known: listed + "NODE NEXT\n", config: "UpdateHostKeys yes", rotate: true, want: in},
-		{name: "UpdateHostKeys no", known: listed, config: "UpdateHostKeys no", rotate: true, want: in},
-		{name: "the next key is revoked", known: listed + "@revoked * NEXT\n", config: "UpdateHostKeys yes", rotate: true, want: in},
-		{name: "the next key of a wildcard", known: "* KEY\n", config: "UpdateHostKeys yes", rotate: true, want: in},
-		{name: "the next key without the port", known: "127.0.0.1 KEY\n", config: "UpdateHostKeys yes", rotate: true, want: in},
-		{name: "the next key of the global file", files: files{"global": listed}, config: "UpdateHostKeys yes", rotate: true, want: in},
+		{name: "the next key is known", known: knownNodeLine + "NODE NEXT\n", config: "UpdateHostKeys yes", rotate: true, want: wantLogin},
+		{name: "UpdateHostKeys no", known: knownNodeLine, config: "UpdateHostKeys no", rotate: true, want: wantLogin},
+		{name: "the next key is revoked", known: knownNodeLine + "@revoked * NEXT\n", config: "UpdateHostKeys yes", rotate: true, want: wantLogin},
+		{name: "the next key of a wildcard", known: "* KEY\n", config: "UpdateHostKeys yes", rotate: true, want: wantLogin},
+		{name: "the next key without the port", known: "127.0.0.1 KEY\n", config: "UpdateHostKeys yes", rotate: true, want: wantLogin},
+		{name: "the next key of the global file", files: files{"global": knownNodeLine}, config: "UpdateHostKeys yes", rotate: true, want: wantLogin},
 	}
 }
 
-func identitySetups(t *testing.T) []setup {
+func identityCases(t *testing.T) []compatCase {
 	ca := rig.Key("ca")
-	cert := &ssh.Certificate{Key: public("b"), CertType: ssh.UserCert, ValidBefore: ssh.CertTimeInfinity}
+	cert := &ssh.Certificate{Key: testPublicKey("b"), CertType: ssh.UserCert, ValidBefore: ssh.CertTimeInfinity}
 	must(t, cert.SignCert(rand.Reader, ca))
 	rsaKey, err := rsa.GenerateKey(rand.Reader, 1024)
 	must(t, err)
 	block, err := ssh.MarshalPrivateKey(rsaKey, "")
 	must(t, err)
-	pub, withRSA := files{"b.pub": words(public("b")), "only.pub": words(public("b"))}, files{"rsa": string(pem.EncodeToMemory(block))}
-	certs, locked := files{"b-cert.pub": words(cert)}, files{"locked": private(t, "b", "yes")}
+	pub, withRSA := files{"b.pub": formatKey(testPublicKey("b")), "only.pub": formatKey(testPublicKey("b"))}, files{"rsa": string(pem.EncodeToMemory(block))}
+	certs, locked := files{"b-cert.pub": formatKey(cert)}, files{"locked": privateKeyPEM(t, "b", "yes")}
 	const agent = "IdentityAgent AGENT;"
-	all := []setup{
+	all := []compatCase{
 		{name: "no key", want: "with no key"},
 		{name: "the first file", config: "IdentityFile DIR/b;IdentityFile DIR/a", want: "with b"},
-		{name: "a missing file", config: "IdentityFile DIR/gone;IdentityFile DIR/c", want: "with c", says: "gone"},
-		{name: "a file that is no key", config: "IdentityFile DIR/known_hosts;IdentityFile DIR/c", want: "with c", says: "is no key"},
-		{name: "a file that others can read", config: "IdentityFile DIR/a;IdentityFile DIR/b", script: "chmod 644 a", want: "with b", says: "chmod 600"},
-		{name: "a .pub of another key", config: "IdentityFile DIR/a;IdentityFile DIR/c", files: files{"a.pub": words(public("b"))}, want: "with c", says: "a.pub has another key"},
-		{name: "a security key that is not plugged in", config: "IdentityFile DIR/token;IdentityFile DIR/c", files: securityKey(t), want: "with c", says: withoutKey.Error()},
+		{name: "a missing file", config: "IdentityFile DIR/gone;IdentityFile DIR/c", want: "with c", wantMessage: "gone"},
+		{name: "a file that is no key", config: "IdentityFile DIR/known_hosts;IdentityFile DIR/c", want: "with c", wantMessage: "is no key"},
+		{name: "a file that others can read", config: "IdentityFile DIR/a;IdentityFile DIR/b", script: "chmod 644 a", want: "with b", wantMessage: "chmod 600"},
+		{name: "a .pub of another key", config: "IdentityFile DIR/a;IdentityFile DIR/c", files: files{"a.pub": formatKey(testPublicKey("b"))}, want: "with c", wantMessage: "a.pub has another key"},
+		{name: "a security key that is not plugged in", config: "IdentityFile DIR/token;IdentityFile DIR/c", files: securityKeyFiles(t), want: "with c", wantMessage: skippedKeyWarning.Error()},
 		{
 			name: "an encrypted PKCS8 key and no passphrase", config: "BatchMode yes;IdentityFile DIR/rsa;IdentityFile DIR/c", files: withRSA,
-			script: "ssh-keygen -p -m PKCS8 -N secret -f rsa", want: "with c", says: withoutKey.Error(),
+			script: "ssh-keygen -p -m PKCS8 -N secret -f rsa", want: "with c", wantMessage: skippedKeyWarning.Error(),
 		},
 		{name: "the agent's first key", config: agent, want: "with a"},
 		{name: "a file selects the agent's second key", config: agent + "IdentityFile DIR/b", want: "with b"},
@@ -195,8 +196,8 @@ func identitySetups(t *testing.T) []setup {
 		{name: "IdentitiesOnly without a file", config: agent + "IdentitiesOnly yes", want: "with no key"},
 		{name: "a .pub selects", config: agent + "IdentitiesOnly yes;IdentityFile DIR/only.pub", files: pub, want: "with b"},
 		{name: "a .pub beside no file selects", config: agent + "IdentityFile DIR/only", files: pub, want: "with b"},
-		{name: "a .pub with CRLF", config: agent + "IdentityFile DIR/p", files: files{"p": "# mine\r\n" + words(public("c")) + "\r\n"}, want: "with c"},
-		{name: "a .pub without the agent", config: "IdentityFile DIR/b.pub;IdentityFile DIR/c", files: pub, want: "with c", says: "no agent has that key"},
+		{name: "a .pub with CRLF", config: agent + "IdentityFile DIR/p", files: files{"p": "# mine\r\n" + formatKey(testPublicKey("c")) + "\r\n"}, want: "with c"},
+		{name: "a .pub without the agent", config: "IdentityFile DIR/b.pub;IdentityFile DIR/c", files: pub, want: "with c", wantMessage: "no agent has that key"},
 		{name: "the agent of the environment", config: "IdentityAgent SSH_AUTH_SOCK", want: "with c"},
 		{name: "the agent of a variable", config: "IdentityAgent $SSH_AUTH_SOCK", want: "with c"},
 		{name: "the agent of a variable in braces", config: "IdentityAgent ${SSH_AUTH_SOCK}", want: "with c"},
@@ -204,12 +205,12 @@ func identitySetups(t *testing.T) []setup {
 		{name: "an agent that is gone", config: "IdentityAgent DIR/gone;IdentityFile DIR/b", want: "with b"},
 		{name: "a passphrase", config: "IdentityFile DIR/locked", files: locked, want: "asked, alice with b"},
 		{name: "a passphrase that the agent saves", config: agent + "IdentityFile DIR/locked", files: locked, want: "alice with b"},
-		{name: "a passphrase with BatchMode", config: "BatchMode yes;IdentityFile DIR/locked;IdentityFile DIR/c", files: locked, want: "with c", says: "BatchMode"},
+		{name: "a passphrase with BatchMode", config: "BatchMode yes;IdentityFile DIR/locked;IdentityFile DIR/c", files: locked, want: "with c", wantMessage: "BatchMode"},
 
 		{name: "a tilde", config: "IdentityFile TILDE/b", want: "with b"},
 		{name: "a variable", config: "IdentityFile DIR/${MONIKER_TEST_WORD}", script: "cp b word", want: "with b"},
-		{name: "a variable that is not set", config: "IdentityFile DIR/${MONIKER_TEST_UNSET}", want: refused, says: "${MONIKER_TEST_UNSET} has no value"},
-		{name: "an unknown token", config: "IdentityFile DIR/%z", want: refused, says: "%z has no value"},
+		{name: "a variable that is not set", config: "IdentityFile DIR/${MONIKER_TEST_UNSET}", want: refused, wantMessage: "${MONIKER_TEST_UNSET} has no value"},
+		{name: "an unknown token", config: "IdentityFile DIR/%z", want: refused, wantMessage: "%z has no value"},
 		{
 			name: "all tokens", config: `HostKeyAlias NODE;IdentityFile "DIR/%% %C %h %i %k %L %l %n %p %r %u"`, want: "with b",
 			script: `cp b "$(ssh -GT -F config -o 'ControlPath "%% %C %h %i %k %L %l %n %p %r %u"' chat | sed -n 's/^controlpath //p')"`,
@@ -233,19 +234,19 @@ func identitySetups(t *testing.T) []setup {
 		{name: "Include", config: "Include DIR/more", files: files{"more": "User carol\r\nIdentityFile DIR/c\r\n"}, want: "carol with c"},
 	}
 	for i := range all {
-		all[i].known = listed
+		all[i].known = knownNodeLine
 	}
 	return all
 }
 
-// TestSameOutcomeAsOpenSSH gives the same files to ssh and to this package. Both must ask or not, log in
-// with the same name and key or not at all, and leave the same files.
+// TestSameOutcomeAsOpenSSH runs ssh and this package with the same files. They must agree on whether to prompt,
+// whether the login succeeds, which user name and key it uses, and how the files change.
 func TestSameOutcomeAsOpenSSH(t *testing.T) {
 	rig.RequireTools(t, "ssh", "ssh-keygen", "sh")
 	agent, _ := startAgent(t, "a", "b", "c")
 	usual, _ := startAgent(t, "c")
 	t.Setenv("SSH_AUTH_SOCK", usual)
-	t.Setenv("HOME", t.TempDir()) // which ssh does not take for ~
+	t.Setenv("HOME", t.TempDir()) // ssh ignores $HOME when it expands ~
 	t.Setenv("MONIKER_TEST_WORD", "word")
 	me, err := user.Current()
 	must(t, err)
@@ -253,65 +254,65 @@ func TestSameOutcomeAsOpenSSH(t *testing.T) {
 	must(t, err)
 	otherType, err := ssh.NewPublicKey(&ecdsaKey.PublicKey)
 	must(t, err)
-	askpass := write(t, t.TempDir(), "askpass", "#!/bin/sh\n[ -e \"$ASKED\" ] && ANSWER=no\necho > \"$ASKED\"\necho \"$ANSWER\"\n")
+	askpass := writeFile(t, t.TempDir(), "askpass", "#!/bin/sh\n[ -e \"$ASKED\" ] && ANSWER=no\necho > \"$ASKED\"\necho \"$ANSWER\"\n")
 	must(t, os.Chmod(askpass, 0o700))
 	base := t.TempDir()
 
-	for _, s := range append(trustSetups(t), identitySetups(t)...) {
+	for _, s := range append(hostKeyCases(t), identityCases(t)...) {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
-			n := &node{key: "host", signs: "next"}
+			n := &fakeNode{key: "host", proofKey: "next"}
 			if s.rotate {
-				n.announce = [][]byte{public("host").Marshal(), ssh.Marshal(struct{ Type, Key string }{"ssh-future", "x"}), public("next").Marshal()}
+				n.announce = [][]byte{testPublicKey("host").Marshal(), ssh.Marshal(struct{ Type, Key string }{"ssh-future", "x"}), testPublicKey("next").Marshal()}
 			}
 			n = n.start(t)
 			dir, err := os.MkdirTemp(base, "")
 			must(t, err)
 			fromHome, err := filepath.Rel(me.HomeDir, dir)
 			must(t, err)
-			name := withPort("127.0.0.1", n.port)
+			name := formatKnownHostsName("127.0.0.1", n.port)
 			f := fixture{s, dir, n, []string{
 				"NODE", name, "HASHED", knownhosts.HashHostname(name), "PORT", n.port, "DIR", dir, "TILDE", "~/" + fromHome, "AGENT", agent,
-				"KEY", words(public("host")), "NEXT", words(public("next")), "OTHER", words(public("other")), "ECDSA", words(otherType),
+				"KEY", formatKey(testPublicKey("host")), "NEXT", formatKey(testPublicKey("next")), "OTHER", formatKey(testPublicKey("other")), "ECDSA", formatKey(otherType),
 			}}
 			theirs, log := f.runOpenSSH(t, askpass)
-			ours, said := f.runOurs(t)
+			ours, messages := f.runOurs(t)
 			if ours != theirs {
-				t.Errorf("ssh: %s\n%s\nours: %s\n%s", theirs, log, ours, said)
+				t.Errorf("ssh: %s\n%s\nours: %s\n%s", theirs, log, ours, messages)
 			}
 			if !strings.Contains(theirs, s.want) || strings.HasPrefix(theirs, "asked") != strings.HasPrefix(s.want, "asked") {
 				t.Errorf("want %q, but ssh: %s\n%s", s.want, theirs, log)
 			}
-			if !strings.Contains(said, s.says) {
-				t.Errorf("want a message with %q, got %q", s.says, said)
+			if !strings.Contains(messages, s.wantMessage) {
+				t.Errorf("want a message with %q, got %q", s.wantMessage, messages)
 			}
 		})
 	}
 }
 
-// fixture is a setup with its folder and its node.
+// fixture is a test case together with its directory and fake node.
 type fixture struct {
-	setup
-	dir   string
-	node  *node
-	marks []string // pairs of a mark and what it stands for
+	compatCase
+	dir          string
+	node         *fakeNode
+	placeholders []string // pairs of a placeholder and its value
 }
 
-// prepare makes the folder anew, and returns the ssh_config and all files.
+// prepare recreates the test directory, and returns the path of the ssh_config and the contents of all files.
 func (f *fixture) prepare(t *testing.T) (config string, before files) {
-	fill := strings.NewReplacer(f.marks...).Replace
+	fill := strings.NewReplacer(f.placeholders...).Replace
 	must(t, os.RemoveAll(f.dir))
 	for _, name := range []string{"a", "b", "c"} {
-		write(t, f.dir, name, private(t, name, ""))
+		writeFile(t, f.dir, name, privateKeyPEM(t, name, ""))
 	}
 	if f.known != "" {
-		write(t, f.dir, "known_hosts", fill(f.known))
+		writeFile(t, f.dir, "known_hosts", fill(f.known))
 	}
 	for name, text := range f.files {
-		if !strings.Contains(text, "-----") && !strings.HasPrefix(text, "ssh-") { // base64 can have a mark by chance
+		if !strings.Contains(text, "-----") && !strings.HasPrefix(text, "ssh-") { // skip keys, because base64 may contain a placeholder by chance
 			text = fill(text)
 		}
-		write(t, f.dir, name, text)
+		writeFile(t, f.dir, name, text)
 	}
 	config = writeConfig(t, f.dir, strings.Split(fill("HostName 127.0.0.1;Port PORT;"+f.config), ";")...)
 	if f.script != "" {
@@ -325,18 +326,18 @@ func (f *fixture) prepare(t *testing.T) (config string, before files) {
 func (f *fixture) readFiles(t *testing.T) files {
 	all := files{}
 	must(t, filepath.WalkDir(f.dir, func(path string, entry fs.DirEntry, err error) error {
-		if err == nil && entry.Type().IsRegular() && !strings.HasSuffix(path, ".old") { // ssh keeps a copy
-			all[path] = read(path)
+		if err == nil && entry.Type().IsRegular() && !strings.HasSuffix(path, ".old") { // ssh leaves a backup of known_hosts
+			all[path] = readFileOrEmpty(path)
 		}
 		return err
 	}))
 	return all
 }
 
-var hash = regexp.MustCompile(`\|1\|\S+`)
+var hashedHostPattern = regexp.MustCompile(`\|1\|\S+`)
 
-// outcome describes what a client has done.
-func (f *fixture) outcome(t *testing.T, asked bool, login string, before files) string {
+// describeOutcome summarizes whether a client prompted, how it logged in, and which files it changed.
+func (f *fixture) describeOutcome(t *testing.T, asked bool, login string, before files) string {
 	text := cmp.Or(login, refused)
 	if asked {
 		text = "asked, " + text
@@ -344,10 +345,10 @@ func (f *fixture) outcome(t *testing.T, asked bool, login string, before files) 
 	after := f.readFiles(t)
 	for _, path := range slices.Sorted(maps.Keys(after)) {
 		if was, ok := before[path]; !ok || was != after[path] {
-			text += "; " + path + ": " + hash.ReplaceAllString(after[path], "HASH")
+			text += "; " + path + ": " + hashedHostPattern.ReplaceAllString(after[path], "HASH")
 		}
 	}
-	back := slices.Clone(f.marks)
+	back := slices.Clone(f.placeholders)
 	slices.Reverse(back)
 	return strings.NewReplacer(back...).Replace(text)
 }
@@ -365,20 +366,20 @@ func (f *fixture) runOpenSSH(t *testing.T, askpass string) (outcome, log string)
 	if r.Exit == 0 && f.node.announce != nil {
 		<-f.node.learned
 	}
-	return f.outcome(t, exists(questions), login, before), r.Err
+	return f.describeOutcome(t, fileExists(questions), login, before), r.Err
 }
 
-func (f *fixture) runOurs(t *testing.T) (outcome, said string) {
+func (f *fixture) runOurs(t *testing.T) (outcome, messages string) {
 	config, before := f.prepare(t)
-	u, login := &person{answers: []string{cmp.Or(f.answer, "yes")}}, ""
-	nodes, err := Find("chat", Options{Config: config})
+	u, login := &fakePrompter{answers: []string{cmp.Or(f.answer, "yes")}}, ""
+	nodes, err := Resolve("chat", Options{Config: config})
 	if err == nil {
 		var d *Dialer
 		d, err = nodes.Dialer(u)
 		must(t, err)
-		if login, err = visit(t, d, "chat", f.node); err != nil && !isRefusal(err) {
+		if login, err = dialAndClose(t, d, "chat", f.node); err != nil && !isRefusal(err) {
 			t.Errorf("the client would try again after: %v", err)
 		}
 	}
-	return f.outcome(t, len(u.asked) > 0, login, before), fmt.Sprint(err, u.warnings)
+	return f.describeOutcome(t, len(u.asked) > 0, login, before), fmt.Sprint(err, u.warnings)
 }

@@ -22,8 +22,8 @@ func dialAgent(socket string) (io.ReadWriteCloser, error) {
 	return net.Dial("unix", socket)
 }
 
-// othersMayRead reports whether a file is the user's own, and other users have any access to it.
-func othersMayRead(path string) bool {
+// hasLoosePermissions reports whether a file belongs to the current user and is accessible to other users.
+func hasLoosePermissions(path string) bool {
 	var info syscall.Stat_t
 	return syscall.Stat(path, &info) == nil && int(info.Uid) == os.Getuid() && info.Mode&0o077 != 0
 }

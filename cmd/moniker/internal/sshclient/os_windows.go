@@ -13,5 +13,5 @@ const (
 // dialAgent opens the pipe of the SSH agent.
 func dialAgent(pipe string) (io.ReadWriteCloser, error) { return os.OpenFile(pipe, os.O_RDWR, 0) }
 
-// othersMayRead reports false, because access control lists are not read.
-func othersMayRead(string) bool { return false }
+// hasLoosePermissions always returns false, because this package does not inspect Windows access control lists.
+func hasLoosePermissions(string) bool { return false }

@@ -18,9 +18,9 @@ import (
 
 const separators = "/" + string(filepath.Separator)
 
-// expandHome replaces ~ or ~USER at the start of a path. If home is "", ~ is the folder of $HOME.
+// expandHome expands a leading ~ or ~USER in path. If home is empty, ~ expands to $HOME.
 func expandHome(path, home string) string {
-	if rest, ok := strings.CutPrefix(path, "__PROGRAMDATA__"); ok { // in the defaults of OpenSSH for Windows
+	if rest, ok := strings.CutPrefix(path, "__PROGRAMDATA__"); ok { // OpenSSH for Windows uses this prefix in its default paths
 		return os.Getenv("ProgramData") + rest
 	}
 	if !strings.HasPrefix(path, "~") {
@@ -39,14 +39,14 @@ func expandHome(path, home string) string {
 	return strings.TrimRightFunc(home, func(r rune) bool { return strings.ContainsRune(separators, r) }) + path[end:]
 }
 
-// expandPaths returns the files of an option that may be given several times.
+// expandPaths returns the expanded paths of a repeatable option such as IdentityFile.
 func (h *host) expandPaths(option string) ([]string, error) {
 	var paths []string
 	for _, value := range h.config[strings.ToLower(option)] {
 		if strings.EqualFold(value, "none") {
 			continue
 		}
-		path, err := expand(expandHome(value, h.home), h.tokens())
+		path, err := expandTokens(expandHome(value, h.home), h.tokens())
 		if err != nil {
 			return nil, cli.Failf("", "%s %s in ssh_config cannot be used: %s.", option, value, err)
 		}
@@ -55,23 +55,23 @@ func (h *host) expandPaths(option string) ([]string, error) {
 	return paths, nil
 }
 
-// tokens returns the values of the section TOKENS of ssh_config(5).
+// tokens returns the values of the % tokens listed in the TOKENS section of ssh_config(5).
 func (h *host) tokens() map[string]string {
 	machine, _ := os.Hostname()
 	short, _, _ := strings.Cut(machine, ".")
 	return map[string]string{
 		"%%": "%", "%C": fmt.Sprintf("%x", sha1.Sum([]byte(machine+h.name+h.port+h.user))), "%d": h.home, "%h": h.name,
-		"%i": strconv.Itoa(os.Getuid()), "%j": h.config.get("proxyjump"), "%k": cmp.Or(h.alias(), h.target.name),
+		"%i": strconv.Itoa(os.Getuid()), "%j": h.config.get("proxyjump"), "%k": cmp.Or(h.hostKeyAlias(), h.target.name),
 		"%L": short, "%l": machine, "%n": h.target.name, "%p": h.port, "%r": h.user, "%u": localUser(),
 	}
 }
 
-var token = regexp.MustCompile(`%.?|\$\{[^}]*\}?`)
+var tokenPattern = regexp.MustCompile(`%.?|\$\{[^}]*\}?`)
 
-// expand replaces tokens such as %h, and ${NAME} by that variable of the environment.
-func expand(text string, tokens map[string]string) (string, error) {
+// expandTokens replaces tokens such as %h and environment variables of the form ${NAME} with their values.
+func expandTokens(text string, tokens map[string]string) (string, error) {
 	var err error
-	return token.ReplaceAllStringFunc(text, func(found string) string {
+	return tokenPattern.ReplaceAllStringFunc(text, func(found string) string {
 		value, ok := tokens[found]
 		if name, closed := strings.CutSuffix(found, "}"); closed && found[0] == '$' {
 			value, ok = os.LookupEnv(name[len("${"):])
@@ -83,9 +83,9 @@ func expand(text string, tokens map[string]string) (string, error) {
 	}), err
 }
 
-// splitPaths splits a list of files that ssh -G has printed. It puts a blank between two paths, and
-// does not quote one that has a blank. So a path ends before the next absolute one. Up to there, the
-// files that exist decide.
+// splitPaths splits a list of paths printed by ssh -G. The list is ambiguous, because ssh separates paths with spaces
+// and does not quote paths that contain spaces. An absolute path always starts a new entry. Other boundaries are
+// inferred from which files exist.
 func splitPaths(list, home string) []string {
 	if list == "" {
 		return nil
@@ -97,42 +97,43 @@ func splitPaths(list, home string) []string {
 		for n < len(words) && !isRooted(expandHome(words[n], home)) {
 			n++
 		}
-		n = wordsOfPath(words[:n])
+		n = firstPathWordCount(words[:n])
 		paths, words = append(paths, strings.Join(words[:n], " ")), words[n:]
 	}
 	return paths
 }
 
-// wordsOfPath returns how many of the words make up the first path.
-func wordsOfPath(words []string) int {
-	least := 1
-	for n := len(words); n >= least; n-- {
-		if exists(strings.Join(words[:n], " ")) {
+// firstPathWordCount returns how many of the words make up the first path.
+func firstPathWordCount(words []string) int {
+	minWords := 1
+	for n := len(words); n >= minWords; n-- {
+		if fileExists(strings.Join(words[:n], " ")) {
 			return n
 		}
 		last := words[n-1]
 		last = last[:strings.IndexAny(last+"/", separators)]
-		if exists(strings.Join(append(slices.Clone(words[:n-1]), last), " ")) {
-			least = n // the folder exists, but the rest of the path may have more blanks
+		if fileExists(strings.Join(append(slices.Clone(words[:n-1]), last), " ")) {
+			minWords = n // the directory exists, but the rest of the path may contain more spaces
 		}
 	}
-	if i := slices.IndexFunc(words[least:], exists); i >= 0 {
-		return least + i
+	if i := slices.IndexFunc(words[minWords:], fileExists); i >= 0 {
+		return minWords + i
 	}
 	if !isRooted(words[0]) {
-		return least
+		return minWords
 	}
 	return len(words)
 }
 
 func isRooted(path string) bool { return filepath.IsAbs(path) || strings.HasPrefix(path, "/") }
 
-func exists(path string) bool {
+func fileExists(path string) bool {
 	_, err := os.Stat(path)
 	return err == nil
 }
 
-// splitCommand splits a command of ssh_config into its arguments, as ssh does without a shell.
+// splitCommand splits a command from ssh_config into arguments, with the quoting rules that ssh applies when it uses
+// no shell.
 func splitCommand(command string) ([]string, error) {
 	var args []string
 	var quote byte

@@ -8,12 +8,12 @@ import (
 	"strings"
 )
 
-// SSHConfig returns an ssh_config with which OpenSSH finds all nodes, knows them by one key, and
-// notices soon that one is gone. ssh -F reads no other configuration, so it repeats what bears on trust and identity.
+// SSHConfig returns an ssh_config that lists all nodes under one host key alias and detects a dead node quickly. It
+// copies the user's options that affect trust and identity, because ssh -F reads no other configuration.
 func (n *Nodes) SSHConfig() string {
 	var out strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&out, format+"\n", args...) }
-	repeat := func(h *host, options ...string) {
+	copyOptions := func(h *host, options ...string) {
 		for _, option := range options {
 			if value := h.config.get(strings.ToLower(option)); value != "" {
 				line("  %s %s", option, value)
@@ -22,8 +22,8 @@ func (n *Nodes) SSHConfig() string {
 	}
 	var names []string
 	for i, h := range n.hosts {
-		name := h.typed
-		if h.target.port != "" { // Host takes no port
+		name := h.label
+		if h.target.port != "" { // a Host line cannot include a port
 			name = "node" + strconv.Itoa(i+1)
 		}
 		names = append(names, name)
@@ -34,13 +34,13 @@ func (n *Nodes) SSHConfig() string {
 		line("  HostName %s", h.name)
 		line("  Port %s", h.port)
 		if strings.ContainsAny(h.user, " \t\"'\\#=") {
-			line("  User %s", quote(h.user))
+			line("  User %s", quoteConfigArg(h.user))
 		} else {
 			line("  User %s", h.user)
 		}
-		repeat(h, "ProxyJump", "ProxyCommand")
-		if h.config.on("proxyusefdpass") {
-			repeat(h, "ProxyUseFdpass")
+		copyOptions(h, "ProxyJump", "ProxyCommand")
+		if h.config.isOn("proxyusefdpass") {
+			copyOptions(h, "ProxyUseFdpass")
 		}
 		if _, ok := h.proxy(); ok {
 			line("  ConnectTimeout %.0f", h.proxyTimeout(true).Seconds())
@@ -48,19 +48,19 @@ func (n *Nodes) SSHConfig() string {
 	}
 	h := n.hosts[0]
 	listed := max(0, slices.IndexFunc(n.hosts, func(h *host) bool {
-		found, _ := h.lookUp(h.knownAs(), "", nil)
-		return found.status != unknown
+		found, _ := h.searchKnownHosts(h.knownHostsName(), "", nil)
+		return found.status != keyUnknown
 	}))
 	line("Host %s", strings.Join(names, " "))
 	line("  SendEnv LANG LC_*")
 	line("  # All nodes have one host key.")
-	line("  HostKeyAlias %s", n.hosts[listed].knownAs())
+	line("  HostKeyAlias %s", n.hosts[listed].knownHostsName())
 	line("  CheckHostIP no")
-	repeat(h, "StrictHostKeyChecking", "UpdateHostKeys", "HashKnownHosts", "KnownHostsCommand", "PKCS11Provider")
-	if n.key != "" || h.config.on("identitiesonly") { // ssh would offer the agent's keys before that of -i
+	copyOptions(h, "StrictHostKeyChecking", "UpdateHostKeys", "HashKnownHosts", "KnownHostsCommand", "PKCS11Provider")
+	if n.key != "" || h.config.isOn("identitiesonly") { // ssh would otherwise offer the agent's keys before the -i key
 		line("  IdentitiesOnly yes")
 	}
-	if h.config.off("pubkeyauthentication") {
+	if h.config.isOff("pubkeyauthentication") {
 		line("  PubkeyAuthentication no")
 	}
 	for _, option := range h.fileOptions(n.key) {
@@ -73,39 +73,40 @@ func (n *Nodes) SSHConfig() string {
 	if slices.ContainsFunc(n.hosts, func(h *host) bool { return h.config.get("proxyjump") != "" }) {
 		line("Host * !%s", strings.Join(names, " !"))
 		line("  # For the hosts of ProxyJump.")
-		line("  Include %s", quote(n.config))
+		line("  Include %s", quoteConfigArg(n.config))
 	}
 	return out.String()
 }
 
-// quote returns a text as one argument of an option.
-func quote(text string) string {
+// quoteConfigArg quotes text as a single ssh_config argument.
+func quoteConfigArg(text string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text) + `"`
 }
 
-// fileOptions returns the options of a host that name files, unless they have their defaults. key is the file of -i, or "".
+// fileOptions returns the ssh_config lines for the host's non-default file options. The key argument is the file
+// given with -i, or "".
 func (h *host) fileOptions(key string) (lines []string) {
 	add := func(option string, hasTokens bool, paths ...string) {
 		for _, path := range paths {
 			if hasTokens {
 				path = strings.ReplaceAll(path, "%", "%%")
 			}
-			option += " " + quote(path)
+			option += " " + quoteConfigArg(path)
 		}
 		if len(paths) == 0 {
 			option += " none"
 		}
 		lines = append(lines, option)
 	}
-	other := func(paths []string, usual ...string) bool {
+	isNonDefault := func(paths []string, defaults ...string) bool {
 		return len(paths) == 0 || slices.ContainsFunc(paths, func(path string) bool {
-			return !slices.Contains(usual, strings.TrimSuffix(filepath.Clean(path), "2"))
+			return !slices.Contains(defaults, strings.TrimSuffix(filepath.Clean(path), "2"))
 		})
 	}
-	if other(h.userFiles, filepath.Join(h.home, ".ssh", "known_hosts")) {
+	if isNonDefault(h.userFiles, filepath.Join(h.home, ".ssh", "known_hosts")) {
 		add("UserKnownHostsFile", true, h.userFiles...)
 	}
-	if other(h.globalFiles, expandHome(globalHosts, h.home)) {
+	if isNonDefault(h.globalFiles, expandHome(globalHosts, h.home)) {
 		add("GlobalKnownHostsFile", false, h.globalFiles...)
 	}
 	if paths := splitPaths(h.config.get("revokedhostkeys"), h.home); paths != nil {
@@ -121,11 +122,11 @@ func (h *host) fileOptions(key string) (lines []string) {
 		add("IdentityFile", true, key)
 		return lines
 	}
-	if !slices.Contains(h.keys, expandHome("~/.ssh/id_ed25519", h.home)) && !slices.ContainsFunc(h.keys, exists) {
-		add("IdentityFile", true) // otherwise ssh would offer the usual files
+	if !slices.Contains(h.keys, expandHome("~/.ssh/id_ed25519", h.home)) && !slices.ContainsFunc(h.keys, fileExists) {
+		add("IdentityFile", true) // ssh would otherwise offer the default key files
 	}
 	for _, path := range h.keys {
-		if exists(path) || exists(path+".pub") {
+		if fileExists(path) || fileExists(path+".pub") {
 			add("IdentityFile", true, path)
 		}
 	}

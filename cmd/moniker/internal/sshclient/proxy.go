@@ -20,32 +20,34 @@ import (
 )
 
 const (
-	proxyTimeout  = 15 * time.Second // for a proxy to reach a node
-	askingTimeout = time.Minute      // for one that may ask the user
-	reasonLines   = 5                // of its standard error, in an error
+	proxyTimeout            = 15 * time.Second // time allowed for a proxy to reach a node
+	interactiveProxyTimeout = time.Minute      // time allowed for a proxy that may prompt the user
+	maxStderrLines          = 5                // max lines of a proxy's standard error to include in an error
 )
 
-// Terminal is a Prompter at which a proxy may ask its own questions until Dialer.Settle.
+// Terminal is an optional interface of a Prompter. It lets a proxy command prompt on the user's terminal during the
+// first login, until Dialer.Settle is called.
 type Terminal interface {
-	// Lend returns the screen, and a function that restores the terminal's present mode and reports whether it had changed.
-	Lend() (screen io.Writer, restore func() (changed bool))
+	// ShareWithProxy saves the terminal's mode and returns its output stream. The returned function restores the
+	// saved mode and reports whether the mode had changed.
+	ShareWithProxy() (screen io.Writer, restore func() (changed bool))
 }
 
-// dialProxy logs in at a host through its proxy. After an error the proxy has ended.
+// dialProxy logs in to a host through its proxy. If it returns an error, the proxy process has exited.
 func (d *Dialer) dialProxy(ctx context.Context, h *host, o proxyOption) (*ssh.Client, error) {
-	pace := d.pacers[o]
-	if err := pace.wait(ctx); err != nil {
+	limiter := d.proxyLimiters[o]
+	if err := limiter.wait(ctx); err != nil {
 		return nil, err
 	}
-	terminal, mayAsk := d.user.Prompter.(Terminal)
-	mayAsk = mayAsk && !d.user.settled.Load()
-	cmd, err := o.command(h, mayAsk)
+	terminal, canPrompt := d.prompter.Prompter.(Terminal)
+	canPrompt = canPrompt && !d.prompter.firstLoginDone.Load()
+	cmd, err := o.command(h, canPrompt)
 	if err != nil {
 		return nil, &resume.RefusedError{Err: lang.New("%s: %s", o.name, err)}
 	}
 	stderr, restore := &stderrTail{screen: io.Discard}, func() bool { return false }
-	if mayAsk {
-		stderr.screen, restore = terminal.Lend()
+	if canPrompt {
+		stderr.screen, restore = terminal.ShareWithProxy()
 	}
 	restore = sync.OnceValue(restore)
 	defer restore()
@@ -54,12 +56,12 @@ func (d *Dialer) dialProxy(ctx context.Context, h *host, o proxyOption) (*ssh.Cl
 	if err != nil {
 		return nil, lang.New("%s: %s", o.name, err)
 	}
-	conn := notifyingConn{t, func() { restore() }} // before the proxy ends, and restores the mode itself
-	client, err := d.logIn(ctx, h, route{conn: conn, local: h.named().namesLoopback(), timeout: h.proxyTimeout(mayAsk), answered: func() {
-		t.answered.Store(true)
+	conn := notifyingConn{t, func() { restore() }} // check the terminal mode before the proxy exits, because the proxy may reset the mode itself
+	client, err := d.logIn(ctx, h, pendingConn{conn: conn, local: h.configuredHost().hasLoopbackName(), timeout: h.proxyTimeout(canPrompt), onHostKey: func() {
+		t.reachedNode.Store(true)
 		stderr.mute()
 		restore()
-		pace.admitted()
+		limiter.resetBackoff()
 	}})
 	if err == nil {
 		d.running.Go(t.wait)
@@ -67,39 +69,42 @@ func (d *Dialer) dialProxy(ctx context.Context, h *host, o proxyOption) (*ssh.Cl
 	}
 	t.wait()
 	atPassword := restore()
-	if atPassword && !t.answered.Load() && errors.Is(err, errSilent) {
-		// The user may still be typing a password, whose rest must reach neither the chat nor the shell.
-		_, _ = d.user.AskSecret(d.user.lang.Text("%s has not reached %s in time. Press Enter to continue.", o.name, h.typed))
+	if atPassword && !t.reachedNode.Load() && errors.Is(err, errNoResponse) {
+		// The user may still be typing a password. Consume the rest of it, so that it reaches neither the chat nor
+		// the shell.
+		_, _ = d.prompter.AskSecret(d.prompter.lang.Text("%s has not reached %s in time. Press Enter to continue.", o.name, h.label))
 	}
-	lines := stderr.lastLines(reasonLines)
-	if i := slices.IndexFunc(lines, denial.MatchString); i >= 0 && !t.answered.Load() {
-		err = d.denialError(o, lines[i], mayAsk)
-		pace.denied(err)
+	lines := stderr.lastLines(maxStderrLines)
+	if i := slices.IndexFunc(lines, loginDeniedPattern.MatchString); i >= 0 && !t.reachedNode.Load() {
+		err = d.denialError(o, lines[i], canPrompt)
+		limiter.recordDenial(err)
 		return nil, err
 	}
-	return nil, o.explain(err, lines, cmd.ProcessState)
+	return nil, o.annotateError(err, lines, cmd.ProcessState)
 }
 
-// denial matches the line with which ssh reports that a login has failed. Its exit status is the same for all errors.
-var denial = regexp.MustCompile(`Permission denied \(|Too many authentication failures|^Host key verification failed`)
+// loginDeniedPattern matches the message that ssh prints for a failed login. The exit status cannot be used, because
+// it is the same for all errors.
+var loginDeniedPattern = regexp.MustCompile(`Permission denied \(|Too many authentication failures|^Host key verification failed`)
 
 // denialError returns the error for a failed login at a bastion.
-func (d *Dialer) denialError(o proxyOption, line string, mayAsk bool) error {
+func (d *Dialer) denialError(o proxyOption, line string, canPrompt bool) error {
 	err := lang.New("%s: %s", o.name, line)
-	if !mayAsk {
+	if !canPrompt {
 		err = lang.New("%s. It cannot ask you here. Use an agent or ControlPersist for the bastion", err)
 	}
-	if d.user.settled.Load() {
-		return err // no refusal, because the user may unlock the agent, or log in at the bastion again
+	if d.prompter.firstLoginDone.Load() {
+		return err // not a RefusedError, because the user may unlock the agent or log in to the bastion again
 	}
 	return &resume.RefusedError{Err: err}
 }
 
-// explain adds a proxy's last lines or exit status to an error of the connection. It returns other errors as they are.
-func (o proxyOption) explain(err error, lines []string, exit *os.ProcessState) error {
-	ended, reason := errors.Is(err, errEnded), strings.Join(lines, "; ")
+// annotateError adds the proxy's last stderr lines or its exit status to an error about a closed or timed-out
+// connection. It returns other errors unchanged.
+func (o proxyOption) annotateError(err error, lines []string, exit *os.ProcessState) error {
+	ended, reason := errors.Is(err, errClosedByPeer), strings.Join(lines, "; ")
 	switch {
-	case !ended && !errors.Is(err, errSilent):
+	case !ended && !errors.Is(err, errNoResponse):
 		return err
 	case ended && reason != "":
 		return lang.New("%s: %s", o.name, reason)
@@ -111,16 +116,20 @@ func (o proxyOption) explain(err error, lines []string, exit *os.ProcessState) e
 	return lang.New("%s: %s", o.name, err)
 }
 
-// proxyTimeout returns the time in which a proxy must reach the host. As with ssh, it includes the proxy's questions.
-func (h *host) proxyTimeout(mayAsk bool) time.Duration {
+// proxyTimeout returns the time allowed for a proxy to reach the host. As in ssh, this includes time spent at the
+// proxy's prompts.
+func (h *host) proxyTimeout(canPrompt bool) time.Duration {
 	if seconds, _ := strconv.Atoi(h.config.get("connecttimeout")); seconds > 0 {
 		return time.Duration(seconds) * time.Second
 	}
-	if mayAsk {
-		return askingTimeout
+	if canPrompt {
+		return interactiveProxyTimeout
 	}
 	return proxyTimeout
 }
 
-// namesLoopback reports whether the host is on its proxy's own machine. Only the proxy can resolve other names.
-func (h *host) namesLoopback() bool { return h.name == "localhost" || net.ParseIP(h.name).IsLoopback() }
+// hasLoopbackName reports whether the host name is localhost or a loopback IP address, which refers to the proxy's
+// own machine. Other names are not checked, because only the proxy can resolve them.
+func (h *host) hasLoopbackName() bool {
+	return h.name == "localhost" || net.ParseIP(h.name).IsLoopback()
+}

@@ -12,33 +12,34 @@ import (
 	"syscall"
 )
 
-// hostVariable passes the name of a learned node to the shell, so that the shell does not parse it.
+// hostVariable is the environment variable that passes a learned node's name to the shell, so that the shell does not
+// parse the name.
 const hostVariable = "SSH_PROXY_HOST"
 
-// shellPart matches a text in single quotes, one in double quotes, or one without quotes.
+// shellPart matches a single-quoted, double-quoted or unquoted segment of a shell command.
 var shellPart = regexp.MustCompile(`'[^']*'|"(\\.|[^"\\])*"|(\\.|[^'"\\])+`)
 
-// userCommand returns a ProxyCommand that runs in the user's shell.
-func (h *host) userCommand(text string) (*exec.Cmd, error) {
+// buildProxyCommand returns a command that runs the given ProxyCommand in the user's shell.
+func (h *host) buildProxyCommand(text string) (*exec.Cmd, error) {
 	script := shellPart.ReplaceAllStringFunc(text, func(part string) string {
 		variable := `"$` + hostVariable + `"`
 		if mark := part[:1]; mark == `'` || mark == `"` {
 			variable = mark + variable + mark
 		}
-		return h.expandProxy(part, variable)
+		return h.expandProxyTokens(part, variable)
 	})
 	cmd := exec.Command(cmp.Or(os.Getenv("SHELL"), "/bin/sh"), "-c", "exec "+script)
 	cmd.Env = append(cmd.Environ(), hostVariable+"="+h.name)
 	return cmd, nil
 }
 
-func withoutTerminal() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }
+func detachedProcAttr() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }
 
-// terminate asks a process to end. At a prompt, ssh then discards the half-typed password.
+// terminate sends SIGTERM to a process, which lets ssh discard a partly typed password at a prompt.
 func terminate(p *os.Process) { _ = p.Signal(syscall.SIGTERM) }
 
-// terminateTree asks a process and its descendants to end. One that shares the terminal has no process
-// group of its own, so its children are looked up, where pgrep is installed.
+// terminateTree sends SIGTERM to a process and its descendants. A process that shares the terminal has no process
+// group of its own, so its children are found with pgrep, if that is installed.
 func terminateTree(pid int) {
 	if syscall.Kill(-pid, syscall.SIGTERM) == nil {
 		return

@@ -16,23 +16,23 @@ import (
 	"moniker/test/rig"
 )
 
-// personAtTerminal lends a proxy its screen.
-type personAtTerminal struct {
-	person
-	screen bytes.Buffer
-	lent   int
+// fakeTerminal is a fake Prompter that also implements Terminal and captures a proxy's output.
+type fakeTerminal struct {
+	fakePrompter
+	screen          bytes.Buffer
+	pendingRestores int
 }
 
-func (u *personAtTerminal) Lend() (io.Writer, func() bool) {
-	u.lent++
-	return &u.screen, func() bool {
-		u.lent--
+func (f *fakeTerminal) ShareWithProxy() (io.Writer, func() bool) {
+	f.pendingRestores++
+	return &f.screen, func() bool {
+		f.pendingRestores--
 		return false
 	}
 }
 
-// relayTo returns a ProxyCommand that leads to a node, whichever name is dialled.
-func relayTo(t *testing.T, n *node) string {
+// relayProxyCommand returns a ProxyCommand option that connects to n regardless of the host name dialed.
+func relayProxyCommand(t *testing.T, n *fakeNode) string {
 	rig.RequireTools(t, "bash")
 	return "ProxyCommand bash -c 'exec 3<>/dev/tcp/127.0.0.1/" + n.port + " 2>&-; cat <&3 & trap \"kill $!\" EXIT; cat >&3'"
 }
@@ -50,7 +50,7 @@ func TestProxyJumpArguments(t *testing.T) {
 		"ProxyCommand none\nProxyJump gate":   "",
 	} {
 		dir := t.TempDir()
-		h := (&voucher{host: dialer(t, &person{}, dir, "chat", options).host("chat")}).hostAt("[2001:db8::2]:2222")
+		h := (&referrer{host: newTestDialer(t, &fakePrompter{}, dir, "chat", options).hostByName("chat")}).newLearnedHost("[2001:db8::2]:2222")
 		got := ""
 		if o, ok := h.proxy(); ok {
 			cmd, err := o.command(h, true)
@@ -63,12 +63,12 @@ func TestProxyJumpArguments(t *testing.T) {
 	}
 }
 
-func TestProxyCommandGetsALearnedNameAsData(t *testing.T) {
+func TestLearnedNameInProxyCommandIsNotParsedByShell(t *testing.T) {
 	t.Setenv("WORD", "word")
 	const odd = `a'"; echo $WORD *`
-	named := dialer(t, &person{}, t.TempDir(), "chat", "HostName real", `ProxyCommand printf '%%s|' %h '[%h]:%p' "it's %nx" \"%k %r ${WORD}`).host("chat")
-	learned := (&voucher{host: named}).hostAt("other:2222")
-	learned.name = odd // hostAt would refuse it
+	named := newTestDialer(t, &fakePrompter{}, t.TempDir(), "chat", "HostName real", `ProxyCommand printf '%%s|' %h '[%h]:%p' "it's %nx" \"%k %r ${WORD}`).hostByName("chat")
+	learned := (&referrer{host: named}).newLearnedHost("other:2222")
+	learned.name = odd // set directly, because newLearnedHost would reject this name
 	for h, want := range map[*host]string{
 		named:   `real|[real]:22|it's chatx|"chat|alice|word|`,
 		learned: strings.ReplaceAll(`N|[N]:2222|it's Nx|"N|alice|word|`, "N", odd),
@@ -82,13 +82,13 @@ func TestProxyCommandGetsALearnedNameAsData(t *testing.T) {
 	}
 }
 
-func TestProxyReachesNamesThatDoNotResolveHere(t *testing.T) {
-	n := node{key: "host", others: []string{"two.invalid:22", "127.0.0.1:1", "$(true):22", "a;b:22", "-oX:22"}}.start(t)
+func TestProxyReachesHostsThatDoNotResolveLocally(t *testing.T) {
+	n := fakeNode{key: "host", peers: []string{"two.invalid:22", "127.0.0.1:1", "$(true):22", "a;b:22", "-oX:22"}}.start(t)
 	dir := t.TempDir()
-	write(t, dir, "known_hosts", "*,!*.invalid "+words(public("other"))+"\n")
-	d := dialer(t, &person{}, dir, "one.invalid", relayTo(t, n), acceptNew, "CheckHostIP yes")
+	writeFile(t, dir, "known_hosts", "*,!*.invalid "+formatKey(testPublicKey("other"))+"\n")
+	d := newTestDialer(t, &fakePrompter{}, dir, "one.invalid", relayProxyCommand(t, n), acceptNew, "CheckHostIP yes")
 	for _, name := range []string{"one.invalid", "two.invalid:22"} {
-		_, err := visit(t, d, name, n)
+		_, err := dialAndClose(t, d, name, n)
 		must(t, err)
 	}
 	if got := d.Learned(); len(got) != 1 {
@@ -96,15 +96,15 @@ func TestProxyReachesNamesThatDoNotResolveHere(t *testing.T) {
 	}
 }
 
-func TestProxyMakesNoHostLocal(t *testing.T) {
-	n := node{key: "host"}.start(t)
-	d := dialer(t, &person{}, t.TempDir(), n.address, relayTo(t, n), "NoHostAuthenticationForLocalhost yes", "StrictHostKeyChecking yes")
-	if _, err := visit(t, d, n.address, n); !isRefusal(err) {
+func TestLocalhostExemptionDoesNotApplyThroughProxy(t *testing.T) {
+	n := fakeNode{key: "host"}.start(t)
+	d := newTestDialer(t, &fakePrompter{}, t.TempDir(), n.address, relayProxyCommand(t, n), "NoHostAuthenticationForLocalhost yes", "StrictHostKeyChecking yes")
+	if _, err := dialAndClose(t, d, n.address, n); !isRefusal(err) {
 		t.Errorf("an unknown host key: %v", err)
 	}
 }
 
-func TestProxyFailureIsExplained(t *testing.T) {
+func TestProxyErrorIncludesStderrOrExitStatus(t *testing.T) {
 	for command, want := range map[string]string{
 		"false": "exit status 1",
 		"true":  "ended the connection",
@@ -112,60 +112,60 @@ func TestProxyFailureIsExplained(t *testing.T) {
 		"sh -c 'trap \"\" TERM; echo waiting >&2; exec sleep 100'\nConnectTimeout 1": "does not answer: waiting",
 	} {
 		began := time.Now()
-		_, err := dialer(t, &person{}, t.TempDir(), "chat", "ProxyCommand "+command).Dial(t.Context(), "chat")
+		_, err := newTestDialer(t, &fakePrompter{}, t.TempDir(), "chat", "ProxyCommand "+command).Dial(t.Context(), "chat")
 		if fmt.Sprint(err) != "ProxyCommand: "+want || isRefusal(err) || time.Since(began) >= proxyTimeout {
 			t.Errorf("%s: %v, after %s", command, err, time.Since(began))
 		}
 	}
 }
 
-func TestProxyThatIsDeniedIsNotStartedForTheNextNode(t *testing.T) {
-	for _, settled := range []bool{false, true} {
-		dir, u := t.TempDir(), &personAtTerminal{}
-		d := dialer(t, u, dir, "one,two", `ProxyCommand sh -c 'echo %h >>`+dir+`/starts; printf "\033[2JPermission denied (password)." >&2'`)
-		if settled {
+func TestProxyIsNotRestartedForNextNodeAfterDeniedLogin(t *testing.T) {
+	for _, firstLoginDone := range []bool{false, true} {
+		dir, u := t.TempDir(), &fakeTerminal{}
+		d := newTestDialer(t, u, dir, "one,two", `ProxyCommand sh -c 'echo %h >>`+dir+`/starts; printf "\033[2JPermission denied (password)." >&2'`)
+		if firstLoginDone {
 			d.Settle()
 		}
 		for _, name := range []string{"one", "two"} {
 			_, err := d.Dial(t.Context(), name)
-			if text := fmt.Sprint(err); isRefusal(err) == settled || strings.Contains(text, "ControlPersist") != settled || strings.Contains(text, "\x1b") {
-				t.Errorf("settled is %t: %q", settled, text)
+			if text := fmt.Sprint(err); isRefusal(err) == firstLoginDone || strings.Contains(text, "ControlPersist") != firstLoginDone || strings.Contains(text, "\x1b") {
+				t.Errorf("settled is %t: %q", firstLoginDone, text)
 			}
 		}
-		if starts := read(dir + "/starts"); starts != "one\n" || (u.screen.Len() == 0) != settled || u.lent != 0 {
-			t.Errorf("settled is %t: started for %q, shown %q, lent %d", settled, starts, &u.screen, u.lent)
+		if starts := readFileOrEmpty(dir + "/starts"); starts != "one\n" || (u.screen.Len() == 0) != firstLoginDone || u.pendingRestores != 0 {
+			t.Errorf("settled is %t: started for %q, shown %q, lent %d", firstLoginDone, starts, &u.screen, u.pendingRestores)
 		}
 	}
 }
 
-func TestProxyThatHangsIsEndedWithItsChildren(t *testing.T) {
+func TestHungProxyIsTerminatedWithItsChildren(t *testing.T) {
 	rig.RequireTools(t, "pgrep")
-	for _, u := range []Prompter{&person{}, &personAtTerminal{}} {
+	for _, u := range []Prompter{&fakePrompter{}, &fakeTerminal{}} {
 		dir := t.TempDir()
 		must(t, syscall.Mkfifo(dir+"/held", 0o600))
-		d := dialer(t, u, dir, "chat", "ProxyCommand sh -c 'sleep 100 >"+dir+"/held & wait'")
+		d := newTestDialer(t, u, dir, "chat", "ProxyCommand sh -c 'sleep 100 >"+dir+"/held & wait'")
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan struct{})
 		go func() {
 			defer close(ended)
-			held, _ := os.Open(dir + "/held") // returns when the child runs
+			held, _ := os.Open(dir + "/held") // blocks until the child has opened the FIFO
 			defer held.Close()
 			cancel()
 			_, _ = io.Copy(io.Discard, held)
 		}()
-		if _, err := d.Dial(ctx, "chat"); err == nil || !closesWithin(ended, 30*time.Second) {
+		if _, err := d.Dial(ctx, "chat"); err == nil || !waitForClose(ended, 30*time.Second) {
 			t.Errorf("%T: the child still runs after %v", u, err)
 		}
 	}
 }
 
-func TestProxyHasTimeToAskInThePrintedConfig(t *testing.T) {
+func TestPrintedConfigAllowsTimeForProxyPrompts(t *testing.T) {
 	dir := t.TempDir()
-	nodes, err := Find("chat", Options{Config: writeConfig(t, dir, "ProxyCommand false", "ProxyUseFdpass yes")})
+	nodes, err := Resolve("chat", Options{Config: writeConfig(t, dir, "ProxyCommand false", "ProxyUseFdpass yes")})
 	must(t, err)
-	nodes, err = Find("chat", Options{Config: write(t, dir, "printed", nodes.SSHConfig())})
+	nodes, err = Resolve("chat", Options{Config: writeFile(t, dir, "printed", nodes.SSHConfig())})
 	must(t, err)
-	if c := nodes.hosts[0].config; c.get("connecttimeout") != "60" || !c.on("proxyusefdpass") {
-		t.Error(read(dir + "/printed"))
+	if c := nodes.hosts[0].config; c.get("connecttimeout") != "60" || !c.isOn("proxyusefdpass") {
+		t.Error(readFileOrEmpty(dir + "/printed"))
 	}
 }

@@ -11,10 +11,11 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// proxyOption is ProxyJump or ProxyCommand with its value.
+// proxyOption is a ProxyJump or ProxyCommand option and its value.
 type proxyOption struct{ name, value string }
 
-// proxy returns the option by which the host is reached. ssh -G prints only the one that applies.
+// proxy returns the host's ProxyJump or ProxyCommand option, if it has one. ssh -G prints only the option that takes
+// effect.
 func (h *host) proxy() (_ proxyOption, ok bool) {
 	for _, name := range []string{"ProxyJump", "ProxyCommand"} {
 		if value := h.config.get(strings.ToLower(name)); value != "" {
@@ -24,9 +25,9 @@ func (h *host) proxy() (_ proxyOption, ok bool) {
 	return proxyOption{}, false
 }
 
-// command returns a command whose input and output lead to a host. Unless it may ask, it has no terminal and opens no
-// dialog, because either would take keys that are meant for the chat.
-func (o proxyOption) command(h *host, mayAsk bool) (cmd *exec.Cmd, err error) {
+// command returns the proxy command whose standard input and output connect to h. Unless canPrompt is set, the
+// command has no terminal and opens no askpass dialog, because either would capture keystrokes intended for the chat.
+func (o proxyOption) command(h *host, canPrompt bool) (cmd *exec.Cmd, err error) {
 	for _, found := range proxyToken.FindAllString(o.value, -1) {
 		if _, ok := h.proxyTokens("")[found]; !ok {
 			return nil, fmt.Errorf("%s has no value", found)
@@ -34,31 +35,31 @@ func (o proxyOption) command(h *host, mayAsk bool) (cmd *exec.Cmd, err error) {
 	}
 	switch {
 	case o.name == "ProxyJump":
-		cmd = exec.Command("ssh", h.jumpArgs(o.value, mayAsk)...)
+		cmd = exec.Command("ssh", h.jumpArgs(o.value, canPrompt)...)
 	case o.value == "-":
 		err = lang.New("only ssh can use %s", "-")
-	case h.config.on("proxyusefdpass"):
+	case h.config.isOn("proxyusefdpass"):
 		err = lang.New("only ssh can use %s", "ProxyUseFdpass")
 	default:
-		cmd, err = h.userCommand(o.value)
+		cmd, err = h.buildProxyCommand(o.value)
 	}
-	if err == nil && !mayAsk {
-		cmd.SysProcAttr = withoutTerminal()
+	if err == nil && !canPrompt {
+		cmd.SysProcAttr = detachedProcAttr()
 		cmd.Env = append(cmd.Environ(), "SSH_ASKPASS_REQUIRE=never")
 	}
 	return cmd, err
 }
 
-// jumpArgs returns the arguments with which ssh reaches the host through a list of hops.
-func (h *host) jumpArgs(hops string, mayAsk bool) []string {
+// jumpArgs returns the ssh arguments for reaching the host through a list of ProxyJump hops.
+func (h *host) jumpArgs(hops string, canPrompt bool) []string {
 	args := []string{"-W", "[" + h.name + "]:" + h.port}
 	if h.configFile != "" {
 		args = append(args, "-F", h.configFile)
 	}
-	if !mayAsk {
-		args = append(args, "-o", "BatchMode=yes") // otherwise it would try empty passwords
+	if !canPrompt {
+		args = append(args, "-o", "BatchMode=yes") // ssh would otherwise try empty passwords
 	}
-	last := h.named().expandProxy(hops, "") // a node cannot choose the hops, which ssh passes to a shell
+	last := h.configuredHost().expandProxyTokens(hops, "") // never expand a learned name here, because ssh passes the hops to a shell
 	if i := strings.LastIndexByte(last, ','); i >= 0 {
 		args = append(args, "-J", last[:i])
 		last = last[i+1:]
@@ -74,20 +75,21 @@ func (h *host) jumpArgs(hops string, mayAsk bool) []string {
 	return append(args, "--", strings.Trim(last, "[]"))
 }
 
-// proxyToken does not match ${NAME}, which is left to the shell.
+// proxyToken matches the % tokens in a proxy option. It does not match ${NAME}, which the shell expands.
 var proxyToken = regexp.MustCompile(`%.?`)
 
-// proxyTokens returns the tokens that ssh allows for a proxy. The name of a learned host is replaced by learnedAs.
-func (h *host) proxyTokens(learnedAs string) map[string]string {
+// proxyTokens returns the values of the % tokens that ssh allows in a proxy option. For a learned host, learnedName
+// replaces the host name.
+func (h *host) proxyTokens(learnedName string) map[string]string {
 	name, typed := h.name, h.target.name
-	if h.voucher != nil {
-		name, typed = learnedAs, learnedAs
+	if h.referrer != nil {
+		name, typed = learnedName, learnedName
 	}
-	return map[string]string{"%%": "%", "%h": name, "%k": cmp.Or(h.alias(), typed), "%n": typed, "%p": h.port, "%r": h.user}
+	return map[string]string{"%%": "%", "%h": name, "%k": cmp.Or(h.hostKeyAlias(), typed), "%n": typed, "%p": h.port, "%r": h.user}
 }
 
-// expandProxy replaces the tokens of proxyTokens in a text.
-func (h *host) expandProxy(text, learnedAs string) string {
-	tokens := h.proxyTokens(learnedAs)
+// expandProxyTokens replaces the % tokens in the text of a proxy option with their values.
+func (h *host) expandProxyTokens(text, learnedName string) string {
+	tokens := h.proxyTokens(learnedName)
 	return proxyToken.ReplaceAllStringFunc(text, func(found string) string { return tokens[found] })
 }

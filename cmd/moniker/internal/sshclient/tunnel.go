@@ -14,20 +14,21 @@ import (
 )
 
 const (
-	exitTimeout = time.Second // for each step of ending a proxy
-	maxStderr   = 4096        // bytes that are kept of its standard error
+	exitTimeout = time.Second // time allowed for each step of stopping a proxy
+	maxStderr   = 4096        // bytes of a proxy's standard error to retain
 )
 
-// tunnel is a connection over the input and output of a process. Close ends the process, and does not wait for it.
+// tunnel is a net.Conn over the standard input and output of a process. Close stops the process but does not wait for
+// it to exit.
 type tunnel struct {
 	net.Conn
-	answered atomic.Bool // a node was reached
-	running  sync.WaitGroup
+	reachedNode atomic.Bool // set when a node has responded through the tunnel
+	running     sync.WaitGroup
 }
 
-// startTunnel starts a command. The caller closes the tunnel, and then calls wait.
+// startTunnel starts cmd and returns a connection to it. The caller must close the tunnel and then call wait.
 func startTunnel(cmd *exec.Cmd) (*tunnel, error) {
-	out, outEnd, err := os.Pipe() // Wait would close a StdoutPipe before all is read
+	out, outEnd, err := os.Pipe() // cmd.Wait would close a StdoutPipe before all output is read
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +43,7 @@ func startTunnel(cmd *exec.Cmd) (*tunnel, error) {
 		out.Close()
 		return nil, err
 	}
-	near, far := net.Pipe() // it has deadlines, which pipes lack on Windows
+	near, far := net.Pipe() // net.Pipe supports deadlines, unlike OS pipes on Windows
 	closed, exited := make(chan struct{}), make(chan struct{})
 	t := &tunnel{Conn: notifyingConn{near, sync.OnceFunc(func() { close(closed) })}}
 	t.running.Go(func() {
@@ -51,12 +52,12 @@ func startTunnel(cmd *exec.Cmd) (*tunnel, error) {
 	})
 	t.running.Go(func() {
 		_, _ = io.Copy(in, far)
-		_, _ = io.Copy(io.Discard, far) // the reader reports the end
+		_, _ = io.Copy(io.Discard, far) // discard later writes, so that the failure is reported by Read
 	})
 	t.running.Go(func() {
 		defer far.Close()
 		if _, err := io.Copy(far, out); err == nil {
-			closesWithin(exited, exitTimeout) // so that it can write why it ends
+			waitForClose(exited, exitTimeout) // give the process time to print its error
 		}
 	})
 	t.running.Go(func() {
@@ -64,20 +65,21 @@ func startTunnel(cmd *exec.Cmd) (*tunnel, error) {
 		t.stop(cmd.Process, exited)
 		in.Close()
 		out.Close()
-		if !closesWithin(exited, exitTimeout) {
+		if !waitForClose(exited, exitTimeout) {
 			_ = cmd.Process.Kill()
 		}
 	})
 	return t, nil
 }
 
-// stop asks the process to end. If it has reached no node, its descendants may hang or be at a prompt, so they are ended too.
-// Otherwise they end with their input, unless they carry a connection that ControlPersist keeps.
+// stop signals the process to exit. If it never reached a node, its descendants are signalled too, because they may
+// be hung or waiting at a prompt. Otherwise the descendants exit when their input closes, unless they hold a
+// ControlPersist connection.
 func (t *tunnel) stop(p *os.Process, exited <-chan struct{}) {
 	select {
 	case <-exited:
 	default:
-		if t.answered.Load() {
+		if t.reachedNode.Load() {
 			terminate(p)
 		} else {
 			terminateTree(p.Pid)
@@ -85,10 +87,10 @@ func (t *tunnel) stop(p *os.Process, exited <-chan struct{}) {
 	}
 }
 
-// wait returns when the tunnel is closed and its process has ended.
+// wait blocks until the tunnel is closed and its process has exited.
 func (t *tunnel) wait() { t.running.Wait() }
 
-func closesWithin(c <-chan struct{}, timeout time.Duration) bool {
+func waitForClose(c <-chan struct{}, timeout time.Duration) bool {
 	select {
 	case <-c:
 		return true
@@ -100,17 +102,18 @@ func closesWithin(c <-chan struct{}, timeout time.Duration) bool {
 // notifyingConn calls a function before each Close.
 type notifyingConn struct {
 	net.Conn
-	closing func()
+	beforeClose func()
 }
 
 func (c notifyingConn) Close() error {
-	c.closing()
+	c.beforeClose()
 	return c.Conn.Close()
 }
 
-// stderrTail keeps the end of a proxy's standard error. Until mute, it also shows it, because it may have a link to log in at.
+// stderrTail retains the last part of a proxy's standard error. Until mute is called, it also copies the output to
+// the screen, because the output may contain a login URL.
 type stderrTail struct {
-	mu     sync.Mutex // held while the screen is written, so that nothing follows mute
+	mu     sync.Mutex // held while writing to the screen, so that nothing is written after mute returns
 	screen io.Writer
 	tail   []byte
 }
@@ -130,7 +133,7 @@ func (s *stderrTail) mute() {
 	s.screen = io.Discard
 }
 
-// lastLines returns up to n lines that are not empty, without control characters and full stops.
+// lastLines returns the last n non-empty lines, without control characters or trailing full stops.
 func (s *stderrTail) lastLines(n int) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -23,10 +23,11 @@ func IsTerminal(stream any) bool {
 	return file != nil && term.IsTerminal(int(file.Fd()))
 }
 
-// StdinPath is the name of standard input where a file is expected.
+// StdinPath is the file name that selects standard input.
 const StdinPath = "-"
 
-// Open opens a file that an option names. A read of standard input ends with ctx.
+// Open opens the file at path, or standard input if path is StdinPath. Reads from standard input fail once ctx is
+// done.
 func Open(ctx context.Context, s Streams, path string) (io.ReadCloser, error) {
 	if path != StdinPath {
 		return os.Open(path)
@@ -36,7 +37,7 @@ func Open(ctx context.Context, s Streams, path string) (io.ReadCloser, error) {
 	}
 	r, w := io.Pipe()
 	stop := context.AfterFunc(ctx, func() { w.CloseWithError(errors.New("interrupted")) })
-	go func() { // nothing can interrupt a read of a pipe, so this may end only with the process
+	go func() { // reads from a pipe cannot be interrupted, so this goroutine may run until the process exits
 		defer stop()
 		_, err := io.Copy(w, s.In)
 		w.CloseWithError(err)
@@ -44,7 +45,7 @@ func Open(ctx context.Context, s Streams, path string) (io.ReadCloser, error) {
 	return r, nil
 }
 
-// InputName returns the name of such a file for display.
+// InputName returns the display name of an input path, which is "standard input" for StdinPath.
 func InputName(path string) string {
 	if path == StdinPath {
 		return "standard input"

@@ -7,14 +7,14 @@ import (
 	"sync/atomic"
 )
 
-// ContextReader is a file that is read until ctx ends. It counts the bytes.
+// ContextReader is a reader that fails once its context is done. It counts the bytes read.
 type ContextReader struct {
 	io.Reader
 	ctx  context.Context
 	read atomic.Int64
 }
 
-// NewContextReader returns a reader of r that fails after ctx ends.
+// NewContextReader wraps r in a reader that fails once ctx is done.
 func NewContextReader(ctx context.Context, r io.Reader) *ContextReader {
 	return &ContextReader{Reader: r, ctx: ctx}
 }

@@ -15,24 +15,25 @@ import (
 	"moniker/sshfront/pubkey"
 )
 
-// account is a user of the file, as the cluster knows them or will know them.
+// account is a user from the team file, resolved to an existing or new identity in the cluster.
 type account struct {
-	who  id.Identity
-	name lease.Nick
-	keys []pubkey.NamedKey // with the fingerprints by which the cluster knows them
+	identity id.Identity
+	name     lease.Nick
+	keys     []pubkey.NamedKey // each Print is the fingerprint under which the cluster stores the key
 }
 
-// findAccounts returns an account for each user. It returns an error if two names would share one.
+// findAccounts resolves each user to an account and validates it. It returns an error if two nicknames resolve to the
+// same account.
 func findAccounts(s *fsm.State, users []*User) ([]account, error) {
 	var all []account
 	byIdentity := map[id.Identity]account{}
 	for _, user := range users {
 		a := findAccount(s, user)
-		if other, twice := byIdentity[a.who]; twice {
-			return nil, errShared(s, other, a)
+		if other, twice := byIdentity[a.identity]; twice {
+			return nil, sharedAccountError(s, other, a)
 		}
-		byIdentity[a.who] = a
-		if err := a.check(s); err != nil {
+		byIdentity[a.identity] = a
+		if err := a.validate(s); err != nil {
 			return nil, err
 		}
 		all = append(all, a)
@@ -40,60 +41,61 @@ func findAccounts(s *fsm.State, users []*User) ([]account, error) {
 	return all, nil
 }
 
-// findAccount returns the account that owns a user's name, or else that of one of the keys. A new account is
-// made from an operator's key if there is one, because no other account could take that key.
+// findAccount returns the account that owns the user's nickname, or else the account that owns one of the user's
+// keys. A new account takes its identity from an operator key if the user has one, because an operator key cannot be
+// assigned to any other account.
 func findAccount(s *fsm.State, user *User) account {
 	var a account
 	var existing, operator id.Identity
 	for _, k := range user.Keys {
 		k.Print = k.In(s)
 		a.keys = append(a.keys, k)
-		who, _ := s.Keys().Who(k.Print)
-		if exists(s, who) {
-			existing = cmp.Or(existing, who)
+		identity, _ := s.Keys().Who(k.Print)
+		if accountExists(s, identity) {
+			existing = cmp.Or(existing, identity)
 		}
-		if s.IsOperator(who) {
-			operator = cmp.Or(operator, who)
+		if s.IsOperator(identity) {
+			operator = cmp.Or(operator, identity)
 		}
 	}
-	a.who = cmp.Or(s.Lease().Row(user.Name.Key).Owner, existing, operator, a.keys[0].Print.Own())
-	a.name = chat.Comparable(s, a.who, user.Name)
+	a.identity = cmp.Or(s.Lease().Row(user.Name.Key).Owner, existing, operator, a.keys[0].Print.Own())
+	a.name = chat.Comparable(s, a.identity, user.Name)
 	return a
 }
 
-// check returns why the account cannot have its name or one of its keys.
-func (a account) check(s *fsm.State) error {
-	teamName, ofTeam := s.TeamName(a.who)
-	switch answer := s.MayReserve(a.who, a.name); {
-	case a.who.Guest():
-		return a.errorf(release(a.name.Display), "a guest has the name %s.", a.name.Display)
-	case ofTeam && !a.inTeam(s) && !a.ownsAKey(s):
-		return a.errorf(release(a.name.Display), "%s is a further name of %s.", a.name.Display, teamName.Display)
+// validate returns an error if the nickname or one of the keys cannot be assigned to the account.
+func (a account) validate(s *fsm.State) error {
+	teamName, ofTeam := s.TeamName(a.identity)
+	switch answer := s.MayReserve(a.identity, a.name); {
+	case a.identity.Guest():
+		return a.errorf(releaseNickHint(a.name.Display), "a guest has the name %s.", a.name.Display)
+	case ofTeam && !a.isInTeam(s) && !a.ownsAnyListedKey(s):
+		return a.errorf(releaseNickHint(a.name.Display), "%s is a further name of %s.", a.name.Display, teamName.Display)
 	case answer.Code == fsm.Taken && answer.Refusal.Rival.Team:
 		return a.errorf("Spell the name as before, or choose one that looks different.", "the name %s looks like %s, who is in the team.", a.name.Display, answer.Refusal.Rival.Display)
 	case answer.Code == fsm.Taken:
-		rival := answer.Refusal.Rival.Display
-		return a.errorf(release(rival), "the name %s looks like %s, who is another user.", a.name.Display, rival)
+		conflict := answer.Refusal.Rival.Display
+		return a.errorf(releaseNickHint(conflict), "the name %s looks like %s, who is another user.", a.name.Display, conflict)
 	case answer.Code != fsm.OK:
 		return a.errorf("Raise the setting limit.names or limit.all.names.", "%s cannot be reserved, because the limit of %d names is reached.", a.name.Display, answer.Refusal.Limit)
 	}
 	for _, k := range a.keys {
-		if err := a.checkKey(s, k); err != nil {
+		if err := a.validateKey(s, k); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (a account) checkKey(s *fsm.State, k pubkey.NamedKey) error {
+func (a account) validateKey(s *fsm.State, k pubkey.NamedKey) error {
 	owner, _ := s.Keys().Who(k.Print)
 	_, banned := s.Barred("", ban.Out, k.Print.Own())
 	switch {
 	case a.hasKey(s, k.Print):
 		return nil
-	case owner != a.who && exists(s, owner):
-		return cli.Failf(a.waysToGet(s, owner), "line %d: this key belongs to %s, and %s is another account.", k.Line, describe(s, owner), a.name.Display)
-	case s.IsOperator(owner) && !s.IsOperator(a.who):
+	case owner != a.identity && accountExists(s, owner):
+		return cli.Failf(a.keyConflictHint(s, owner), "line %d: this key belongs to %s, and %s is another account.", k.Line, describeUser(s, owner), a.name.Display)
+	case s.IsOperator(owner) && !s.IsOperator(a.identity):
 		return cli.Failf("To make it an ordinary key: moniker admin operator remove "+string(k.Print),
 			"line %d: this is the key of an operator, and %s is none.", k.Line, a.name.Display)
 	case banned:
@@ -102,18 +104,19 @@ func (a account) checkKey(s *fsm.State, k pubkey.NamedKey) error {
 	return nil
 }
 
-// waysToGet says how the account can get a key of another account.
-func (a account) waysToGet(s *fsm.State, owner id.Identity) string {
-	ways := "Correct the line, or use a new key.\n" +
+// keyConflictHint returns advice for the case that one of the account's listed keys belongs to another account.
+func (a account) keyConflictHint(s *fsm.State, owner id.Identity) string {
+	hint := "Correct the line, or use a new key.\n" +
 		"If the key's account was a mistake, erase it, with its messages: moniker admin person forget " + string(owner)
-	if !inARoom(s, owner) {
-		return ways + "\nThat account has never logged in, or has left all its rooms."
+	if !isInAnyRoom(s, owner) {
+		return hint + "\nThat account has never logged in, or has left all its rooms."
 	}
-	return ways + a.ifAnotherPerson(s)
+	return hint + a.nickOwnerHint(s)
 }
 
-// ifAnotherPerson returns a further line of advice if a user who is not in the team under the name owns it.
-func (a account) ifAnotherPerson(s *fsm.State) string {
+// nickOwnerHint returns an extra line of advice on releasing the account's nickname, if the nickname has an owner but
+// is not a team nickname. Otherwise it returns "".
+func (a account) nickOwnerHint(s *fsm.State) string {
 	n := s.Lease().Row(a.name.Key)
 	if n.Owner == "" || n.Team {
 		return ""
@@ -121,27 +124,27 @@ func (a account) ifAnotherPerson(s *fsm.State) string {
 	return fmt.Sprintf("\nIf the %s who has the name now is another person: moniker admin nick release %[1]s", n.Display)
 }
 
-// errShared returns the error for two names of the file that lead to one account.
-func errShared(s *fsm.State, first, second account) error {
-	do := "A key stays with the account that it was added to, even by mistake. Another person needs a new key." +
-		first.ifAnotherPerson(s) + second.ifAnotherPerson(s)
-	return second.errorf(do, "%s and %s would be one account, because their names or keys belong to %s.", first.name.Display, second.name.Display, describe(s, first.who))
+// sharedAccountError returns the error for two nicknames in the file that resolve to the same account.
+func sharedAccountError(s *fsm.State, first, second account) error {
+	hint := "A key stays with the account that it was added to, even by mistake. Another person needs a new key." +
+		first.nickOwnerHint(s) + second.nickOwnerHint(s)
+	return second.errorf(hint, "%s and %s would be one account, because their names or keys belong to %s.", first.name.Display, second.name.Display, describeUser(s, first.identity))
 }
 
-// questions returns the changes of the account to which the operator must agree, because they may give one
-// person's messages to another.
-func (a account) questions(s *fsm.State) (all []string) {
+// confirmations describes the changes to the account that the operator must confirm, because they could give one user
+// access to another user's messages.
+func (a account) confirmations(s *fsm.State) (all []string) {
 	if a.isRenamed(s) {
-		all = append(all, fmt.Sprintf("The account of %s gets the name %s, and keeps its rooms and private messages.", describe(s, a.who), a.name.Display))
+		all = append(all, fmt.Sprintf("The account of %s gets the name %s, and keeps its rooms and private messages.", describeUser(s, a.identity), a.name.Display))
 	}
 	for _, k := range a.keys {
 		switch owner, valid := s.Keys().Who(k.Print); {
-		case !valid, owner == a.who && s.UnlistedKey(k.Print) && !a.isNew(s):
+		case !valid, owner == a.identity && s.UnlistedKey(k.Print) && !a.isNew(s):
 			all = append(all, fmt.Sprintf("The key of %s on line %d is locked out, and can log in again. If it was lost, replace it.", a.name.Display, k.Line))
-		case owner != a.who && exists(s, a.who) && !a.inTeam(s):
-			question := fmt.Sprintf("The new key on line %d gets the existing account of %s, with its rights, rooms and private messages.", k.Line, describe(s, a.who))
-			if !a.ownsAKey(s) {
-				question += a.ifAnotherPerson(s)
+		case owner != a.identity && accountExists(s, a.identity) && !a.isInTeam(s):
+			question := fmt.Sprintf("The new key on line %d gets the existing account of %s, with its rights, rooms and private messages.", k.Line, describeUser(s, a.identity))
+			if !a.ownsAnyListedKey(s) {
+				question += a.nickOwnerHint(s)
 			}
 			all = append(all, question)
 		}
@@ -149,70 +152,77 @@ func (a account) questions(s *fsm.State) (all []string) {
 	return all
 }
 
-// isNew reports whether the account does not exist, or may have been made by a sync that failed before it listed the keys.
+// isNew reports whether the account does not exist yet, or may have been created by a sync that failed before it
+// added the keys to the allowlist.
 func (a account) isNew(s *fsm.State) bool {
-	return !exists(s, a.who) || (a.inTeam(s) && !inARoom(s, a.who))
+	return !accountExists(s, a.identity) || (a.isInTeam(s) && !isInAnyRoom(s, a.identity))
 }
 
-// isRenamed reports whether the account is known under another name than that of the file.
+// isRenamed reports whether the file gives the account a nickname other than its current one.
 func (a account) isRenamed(s *fsm.State) bool {
-	if name, ofTeam := s.TeamName(a.who); ofTeam {
+	if name, ofTeam := s.TeamName(a.identity); ofTeam {
 		return name.Key != a.name.Key
 	}
-	last, err := nick.Parse(lastName(s, a.who))
-	return err == nil && last.Key != a.name.Key && s.Lease().Row(a.name.Key).Owner != a.who
+	last, err := nick.Parse(lastNick(s, a.identity))
+	return err == nil && last.Key != a.name.Key && s.Lease().Row(a.name.Key).Owner != a.identity
 }
 
-// inTeam reports whether the account is in the team under its name already.
-func (a account) inTeam(s *fsm.State) bool { return s.Lease().Row(a.name.Key).Team }
+// isInTeam reports whether the account is already a team member under the nickname in the file.
+func (a account) isInTeam(s *fsm.State) bool { return s.Lease().Row(a.name.Key).Team }
 
-// hasKey reports whether a key logs in as the account already.
+// hasKey reports whether key already authenticates as the account.
 func (a account) hasKey(s *fsm.State, key id.Fingerprint) bool {
 	owner, valid := s.Keys().Who(key)
-	return valid && owner == a.who
+	return valid && owner == a.identity
 }
 
-// ownsAKey reports whether the account has, or had, one of the keys on its lines.
-func (a account) ownsAKey(s *fsm.State) bool {
+// ownsAnyListedKey reports whether any of the account's keys in the file already belongs to the account. Revoked keys
+// count.
+func (a account) ownsAnyListedKey(s *fsm.State) bool {
 	return slices.ContainsFunc(a.keys, func(k pubkey.NamedKey) bool {
 		owner, _ := s.Keys().Who(k.Print)
-		return owner == a.who
+		return owner == a.identity
 	})
 }
 
-// errorf returns an error about the account's first line.
-func (a account) errorf(do, format string, args ...any) error {
-	return cli.Failf(do, "line %d: %s", a.keys[0].Line, fmt.Sprintf(format, args...))
+// errorf returns an error that cites the account's first line in the team file.
+func (a account) errorf(hint, format string, args ...any) error {
+	return cli.Failf(hint, "line %d: %s", a.keys[0].Line, fmt.Sprintf(format, args...))
 }
 
-func release(name string) string { return "To free the name: moniker admin nick release " + name }
+func releaseNickHint(name string) string {
+	return "To free the name: moniker admin nick release " + name
+}
 
-// exists reports whether an identity has an account: it has had a name, or it has several keys.
-func exists(s *fsm.State, who id.Identity) bool {
-	_, known := s.People().Get(who)
-	_, hasKeys := s.Keys().Key(who.First())
+// accountExists reports whether an identity has an account, which means that it has had a nickname or has several
+// keys.
+func accountExists(s *fsm.State, identity id.Identity) bool {
+	_, known := s.People().Get(identity)
+	_, hasKeys := s.Keys().Key(identity.First())
 	return known || hasKeys
 }
 
-func lastName(s *fsm.State, who id.Identity) string {
-	p, _ := s.People().Get(who)
+func lastNick(s *fsm.State, identity id.Identity) string {
+	p, _ := s.People().Get(identity)
 	return p.Nick
 }
 
-// inARoom reports whether a user is in a room. Each login puts them into one, but a bot or an IRC client can leave it.
-func inARoom(s *fsm.State, who id.Identity) bool { return len(s.Rooms().Of(who)) > 0 }
+// isInAnyRoom reports whether a user is a member of any room. Every login joins a room, but a bot or an IRC client
+// can leave that room.
+func isInAnyRoom(s *fsm.State, identity id.Identity) bool { return len(s.Rooms().Of(identity)) > 0 }
 
-// describe returns a user's name. It adds the identity if the name does not lead to the user any more.
-func describe(s *fsm.State, who id.Identity) string {
-	if name, ofTeam := s.TeamName(who); ofTeam {
+// describeUser returns a user's nickname for display. It appends the identity if the user no longer owns the
+// nickname.
+func describeUser(s *fsm.State, identity id.Identity) string {
+	if name, ofTeam := s.TeamName(identity); ofTeam {
 		return name.Display
 	}
-	last, err := nick.Parse(lastName(s, who))
+	last, err := nick.Parse(lastNick(s, identity))
 	switch {
 	case err != nil:
-		return string(who)
-	case s.Lease().Row(last.Key).Owner != who:
-		return fmt.Sprintf("an earlier %s (%s)", last.Display, who)
+		return string(identity)
+	case s.Lease().Row(last.Key).Owner != identity:
+		return fmt.Sprintf("an earlier %s (%s)", last.Display, identity)
 	}
 	return last.Display
 }

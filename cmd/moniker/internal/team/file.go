@@ -9,21 +9,21 @@ import (
 	"moniker/sshfront/pubkey"
 )
 
-// User is a name of the file with its keys, each once.
+// User is a nickname from the team file together with its keys, without duplicates.
 type User struct {
 	Name nick.Name
 	Keys []pubkey.NamedKey
 }
 
-// Parse returns the users in the text of a team's file, in their order. Its error is a *pubkey.Error.
+// Parse parses a team file and returns its users in order of appearance. Any error is a *pubkey.Error.
 func Parse(text string) ([]*User, error) {
 	keys, err := pubkey.ParseNamed(text)
 	if err != nil {
 		return nil, err
 	}
-	f := file{byName: map[string]*User{}, bySkeleton: map[string]*User{}, byKey: map[id.Fingerprint]*User{}}
+	f := fileParser{byName: map[string]*User{}, bySkeleton: map[string]*User{}, byKey: map[id.Fingerprint]*User{}}
 	for _, k := range keys {
-		if err := f.add(k); err != nil {
+		if err := f.addKey(k); err != nil {
 			err.Line = k.Line
 			return nil, err
 		}
@@ -31,20 +31,20 @@ func Parse(text string) ([]*User, error) {
 	return f.users, nil
 }
 
-// file has the users of the lines that were read so far.
-type file struct {
+// fileParser accumulates the users from the lines parsed so far.
+type fileParser struct {
 	users      []*User
 	byName     map[string]*User
 	bySkeleton map[string]*User
 	byKey      map[id.Fingerprint]*User
 }
 
-func (f *file) add(k pubkey.NamedKey) *pubkey.Error {
+func (f *fileParser) addKey(k pubkey.NamedKey) *pubkey.Error {
 	var unusable *pubkey.Error
 	if errors.As(k.Check(), &unusable) {
 		return unusable
 	}
-	user, err := f.user(k.Name)
+	user, err := f.findOrAddUser(k.Name)
 	if err != nil {
 		return err
 	}
@@ -59,8 +59,8 @@ func (f *file) add(k pubkey.NamedKey) *pubkey.Error {
 	return nil
 }
 
-// user returns the user with a name, and adds one if the name is new.
-func (f *file) user(typed string) (*User, *pubkey.Error) {
+// findOrAddUser returns the user with the given nickname, and adds a user if the nickname is new.
+func (f *fileParser) findOrAddUser(typed string) (*User, *pubkey.Error) {
 	name, err := nick.Parse(typed)
 	if err != nil {
 		return nil, &pubkey.Error{What: "the first word is not a valid name", Do: err.Error()}

@@ -9,16 +9,17 @@ import (
 	"moniker/fsm/setting"
 )
 
-// bytesPerRow is more than a name with its user, or a key, counts against limit.all.people.bytes.
+// bytesPerRow is an upper bound on the bytes that one key, or one nickname with its user record, counts against
+// limit.all.people.bytes.
 const bytesPerRow = 2500
 
-// checkLimits returns an error if the additions for the accounts may pass a limit. Removals make no room,
-// because they come last.
+// checkLimits returns an error if adding the accounts and their keys could exceed a limit. Planned removals are not
+// subtracted, because they are applied last.
 func checkLimits(s *fsm.State, accounts []account) error {
-	var people, names, keyRows, entries int
+	var users, names, keyRows, entries int
 	for _, a := range accounts {
-		if _, known := s.People().Get(a.who); !known {
-			people++
+		if _, known := s.People().Get(a.identity); !known {
+			users++
 		}
 		if s.Lease().Row(a.name.Key).Owner == "" {
 			names++
@@ -32,26 +33,26 @@ func checkLimits(s *fsm.State, accounts []account) error {
 				entries++
 			}
 		}
-		if err := fits(s, setting.LimitKeys, "keys of "+a.name.Display, len(s.Keys().Of(a.who)), keys); err != nil {
+		if err := checkLimit(s, setting.LimitKeys, "keys of "+a.name.Display, len(s.Keys().Of(a.identity)), keys); err != nil {
 			return err
 		}
-		keyRows += 2 * keys // an account's first key gets a row with the second
+		keyRows += 2 * keys // adding an account's second key also creates a row for its first key
 	}
-	hasNames, _ := s.Lease().Counts()
+	currentNames, _ := s.Lease().Counts()
 	return cmp.Or(
-		fits(s, setting.LimitAllowed, "keys on the allowlist", s.Bans().AllowedLen(), entries),
-		fits(s, setting.LimitAllNames, "names", hasNames, names),
-		fits(s, setting.LimitPeople, "users", min(hasNames, s.People().Len()), people), // users without a name give way
-		fits(s, setting.LimitAllKeys, "keys", s.Keys().Len()+s.Keys().Codes(), keyRows),
-		fits(s, setting.LimitPeopleBytes, "bytes about users", s.PeopleBytes(), (names+keyRows)*bytesPerRow),
+		checkLimit(s, setting.LimitAllowed, "keys on the allowlist", s.Bans().AllowedLen(), entries),
+		checkLimit(s, setting.LimitAllNames, "names", currentNames, names),
+		checkLimit(s, setting.LimitPeople, "users", min(currentNames, s.People().Len()), users), // users without a nickname can be evicted
+		checkLimit(s, setting.LimitAllKeys, "keys", s.Keys().Len()+s.Keys().Codes(), keyRows),
+		checkLimit(s, setting.LimitPeopleBytes, "bytes about users", s.PeopleBytes(), (names+keyRows)*bytesPerRow),
 	)
 }
 
-func fits(s *fsm.State, name setting.Name, what string, has, more int) error {
+func checkLimit(s *fsm.State, name setting.Name, what string, current, added int) error {
 	limit := s.Settings().Get(name)
-	if more == 0 || int64(has+more) <= limit {
+	if added == 0 || int64(current+added) <= limit {
 		return nil
 	}
-	return cli.Failf(fmt.Sprintf("To allow more: moniker admin setting set %s %d", name, has+more),
-		"the cluster needs room for %d %s, old and new ones together, and the limit is %d.", has+more, what, limit)
+	return cli.Failf(fmt.Sprintf("To allow more: moniker admin setting set %s %d", name, current+added),
+		"the cluster needs room for %d %s, old and new ones together, and the limit is %d.", current+added, what, limit)
 }

@@ -11,7 +11,7 @@ import (
 	"moniker/sshfront/pubkey"
 )
 
-// Kind says what a change does. Scripts compare these words.
+// Kind identifies the type of a change. The values must stay stable, because scripts match on them.
 type Kind string
 
 // Kinds of changes.
@@ -32,30 +32,30 @@ type Change struct {
 	Nick     string
 	Key      id.Fingerprint
 	Note     string
-	Commands []fsm.Command // they make the change, in this order
+	Commands []fsm.Command // commands that apply the change, in order
 }
 
-// Plan has all differences between the cluster and the file.
+// Plan lists all differences between the cluster and the team file.
 type Plan struct {
-	// Each group needs the one before it. The changes within a group can be made in any order.
+	// The three groups must be applied in this order. The changes within a group can be applied in any order.
 	Names, Additions, Removals []Change
 
-	Questions []string // the consequences to which the operator must agree
-	Warnings  []string // the access and the rights that the file does not show
+	Confirmations []string // consequences that the operator must confirm
+	Warnings      []string // access and privileges that are not apparent from the file
 }
 
-// Changes returns all changes in their order.
+// Changes returns all changes in the order in which they are applied.
 func (p Plan) Changes() []Change { return slices.Concat(p.Names, p.Additions, p.Removals) }
 
 // Caller is the operator who runs the command.
 type Caller struct {
-	Who id.Identity    // empty if it came through the node's socket
-	Key id.Fingerprint // likewise
-	Yes bool           // removed keys are admitted again, and operators who never were in the team lose their rights
+	Who id.Identity    // empty if the command came through the node's local socket
+	Key id.Fingerprint // the key that the operator logged in with; empty for the local socket
+	Yes bool           // the --yes flag: readmit revoked keys, and remove operators who were never in the team
 }
 
-// NewPlan returns the plan for the users of a file, or a *cli.Error. The comments of the keys become notes, and
-// must not be longer than fsm.MaxNote.
+// NewPlan computes the changes that sync the cluster to the users of a team file. Any error is a *cli.Error. Key
+// comments become allowlist notes, and must not be longer than fsm.MaxNote.
 func NewPlan(s *fsm.State, users []*User, caller Caller) (Plan, error) {
 	accounts, err := findAccounts(s, users)
 	if err != nil {
@@ -67,14 +67,14 @@ func NewPlan(s *fsm.State, users []*User, caller Caller) (Plan, error) {
 	p := planner{state: s, caller: caller, inFile: map[id.Fingerprint]bool{}, planned: map[id.Identity]bool{}}
 	for _, a := range accounts {
 		a.keys = p.keysToAdmit(a)
-		p.Questions = append(p.Questions, a.questions(s)...)
+		p.Confirmations = append(p.Confirmations, a.confirmations(s)...)
 		p.addName(a)
 		p.addKeys(a)
-		p.removeOtherKeys(a)
+		p.revokeKeysNotInFile(a)
 	}
-	p.removeLeavers()
-	p.removeOutsiders()
-	p.turnAllowlistOn()
+	p.removeDepartedMembers()
+	p.removeNonMembers()
+	p.enableAllowlist()
 	return p.Plan, nil
 }
 
@@ -83,11 +83,11 @@ type planner struct {
 	state   *fsm.State
 	caller  Caller
 	inFile  map[id.Fingerprint]bool
-	planned map[id.Identity]bool // the users of the file, and those who leave the team
+	planned map[id.Identity]bool // users who are in the file or are leaving the team
 }
 
-// keysToAdmit returns an account's keys without the removed ones, unless none would be left. A question about these
-// would let any user stop each sync with /key remove.
+// keysToAdmit returns the account's keys without the revoked ones, unless --yes is set or no key would remain. A
+// skipped key only causes a warning. If it required confirmation, any user could block every sync with /key remove.
 func (p *planner) keysToAdmit(a account) (keys []pubkey.NamedKey) {
 	var warnings []string
 	for _, k := range a.keys {
@@ -106,18 +106,18 @@ func (p *planner) keysToAdmit(a account) (keys []pubkey.NamedKey) {
 }
 
 func (p *planner) addName(a account) {
-	p.planned[a.who] = true
-	if _, banned := p.state.Barred("", ban.Out, a.who); banned {
+	p.planned[a.identity] = true
+	if _, banned := p.state.Barred("", ban.Out, a.identity); banned {
 		p.Warnings = append(p.Warnings, a.name.Display+" is in the file, but is banned and cannot log in.")
 	}
-	if a.inTeam(p.state) {
+	if a.isInTeam(p.state) {
 		return
 	}
 	change := Change{Kind: Joined, Nick: a.name.Display}
-	if old, renamed := p.state.TeamName(a.who); renamed {
+	if old, renamed := p.state.TeamName(a.identity); renamed {
 		change.Kind, change.Note = Renamed, "was "+old.Display
 	}
-	p.Names = append(p.Names, change.by(fsm.JoinTeam{Nick: a.name, Owner: a.who, By: p.caller.Who}))
+	p.Names = append(p.Names, change.withCommands(fsm.JoinTeam{Nick: a.name, Owner: a.identity, By: p.caller.Who}))
 }
 
 func (p *planner) addKeys(a account) {
@@ -127,36 +127,36 @@ func (p *planner) addKeys(a account) {
 		allow := fsm.Allow{Identity: k.Print.Own(), Note: k.Comment, By: p.caller.Who}
 		switch entry, listed := p.state.Listing(k.Print); {
 		case !a.hasKey(p.state, k.Print):
-			p.Additions = append(p.Additions, change.by(fsm.AssignKey{Who: a.who, Key: k.Print, By: p.caller.Who}, allow))
-			if p.state.IsOperator(a.who) {
+			p.Additions = append(p.Additions, change.withCommands(fsm.AssignKey{Who: a.identity, Key: k.Print, By: p.caller.Who}, allow))
+			if p.state.IsOperator(a.identity) {
 				p.Warnings = append(p.Warnings, fmt.Sprintf("%s is an operator, so the key on line %d gets these rights.", a.name.Display, k.Line))
 			}
 		case !listed:
-			p.Additions = append(p.Additions, change.by(allow))
+			p.Additions = append(p.Additions, change.withCommands(allow))
 		case entry.Note != k.Comment:
 			change.Kind = NoteChanged
-			p.Additions = append(p.Additions, change.by(allow))
+			p.Additions = append(p.Additions, change.withCommands(allow))
 		}
 	}
 }
 
-// removeOtherKeys takes the keys that are not in the file from an account. It would not be enough to take them off
-// the allowlist, because an operator logs in with every key.
-func (p *planner) removeOtherKeys(a account) {
-	for _, k := range p.state.Keys().Of(a.who) {
+// revokeKeysNotInFile plans to revoke the account's keys that are not in the file. Removing them from the allowlist
+// would not be enough, because an operator's keys bypass the allowlist.
+func (p *planner) revokeKeysNotInFile(a account) {
+	for _, k := range p.state.Keys().Of(a.identity) {
 		if p.inFile[k.Print] {
 			continue
 		}
 		entry, _ := p.state.Listing(k.Print)
 		change := Change{Kind: KeyRemoved, Nick: a.name.Display, Key: k.Print, Note: entry.Note}
-		p.Removals = append(p.Removals, change.by(fsm.RevokeKey{Who: a.who, Key: k.Print, By: p.caller.Who}))
+		p.Removals = append(p.Removals, change.withCommands(fsm.RevokeKey{Who: a.identity, Key: k.Print, By: p.caller.Who}))
 		if k.Print == p.caller.Key {
-			p.Questions = append(p.Questions, "Your own key is not in the file, and is locked out.")
+			p.Confirmations = append(p.Confirmations, "Your own key is not in the file, and is locked out.")
 		}
 	}
 }
 
-func (p *planner) removeLeavers() {
+func (p *planner) removeDepartedMembers() {
 	for _, name := range p.state.Lease().Team() {
 		if p.planned[name.Owner] {
 			continue
@@ -166,48 +166,48 @@ func (p *planner) removeLeavers() {
 		if p.state.IsOperator(name.Owner) {
 			change.Note = "was an operator"
 		}
-		p.Removals = append(p.Removals, change.by(fsm.LeaveTeam{Who: name.Owner, By: p.caller.Who}))
+		p.Removals = append(p.Removals, change.withCommands(fsm.LeaveTeam{Who: name.Owner, By: p.caller.Who}))
 		if name.Owner == p.caller.Who {
-			p.Questions = append(p.Questions, "Your own name is not in the file, so you are locked out and are no operator any more.")
+			p.Confirmations = append(p.Confirmations, "Your own name is not in the file, so you are locked out and are no operator any more.")
 		}
 	}
 }
 
-// removeOutsiders takes access from the users who are neither in the file nor in the team.
-func (p *planner) removeOutsiders() {
+// removeNonMembers plans to revoke access for users who are neither in the file nor in the team.
+func (p *planner) removeNonMembers() {
 	for _, entry := range p.state.ListedKeys() {
 		key := entry.Who.First()
-		if who, outside := p.outsider(key); outside {
-			change := Change{Kind: KeyRemoved, Nick: lastName(p.state, who), Key: key, Note: entry.Note}
-			p.Removals = append(p.Removals, change.by(fsm.DisallowKey{Key: key, By: p.caller.Who}))
+		if who, outside := p.lookupNonMember(key); outside {
+			change := Change{Kind: KeyRemoved, Nick: lastNick(p.state, who), Key: key, Note: entry.Note}
+			p.Removals = append(p.Removals, change.withCommands(fsm.DisallowKey{Key: key, By: p.caller.Who}))
 		}
 	}
 	for _, o := range p.state.Members().Operators() {
-		switch _, outside := p.outsider(o.ID.First()); {
+		switch _, outside := p.lookupNonMember(o.ID.First()); {
 		case outside && p.caller.Yes:
-			change := Change{Kind: OperatorRemoved, Nick: lastName(p.state, o.ID), Key: o.ID.First(), Note: o.Note}
-			p.Removals = append(p.Removals, change.by(fsm.RemoveOperator{Identity: o.ID}))
+			change := Change{Kind: OperatorRemoved, Nick: lastNick(p.state, o.ID), Key: o.ID.First(), Note: o.Note}
+			p.Removals = append(p.Removals, change.withCommands(fsm.RemoveOperator{Identity: o.ID}))
 		case outside:
-			p.Warnings = append(p.Warnings, describe(p.state, o.ID)+" is not in the file, but is an operator and can log in. --yes removes this operator.")
+			p.Warnings = append(p.Warnings, describeUser(p.state, o.ID)+" is not in the file, but is an operator and can log in. --yes removes this operator.")
 		}
 	}
 }
 
-// outsider returns the user of a key, and whether the plan has nothing about the key so far.
-func (p *planner) outsider(key id.Fingerprint) (id.Identity, bool) {
+// lookupNonMember returns the owner of key. The boolean is true if the plan covers neither the key nor its owner yet.
+func (p *planner) lookupNonMember(key id.Fingerprint) (id.Identity, bool) {
 	who, _ := p.state.Keys().Who(key)
 	return who, !p.planned[who] && !p.inFile[key]
 }
 
-func (p *planner) turnAllowlistOn() {
+func (p *planner) enableAllowlist() {
 	if p.state.Settings().Get(setting.Allowlist) == 0 {
 		change := Change{Kind: AllowlistOn, Note: "other sessions end"}
-		p.Removals = append(p.Removals, change.by(fsm.SetSetting{Name: setting.Allowlist, Value: 1, By: p.caller.Who}))
+		p.Removals = append(p.Removals, change.withCommands(fsm.SetSetting{Name: setting.Allowlist, Value: 1, By: p.caller.Who}))
 	}
 }
 
-// by returns the change with its commands.
-func (c Change) by(commands ...fsm.Command) Change {
+// withCommands returns a copy of the change with Commands set.
+func (c Change) withCommands(commands ...fsm.Command) Change {
 	c.Commands = commands
 	return c
 }

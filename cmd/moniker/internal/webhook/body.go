@@ -10,54 +10,57 @@ import (
 )
 
 const (
-	maxBody   = 4 << 20          // a group of some thousand alerts
-	smallBody = 64 << 10         // about the memory that a connection takes anyway
-	maxLarge  = 8                // larger bodies that are in memory at once
-	readTime  = 10 * time.Second // for a whole request, and again for the rest of a large body
+	maxBody        = 4 << 20          // max body size, enough for a group of several thousand alerts
+	smallBody      = 64 << 10         // smaller bodies need no slot, because a connection uses about this much memory anyway
+	maxLargeBodies = 8                // max number of large bodies in memory at once
+	readTimeout    = 10 * time.Second // applies to the entire request, and restarts when a large body gets a slot
 
-	guessedNote = "\n[Some letters may be wrong. The sender should use UTF-8, or name its charset in Content-Type.]"
+	charsetWarning = "\n[Some letters may be wrong. The sender should use UTF-8, or name its charset in Content-Type.]"
 )
 
-// bodyReader reads any number of bodies at once. Large ones wait for a slot, so that slow senders delay no small post.
+// bodyReader reads request bodies concurrently. Only large bodies wait for one of a limited number of slots, so that
+// slow senders cannot delay small posts.
 type bodyReader struct {
-	large    chan struct{} // the slots that are taken
-	decoding sync.Mutex    // decoded JSON can be many times as large as its body
+	largeSlots chan struct{} // semaphore for reading large bodies
+	decoding   sync.Mutex    // serializes decoding, because decoded JSON can be many times larger than the body
 }
 
-func newBodyReader() *bodyReader { return &bodyReader{large: make(chan struct{}, maxLarge)} }
+func newBodyReader() *bodyReader { return &bodyReader{largeSlots: make(chan struct{}, maxLargeBodies)} }
 
-// read returns the channel and the text of a post. Past maxBody, the error wraps an http.MaxBytesError.
+// read reads a request body and returns the post's channel and text. If the body exceeds maxBody, the error wraps an
+// http.MaxBytesError.
 func (b *bodyReader) read(w http.ResponseWriter, r *http.Request) (channel, text string, _ error) {
 	in := http.MaxBytesReader(w, r.Body, maxBody)
 	body, err := io.ReadAll(io.LimitReader(in, smallBody))
 	if err == nil && len(body) == smallBody {
-		b.large <- struct{}{}
-		defer func() { <-b.large }()
-		body, err = readLate(w, io.MultiReader(bytes.NewReader(body), in))
+		b.largeSlots <- struct{}{}
+		defer func() { <-b.largeSlots }()
+		body, err = readWithNewDeadline(w, io.MultiReader(bytes.NewReader(body), in))
 	}
 	if err != nil {
 		return "", "", fmt.Errorf("the body is incomplete: %w", err)
 	}
 	b.decoding.Lock()
 	defer b.decoding.Unlock()
-	p, err := findPayload(body, r.Header.Get("Content-Type"))
+	p, err := extractPayload(body, r.Header.Get("Content-Type"))
 	if err != nil {
 		return "", "", err
 	}
-	channel, text, err = translate(p.json)
-	if err == nil && p.guessed {
-		text += guessedNote
+	channel, text, err = renderSlackMessage(p.json)
+	if err == nil && p.charsetGuessed {
+		text += charsetWarning
 	}
 	return channel, text, err
 }
 
-// readLate reads a body with a new deadline, because the wait for a slot is not the sender's fault.
-func readLate(w http.ResponseWriter, in io.Reader) ([]byte, error) {
+// readWithNewDeadline resets the read deadline and reads the rest of a body, so that the wait for a slot does not
+// count against the sender.
+func readWithNewDeadline(w http.ResponseWriter, in io.Reader) ([]byte, error) {
 	conn := http.NewResponseController(w)
-	_ = conn.SetReadDeadline(time.Now().Add(readTime))
+	_ = conn.SetReadDeadline(time.Now().Add(readTimeout))
 	body, err := io.ReadAll(in)
 	if err == nil {
-		_ = conn.SetReadDeadline(time.Time{}) // or the server would take its expiry for a hang-up
+		_ = conn.SetReadDeadline(time.Time{}) // clear the deadline, because the server would treat its expiry as a disconnect
 	}
 	return body, err
 }

@@ -21,12 +21,13 @@ func readBody(body, contentType string) (string, error) {
 	return text, err
 }
 
-// echoServer is the listener of a server in virtual time that answers each post with its text, or with the error.
+// echoServer is an in-memory listener for an HTTP server that runs in virtual time. The server responds to each post
+// with the post's text or the read error.
 type echoServer chan net.Conn
 
 func startEchoServer(t *testing.T) echoServer {
 	bodies := newBodyReader()
-	server := &http.Server{ReadTimeout: readTime}
+	server := &http.Server{ReadTimeout: readTimeout}
 	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, text, err := bodies.read(w, r)
 		if err != nil {
@@ -54,13 +55,14 @@ func (s echoServer) Close() error {
 
 func (s echoServer) Addr() net.Addr { return &net.TCPAddr{} }
 
-// post sends some blanks, and after a pause the text "a". It returns the answer.
-func (s echoServer) post(blanks int, pause time.Duration) string {
+// post sends a request whose body is the given number of spaces and, after a pause, a message with the text "a". It
+// returns the response body.
+func (s echoServer) post(spaces int, pause time.Duration) string {
 	const message = `{"text":"a"}`
 	conn, accepted := net.Pipe()
 	defer conn.Close()
 	s <- accepted
-	fmt.Fprintf(conn, "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: %d\r\n\r\n%s", blanks+len(message), strings.Repeat(" ", blanks))
+	fmt.Fprintf(conn, "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: %d\r\n\r\n%s", spaces+len(message), strings.Repeat(" ", spaces))
 	defer time.AfterFunc(pause, func() { fmt.Fprint(conn, message) }).Stop()
 	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil {
@@ -71,11 +73,11 @@ func (s echoServer) post(blanks int, pause time.Duration) string {
 }
 
 func TestConcurrentSlowPostsAreAllRead(t *testing.T) {
-	const pause = readTime - time.Second
+	const pause = readTimeout - time.Second
 	for _, c := range []struct {
 		posts, blanks int
 		want          time.Duration
-	}{{1000, 1, pause}, {5 * maxLarge, 2 * smallBody, 5 * pause}} {
+	}{{1000, 1, pause}, {5 * maxLargeBodies, 2 * smallBody, 5 * pause}} {
 		synctest.Test(t, func(t *testing.T) {
 			s, began := startEchoServer(t), time.Now()
 			var senders sync.WaitGroup
@@ -98,10 +100,10 @@ func TestConcurrentSlowPostsAreAllRead(t *testing.T) {
 	}
 }
 
-func TestStalledSenderLosesItsSlot(t *testing.T) {
+func TestStalledSenderReleasesLargeBodySlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startEchoServer(t)
-		for range maxLarge + 1 {
+		for range maxLargeBodies + 1 {
 			if got := s.post(2*smallBody, time.Hour); !strings.Contains(got, "incomplete") {
 				t.Errorf("got %q", got)
 			}
@@ -109,20 +111,20 @@ func TestStalledSenderLosesItsSlot(t *testing.T) {
 	})
 }
 
-func TestGroupOfThousandsOfAlertsIsReadWhole(t *testing.T) {
+func TestBodyWithThousandsOfAlertsIsReadCompletely(t *testing.T) {
 	want := strings.Repeat(strings.Repeat("full, ", 70)+"\n", 3000) + "end"
 	if got, err := readBody(fmt.Sprintf(`{"text":%q}`, want), ""); got != want {
 		t.Errorf("got %d of %d bytes, %v", len(got), len(want), err)
 	}
 }
 
-func TestPathMayBeginAsInMattermost(t *testing.T) {
+func TestSecretPathAcceptsMattermostHooksPrefix(t *testing.T) {
 	for secret, paths := range map[string]map[string]bool{
 		"/s":       {"/s": true, "/hooks/s": true, "/hooks/s/": true, "/hooks": false, "/hookss": false, "/hooks/hooks/s": false},
 		"/hooks/s": {"/hooks/s": true, "/hooks/hooks/s": true, "/s": false},
 	} {
 		for path, want := range paths {
-			if got := (&Handler{path: hashPath(secret)}).hasPath(path); got != want {
+			if got := (&Handler{pathHash: hashPath(secret)}).isSecretPath(path); got != want {
 				t.Errorf("%s for the secret %s: got %v", path, secret, got)
 			}
 		}

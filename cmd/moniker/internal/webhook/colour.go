@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// colourWord returns the colour of an attachment as a word, which needs neither colour vision nor a font with emoji.
-// It returns "" for a grey, which senders use for posts without a status. An unknown name stays.
-func colourWord(colour string) string {
+// colourName returns the name of an attachment's colour. A name is readable without colour vision or an emoji font.
+// It returns "" for grey, which senders use for posts without a status, and passes unknown names through.
+func colourName(colour string) string {
 	colour = strings.ToLower(strings.TrimSpace(colour))
 	switch colour {
 	case "danger":
@@ -18,20 +18,20 @@ func colourWord(colour string) string {
 	case "good":
 		return "green"
 	}
-	digits := strings.TrimPrefix(colour, "#") // Gitea sends neither this sign nor leading zeros
+	digits := strings.TrimPrefix(colour, "#") // Gitea omits the "#" and leading zeros
 	if len(colour) == len("#f00") && digits != colour {
 		digits = string([]byte{digits[0], digits[0], digits[1], digits[1], digits[2], digits[2]})
 	}
 	rgb, err := strconv.ParseUint(digits, 16, 24)
-	if err != nil || len(digits) <= 3 { // a word such as "bad" is no number
+	if err != nil || len(digits) <= 3 { // do not treat a word such as "bad" as a hex number
 		return colour
 	}
-	return hueWord(float64(rgb>>16), float64(rgb>>8&0xff), float64(rgb&0xff))
+	return hueName(float64(rgb>>16), float64(rgb>>8&0xff), float64(rgb&0xff))
 }
 
-// hueWord names a colour whose parts range from 0 to 255.
-func hueWord(r, g, b float64) string {
-	const minChroma = 16 // pale reds and greens have a little more
+// hueName returns the name of the hue of an RGB colour with components from 0 to 255, or "" for grey.
+func hueName(r, g, b float64) string {
+	const minChroma = 16 // the threshold for grey; pale reds and greens are just above it
 	switch degrees := math.Atan2(math.Sqrt(3)*(g-b), 2*r-g-b) * 180 / math.Pi; {
 	case max(r, g, b)-min(r, g, b) < minChroma:
 		return ""

@@ -1,25 +1,27 @@
-// Package webhook takes Slack's incoming-webhook JSON at a secret path, and says it in a room as plain text. It only
-// translates. The cluster decides who may write, and how fast.
+// Package webhook accepts Slack's incoming-webhook JSON at a secret path and sends it to a room as plain text. It
+// only translates. The cluster enforces permissions and rate limits.
 //
-// # What it guarantees
+// # Guarantees
 //
-//   - The answer is 200 only after the cluster has accepted the post.
-//   - The posts for a room are said in the order in which they came. Those that wait share a message.
-//   - A queued post stays until the cluster accepts it or refuses it for good, also if its sender hangs up or gets 503.
-//     Only a stop of the webhook can drop it.
-//   - Each request is a new post, because nothing tells a retry from an alert that fires again. A retry can double a text.
-//   - A post that the queue or the cluster refuses is logged, and the room is told the number of such posts.
-//   - Only <!here>, <!channel> and <!everyone> alert a whole room.
+//   - The response is 200 only after the cluster has accepted the post.
+//   - The posts for a room are sent in arrival order. Queued posts are combined into one message if they fit.
+//   - A post stays queued until the cluster accepts it or refuses it permanently, even if its sender disconnects or
+//     gets a 503. Only a shutdown of the webhook can drop it.
+//   - Every request counts as a new post, because a retry cannot be distinguished from an alert that fires again. A
+//     retry can therefore cause a duplicate.
+//   - A post that the queue or the cluster refuses is logged, and the room is notified of the number of refused
+//     posts.
+//   - Only <!here>, <!channel> and <!everyone> notify all members of a room.
 //
 // # Files
 //
-//	handler.go  HTTP: the path, the choice of a room, and the stop
-//	status.go   the result of a post as a status and a reason
-//	queue.go    the posts that wait for a room
-//	speaker.go  takes messages from a queue to the cluster
-//	body.go     the bounds on reading bodies
-//	payload.go  the JSON in a body: forms, charsets and missing escapes
-//	colour.go   a colour as a word
-//	slack.go    Slack's JSON as text
-//	split.go    a long text as a few messages
+//	handler.go  HTTP handling: the secret path, room selection and shutdown
+//	status.go   maps the result of a post to an HTTP status and a reason
+//	queue.go    the per-room queue of posts
+//	worker.go   sends messages from a queue to the cluster
+//	body.go     reads request bodies within size and time limits
+//	payload.go  extracts the JSON from a body: forms, charsets and missing escapes
+//	colour.go   converts colours to names
+//	slack.go    converts Slack's JSON to text
+//	split.go    splits a long text into several messages
 package webhook

@@ -25,8 +25,8 @@ import (
 )
 
 const (
-	maxHeader = 16 << 10
-	closeTime = 5 * time.Second // for the last answers, after the speakers have ended
+	maxHeader       = 16 << 10
+	shutdownTimeout = 5 * time.Second // time allowed for the last HTTP responses after the workers have stopped
 )
 
 // Client is the part of client.Client that a Handler uses.
@@ -34,60 +34,61 @@ type Client interface {
 	Do(context.Context, client.Request) (client.Event, error)
 }
 
-// Handler answers the posts to one secret path.
+// Handler serves webhook posts at one secret path.
 type Handler struct {
-	path      [sha256.Size]byte
-	rooms     []string
-	speakers  map[string]*speaker // by room
-	log       *log.Logger
-	strangers rate.Sometimes // limits the log lines that a sender without the secret can cause
-	bodies    *bodyReader
+	pathHash    [sha256.Size]byte
+	rooms       []string
+	workers     map[string]*roomWorker // one worker per room, by room name
+	log         *log.Logger
+	notFoundLog rate.Sometimes // limits the log lines that a sender without the secret can cause
+	bodies      *bodyReader
 }
 
-// New returns a Handler for the path /secret. rooms are names as chat.Room returns them, and the first is the default.
-// hello is the client's first event. Refusals are logged to errs.
+// New returns a Handler for the path /<secret>. The rooms must be normalized with chat.Room, and the first is the
+// default. The hello argument is the client's first event. Refusals are logged to errs.
 func New(c Client, hello client.Event, secret string, rooms []string, errs io.Writer) *Handler {
-	h := &Handler{path: hashPath("/" + secret), rooms: rooms, speakers: map[string]*speaker{}, log: log.New(errs, "", 0)}
+	h := &Handler{pathHash: hashPath("/" + secret), rooms: rooms, workers: map[string]*roomWorker{}, log: log.New(errs, "", 0)}
 	h.bodies = newBodyReader()
-	h.strangers.Interval = time.Minute
+	h.notFoundLog.Interval = time.Minute
 	for _, room := range rooms {
-		h.speakers[room] = &speaker{room: room, queue: newQueue(), client: c, log: h.log}
+		h.workers[room] = &roomWorker{room: room, queue: newQueue(), client: c, log: h.log}
 	}
 	h.SetLimits(hello)
 	return h
 }
 
-// SetLimits takes the size of a message from a hello. A node of release 0.2.0 states none.
+// SetLimits updates the message size limits from a hello event. It uses defaults for a node of release 0.2.0, which
+// reports no limits.
 func (h *Handler) SetLimits(hello client.Event) {
-	for _, s := range h.speakers {
+	for _, s := range h.workers {
 		s.limits.Store(&limits{text: cmp.Or(hello.MaxText, 4000), lines: cmp.Or(hello.MaxLines, 60)})
 	}
 }
 
-// hashPath makes all paths equally long, so that a comparison does not reveal the length of the secret.
+// hashPath hashes a path to a fixed size, so that comparing paths does not reveal the length of the secret.
 func hashPath(path string) [sha256.Size]byte {
 	return sha256.Sum256([]byte(strings.TrimRight(path, "/")))
 }
 
-// hasPath reports whether a path is /secret, or /hooks/secret as senders for Mattermost build it.
-func (h *Handler) hasPath(path string) bool {
+// isSecretPath reports whether path is /<secret> or /hooks/<secret>, the form that Mattermost integrations use.
+func (h *Handler) isSecretPath(path string) bool {
 	whole, trimmed := hashPath(path), hashPath(strings.TrimPrefix(path, "/hooks"))
-	return subtle.ConstantTimeCompare(whole[:], h.path[:])|subtle.ConstantTimeCompare(trimmed[:], h.path[:]) == 1
+	return subtle.ConstantTimeCompare(whole[:], h.pathHash[:])|subtle.ConstantTimeCompare(trimmed[:], h.pathHash[:]) == 1
 }
 
-// Serve answers requests until ctx ends. It then refuses new posts, says the queued ones while the cluster takes them,
-// and closes the listener.
+// Serve handles requests until ctx is done. It then refuses new posts, drains the queues for as long as the cluster
+// accepts messages, and closes the listener.
 func (h *Handler) Serve(ctx context.Context, l net.Listener) error {
-	server := &http.Server{Handler: h, MaxHeaderBytes: maxHeader, ReadTimeout: readTime, IdleTimeout: time.Minute, ErrorLog: h.log}
+	server := &http.Server{Handler: h, MaxHeaderBytes: maxHeader, ReadTimeout: readTimeout, IdleTimeout: time.Minute, ErrorLog: h.log}
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	running.Go(func() {
-		h.speak(ctx)
-		answering, giveUp := context.WithTimeout(context.WithoutCancel(ctx), closeTime)
-		defer giveUp()
-		_ = server.Shutdown(answering)
+		h.runWorkers(ctx)
+		shutdownCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
+		defer cancel()
+		_ = server.Shutdown(shutdownCtx)
 		server.Close()
 	})
 	if err := server.Serve(l); err != http.ErrServerClosed {
@@ -96,13 +97,13 @@ func (h *Handler) Serve(ctx context.Context, l net.Listener) error {
 	return nil
 }
 
-// speak runs the speakers until ctx has ended and they have drained their queues.
-func (h *Handler) speak(ctx context.Context) {
+// runWorkers runs the room workers until ctx is done and they have drained their queues.
+func (h *Handler) runWorkers(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
-	for _, s := range h.speakers {
-		saying, stop := context.WithCancel(context.WithoutCancel(ctx))
-		running.Go(func() { s.run(saying) })
+	for _, s := range h.workers {
+		workerCtx, stop := context.WithCancel(context.WithoutCancel(ctx))
+		running.Go(func() { s.run(workerCtx) })
 		running.Go(func() {
 			defer stop()
 			<-ctx.Done()
@@ -113,13 +114,13 @@ func (h *Handler) speak(ctx context.Context) {
 
 // ServeHTTP implements http.Handler.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	refuseUnread := func(status int, why string) {
-		w.Header().Set("Connection", "close") // or the server reads the body before it answers
-		h.refuse(w, r, status, why)
+	refuseUnread := func(status int, reason string) {
+		w.Header().Set("Connection", "close") // the server would otherwise read the body before it responds
+		h.refuse(w, r, status, reason)
 	}
 	tooLarge := fmt.Sprintf("The body has more than %d bytes.", maxBody)
 	switch {
-	case !h.hasPath(r.URL.Path):
+	case !h.isSecretPath(r.URL.Path):
 		refuseUnread(http.StatusNotFound, "There is no webhook at this path.")
 		return
 	case r.Method != http.MethodPost:
@@ -139,47 +140,49 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		refuseUnread(http.StatusBadRequest, fmt.Sprintf("This is no Slack message: %v.", err))
 		return
 	}
-	room, ok := h.roomFor(channel)
+	room, ok := h.roomForChannel(channel)
 	if !ok {
 		h.refuse(w, r, http.StatusBadRequest, "Not said, because the channel names a user, and this webhook posts only in rooms.")
 		return
 	}
-	h.post(w, r, h.speakers[room], text)
+	h.enqueueAndRespond(w, r, h.workers[room], text)
 }
 
-// post queues a text, and answers with its result.
-func (h *Handler) post(w http.ResponseWriter, r *http.Request, s *speaker, text string) {
+// enqueueAndRespond queues a post, waits for its result, and writes the HTTP response.
+func (h *Handler) enqueueAndRespond(w http.ResponseWriter, r *http.Request, s *roomWorker, text string) {
 	p, err := s.queue.add(strings.Join(s.limits.Load().split(text), "\n"))
 	if err != nil {
-		status, why := explain(err)
-		h.refuse(w, r, status, s.room+": "+why)
+		status, reason := statusForError(err)
+		h.refuse(w, r, status, s.room+": "+reason)
 		return
 	}
-	if err := s.await(r.Context(), p); err != nil { // the speaker logs what becomes of a queued post
-		status, why := explain(err)
-		fail(w, status, why)
+	if err := s.await(r.Context(), p); err != nil { // not logged here, because the worker logs failures of queued posts
+		status, reason := statusForError(err)
+		writeError(w, status, reason)
 		return
 	}
-	_, _ = io.WriteString(w, "ok") // Alertmanager and Grafana compare these bytes
+	_, _ = io.WriteString(w, "ok") // Alertmanager and Grafana expect exactly this body
 }
 
-// refuse answers and logs a request that was not queued.
-func (h *Handler) refuse(w http.ResponseWriter, r *http.Request, status int, why string) {
-	report := func() { h.log.Printf("A post from %s is refused with %d. %s", r.RemoteAddr, status, safe.Line(why)) }
+// refuse logs a request that was not queued and writes its error response.
+func (h *Handler) refuse(w http.ResponseWriter, r *http.Request, status int, reason string) {
+	report := func() { h.log.Printf("A post from %s is refused with %d. %s", r.RemoteAddr, status, safe.Line(reason)) }
 	if status == http.StatusNotFound {
-		h.strangers.Do(report)
+		h.notFoundLog.Do(report)
 	} else {
 		report()
 	}
-	fail(w, status, why)
+	writeError(w, status, reason)
 }
 
-// slackUser matches Slack's IDs of users and of direct conversations, and also words in capitals, which have no digit.
-var slackUser = regexp.MustCompile(`^[UWD][A-Z0-9]{8,}$`)
+// slackUserID matches Slack's IDs for users and direct conversations. It also matches some upper-case words, so
+// callers must check for a digit too.
+var slackUserID = regexp.MustCompile(`^[UWD][A-Z0-9]{8,}$`)
 
-// roomFor returns the room for a post's channel. It reports false if the post is meant for a user. An unlisted
-// channel means the first room, because many senders fill in a default that their user has never chosen.
-func (h *Handler) roomFor(channel string) (string, bool) {
+// roomForChannel returns the room for a post's channel field. It reports false if the post is addressed to a user. An
+// unlisted channel maps to the default room, because many senders fill in a default channel that their user never
+// chose.
+func (h *Handler) roomForChannel(channel string) (string, bool) {
 	channel = strings.TrimSpace(channel)
 	room, _ := chat.Room(channel)
 	switch {
@@ -187,7 +190,7 @@ func (h *Handler) roomFor(channel string) (string, bool) {
 		return "", false
 	case slices.Contains(h.rooms, room):
 		return room, true
-	case slackUser.MatchString(channel) && strings.ContainsAny(channel, "0123456789"):
+	case slackUserID.MatchString(channel) && strings.ContainsAny(channel, "0123456789"):
 		return "", false
 	}
 	return h.rooms[0], true

@@ -18,29 +18,30 @@ import (
 	"moniker/sshfront/bot/client"
 )
 
-const path = "/0123456789abcdef"
+const secretPath = "/0123456789abcdef"
 
-// fixture is a Handler and its cluster. The cluster remembers no request id, so each repeated request shows.
+// fixture is a Handler with a fake cluster. The cluster does not deduplicate requests, so every repeated request is
+// visible to the test.
 type fixture struct {
 	*testing.T
 	handler *Handler
-	stop    func() // returns when the speakers have ended
+	stop    func() // stops the workers and waits for them to exit
 
-	mu     sync.Mutex
-	before func(context.Context, client.Request) error // is called before a request is accepted
-	note   string                                      // of each answer
-	logged strings.Builder
-	said   []string
+	mu           sync.Mutex
+	requestHook  func(context.Context, client.Request) error // called for each request; an error refuses the request
+	responseText string                                      // text included in every response from the cluster
+	logged       strings.Builder
+	sent         []string
 }
 
-func inFixture(t *testing.T, test func(*fixture)) {
+func runWithFixture(t *testing.T, test func(*fixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fixture{T: t}
-		f.refuse(nil)
-		f.handler = New(f, client.Event{MaxText: 100, MaxLines: 2}, path[1:], []string{"#ops", "#builds"}, f)
+		f.setClusterError(nil)
+		f.handler = New(f, client.Event{MaxText: 100, MaxLines: 2}, secretPath[1:], []string{"#ops", "#builds"}, f)
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
-		running.Go(func() { f.handler.speak(ctx) })
+		running.Go(func() { f.handler.runWorkers(ctx) })
 		f.stop = func() {
 			cancel()
 			running.Wait()
@@ -55,18 +56,18 @@ func (f *fixture) Do(ctx context.Context, r client.Request) (client.Event, error
 		f.Errorf("the request is %+v", r)
 	}
 	f.mu.Lock()
-	before := f.before
+	hook := f.requestHook
 	f.mu.Unlock()
-	err := before(ctx, r)
+	err := hook(ctx, r)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if err == nil {
-		f.said = append(f.said, r.Room+" "+r.Text)
+		f.sent = append(f.sent, r.Room+" "+r.Text)
 	}
-	return client.Event{Text: f.note}, err
+	return client.Event{Text: f.responseText}, err
 }
 
-// Write takes the log.
+// Write captures the Handler's log output.
 func (f *fixture) Write(p []byte) (int, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -83,20 +84,20 @@ func (f *fixture) wantLogged(times int, text string) {
 	}
 }
 
-func (f *fixture) answer(before func(context.Context, client.Request) error) {
+func (f *fixture) setRequestHook(hook func(context.Context, client.Request) error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.before = before
+	f.requestHook = hook
 }
 
-func (f *fixture) refuse(err error) {
-	f.answer(func(context.Context, client.Request) error { return err })
+func (f *fixture) setClusterError(err error) {
+	f.setRequestHook(func(context.Context, client.Request) error { return err })
 }
 
-// outage makes the cluster silent until the result is called.
-func (f *fixture) outage() (end func()) {
+// startOutage makes the cluster stop responding until the returned function is called.
+func (f *fixture) startOutage() (end func()) {
 	over := make(chan struct{})
-	f.answer(func(ctx context.Context, _ client.Request) error {
+	f.setRequestHook(func(ctx context.Context, _ client.Request) error {
 		select {
 		case <-over:
 		case <-ctx.Done():
@@ -111,7 +112,7 @@ func (f *fixture) outage() (end func()) {
 
 func (f *fixture) send(ctx context.Context, body string) *httptest.ResponseRecorder {
 	w := httptest.NewRecorder()
-	f.handler.ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodPost, path, strings.NewReader(body)))
+	f.handler.ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodPost, secretPath, strings.NewReader(body)))
 	return w
 }
 
@@ -124,19 +125,19 @@ func (f *fixture) post(text string, status int) *httptest.ResponseRecorder {
 	return w
 }
 
-func (f *fixture) wantSaid(want ...string) {
+func (f *fixture) wantSent(want ...string) {
 	f.Helper()
 	synctest.Wait()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !slices.Equal(f.said, want) {
-		f.Errorf("said %q, want %q", f.said, want)
+	if !slices.Equal(f.sent, want) {
+		f.Errorf("said %q, want %q", f.sent, want)
 	}
 }
 
-func TestWrongRequestsAreRefused(t *testing.T) {
-	inFixture(t, func(f *fixture) {
-		unread := iotest.ErrReader(io.ErrUnexpectedEOF) // reading it makes the status 400
+func TestInvalidRequestsAreRefused(t *testing.T) {
+	runWithFixture(t, func(f *fixture) {
+		unread := iotest.ErrReader(io.ErrUnexpectedEOF) // the status is 400 if the handler reads this body
 		large := strings.Repeat(" ", maxBody+1)
 		for _, c := range []struct {
 			method, path string
@@ -145,17 +146,17 @@ func TestWrongRequestsAreRefused(t *testing.T) {
 			text         string
 		}{
 			{"POST", "/", unread, 404, ""},
-			{"GET", path + "x", unread, 404, ""},
-			{"POST", path[:10], unread, 404, ""},
-			{"GET", path, unread, 405, ""},
-			{"POST", path, unread, 400, "incomplete"},
-			{"POST", path, strings.NewReader(large), 413, ""},
-			{"POST", path, io.MultiReader(strings.NewReader(large)), 413, ""}, // without a length
-			{"POST", path, strings.NewReader("hello"), 400, "JSON object"},
-			{"POST", path, strings.NewReader(`payload=[1]`), 400, "JSON object"},
-			{"POST", path, strings.NewReader(`{"text":"a"} x`), 400, "invalid"},
-			{"POST", path, strings.NewReader(`{"text":" \u200b\n"}`), 400, "nothing to show"},
-			{"POST", path + "/?a=b", strings.NewReader(`{"text":"a"}`), 200, "ok"},
+			{"GET", secretPath + "x", unread, 404, ""},
+			{"POST", secretPath[:10], unread, 404, ""},
+			{"GET", secretPath, unread, 405, ""},
+			{"POST", secretPath, unread, 400, "incomplete"},
+			{"POST", secretPath, strings.NewReader(large), 413, ""},
+			{"POST", secretPath, io.MultiReader(strings.NewReader(large)), 413, ""}, // no Content-Length
+			{"POST", secretPath, strings.NewReader("hello"), 400, "JSON object"},
+			{"POST", secretPath, strings.NewReader(`payload=[1]`), 400, "JSON object"},
+			{"POST", secretPath, strings.NewReader(`{"text":"a"} x`), 400, "invalid"},
+			{"POST", secretPath, strings.NewReader(`{"text":" \u200b\n"}`), 400, "nothing to show"},
+			{"POST", secretPath + "/?a=b", strings.NewReader(`{"text":"a"}`), 200, "ok"},
 		} {
 			w := httptest.NewRecorder()
 			f.handler.ServeHTTP(w, httptest.NewRequest(c.method, c.path, c.body))
@@ -163,48 +164,48 @@ func TestWrongRequestsAreRefused(t *testing.T) {
 				f.Errorf("%s %s: got %d %q, want %d %q", c.method, c.path, w.Code, w.Body, c.status, c.text)
 			}
 		}
-		f.wantSaid("#ops a")
+		f.wantSent("#ops a")
 	})
 }
 
-func TestChannelPicksOnlyAListedRoom(t *testing.T) {
-	inFixture(t, func(f *fixture) {
+func TestChannelFieldSelectsOnlyConfiguredRooms(t *testing.T) {
+	runWithFixture(t, func(f *fixture) {
 		for _, channel := range []string{"#builds", "Builds", "#lobby", "DEPLOYMENTS", ""} {
 			f.send(f.Context(), fmt.Sprintf(`{"text":"a","channel":%q}`, channel))
 		}
-		f.wantSaid("#builds a", "#builds a", "#ops a", "#ops a", "#ops a")
+		f.wantSent("#builds a", "#builds a", "#ops a", "#ops a", "#ops a")
 	})
 }
 
-func TestTextForAUserIsNotSaidInARoom(t *testing.T) {
-	inFixture(t, func(f *fixture) {
+func TestPostAddressedToUserIsRefused(t *testing.T) {
+	runWithFixture(t, func(f *fixture) {
 		for _, channel := range []string{`"@bob"`, `" @bob"`, `"＠bob"`, `"@ops"`, `"<@U024BE7LH>"`, `"U024BE7LH"`, `"D024BE91L"`, `"#ops,@bob"`, `["@bob"]`} {
 			w := f.send(f.Context(), `{"text":"your code is 4711","channel":`+channel+`}`)
 			if w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "names a user") {
 				f.Errorf("%s: got %d %q", channel, w.Code, w.Body)
 			}
 		}
-		f.wantSaid()
+		f.wantSent()
 	})
 }
 
 func TestRefusedRequestsAreLogged(t *testing.T) {
-	inFixture(t, func(f *fixture) {
+	runWithFixture(t, func(f *fixture) {
 		for range 3 {
 			f.send(f.Context(), "{")
-			f.handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, path+"x", nil))
+			f.handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, secretPath+"x", nil))
 		}
 		f.wantLogged(3, "refused with 400")
 		f.wantLogged(1, "refused with 404")
-		f.wantLogged(0, path)
+		f.wantLogged(0, secretPath)
 	})
 }
 
-func TestUnreadAnswerDoesNotHoldUpAStop(t *testing.T) {
+func TestUnreadResponseDoesNotBlockShutdown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		l, ended := make(echoServer), make(chan error, 1)
-		go func() { ended <- New(nil, client.Event{}, path[1:], []string{"#ops"}, io.Discard).Serve(ctx, l) }()
+		go func() { ended <- New(nil, client.Event{}, secretPath[1:], []string{"#ops"}, io.Discard).Serve(ctx, l) }()
 		sender, server := net.Pipe()
 		defer sender.Close()
 		l <- server
@@ -222,7 +223,7 @@ func TestUnreadAnswerDoesNotHoldUpAStop(t *testing.T) {
 	})
 }
 
-func TestSplittingMakesNoHere(t *testing.T) {
+func TestSplitDoesNotCreateHereMention(t *testing.T) {
 	for n := 90; n < 105; n++ {
 		for _, part := range (limits{100, 2}).split(strings.Repeat("x", n) + "@herex") {
 			if strings.HasSuffix(part, "@here") || strings.HasPrefix(part, "@here") {
@@ -233,7 +234,7 @@ func TestSplittingMakesNoHere(t *testing.T) {
 }
 
 func TestTablesAndFallbacksAreShown(t *testing.T) {
-	_, text, err := translate([]byte(`{"blocks":[{"type":"table","rows":[[{"type":"raw_text","text":"a"},{"type":"raw_text","text":"b"}]]}],
+	_, text, err := renderSlackMessage([]byte(`{"blocks":[{"type":"table","rows":[[{"type":"raw_text","text":"a"},{"type":"raw_text","text":"b"}]]}],
 		"attachments":[{"fallback":"c","footer":"d"}]}`))
 	if text != "a | b\nc\nd" {
 		t.Errorf("%q, %v", text, err)

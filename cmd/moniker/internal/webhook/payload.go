@@ -21,24 +21,24 @@ import (
 	"moniker/sshfront/charset"
 )
 
-const maxValues = 200_000 // in the JSON of a post; each can take some hundred bytes when it is decoded
+const maxJSONValues = 200_000 // limit per post, because each decoded value can use several hundred bytes
 
 var (
 	errNoPayload = errors.New(`the body must be a JSON object such as {"text":"hello"}, or a form with one as payload`)
 
-	// wholeEscape matches an escape of JSON, unless it is half of a surrogate pair.
-	wholeEscape = regexp.MustCompile(`(?i)^\\(?:[^u]|u[^d]|ud[0-7]|ud[89ab]..\\ud[c-f])`)
+	// completeEscape matches any JSON escape sequence except an unpaired surrogate.
+	completeEscape = regexp.MustCompile(`(?i)^\\(?:[^u]|u[^d]|ud[0-7]|ud[89ab]..\\ud[c-f])`)
 )
 
 // payload is the JSON object of a post.
 type payload struct {
-	json    []byte // valid, and in UTF-8
-	guessed bool   // some bytes were not valid in their charset
+	json           []byte // valid JSON in UTF-8
+	charsetGuessed bool   // some bytes were not valid in their charset
 }
 
-// findPayload takes a body that is JSON, or a form with JSON in its field payload. It ignores the media type, because
-// curl calls both a form.
-func findPayload(body []byte, contentType string) (payload, error) {
+// extractPayload returns the JSON object in a request body. The body is either JSON or a form with JSON in its
+// "payload" field. The media type is ignored, because curl labels both as form data.
+func extractPayload(body []byte, contentType string) (payload, error) {
 	_, params, _ := mime.ParseMediaType(contentType)
 	if params["boundary"] != "" {
 		p, err := multipartPayload(multipart.NewReader(bytes.NewReader(body), params["boundary"]), params["charset"])
@@ -46,14 +46,14 @@ func findPayload(body []byte, contentType string) (payload, error) {
 			return p, err
 		}
 	}
-	text := trimmedText(body)
-	p, err := newPayload(bytes.TrimPrefix(text, []byte("payload=")), params["charset"]) // curl -d does not encode
+	text := decodeAndTrim(body)
+	p, err := newPayload(bytes.TrimPrefix(text, []byte("payload=")), params["charset"]) // curl -d does not URL-encode its data
 	if err == nil || bytes.HasPrefix(text, []byte("{")) {
 		return p, err
 	}
-	form, _ := url.ParseQuery(strings.ReplaceAll(string(text), ";", "%3B")) // it would drop a field with a semicolon
+	form, _ := url.ParseQuery(strings.ReplaceAll(string(text), ";", "%3B")) // ParseQuery would drop a field that contains a semicolon
 	for _, value := range form["payload"] {
-		p, err = newPayload(trimmedText([]byte(value)), params["charset"])
+		p, err = newPayload(decodeAndTrim([]byte(value)), params["charset"])
 		if err == nil {
 			break
 		}
@@ -61,8 +61,9 @@ func findPayload(body []byte, contentType string) (payload, error) {
 	return p, err
 }
 
-// multipartPayload reads the field or file named payload. label names its charset, unless the part names one itself.
-func multipartPayload(form *multipart.Reader, label string) (payload, error) {
+// multipartPayload reads the form field or file named "payload". It uses charsetName unless the part declares its own
+// charset.
+func multipartPayload(form *multipart.Reader, charsetName string) (payload, error) {
 	for {
 		part, err := form.NextPart()
 		if err != nil {
@@ -76,28 +77,30 @@ func multipartPayload(form *multipart.Reader, label string) (payload, error) {
 			return payload{}, fmt.Errorf("its form is incomplete: %w", err)
 		}
 		_, params, _ := mime.ParseMediaType(part.Header.Get("Content-Type"))
-		return newPayload(trimmedText(value), cmp.Or(params["charset"], label))
+		return newPayload(decodeAndTrim(value), cmp.Or(params["charset"], charsetName))
 	}
 }
 
-// trimmedText converts UTF-16 to UTF-8, and removes byte-order marks and blanks at both ends. Other charsets stay.
-func trimmedText(raw []byte) []byte {
+// decodeAndTrim converts UTF-16 to UTF-8, and trims byte order marks and white space from both ends. It does not
+// convert other charsets.
+func decodeAndTrim(raw []byte) []byte {
 	var d charset.Decoder
 	return bytes.Trim(slices.Concat(d.Decode(raw), d.End()), "\ufeff \t\r\n")
 }
 
-// newPayload converts and checks a result of trimmedText. label names its charset, and may be empty.
-func newPayload(raw []byte, label string) (payload, error) {
+// newPayload converts raw to UTF-8 and validates it as a JSON object. The input must have passed through
+// decodeAndTrim. charsetName may be empty.
+func newPayload(raw []byte, charsetName string) (payload, error) {
 	if !bytes.HasPrefix(raw, []byte("{")) {
 		return payload{}, errNoPayload
 	}
-	text, guessed := toUTF8(raw, label)
+	text, guessed := toUTF8(raw, charsetName)
 	text, values := escapeStrings(text)
-	if values > maxValues {
-		return payload{}, fmt.Errorf("its JSON has more than %d values", maxValues)
+	if values > maxJSONValues {
+		return payload{}, fmt.Errorf("its JSON has more than %d values", maxJSONValues)
 	}
 	if err := json.Unmarshal(text, new(struct{})); err != nil {
-		if label != "" { // a wrong charset can take a backslash for part of a letter
+		if charsetName != "" { // retry without the charset, because a wrong one can consume a backslash as part of a multi-byte character
 			return newPayload(raw, "")
 		}
 		return payload{}, fmt.Errorf("its JSON is invalid: %w", err)
@@ -105,13 +108,14 @@ func newPayload(raw []byte, label string) (payload, error) {
 	return payload{text, guessed}, nil
 }
 
-// toUTF8 converts a text from the charset that label names, or else takes it for UTF-8. It guesses that bytes which
-// fit neither are Windows-1252, because an alert with a wrong letter is better than none.
-func toUTF8(text []byte, label string) (converted []byte, guessed bool) {
-	if named, err := htmlindex.Get(label); err == nil {
+// toUTF8 converts text from the named charset to UTF-8. Without a usable charset it assumes UTF-8 and decodes invalid
+// bytes as Windows-1252, because an alert with a wrong character is better than no alert.
+func toUTF8(text []byte, charsetName string) (converted []byte, guessed bool) {
+	if named, err := htmlindex.Get(charsetName); err == nil {
 		name, _ := htmlindex.Name(named)
 		_, singleByte := named.(*charmap.Charmap)
-		// trimmedText has converted UTF-16. Some libraries name their default charset whatever they send.
+		// UTF-16 was already converted by decodeAndTrim. Valid UTF-8 overrides a single-byte charset, because some
+		// libraries declare their default charset regardless of what they send.
 		isUTF8 := strings.HasPrefix(name, "utf-") || (singleByte && utf8.Valid(text))
 		if !isUTF8 {
 			converted, err = named.NewDecoder().Bytes(text)
@@ -133,8 +137,9 @@ func toUTF8(text []byte, label string) (converted []byte, guessed bool) {
 	return converted, guessed
 }
 
-// escapeStrings escapes the control characters that scripts leave in the strings of JSON. It also escapes half of a
-// surrogate pair, which would become U+FFFD. values is at least the number of values within the object.
+// escapeStrings escapes the raw control characters that scripts leave in JSON strings. It also escapes unpaired
+// surrogates, which would otherwise decode as U+FFFD. The second result is an upper bound on the number of values in
+// the object.
 func escapeStrings(text []byte) (escaped []byte, values int) {
 	const hex = "0123456789abcdef"
 	escaped = make([]byte, 0, len(text))
@@ -152,7 +157,7 @@ func escapeStrings(text []byte) (escaped []byte, values int) {
 			escaped = append(escaped, '\\', 'u', '0', '0', hex[c>>4], hex[c&15])
 			continue
 		case c == '\\':
-			if escape := wholeEscape.Find(text[i:min(len(text), i+len(`\ud83d\ude00`))]); escape != nil {
+			if escape := completeEscape.Find(text[i:min(len(text), i+len(`\ud83d\ude00`))]); escape != nil {
 				escaped = append(escaped, escape...)
 				i += len(escape) - 1
 				continue

@@ -11,13 +11,14 @@ import (
 
 const multipartType = "multipart/form-data; boundary=b"
 
-// multipartBody returns a form with another field before payload. header continues the header of payload.
+// multipartBody returns a multipart form with an unrelated field followed by the "payload" field. The header argument
+// is appended to the payload field's Content-Disposition line.
 func multipartBody(header, value string) string {
 	const field = "--b\r\nContent-Disposition: form-data; name="
 	return field + "other\r\n\r\n{}\r\n" + field + `"payload"` + header + "\r\n\r\n" + value + "\r\n--b--\r\n"
 }
 
-func TestTextIsTheSameInEachKindOfBody(t *testing.T) {
+func TestAllBodyEncodingsYieldSameText(t *testing.T) {
 	for _, c := range []struct{ charset, text, want string }{
 		{"", "a\nb\r\nc\td \x1b[31me\x1b[0m", "a\nb\nc\td e"},
 		{"", `\"a` + "\n" + `\\`, "\"a\n\\"},
@@ -29,13 +30,13 @@ func TestTextIsTheSameInEachKindOfBody(t *testing.T) {
 		{"unknown", "Größe", "Größe"},
 		{"windows-1251", "\xe4\xe8\xf1\xea", "диск"},
 		{"windows-1251", "диск", "диск"},
-		{"gbk", "caf\xe9\\\"", `café"` + guessedNote}, // as GBK, the backslash is part of a letter
-		{"gbk", "\xcf\xb5\xcd\xb3", "系统"},             // also valid UTF-8
-		{"gbk", "\xcf\xb5\xcd", "系\ufffd" + guessedNote},
+		{"gbk", "caf\xe9\\\"", `café"` + charsetWarning}, // in GBK, the backslash would be part of a two-byte character
+		{"gbk", "\xcf\xb5\xcd\xb3", "系统"},                // also valid UTF-8
+		{"gbk", "\xcf\xb5\xcd", "系\ufffd" + charsetWarning},
 		{"gbk", "满", "满"},
-		{"shift_jis", "\x95\x5c", "表"}, // ends in the byte of a backslash
-		{"", "Gr\xf6\xdfe", "Größe" + guessedNote},
-		{"utf-8", "Grö\xc3", "GröÃ" + guessedNote},
+		{"shift_jis", "\x95\x5c", "表"}, // the second byte equals an ASCII backslash
+		{"", "Gr\xf6\xdfe", "Größe" + charsetWarning},
+		{"utf-8", "Grö\xc3", "GröÃ" + charsetWarning},
 	} {
 		message, label := "{\n\t\"text\": \""+c.text+"\"\n}\n", `; charset="`+c.charset+`"`
 		for _, post := range []struct{ body, contentType string }{
@@ -55,7 +56,7 @@ func TestTextIsTheSameInEachKindOfBody(t *testing.T) {
 	}
 }
 
-func TestUnreadableBodiesAreRefusedWithTheCause(t *testing.T) {
+func TestMalformedBodiesAreRefusedWithReason(t *testing.T) {
 	for _, c := range []struct{ body, contentType, want string }{
 		{"", "", "JSON object"},
 		{"--b--\r\n", multipartType, "JSON object"},
@@ -63,7 +64,7 @@ func TestUnreadableBodiesAreRefusedWithTheCause(t *testing.T) {
 		{`payload={"text":"100% "full""}`, "", "invalid character 'f'"},
 		{`{"text":"C:\Windows"}`, "", "escape"},
 		{`{"text":"a\`, "", "invalid"},
-		{`{"text":"a","blocks":[` + strings.Repeat("{},", maxValues/2) + "{}]}", "", "values"},
+		{`{"text":"a","blocks":[` + strings.Repeat("{},", maxJSONValues/2) + "{}]}", "", "values"},
 	} {
 		if _, err := readBody(c.body, c.contentType); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%.60q: got %v, want %q", c.body, err, c.want)
@@ -76,7 +77,7 @@ func FuzzPayload(f *testing.F) {
 	f.Add(`{"text":"\\\"\ud83d\udd25 <@a>:x:"}`, "")
 	f.Add(multipartBody("", alertmanager), multipartType+"; charset=gbk")
 	f.Fuzz(func(t *testing.T, body, contentType string) {
-		if text, _ := readBody(body, contentType); !utf8.ValidString(text) || strings.ContainsAny(text, alert+edge) {
+		if text, _ := readBody(body, contentType); !utf8.ValidString(text) || strings.ContainsAny(text, hereMarker+mentionDelim) {
 			t.Errorf("the text is %q", text)
 		}
 		var got, want any

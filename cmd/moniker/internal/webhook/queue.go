@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	maxQueued = 1 << 20 // bytes that wait for one room
-	postBytes = 100     // count for each post beside its text, so that the bound also limits the number of posts
+	maxQueuedBytes = 1 << 20 // max bytes queued per room
+	postOverhead   = 100     // bytes charged per post in addition to its text, so that the number of posts is bounded too
 
-	answerTime = 10 * time.Second // that a sender waits for a queue that does not move; Grafana waits 30 s
+	stallTimeout = 10 * time.Second // how long a sender waits for a stalled queue; Grafana times out after 30 s
 )
 
 var (
@@ -23,50 +23,51 @@ var (
 	errStopped = errors.New("the webhook has stopped")
 )
 
-// delayed is the error of a post that is still in its queue.
-type delayed struct {
+// delayedError reports that a post is still queued because the queue has stalled.
+type delayedError struct {
 	cause *client.Error // the cluster's last refusal, or nil if it has not answered
 }
 
 // Error implements error.
-func (d delayed) Error() string {
+func (d delayedError) Error() string {
 	if d.cause == nil {
 		return "The cluster has not answered."
 	}
 	return d.cause.Error()
 }
 
-// post is the text of one request.
+// post is the queued text of one HTTP request.
 type post struct {
-	unsaid string
-	bytes  int  // that count against maxQueued
-	alone  bool // it shares no message
+	unsent string
+	bytes  int  // size charged against maxQueuedBytes
+	alone  bool // the post must not be combined with others
 	done   chan struct{}
-	err    error // is set before done is closed
+	err    error // the result, set before done is closed
 }
 
-// message is the beginning of a queue: whole posts, or a part of one.
+// message is a chat message built from the head of a queue. It contains one or more complete posts, or a part of one
+// post.
 type message struct {
 	text  string
 	posts int
-	rest  string // of a post that continues in the next message
+	rest  string // the remainder of a post that continues in the next message
 }
 
-// queue holds the posts for one room. Any goroutine may add a post and wait for it. One speaker takes the next message,
-// and reports its result before it takes another.
+// queue holds the posts for one room. Any goroutine may add a post and wait for its result. A single worker fetches
+// messages, and must report each message's result before it fetches the next.
 type queue struct {
-	added chan struct{} // wakes the speaker
+	added chan struct{} // wakes the worker
 
-	mu     sync.Mutex
-	posts  []*post
-	bytes  int
-	moved  time.Time // when a message last left
-	delay  delayed
-	closed bool
+	mu           sync.Mutex
+	posts        []*post
+	bytes        int
+	lastProgress time.Time // when a message last left the queue
+	delay        delayedError
+	closed       bool
 
-	untold  int   // refused posts of which the room does not know
-	notice  *post // the queued post that tells the room, or nil
-	telling int   // the number in the notice
+	unreported  int   // number of refused posts not yet reported to the room
+	notice      *post // the queued notice about refused posts, or nil
+	noticeCount int   // number of refused posts that the queued notice reports
 }
 
 func newQueue() *queue { return &queue{added: make(chan struct{}, 1)} }
@@ -78,10 +79,10 @@ func (q *queue) add(text string) (*post, error) {
 	defer q.mu.Unlock()
 	switch {
 	case q.closed:
-		q.untold++
+		q.unreported++
 		return nil, errStopped
-	case q.bytes >= maxQueued: // whatever the size of the text, or small posts could keep a large one out for ever
-		q.untold++
+	case q.bytes >= maxQueuedBytes: // ignore the new text's size, so that small posts cannot starve a large one
+		q.unreported++
 		return nil, errFull
 	}
 	return q.insertLocked(len(q.posts), text), nil
@@ -95,35 +96,36 @@ func (q *queue) wake() {
 }
 
 func (q *queue) insertLocked(at int, text string) *post {
-	p := &post{unsaid: text, bytes: len(text) + postBytes, done: make(chan struct{})}
+	p := &post{unsent: text, bytes: len(text) + postOverhead, done: make(chan struct{})}
 	q.posts = slices.Insert(q.posts, at, p)
 	q.bytes += p.bytes
 	return p
 }
 
-// await returns the result of a post. It returns the error of ctx if that ends first, and delayed if the queue does not
-// move for answerTime. A queue that is only long causes no error, because the retries would make it longer.
+// await waits for the result of p. It returns ctx.Err() if ctx is done first, and a delayedError if the queue makes
+// no progress for stallTimeout. A long queue that is making progress causes no error, because the senders' retries
+// would make it longer.
 func (q *queue) await(ctx context.Context, p *post) error {
-	for patience := answerTime; ; {
+	for timeout := stallTimeout; ; {
 		select {
 		case <-p.done:
 			return p.err
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(patience):
+		case <-time.After(timeout):
 		}
 		q.mu.Lock()
-		moved, delay := q.moved, q.delay
+		lastProgress, delay := q.lastProgress, q.delay
 		q.mu.Unlock()
-		patience = time.Until(moved.Add(answerTime))
-		if patience <= 0 {
+		timeout = time.Until(lastProgress.Add(stallTimeout))
+		if timeout <= 0 {
 			return delay
 		}
 	}
 }
 
-// last returns the number of posts that wait, and the last of them.
-func (q *queue) last() (int, *post) {
+// lenAndLast returns the number of queued posts and the last post, which is nil if the queue is empty.
+func (q *queue) lenAndLast() (int, *post) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.posts) == 0 {
@@ -132,21 +134,22 @@ func (q *queue) last() (int, *post) {
 	return len(q.posts), q.posts[len(q.posts)-1]
 }
 
-// next returns as many posts as fit into a message, and leaves them in the queue. It reports false if there are none.
-func (q *queue) next(l limits) (message, bool) {
+// peekMessage builds the next message from as many posts as fit, without removing them. It reports false if the queue
+// is empty.
+func (q *queue) peekMessage(l limits) (message, bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.posts) == 0 {
 		return message{}, false
 	}
 	m := message{posts: 1}
-	m.text, m.rest = l.cut(q.posts[0].unsaid)
+	m.text, m.rest = l.cutMessage(q.posts[0].unsent)
 	if m.rest != "" || q.posts[0].alone {
 		return m, true
 	}
 	for _, p := range q.posts[1:] {
-		joined := m.text + "\n" + p.unsaid
-		if !l.holds(joined) {
+		joined := m.text + "\n" + p.unsent
+		if !l.fits(joined) {
 			break
 		}
 		m.text = joined
@@ -155,43 +158,46 @@ func (q *queue) next(l limits) (message, bool) {
 	return m, true
 }
 
-// accepted removes a message that the room has. The room can be written to, so a notice of refused posts is queued now.
-func (q *queue) accepted(m message) {
+// markAccepted removes a message that the cluster has accepted. It also queues any pending notice about refused
+// posts, because the room is evidently writable.
+func (q *queue) markAccepted(m message) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if m.rest != "" {
-		q.posts[0].unsaid = m.rest
+		q.posts[0].unsent = m.rest
 		m.posts = 0
 	}
 	q.removeLocked(m.posts, nil)
-	q.tellLocked()
+	q.addRefusalNoticeLocked()
 }
 
-// tell queues a notice if the room does not know of all refused posts.
-func (q *queue) tell() {
+// addRefusalNotice queues a notice for the room if any refused posts have not been reported yet.
+func (q *queue) addRefusalNotice() {
 	defer q.wake()
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.tellLocked()
+	q.addRefusalNoticeLocked()
 }
 
-func (q *queue) tellLocked() {
-	if q.untold > 0 && q.notice == nil {
-		q.telling = q.untold
-		// In the second place a notice comes soon, interrupts no post, and cannot keep the posts from moving.
-		q.notice = q.insertLocked(min(1, len(q.posts)), fmt.Sprintf("[The webhook has refused %s. Its log says why.]", countPosts(q.telling)))
+func (q *queue) addRefusalNoticeLocked() {
+	if q.unreported > 0 && q.notice == nil {
+		q.noticeCount = q.unreported
+		// Insert the notice second in the queue, so that it is sent soon but neither interrupts a partly sent post
+		// nor starves the other posts.
+		q.notice = q.insertLocked(min(1, len(q.posts)), fmt.Sprintf("[The webhook has refused %s. Its log says why.]", formatPostCount(q.noticeCount)))
 	}
 }
 
-// refused removes the posts of a message, and returns their number without the notice.
-func (q *queue) refused(m message, err error) int {
+// markRefused removes the posts in m and fails them with err. It returns how many failed, not counting the webhook's
+// own notice.
+func (q *queue) markRefused(m message, err error) int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.removeLocked(m.posts, err)
 }
 
-// separate gives each post of a message a message of its own.
-func (q *queue) separate(m message) {
+// unbatch marks each post in m to be sent as a separate message.
+func (q *queue) unbatch(m message) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, p := range q.posts[:m.posts] {
@@ -199,8 +205,9 @@ func (q *queue) separate(m message) {
 	}
 }
 
-// postponed records why the cluster takes no message for now. It reports whether the queue was moving until then.
-func (q *queue) postponed(cause *client.Error) bool {
+// markPostponed records a temporary refusal by the cluster. It reports whether this is the first one since the queue
+// last made progress.
+func (q *queue) markPostponed(cause *client.Error) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	first := q.delay.cause == nil
@@ -208,27 +215,29 @@ func (q *queue) postponed(cause *client.Error) bool {
 	return first
 }
 
-// close makes add refuse all further posts.
+// close causes all later calls of add to fail with errStopped.
 func (q *queue) close() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.closed = true
 }
 
-// drop removes all posts, and returns their number without the notice.
-func (q *queue) drop() int {
+// dropAll removes all posts and fails them with errStopped. It returns how many failed, not counting the webhook's
+// own notice.
+func (q *queue) dropAll() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.removeLocked(len(q.posts), errStopped)
 }
 
-// removeLocked gives the first n posts their result, and returns how many posts of senders have failed.
+// removeLocked removes the first n posts and completes them with err. It returns how many failed, not counting the
+// webhook's own notice.
 func (q *queue) removeLocked(n int, err error) (failed int) {
 	for _, p := range q.posts[:n] {
 		if p == q.notice {
 			q.notice = nil
 			if err == nil {
-				q.untold -= q.telling
+				q.unreported -= q.noticeCount
 			}
 		} else if err != nil {
 			failed++
@@ -238,13 +247,13 @@ func (q *queue) removeLocked(n int, err error) (failed int) {
 		close(p.done)
 	}
 	q.posts = slices.Delete(q.posts, 0, n)
-	q.untold += failed
-	q.moved = time.Now()
-	q.delay = delayed{}
+	q.unreported += failed
+	q.lastProgress = time.Now()
+	q.delay = delayedError{}
 	return failed
 }
 
-func countPosts(n int) string {
+func formatPostCount(n int) string {
 	if n == 1 {
 		return "1 post"
 	}

@@ -18,51 +18,56 @@ import (
 )
 
 const (
-	maxDepth = 8      // of blocks within blocks; Slack has four levels
-	alert    = "\x00" // stands for an @here that the sender has asked for, because no result of str has it
-	edge     = "\x01" // stands at both ends of a mention until separate has run
+	maxDepth     = 8      // max nesting depth of blocks; Slack uses four levels
+	hereMarker   = "\x00" // placeholder for an intentional @here; sanitized text never contains this byte
+	mentionDelim = "\x01" // surrounds each mention until separateMentions removes it
 )
 
 var (
-	// Senders such as Alertmanager do not escape < and >, so all else between them stays.
-	reference = regexp.MustCompile(`<([a-zA-Z][\w+.-]*://[^<>|\s]*|(?:mailto:|[@#]|!subteam\^)[^<>|\s]+|!date\^[^<>|\n]+|!here|!channel|!everyone)(?:\|([^<>]*))?>`)
-	entities  = strings.NewReplacer("&amp;", "&", "&lt;", "<", "&gt;", ">")
-	atHere    = regexp.MustCompile(`(?i)([@＠])([hｈ][eｅ][rｒ][eｅ])`)
+	// referencePattern matches only Slack's known <...> forms. Other text in angle brackets is preserved, because
+	// senders such as Alertmanager do not escape < and >.
+	referencePattern = regexp.MustCompile(`<([a-zA-Z][\w+.-]*://[^<>|\s]*|(?:mailto:|[@#]|!subteam\^)[^<>|\s]+|!date\^[^<>|\n]+|!here|!channel|!everyone)(?:\|([^<>]*))?>`)
+	entities         = strings.NewReplacer("&amp;", "&", "&lt;", "<", "&gt;", ">")
+	atHere           = regexp.MustCompile(`(?i)([@＠])([hｈ][eｅ][rｒ][eｅ])`)
 
-	// codeOrWord matches Slack's code, whose fences need no lines of their own, or else a word.
-	codeOrWord = regexp.MustCompile("(?s)```.*?```|`[^`\n]+`|[^\\s`" + edge + "]+")
-	// emojiWord matches a word of only emoji codes and punctuation. A number is no code, because :1234: can be a port.
+	// codeOrWord matches a code block, an inline code span or a word. In Slack, code fences need not be on their own
+	// lines.
+	codeOrWord = regexp.MustCompile("(?s)```.*?```|`[^`\n]+`|[^\\s`" + mentionDelim + "]+")
+	// emojiWord matches a word that consists only of emoji codes and punctuation. Numeric codes are excluded, because
+	// :1234: may be a port.
 	emojiWord = regexp.MustCompile(`^[*_~"'(\[>]*(?::\d*[a-z+-][\w+-]*:)+[*_~"')\].,;!?]*$`)
 )
 
-// translate returns the channel and the text of a JSON object. The text is not blank.
-func translate(message []byte) (channel, text string, _ error) {
+// renderSlackMessage converts a Slack JSON message to plain text, and returns its channel and that text. It returns
+// an error if there is nothing to show.
+func renderSlackMessage(message []byte) (channel, text string, _ error) {
 	var m object
 	d := json.NewDecoder(bytes.NewReader(message))
 	d.UseNumber()
 	if err := d.Decode(&m); err != nil {
 		return "", "", err
 	}
-	parts := []string{cmp.Or(blocks(m["blocks"], "\n", 0), mrkdwn(m["text"]))}
-	for _, a := range objects(m["attachments"]) {
-		parts = append(parts, attachment(a))
+	parts := []string{cmp.Or(renderBlocks(m["blocks"], "\n", 0), renderMrkdwn(m["text"]))}
+	for _, a := range toObjects(m["attachments"]) {
+		parts = append(parts, renderAttachment(a))
 	}
-	text = strings.Trim(join("\n", parts...), "\n")
+	text = strings.Trim(joinNonBlank("\n", parts...), "\n")
 	if text == "" {
 		return "", "", errors.New("there is nothing to show in text, blocks or attachments")
 	}
-	channel = str(m["channel"])
-	if list, is := m["channel"].([]any); is { // it picks no room, but it may name a user
+	channel = scalarText(m["channel"])
+	if list, is := m["channel"].([]any); is { // a list never selects a room, but must still be checked for user names
 		channel = fmt.Sprint(list)
 	}
-	return channel, strings.ReplaceAll(defuse(separate(text)), alert, "@here"), nil
+	return channel, strings.ReplaceAll(escapeHereMentions(separateMentions(text)), hereMarker, "@here"), nil
 }
 
-// object is a JSON object. It is no struct, because senders get the types of fields wrong.
+// object is a decoded JSON object. It is a map rather than a struct, because senders often use the wrong types for
+// fields.
 type object = map[string]any
 
-// objects returns the objects of a list, or a single one.
-func objects(v any) (all []object) {
+// toObjects returns the JSON objects in v, which may be an array or a single object.
+func toObjects(v any) (all []object) {
 	list, is := v.([]any)
 	if !is {
 		list = []any{v}
@@ -75,8 +80,9 @@ func objects(v any) (all []object) {
 	return all
 }
 
-// str returns a string, a number or a boolean as the cluster would store it, so that split and defuse see that text.
-func str(v any) string {
+// scalarText formats a JSON string, number or boolean, and returns "" for other values. It sanitizes the text as the
+// cluster would, so that splitting and @here detection work on the text that will be stored.
+func scalarText(v any) string {
 	switch v.(type) {
 	case string, json.Number, bool:
 		return safe.Text(plain.Text(fmt.Sprint(v)))
@@ -84,15 +90,16 @@ func str(v any) string {
 	return ""
 }
 
-// mrkdwn returns a string or a text object with its references, entities and emoji codes resolved.
-func mrkdwn(v any) string {
+// renderMrkdwn converts a string or a Slack text object to plain text, resolving references, entities and emoji
+// codes.
+func renderMrkdwn(v any) string {
 	o, is := v.(object)
 	if is {
 		v = o["text"]
 	}
-	text := str(v)
+	text := scalarText(v)
 	if o["type"] != "plain_text" {
-		text = reference.ReplaceAllStringFunc(text, resolve)
+		text = referencePattern.ReplaceAllStringFunc(text, resolveReference)
 	}
 	text = entities.Replace(text)
 	if o["emoji"] == false {
@@ -101,26 +108,26 @@ func mrkdwn(v any) string {
 	return emojize(text)
 }
 
-// resolve returns the text for a match of reference.
-func resolve(found string) string {
+// resolveReference returns the plain text for a Slack reference such as <@U1|ann> or <URL|label>.
+func resolveReference(found string) string {
 	target, label, _ := strings.Cut(found[1:len(found)-1], "|")
 	switch sign := target[:1]; {
 	case sign == "@", sign == "#":
-		return mention(sign + strings.TrimPrefix(cmp.Or(label, target), sign))
+		return delimitMention(sign + strings.TrimPrefix(cmp.Or(label, target), sign))
 	case strings.HasPrefix(target, "!subteam^"):
-		return mention("@" + strings.TrimPrefix(cmp.Or(label, target[len("!subteam^"):]), "@"))
+		return delimitMention("@" + strings.TrimPrefix(cmp.Or(label, target[len("!subteam^"):]), "@"))
 	case strings.HasPrefix(target, "!date^"):
 		return cmp.Or(label, found)
 	case sign == "!":
-		return mention(alert)
+		return delimitMention(hereMarker)
 	}
-	return link(label, strings.TrimPrefix(target, "mailto:"))
+	return formatLink(label, strings.TrimPrefix(target, "mailto:"))
 }
 
-// emojize replaces the emoji codes that are words of their own, outside of code. It is stricter than markup, because
-// alerts are full of addresses and names with colons, and the original text is not stored.
+// emojize replaces emoji codes that form separate words outside code spans. It is stricter than package markup,
+// because alerts often contain addresses and names with colons, and the original text is not stored.
 func emojize(text string) string {
-	if markup.Emojize(text) == text { // much faster than the search for words
+	if markup.Emojize(text) == text { // fast path that avoids the much slower regexp
 		return text
 	}
 	return codeOrWord.ReplaceAllStringFunc(text, func(found string) string {
@@ -131,34 +138,35 @@ func emojize(text string) string {
 	})
 }
 
-func mention(name string) string { return edge + name + edge }
+func delimitMention(name string) string { return mentionDelim + name + mentionDelim }
 
-// separate removes the edges of mentions. It leaves a blank where a mention would become part of another word.
-func separate(text string) string {
-	isLetter := func(r rune) bool { return unicode.In(r, unicode.L, unicode.N) || r == rune(alert[0]) }
+// separateMentions removes the mention delimiters. It inserts a space where a mention would otherwise merge with an
+// adjacent word.
+func separateMentions(text string) string {
+	isLetter := func(r rune) bool { return unicode.In(r, unicode.L, unicode.N) || r == rune(hereMarker[0]) }
 	var out strings.Builder
-	inWord := false // out has a letter after its last blank
-	for part := range strings.SplitSeq(text, edge) {
+	inWord := false // whether out has a letter after its last space
+	for part := range strings.SplitSeq(text, mentionDelim) {
 		first := strings.IndexFunc(part, isLetter)
 		if inWord && first >= 0 && !strings.ContainsFunc(part[:first], unicode.IsSpace) {
 			out.WriteByte(' ')
 		}
 		out.WriteString(part)
-		blank := strings.LastIndexFunc(part, unicode.IsSpace)
-		inWord = (inWord && blank < 0) || strings.LastIndexFunc(part, isLetter) > blank
+		lastSpace := strings.LastIndexFunc(part, unicode.IsSpace)
+		inWord = (inWord && lastSpace < 0) || strings.LastIndexFunc(part, isLetter) > lastSpace
 	}
 	return out.String()
 }
 
-func link(label, target string) string {
+func formatLink(label, target string) string {
 	if label == "" || target == "" || label == target {
 		return cmp.Or(label, target)
 	}
 	return strings.TrimRight(label, " \n") + " (" + target + ")"
 }
 
-// join joins the parts that are not blank.
-func join(separator string, parts ...string) string {
+// joinNonBlank joins parts with separator, skipping parts that contain only white space.
+func joinNonBlank(separator string, parts ...string) string {
 	parts = slices.DeleteFunc(parts, isBlank)
 	for i := range parts {
 		parts[i] = strings.Trim(parts[i], "\n")
@@ -166,81 +174,83 @@ func join(separator string, parts ...string) string {
 	return strings.Join(parts, separator)
 }
 
-func attachment(a object) string {
-	lines := []string{mrkdwn(a["pretext"]), mrkdwn(a["author_name"]), link(mrkdwn(a["title"]), str(a["title_link"])), mrkdwn(a["text"])}
-	for _, f := range objects(a["fields"]) {
-		lines = append(lines, join(": ", mrkdwn(f["title"]), mrkdwn(f["value"])))
+func renderAttachment(a object) string {
+	lines := []string{renderMrkdwn(a["pretext"]), renderMrkdwn(a["author_name"]), formatLink(renderMrkdwn(a["title"]), scalarText(a["title_link"])), renderMrkdwn(a["text"])}
+	for _, f := range toObjects(a["fields"]) {
+		lines = append(lines, joinNonBlank(": ", renderMrkdwn(f["title"]), renderMrkdwn(f["value"])))
 	}
-	lines = append(lines, blocks(a["blocks"], "\n", 0), blocks(a["actions"], "\n", 0), str(a["image_url"]))
-	text := join("\n", cmp.Or(join("\n", lines...), mrkdwn(a["fallback"])), mrkdwn(a["footer"]))
-	if colour := colourWord(str(a["color"])); colour != "" { // often the only difference between an alert and its end
-		return join(" ", "["+colour+"]", text)
+	lines = append(lines, renderBlocks(a["blocks"], "\n", 0), renderBlocks(a["actions"], "\n", 0), scalarText(a["image_url"]))
+	text := joinNonBlank("\n", cmp.Or(joinNonBlank("\n", lines...), renderMrkdwn(a["fallback"])), renderMrkdwn(a["footer"]))
+	if colour := colourName(scalarText(a["color"])); colour != "" { // the colour is often all that distinguishes a firing alert from a resolved one
+		return joinNonBlank(" ", "["+colour+"]", text)
 	}
 	return text
 }
 
-// blocks returns a list of blocks, or of their elements. Without a separator the blanks between elements count.
-func blocks(v any, separator string, depth int) string {
+// renderBlocks renders a list of blocks or block elements, joined by separator. With an empty separator, elements
+// that contain only white space are preserved.
+func renderBlocks(v any, separator string, depth int) string {
 	if depth > maxDepth {
 		return ""
 	}
 	var parts []string
-	for _, b := range objects(v) {
-		parts = append(parts, block(b, depth+1))
+	for _, b := range toObjects(v) {
+		parts = append(parts, renderBlock(b, depth+1))
 	}
 	if separator == "" {
 		return strings.Join(parts, "")
 	}
-	return join(separator, parts...)
+	return joinNonBlank(separator, parts...)
 }
 
-func block(b object, depth int) string {
-	switch str(b["type"]) {
+func renderBlock(b object, depth int) string {
+	switch scalarText(b["type"]) {
 	case "mrkdwn", "plain_text":
-		return mrkdwn(b)
+		return renderMrkdwn(b)
 	case "markdown":
-		return emojize(str(b["text"]))
+		return emojize(scalarText(b["text"]))
 	case "text":
-		return str(b["text"])
+		return scalarText(b["text"])
 	case "link":
-		return link(str(b["text"]), str(b["url"]))
+		return formatLink(scalarText(b["text"]), scalarText(b["url"]))
 	case "button":
-		if str(b["url"]) == "" { // a button that calls an app
+		if scalarText(b["url"]) == "" { // a button that calls an app
 			return ""
 		}
-		return link(mrkdwn(b["text"]), str(b["url"]))
+		return formatLink(renderMrkdwn(b["text"]), scalarText(b["url"]))
 	case "image":
-		return link(cmp.Or(mrkdwn(b["title"]), str(b["alt_text"])), str(b["image_url"]))
+		return formatLink(cmp.Or(renderMrkdwn(b["title"]), scalarText(b["alt_text"])), scalarText(b["image_url"]))
 	case "emoji":
-		return markup.Emojize(":" + str(b["name"]) + ":")
+		return markup.Emojize(":" + scalarText(b["name"]) + ":")
 	case "user", "usergroup":
-		return mention("@" + str(b["user_id"]) + str(b["usergroup_id"]))
+		return delimitMention("@" + scalarText(b["user_id"]) + scalarText(b["usergroup_id"]))
 	case "channel":
-		return mention("#" + str(b["channel_id"]))
+		return delimitMention("#" + scalarText(b["channel_id"]))
 	case "date":
-		return cmp.Or(str(b["fallback"]), str(b["timestamp"]))
+		return cmp.Or(scalarText(b["fallback"]), scalarText(b["timestamp"]))
 	case "broadcast":
-		return mention(alert)
+		return delimitMention(hereMarker)
 	case "table":
 		rows, _ := b["rows"].([]any)
 		var lines []string
 		for _, cells := range rows {
-			lines = append(lines, blocks(cells, " | ", depth))
+			lines = append(lines, renderBlocks(cells, " | ", depth))
 		}
-		return join("\n", lines...)
+		return joinNonBlank("\n", lines...)
 	case "context":
-		return blocks(b["elements"], " ", depth)
+		return renderBlocks(b["elements"], " ", depth)
 	case "rich_text_section", "rich_text_quote", "rich_text_preformatted":
-		return blocks(b["elements"], "", depth)
+		return renderBlocks(b["elements"], "", depth)
 	case "rich_text_list":
-		return "- " + blocks(b["elements"], "\n- ", depth)
+		return "- " + renderBlocks(b["elements"], "\n- ", depth)
 	}
-	// This is for header, section, actions and rich_text, and shows the text of types that Slack adds.
-	return join("\n", mrkdwn(b["text"]), blocks(b["fields"], "\n", depth), blocks(b["elements"], "\n", depth), blocks(b["accessory"], "\n", depth))
+	// This default handles header, section, actions and rich_text blocks, and shows the text of any block types that
+	// Slack adds later.
+	return joinNonBlank("\n", renderMrkdwn(b["text"]), renderBlocks(b["fields"], "\n", depth), renderBlocks(b["elements"], "\n", depth), renderBlocks(b["accessory"], "\n", depth))
 }
 
-// defuse puts a blank into each @here of a line that would alert the room.
-func defuse(text string) string {
+// escapeHereMentions rewrites "@here" as "@ here" in every line that would otherwise notify the room.
+func escapeHereMentions(text string) string {
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
 		if search := (render.MentionSearch{Name: "here", NeedsSign: true}); search.In(line, true, nil) {

@@ -10,7 +10,7 @@ import (
 	"moniker/sshfront/render"
 )
 
-// The first three bodies have the fields that these programs send.
+// These sample bodies have the fields that Alertmanager, Grafana and GitLab send.
 const (
 	alertmanager = `{"channel":"#builds","username":"Alertmanager","attachments":[{"title":"[FIRING:1] DiskFull (db1)",
 		"title_link":"http://am:9093/#/alerts?receiver=chat","text":"free \u003c 5% and load \u003e 3\n",
@@ -26,7 +26,7 @@ const (
 		{"title":"Failed job","value":"<https://git/p/-/jobs/7|test>","short":true}],"footer":"p","footer_icon":null,"ts":1700000000}]}`
 )
 
-func TestBodiesBecomePlainText(t *testing.T) {
+func TestSlackPayloadsAreRenderedAsPlainText(t *testing.T) {
 	for name, c := range map[string]struct{ body, want string }{
 		"Alertmanager": {alertmanager, "[red] [FIRING:1] DiskFull (db1) (http://am:9093/#/alerts?receiver=chat)\nfree < 5% and load > 3\nRunbook (https://wiki/disk)"},
 		"Grafana": {grafana, "[red] @here @S1 @U1\n[FIRING:1] CPU (http://grafana/alerting/list)\n**Firing**\n\nValue: B=22\nLabels:\n - alertname = CPU\n" +
@@ -76,7 +76,7 @@ func translateText(t *testing.T, text string) string {
 	return got
 }
 
-func TestMentionsStayWordsOfTheirOwn(t *testing.T) {
+func TestMentionsAreSeparatedFromAdjacentWords(t *testing.T) {
 	for text, want := range map[string]string{
 		"<!channel>Disk full":             "@here Disk full",
 		"full<!here>":                     "full @here",
@@ -112,7 +112,7 @@ func TestEmojiCodesAreReplacedOnlyInProse(t *testing.T) {
 	}
 }
 
-func TestEmojiCodesMayTouchPunctuationAndMentions(t *testing.T) {
+func TestEmojiCodesNextToPunctuationOrMentionsAreReplaced(t *testing.T) {
 	const text, want = "(:x:) *:fire:* :+1:, >:x:\n<!here>:x: :x:`a`", "(❌) *🔥* 👍, >❌\n@here❌ ❌`a`"
 	if got := translateText(t, text); got != want {
 		t.Errorf("got %q, want %q", got, want)
@@ -133,7 +133,7 @@ func TestLongTextIsSplitAtLineEnds(t *testing.T) {
 	}
 }
 
-func TestLastMessageSaysHowMuchIsLeftOut(t *testing.T) {
+func TestTruncatedPostReportsOmittedCharacterCount(t *testing.T) {
 	for _, text := range []string{strings.Repeat("ä", 5000), strings.Repeat("ä\n", 5000)} {
 		got := limits{100, 10}.split(text)
 		for _, m := range got {
@@ -141,10 +141,10 @@ func TestLastMessageSaysHowMuchIsLeftOut(t *testing.T) {
 				t.Errorf("%q is too long", m)
 			}
 		}
-		said := strings.Count(strings.Join(got, ""), "ä")
-		note := fmt.Sprintf(leftOut, (5000-said)*utf8.RuneCountInString(text)/5000)
-		if len(got) != maxMessages || !strings.HasSuffix(got[maxMessages-1], note) {
-			t.Errorf("got %q, want %d messages and %q", got, maxMessages, note)
+		sent := strings.Count(strings.Join(got, ""), "ä")
+		note := fmt.Sprintf(truncationFormat, (5000-sent)*utf8.RuneCountInString(text)/5000)
+		if len(got) != maxMessagesPerPost || !strings.HasSuffix(got[maxMessagesPerPost-1], note) {
+			t.Errorf("got %q, want %d messages and %q", got, maxMessagesPerPost, note)
 		}
 	}
 }

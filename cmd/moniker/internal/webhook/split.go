@@ -8,20 +8,21 @@ import (
 )
 
 const (
-	maxMessages = 25 // of one post; a sender that times out before all are said would repeat the post for ever
-	leftOut     = "\n[%d more characters left out]"
+	maxMessagesPerPost = 25 // limited because a sender that times out before all messages are sent would retry forever
+	truncationFormat   = "\n[%d more characters left out]"
 )
 
-// limits are the characters and lines that a message may have.
+// limits holds the maximum number of characters and lines in a message.
 type limits struct{ text, lines int }
 
-// split returns a text as at most maxMessages messages. The last one says how much is left out.
+// split splits text into at most maxMessagesPerPost messages. If the text is truncated, the last message states how
+// many characters were omitted.
 func (l limits) split(text string) (messages []string) {
 	for text != "" {
-		head, rest := l.cut(text)
-		if rest != "" && len(messages) == maxMessages-1 {
-			head, rest = limits{l.text - len(fmt.Sprintf(leftOut, len(text))), l.lines - 1}.cut(text)
-			return append(messages, head+fmt.Sprintf(leftOut, utf8.RuneCountInString(rest)))
+		head, rest := l.cutMessage(text)
+		if rest != "" && len(messages) == maxMessagesPerPost-1 {
+			head, rest = limits{l.text - len(fmt.Sprintf(truncationFormat, len(text))), l.lines - 1}.cutMessage(text)
+			return append(messages, head+fmt.Sprintf(truncationFormat, utf8.RuneCountInString(rest)))
 		}
 		messages = append(messages, head)
 		text = rest
@@ -29,17 +30,17 @@ func (l limits) split(text string) (messages []string) {
 	return messages
 }
 
-// holds reports whether a text fits into one message.
-func (l limits) holds(text string) bool {
+// fits reports whether a text fits into one message.
+func (l limits) fits(text string) bool {
 	return utf8.RuneCountInString(text) <= l.text && strings.Count(text, "\n") < l.lines
 }
 
-// cut returns the first message of a text that is not blank. The rest is empty or not blank, because the cluster refuses
-// a blank message.
-func (l limits) cut(text string) (head, rest string) {
-	head, rest = l.cutOnce(text)
+// cutMessage splits text into its first message and the remainder. The text must contain more than white space. Parts
+// with only white space are dropped, because the cluster refuses such messages.
+func (l limits) cutMessage(text string) (head, rest string) {
+	head, rest = l.cutAtLimit(text)
 	for isBlank(head) && rest != "" {
-		head, rest = l.cutOnce(rest)
+		head, rest = l.cutAtLimit(rest)
 	}
 	if isBlank(rest) {
 		rest = ""
@@ -49,8 +50,9 @@ func (l limits) cut(text string) (head, rest string) {
 
 func isBlank(text string) bool { return strings.TrimSpace(text) == "" }
 
-// cutOnce returns as much of a text as fits. It cuts at the end of a line, or else at a blank, or else within a word.
-func (l limits) cutOnce(text string) (head, rest string) {
+// cutAtLimit returns a prefix of text that fits into one message, and the remainder. It prefers to cut at a line
+// break, then at a space, and otherwise cuts within a word.
+func (l limits) cutAtLimit(text string) (head, rest string) {
 	characters, lines := 0, 1
 	for i, r := range text {
 		characters++
@@ -63,7 +65,7 @@ func (l limits) cutOnce(text string) (head, rest string) {
 					return strings.TrimRight(text[:at], "\n"), strings.TrimLeft(text[at+1:], "\n")
 				}
 			}
-			if nearHere(text, i) {
+			if isHereMentionBoundary(text, i) {
 				_, size := utf8.DecodeLastRuneInString(text[:i])
 				i -= size
 			}
@@ -73,8 +75,9 @@ func (l limits) cutOnce(text string) (head, rest string) {
 	return text, ""
 }
 
-// nearHere reports whether a cut would make a word of its own of an @here within a word.
-func nearHere(text string, cut int) bool {
+// isHereMentionBoundary reports whether the offset is directly before or after an "@here". Cutting a word there could
+// turn the embedded "@here" into a real mention.
+func isHereMentionBoundary(text string, cut int) bool {
 	const longest = len("＠ｈｅｒｅ")
 	from := max(0, cut-longest)
 	return slices.ContainsFunc(atHere.FindAllStringIndex(text[from:min(len(text), cut+longest)], -1), func(at []int) bool {

@@ -9,32 +9,32 @@ import (
 	"moniker/sshfront/bot/client"
 )
 
-// explain returns the status and the reason for a post that the room does not have. Each cause that passes has
-// the status 503, because Alertmanager does not retry after 429.
-func explain(err error) (status int, why string) {
-	const kept = "The post waits in the webhook. If you send it again, it may be said twice."
+// statusForError returns the HTTP status and reason for a post that was not delivered. All temporary failures map to
+// 503, because Alertmanager does not retry after a 429.
+func statusForError(err error) (status int, reason string) {
+	const stillQueued = "The post waits in the webhook. If you send it again, it may be said twice."
 	var refusal *client.Error
 	switch {
 	case err == errFull:
-		return http.StatusServiceUnavailable, fmt.Sprintf("Posts of %d MiB wait for the room already. Send this one again later.", maxQueued>>20)
-	case errors.As(err, new(delayed)):
-		return http.StatusServiceUnavailable, err.Error() + " " + kept
+		return http.StatusServiceUnavailable, fmt.Sprintf("Posts of %d MiB wait for the room already. Send this one again later.", maxQueuedBytes>>20)
+	case errors.As(err, new(delayedError)):
+		return http.StatusServiceUnavailable, err.Error() + " " + stillQueued
 	case errors.Is(err, context.Canceled):
-		return http.StatusServiceUnavailable, kept
+		return http.StatusServiceUnavailable, stillQueued
 	case !errors.As(err, &refusal):
 		return http.StatusServiceUnavailable, "The webhook stops. Send the post again later."
 	case refusal.Code == "bad request", refusal.Code == "too long":
 		return http.StatusBadRequest, refusal.Error()
-	case refusal.Code == "not in room": // the cluster's text is for authors of bots
+	case refusal.Code == "not in room": // replace the cluster's text, which is written for bot authors
 		return http.StatusForbidden, "The bot is not in the room any more. It joins when moniker webhook is restarted."
 	}
 	return http.StatusForbidden, refusal.Error()
 }
 
-// fail writes an answer other than 200.
-func fail(w http.ResponseWriter, status int, why string) {
+// writeError writes an HTTP error response. A 503 includes a Retry-After header.
+func writeError(w http.ResponseWriter, status int, reason string) {
 	if status == http.StatusServiceUnavailable {
 		w.Header().Set("Retry-After", "1")
 	}
-	http.Error(w, why, status)
+	http.Error(w, reason, status)
 }

@@ -1,5 +1,5 @@
-// Man writes the manuals of a package: a manual page for each command of moniker into one folder, and
-// the pages of docs into another. It runs in the top folder of the repository.
+// Man generates the documentation that ships in moniker's OS packages. It writes a man page for each command to one
+// directory, and copies the Markdown docs to another. It must be run from the repository root.
 package main
 
 import (
@@ -22,7 +22,7 @@ func main() {
 	if len(os.Args) < 2 || len(os.Args) > 3 {
 		log.Fatal("usage: man MAN-FOLDER [DOC-FOLDER]")
 	}
-	err := writeMan(os.DirFS("."), os.Args[1])
+	err := writeManPages(os.DirFS("."), os.Args[1])
 	if err == nil && len(os.Args) == 3 {
 		err = writeDoc(os.DirFS("."), os.Args[2])
 	}
@@ -31,7 +31,7 @@ func main() {
 	}
 }
 
-func writeMan(repo fs.FS, dir string) error {
+func writeManPages(repo fs.FS, dir string) error {
 	overview, err := fs.ReadFile(repo, "cmd/moniker/package/man/overview.txt")
 	if err != nil {
 		return err
@@ -42,7 +42,7 @@ func writeMan(repo fs.FS, dir string) error {
 	}
 	program, operators := app.Tree(), admin.Tree()
 	program.Use = "moniker COMMAND"
-	if program.Long, err = describe(program, string(overview), string(reference)); err != nil {
+	if program.Long, err = expandOverview(program, string(overview), string(reference)); err != nil {
 		return err
 	}
 	program.DisableAutoGenTag, operators.DisableAutoGenTag = true, true
@@ -53,13 +53,14 @@ func writeMan(repo fs.FS, dir string) error {
 	return doc.GenManTree(operators, &header, dir)
 }
 
-// describe returns the text of moniker(1). In overview, "{{Commands}}" stands for the commands of program,
-// and a mark such as "{{Exit statuses}}" for the table under that heading in the reference.
-func describe(program *cobra.Command, overview, reference string) (text string, err error) {
+// expandOverview returns the text of moniker(1) by expanding the placeholders in overview. "{{Commands}}" becomes the
+// list of subcommands. Any other placeholder, such as "{{Exit statuses}}", becomes the table under that heading in
+// the reference.
+func expandOverview(program *cobra.Command, overview, reference string) (text string, err error) {
 	var commands string
 	for _, c := range program.Commands() {
 		if c.IsAvailableCommand() {
-			commands += item("**"+c.Name()+"**", c.Short)
+			commands += definitionItem("**"+c.Name()+"**", c.Short)
 		}
 	}
 	text = strings.Replace(overview, "{{Commands}}", commands, 1)
@@ -74,18 +75,18 @@ func describe(program *cobra.Command, overview, reference string) (text string, 
 	return text, err
 }
 
-// tableAsList returns the rows of the first table under a heading as a list of definitions, without links.
-// The table has two columns.
+// tableAsList converts the first table under a heading to a Markdown definition list, with links removed. The table
+// must have two columns.
 func tableAsList(page, heading string) (list string) {
 	_, section, _ := strings.Cut(page, "# "+heading+"\n")
 	_, rows, _ := strings.Cut(section, "|---|---|\n")
 	rows, _, _ = strings.Cut(rows, "\n\n")
-	for row := range strings.Lines(link.ReplaceAllString(rows, "$1")) {
+	for row := range strings.Lines(markdownLink.ReplaceAllString(rows, "$1")) {
 		if term, meaning, ok := strings.Cut(strings.Trim(row, "| \n"), " | "); ok {
-			list += item(term, meaning)
+			list += definitionItem(term, meaning)
 		}
 	}
 	return list
 }
 
-func item(term, meaning string) string { return term + "\n: " + meaning + "\n\n" }
+func definitionItem(term, meaning string) string { return term + "\n: " + meaning + "\n\n" }

@@ -10,7 +10,7 @@ import (
 
 const repository = "../../../.."
 
-func TestLinksOfShippedPagesLeadToShippedFiles(t *testing.T) {
+func TestShippedDocsHaveNoBrokenLinks(t *testing.T) {
 	dir := t.TempDir()
 	if err := writeDoc(os.DirFS(repository), dir); err != nil {
 		t.Fatal(err)
@@ -18,7 +18,7 @@ func TestLinksOfShippedPagesLeadToShippedFiles(t *testing.T) {
 	pages, _ := filepath.Glob(filepath.Join(dir, "*.md"))
 	links := 0
 	for _, page := range pages {
-		for _, target := range regexp.MustCompile(`\]\(([^)#:]+)[)#]`).FindAllStringSubmatch(read(t, page), -1) {
+		for _, target := range regexp.MustCompile(`\]\(([^)#:]+)[)#]`).FindAllStringSubmatch(readFile(t, page), -1) {
 			links++
 			if _, err := os.Stat(filepath.Join(dir, target[1])); err != nil {
 				t.Errorf("%s: %v", filepath.Base(page), err)
@@ -30,14 +30,14 @@ func TestLinksOfShippedPagesLeadToShippedFiles(t *testing.T) {
 	}
 }
 
-func TestRelink(t *testing.T) {
+func TestRewriteLinks(t *testing.T) {
 	for text, want := range map[string]string{
 		"[a](../.github/SECURITY.md#keys)":      "[a](SECURITY.md#keys)",
 		"[a\nb](deploy.md)":                     "[a\nb](deploy.md)",
 		"[a](#own) [b](https://example.org/#c)": "[a](#own) [b](https://example.org/#c)",
 		"[a](../.github/CONTRIBUTING.md#style)": "a (`.github/CONTRIBUTING.md` in the source)",
 	} {
-		if got := relink("docs/install.md", text); got != want {
+		if got := rewriteLinks("docs/install.md", text); got != want {
 			t.Errorf("%q: got %q, want %q", text, got, want)
 		}
 	}
@@ -45,10 +45,10 @@ func TestRelink(t *testing.T) {
 
 func TestMainManualPageHasFirstStepsFilesAndExitStatuses(t *testing.T) {
 	dir := t.TempDir()
-	if err := writeMan(os.DirFS(repository), dir); err != nil {
+	if err := writeManPages(os.DirFS(repository), dir); err != nil {
 		t.Fatal(err)
 	}
-	page := read(t, filepath.Join(dir, "moniker.1"))
+	page := readFile(t, filepath.Join(dir, "moniker.1"))
 	for _, want := range []string{".SH FIRST STEPS", ".SH ENVIRONMENT", "/etc/default/moniker", "run a node", ".TP\n2\nwrong usage"} {
 		if !strings.Contains(page, want) {
 			t.Errorf("moniker(1) lacks %q:\n%s", want, page)
@@ -56,7 +56,7 @@ func TestMainManualPageHasFirstStepsFilesAndExitStatuses(t *testing.T) {
 	}
 }
 
-func read(t *testing.T, path string) string {
+func readFile(t *testing.T, path string) string {
 	t.Helper()
 	text, err := os.ReadFile(path)
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// shipped has patterns for the files of the repository that a package has in one folder.
-var shipped = []string{
+// shippedPatterns matches the repository files that are copied into the package's flat documentation directory.
+var shippedPatterns = []string{
 	"docs/*",
 	"README.md",
 	".github/SECURITY.md",
@@ -22,18 +22,18 @@ var shipped = []string{
 }
 
 func isShipped(file string) bool {
-	return slices.ContainsFunc(shipped, func(pattern string) bool {
+	return slices.ContainsFunc(shippedPatterns, func(pattern string) bool {
 		matches, _ := path.Match(pattern, file)
 		return matches
 	})
 }
 
-// link matches a link of Markdown, with its text, its file and its anchor.
-var link = regexp.MustCompile(`\[([^\[\]]+)\]\(([^)\s#]*)(#[^)\s]*)?\)`)
+// markdownLink matches a Markdown link and captures its text, file and anchor.
+var markdownLink = regexp.MustCompile(`\[([^\[\]]+)\]\(([^)\s#]*)(#[^)\s]*)?\)`)
 
 func writeDoc(repo fs.FS, dir string) error {
 	var sources []string
-	for _, pattern := range shipped {
+	for _, pattern := range shippedPatterns {
 		found, _ := fs.Glob(repo, pattern)
 		if len(found) == 0 {
 			return fmt.Errorf("no file matches %s", pattern)
@@ -46,7 +46,7 @@ func writeDoc(repo fs.FS, dir string) error {
 			return err
 		}
 		if path.Ext(source) == ".md" {
-			text = []byte(relink(source, string(text)))
+			text = []byte(rewriteLinks(source, string(text)))
 		}
 		if err := os.WriteFile(filepath.Join(dir, path.Base(source)), text, 0o644); err != nil {
 			return err
@@ -55,21 +55,21 @@ func writeDoc(repo fs.FS, dir string) error {
 	return nil
 }
 
-// relink returns the text of a page with links that work in the package. A link to a file that is not
-// shipped becomes text that names the file.
-func relink(page, text string) string {
-	return link.ReplaceAllStringFunc(text, func(whole string) string {
-		parts := link.FindStringSubmatch(whole)
-		words := parts[1]
+// rewriteLinks adjusts the links in a page so that they work in the packaged documentation. A link to a file that is
+// not shipped becomes plain text that names the file.
+func rewriteLinks(page, text string) string {
+	return markdownLink.ReplaceAllStringFunc(text, func(match string) string {
+		parts := markdownLink.FindStringSubmatch(match)
+		label := parts[1]
 		file := parts[2]
 		anchor := parts[3]
 		if file == "" || strings.Contains(file, "://") {
-			return whole
+			return match
 		}
 		source := path.Join(path.Dir(page), file)
 		if isShipped(source) {
-			return "[" + words + "](" + path.Base(source) + anchor + ")"
+			return "[" + label + "](" + path.Base(source) + anchor + ")"
 		}
-		return words + " (`" + source + "` in the source)"
+		return label + " (`" + source + "` in the source)"
 	})
 }

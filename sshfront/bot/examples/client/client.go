@@ -1,5 +1,5 @@
-// Package client keeps bots compiling that were written with these names. It only calls
-// moniker/sshfront/bot/client, which has the whole protocol and is the one for new programs.
+// Package client is a compatibility wrapper for existing bots. New programs should use moniker/sshfront/bot/client,
+// which it wraps and which supports the full protocol.
 //
 // Deprecated: Use moniker/sshfront/bot/client.
 package client
@@ -46,13 +46,13 @@ type Command struct {
 type Client struct {
 	SSH   []string    // the arguments of ssh: options, and then NAME@HOST or NAME@HOST,HOST,...
 	First func()      // called after each login; it may call Do
-	Told  func(Event) // called for each event that is not of the bot itself
+	Told  func(Event) // called for each event that does not come from the bot itself
 
 	once  sync.Once
 	inner *whole.Client
 }
 
-func (c *Client) client() *whole.Client {
+func (c *Client) innerClient() *whole.Client {
 	c.once.Do(func() {
 		config := whole.OpenSSH(c.SSH...)
 		config.Persist, config.Trouble = true, whole.LogTo(os.Stderr)
@@ -65,9 +65,9 @@ func (c *Client) client() *whole.Client {
 func (c *Client) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
-	running.Go(func() { report(c.client().Run(ctx)) })
+	running.Go(func() { logError(c.innerClient().Run(ctx)) })
 	own := ""
-	for e := range c.client().Events(ctx) {
+	for e := range c.innerClient().Events(ctx) {
 		if e.Event == "hello" {
 			own = e.Owner
 			c.First()
@@ -86,10 +86,10 @@ func (c *Client) Do(r Request) {
 	for _, one := range r.Commands {
 		out.Commands = append(out.Commands, whole.Command(one))
 	}
-	c.client().Send(out, func(_ whole.Event, err error) { report(err) })
+	c.innerClient().Send(out, func(_ whole.Event, err error) { logError(err) })
 }
 
-func report(err error) {
+func logError(err error) {
 	if err != nil && err != whole.ErrClosed {
 		fmt.Fprintln(os.Stderr, "refused:", err)
 	}

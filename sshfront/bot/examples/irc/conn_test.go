@@ -12,7 +12,7 @@ func TestConnectionSurvivesRepeatedNamesAndKickOfOtherUser(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer listener.Close()
-	l := &link{address: listener.Addr().String(), nick: "gate", channel: "#tea", up: make(chan struct{})}
+	l := &ircConn{address: listener.Addr().String(), nick: "gate", channel: "#tea", joined: make(chan struct{})}
 	ended := make(chan error, 1)
 	go func() { ended <- l.connect(t.Context()) }()
 	server, err := listener.Accept()

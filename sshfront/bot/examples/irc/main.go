@@ -1,10 +1,9 @@
-// Command irc is a bot that joins a room here to a channel of IRC: what is said in one is said in
-// the other.
+// Command irc is a bot that bridges a moniker room and an IRC channel. It relays messages in both directions.
 //
 //	go run ./sshfront/bot/examples/irc -irc irc.example.org:6667 -channel '#tea' -room '#tea' irc@host
 //
-// A message is text on both sides, whatever is in it: see text.go. While IRC cannot be reached, the
-// messages of the room wait.
+// Message content is always relayed as text and never interpreted as a command (see text.go). While IRC is
+// unreachable, the room's messages are queued.
 package main
 
 import (
@@ -34,17 +33,17 @@ func main() {
 	config := client.OpenSSH(flag.Args()...)
 	config.Persist, config.Trouble = true, client.LogTo(os.Stderr)
 	c := client.New(config)
-	far := &link{address: *server, nick: *nick, channel: *channel, up: make(chan struct{})}
-	far.heard = func(who, text string, emote bool) {
+	remote := &ircConn{address: *server, nick: *nick, channel: *channel, joined: make(chan struct{})}
+	remote.onMessage = func(who, text string, emote bool) {
 		text = fromIRC(text)
 		if text != "" {
-			c.Send(client.Request{Do: "say", Room: *room, Text: attributed(who, text, emote)}, report)
+			c.Send(client.Request{Do: "say", Room: *room, Text: prefixAuthor(who, text, emote)}, logError)
 		}
 	}
-	go func() { report(client.Event{}, c.Run(ctx)) }()
-	go relay(ctx, c, *room, far)
+	go func() { logError(client.Event{}, c.Run(ctx)) }()
+	go relayToIRC(ctx, c, *room, remote)
 	for ctx.Err() == nil {
-		if err := far.connect(ctx); err != nil && ctx.Err() == nil {
+		if err := remote.connect(ctx); err != nil && ctx.Err() == nil {
 			fmt.Fprintln(os.Stderr, "the connection to IRC has ended:", err)
 		}
 		select {
@@ -54,29 +53,29 @@ func main() {
 	}
 }
 
-// relay says the messages of a room on IRC.
-func relay(ctx context.Context, c *client.Client, room string, far *link) {
+// relayToIRC forwards the messages of a room to the IRC channel.
+func relayToIRC(ctx context.Context, c *client.Client, room string, remote *ircConn) {
 	own := ""
 	for e := range c.Events(ctx) {
 		switch {
 		case e.Event == "hello":
 			own = e.Owner
-			c.Send(client.Request{Do: "join", Room: room}, report)
-			c.Send(client.Request{Do: "offer"}, report)
+			c.Send(client.Request{Do: "join", Room: room}, logError)
+			c.Send(client.Request{Do: "offer"}, logError)
 		case e.Event == "message" && strings.EqualFold(e.Room, room) && !e.Deleted && e.Owner != own:
 			command := "PRIVMSG"
-			// Programs on IRC do not answer a notice, and a second relay does not bring it back.
+			// IRC bots do not reply to a NOTICE, and a second bridge does not relay it back.
 			if e.Bot || strings.HasSuffix(e.Text, "(notice)") {
 				command = "NOTICE"
 			}
-			for _, line := range toIRC(attributed(e.Nick, e.Text, e.Emote)) {
-				far.say(ctx, command, line)
+			for _, line := range toIRC(prefixAuthor(e.Nick, e.Text, e.Emote)) {
+				remote.send(ctx, command, line)
 			}
 		}
 	}
 }
 
-func report(_ client.Event, err error) {
+func logError(_ client.Event, err error) {
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 	}

@@ -7,25 +7,25 @@ import (
 	"unicode/utf8"
 )
 
-// lineBytes is how long a line of text to IRC may be. A message holds 512 bytes there, with the
-// command, the channel, and the sender that the server adds.
-const lineBytes = 350
+// maxLineBytes is the maximum length of the text in one IRC message. The 512-byte IRC limit also covers the command,
+// the channel, and the sender prefix that the server adds.
+const maxLineBytes = 350
 
-// attributed returns a text with its author.
-func attributed(who, text string, emote bool) string {
+// prefixAuthor returns text prefixed with its author's nickname.
+func prefixAuthor(who, text string, emote bool) string {
 	if emote {
 		return "* " + who + " " + text
 	}
 	return "<" + who + "> " + text
 }
 
-// toIRC returns a text as lines for IRC. They have no control characters, which could end the line
-// and begin a command.
+// toIRC splits text into IRC lines. It strips control characters, which could otherwise end the line and inject a
+// command.
 func toIRC(text string) (lines []string) {
 	for line := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == '\n' || r == '\r' }) {
-		line = plain(line)
-		for len(line) > lineBytes {
-			cut := lineBytes
+		line = stripControlChars(line)
+		for len(line) > maxLineBytes {
+			cut := maxLineBytes
 			for !utf8.RuneStart(line[cut]) {
 				cut--
 			}
@@ -38,18 +38,18 @@ func toIRC(text string) (lines []string) {
 	return lines
 }
 
-// colours returns the codes of IRC that set a colour. They end in digits, which are no text.
-func colours() *regexp.Regexp {
+// colourCodePattern returns a regexp that matches IRC colour codes, including their trailing digits.
+func colourCodePattern() *regexp.Regexp {
 	return regexp.MustCompile("\x03([0-9]{1,2}(,[0-9]{1,2})?)?|\x04([0-9A-Fa-f]{6}(,[0-9A-Fa-f]{6})?)?")
 }
 
-// fromIRC returns a text of IRC without codes for colours and the like.
+// fromIRC strips colour and formatting codes from IRC text.
 func fromIRC(text string) string {
-	return strings.TrimSpace(plain(colours().ReplaceAllString(strings.ToValidUTF8(text, "?"), "")))
+	return strings.TrimSpace(stripControlChars(colourCodePattern().ReplaceAllString(strings.ToValidUTF8(text, "?"), "")))
 }
 
-// plain removes control characters.
-func plain(s string) string {
+// stripControlChars removes control characters.
+func stripControlChars(s string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {
 			return -1

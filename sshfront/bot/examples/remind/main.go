@@ -1,9 +1,9 @@
-// Command remind is a bot with the slash command /remind: it says a text after a while, in the room
+// Command remind is a bot that offers the slash command /remind. After a delay, it posts the given text in the room
 // where the command was typed. It joins the rooms to which it is invited.
 //
 //	go run ./sshfront/bot/examples/remind remind@host
 //
-// It keeps its reminders in memory: they end with it, but outlive every node.
+// Reminders are stored in the bot's memory. They survive node failures, but are lost when the bot exits.
 package main
 
 import (
@@ -36,37 +36,37 @@ func main() {
 			own = e.Owner
 			c.Send(client.Request{Do: "offer", Commands: []client.Command{{
 				Name: "remind", Usage: "TIME TEXT", Help: "say TEXT here after TIME, such as 10m or 1h30m",
-			}}}, report)
+			}}}, logError)
 		case e.Event == "called":
-			remind(c, e)
+			scheduleReminder(c, e)
 		case e.Event == "invited" && e.ToOwner == own:
-			c.Send(client.Request{Do: "join", Room: e.Room}, report)
+			c.Send(client.Request{Do: "join", Room: e.Room}, logError)
 		}
 	}
-	report(client.Event{}, <-ended)
+	logError(client.Event{}, <-ended)
 }
 
-func report(_ client.Event, err error) {
+func logError(_ client.Event, err error) {
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 	}
 }
 
-// remind answers a call of /remind, and keeps its promise.
-func remind(c *client.Client, e client.Event) {
-	say := func(text string) {
+// scheduleReminder acknowledges a /remind command and starts a timer that posts the reminder.
+func scheduleReminder(c *client.Client, e client.Event) {
+	post := func(text string) {
 		r := client.Request{Do: "say", Room: e.Room, Text: text}
 		if e.Private {
 			r.To, r.ToOwner = e.Nick, e.Owner
 		}
-		c.Send(r, report)
+		c.Send(r, logError)
 	}
-	span, text, _ := strings.Cut(strings.TrimSpace(e.Text), " ")
-	after, err := time.ParseDuration(span)
+	delay, text, _ := strings.Cut(strings.TrimSpace(e.Text), " ")
+	after, err := time.ParseDuration(delay)
 	if err != nil || after < 0 || text == "" {
-		say(e.Nick + ": /remind TIME TEXT, such as /remind 10m the tea is ready")
+		post(e.Nick + ": /remind TIME TEXT, such as /remind 10m the tea is ready")
 		return
 	}
-	time.AfterFunc(after, func() { say(e.Nick + ": " + text) })
-	say(fmt.Sprintf("%s: in %s", e.Nick, after))
+	time.AfterFunc(after, func() { post(e.Nick + ": " + text) })
+	post(fmt.Sprintf("%s: in %s", e.Nick, after))
 }

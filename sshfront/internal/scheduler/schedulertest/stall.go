@@ -1,12 +1,12 @@
-// Package schedulertest lets a test hold a scheduler up, as a node does that is short of processor time.
+// Package schedulertest lets tests stall a scheduler, to simulate a node that is short of CPU time.
 package schedulertest
 
 import "moniker/sshfront/internal/scheduler"
 
-// Stall makes s wake nothing until resume is called.
+// Stall blocks the scheduler until resume is called.
 func Stall(s *scheduler.Scheduler) (resume func()) {
 	stalled, resumed := make(chan struct{}), make(chan struct{})
-	s.Wake(scheduler.Events, scheduler.Shared, func() {
+	s.Wake(scheduler.Events, scheduler.SharedQueue, func() {
 		close(stalled)
 		<-resumed
 	})

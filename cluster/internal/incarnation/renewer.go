@@ -1,0 +1,330 @@
+package incarnation
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"moniker/cluster/internal/base"
+	"moniker/cluster/internal/outbox"
+	"moniker/cluster/internal/replica"
+	"moniker/cluster/internal/timing"
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/member"
+	"moniker/fsm/setting"
+)
+
+const (
+	maxPendingRenewals = 64 // max number of unapplied renewals whose send time is tracked
+	sweepEvery         = 20 // iterations of Run between two sweeps for stray sessions
+)
+
+// Hooks connect a Renewer to other components. They must not block.
+type Hooks struct {
+	IncarnationLive func()              // called when a new incarnation has become live
+	Committed       func(time.Duration) // see cluster.Config.Committed; may be nil
+}
+
+// Sender sends a command directly to the leader, bypassing the stream. leader.Forwarder implements it.
+type Sender interface {
+	SendUrgent(ctx context.Context, from id.Incarnation, c fsm.Command) error
+}
+
+// Renewer registers this node's incarnation and renews its lease, which also renews the nicknames claimed on this
+// node. When the incarnation expires or ends otherwise, the Renewer registers a new one.
+type Renewer struct {
+	env            *base.Env
+	machine        *replica.Machine
+	timing         *timing.Timing
+	stream         *outbox.Stream
+	seats          *Seats
+	leader         Sender
+	random         func() uint64
+	hooks          Hooks
+	wake           base.Signal
+	changed        base.Signal  // wakes the HealthMonitor
+	lost           atomic.Int64 // counter returned by IncarnationsLost
+	renewRequested atomic.Bool  // set by RenewSoon
+	reads          readPositionQueue
+
+	mu            sync.Mutex
+	incarnation   id.Incarnation // the incarnation that is live or being registered
+	replaces      id.Incarnation // the previous incarnation, which the current one replaces
+	firstRegister time.Duration  // boot clock when Register was first sent
+	lastRegister  time.Duration  // boot clock when Register was last sent
+	live          bool
+	counter       uint64
+	sentAt        map[uint64]time.Duration // boot clock when each unapplied renewal was first sent
+	confirmedAt   time.Duration            // boot clock when the newest applied renewal or command was first sent
+	renewedAt     time.Duration            // boot clock when a renewal was last sent
+	steps         int                      // counts iterations; only Run's goroutine uses steps and straySweeps
+	straySweeps   int                      // consecutive sweeps in which the state listed more sessions than this node has
+}
+
+// NewRenewer returns a Renewer that has no incarnation yet. random generates incarnation numbers.
+func NewRenewer(seats *Seats, t *timing.Timing, leader Sender, random func() uint64, hooks Hooks) *Renewer {
+	return &Renewer{
+		env: seats.env, machine: seats.machine, timing: t, stream: seats.stream, seats: seats, leader: leader, random: random, hooks: hooks,
+		wake: base.NewSignal(), changed: base.NewSignal(), sentAt: map[uint64]time.Duration{}, reads: readPositionQueue{seats: seats},
+	}
+}
+
+// OnLeaderChanged triggers a resend of the commands that the previous leader may have lost. It does not block.
+func (r *Renewer) OnLeaderChanged() {
+	r.stream.Rewind()
+	r.wake.Notify()
+	r.changed.Notify()
+}
+
+// RenewSoon makes the next iteration of Run renew the lease. Callers use it to force a new log entry.
+func (r *Renewer) RenewSoon() { r.renewRequested.Store(true) }
+
+// IncarnationsLost returns how often other nodes have ended an incarnation of this process.
+func (r *Renewer) IncarnationsLost() int64 { return r.lost.Load() }
+
+// Propose adds a command to the stream and waits until this node has applied it. See
+// cluster.Node.Propose.
+func (r *Renewer) Propose(ctx context.Context, c fsm.Command) (fsm.Answer, error) {
+	var inc id.Incarnation
+	if err := awaitLiveIncarnation(ctx, r.env, r.machine, func() (bool, error) {
+		inc = r.stream.Incarnation()
+		return inc != 0, nil
+	}); err != nil {
+		return fsm.Answer{}, err
+	}
+	wait := outbox.NewFuture()
+	r.stream.Propose(inc, c, false, wait.Complete)
+	return wait.Result(ctx, r.env.Stopped())
+}
+
+// awaitLiveIncarnation calls try each time an incarnation may have become live, until try reports a live incarnation
+// or an error.
+func awaitLiveIncarnation(ctx context.Context, env *base.Env, m *replica.Machine, try func() (live bool, err error)) error {
+	for {
+		changed := m.Changed()
+		if live, err := try(); live || err != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return base.ErrNoLeader
+		case <-env.Stopped().Done():
+			return base.ErrUnsent
+		case <-changed:
+		}
+	}
+}
+
+// Run keeps the incarnation alive until ctx ends.
+func (r *Renewer) Run(ctx context.Context) {
+	timer := time.NewTicker(100 * time.Millisecond)
+	defer timer.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-r.wake:
+		case <-timer.C:
+		}
+		r.registerOrRenew(ctx)
+	}
+}
+
+// leaseStatus is this node's membership and lease as recorded in the state machine.
+type leaseStatus struct {
+	member   bool
+	removed  bool
+	newest   id.Incarnation // the newest registered incarnation
+	live     bool
+	counter  uint64
+	ttl      time.Duration // current value of the lease.ttl setting
+	lease    time.Duration // length of the lease given by the newest renewal applied here; zero if no incarnation is live
+	grace    time.Duration
+	sessions int
+}
+
+// readLease reads this node's membership and lease from the state machine.
+func (r *Renewer) readLease() leaseStatus {
+	var status leaseStatus
+	r.machine.View(func(s *fsm.State) {
+		m, ok := s.Members().Member(r.env.Self)
+		status.removed = ok && m.Role == member.Removed
+		status.member = ok && !status.removed
+		status.newest, status.live = m.Incarnation, s.Lease().Live(m.Incarnation)
+		i, _ := s.Lease().Incarnation(m.Incarnation)
+		status.counter = i.Counter
+		if status.live {
+			status.lease = base.Duration(i.Deadline.Sub(i.Renewed))
+		}
+		status.sessions = s.Lease().Carried(m.Incarnation)
+		status.ttl = base.Duration(s.Settings().Span(setting.LeaseTTL))
+		status.grace = base.Duration(s.Settings().Span(setting.LeaseGrace))
+	})
+	if r.env.Removed.IsSet() { // a peer may report the removal before this node has applied it
+		status.member, status.removed = false, true
+	}
+	return status
+}
+
+// registerOrRenew runs one iteration of Run. If the incarnation is live, it renews the lease when due. Otherwise it
+// registers an incarnation, or bootstraps the cluster if necessary.
+func (r *Renewer) registerOrRenew(ctx context.Context) {
+	status := r.readLease()
+	now := r.env.Clock.Boot()
+	r.mu.Lock()
+	if r.env.Leaving.IsSet() {
+		r.mu.Unlock()
+		return
+	}
+	switch {
+	case status.live && status.newest == r.incarnation && !r.live:
+		r.markLiveLocked(now)
+		r.mu.Unlock()
+		r.onIncarnationLive(status.newest)
+		return
+	case status.live && status.newest == r.incarnation:
+		r.mu.Unlock()
+		r.renewIfDue(ctx, status, now)
+		return
+	}
+	r.live = false
+	switch {
+	case r.incarnation == 0, status.newest != r.replaces:
+		// Either this is the first attempt, or the previous attempt can no longer succeed because its incarnation has
+		// ended or another process has registered. Pick a new number, because numbers are never reused.
+		r.incarnation = id.Incarnation(r.random() | 1) // never zero
+		r.replaces, r.firstRegister = status.newest, now
+	case now-r.lastRegister < base.ResendInterval:
+		r.mu.Unlock()
+		return
+	}
+	r.lastRegister = now
+	register := fsm.Register{
+		Node: r.env.Self, Incarnation: r.incarnation, Replaces: r.replaces,
+		Peer: r.env.Peer, SSH: r.env.SSH, Version: r.env.Level,
+	}
+	r.mu.Unlock()
+	switch {
+	case status.member:
+		_ = r.leader.SendUrgent(ctx, 0, register) // a later iteration retries on failure
+	case r.env.Bootstrap && !status.removed:
+		_ = r.leader.SendUrgent(ctx, 0, fsm.Found{
+			Cluster: r.env.Cluster, Node: r.env.Self, Name: r.env.Name,
+			Peer: r.env.Peer, SSH: r.env.SSH, Level: r.env.Level,
+		})
+	}
+}
+
+// markLiveLocked records that the incarnation is live.
+func (r *Renewer) markLiveLocked(now time.Duration) {
+	r.live = true
+	r.counter = 0
+	clear(r.sentAt)
+	r.confirmedAt = r.firstRegister
+	r.renewedAt = now
+}
+
+// renewIfDue sends a renewal once a third of the TTL has passed since the previous renewal, and every second while
+// the latest renewal is unapplied. It sends extra renewals to carry read positions.
+func (r *Renewer) renewIfDue(ctx context.Context, status leaseStatus, now time.Duration) {
+	r.sweepStraySessions(status)
+	r.mu.Lock()
+	inFlight, since := r.counter > status.counter, now-r.renewedAt
+	r.mu.Unlock()
+	interval := status.ttl / fsm.RenewalsPerTTL
+	var renewals [][]fsm.Position
+	if inFlight {
+		interval = min(interval, r.timing.AdjustTimeout(base.ProgressTimeout))
+	} else {
+		renewals = r.reads.nextBatches(status.newest, interval, now)
+	}
+	if len(renewals) == 0 && (r.renewRequested.Swap(false) || since >= interval) {
+		renewals = append(renewals, nil)
+	}
+	for _, reads := range renewals {
+		if r.leader.SendUrgent(ctx, status.newest, fsm.Renew{Incarnation: status.newest, Counter: r.recordSentRenewal(now), Reads: reads}) != nil {
+			return
+		}
+	}
+}
+
+// recordSentRenewal records that a renewal is sent, and returns its counter.
+func (r *Renewer) recordSentRenewal(now time.Duration) uint64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.counter++
+	if len(r.sentAt) >= maxPendingRenewals {
+		delete(r.sentAt, r.counter-1) // retain the oldest renewal, because it shows how long the leader has not answered
+	}
+	r.sentAt[r.counter], r.renewedAt = now, now
+	return r.counter
+}
+
+// recordAppliedRenewals records which renewals this node has applied.
+func (r *Renewer) recordAppliedRenewals() {
+	r.mu.Lock()
+	waiting := len(r.sentAt) > 0
+	r.mu.Unlock()
+	if !waiting {
+		return
+	}
+	counter := r.readLease().counter
+	r.mu.Lock()
+	for c, at := range r.sentAt {
+		if c <= counter {
+			r.confirmedAt = max(r.confirmedAt, at)
+			delete(r.sentAt, c)
+		}
+	}
+	r.mu.Unlock()
+}
+
+// confirmLease records that a command first sent at firstSent was applied. Like an applied renewal, this proves that
+// the lease was valid at that time.
+func (r *Renewer) confirmLease(firstSent time.Duration) {
+	r.mu.Lock()
+	r.confirmedAt = max(r.confirmedAt, firstSent)
+	r.mu.Unlock()
+}
+
+// sweepStraySessions detaches sessions that the state lists under this incarnation but that have no seat on this
+// node. There should be none, but the nickname of such a session would be renewed forever.
+func (r *Renewer) sweepStraySessions(status leaseStatus) {
+	r.steps++
+	if r.steps%sweepEvery != 0 {
+		return
+	}
+	if status.sessions <= r.seats.countAttached(status.newest)+r.seats.countPendingDetaches() {
+		r.straySweeps = 0
+		return
+	}
+	r.straySweeps++
+	if r.straySweeps < 2 {
+		return // a command that attaches or detaches a session may be in flight
+	}
+	r.straySweeps = 0
+	r.seats.detachStraySessions(status.newest)
+}
+
+// Exit ends the incarnation gracefully. It waits until this node has applied the exit or ctx ends.
+func (r *Renewer) Exit(ctx context.Context) {
+	r.env.Leaving.Set()
+	r.mu.Lock()
+	inc := r.incarnation
+	r.mu.Unlock()
+	for {
+		changed := r.machine.Changed()
+		if status := r.readLease(); !status.live || status.newest != inc {
+			return
+		}
+		_ = r.leader.SendUrgent(ctx, inc, fsm.Exit{Incarnation: inc})
+		select {
+		case <-ctx.Done():
+			return
+		case <-changed:
+		case <-time.After(base.ResendInterval):
+		}
+	}
+}

@@ -1,0 +1,83 @@
+package raftguard
+
+import (
+	"context"
+	"io"
+	"net"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"moniker/transport/memnet"
+)
+
+// A follower applies a commit index to its whole log. After the entries that it has confirmed, that
+// log may have entries of an earlier leader that were never committed.
+func TestCommitNotificationCoversOnlyAcknowledgedEntries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sent := make(chan raft.AppendEntriesRequest, 10)
+		notifier := newCommitNotifier(func() uint64 { return 9 }, func(_ raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest) {
+			sent <- *args
+		})
+		defer notifier.close()
+		done := notifier.beginAppend("n2", "n2:7201", &raft.AppendEntriesRequest{
+			Term: 3, PrevLogEntry: 4, PrevLogTerm: 1, LeaderCommitIndex: 4, Entries: []*raft.Log{{Index: 5, Term: 1}},
+		})
+		done(true)
+		time.Sleep(time.Second) // virtual time
+		if len(sent) != 1 {
+			t.Fatalf("%d messages were sent, want 1", len(sent))
+		}
+		if got := <-sent; got.PrevLogEntry != 5 || got.LeaderCommitIndex != 5 {
+			t.Errorf("the follower has confirmed entry 5, and is told to commit %d after entry %d", got.LeaderCommitIndex, got.PrevLogEntry)
+		}
+	})
+}
+
+// plainStream is a stream layer for raft without TLS.
+type plainStream struct {
+	net.Listener
+	host *memnet.Host
+}
+
+func (s plainStream) Dial(address raft.ServerAddress, _ time.Duration) (net.Conn, error) {
+	return s.host.Dial(context.Background(), string(address))
+}
+
+func TestCommitNotificationExcludesRejectedEntries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		host := memnet.New().Host("n2")
+		ln, err := host.Listen("n2:7201")
+		if err != nil {
+			t.Fatal(err)
+		}
+		both := raft.NewNetworkTransport(plainStream{ln, host}, 0, time.Second, io.Discard) // serves as both the leader's and the follower's transport
+		defer both.Close()
+		var notified atomic.Uint64
+		trans := &Transport{
+			NetworkTransport: both, mayLead: func() error { return nil }, term: func() uint64 { return 1 },
+			addressChanges: newAddressChangeGuard(),
+			notifier: newCommitNotifier(func() uint64 { return 9 }, func(_ raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest) {
+				notified.Store(args.LeaderCommitIndex)
+			}),
+		}
+		defer trans.notifier.close()
+		for _, index := range []uint64{5, 6} {
+			go func() {
+				rpc := <-both.Consumer()
+				rpc.Respond(&raft.AppendEntriesResponse{Term: 1, Success: index == 5}, nil)
+			}()
+			args := &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: index - 1, PrevLogTerm: 1, Entries: []*raft.Log{{Index: index, Term: 1}}}
+			if err := trans.AppendEntries("n2", "n2:7201", args, new(raft.AppendEntriesResponse)); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Second) // virtual time
+		}
+		if got := notified.Load(); got != 5 {
+			t.Errorf("the follower has stored entry 5 and refused entry 6, and is told to commit %d", got)
+		}
+	})
+}

@@ -1,0 +1,61 @@
+package retention
+
+import (
+	"context"
+
+	"moniker/fsm"
+	"moniker/fsm/archival"
+	"moniker/fsm/id"
+)
+
+// forEachRow starts with a small page, because most scans stop at their first row.
+const (
+	firstPageRows = 2
+	maxPageRows   = 1024
+	pageBytes     = 1 << 20
+)
+
+// forEachRow calls visit for the rows in span, oldest first, until visit returns false. An empty span.Place selects
+// all places. If before is not zero, it is an exclusive upper bound.
+func forEachRow(ctx context.Context, a Archive, span archival.Span, before id.Event, visit func(*archival.Row) (more bool)) error {
+	q := archival.Query{Spans: []archival.Span{span}, Everywhere: span.Place == "", Before: before, Forward: true, Limit: firstPageRows, Bytes: pageBytes}
+	for {
+		p, err := a.Select(ctx, q)
+		if err != nil {
+			return err
+		}
+		for i := range p.Rows {
+			if !visit(&p.Rows[i]) {
+				return nil
+			}
+		}
+		if p.Next.IsZero() {
+			return nil
+		}
+		q = q.Continued(p)
+		q.Limit = min(8*q.Limit, maxPageRows)
+	}
+}
+
+// lowWatermarksByAge returns the low watermarks for the rooms' retention periods, and for the cluster-wide period if
+// age is not zero. The elements of rooms must have every field set except Through.
+func lowWatermarksByAge(ctx context.Context, a Archive, now id.Wall, age id.Duration, rooms []fsm.Floor) (floors []fsm.Floor, err error) {
+	if age > 0 {
+		rooms = append(rooms, fsm.Floor{})
+	}
+	for _, f := range rooms {
+		period := f.Keeps
+		if f.Place == "" {
+			period = age
+		}
+		scanner := ageScanner{now: now, cutoff: now - id.Wall(period)}
+		if err := forEachRow(ctx, a, archival.Span{Place: f.Place, After: f.Made}, id.Event{}, func(r *archival.Row) bool { return scanner.add(r.ID, r.Wall) }); err != nil {
+			return nil, err
+		}
+		f.Through = scanner.lowWatermark()
+		if !f.Through.IsZero() {
+			floors = append(floors, f)
+		}
+	}
+	return floors, nil
+}

@@ -1,0 +1,153 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"moniker/cmd/moniker/cli"
+	"moniker/fsm"
+	"moniker/fsm/audit"
+	"moniker/fsm/id"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/plain"
+	"moniker/sshfront/pubkey"
+	"moniker/sshfront/safe"
+	"moniker/transport"
+)
+
+// auditResultTimeout is how long a call waits for its result to be written to the audit log. The node keeps trying
+// after the timeout.
+const auditResultTimeout = time.Second
+
+// auditEntry describes an operator's command for the audit log.
+type auditEntry struct {
+	name    string   // command name, such as "ban add"
+	command string   // command name and arguments
+	input   string   // summary of what the command read from standard input
+	begun   bool     // the command has started and may change the cluster
+	id      id.Event // ID in the audit log; zero if the entry is not recorded
+}
+
+// beginAudit records the start of the command in the audit log. If it returns an error, the command must not run.
+func (c *call) beginAudit(ctx context.Context) error {
+	if c.audit.begun {
+		return nil
+	}
+	if c.audit.input != "" {
+		c.audit.command += " < " + c.audit.input
+	}
+	c.audit.command = c.sanitizeForAudit(c.audit.command, c.audit.name+" "+omissionMark, audit.MaxCommand)
+	err := c.proposeAuditEntry(ctx)
+	var e *cli.Error
+	if errors.As(err, &e) && e.Exit == cli.Unknown { // only the audit entry is in doubt; the command has not run
+		return c.noLeaderError(ctx, statusHint)
+	}
+	c.audit.begun = err == nil
+	return err
+}
+
+// proposeAuditEntry adds the command to the audit log. It does nothing at feature level 1, which has no audit log.
+func (c *call) proposeAuditEntry(ctx context.Context) error {
+	level := fsm.QueryLevel(c.node.View)
+	if level < fsm.KindBeginAct.Level() {
+		return nil
+	}
+	answer, err := c.submit(ctx, fsm.BeginAct{
+		Who: c.Who, Address: c.Address, UID: c.UID, User: c.sanitizeForAudit(c.User, omissionMark, audit.MaxName), Command: c.audit.command,
+	})
+	if err == nil {
+		err = answerToError(answer, "this command")
+	}
+	c.audit.id = answer.Event
+	return err
+}
+
+// endAudit writes the command and its result, err, to the node's log and to the audit log. It does nothing if the
+// audit entry was never begun.
+func (c *call) endAudit(ctx context.Context, err error) {
+	if !c.audit.begun {
+		return
+	}
+	result := audit.Result{Exit: byte(cli.Print(io.Discard, err))}
+	if err != nil {
+		result.Error = c.sanitizeForAudit(err.Error(), omissionMark, audit.MaxError)
+	}
+	c.logAuditEntry(result)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), auditResultTimeout)
+	defer cancel()
+	if c.audit.id.IsZero() && c.proposeAuditEntry(ctx) != nil { // the command may have raised the feature level
+		return
+	}
+	if !c.audit.id.IsZero() {
+		c.node.Propose(ctx, fsm.EndAct{Act: c.audit.id, Result: result}) // if this fails, the audit log shows "no result"
+	}
+}
+
+func (c *call) logAuditEntry(r audit.Result) {
+	name := c.User
+	line := []any{"uid", c.UID}
+	if c.Who != "" {
+		c.node.View(func(s *fsm.State) {
+			p, _ := s.People().Get(c.Who)
+			name = p.Nick
+		})
+		line = []any{"key", c.Who, "from", c.Address}
+	}
+	if name != "" {
+		line = append(line, "name", name)
+	}
+	line = append(line, "command", c.audit.command, "exit", r.Exit)
+	if r.Error != "" {
+		line = append(line, "error", r.Error)
+	}
+	c.config.Logger.Info("command of an operator", line...)
+}
+
+// newAuditEntry returns an audit entry with the command line as typed, minus the output flags. The other flags are
+// placed after the arguments, so that long flag values cannot cause the arguments to be truncated.
+func newAuditEntry(cmd *cobra.Command, args []string) auditEntry {
+	name := strings.TrimPrefix(cmd.CommandPath(), cmd.Root().CommandPath()+" ")
+	words := []string{name}
+	for _, a := range args {
+		words = append(words, cli.QuoteArg(safe.Line(plain.Text(a))))
+	}
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		switch value := f.Value.String(); {
+		case cmd.InheritedFlags().Lookup(f.Name) != nil, f.Hidden: // an output flag, or a flag added by the local client
+		case f.NoOptDefVal == "":
+			words = append(words, "--"+f.Name, cli.QuoteArg(safe.Line(plain.Text(value))))
+		case value == f.NoOptDefVal:
+			words = append(words, "--"+f.Name)
+		default:
+			words = append(words, "--"+f.Name+"="+value)
+		}
+	})
+	return auditEntry{name: name, command: strings.Join(words, " ")}
+}
+
+// omissionMark replaces text that is redacted or truncated.
+const omissionMark = "..."
+
+// sanitizeForAudit returns text as one line of at most limit bytes, with join token secrets redacted. It returns
+// fallback if text contains a private key or a valid code for adding a key to a user.
+func (c *call) sanitizeForAudit(text, fallback string, limit int) string {
+	text = safe.Line(text)
+	if _, open := chat.OpenCode(chat.Call{View: c.node.View}, text); open || pubkey.HasPrivate(text) {
+		return fallback
+	}
+	return truncateBytes(transport.HideSecrets(text), limit)
+}
+
+// truncateBytes shortens text to at most limit bytes. Truncated text ends with "...".
+func truncateBytes(text string, limit int) string {
+	if len(text) <= limit {
+		return text
+	}
+	return strings.ToValidUTF8(text[:limit-len(omissionMark)], "") + omissionMark
+}

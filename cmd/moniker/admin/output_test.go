@@ -1,0 +1,366 @@
+package admin
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"moniker/cluster"
+	"moniker/fsm"
+	"moniker/fsm/ban"
+	"moniker/fsm/id"
+	"moniker/fsm/setting"
+)
+
+func TestStatusOutput(t *testing.T) {
+	f := newEmptyCluster(t)
+	expectExactOutput(t, f.run(80, "status"), 0, ""+
+		"leader n3   term 5   quorum yes, 2 of 3 voters up   cluster time 1 h 12 min\n"+
+		"NODE  VOTER  STATE             APPLIED  SESSIONS  SSH             RELEASE\n"+
+		"n1    yes    unreachable, 6 s   18,224         -  127.0.0.1:2201  -\n"+
+		"n2    yes    up                 18,231         1  127.0.0.1:2202  v1.4.0\n"+
+		"n3    yes    leader             18,231         0  127.0.0.1:2203  v1.4.0\n"+
+		"feature level 2\n", "")
+	expectExactOutput(t, f.run(40, "status"), 0, ""+
+		"leader n3   term 5\n"+
+		"NODE  VOTER  STATE             APPLIED\n"+
+		"n1    yes    unreachable, 6 s   18,224\n"+
+		"n2    yes    up                 18,231\n"+
+		"n3    yes    leader             18,231\n"+
+		"feature level 2\n", "")
+	expectExactOutput(t, f.run(40, "status -o json"), 0, `{"leader":"n3","term":5,"quorum":true,"cluster_time_ms":4320000,"nodes":[`+
+		`{"name":"n1","id":"SHA256:n1n1n1n1n1n1","leader":false,"voter":true,"reachable":false,"applied_index":18224,"sessions":null,"ssh":"127.0.0.1:2201","peer":"127.0.0.1:7201","release":null,"known_feature_level":2,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null},`+
+		`{"name":"n2","id":"SHA256:n2n2n2n2n2n2","leader":false,"voter":true,"reachable":true,"applied_index":18231,"sessions":1,"ssh":"127.0.0.1:2202","peer":"127.0.0.1:7202","release":"v1.4.0","known_feature_level":2,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null},`+
+		`{"name":"n3","id":"SHA256:n3n3n3n3n3n3","leader":true,"voter":true,"reachable":true,"applied_index":18231,"sessions":0,"ssh":"127.0.0.1:2203","peer":"127.0.0.1:7203","release":"v1.4.0","known_feature_level":2,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null}],"feature_level":2,"possible_feature_level":2,"held_back_by":[],"slow":null,"degraded":true}`+"\n", "")
+}
+
+func TestStatusReportsBottleneckAndClockSkew(t *testing.T) {
+	f := newEmptyCluster(t)
+	f.status.Slow = &cluster.Slow{Node: "n2", Link: true, Took: 312_400 * time.Microsecond}
+	f.status.Nodes[0].Ahead, f.status.Nodes[1].Ahead, f.status.Nodes[2].Ahead = -5*time.Minute, time.Second, 2*time.Second
+	expectExactOutput(t, f.run(40, "status"), 0, ""+
+		"leader n3   term 5\n"+
+		"NODE  VOTER  STATE             APPLIED\n"+
+		"n1    yes    unreachable, 6 s   18,224\n"+
+		"n2    yes    up                 18,231\n"+
+		"n3    yes    leader             18,231\n"+
+		"Lines take long to be accepted, because a message to n2 and back takes 312ms.\n"+
+		"The clock of n1 is 5 min behind the other nodes' clocks.\n"+
+		"The clock of n3 is 2 s ahead of the other nodes' clocks.\n"+
+		"feature level 2\n", "")
+	f.status.Slow = &cluster.Slow{Node: "n1", Took: time.Second}
+	if out := f.run(40, "status -o json").out; !strings.Contains(out, `"slow":{"node":"n1","what":"disk","ms":1000}`) || !strings.Contains(out, `"clock_ahead_ms":-300000`) {
+		t.Error(out)
+	}
+}
+
+func TestStatusWarnsOnlyOfOverdueErasures(t *testing.T) {
+	f := newEmptyCluster(t)
+	since := time.Date(2030, 5, 6, 7, 8, 9, 0, time.UTC)
+	f.status.Nodes[1].ErasedSince, f.status.Nodes[2].ErasedSince, f.status.Nodes[2].ErasedOverdue = since, since, true
+	if out := f.run(100, "status").out; strings.Count(out, "erased text") != 1 || !strings.Contains(out, "n3 has had erased text on its disk since 6 May 2030 07:08 UTC") {
+		t.Error(out)
+	}
+	if out := f.run(100, "status -o json").out; strings.Count(out, `"erased_text_since":"2030-05-06T07:08:09Z"`) != 2 || strings.Count(out, `"erased_text_overdue":true`) != 1 {
+		t.Error(out)
+	}
+}
+
+func TestStatusExplainsMissingLeader(t *testing.T) {
+	f := newEmptyCluster(t)
+	f.status.Waits, f.status.Nodes[1].Stale = "n3 runs, and does not know this node", true
+	want := "n1 waits for a leader: n3 runs, and does not know this node.\n" +
+		"n2 has lost a change of members, so it does not stand for election.\n  A leader of release 0.3.0 or later repairs that"
+	if out := f.run(80, "status").out; !strings.Contains(out, want) {
+		t.Error(out)
+	}
+	if out := f.run(80, "status -o json").out; !strings.Contains(out, `"waits_for_leader":"n3 runs`) || strings.Count(out, `"stale_configuration":true`) != 1 {
+		t.Error(out)
+	}
+}
+
+func TestStatusCheckFailsWithoutMajority(t *testing.T) {
+	f := newEmptyCluster(t)
+	if got := f.run(80, "status --check"); got != f.run(80, "status") || got.exit != 0 {
+		t.Errorf("with a majority: exit %d\n%s%s", got.exit, got.out, got.err)
+	}
+	const do = "  Users read what is there, and what they type waits. To see more: moniker admin status\n"
+	f.status.Quorum = false
+	expectExactOutput(t, f.run(80, "status --check --json"), 3, "", "moniker: no leader: n1 reaches 2 of 3 voters, and not n1. It is in touch with no leader.\n"+do)
+	f.status.Nodes[0].Reachable = true
+	expectExactOutput(t, f.run(80, "status --check"), 3, "", "moniker: no leader: n1 reaches 3 of 3 voters. It is in touch with no leader.\n"+do)
+}
+
+func TestStatusDoesNotCountNonServingNodeAsUp(t *testing.T) {
+	f := newEmptyCluster(t)
+	f.status.Nodes[0].Reachable, f.status.Nodes[0].NotServing = true, "read-only"
+	got := f.run(80, "status --strict")
+	if got.exit != 6 || !strings.Contains(got.err, "n1 accepts no lines (read-only).") ||
+		!strings.Contains(got.out, "2 of 3 voters up") || !strings.Contains(got.out, "n1    yes    read-only") {
+		t.Errorf("got %+v", got)
+	}
+	if out := f.run(80, "status --json").out; strings.Count(out, `"not_serving":"read-only"`) != 1 || !strings.Contains(out, `"degraded":true`) {
+		t.Errorf("the JSON is %s", out)
+	}
+}
+
+func TestStrictStatusReportsADegradedCluster(t *testing.T) {
+	f := newEmptyCluster(t)
+	const do = "  The chat continues. Bring all voters back before you stop another node.\n"
+	expectExactOutput(t, f.run(80, "status --check --strict"), 6, f.run(80, "status").out, "moniker: the cluster is degraded: n1 is unreachable.\n"+do)
+	f.status.Nodes[1].Lag = 42 * time.Second
+	expectExactOutput(t, f.run(80, "status --strict --json"), 6, f.run(80, "status --json").out,
+		"moniker: the cluster is degraded: n1 is unreachable, n2 is at least 42 s behind.\n"+do)
+	if got := f.run(80, "status --check"); got.exit != 0 || !strings.Contains(got.out, "n2    yes    behind, 42 s") {
+		t.Errorf("without --strict: %+v", got)
+	}
+	f.status.Nodes[0].Voter, f.status.Nodes[1].Lag = false, time.Second
+	if got := f.run(80, "status --strict --json"); got.exit != 0 || !strings.Contains(got.out, `"degraded":false`) || !strings.Contains(got.out, `"lag_ms":1000`) {
+		t.Errorf("with a non-voter that is down, and a short lag: %+v", got)
+	}
+	f.status.Quorum = false
+	if got := f.run(80, "status --strict"); got != f.run(80, "status --check") || got.exit != 3 {
+		t.Errorf("without a majority: %+v", got)
+	}
+	if got := f.run(80, "status --json"); !strings.Contains(got.out, `"degraded":true`) {
+		t.Errorf("without a majority: %+v", got)
+	}
+}
+
+func TestNickListOutput(t *testing.T) {
+	f := newPopulatedCluster(t)
+	expectExactOutput(t, f.run(80, "nick list"), 0, ""+
+		"NAME     STATE  TOKEN  LEFT       KEY              SESSIONS\n"+
+		"alice    held       2  8.8 s      SHA256:JKd708Me  n2\n"+
+		"mallory  grace      1  9 min 8 s  SHA256:wKSXdhsX  -\n", "")
+	expectExactOutput(t, f.run(40, "nick list"), 0, ""+
+		"NAME     STATE  TOKEN  LEFT\n"+
+		"alice    held       2  8.8 s\n"+
+		"mallory  grace      1  9 min 8 s\n", "")
+	expectExactOutput(t, f.run(40, "nick list --json"), 0,
+		`[{"nick":"alice","owner":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","state":"held","registered":false,"token":"2","expires_in_ms":8800,"sessions":[{"id":"n2-4fc1","node":"n2","since":"2026-01-06T10:52:07Z"}]},`+
+			`{"nick":"mallory","owner":"SHA256:wKSXdhsXU3ntYzl8yYBUZVn6qEypyx7edzEXwxUItqw","state":"grace","registered":false,"token":"1","expires_in_ms":548800,"sessions":[]}]`+"\n", "")
+}
+
+func TestNickShowOutput(t *testing.T) {
+	f := newPopulatedCluster(t)
+	expectExactOutput(t, f.run(80, "nick show ALICE"), 0, ""+
+		"alice     held, token 2; 8.8 s left, then 10 min of grace\n"+
+		"key       SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg\n"+
+		"session   n2-4fc1 on n2 since 10:52:07 UTC\n", "")
+	expectExactOutput(t, f.run(80, "nick show mallory"), 0, ""+
+		"mallory   grace, token 1; 9 min 8 s left, then free\n"+
+		"key       SHA256:wKSXdhsXU3ntYzl8yYBUZVn6qEypyx7edzEXwxUItqw\n", "")
+	expectExactOutput(t, f.run(80, "nick show alice --json"), 0,
+		`{"nick":"alice","owner":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","state":"held","registered":false,"token":"2","expires_in_ms":8800,"sessions":[{"id":"n2-4fc1","node":"n2","since":"2026-01-06T10:52:07Z"}]}`+"\n", "")
+	expectExactOutput(t, f.run(80, "nick show bob"), 1, "", "moniker: no user has the name bob.\n  To list all names: moniker admin nick list\n")
+	expectExactOutput(t, f.run(80, "nick show a:b"), 1, "", "moniker: \":\" cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.\n")
+}
+
+func TestSessionListOutput(t *testing.T) {
+	f := newPopulatedCluster(t)
+	expectExactOutput(t, f.run(80, "session list"), 0, ""+
+		"SESSION  NAME   NODE  SINCE (UTC)  LAST HEARD  ADDRESS  KEY              AWAY\n"+
+		"n2-4fc1  alice  n2    10:52:07     1 s ago     -        SHA256:JKd708Me  -\n", "")
+	expectExactOutput(t, f.run(40, "session list"), 0, ""+
+		"SESSION  NAME   NODE  SINCE (UTC)\n"+
+		"n2-4fc1  alice  n2    10:52:07\n", "")
+	expectExactOutput(t, f.run(40, "session list -o json"), 0,
+		`[{"id":"n2-4fc1","nick":"alice","identity":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","key":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","node":"n2","since":"2026-01-06T10:52:07Z","last_heard_ms":1200,"away_ms":null,"address":null,"purpose":null}]`+"\n", "")
+}
+
+func TestSessionListShowsAwayUsers(t *testing.T) {
+	f := newPopulatedCluster(t)
+	alice := f.State.Lease().Name("alice")
+	f.mustApply(alice.Live[0].Incarnation, fsm.SetAway{Session: alice.Live[0], Token: alice.Token, Away: true, Text: "lunch"})
+	f.advanceTime(4 * time.Second)
+	f.mustApply(0, fsm.Tick{})
+	expectExactOutput(t, f.run(80, "session list"), 0, ""+
+		"SESSION  NAME   NODE  SINCE (UTC)  LAST HEARD  ADDRESS  KEY              AWAY\n"+
+		"n2-4fc1  alice  n2    10:52:07     4 s ago     -        SHA256:JKd708Me  4 s\n", "")
+	if got := f.run(40, "session list -o json").out; !strings.Contains(got, `"away_ms":4000,"address":null,"purpose":null}]`) {
+		t.Errorf("%s", got)
+	}
+}
+
+func TestRoomListOutput(t *testing.T) {
+	f := newPopulatedCluster(t)
+	expectExactOutput(t, f.run(80, "room list"), 0, "ROOM    MEMBERS  MESSAGES  PRIVATE  SLOW  TOPIC\n#lobby        2         0  no       -     -\n", "")
+	expectExactOutput(t, f.run(80, "room list --json"), 0, `[{"room":"#lobby","members":2,"messages":0,"since":null,"private":false,"read_only":false,"slow_ms":null,"topic":null,"keeps_ms":null,"closed":false,"archived":null,"archived_bytes":null}]`+"\n", "")
+}
+
+func TestSettingListOutput(t *testing.T) {
+	f := newEmptyCluster(t)
+	f.mustApply(inc1, fsm.SetSetting{Name: setting.RateLines, Value: 600})
+	wide := f.run(80, "setting list").out
+	for _, row := range []string{
+		"SETTING                  VALUE  DEFAULT  WHAT\n",
+		"idle.away                   5m       5m  a user who types nothing for this lo...\n",
+		"keepalive.misses             3        3  this many intervals without an answe...\n",
+		"limit.address.unproven       8        8  handshakes of one address (IPv6: /64...\n",
+		"limit.all.names         200000   200000  names in all\n",
+		"rate.lines                 600       60  lines a minute that a user may send ...\n",
+	} {
+		if !strings.Contains(wide, row) {
+			t.Errorf("no %q in\n%s", row, wide)
+		}
+	}
+	if got := f.run(52, "setting list").out; strings.Contains(got, "WHAT") {
+		t.Errorf("in 52 cells there is no room for sentences:\n%s", got)
+	}
+	if got := f.run(0, "setting list").out; strings.Contains(got, "...") {
+		t.Errorf("without a terminal nothing is cut:\n%s", got)
+	}
+	if got := f.run(0, "setting list").out; !strings.Contains(got, "sessions of one user; at the limit a new terminal ends another session, and a command is refused\n") {
+		t.Errorf("of limit.sessions it is not said who gives way:\n%s", got)
+	}
+	expectExactOutput(t, f.run(80, "setting set rate.lines 0"), 1, "", "moniker: rate.lines is between 1 and 600000.\n")
+	expectExactOutput(t, f.run(80, "setting set rate.burst 10s"), 2, "", "moniker: \"10s\" is not a whole number.\n  rate.burst is between 1 and 10000.\n")
+	expectExactOutput(t, f.run(80, "setting set limit.text 4001"), 1, "", "moniker: limit.text is between 100 and 4000.\n")
+	expectExactOutput(t, f.run(80, "setting get unproven"), 1, "", "moniker: there is no setting unproven.\n  Did you mean limit.address.unproven?\n")
+	expectExactOutput(t, f.run(80, "setting get rate.lines -o json"), 0,
+		`{"name":"rate.lines","value":"600","default":"60","min":"1","max":"600000","help":"lines a minute that a user may send after rate.burst","set_by":null,"set_at":"2026-01-06T10:31:00Z"}`+"\n", "")
+}
+
+func TestRoomShowOutput(t *testing.T) {
+	f := newPopulatedCluster(t)
+	expectExactOutput(t, f.run(80, "room show lobby"), 0, ""+
+		"#lobby    2 members, 1 connected\n"+
+		"messages  0 stored\n"+
+		"here      alice\n"+
+		"not here  mallory\n", "")
+	session := id.Session{Incarnation: inc2, Number: 0xc1}
+	f.mustApply(inc2, fsm.Join{Session: session, Token: 2, Room: "#ops", Skeletons: [2]string{"ops", "ops"}})
+	f.mustApply(inc2, fsm.Post{Session: session, Token: 2, Room: "#ops", Text: "nobody reads this here"})
+	expectExactOutput(t, f.run(80, "room show #OPS"), 0, ""+
+		"#ops      1 member, 1 connected\n"+
+		"messages  1 stored, newest at 10:52:08 UTC\n"+
+		"since     10:52:08 UTC\n"+
+		"run by    alice\n"+
+		"here      alice\n", "")
+	expectExactOutput(t, f.run(80, "room show ops --json"), 0,
+		`{"room":"#ops","members":1,"messages":1,"since":"2026-01-06T10:52:08Z","private":false,"read_only":false,"slow_ms":null,"topic":null,"keeps_ms":null,"closed":false,"archived":null,"archived_bytes":null,"connected":1,"newest":"2026-01-06T10:52:08Z",`+
+			`"people":[{"nick":"alice","identity":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","connected":true,"operator":true}],"bans":[],"mutes":[]}`+"\n", "")
+	expectExactOutput(t, f.run(80, "room show dev"), 1, "", "moniker: there is no room #dev.\n  To list all rooms: moniker admin room list\n")
+	expectExactOutput(t, f.run(80, "room show a:b"), 1, "", "moniker: \":\" cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.\n")
+}
+
+// createModeratedRoom creates the private room #ops with alice as room operator. The room has a topic, slow mode, one
+// ban and one mute.
+func createModeratedRoom(f *fakeCluster) {
+	f.restartNode1()
+	bob := id.Session{Incarnation: inc3, Number: 1}
+	alices := id.Session{Incarnation: inc2, Number: 0xc1}
+	f.mustApply(inc3, fsm.Attach{Session: bob, Identity: carol, Nick: testNick("bob")})
+	f.mustApply(inc2, fsm.Join{Session: alices, Token: 2, Room: "#ops", Skeletons: [2]string{"ops", "ops"}})
+	f.mustApply(inc3, fsm.Join{Session: bob, Token: 3, Room: "#ops", Skeletons: [2]string{"ops", "ops"}})
+	for _, c := range []fsm.Command{
+		fsm.SetTopic{Session: alices, Token: 2, Room: "#ops", Text: "the pager"},
+		fsm.SetSlow{Session: alices, Token: 2, Room: "#ops", Span: 30 * id.Second},
+		fsm.SetPrivate{Session: alices, Token: 2, Room: "#ops", On: true},
+		fsm.RoomOperator{Session: alices, Token: 2, Room: "#ops", Who: carol, On: true},
+		fsm.RoomOperator{Session: alices, Token: 2, Room: "#ops", Who: carol},
+		fsm.RoomBan{Session: alices, Token: 2, Room: "#ops", What: ban.Mute, Who: mallory, For: id.Hour},
+		fsm.RoomBan{Session: alices, Token: 2, Room: "#ops", What: ban.Out, Who: carol, Reason: "loud"},
+	} {
+		f.mustApply(inc2, c)
+	}
+}
+
+func TestRoomShowReportsReadOnlyMode(t *testing.T) {
+	f := newPopulatedCluster(t)
+	createModeratedRoom(f)
+	f.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
+	f.mustApply(inc2, fsm.SetReadOnly{Session: id.Session{Incarnation: inc2, Number: 0xc1}, Token: 2, Room: "#ops", On: true})
+	for line, want := range map[string]string{"room show ops": "; read-only", "room show ops --json": `"read_only":true`} {
+		if got := f.run(80, line).out; !strings.Contains(got, want) {
+			t.Errorf("%s: %s", line, got)
+		}
+	}
+}
+
+func TestRoomShowWithModeration(t *testing.T) {
+	f := newPopulatedCluster(t)
+	createModeratedRoom(f)
+	expectExactOutput(t, f.run(80, "room list"), 0, ""+
+		"ROOM    MEMBERS  MESSAGES  PRIVATE  SLOW    TOPIC\n"+
+		"#lobby        3         0  no       -       -\n"+
+		"#ops          1         0  yes      30.0 s  the pager\n", "")
+	expectExactOutput(t, f.run(80, "room show ops"), 0, ""+
+		"#ops      1 member, 1 connected; private; slow: 30.0 s between two messages of a user\n"+
+		"topic     the pager\n"+
+		"messages  0 stored\n"+
+		"since     10:52:08 UTC\n"+
+		"run by    alice\n"+
+		"here      alice\n"+
+		"banned    bob (for good)\n"+
+		"muted     mallory (1 h)\n", "")
+	expectExactOutput(t, f.run(80, "room show ops --json"), 0,
+		`{"room":"#ops","members":1,"messages":0,"since":"2026-01-06T10:52:08Z","private":true,"read_only":false,"slow_ms":30000,"topic":"the pager","keeps_ms":null,"closed":false,"archived":null,"archived_bytes":null,"connected":1,"newest":null,`+
+			`"people":[{"nick":"alice","identity":"`+string(alice)+`","connected":true,"operator":true}],`+
+			`"bans":[{"nick":"bob","identity":"`+string(carol)+`","network":null,"reason":"loud","by":"`+string(alice)+`","by_nick":"alice","since":"2026-01-06T10:52:08Z","expires_in_ms":null}],`+
+			`"mutes":[{"nick":"mallory","identity":"`+string(mallory)+`","network":null,"reason":null,"by":"`+string(alice)+`","by_nick":"alice","since":"2026-01-06T10:52:08Z","expires_in_ms":3600000}]}`+"\n", "")
+}
+
+func TestJoinNamesToWidth(t *testing.T) {
+	names := []string{"alice", "bob", "carol", "dave"}
+	for width, want := range map[int]string{
+		0: "alice, bob, carol, dave", 23: "alice, bob, carol, dave", 22: "alice, bob and 2 more", 20: "alice and 3 more", 3: "alice and 3 more",
+	} {
+		if got := joinNamesToWidth(names, width); got != want {
+			t.Errorf("in %d cells: %q", width, got)
+		}
+	}
+}
+
+func TestEmptyListHasOnlyHeader(t *testing.T) {
+	f := newEmptyCluster(t)
+	for line, want := range map[string]string{
+		"nick list":     "NAME  STATE  TOKEN  LEFT  KEY  SESSIONS\n",
+		"session list":  "SESSION  NAME  NODE  SINCE (UTC)  LAST HEARD  ADDRESS  KEY  AWAY  FOR\n",
+		"operator list": "KEY  NOTE  SINCE (UTC)  BY\n",
+	} {
+		expectExactOutput(t, f.run(80, line), 0, want, "")
+		expectExactOutput(t, f.run(80, line+" --json"), 0, "[]\n", "")
+	}
+}
+
+func TestTablesNeverWrap(t *testing.T) {
+	f := newPopulatedCluster(t)
+	createModeratedRoom(f)
+	f.run(80, "ban add mallory --for 2h --reason spam-and-worse")
+	for _, line := range []string{"status", "nick list", "session list", "node list", "setting list", "operator list", "token list", "room list", "ban list", "mute list", "allow list"} {
+		for width := 24; width <= 100; width++ {
+			got := f.run(width, line)
+			for row := range strings.Lines(got.out) {
+				if len(row)-1 > width {
+					t.Fatalf("%s at %d: %q", line, width, row)
+				}
+				if strings.HasSuffix(row, " \n") {
+					t.Fatalf("%s at %d: blanks at the end of %q", line, width, row)
+				}
+			}
+		}
+	}
+}
+
+func TestColorOutputHasSameTextAsPlainOutput(t *testing.T) {
+	f := newEmptyCluster(t)
+	f.status.Quorum = false
+	plain := f.run(80, "status").out
+	color := f.runRequest(Request{Args: []string{"status"}, Width: 80, Color: true}).out
+	if !strings.Contains(color, "\x1b[1munreachable, 6 s\x1b[0m") {
+		t.Errorf("trouble is not bold: %q", color)
+	}
+	if got := strings.NewReplacer("\x1b[1m", "", "\x1b[0m", "").Replace(color); got != plain {
+		t.Errorf("with colour\n%s\nwithout\n%s", got, plain)
+	}
+}
+
+func TestStaleStatusShowsAge(t *testing.T) {
+	f := newEmptyCluster(t)
+	want := f.run(80, "status")
+	expectExactOutput(t, f.run(80, "status --stale"), 0, want.out, "n1's own copy, up to 41 s old\n")
+	want = f.run(80, "status --json")
+	expectExactOutput(t, f.run(80, "status --json --stale"), 0, want.out, "n1's own copy, up to 41 s old\n")
+}

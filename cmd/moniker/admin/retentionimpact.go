@@ -1,0 +1,131 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"moniker/cluster"
+	"moniker/fsm"
+	"moniker/fsm/archival"
+	"moniker/fsm/id"
+	"moniker/fsm/setting"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/render"
+)
+
+// retentionImpact describes the messages that a new retention rule would erase immediately.
+type retentionImpact struct {
+	messages int
+	detail   string // says which messages are erased; may be empty
+	countErr error  // if not nil, the count is only a lower bound
+}
+
+// String returns a phrase such as "erases 3 messages now".
+func (r retentionImpact) String() string {
+	switch {
+	case r.messages > 0:
+		return "erases " + erasedJSON{Messages: r.messages, AtLeast: r.countErr != nil}.formatCount() + " now" + r.detail
+	case errors.Is(r.countErr, context.DeadlineExceeded):
+		return "may erase messages now, which could not be counted within " + render.Ago(countTimeout)
+	case r.countErr != nil:
+		return "may erase messages now, which could not be counted: " + r.countErr.Error()
+	}
+	return "erases 0 messages now"
+}
+
+// ageLimitImpact counts the messages in scope that are older than the retention period. An empty scope.Place selects
+// all places.
+func (c *call) ageLimitImpact(ctx context.Context, scope archival.Span, period id.Duration) (e retentionImpact) {
+	if period == 0 {
+		return e
+	}
+	q := archival.Query{Everywhere: scope.Place == "", Forward: true}
+	if !q.Everywhere {
+		q.Spans = []archival.Span{scope}
+	}
+	c.node.View(func(s *fsm.State) { q.Until = chat.Cutoff(s.Clock(), period) })
+	if q.Until != 0 {
+		e.detail = ", those from before " + timestamp(q.Until).time().Format("2006-01-02 15:04") + " UTC"
+	}
+	gap := c.checkArchiveComplete(ctx)
+	ctx, cancel := context.WithTimeout(ctx, countTimeout)
+	defer cancel()
+	n, err := c.countMessages(ctx, c.config.Stored, q)
+	e.messages, e.countErr = n, cmp.Or(gap, err)
+	return e
+}
+
+// checkArchiveComplete returns archival.ErrIncomplete if this node's archive is missing messages. Such messages
+// cannot be counted here, but a retention rule would still erase them on other nodes, or when they are imported from
+// a backup.
+func (c *call) checkArchiveComplete(ctx context.Context) error {
+	if len(c.localArchiveReport(ctx).Lacks()) > 0 {
+		return archival.ErrIncomplete
+	}
+	return nil
+}
+
+// sizeLimitImpact counts the messages that setting retention.bytes to limit would erase.
+func (c *call) sizeLimitImpact(ctx context.Context, limit int64) retentionImpact {
+	gap := c.checkArchiveComplete(ctx)
+	ctx, cancel := context.WithTimeout(ctx, countTimeout)
+	defer cancel()
+	n, err := cluster.CostOfSize(ctx, c.config.Stored, c.node.View, limit)
+	return retentionImpact{int(n), ", first those of closed rooms, then the oldest of the largest places", cmp.Or(gap, err)}
+}
+
+// countOverMemoryLimit estimates how many messages would be erased by changing a limit on the in-memory history.
+// erases is false if the setting is not such a limit, or if the archive retains the messages.
+func countOverMemoryLimit(s *fsm.State, name setting.Name, limit int64) (n int64, erases bool) {
+	perPlace := name == setting.LimitRoomMessages || name == setting.LimitRoomBytes
+	inBytes := name == setting.LimitRoomBytes || name == setting.LimitAllBytes
+	if s.HasArchive() || !(perPlace || inBytes || name == setting.LimitAllMessages) {
+		return 0, false
+	}
+	used := int64(0)
+	for _, l := range s.Logs() {
+		if perPlace {
+			used = 0
+		}
+		for _, m := range slices.Backward(l.Messages) {
+			if inBytes {
+				used += int64(m.Cost())
+			} else {
+				used++
+			}
+			if used > limit {
+				n++
+			}
+		}
+	}
+	return n, true
+}
+
+// erasedBySizeJSON counts the messages that retention.bytes has erased so far.
+type erasedBySizeJSON struct {
+	Messages int64     `json:"messages"`
+	Last     timestamp `json:"last_at"`
+}
+
+// maxErasedBySize returns the highest number of messages that any node reports as erased by retention.bytes.
+func maxErasedBySize(s cluster.Status) (highest erasedBySizeJSON) {
+	for _, n := range s.Nodes {
+		if e := n.ErasedBySize; e.Messages > highest.Messages {
+			highest = erasedBySizeJSON{e.Messages, timestamp(e.Last)}
+		}
+	}
+	return highest
+}
+
+// erasedBySizeLine returns the `status` line with the number of messages that retention.bytes has erased, or "" if
+// there are none.
+func erasedBySizeLine(s cluster.Status) string {
+	e := maxErasedBySize(s)
+	if e.Messages == 0 {
+		return ""
+	}
+	return fmt.Sprintf("retention.bytes has erased %s so far, last on %s UTC.\n", render.Plural(int(e.Messages), "message"), e.Last.time().Format("2006-01-02 15:04"))
+}

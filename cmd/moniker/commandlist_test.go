@@ -1,0 +1,134 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"moniker/cmd/moniker/app"
+	"moniker/cmd/moniker/cli"
+)
+
+// The commands come from the help texts, so a new command without a script fails this test.
+func TestScriptsRunEveryListedCommand(t *testing.T) {
+	listed, _ := collectHelp(t)
+	if len(listed) < 50 {
+		t.Fatalf("the help texts list only %q", listed)
+	}
+	scripted := scriptedCommands(t)
+	for _, command := range listed {
+		if !anyHasWordPrefix(scripted, command) {
+			t.Errorf("no script in %s runs moniker %s", scriptDir, command)
+		}
+	}
+}
+
+func TestHelpAndManualsMentionOnlyListedCommands(t *testing.T) {
+	const (
+		inText    = `moniker (admin [a-z]+(?: [a-z][a-z-]*)?)`
+		inQuotes  = "`([^`\n]+)`"
+		atPrompt  = `(?m)^n1.*> (\S.*)$` // a command at the demo's prompt
+		inAManual = inQuotes + "|" + atPrompt + "|" + inText
+	)
+	listed, help := collectHelp(t)
+	manuals, err := filepath.Glob("../../docs/*.md")
+	if len(manuals) == 0 {
+		t.Fatal("no pages found:", err)
+	}
+	// The page for bots quotes values of the protocol that look like commands, such as "room deleted".
+	manuals = slices.DeleteFunc(manuals, func(page string) bool { return filepath.Base(page) == "bots.md" })
+	var pages string
+	for _, page := range append(manuals, "../../.github/SECURITY.md", "../../README.md") {
+		pages += readFile(t, page) + "\n"
+	}
+	for pattern, text := range map[string]string{inText: help, inAManual: pages} {
+		found := false
+		for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
+			if command, ok := findAdminCommand(strings.Join(m[1:], ""), listed); ok {
+				found = true
+				if !anyHasWordPrefix(listed, command) {
+					t.Errorf("%s is mentioned, but there is no moniker %s", m[0], command)
+				}
+			}
+		}
+		if !found {
+			t.Errorf("%s finds no admin command", pattern)
+		}
+	}
+}
+
+func readFile(t *testing.T, file string) string {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// collectHelp runs --help recursively, starting at the given command. It returns the leaf commands and the
+// concatenated help texts.
+func collectHelp(t *testing.T, command ...string) (listed []string, texts string) {
+	t.Helper()
+	var out strings.Builder
+	if exit := app.Main(t.Context(), append(slices.Clone(command), "--help"), app.Streams{Out: &out, Err: &out}); exit != cli.Done {
+		t.Fatalf("%s --help: exit status %d\n%s", command, exit, &out)
+	}
+	texts = out.String()
+	_, list, found := strings.Cut(texts, "\nAvailable Commands:\n")
+	if !found {
+		return []string{strings.Join(command, " ")}, texts
+	}
+	list, _, _ = strings.Cut(list, "\n\n")
+	for row := range strings.Lines(list) {
+		if name := strings.Fields(row)[0]; name != "help" {
+			below, more := collectHelp(t, append(slices.Clone(command), name)...)
+			listed, texts = append(listed, below...), texts+more
+		}
+	}
+	return listed, texts
+}
+
+// scriptedCommands returns the arguments of every moniker invocation that a script expects to succeed. It strips
+// --dir and skips invocations with --help.
+func scriptedCommands(t *testing.T) (all []string) {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(scriptDir, "*.txtar"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	line := regexp.MustCompile(`(?m)^(?:retry |start \S+ |eventually '.*' )?moniker (.*)$`)
+	dir := regexp.MustCompile(` --dir \S+`)
+	for _, file := range files {
+		for _, m := range line.FindAllStringSubmatch(readFile(t, file), -1) {
+			if !strings.Contains(m[1], "--help") {
+				all = append(all, dir.ReplaceAllString(m[1], ""))
+			}
+		}
+	}
+	return all
+}
+
+// findAdminCommand returns the admin command that a text mentions, without arguments. The text may
+// leave out "moniker admin", as in "nick list".
+func findAdminCommand(text string, listed []string) (command string, ok bool) {
+	words := strings.Fields(text)
+	words = words[slices.Index(words, "admin")+1:]
+	if len(words) == 0 {
+		return "", false
+	}
+	command = "admin " + words[0]
+	ok = anyHasWordPrefix(listed, command) || regexp.MustCompile(`^(moniker )?admin [a-z]`).MatchString(text)
+	if len(words) > 1 && words[1] == strings.ToLower(words[1]) && !slices.Contains(listed, command) {
+		command += " " + words[1]
+	}
+	return command, ok
+}
+
+// anyHasWordPrefix reports whether any line begins with the given sequence of whole words.
+func anyHasWordPrefix(lines []string, words string) bool {
+	return slices.ContainsFunc(lines, func(line string) bool { return strings.HasPrefix(line+" ", words+" ") })
+}

@@ -1,0 +1,184 @@
+package demo
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/crypto/ssh"
+
+	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/folder"
+	"moniker/sshfront/render"
+)
+
+// welcomeScreen holds the information that the demo prints once the cluster is ready.
+type welcomeScreen struct {
+	dir         string
+	isNew       bool
+	created     time.Time
+	now         time.Time
+	zone        *time.Location
+	names       int
+	messages    int
+	took        time.Duration
+	nodes       []welcomeNode
+	hasUserKeys bool // the user has SSH keys, which were registered as operators
+	hasPrompt   bool
+	hostKey     string
+}
+
+type welcomeNode struct {
+	name   string
+	port   int
+	pid    int
+	leader bool
+}
+
+// setUpUserAccess makes the user an operator, writes the ssh_config and returns the text of the welcome screen.
+func (d *demo) setUpUserAccess(ctx context.Context, viaNode int, s clusterStatus) (string, error) {
+	host, err := d.hostKey(viaNode)
+	if err != nil {
+		return "", err
+	}
+	if err := d.writeSSHConfig(host); err != nil {
+		return "", err
+	}
+	own, err := d.addOperators(ctx, viaNode)
+	if err != nil {
+		return "", err
+	}
+	v := welcomeScreen{
+		dir: d.Dir, isNew: d.plan.isNew, created: d.plan.Made, now: time.Now(), zone: time.Local,
+		hasUserKeys: own, hasPrompt: d.tty != nil, hostKey: ssh.FingerprintSHA256(host),
+	}
+	if !v.isNew {
+		if v.names, v.messages, err = d.countNicksAndMessages(ctx, viaNode); err != nil {
+			return "", err
+		}
+	}
+	for i, n := range d.plan.Nodes {
+		if d.nodes[i].removed {
+			continue
+		}
+		v.nodes = append(v.nodes, welcomeNode{name: n.Name, port: n.SSH, pid: d.nodes[i].pid(), leader: n.Name == s.Leader})
+	}
+	v.took = time.Since(d.startedAt)
+	return v.String(), nil
+}
+
+func (d *demo) countNicksAndMessages(ctx context.Context, viaNode int) (names, messages int, err error) {
+	var all []struct{}
+	if err := d.runStartupAdminJSON(ctx, viaNode, &all, "nick", "list"); err != nil {
+		return 0, 0, err
+	}
+	var rooms []struct{ Messages int }
+	if err := d.runStartupAdminJSON(ctx, viaNode, &rooms, "room", "list"); err != nil {
+		return 0, 0, err
+	}
+	for _, r := range rooms {
+		messages += r.Messages
+	}
+	return len(all), messages, nil
+}
+
+func (d *demo) hostKey(node int) (ssh.PublicKey, error) {
+	path := d.path(d.plan.Nodes[node].Name, folder.HostKeyFile)
+	data, err := readKeyFile(path)
+	if err != nil {
+		return nil, cli.Failf("", "cannot read %s.", cli.Path(path))
+	}
+	signer, err := ssh.ParsePrivateKey(data)
+	if err != nil {
+		return nil, folder.DamagedDemo(path, "it is not an SSH key")
+	}
+	return signer.PublicKey(), nil
+}
+
+// String renders the welcome screen.
+func (s welcomeScreen) String() string {
+	var out strings.Builder
+	line := func(format string, args ...any) { fmt.Fprintf(&out, format+"\n", args...) }
+	first := s.nodes[0]
+	for _, n := range s.nodes {
+		if n.leader {
+			first = n
+		}
+	}
+	dir := cli.QuoteArg(filepath.Clean(s.dir))
+	line("%s on this machine, data in %s %s, ready in %.1f s.", s.nodeCountText(), cli.Path(s.dir), s.dataSummary(), s.took.Seconds())
+	for i, n := range s.nodes {
+		sshCommand := fmt.Sprintf("ssh -p %d alice@127.0.0.1", n.port)
+		if !s.hasUserKeys {
+			sshCommand = fmt.Sprintf("ssh -F %s alice@%s", cli.QuoteArg(filepath.Join(s.dir, configFile)), s.nodes[i].name)
+		}
+		end := ""
+		if n.leader {
+			end = "   leader"
+		}
+		line("  %s   %s   pid %d%s", n.name, sshCommand, n.pid, end)
+	}
+	if s.hasUserKeys {
+		line("Talk   any name will do; your key makes it yours. Open two terminals.")
+		line("Look   %-48s  (your keys may do this)", fmt.Sprintf("ssh -p %d 127.0.0.1 admin nick list", s.nodes[0].port))
+		line("       moniker admin --dir %s status", dir)
+	} else {
+		line("Talk   as alice, bob or mallory: their keys are ready, as you have none.")
+		line("Look   moniker admin --dir %s status", dir)
+	}
+	line("Break  %-20s  %s", fmt.Sprintf("kill -9 %d", first.pid), s.faultHint(first.name))
+	line("Stop   %-20s  names, history and host key stay for next time", "Ctrl-C")
+	line("Check  %s  %s", s.hostKey, s.hostKeyLabel())
+	return out.String()
+}
+
+// faultHint returns the hint shown next to the `kill -9` example. It lists the prompt's commands, or the command that
+// restarts the node if there is no prompt.
+func (s welcomeScreen) faultHint(leader string) string {
+	if !s.hasPrompt {
+		return "and back: moniker serve --dir " + cli.QuoteArg(filepath.Join(s.dir, leader))
+	}
+	at := slices.IndexFunc(s.nodes, func(n welcomeNode) bool { return n.name == leader })
+	number := func(i int) string { return strings.TrimPrefix(s.nodes[i%len(s.nodes)].name, "n") }
+	hint := fmt.Sprintf("or here: kill %[1]s, start %[1]s, pause %[1]s", number(at))
+	if len(s.nodes) > 1 {
+		hint += ", cut " + number(at+1) + ", heal"
+	}
+	return hint
+}
+
+func (s welcomeScreen) dataSummary() string {
+	if s.isNew {
+		return "(new)"
+	}
+	since := render.Style{Zone: s.zone}.Clock(s.created, s.now)
+	return fmt.Sprintf("(%s, %s, since %s)", render.Plural(s.names, "name"), render.Plural(s.messages, "message"), since)
+}
+
+func numberWord(n int) string {
+	numerals := []string{"no", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine"}
+	return numerals[n]
+}
+
+func (s welcomeScreen) nodeCountText() string {
+	w := numberWord(len(s.nodes))
+	w = strings.ToUpper(w[:1]) + w[1:]
+	if len(s.nodes) == 1 {
+		return w + " node"
+	}
+	return w + " nodes"
+}
+
+func (s welcomeScreen) hostKeyLabel() string {
+	switch n := len(s.nodes); n {
+	case 1:
+		return "its host key"
+	case 2:
+		return "host key of both"
+	default:
+		return "host key of all " + numberWord(n)
+	}
+}

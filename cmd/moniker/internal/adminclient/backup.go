@@ -1,0 +1,143 @@
+package adminclient
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+
+	"moniker/cmd/moniker/admin"
+	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/archivetext"
+	"moniker/cmd/moniker/internal/backupdir"
+	"moniker/cmd/moniker/internal/stdio"
+	"moniker/cmd/moniker/socket"
+)
+
+// saveBackup runs `admin backup` and writes the backup to the --to file or to standard output. It returns once the
+// backup is on disk.
+func saveBackup(ctx context.Context, dir string, call socket.Call, s stdio.Streams) (exit int, err error) {
+	to, args, err := extractPathOption(call.Args, "--to", "The file for the backup: --to FILE")
+	if err != nil {
+		return 0, err
+	}
+	call.Args = args
+	if to == "" || to == stdio.StdinPath {
+		return saveBackupToStdout(ctx, dir, call, s)
+	}
+	failed := func(err error) error {
+		return cli.Failf("No backup was saved, and an earlier file of that name is unchanged.", "cannot write %s: %s.", cli.Path(to), cli.Reason(err))
+	}
+	if !signal.Ignored(syscall.SIGHUP) { // cancel on SIGHUP, except under nohup, so that a closed terminal leaves no partial file
+		var stop func()
+		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
+		defer stop()
+	}
+	file, err := backupdir.Create(to)
+	if err != nil {
+		return 0, failed(err)
+	}
+	defer file.Discard()
+	call.Width = 0
+	exit, saveErr, err := receiveBackup(ctx, dir, call, file, file.Commit, s.Err, s.Err)
+	if saveErr != nil {
+		return 0, failed(saveErr)
+	}
+	return exit, err
+}
+
+// saveBackupToStdout requests a backup and writes it to standard output, which must not be a terminal.
+func saveBackupToStdout(ctx context.Context, dir string, call socket.Call, s stdio.Streams) (exit int, err error) {
+	if stdio.IsTerminal(s.Out) { // a terminal that does not report its width looks like a file to the node
+		return 0, admin.BackupToTerminal()
+	}
+	info, commit := statWriter(s.Out), func() error { return nil }
+	regular := info != nil && info.Mode().IsRegular()
+	if regular {
+		commit = s.Out.(*os.File).Sync
+	}
+	var stderrBuf bytes.Buffer
+	progress, sameFile := s.Err, os.SameFile(info, statWriter(s.Err)) // with 2>&1, any notice would corrupt the backup
+	if sameFile {
+		progress = io.Discard
+	}
+	exit, saveErr, err := receiveBackup(ctx, dir, call, s.Out, commit, &stderrBuf, progress)
+	if saveErr != nil {
+		exit, err = 0, &socket.OutputError{Err: saveErr}
+	}
+	succeeded := err == nil && exit == cli.Done
+	if succeeded && regular && info.Mode().Perm()&0o044 != 0 && runtime.GOOS != "windows" {
+		fmt.Fprintf(&stderrBuf, "moniker: other users may read this file, because it has mode %03o.\n  Run chmod 600 on it. To make a private file at once: moniker admin backup --to FILE\n", info.Mode().Perm())
+	}
+	if !succeeded || !sameFile {
+		stderrBuf.WriteTo(s.Err)
+	}
+	return exit, err
+}
+
+// statWriter returns the file info of w, or nil if w is not an open file or pipe.
+func statWriter(w io.Writer) (info os.FileInfo) {
+	if file, ok := w.(*os.File); ok {
+		info, _ = file.Stat()
+	}
+	return info
+}
+
+// receiveBackup streams a backup to out, and calls commit once the backup is complete. It reports the result to the
+// node before the node records the command's outcome. saveErr is the error from writing or committing.
+func receiveBackup(ctx context.Context, dir string, call socket.Call, out io.Writer, commit func() error, errs, progress io.Writer) (exit int, saveErr, err error) {
+	written := &stdio.CheckedWriter{Writer: out}
+	stop := cli.ProgressContext(ctx, progress, func() string { return archivetext.FormatSize(written.Count()) + " written" })
+	committed := false
+	finish := sync.OnceValue(func() error {
+		saveErr = commit()
+		committed = saveErr == nil
+		return saveErr
+	})
+	confirming := call
+	confirming.Args = append(slices.Clone(call.Args), admin.Confirm)
+	var stderrBuf bytes.Buffer
+	exit, err = callNode(ctx, dir, confirming, stdio.Streams{In: &saveAckReader{finish: finish}, Out: written, Err: &stderrBuf})
+	if err == nil && exit == cli.Usage { // a 0.2.0 node does not support admin.Confirm, so retry without it
+		stderrBuf.Reset()
+		exit, err = callNode(ctx, dir, call, stdio.Streams{Out: written, Err: &stderrBuf})
+	}
+	if err == nil && exit == cli.Done {
+		finish()
+	}
+	stop()
+	saveErr = cmp.Or(written.Err, saveErr)
+	if saveErr == nil {
+		stderrBuf.WriteTo(errs)
+	}
+	if committed { // the backup is saved, even if the node has stopped in the meantime
+		return cli.Done, nil, nil
+	}
+	return exit, saveErr, err
+}
+
+// saveAckReader is the standard input of a backup command that uses admin.Confirm. Its first Read commits the backup.
+// It then yields admin.Saved, or the reason why the commit failed.
+type saveAckReader struct {
+	finish func() error
+	answer io.Reader
+}
+
+// Read implements io.Reader.
+func (r *saveAckReader) Read(p []byte) (int, error) {
+	if r.answer == nil {
+		r.answer = strings.NewReader(admin.Saved)
+		if err := r.finish(); err != nil {
+			r.answer = strings.NewReader(cli.Reason(err))
+		}
+	}
+	return r.answer.Read(p)
+}

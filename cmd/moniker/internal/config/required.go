@@ -1,0 +1,60 @@
+package config
+
+import (
+	"cmp"
+	"net"
+
+	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/clierror"
+)
+
+// checkRequiredOptions returns a single error that lists all required options that are missing from c and r.
+func (c Config) checkRequiredOptions(r folder.Record) error {
+	if IsNewNode(r) && !c.Init && c.Join == "" && !c.HasPeers() { // which options are required depends on the start mode
+		return c.NotInClusterError(r)
+	}
+	var all []error
+	for _, o := range []struct{ flag, value, hint string }{
+		{"--dir", c.Dir, "A node stores its data in a folder: --dir DIR"},
+		{"--name", r.Name, "Each node has a name of its own, such as n2: --name NAME"},
+		{"--ssh", r.SSH, "This node's address for users: --ssh HOST:PORT"},
+		{"--peer", r.Peer, "This node's address for other nodes: --peer HOST:PORT"},
+	} {
+		if o.value == "" {
+			all = append(all, clierror.Usage(o.flag+" is missing.", o.hint))
+		}
+	}
+	if c.isSecretMissing() {
+		all = append(all, clierror.Usage("--peers requires a secret: --secret @FILE, or MONIKER_SECRET.", generateSecretHint))
+	}
+	if IsNewNode(r) && c.Join != "" && c.Token == nil {
+		all = append(all, MissingTokenError())
+	}
+	if host, _, err := net.SplitHostPort(r.Peer); err == nil && r.Advertise == "" && IsWildcard(host) && r.Peers == "" {
+		all = append(all, clierror.Usage("other nodes cannot connect to "+r.Peer+".", "Add the address that they can use: --advertise-peer HOST:PORT"))
+	}
+	return clierror.JoinUsage(all...)
+}
+
+func (c Config) isSecretMissing() bool {
+	return c.HasPeers() && c.SecretText == "" && (c.Secret == "" || c.Secret == offValue)
+}
+
+// MissingTokenError returns the error for --join without a token.
+func MissingTokenError() error {
+	return clierror.Usage("--join requires a token.", "On a node of the cluster: moniker admin token create\nThen here: --token @FILE, or MONIKER_TOKEN")
+}
+
+// NotInClusterError returns the error for a new node that was started without --init, --join or --peers. Its hint
+// lists the ways to start a node.
+func (c Config) NotInClusterError(r folder.Record) error {
+	if c.Dir == "" {
+		return clierror.Usage("there is no node to start yet.", "A new chat on this machine: moniker serve --init\n"+
+			"A node that has run before: moniker serve --dir DIR\n"+
+			"A cluster, the same on each machine: moniker serve --dir DIR --peers ADDR,ADDR,ADDR --secret @FILE\n"+
+			"Three nodes to try out: moniker demo")
+	}
+	return clierror.Usage(cmp.Or(r.Name, "the node of "+cli.Path(c.Dir))+" is not in a cluster yet.",
+		"To make a new cluster: --init\nTo join a cluster: --join ADDR --token @FILE\nFor both, the same on all nodes: --peers ADDR,ADDR,ADDR --secret @FILE")
+}

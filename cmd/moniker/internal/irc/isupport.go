@@ -1,0 +1,48 @@
+package irc
+
+import (
+	"cmp"
+	"slices"
+
+	"moniker/fsm/ban"
+	"moniker/fsm/presence"
+	"moniker/fsm/room"
+	"moniker/fsm/setting"
+	"moniker/sshfront/bot/client"
+	rules "moniker/sshfront/nick"
+)
+
+const maxTokens = 13 // max tokens per ISUPPORT line
+
+// sendISupport advertises the supported modes and limits in the 004 and 005 (ISUPPORT) replies.
+func (s *session) sendISupport(hello client.Event) {
+	topic, _ := setting.Define(setting.LimitTopic)
+	tokens := []string{
+		"AWAYLEN=" + formatInt(presence.MaxText),
+		"BOT=B",
+		"CASEMAPPING=ascii",
+		"CHANMODES=" + listModes + ",,," + flagModes,
+		"CHANNELLEN=" + formatInt(room.MaxName), // in bytes, because clients do not recognize a longer name as a channel
+		"CHANTYPES=#",
+		"CHATHISTORY=" + formatInt(maxHistory),
+		"CLIENTTAGDENY=*,-reply,-draft/reply,-draft/react,-draft/unreact",
+		"HOSTLEN=" + formatInt(max(hostSize, len(hostForOwner("guest:")))),
+		"KICKLEN=" + formatInt(ban.MaxReason),
+		"MODES", // no limit on mode changes per line
+		"MSGREFTYPES=msgid,timestamp",
+		"NETWORK=moniker",
+		// NICKLEN counts characters rather than bytes, because weechat reserves NICKLEN bytes in every message. No
+		// text is lost if a nick has more bytes, because each recipient's bridge splits the message again.
+		"NICKLEN=" + formatInt(len("_")+rules.MaxLetters),
+		"PREFIX=(o)@",
+		"TARGMAX=JOIN:,KICK:,LIST:,NAMES:,NOTICE:,PART:,PRIVMSG:,WHOIS:,WHOWAS:",
+		"TOPICLEN=" + formatInt(cmp.Or(int64(hello.MaxTopic), topic.Default)),
+		"USERLEN=" + formatInt(len(userName)),
+		"UTF8MAPPING=rfc8265",
+		"UTF8ONLY",
+	}
+	s.reply("004", serverName, "moniker", "B", flagModes+listModes+"o", listModes+"o")
+	for some := range slices.Chunk(tokens, maxTokens) {
+		s.reply("005", append(some, "are supported by this server")...)
+	}
+}

@@ -1,0 +1,104 @@
+package memlimit
+
+import (
+	"context"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+	"time"
+)
+
+// Each garbage collection scans the whole state and the stacks of all sessions. A node therefore collects less often
+// than Go does by default, as long as this costs little memory.
+const (
+	gcHeadroomBytes = 256 << 20
+	minGCPercent    = 100 // percent of the memory in use; Go's default
+	maxGCPercent    = 400
+)
+
+// An idle node does not need GC headroom. After an idleInterval with no collection and few messages, the node forces
+// a collection and returns memory to the OS, unless there is little to gain. A busy node does not, because the
+// collection would delay messages.
+const (
+	idleInterval    = 10 * time.Second
+	maxIdleMessages = 10 // per idleInterval
+	minTrimPercent  = 20 // percent of the memory in use
+	minTrimBytes    = 8 << 20
+)
+
+// TuneGC adjusts the garbage collector's target percentage to the memory in use, immediately and after each
+// collection. It does nothing if GOGC is set. Call it once per process.
+func TuneGC() {
+	if os.Getenv("GOGC") == "" {
+		retuneGC(processMemoryLimit(os.DirFS("/")))
+	}
+}
+
+func retuneGC(limit int64) {
+	used := readHeapStats().used
+	debug.SetGCPercent(targetGCPercent(used))
+	if limit != unlimited && os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(softMemoryLimit(limit, int64(used)))
+	}
+	runtime.AddCleanup(new(*byte), func(struct{}) { retuneGC(limit) }, struct{}{}) // the object is unreachable, so its cleanup runs after the next collection
+}
+
+// TrimWhenIdle returns unused memory to the OS when the node is idle. It checks every idleInterval until ctx is done,
+// and does nothing if GOGC is set. The messages function returns how many messages the node has applied.
+func TrimWhenIdle(ctx context.Context, messages func() int64) {
+	if os.Getenv("GOGC") != "" {
+		return
+	}
+	var before activityCounters
+	for {
+		select {
+		case <-time.After(idleInterval):
+		case <-ctx.Done():
+			return
+		}
+		h := readHeapStats()
+		now := activityCounters{h.collections, messages()}
+		if h.shouldTrim(before, now) {
+			debug.FreeOSMemory()
+		}
+		before = now
+	}
+}
+
+// activityCounters holds the counters that show whether a node is idle.
+type activityCounters struct {
+	collections uint64
+	messages    int64
+}
+
+// heapStats holds memory statistics from the Go runtime.
+type heapStats struct {
+	used        uint64 // bytes of live heap and stacks at the last collection
+	spare       uint64 // bytes that are free but not returned to the OS, or were allocated since the last collection
+	collections uint64
+}
+
+func readHeapStats() heapStats {
+	s := []metrics.Sample{
+		{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"}, {Name: "/gc/cycles/total:gc-cycles"},
+		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"},
+	}
+	metrics.Read(s)
+	live, held := s[0].Value.Uint64(), s[3].Value.Uint64()+s[4].Value.Uint64()
+	return heapStats{used: live + s[1].Value.Uint64(), spare: held - min(live, held), collections: s[2].Value.Uint64()}
+}
+
+func (h heapStats) shouldTrim(before, now activityCounters) bool {
+	idle := now.collections == before.collections && now.messages-before.messages <= maxIdleMessages
+	return idle && h.spare > max(h.used*minTrimPercent/100, minTrimBytes)
+}
+
+func targetGCPercent(used uint64) int {
+	return int(min(max(100*gcHeadroomBytes/max(used, 1), minGCPercent), maxGCPercent))
+}
+
+// softMemoryLimit returns the value for debug.SetMemoryLimit. The GC percentage alone is not safe, because it reacts
+// to sudden growth one collection late. Half of the process limit is reserved for threads and for growth during a
+// collection, unless the state needs that memory.
+func softMemoryLimit(limit, used int64) int64 { return max(limit/2, used+used/2) }

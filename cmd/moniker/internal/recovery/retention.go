@@ -1,0 +1,57 @@
+package recovery
+
+import (
+	"fmt"
+	"strings"
+
+	"moniker/cmd/moniker/cli"
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/sshfront/amount"
+	"moniker/sshfront/fsmtime"
+)
+
+// retentionCommands holds a state's retention periods in the form of the admin commands that set them. A cluster that
+// starts from an old state has its retention periods cleared, because they would erase the messages that the operator
+// wants back.
+type retentionCommands []string
+
+// listRetentionCommands returns the admin commands that set the retention periods of s. Rooms come first, because a
+// room cannot be given a longer retention period than the cluster has.
+func listRetentionCommands(s *fsm.State) (all retentionCommands) {
+	format := func(age id.Duration) string {
+		return strings.NewReplacer(" ", "", ",", "").Replace(amount.FormatSpan(fsmtime.ToDuration(age)))
+	}
+	for _, r := range s.Rooms().Rooms() {
+		if r.Keeps > 0 {
+			all = append(all, "room keep "+cli.QuoteArg(r.Name)+" "+format(r.Keeps))
+		}
+	}
+	if age := s.Retention().Age; age > 0 {
+		all = append(all, "setting set retention.age "+format(age))
+	}
+	return all
+}
+
+// captureAndClear saves the retention periods of s in the receiver, and then clears them in s.
+func (c *retentionCommands) captureAndClear(s *fsm.State) {
+	*c = listRetentionCommands(s)
+	if len(*c) > 0 {
+		s.ClearAges()
+	}
+}
+
+// reapplyInstructions returns instructions for setting the retention periods again on the node in dir. It returns ""
+// if none were cleared.
+func (c retentionCommands) reapplyInstructions(dir string) string {
+	if len(c) == 0 {
+		return ""
+	}
+	var out strings.Builder
+	out.WriteString("The new cluster has no ages, so that old messages do not expire at its start. To set them again\n" +
+		"when it runs (each command says what it erases):\n")
+	for _, args := range c {
+		fmt.Fprintf(&out, "  moniker admin --dir %s %s\n", cli.QuoteArg(dir), args)
+	}
+	return out.String()
+}

@@ -1,0 +1,387 @@
+package chat
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/clipperhouse/displaywidth"
+
+	"moniker/fsm"
+	"moniker/fsm/bot"
+	"moniker/fsm/id"
+	"moniker/fsm/lease"
+	"moniker/fsm/profile"
+	"moniker/fsm/setting"
+	"moniker/fsm/turn"
+	"moniker/sshfront/fsmtime"
+	"moniker/sshfront/internal/lookup"
+	"moniker/sshfront/internal/online"
+	"moniker/sshfront/internal/ops"
+	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/internal/zone"
+	"moniker/sshfront/lang"
+	"moniker/sshfront/render"
+)
+
+const (
+	maxNamesListed   = 200 // nicknames listed by /names and /who
+	whoisIndent      = 10  // column where the values of /whois start
+	maxWhoisRooms    = 50  // rooms listed by /whois
+	maxWhoisSessions = 5   // sessions listed by /whois
+	renewalSlack     = id.Second / 2
+	localTimeIndent  = 8
+)
+
+// userCommands returns the commands for listing, looking up and ignoring users.
+func userCommands() []Command {
+	return []Command{
+		{
+			Name: "names", Usage: "[#ROOM]", NeedsPlace: hasNoRoomArg,
+			Reads:    always,
+			Help:     "list who is connected in this room, or in another room of yours. The first 200 are named, all are counted",
+			Run:      runNames,
+			Complete: completeOwnRoom,
+			Also:     []string{"members"},
+			Synonyms: []string{"n"},
+		},
+		{
+			Name:  "who",
+			Reads: always,
+			Help: "list everybody who is connected, in any room: since when, on which nodes, and for how long they are away. The first 200 are " +
+				"named, all are counted. For one room: /names",
+			Run:  runWho,
+			Also: []string{"users", "online"},
+		},
+		{
+			Name: "whois", Usage: "[NAME]", MaxWords: 2,
+			Reads: always,
+			Help: "show whether the owner of NAME is connected, away or gone, their rooms and their key, and for how long the name is " +
+				"theirs. Without NAME, show yourself",
+			Run:      runWhois,
+			Complete: completeNick,
+			Also:     []string{"finger", "seen"},
+			Synonyms: []string{"whoami"},
+		},
+		{
+			Name: "ignore", Usage: "[NAME]",
+			Reads: hasNoArgs,
+			Help: "hide all that the owner of NAME writes and does, under any name and on any node. They are not told. Without NAME, list whom " +
+				"you ignore. At most {limit.ignored} users",
+			Run:      runIgnore,
+			Complete: completeNick,
+			Also:     []string{"block"},
+			Synonyms: []string{"silence", "squelch"},
+		},
+		{
+			Name: "unignore", Usage: "NAME", MaxWords: 2, // a nickname and its key, as /ignore lists them
+			Help:     "show again what NAME writes. /history then has what was hidden, too",
+			Run:      runUnignore,
+			Complete: completeIgnored,
+			Also:     []string{"unblock"},
+		},
+	}
+}
+
+func runNames(c Call) Outcome {
+	place := c.Place
+	if c.With != "" && c.Args == "" {
+		return answer(c.staleNote() + Alone(c))
+	}
+	if c.Args != "" {
+		var err error
+		if place, err = ops.ParseRoom(c.Args); err != nil {
+			return refuse(c.Lang.Error(err))
+		}
+	}
+	if !c.actor().IsIn(place) {
+		return refuse(notInRoomText(c, place))
+	}
+	connected := c.actor().ConnectedTo(place)
+	if len(connected) == 0 {
+		return answer(c.staleNote() + c.Lang.Text("%s, 0: nobody is connected.", place))
+	}
+	listed := make([]string, len(connected)) // only the entries that will be shown are filled in
+	c.View(func(st *fsm.State) {
+		for i, n := range connected[:min(len(connected), maxNamesListed)] {
+			listed[i] = withStatusLabels(c.Lang, st, cmp.Or(st.Lease().Row(n.Key).Display, n.Key), n.Owner) // the nickname may have been released in the meantime
+		}
+	})
+	head := c.Lang.Text("%s, %s: ", place, texts.FormatCount(len(connected)))
+	return answer(c.staleNote() + wrapItems(c.Width, 0, head, texts.TruncateList(c.Lang, maxNamesListed, listed), c.listSeparator()))
+}
+
+// withStatusLabels appends the applicable guest, bot and away labels to a nickname.
+func withStatusLabels(l lang.Lang, st *fsm.State, name string, who id.Identity) string {
+	a, isAway := ops.AbsenceOf(st, who)
+	switch {
+	case isAway && who.Guest():
+		return l.Text("%s (guest, %s)", name, a.Brief())
+	case isAway && isBot(st, who):
+		return l.Text("%s (bot, %s)", name, a.Brief())
+	case isAway:
+		return l.Text("%s (%s)", name, a.Brief())
+	}
+	return withGuestOrBotLabel(l, name, who, isBot(st, who))
+}
+
+// HereIn returns the sorted nicknames of a room's connected members, with labels for guests and bots.
+func HereIn(l lang.Lang, st *fsm.State, place string) (all []string) {
+	for _, n := range ops.ConnectedNicksIn(st, place) {
+		all = append(all, withGuestOrBotLabel(l, st.Lease().Row(n.Key).Display, n.Owner, isBot(st, n.Owner)))
+	}
+	return all
+}
+
+func runWho(c Call) Outcome {
+	all := online.Names(c.View, nil)
+	var rows [][]string
+	for _, u := range c.actor().Users(all[:min(len(all), maxNamesListed)]) {
+		rows = append(rows, whoRow(c.Lang, u))
+	}
+	text := c.formatTable([]render.Column{{Title: c.Lang.Text("NAME")}, {Title: c.Lang.Text("CONNECTED"), Right: true}, {Title: c.Lang.Text("NODES")}, {Title: c.Lang.Text("AWAY")}}, rows)
+	if more := len(all) - maxNamesListed; more > 0 {
+		text += "\n" + c.Lang.Text("and %s more", texts.FormatCount(more))
+	}
+	return answer(c.staleNote() + text)
+}
+
+// whoRow returns a user's row in the /who table: nickname, time connected, nodes and time away.
+func whoRow(l lang.Lang, u ops.ListedUser) []string {
+	var nodes []string
+	for _, s := range u.Sessions {
+		nodes = append(nodes, s.Node)
+	}
+	slices.Sort(nodes)
+	away := ""
+	if u.Away != nil {
+		away = texts.RoundedDuration(id.Duration(*u.Away) * id.Millisecond).In(l)
+	}
+	return []string{withGuestOrBotLabel(l, u.Nick, u.Owner, u.Bot), texts.RoundedDuration(u.ConnectedFor).In(l), strings.Join(slices.Compact(nodes), ", "), away}
+}
+
+// Silence returns the time since the session's node last renewed its lease, or zero if the renewal is not overdue.
+func Silence(st *fsm.State, sid id.Session) id.Duration {
+	inc, _ := st.Lease().Incarnation(sid.Incarnation)
+	return overdueRenewalAge(st, inc, renewalSlack)
+}
+
+// overdueRenewalAge returns the time since an incarnation last renewed its lease. It returns zero unless the renewal
+// is more than slack overdue. Renewals are due every third of the lease's TTL.
+func overdueRenewalAge(st *fsm.State, inc lease.Incarnation, slack id.Duration) id.Duration {
+	silent := st.Time().Sub(inc.Renewed)
+	if silent <= st.Settings().Span(setting.LeaseTTL)/fsm.RenewalsPerTTL+slack {
+		return 0
+	}
+	return silent
+}
+
+// whoisInfo holds the data that /whois shows for a nickname.
+type whoisInfo struct {
+	lease.Status
+	now         id.Time
+	holdPeriods lease.Keep
+	present     bool
+	noAccess    bool
+	key         id.Fingerprint
+	leftAt      id.Wall       // when the owner disconnected; zero if unknown
+	sessions    []sessionInfo // the newest first
+	rooms       []string
+	profile     profile.Row
+	away        ops.Absence
+	isAway      bool
+	clock       id.Wall // current wall-clock time
+	ignored     bool    // the caller ignores the owner
+	muted       bool    // see fsm.State.Hushed
+	keyCount    int     // number of keys that the owner has
+	bot         bot.Bot
+	isBot       bool
+}
+
+// sessionInfo describes one session in the output of /whois.
+type sessionInfo struct {
+	node      string
+	since     id.Time
+	wall      id.Wall
+	silentFor id.Duration // see overdueRenewalAge
+}
+
+func runWhois(c Call) Outcome {
+	if len(c.words) == 2 && !strings.EqualFold(c.words[0], c.words[1]) { // IRC users repeat the nickname to see the idle time
+		return c.refusef("/whois takes one name at a time.")
+	}
+	name := c.Nick.Display
+	if c.Args != "" {
+		name = c.words[0]
+	}
+	owned, err := c.actor().OwnerOrSimilar(name)
+	if err != nil {
+		return refuse(c.Lang.Error(err))
+	}
+	return answer(c.staleNote() + Describe(c, owned))
+}
+
+// Describe returns the /whois output for a nickname that has an owner.
+func Describe(c Call, owned lease.Status) string {
+	n := whoisInfo{Status: owned}
+	c.View(func(st *fsm.State) { n.loadFromState(c, st) })
+	return n.format(c)
+}
+
+// loadFromState fills in n from the state.
+func (n *whoisInfo) loadFromState(c Call, st *fsm.State) {
+	asker := c.Who
+	n.profile = st.Profiles().Of(n.Owner)
+	n.clock = st.Clock()
+	n.ignored = st.Profiles().Of(asker).Ignoring(n.Owner)
+	n.away, n.isAway = c.actor().AbsenceFor(st, n.Owner)
+	n.muted = st.Hushed(c.Place, n.Owner, asker)
+	n.now, n.present = st.Time(), online.Connected(st, n.Owner)
+	n.holdPeriods = lease.Keep{Grace: st.Settings().Span(setting.LeaseGrace), Reserved: st.Settings().Span(setting.RegistrationTTL)}
+	if log := st.OwnerLog().Of(n.Key); len(log) == 0 || log[len(log)-1].Kind != turn.Reserved || log[len(log)-1].Why != turn.ByOperator {
+		p, _ := st.People().Get(n.Owner) // skipped after an operator's reservation, which also sets this last-seen time
+		n.leftAt = p.Wall
+	}
+	n.noAccess = online.IsLockedOut(st, n.Owner)
+	n.key = lookup.DisplayKey(st, n.Owner)
+	n.keyCount = len(st.Keys().Of(n.Owner))
+	n.bot, n.isBot = st.Bots().Get(n.Owner)
+	for _, name := range st.Rooms().Of(n.Owner) {
+		if st.Sees(name, asker) {
+			n.rooms = append(n.rooms, name)
+		}
+	}
+	for _, sid := range st.Lease().Connections(n.Live) {
+		row, _ := st.Lease().Session(sid)
+		inc, _ := st.Lease().Incarnation(sid.Incarnation)
+		n.sessions = append(n.sessions, sessionInfo{st.NodeName(sid.Incarnation), row.Since, row.Wall, overdueRenewalAge(st, inc, renewalSlack)})
+	}
+	slices.SortStableFunc(n.sessions, func(a, b sessionInfo) int { return cmp.Compare(b.since, a.since) })
+}
+
+func (n *whoisInfo) format(c Call) string {
+	rows := []string{wrapItems(c.Width, whoisIndent, n.Display+"   ", render.Words(n.presenceText(c)), " ")}
+	words := func(label, text string) {
+		if text != "" {
+			rows = append(rows, wrapItems(c.Width, whoisIndent, label, render.Words(text), " "))
+		}
+	}
+	if n.isBot {
+		words(c.Lang.Text("  bot     "), n.botText(c))
+	}
+	if !n.muted {
+		words(c.Lang.Text("  called  "), n.profile.Get(profile.Pronouns))
+		words(c.Lang.Text("  bio     "), n.profile.Get(profile.Bio))
+	}
+	if n.ignored {
+		words("  ", c.Lang.Text("ignored by you; /unignore %s ends it", n.Display))
+	}
+	if len(n.sessions) > 0 {
+		rows = append(rows, wrapItems(c.Width, whoisIndent, c.Lang.Text("  here    "), n.sessionTexts(c), c.Lang.Text("; ")))
+	}
+	if len(n.rooms) > 0 {
+		rows = append(rows, wrapItems(c.Width, whoisIndent, c.Lang.Text("  rooms   "), texts.TruncateList(c.Lang, maxWhoisRooms, n.rooms), c.listSeparator()))
+	}
+	rows = []string{n.addLocalTime(c, strings.Join(rows, "\n")), wrapItems(c.Width, whoisIndent, c.Lang.Text("  key     "), n.keyText(c), " ")}
+	words(c.Lang.Text("  name    "), n.leaseText(c))
+	return strings.Join(rows, "\n")
+}
+
+// botText lists the commands that a bot offers.
+func (n *whoisInfo) botText(c Call) string {
+	var names []string
+	for _, cmd := range n.bot.Commands {
+		if OfferRefusal(cmd.Name) == "" {
+			names = append(names, "/"+cmd.Name)
+		}
+	}
+	if len(names) == 0 {
+		return c.Lang.Text("without commands")
+	}
+	return c.Lang.Text("offers %s", strings.Join(names, " "))
+}
+
+// presenceText describes whether the owner is connected, away or offline.
+func (n *whoisInfo) presenceText(c Call) string {
+	switch {
+	case n.noAccess:
+		return c.Lang.Text("has no access to this server")
+	case !n.present && n.leftAt == 0:
+		return c.Lang.Text("not connected")
+	case !n.present:
+		return c.Lang.Text("not connected, left at %s", c.actor().DayAndClock(n.leftAt))
+	case !n.isAway:
+		return c.Lang.Text("connected")
+	case n.away.Text == "":
+		return c.Lang.Text("%s, since %s", n.away.Brief(), c.formatTime(n.away.Wall))
+	}
+	return c.Lang.Text("%s, since %s: %s", n.away.Brief(), c.formatTime(n.away.Wall), n.away.Text)
+}
+
+func (n *whoisInfo) sessionTexts(c Call) (all []string) {
+	for _, s := range n.sessions[:min(len(n.sessions), maxWhoisSessions)] {
+		text := c.Lang.Text("%s since %s (%s)", s.node, c.formatTime(s.wall), texts.RoundedDuration(n.now.Sub(s.since)))
+		if s.silentFor > 0 {
+			text = c.Lang.Text("%s, last heard %s ago", text, texts.RoundedDuration(s.silentFor))
+		}
+		all = append(all, text)
+	}
+	if more := len(n.sessions) - len(all); more > 0 {
+		all = append(all, c.Lang.Text("and %s more", texts.FormatCount(more)))
+	}
+	return all
+}
+
+// addLocalTime appends the owner's local time to text if their time zone is set. The time goes on the last line if it
+// fits, and otherwise on a new line.
+func (n *whoisInfo) addLocalTime(c Call, text string) string {
+	name, set := n.profile.Own(profile.Zone)
+	z, err := zone.Location(name)
+	if !set || err != nil {
+		return text
+	}
+	local := c.Lang.Text("local time %s", fsmtime.ToTime(n.clock).In(z).Format("15:04"))
+	last := text[strings.LastIndexByte(text, '\n')+1:]
+	if c.Width == 0 || displaywidth.String(last)+localTimeIndent+displaywidth.String(local) <= c.Width {
+		return text + strings.Repeat(" ", localTimeIndent) + local
+	}
+	return text + "\n  " + local
+}
+
+// keyText returns one of the owner's key fingerprints, followed by the number of keys if there are several.
+func (n *whoisInfo) keyText(c Call) []string {
+	if n.Owner.Guest() {
+		return render.Words(c.Lang.Text("none: a guest"))
+	}
+	if n.keyCount > 1 {
+		return []string{string(n.key), c.Lang.Text("one of %s", texts.FormatCount(n.keyCount))}
+	}
+	return []string{string(n.key)}
+}
+
+// leaseText describes when the nickname expires.
+func (n *whoisInfo) leaseText(c Call) string {
+	switch left := n.Until.Sub(n.now); {
+	case n.Team:
+		return c.Lang.Text("of the team, does not expire (token %s)", n.Token)
+	case n.State == lease.Reserved:
+		return c.Lang.Text("registered, kept for %s more unless its owner returns (token %s)", texts.RoundedDuration(left), n.Token)
+	case n.Registered:
+		return c.Lang.Text("registered, kept for %s after each visit (token %s)", texts.RoundedDuration(n.holdPeriods.Reserved), n.Token)
+	case n.State == lease.Grace:
+		return c.Lang.Text("not registered, free in %s unless its owner returns (token %s)", texts.ExactDuration(left), n.Token)
+	case n.holdPeriods.Grace == 0 || n.Owner.Guest():
+		return c.Lang.Text("not registered, free when its owner leaves (token %s)", n.Token)
+	}
+	return c.Lang.Text("not registered, kept for %s after its owner leaves (token %s)", texts.RoundedDuration(n.holdPeriods.Grace), n.Token)
+}
+
+// AbsenceIn returns a user's away status, such as "away 9 min", and the time until that text changes. The text is
+// empty if the user is not away.
+func AbsenceIn(l lang.Lang, st *fsm.State, who id.Identity) (text string, changes id.Duration) {
+	a, isAway := ops.AbsenceOf(st, who)
+	if !isAway {
+		return "", 0
+	}
+	return a.Brief().In(l), id.Minute - a.Duration%id.Minute
+}

@@ -1,0 +1,201 @@
+// Package chathistory reads the message history on behalf of a user. It is the only front-end package that queries
+// the archive. A Cursor pages through messages, Reader.Get fetches them by ID, and Missing describes the messages
+// that could not be returned.
+//
+//   - The user's permissions are checked against the state both before and after each read.
+//   - A page is served from memory if it is known to be complete there, and otherwise from the archive. An expensive
+//     search tries the archive first.
+//   - If the archive does not answer, the page contains the in-memory messages and reports the error.
+//   - The work and the time for a page are bounded, and the state's lock is not held during the scan.
+package chathistory
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"moniker/fsm"
+	"moniker/fsm/archival"
+	"moniker/fsm/history"
+	"moniker/fsm/id"
+	"moniker/fsm/profile"
+	"moniker/fsm/room"
+)
+
+const (
+	archiveTimeout = 5 * time.Second // for reading one page
+	itemsPerLock   = 256             // places or rows to process before releasing the state's lock
+)
+
+// Archive stores all messages of the cluster, including those that are no longer in memory. It does not check
+// permissions.
+type Archive interface {
+	// Select returns a page of rows that reflects every change that was visible in View before the call. It reads
+	// from disk and may block, so it must not be called inside View. If it fails, only the in-memory messages are
+	// available.
+	Select(context.Context, archival.Query) (archival.Page, error)
+}
+
+// Reader reads the history on behalf of one user. Its methods take the state's lock, so the caller must not hold it.
+type Reader struct {
+	View    func(func(*fsm.State))
+	Archive Archive // if nil, only in-memory messages are available
+	Who     id.Identity
+
+	Ignored bool // include messages from ignored users
+
+	// Versions makes the reader fetch all rows from the archive, because only the archive records which event last
+	// changed a message. If a read falls back to memory, each row's Version equals its ID, and the read reports
+	// Unavailable or NoArchive.
+	Versions bool
+}
+
+// page is the result of one read from memory or the archive.
+type page struct {
+	archival.Page
+
+	// err is set if the page may have needed the archive but holds only in-memory messages. Floors then shows where
+	// older messages may have been evicted from memory.
+	err error
+}
+
+// SpansOf returns spans that cover the entire history of the given places.
+func SpansOf(places ...string) []archival.Span {
+	spans := make([]archival.Span, len(places))
+	for i, place := range places {
+		spans[i].Place = place
+	}
+	return spans
+}
+
+// readPage returns one page, which may be short or empty even if more pages follow. It reads only the spans that the
+// user may read, and nothing from before a room was created. q.Everywhere selects all of the user's rooms and
+// conversations, and a non-empty q.Partner selects all of their conversations.
+func (r Reader) readPage(q archival.Query) page {
+	view := r.newMemoryView(q)
+	var p page
+	scanned := view.mayBeComplete() && !view.isExpensiveSearch()
+	if scanned {
+		p.Page = view.scan()
+		if view.isCompleteUpTo(p.Next) {
+			return r.filterReadable(p)
+		}
+	}
+	p.err = archival.ErrNone
+	if view.archived {
+		ctx, cancel := context.WithTimeout(context.Background(), archiveTimeout)
+		defer cancel()
+		var all archival.Page
+		all, p.err = r.Archive.Select(ctx, view.query)
+		if p.err == nil {
+			return r.filterReadable(page{Page: all})
+		}
+	}
+	if !scanned {
+		p.Page = view.scan()
+		if view.mayBeComplete() && view.isCompleteUpTo(p.Next) {
+			return r.filterReadable(page{Page: p.Page})
+		}
+	}
+	p.Floors = view.floors
+	return r.filterReadable(p)
+}
+
+// Count returns the number of messages that match q and are not deleted. If exact is false, the number is a lower
+// bound. Count reveals no message contents, so it leaves permission checks to the caller.
+func (r Reader) Count(q archival.Query) (n int, exact bool) {
+	ctx, cancel := context.WithTimeout(context.Background(), maxTime)
+	defer cancel()
+	q.For = r.Who
+	archived := fsm.Query(r.View, func(st *fsm.State) bool { return r.Archive != nil && st.HasArchive() })
+	n, err := q.Count(func(q archival.Query) (archival.Page, error) {
+		if !archived {
+			return archival.Page{}, archival.ErrNone
+		} else if err := ctx.Err(); err != nil {
+			return archival.Page{}, err
+		}
+		return r.Archive.Select(ctx, q)
+	}, func() []archival.Log {
+		return fsm.Query(r.View, func(st *fsm.State) []archival.Log { return st.Logs() })
+	})
+	return n, err == nil
+}
+
+// Messages extracts the message from each row.
+func Messages(rows []archival.Row) []history.Message {
+	all := make([]history.Message, len(rows))
+	for i := range rows {
+		all[i] = rows[i].Message
+	}
+	return all
+}
+
+// filterReadable removes the rows that the user may not read according to the newest state. If a room was recreated
+// during the read, the rows of the earlier room are removed too.
+func (r Reader) filterReadable(p page) page {
+	rows := p.Rows[:0]
+	for some := range slices.Chunk(p.Rows, itemsPerLock) {
+		r.View(func(st *fsm.State) {
+			prefs := st.Profiles().Of(r.Who)
+			for _, row := range some {
+				if span, may := st.Readable(r.Who, row.Place); may && row.ID.After(span.After) && (r.Ignored || !prefs.Ignoring(row.From)) {
+					row.Reactions = VisibleReactions(row.Reactions, prefs)
+					rows = append(rows, row)
+				}
+			}
+		})
+	}
+	p.Rows = rows
+	var floors []archival.Floor
+	for some := range slices.Chunk(p.Floors, itemsPerLock) {
+		r.View(func(st *fsm.State) {
+			for _, f := range some {
+				if !r.isOrphanedConversation(st, f.Place) {
+					floors = append(floors, f)
+				}
+			}
+		})
+	}
+	p.Floors = floors
+	return p
+}
+
+// isOrphanedConversation reports whether a place is a conversation with a user who no longer exists, such as a guest
+// who has left. Such a conversation ends with that user, so its messages do not count as missing.
+func (r Reader) isOrphanedConversation(st *fsm.State, place string) bool {
+	one, other, private := room.Partners(place)
+	if other == r.Who {
+		other = one
+	}
+	_, known := st.People().Get(other)
+	return private && !known
+}
+
+// Said is a message together with the place where it was posted.
+type Said struct {
+	Place string
+	history.Message
+}
+
+// MessagesWithPlaces extracts the message and the place from each row.
+func MessagesWithPlaces(rows []archival.Row) []Said {
+	all := slices.Grow([]Said(nil), len(rows))
+	for i := range rows {
+		all = append(all, Said{Place: rows[i].Place, Message: rows[i].Message})
+	}
+	return all
+}
+
+// VisibleReactions filters out the reactions of users whom the reader ignores. It does not modify its input.
+func VisibleReactions(all []history.Reaction, reader profile.Row) (visible []history.Reaction) {
+	if len(reader.Ignores) == 0 {
+		return all
+	}
+	for _, r := range all {
+		r.Who = slices.DeleteFunc(slices.Clone(r.Who), reader.Ignoring)
+		if len(r.Who) > 0 {
+			visible = append(visible, r)
+		}
+	}
+	return visible
+}

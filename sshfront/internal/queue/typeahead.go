@@ -1,0 +1,89 @@
+package queue
+
+import (
+	"slices"
+	"time"
+
+	"moniker/sshfront/chat"
+	"moniker/sshfront/resume"
+	"moniker/sshfront/safe"
+)
+
+// HoldBackIfAmbiguous returns an entered line to the prompt if the user may have intended it for a different
+// recipient, and reports whether it did so. title is the title of the current place. Lines that follow a command to
+// switch places are not ambiguous, because the command names their place.
+func (q *Queue) HoldBackIfAmbiguous(l chat.Line, title string) bool {
+	inDoubt, beforeChange := q.placeGuard.finishLine(), q.contextChange.finishLine()
+	switch {
+	case q.holdBackPastedLine(l), beforeChange && q.holdBackReply(l):
+		return true
+	case q.placeGuard.isResetBy(l):
+		q.recordExplicitMove()
+	case inDoubt && actsOnPlace(l):
+		if q.ReturnOrRefuse(l.Typed) {
+			q.showHoldReason(title)
+		}
+		q.placeGuard.window.openUntilRead()
+		return true
+	}
+	return false
+}
+
+// recordExplicitMove records that the user has asked to switch places, so that the following lines are not held back.
+func (q *Queue) recordExplicitMove() {
+	q.placeGuard.reset()
+	q.paste.reset()
+}
+
+func (q *Queue) windows() []*typeAheadWindow {
+	return []*typeAheadWindow{&q.placeGuard.window, &q.paste.window, &q.contextChange}
+}
+
+// RequestReceipts asks the client to acknowledge its output if a type-ahead window is waiting for that.
+// afterOutputReceived must call its argument once the client has received all output so far.
+func (q *Queue) RequestReceipts(whenReceived func(func())) {
+	var asking []*typeAheadWindow
+	for _, w := range q.windows() {
+		if w.beginReceiptRequest() {
+			asking = append(asking, w)
+		}
+	}
+	if len(asking) == 0 {
+		return
+	}
+	whenReceived(func() { // The windows share one request, because a connection allows only one in flight.
+		for _, w := range asking {
+			w.onReceipt()
+		}
+	})
+}
+
+// IsInputPaused reports whether reading input must wait until the client has acknowledged its output. The pause ends
+// by NextDeadline at the latest.
+func (q *Queue) IsInputPaused() bool {
+	return slices.ContainsFunc(q.windows(), (*typeAheadWindow).pausesInput)
+}
+
+// TypeAheadState returns the state that decides which lines are held back, so that the "moniker chat" client can
+// carry it to another node.
+func (q *Queue) TypeAheadState() resume.Ahead {
+	d, p := &q.placeGuard, &q.paste
+	unseen := d.window.state()
+	unseen.Open = unseen.Open || q.lostPlace.isUnnoticed(time.Now())
+	return resume.Ahead{
+		Doubt: unseen, Why: byte(d.reason), Next: d.holdNextLine,
+		Paste: p.window.state(), Address: p.address, Surely: p.isText,
+		News: q.contextChange.state(), Reply: q.blindReply,
+	}
+}
+
+// RestoreTypeAheadState restores the state that TypeAheadState returned on another node.
+func (q *Queue) RestoreTypeAheadState(saved resume.Ahead) {
+	d, p := &q.placeGuard, &q.paste
+	d.window.restore(saved.Doubt)
+	d.reason, d.holdNextLine = holdReason(saved.Why), saved.Next
+	p.window.restore(saved.Paste)
+	p.address, p.isText = safe.Line(saved.Address), saved.Surely
+	q.contextChange.restore(saved.News)
+	q.blindReply = saved.Reply
+}

@@ -1,0 +1,80 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"moniker/test/chaos/record"
+	"moniker/test/chaos/report"
+	"moniker/test/chaos/verdict"
+)
+
+// checkRun checks a run against all invariants. It returns a non-nil error if the run is inconclusive, for example
+// because it had too little traffic or an invariant could not be decided or checked.
+func checkRun(run *record.Run, artifacts string) (findings []report.Finding, inconclusive error) {
+	inconclusive = verdict.CheckConclusive(run)
+	findings = verdict.CheckInvariants(run, artifacts)
+	for _, f := range findings {
+		if f.Undecided || f.Unchecked {
+			inconclusive = errors.Join(inconclusive, fmt.Errorf("%s: %s", f.Law, f.What))
+		}
+	}
+	return findings, inconclusive
+}
+
+// exitStatus returns the exit status for the results of checkRun.
+func exitStatus(findings []report.Finding, inconclusive error) int {
+	switch {
+	case slices.ContainsFunc(findings, report.Finding.Broken):
+		return exitViolated
+	case inconclusive != nil:
+		return exitInvalid
+	}
+	return exitOK
+}
+
+// checkRecordedRun loads the record of an earlier run, checks it again and rewrites its report.
+func checkRecordedRun(path string) (int, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return exitInvalid, err
+	}
+	defer f.Close()
+	run, err := record.Parse(f)
+	if err != nil {
+		return exitInvalid, err
+	}
+	dir := filepath.Dir(path)
+	findings, inconclusive := checkRun(run, dir)
+	for _, f := range findings {
+		fmt.Println(formatFinding(f))
+	}
+	if inconclusive != nil {
+		fmt.Println("This run is inconclusive:", inconclusive)
+	}
+	return exitStatus(findings, inconclusive), writeReport(dir, run, findings, inconclusive)
+}
+
+// writeReport writes the HTML page into the run's report directory.
+func writeReport(dir string, run *record.Run, findings []report.Finding, inconclusive error) error {
+	p := report.Page{Run: run, Findings: findings, Inconclusive: inconclusive}
+	logs, _ := filepath.Glob(filepath.Join(dir, "logs", "*"))
+	for _, l := range logs {
+		if info, err := os.Stat(l); err == nil && info.Mode().IsRegular() {
+			p.Logs = append(p.Logs, "logs/"+filepath.Base(l))
+		}
+	}
+	return writeFile(filepath.Join(dir, "index.html"), p.Write)
+}
+
+func writeFile(path string, write func(io.Writer) error) error {
+	f, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(write(f), f.Close())
+}

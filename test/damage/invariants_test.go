@@ -1,0 +1,208 @@
+package damage
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"moniker/fsm"
+	"moniker/fsm/archival"
+	"moniker/fsm/id"
+	"moniker/test/sim"
+)
+
+type invariant string
+
+const (
+	copiesAreServed         invariant = "a readable copy is served"
+	erasedStaysGone         invariant = "nothing erased is served"
+	missingDataIsReported   invariant = "a lack is reported"
+	noFalseAlarm            invariant = "only a lack is reported"
+	onlyOperatorAcceptsLoss invariant = "only an operator accepts a loss"
+	badRowHidesNoOthers     invariant = "a bad row hides no other"
+	repairsTerminate        invariant = "repairs and commands end"
+)
+
+// importPropagationTime is the time that the other nodes get to learn the erasures of an import.
+const importPropagationTime = 10 * time.Second
+
+// recordViolation records err as a violation of the given invariant, unless err is nil.
+func (h *harness) recordViolation(l invariant, err error) {
+	if err != nil && h.violations[l] == "" {
+		h.violations[l] = err.Error()
+		h.logf("BROKEN: %s: %v", l, err)
+	}
+}
+
+// queryCase is a query, and the messages that it must find.
+type queryCase struct {
+	name  string
+	query archival.Query
+	finds func(*message) bool
+}
+
+// queryCases returns queries that use each index of the file.
+func (h *harness) queryCases() []queryCase {
+	hasNeedle := func(r *archival.Row) bool { return strings.Contains(r.Text, needle) }
+	all := []queryCase{
+		{"the export", archival.Query{Everywhere: true}, func(*message) bool { return true }},
+		{"a search", archival.Query{Everywhere: true, Terms: []string{needle}, Match: hasNeedle}, func(m *message) bool {
+			return strings.Contains(m.newest().text, needle)
+		}},
+	}
+	seen := map[string]bool{}
+	for _, m := range h.model.messages {
+		if !seen[m.place] {
+			seen[m.place] = true
+			all = append(all, queryCase{"the history of " + m.place, archival.Query{Spans: []archival.Span{{Place: m.place}}}, func(o *message) bool {
+				return o.place == m.place
+			}})
+		}
+		if m.to != "" && !seen[string(m.to)] {
+			seen[string(m.to)] = true
+			all = append(all, queryCase{"the conversations of " + string(m.to), archival.Query{Partner: m.to.identity()}, func(o *message) bool {
+				return o.to == m.to || (o.to != "" && o.from == m.to)
+			}})
+		}
+	}
+	return all
+}
+
+// ranksInState returns the revision of each message that a node's state machine knows.
+func (h *harness) ranksInState(n *sim.Node) map[*message]revisionRank {
+	known := map[*message]revisionRank{}
+	var logs []archival.Log
+	n.View(func(s *fsm.State) { logs = s.Logs() })
+	for _, l := range logs {
+		for _, kept := range l.Messages {
+			m := h.model.find(kept.ID)
+			known[m] = m.rankOf(kept)
+		}
+	}
+	for _, m := range h.model.messages {
+		if m.forgotten {
+			known[m] = rankErased
+		}
+	}
+	return known
+}
+
+// verifyQueries runs all query cases on a node, and checks that no returned row has erased text. It returns an error
+// if a query fails or misses a wanted message.
+func (h *harness) verifyQueries(n *sim.Node, wanted func(*message) bool) (failure error) {
+	state, ctx := h.ranksInState(n), h.repairContext()
+	for _, qc := range h.queryCases() {
+		shown := map[*message]revisionRank{}
+		q := qc.query
+		q.Limit = 100
+		for more := true; more; {
+			p, err := n.Archive().Select(ctx, q)
+			if err != nil && failure == nil {
+				failure = fmt.Errorf("fails in %s: %w", qc.name, err)
+			}
+			for _, r := range slices.DeleteFunc(p.Rows, isPlaceholder) {
+				m := h.model.find(r.ID)
+				if m == nil || m.rankOf(r.Message) == 0 {
+					h.t.Fatalf("%s shows a message that was never sent: %+v", n.Name, r)
+				}
+				shown[m] = m.rankOf(r.Message)
+				if known := max(m.required, state[m]); !h.disks[n].invisible && isErased(m, shown[m], known) {
+					h.recordViolation(erasedStaysGone, fmt.Errorf("%s shows revision %d of %v in %s; the state knows %v", n.Name, shown[m], m, qc.name, state[m]))
+				}
+			}
+			more = !p.Next.IsZero() && (q.Before.IsZero() || q.Before.After(p.Next))
+			q = q.Continued(p)
+		}
+		for _, m := range h.model.messages {
+			if failure == nil && m.isLive() && qc.finds(m) && wanted(m) && shown[m] != m.latest {
+				failure = fmt.Errorf("shows revision %d of %v in %s", shown[m], m, qc.name)
+			}
+		}
+	}
+	return failure
+}
+
+// isErased reports whether the text of a shown revision is known to be erased, deleted or replaced.
+func isErased(m *message, shown, known revisionRank) bool {
+	text := m.revisions[shown-1].text
+	return text != "" && shown < known && (known == rankErased || m.revisions[known-1].text != text)
+}
+
+// queryAllNodes checks that no node serves erased text or reports an unaccepted loss. The nodes may be damaged or
+// incomplete.
+func (h *harness) queryAllNodes() {
+	h.logf("all nodes are read")
+	for _, n := range h.c.Nodes {
+		_ = h.verifyQueries(n, func(*message) bool { return false }) // a node may refuse
+		h.verifyLossesAreAccepted(n)
+	}
+}
+
+func (h *harness) verifyLossesAreAccepted(n *sim.Node) {
+	if lost := n.Archive().Report().Lost.Without(h.model.accepted...); len(lost) > 0 {
+		h.recordViolation(onlyOperatorAcceptsLoss, fmt.Errorf("%s calls %v lost", n.Name, lost))
+	}
+}
+
+// verifyMissingDataIsReported verifies that a node, after checking its archive, reports every entry with a record
+// missing from its file.
+func (h *harness) verifyMissingDataIsReported(n *sim.Node) {
+	lacking := h.model.missingEntries(h.readableRecords(n))
+	r := n.Archive().Report()
+	for _, entries := range lacking {
+		if !slices.ContainsFunc(entries, func(i id.Index) bool { return !r.Has().Contains(i) }) {
+			h.recordViolation(missingDataIsReported, fmt.Errorf("%s lacks a record of entry %v (%d in all), and reports %+v", n.Name, entries, len(lacking), r.Coverage))
+		}
+	}
+	h.verifyLossesAreAccepted(n)
+}
+
+// verifyAfterCheck verifies the invariants on a node that has just checked its archive.
+func (h *harness) verifyAfterCheck(n *sim.Node) {
+	h.verifyMissingDataIsReported(n)
+	has := h.model.ranksInBatch(h.readableRecords(n))
+	err := h.verifyQueries(n, func(m *message) bool { return has[m] == m.latest })
+	d := h.disks[n]
+	if d.beyondRows {
+		return
+	}
+	if len(d.destroyed) > 0 {
+		h.reached["reads beside a bad row"]++
+	}
+	if err != nil {
+		h.recordViolation(badRowHidesNoOthers, fmt.Errorf("%s %w", n.Name, err))
+	}
+}
+
+// verifyNoFalseAlarms verifies that all archives become complete if every record survives on at least one node. Gaps
+// are tolerated if no member's file can verify that nothing is missing.
+func (h *harness) verifyNoFalseAlarms() {
+	records := h.readableRecords(h.c.Nodes...)
+	// A row from the state has the right text, but the record that was destroyed is still missing.
+	records.Rows = slices.DeleteFunc(slices.Clone(records.Rows), func(r archival.Row) bool { return archival.IsMadeUp(r.Version) })
+	nothingMissing := len(h.model.missingEntries(records)) == 0
+	provable := slices.ContainsFunc(h.c.Nodes, func(n *sim.Node) bool { return !h.disks[n].unverifiable })
+	switch {
+	case nothingMissing && provable:
+		h.recordViolation(noFalseAlarm, h.eventually(h.eachNode(checkComplete)))
+		h.reached["checks with nothing lacking"]++
+	case nothingMissing && h.eachNode(checkComplete)() != nil:
+		h.reached[excusedAlarms]++
+	}
+	for _, n := range h.c.Nodes {
+		h.verifyMissingDataIsReported(n)
+		if checkComplete(n) == nil {
+			h.disks[n].damageRecord = damageRecord{}
+		}
+	}
+}
+
+// verifyAfterRepair verifies that all nodes serve every surviving message, once all gaps have been filled or accepted
+// as lost.
+func (h *harness) verifyAfterRepair() {
+	h.model.requireCopies(h.readableRecords(h.c.Nodes...))
+	h.recordViolation(copiesAreServed, h.eventually(h.eachNode(func(n *sim.Node) error {
+		return h.verifyQueries(n, func(m *message) bool { return m.required == m.latest })
+	})))
+}

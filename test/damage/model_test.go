@@ -1,0 +1,154 @@
+package damage
+
+import (
+	"fmt"
+	"slices"
+
+	"moniker/fsm/archival"
+	"moniker/fsm/history"
+	"moniker/fsm/id"
+)
+
+// revision is the content of a message after a post, an edit, a reaction or a deletion.
+type revision struct {
+	text      string // empty if the message is deleted
+	reactions int
+}
+
+// revisionRank orders the copies of a message by freshness. It is 0 for no copy, n for the nth revision, and
+// rankErased for an erasure.
+type revisionRank int
+
+const rankErased revisionRank = 1 << 30
+
+// message is an acknowledged post.
+type message struct {
+	id        id.Event
+	place     string
+	from, to  userName
+	revisions []revision
+	latest    revisionRank
+	required  revisionRank // the rank that nodes must serve; below latest only if faults destroyed all newer copies
+	entries   []id.Index   // log indexes under which archives have stored the newest revision
+	forgotten bool         // the state machine remembers the erasure, because a user was forgotten
+}
+
+func (m *message) newest() revision { return m.revisions[len(m.revisions)-1] }
+
+func (m *message) isLive() bool { return m.latest != rankErased && m.newest().text != "" }
+
+func (m *message) rankOf(shown history.Message) revisionRank {
+	return revisionRank(1 + slices.Index(m.revisions, revision{shown.Text, len(shown.Reactions)}))
+}
+
+func (m *message) coveredBy(e archival.Erasure) bool {
+	return e.Covers(&archival.Row{Place: m.place, Message: history.Message{ID: m.id, From: m.from.identity()}})
+}
+
+// isPlaceholder reports whether r is an empty row that replaces a damaged one so that older text cannot return. A
+// placeholder does not count as a copy.
+func isPlaceholder(r archival.Row) bool { return r.From == "" && r.Text == "" }
+
+// historyModel records the changes that were acknowledged to users and operators.
+type historyModel struct {
+	messages []*message // in the order of their ids
+	erasures []archival.Erasure
+	accepted archival.Ranges
+}
+
+func (h *historyModel) clone() *historyModel {
+	c := &historyModel{erasures: slices.Clone(h.erasures), accepted: h.accepted}
+	for _, m := range h.messages {
+		same := *m
+		same.revisions = slices.Clone(m.revisions)
+		same.entries = slices.Clone(m.entries)
+		c.messages = append(c.messages, &same)
+	}
+	return c
+}
+
+// find returns the message with the given id, or nil.
+func (h *historyModel) find(at id.Event) *message {
+	i, found := slices.BinarySearchFunc(h.messages, at, func(m *message, at id.Event) int { return m.id.Compare(at) })
+	if !found {
+		return nil
+	}
+	return h.messages[i]
+}
+
+// ranksInBatch returns the highest rank of each message among the rows and erasures of b. It also records the rows'
+// versions, because a row recovered from the state machine gets a new version.
+func (h *historyModel) ranksInBatch(b archival.Batch) map[*message]revisionRank {
+	known := make(map[*message]revisionRank, len(h.messages))
+	for _, r := range b.Rows {
+		m := h.find(r.ID)
+		if m == nil || isPlaceholder(r) {
+			continue
+		}
+		has := m.rankOf(r.Message)
+		known[m] = max(known[m], has)
+		if has == m.latest && !slices.Contains(m.entries, r.Version.Index) {
+			m.entries = append(m.entries, r.Version.Index)
+		}
+	}
+	for _, m := range h.messages {
+		if m.latest == rankErased && slices.ContainsFunc(b.Erasures, m.coveredBy) {
+			known[m] = rankErased
+		}
+	}
+	return known
+}
+
+// requireCopies marks the up-to-date messages in b as required again, because the cluster has a copy of them. It
+// returns how many had been written off.
+func (h *historyModel) requireCopies(b archival.Batch) (regained int) {
+	for m, has := range h.ranksInBatch(b) {
+		if has == m.latest && m.required < has {
+			m.required = has
+			regained++
+		}
+	}
+	return regained
+}
+
+// tolerateDestroyedCopies lowers the required rank of each message whose best copy a fault has destroyed. It returns
+// the number of such messages.
+func (h *historyModel) tolerateDestroyedCopies(before, after archival.Batch) (destroyed int) {
+	left := h.ranksInBatch(after)
+	for m, had := range h.ranksInBatch(before) {
+		if left[m] < min(had, m.required) {
+			m.required = left[m]
+			destroyed++
+		}
+	}
+	return destroyed
+}
+
+// missingEntries returns the log indexes of each latest revision and each erasure that is missing from b.
+func (h *historyModel) missingEntries(b archival.Batch) (all [][]id.Index) {
+	known := h.ranksInBatch(b)
+	for _, m := range h.messages {
+		if m.latest != rankErased && known[m] < m.latest {
+			all = append(all, m.entries)
+		}
+	}
+	for _, e := range h.erasures {
+		if !slices.ContainsFunc(b.Erasures, func(o archival.Erasure) bool { return o.Includes(e) }) {
+			all = append(all, []id.Index{e.Version.Index})
+		}
+	}
+	return all
+}
+
+// String implements fmt.Stringer.
+func (r revisionRank) String() string {
+	if r == rankErased {
+		return "its erasure"
+	}
+	return fmt.Sprint("revision ", int(r))
+}
+
+// String implements fmt.Stringer.
+func (m *message) String() string {
+	return fmt.Sprintf("message %v (last changed in %v; true is %v, and archives know %v)", m.id, m.entries, m.latest, m.required)
+}
