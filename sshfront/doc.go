@@ -44,6 +44,10 @@
 //	internal/ops     operations shared by all interfaces, with the Audience and Consent invariants
 //	internal/online  lists the users who are connected
 //	internal/search  finds old messages, for /search and `ssh host search`
+//	internal/chathistory  reads history from memory and the archive; internal/mention: finds mentions
+//	internal/lookup  resolves the names that users type
+//	internal/reconnect  the order in which a client tries nodes
+//	lang             translations; fsmtime: converts the state's times; internal/zone: time zones
 //	line             the line editor; internal/queue: entered lines that are still pending
 //	internal/screen  draws the screen; internal/timeline: turns events into lines
 //	record           messages, events, rooms and users as JSON, for programs

@@ -14,17 +14,17 @@ import (
 // under sshfront, or a declaration in the form package.name.
 var untranslated = map[string]string{
 	"for the log": `keyboard.go keychoice.go memory.go output.go resume.go server.go internal/proxy
-		sshfront.noProof sshfront.stuckWrite sshfront.stuckClose sshfront.noSession sshfront.manyNewKeys sshfront.manyAsks
-		sshfront.muchMemory sshfront.drop exec.errStopping exec.admin exec.end host.NameAnswered host.WhyEnded host.ErrClosed
-		host.rule host.LogTurnedAway host.End host.Open host.Keep host.WrongCode session/phase.go session.answered
-		session.moveOn session.followSeat session.askForCode session.switchIdentity session.suspend`,
-	"sent before the client's language is known": "gate handshake.go refuse.go sshfront.open",
+		sshfront.dropSilent sshfront.dropStuckWrite sshfront.dropStuckClose sshfront.dropNoSession sshfront.dropTooManyRekeys sshfront.dropTooManyRequests
+		sshfront.dropOverBudget sshfront.drop exec.errStopping exec.admin exec.end host.RecordClaim host.WhyEnded host.ErrAccessDenied
+		host.rejectionReason host.LogTurnedAway host.End host.Open host.Keep host.WrongCode session/phase.go session.handleClaimResult session.handleResult
+		session.endForFailover session.reconcileSeat session.promptForCode session.switchIdentity session.suspend`,
+	"sent before the client's language is known": "gate handshake.go refuse.go sshfront.acceptChannel sshfront.isChannelOpen",
 	"read by programs": `bot bot/client bot/examples/irc bot/examples/remind chat.offerRefusal host.NoMajority
-		record/event.go exec.cutOff exec.notify exec.logParts exec.who exec.rooms
+		record/event.go exec.eventCutOff exec.printNotice exec.formatTimeAndText exec.who exec.rooms
 		resume/decode.go resume.openSession resume.readFrame resume.In`,
-	"for operators and programmers":            "config.go host.Validate ops.auditFromOutside ops.Invite pubkey plain.read nick/makehan.go",
+	"for operators and programmers":            "config.go host.Validate ops.nonMemberAuditFunc ops.Invite pubkey plain.read nick/makehan.go",
 	"the command line of moniker is English":   "chat.Command chat.readLine",
-	"the terminal cannot show Chinese":         "session.garbled session.notUTF8",
+	"the terminal cannot show Chinese":         "session.rejectNonUTF8Line session.notUTF8",
 	"translated as a duration or a time":       "render/format.go",
 	"keys, input and keywords, but not output": "lang amount.numberWords amount.foreverWords amount.termPattern markup/code.go keycode.Proof",
 }

@@ -17,8 +17,8 @@ func TestWaitUntilSpendsQuarterOfTimeCheckingCondition(t *testing.T) {
 
 func TestWaitUntilChecksConditionAgainAfterDeadline(t *testing.T) {
 	for name, holds := range map[string]func(time.Duration, func() bool) bool{
-		"Holds":      WaitUntil,
-		"HoldsEvery": func(within time.Duration, ok func() bool) bool { return WaitUntilWithInterval(within, time.Hour, ok) },
+		"WaitUntil":             WaitUntil,
+		"WaitUntilWithInterval": func(within time.Duration, ok func() bool) bool { return WaitUntilWithInterval(within, time.Hour, ok) },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			calls := 0

@@ -21,7 +21,7 @@ func TestRaftConfig(t *testing.T) {
 		ok   bool
 		why  string
 	}{
-		{"CommitTimeout 100 ms", c.CommitTimeout == 100*time.Millisecond, "an idle leader sends few messages, because commitNews is faster"},
+		{"CommitTimeout 100 ms", c.CommitTimeout == 100*time.Millisecond, "an idle leader sends few messages, because commitNotifier is faster"},
 		{"TrailingLogs 1", c.TrailingLogs == 1, "the store takes 0 for entries that conflict, and more may be large"},
 		{"time-outs 300 ms", c.HeartbeatTimeout == 300*time.Millisecond && c.ElectionTimeout == 300*time.Millisecond, "a dead leader is replaced in 0.7 s"},
 		{"leader lease 250 ms", c.LeaderLeaseTimeout == 250*time.Millisecond, "a leader that was cut off gives up before others elect"},

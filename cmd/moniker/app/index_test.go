@@ -85,6 +85,6 @@ func TestAddingEmojiCodesRequiresNewIndexFingerprint(t *testing.T) {
 	t.Parallel()
 	const known = 4413
 	if n := len(markup.Codes(":", math.MaxInt)); n != known {
-		t.Errorf("there are %d emoji codes, not %d: add a changed one to sampleChecksum in cluster/archive, and update this test", n, known)
+		t.Errorf("there are %d emoji codes, not %d: add a changed one to computeFingerprint in cluster/archive, and update this test", n, known)
 	}
 }

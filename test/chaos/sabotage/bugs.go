@@ -17,12 +17,12 @@ func All() []Bug {
 		{
 			Name: "no-grace", Summary: "the grace period ends at once",
 			Faults: "client-kill,client-cable", Duration: 25 * time.Second, Invariants: []string{"Never early"},
-			replacements: []replacement{{file: "fsm/lease/claim.go", old: "how.from.Add(how.keep.Grace)", new: "how.from"}},
+			replacements: []replacement{{file: "fsm/lease/claim.go", old: "opts.graceStart.Add(opts.periods.Grace)", new: "opts.graceStart"}},
 		},
 		{
 			Name: "long-grace", Summary: "the grace period lasts a hundred times as long as configured",
 			Faults: "client-kill,client-cable", Duration: 50 * time.Second, Invariants: []string{"Never late"},
-			replacements: []replacement{{file: "fsm/lease/claim.go", old: "how.from.Add(how.keep.Grace)", new: "how.from.Add(100 * how.keep.Grace)"}},
+			replacements: []replacement{{file: "fsm/lease/claim.go", old: "opts.graceStart.Add(opts.periods.Grace)", new: "opts.graceStart.Add(100 * opts.periods.Grace)"}},
 		},
 		{
 			Name: "no-dedup", Summary: "a command that is sent twice takes effect twice",
@@ -34,9 +34,9 @@ func All() []Bug {
 			Faults: "cut-leader,cut-halves", Duration: 120 * time.Second, LongFaults: true, TTL: 3 * time.Second, Grace: time.Second, Invariants: []string{"Fenced", "One owner"},
 			replacements: []replacement{
 				{file: "fsm/lease/node.go", old: "\tif !ok || i.Ended {\n\t\treturn\n\t}\n\tfor", new: "\tif !ok || i.Ended {\n\t\treturn\n\t}\n" + keepSessions + "\tfor"},
-				{file: "fsm/lease/claim.go", old: "\tr, _ := t.names.Get(s.Nick)\n\tn := r.Name\n\thow.free", new: "\tr, _ := t.names.Get(s.Nick)\n\tif r.Owner != s.Identity {\n\t\treturn id.Event{}\n\t}\n\tn := r.Name\n\thow.free"},
+				{file: "fsm/lease/claim.go", old: "\tr, _ := t.names.Get(s.Nick)\n\tn := r.Name\n\topts.skipGrace", new: "\tr, _ := t.names.Get(s.Nick)\n\tif r.Owner != s.Identity {\n\t\treturn id.Event{}\n\t}\n\tn := r.Name\n\topts.skipGrace"},
 				{file: "fsm/sessions.go", old: ".Token != token {", new: ".Token < token {"},
-				{file: "cluster/internal/incarnation/health.go", old: "\tcase e.age > lease+e.grace-e.grace/clockDrift:\n\t\treturn Lost\n", new: ""},
+				{file: "cluster/internal/incarnation/health.go", old: "\tcase h.age > lease+h.grace-h.grace/clockDriftDivisor:\n\t\treturn Lost\n", new: ""},
 			},
 		},
 		{
@@ -60,15 +60,15 @@ func All() []Bug {
 			},
 		},
 		archiveBug("drops-rows", "archives lose one message in eight", "DropsRows", "kill-one", ledger.Kept),
-		archiveBug("empty-fill", "a node that fills another gives it no rows", "FillsWithNothing", "archive-deleted", ledger.Kept),
-		archiveBug("older-wins", "archives keep the first version of a message", "KeepsOlder", "kill-one", ledger.Erased),
+		archiveBug("empty-fill", "a node that fills another gives it no rows", "BackfillsWithoutRows", "archive-deleted", ledger.Kept),
+		archiveBug("older-wins", "archives keep the first version of a message", "IgnoresRevisions", "kill-one", ledger.Erased),
 		archiveBug("no-erasure", "archives ignore erasures", "IgnoresErasures", "kill-one", ledger.Erased),
 		{
 			Name: "dice", Summary: "replicas keep a random part of the history, and do not compare their states",
 			Faults: "kill-one", Duration: 15 * time.Second, Invariants: []string{"One log, one state"},
 			replacements: []replacement{
 				{file: "fsm/apply.go", old: "ok && have.Hash != c.Hash {", new: "ok && false {"},
-				{file: "cluster/node.go", old: "func() { n.comparer.Run(ctx, n.retire) },", new: ""},
+				{file: "cluster/node.go", old: "func() { n.divergence.Run(ctx, n.exitAndHandOver) },", new: ""},
 				{file: "fsm/messages.go", old: "\tat := t.Emit(e)\n\tm := ", new: "\tat := t.Emit(e)\n\tfor n := range map[int]int{1: 1, 2: 2, 3: 3, 4: 4, 5: 5, 6: 6} { // in no order\n\t\tif n == 6 {\n\t\t\treturn at\n\t\t}\n\t\tbreak\n\t}\n\tm := "},
 			},
 		},
@@ -86,8 +86,8 @@ func All() []Bug {
 			Name: "ghosts", Summary: "nodes do not report sessions whose connections have ended",
 			Faults: "client-kill,client-cable", Duration: 30 * time.Second, Invariants: []string{"Everything is bounded", "Never late"},
 			replacements: []replacement{
-				{file: "cluster/internal/incarnation/seat.go", old: "if again || !proposed {", new: "if again || !proposed || how != fsm.GaveUp {"},
-				{file: "cluster/internal/incarnation/renewer.go", old: "if k.steps%sweepEvery != 0 {", new: "if k.steps > 0 {"},
+				{file: "cluster/internal/incarnation/seat.go", old: "if alreadyLeft || !proposed {", new: "if alreadyLeft || !proposed || how != fsm.GaveUp {"},
+				{file: "cluster/internal/incarnation/renewer.go", old: "if r.steps%sweepEvery != 0 {", new: "if r.steps > 0 {"},
 			},
 		},
 	}
@@ -110,10 +110,10 @@ func archiveBug(name, summary, store, faults, invariant string) Bug {
 // effect, because an isolated node applies the end of its incarnation before it can reach the leader again, and its
 // old connections have timed out by then. This bug therefore keeps the incarnation from ending. Exposing it requires
 // short leases and partitions that outlast them.
-const keepSessions = `	if why == turn.NodeExpired {
+const keepSessions = `	if reason == turn.NodeExpired {
 		for _, s := range t.sessions.Sorted() {
 			if s.ID.Incarnation == inc {
-				t.leave(tn, s, departure{keep: Keep{Grace: grace}, from: tn.Now, why: why})
+				t.releaseClaim(tn, s, releaseOptions{periods: Keep{Grace: grace}, graceStart: tn.Now, reason: reason})
 			}
 		}
 		i.Deadline = tn.Now.Add(id.Day)

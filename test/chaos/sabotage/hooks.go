@@ -8,7 +8,7 @@ package sabotage
 // The second hook writes raft's applied index and last index to the file MONIKER_CHAOS_INDEXES, because no command
 // shows the last index. It reads the applied index first, so that a growing log never appears too short.
 func hooks() []replacement {
-	const file, begin = "cluster/node.go", "func (n *Node) loops(ctx context.Context) []func() {\n" // few packages import package cluster, so few need recompiling
+	const file, begin = "cluster/node.go", "func (n *Node) backgroundLoops(ctx context.Context) []func() {\n" // few packages import package cluster, so few need recompiling
 	return []replacement{
 		{file: file, old: "package cluster\n", new: `package cluster
 

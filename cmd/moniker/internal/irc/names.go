@@ -92,7 +92,7 @@ func hostmask(name, owner string) string {
 	return toIRCNick(name) + "!" + userName + "@" + hostForOwner(owner)
 }
 
-// hostPattern matches the results of hostOf.
+// hostPattern matches the results of hostForOwner.
 var hostPattern = regexp.MustCompile(`^([\w-]{` + formatInt(hostSize) + `}|guest-[0-9a-f]{10})$`)
 
 // fingerprintPrefixFromHost returns the start of the key fingerprint that an IRC host encodes.
