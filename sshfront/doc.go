@@ -45,7 +45,7 @@
 //	internal/online  lists the users who are connected
 //	internal/search  finds old messages, for /search and `ssh host search`
 //	internal/chathistory  reads history from memory and the archive; internal/mention: finds mentions
-//	internal/lookup  resolves the names that users type
+//	internal/lookup  finds the owner of a nickname
 //	internal/reconnect  the order in which a client tries nodes
 //	lang             translations; fsmtime: converts the state's times; internal/zone: time zones
 //	line             the line editor; internal/queue: entered lines that are still pending
