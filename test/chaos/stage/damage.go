@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -196,12 +198,12 @@ func corruptSnapshot(n *node, d *faultRand) (string, error) {
 	if len(found) == 0 {
 		return "", errNothingToDamage
 	}
-	newest := found[0]
-	for _, f := range found { // directory names consist of term, index and time, so string order approximates age
-		if filepath.Base(filepath.Dir(f)) > filepath.Base(filepath.Dir(newest)) {
-			newest = f
-		}
+	// Directories are named TERM-INDEX-TIME, without leading zeros.
+	indexOf := func(file string) int {
+		index, _ := strconv.Atoi(strings.Split(filepath.Base(filepath.Dir(file)), "-")[1])
+		return index
 	}
+	newest := slices.MaxFunc(found, func(a, b string) int { return indexOf(a) - indexOf(b) })
 	if d.IntN(3) == 0 {
 		newest = filepath.Join(filepath.Dir(newest), "meta.json")
 	}
