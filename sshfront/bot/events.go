@@ -5,6 +5,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/record"
@@ -65,7 +66,7 @@ func (e *eventPager) buildSkippedEvent(page host.Page) skippedEvent {
 		for _, place := range places {
 			one := gap{Room: place, Until: record.ID(oldest.ID), Time: record.Time(oldest.Wall)}
 			if oldest.ID.IsZero() { // no message is retained
-				one.Until, one.Time = record.ID(e.reader.Position().Event), record.Time(time.Now().UnixMicro())
+				one.Until, one.Time = record.ID(e.reader.Position().Event), record.Time(fsmtime.FromTime(time.Now()))
 			}
 			if other, private := ops.Partner(place, who); private {
 				one.Room, one.ToOwner = "", other

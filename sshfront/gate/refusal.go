@@ -10,7 +10,7 @@ const (
 	TooMany                           Refusal = iota + 1 // too many connections in total
 	TooManyFromAddress                                   // too many connections from the client's address
 	TooManyUnauthenticated                               // too many unauthenticated connections in total
-	TooManyUnauthenticatedFromAddress                    //
+	TooManyUnauthenticatedFromAddress                    // too many unauthenticated connections from the client's address
 )
 
 // Message returns the text for the client, which explains the refusal and what to do about it.

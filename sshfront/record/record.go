@@ -69,6 +69,6 @@ func (t *Time) UnmarshalText(text []byte) error {
 	if err != nil {
 		return err
 	}
-	*t = Time(at.UnixMicro())
+	*t = Time(fsmtime.FromTime(at))
 	return nil
 }

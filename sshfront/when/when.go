@@ -15,6 +15,7 @@ import (
 
 	"moniker/fsm/id"
 	"moniker/sshfront/amount"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/words"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/plain"
@@ -49,7 +50,7 @@ func newInstant(at time.Time, precision time.Duration) Time { return Time{at, at
 func (t Time) IsInstant() bool { return t.Start.Equal(t.End) }
 
 // Bound converts t to a query bound. The result is never zero, because zero means unbounded.
-func Bound(t time.Time) id.Wall { return id.Wall(max(t.UnixMicro(), 1)) }
+func Bound(t time.Time) id.Wall { return max(fsmtime.FromTime(t), 1) }
 
 // NotTimeError is returned for input that does not resemble a date or time at all.
 type NotTimeError struct{ *lang.Phrase }

@@ -19,3 +19,6 @@ func Duration(d id.Duration) time.Duration { return time.Duration(d) * time.Micr
 
 // ClusterDuration converts a time.Duration to a duration in cluster time.
 func ClusterDuration(d time.Duration) id.Duration { return id.Duration(d / time.Microsecond) }
+
+// WallTime reads the wall clock in the unit of the state machine.
+func WallTime(c Clock) id.Wall { return id.Wall(c.Now().UnixMicro()) }

@@ -257,7 +257,7 @@ func (b *batcher) recordSubmitLocked() {
 func (b *batcher) submit(count int, body []byte) raft.ApplyFuture {
 	stamp := fsm.Stamp{
 		Term: b.term, Now: b.clusterTime.advance(b.clock.Mono(), b.isStalled()),
-		Wall: id.Wall(b.clock.Now().UnixMicro()),
+		Wall: base.WallTime(b.clock),
 	}
 	if c := b.confirmed(); c != nil {
 		stamp.Check = *c // stamp only a hash confirmed by a majority, because replicas of release 0.1.0 stop on a mismatch

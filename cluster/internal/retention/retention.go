@@ -56,7 +56,7 @@ type Expirer struct {
 func New(env *base.Env, v *view.View, m *replica.Machine, t *timing.Timing, peers *peer.Peers, a Archive, h Hooks) *Expirer {
 	return &Expirer{
 		env: env, view: v, machine: m, timing: t, peers: peers, archive: a, hooks: h, wake: base.NewSignal(),
-		clock: newSteadyClock(id.Wall(env.Clock.Now().UnixMicro()), env.Clock.Boot()),
+		clock: newSteadyClock(base.WallTime(env.Clock), env.Clock.Boot()),
 	}
 }
 
@@ -167,7 +167,7 @@ func (x *Expirer) logClockJump(ahead id.Wall) {
 }
 
 // wallClock returns this node's wall clock.
-func (x *Expirer) wallClock() id.Wall { return id.Wall(x.env.Clock.Now().UnixMicro()) }
+func (x *Expirer) wallClock() id.Wall { return base.WallTime(x.env.Clock) }
 
 // proposeLowWatermarks proposes the given watermarks repeatedly until this node's state has no messages below them.
 func (x *Expirer) proposeLowWatermarks(ctx context.Context, rules fsm.Retention, floors []fsm.Floor) error {

@@ -11,6 +11,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/sshfront/amount"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/render"
 )
 
@@ -163,10 +164,10 @@ func parseSetting(d setting.Definition, arg string) (int64, error) {
 		if age == amount.Forever {
 			return 0, nil
 		}
-		return age.Microseconds(), err
+		return int64(fsmtime.FromDuration(age)), err
 	case d.Unit == setting.Span:
 		span, err := amount.Span(arg)
-		return span.Microseconds(), err
+		return int64(fsmtime.FromDuration(span)), err
 	case isSizeSetting(d):
 		return amount.Size(arg)
 	case !isBoolSetting(d) || notNumber == nil:

@@ -16,6 +16,7 @@ import (
 	"moniker/cmd/moniker/internal/archivetext"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/render"
 	"moniker/sshfront/safe"
 )
@@ -275,7 +276,7 @@ func statusToJSON(s cluster.Status) statusJSON {
 			Disk: diskToJSON(n.Disk),
 		}
 		if !n.ErasedSince.IsZero() {
-			j.ErasedSince, j.ErasedOverdue = timestamp(n.ErasedSince.UnixMicro()), n.ErasedOverdue
+			j.ErasedSince, j.ErasedOverdue = timestamp(fsmtime.FromTime(n.ErasedSince)), n.ErasedOverdue
 		}
 		if n.Reachable || n.Applied > 0 {
 			j.Applied = new(uint64(n.Applied))
